@@ -585,6 +585,20 @@ const struct verb verbs[] = {
 		.run = verb_cluster_change,
 	},
 	{
+		.name = "cluster address",
+		.operands = {"ID"},
+		.operands_min = 1,
+		.options = OPTIONS_CHANGING | OPTION_BIT(OPTION_PEER_ADDRESS) | OPTION_BIT(OPTION_CLIENT_ADDRESS),
+		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
+		.summary = "record a member's new addresses",
+		.description = "Unlike 'lockctl cluster add', this keeps the member's role. Specify one of the\n"
+			       "two addresses, or both.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl cluster address 3 --peer-address 10.0.0.13:7601\n",
+		.run = verb_cluster_address,
+	},
+	{
 		.name = "cluster prefer",
 		.operands = {"ID", "PRIORITY"},
 		.operands_min = 2,

@@ -90,6 +90,7 @@ int verb_cluster_demote(const struct arguments *arguments);
 int verb_cluster_spare(const struct arguments *arguments);
 int verb_cluster_replace(const struct arguments *arguments);
 int verb_cluster_change(const struct arguments *arguments);
+int verb_cluster_address(const struct arguments *arguments);
 int verb_cluster_prefer(const struct arguments *arguments);
 int verb_cluster_transfer(const struct arguments *arguments);
 int verb_cluster_groups(const struct arguments *arguments);

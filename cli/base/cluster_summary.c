@@ -303,6 +303,15 @@ static void check_clusters(const struct lockd_node_list *list, const struct lock
 	}
 }
 
+/* A node that refuses the handshake reports no ID, so its row is found by its address. */
+static bool is_superseded(const struct lockd_node_list *list, const struct lockd_peer_info *member) {
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
+		if (node->status != LOCKD_OK && strstr(node->reason, "has replaced its cluster") &&
+		    (node->node == member->node || strcmp(node->endpoint, member->client_address) == 0))
+			return true;
+	return false;
+}
+
 static void check_member(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 const struct lockd_peer_info *member, struct cluster_summary *summary) {
 	const struct lockd_node_info *node = find_node(list, member->node);
@@ -324,6 +333,11 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 	else if (!up && node && is_in_other_cluster(node, source))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " belongs to another cluster; find out which of the two is in use", id);
+	else if (!up && !responds && is_superseded(list, member))
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " has stopped serving, because it has met a recovered or restored cluster; "
+			    "see SUPERSEDED CLUSTER in lockd(8), and undo the stop on that node if it was a mistake",
+			    id);
 	else if (!up && !responds && !is_empty && (member->roles & LOCKD_ROLE_REPLACED))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32

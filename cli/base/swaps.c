@@ -51,7 +51,7 @@ static void write_without_pair(char *text, uint32_t replaced) {
 			"a spare has replaced node %" PRIu32
 			" as a voter, and the leader cannot swap them back, because "
 			"an older release did not record the pair; run 'lockctl cluster promote %" PRIu32
-			"', then 'cluster demote' and 'cluster spare' for the former spare",
+			"', and if that succeeds, 'cluster demote' and 'cluster spare' for the former spare",
 			replaced, replaced);
 }
 
@@ -172,13 +172,13 @@ static void warn_of_pair(const struct request *request, uint32_t replaced, uint3
 	warnings_append(text, " had replaced node %" PRIu32 " as a voter, and the leader will not undo that; ",
 			replaced);
 	append_voters(text, request);
-	warnings_append(text, "; to undo it, run ");
-	if (promote && absent)
-		warnings_append(text, "'lockctl cluster add' for node %" PRIu32 " or its successor", voter);
-	else if (promote)
-		warnings_append(text, "'lockctl cluster promote %" PRIu32 "'", voter);
-	if (promote && demote)
-		warnings_append(text, ", then ");
+	warnings_append(text, "; to undo it, ");
+	if (promote)
+		warnings_append(text, "start node %" PRIu32 "%s and run 'lockctl cluster %s %" PRIu32 "'%s", voter,
+				absent ? " or a successor" : "", absent ? "add" : "promote", voter,
+				demote ? "; if that succeeds, " : "");
+	if (demote)
+		warnings_append(text, "run ");
 	if (demote && substitute)
 		warnings_append(text, "'lockctl cluster demote %" PRIu32 "' and 'lockctl cluster spare %" PRIu32 "'",
 				spare, spare);

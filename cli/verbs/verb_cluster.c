@@ -318,10 +318,11 @@ static int change_and_warn(struct lockd_client *client, const struct arguments *
 	if (view && n == 1 && changes->kind == LOCKD_MEMBER_VOTER)
 		warn_of_dead_voter(before, view, arguments, changes->node);
 	r = send_change(client, arguments, changes, n);
-	if (r == 0 && view)
+	if ((r == 0 || r == EXIT_UNREACHABLE) && view)
 		swaps_warn_of_change(before, view, changes, n, &warnings);
 	for (size_t i = 0; i < warnings.n; i++)
-		report("%s: warning: %s", arguments->verb->name, warnings.texts[i]);
+		report("%s: warning: %s%s", arguments->verb->name, r ? "if the change is made after all: " : "",
+		       warnings.texts[i]);
 	return r;
 }
 
@@ -453,6 +454,14 @@ int verb_cluster_replace(const struct arguments *arguments) {
 
 int verb_cluster_change(const struct arguments *arguments) {
 	return change(arguments, arguments->changes, arguments->n_changes);
+}
+
+int verb_cluster_address(const struct arguments *arguments) {
+	if (!arguments->peer_address && !arguments->client_address) {
+		report("cluster address: no address is given; specify --peer-address, --client-address or both");
+		return EXIT_USAGE;
+	}
+	return change_one(arguments, LOCKD_MEMBER_SAME);
 }
 
 int verb_cluster_prefer(const struct arguments *arguments) {

@@ -40,6 +40,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *cluster spare* _ID_ [_OPTION_...]++
 *lockctl* *cluster replace* _OLD_ _NEW_ [_OPTION_...]++
 *lockctl* *cluster change* _CHANGE_... [_OPTION_...]++
+*lockctl* *cluster address* _ID_ [_OPTION_...]++
 *lockctl* *cluster prefer* _ID_ _PRIORITY_ [_OPTION_...]++
 *lockctl* *cluster transfer* [_ID_] [_OPTION_...]++
 *lockctl* *cluster groups* [_NAME_] [_OPTION_...]++
@@ -534,6 +535,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *cluster change* _CHANGE_...
 	Applies up to 18 changes together. _+ID_ makes a node a voter, and _-ID_ removes it.
+
+*cluster address* _ID_
+	Records the addresses of *--peer-address* and *--client-address* for a member, and keeps its role.
 
 *cluster prefer* _ID_ _PRIORITY_
 	Sets a node's leadership priority, from 0 to 255. The eligible voter with the highest priority becomes the
@@ -1108,7 +1112,8 @@ JSON output always includes this information, in the field "answer".
 	The node's leadership priority, from 0 to 255. The default is 0.
 
 *--peer-address* _HOST:PORT_
-	The address that other nodes connect to. The default is the address that the node reports.
+	The address that other nodes connect to. The default is the address that the node reports. *cluster address*
+	also takes this option and the next, and keeps an address that is not specified.
 
 *--client-address* _HOST:PORT_
 	The address that clients connect to. The default is the address that the node reports.

@@ -88,7 +88,7 @@ After bootstrap, nodes use the addresses in the replicated membership rather tha
 member's addresses, update its *peer* line, restart it, and record the change:
 
 ```
-lockctl cluster add 3 --peer-address 10.0.0.13:7601 --client-address 10.0.0.13:7600
+lockctl cluster address 3 --peer-address 10.0.0.13:7601 --client-address 10.0.0.13:7600
 ```
 
 If a member does not respond at its recorded address for 3 seconds, nodes also try its address in the *peer* list. This
@@ -301,14 +301,15 @@ The command changes nothing and exits with status 69 in two cases, which a dry r
 
 - The leader of any Raft group answers, directly or through another member. It must belong to the old cluster or to one
   that the old cluster had replaced. A node of any other cluster is only reported, because it will not stop.
-- A majority of the voters is running, but some cannot be asked because TLS files are missing or rejected. With
+- Enough nodes for a majority are running, but some cannot be asked because TLS files are missing or rejected. With
   *tls = dial* or *require*, the command uses the node's certificate, so run it as root with the node's *--config*. TLS
   files without a setting are taken from _/etc/credstore_.
 
 *--supersede* skips the question. The old cluster then stops when it finds the new one, even if it is healthy.
 
 *A missing answer does not prove that the old cluster has stopped.* It may be running beyond a failed link, or a
-firewall may block its client ports. Likewise, a leader needs up to *check-quorum-ms* to notice the loss of its
+firewall may block its client ports. Members that joined after the backup or copy was made are asked only if they have
+a *peer* line. Likewise, a leader needs up to *check-quorum-ms* to notice the loss of its
 quorum. If the old cluster's timeouts are longer than the command's, repeat a refused command after that time.
 
 ## Undoing a replacement
@@ -331,9 +332,10 @@ systemctl start lockd
 ```
 
 A node that you have forgotten stays superseded until you do the same there. It does not stop the others again, because
-each node lists its earlier stops in the file _successors_. A later recovery or restore still stops them. A node has no
-such record if it was down for the whole stop, or if it runs release 0.4.0. The forgotten node stops such a node, and
-you must repeat the steps on both.
+each node lists its earlier stops in the file _successors_, and passes them on to nodes that join. *lockctl health*
+names the forgotten node. A later recovery or restore still stops the cluster. The forgotten node can stop a node that
+was down for the whole stop or runs release 0.4.0, and, if it runs 0.4.0 itself, a node that joins. You must then repeat
+the steps on both.
 
 A member whose data directory was recovered or reset must follow *Rejoining with the same ID*. If too few members remain
 for a quorum, follow *FORCED RECOVERY*, which refuses a directory that contains the file _superseded_.
@@ -657,7 +659,7 @@ To undo a revocation, see *share-revocations* in *lockd.conf*(5).
 *restore*: the file cannot be read.
 
 *69*
-	*recover*, *restore*: the old cluster has a leader, or a majority of its voters runs but cannot be asked.
+	*recover*, *restore*: the old cluster has a leader, or enough nodes for a majority run but cannot be asked.
 
 *70*
 	The node could not continue safely because of a failed write, corrupt data or lack of memory. The last log line

@@ -119,14 +119,13 @@ static const struct leader_probe_target *find_leader(const struct old_cluster *o
 	return found;
 }
 
-/* Whether a majority of the voters is running, and some of them could not be asked. */
+/* Whether enough nodes for a majority are running, and some of them could not be asked. Learners count, because they
+ * may have replaced voters since the data was written. */
 static bool may_have_unseen_leader(const struct old_cluster *old) {
 	size_t voters = 0, answered = 0, rejected = 0;
 
 	for (size_t i = 0; i < old->n; i++) {
-		if (!old->targets[i].voter)
-			continue;
-		voters++;
+		voters += old->targets[i].voter;
 		answered += old->replaced[i];
 		rejected += old->targets[i].outcome == LEADER_PROBE_REJECTED;
 	}
@@ -153,7 +152,7 @@ int old_cluster_check(const struct old_cluster *old, const struct recovery_confi
 	if (may_have_unseen_leader(old))
 		return recovery_fail(
 			ret_error, status,
-			"nothing was changed: a majority of the old voters is running, but could not be asked whether "
+			"nothing was changed: enough old nodes for a majority are running, but could not be asked whether "
 			"the cluster is still serving. Repeat the command with the node's TLS settings and valid "
 			"certificates. %s",
 			remedy);

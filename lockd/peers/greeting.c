@@ -255,6 +255,7 @@ static void welcome(struct peers *peers, struct link *link, struct peer *peer, c
 		return;
 	}
 	meet(peers, peer, hello);
+	succession_on_handshake(peers, hello);
 	if (peer->inbound)
 		link_replace(peers, peer->inbound);
 	link->kind = LINK_INBOUND;
@@ -410,8 +411,8 @@ static void take_address(struct peers *peers, struct peer *peer) {
 	else if (!peer->reachable)
 		log_warning(
 			"peer responds at a new address: peer=%u address=%s agreed=%s; to replace the old (agreed) "
-			"address in the member list, run 'lockctl cluster add %u --peer-address %s --client-address "
-			"HOST:PORT'",
+			"address in the member list, run 'lockctl cluster address %u --peer-address %s "
+			"--client-address HOST:PORT'",
 			peer->node, peer->other_address, peer->peer_address, peer->node, peer->other_address);
 	peer_table_reach(peer);
 }
@@ -441,6 +442,7 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 	peer->backoff_ms = PEER_BACKOFF_MS_MIN;
 	peer->unanswered_at = 0;
 	meet(peers, peer, hello);
+	succession_on_handshake(peers, hello);
 	announced_address_on_outbound(&peer->announced, hello, connection_remote(link->connection));
 	take_relayed_addresses(peers, link, hello);
 	take_address(peers, peer);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "hello.h"
 
+#include "api/bytes.h"
 #include "api/frame.h"
 #include "api/limits.h"
 #include "api/peer.pb-c.h"
@@ -106,6 +107,27 @@ static bool take_visitor(const Peer__Visitor *from, struct hello_visitor *to) {
 	return true;
 }
 
+enum { UNDONE_ENTRY_BYTES = LIMIT_UUID_BYTES + 4 };
+
+static void take_undone(const ProtobufCBinaryData *entries, struct successors *ret) {
+	for (ret->n = 0; ret->n < SUCCESSORS_MAX && ret->n < entries->len / UNDONE_ENTRY_BYTES; ret->n++) {
+		const uint8_t *entry = entries->data + ret->n * UNDONE_ENTRY_BYTES;
+		struct successor *successor = &ret->all[ret->n];
+
+		*successor = (struct successor){.address = SUCCESSOR_ADDRESS_UNKNOWN,
+						.round = bytes_get_u32(entry + LIMIT_UUID_BYTES)};
+		memcpy(successor->cluster.bytes, entry, LIMIT_UUID_BYTES);
+	}
+}
+
+static size_t pack_undone(const struct successors *undone, uint8_t *out) {
+	for (size_t i = 0; i < undone->n; i++) {
+		memcpy(out + i * UNDONE_ENTRY_BYTES, undone->all[i].cluster.bytes, LIMIT_UUID_BYTES);
+		bytes_put_u32(out + i * UNDONE_ENTRY_BYTES + LIMIT_UUID_BYTES, undone->all[i].round);
+	}
+	return undone->n * UNDONE_ENTRY_BYTES;
+}
+
 int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hello *ret) {
 	Peer__Hello *hello;
 
@@ -147,6 +169,7 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 	take_relayed(hello, ret);
 	take_address(&hello->leader_address, ret->leader_address);
 	take_address(&hello->superseded_at, ret->superseded_at);
+	take_undone(&hello->undone, &ret->undone);
 	if (hello->successor.len == LIMIT_UUID_BYTES) {
 		memcpy(ret->successor.bytes, hello->successor.data, LIMIT_UUID_BYTES);
 		ret->successor_round = hello->successor_round;
@@ -177,6 +200,7 @@ bool hello_waits_for_its_cluster(const struct hello *hello) {
 }
 
 size_t hello_pack(const struct hello *hello, uint8_t *out) {
+	uint8_t undone[SUCCESSORS_MAX * UNDONE_ENTRY_BYTES];
 	Peer__Hello packed = PEER__HELLO__INIT;
 	ProtobufCBinaryData replaces[LIMIT_PAST_STORES_MAX];
 	uint64_t further[3 * LIMIT_GROUPS_MAX];
@@ -222,6 +246,7 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.superseded_at = text_of(hello->superseded_at);
 	packed.successor = binary(hello->successor.bytes, hello->successor_round > 0 ? LIMIT_UUID_BYTES : 0);
 	packed.successor_round = hello->successor_round;
+	packed.undone = binary(undone, pack_undone(&hello->undone, undone));
 	packed.n_replaces = hello->blank ? hello->n_replaces : 0;
 	packed.replaces = replaces;
 	for (size_t i = 0; i < packed.n_replaces; i++)

@@ -7,6 +7,7 @@
 #include "api/limits.h"
 #include "lockd/io/network/address.h"
 #include "lockd/peers/snapshot_receive.h"
+#include "lockd/store/successors.h"
 #include "net/lookup.h"
 
 /* What the dialler sends on a connection. On the wire: frozen. */
@@ -63,6 +64,7 @@ struct hello {
 	char superseded_at[ADDRESS_BYTES_MAX]; /* where the successor of its own cluster was found; empty: nowhere */
 	struct node_uuid successor;            /* with superseded_at, as in struct successor */
 	uint32_t successor_round;
+	struct successors undone; /* the stops that were undone; their addresses are not sent */
 	bool revocations;                      /* it understands FRAME_PEER_REVOCATIONS */
 };
 
@@ -72,7 +74,7 @@ bool hello_waits_for_its_cluster(const struct hello *hello);
 /* 0 or -EBADMSG. */
 int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hello *ret);
 /* Bytes written to `out`; enough room is HELLO_BYTES_MAX. */
-enum { HELLO_BYTES_MAX = 4645 };
+enum { HELLO_BYTES_MAX = 4969 };
 size_t hello_pack(const struct hello *hello, uint8_t *out);
 
 /* How sure we are of our own configuration. A node that was away may know of an old one, and must not refuse whoever

@@ -212,7 +212,7 @@ static bool has_confirmed_leader(const struct probe *probe, const struct node_uu
 	return false;
 }
 
-static void finish(struct probe *probe) {
+static void finish(struct probe *probe, bool early) {
 	struct question *question;
 
 	probe->finished = true;
@@ -223,6 +223,9 @@ static void finish(struct probe *probe) {
 			target->leader = question->leader;
 			target->group = question->group;
 		}
+		if (early && target->outcome == LEADER_PROBE_SILENT && (question->dialler || question->connection) &&
+		    !question->refused)
+			set_failure(question, LEADER_PROBE_SILENT, "not awaited, because a leader had answered");
 		if (question->dialler)
 			dialler_cancel(question->dialler);
 		if (question->connection)
@@ -265,7 +268,7 @@ void leader_probe_run(const struct leader_probe_config *config, const struct nod
 		ask(&probe, &targets[i], 0);
 	while (probe.n_open > 0 && clock_mono() < deadline && !has_confirmed_leader(&probe, cluster))
 		turn(&probe, deadline);
-	finish(&probe);
+	finish(&probe, clock_mono() < deadline);
 
 	nng_fini(); /* Joins nng's threads, which may still use the inbox. */
 	security_deinit(&probe.security);

@@ -24,7 +24,6 @@
 #include "lockd/io/logging/throttle.h"
 #include "lockd/peers/crl_exchange.h"
 #include "lockd/peers/peer_table.h"
-#include "lockd/store/successors.h"
 #include "lockd/peers/snapshot_send.h"
 
 enum {
@@ -95,7 +94,7 @@ struct peers {
 	bool founder;                        /* it founded the cluster itself */
 	bool cluster_seen;                   /* a listed node belongs to one already, or waits for its own */
 	bool superseded; /* the cluster has been replaced; own.superseded_at says where (succession.h) */
-	struct successors undone; /* the stops that the operator has undone on this node */
+	bool undone_is_unsaved; /* own.undone has entries from a peer that are not stored yet */
 	bool finishing;
 };
 

@@ -88,6 +88,20 @@ void succession_announce(struct peers *peers, const struct successor *successor)
 	peers->own.successor_round = successor->round;
 }
 
+/* A full list takes no entries, because two nodes would otherwise exchange their oldest ones endlessly. */
+void succession_on_handshake(struct peers *peers, const struct hello *hello) {
+	struct successors *undone = &peers->own.undone;
+
+	for (size_t i = 0; i < hello->undone.n && undone->n < SUCCESSORS_MAX && !peers->superseded; i++) {
+		const struct successor *entry = &hello->undone.all[i];
+
+		if (entry->round <= find_round(undone, &entry->cluster))
+			continue;
+		undone->all[undone->n++] = *entry;
+		peers->undone_is_unsaved = true;
+	}
+}
+
 void succession_on_refusal(struct peers *peers, const struct link *link, const struct hello *reply) {
 	struct node_member members[RAFT_MEMBERS_MAX];
 	struct successor successor;
@@ -100,6 +114,6 @@ void succession_on_refusal(struct peers *peers, const struct link *link, const s
 	while (n < RAFT_MEMBERS_MAX && node_get_member(peers->node, n, &members[n]))
 		n++;
 	address = succession_find(&peers->own, members, n, link->peer->node, link->address, reply);
-	if (address && !peers->superseded && succession_identify(&peers->undone, reply, address, &successor))
+	if (address && !peers->superseded && succession_identify(&peers->own.undone, reply, address, &successor))
 		succession_announce(peers, &successor);
 }

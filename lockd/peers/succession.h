@@ -27,6 +27,9 @@ bool succession_identify(const struct successors *undone, const struct hello *re
 /* Makes the node refuse handshakes, and name this successor in its refusals. */
 void succession_announce(struct peers *peers, const struct successor *successor);
 
+/* A handshake has succeeded. Adopts the peer's undone stops, of which a node that has joined since has no record. */
+void succession_on_handshake(struct peers *peers, const struct hello *hello);
+
 /* The peer has refused the handshake on a link that this node has dialled. May set peers->superseded. */
 void succession_on_refusal(struct peers *peers, const struct link *link, const struct hello *reply);
 

@@ -290,6 +290,8 @@ static void turn(struct loop *loop) {
 		stop_as_old_copy(loop);
 	if (loop->peers.superseded && !loop->superseded)
 		superseded_begin(loop);
+	else if (loop->peers.undone_is_unsaved)
+		superseded_save_undo(loop);
 	founding_tick(&loop->founding, &loop->peers, &loop->events);
 
 	tell_cover(loop);

@@ -15,4 +15,7 @@ void superseded_begin(struct loop *loop);
  * Call it after peers_init(), before the loop runs. */
 void superseded_resume(struct loop *loop);
 
+/* Stores the undone stops that a peer has passed on, without waiting for the disk. */
+void superseded_save_undo(struct loop *loop);
+
 #endif

@@ -100,8 +100,11 @@ int successors_add(const char *path, const struct successor *successor, struct s
 	size_t n = 0;
 
 	successors_read(path, &known);
-	if (!*successor->address || (known.n > 0 && is_same(&known.all[known.n - 1], successor)))
+	if (!*successor->address)
 		return 0;
+	for (size_t i = 0; i < known.n; i++)
+		if (is_same(&known.all[i], successor))
+			return 0;
 	for (size_t i = known.n == SUCCESSORS_MAX ? 1 : 0; i < known.n; i++) {
 		n += format_entry(&known.all[i], ' ', text + n);
 		text[n++] = '\n';

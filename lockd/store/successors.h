@@ -5,7 +5,7 @@
  *   successors   the latest stops, oldest first: one line "ADDRESS CLUSTER-ID ROUND" for each
  *
  * The operator undoes a stop by deleting `superseded`. On a node that serves, `successors` therefore lists the stops
- * that were undone. If that file is lost or incomplete, the node only stops more readily. */
+ * that were undone, including those that it has learnt from its peers. If that file is lost or incomplete, the node only stops more readily. */
 #ifndef LOCKD_STORE_SUCCESSORS_H
 #define LOCKD_STORE_SUCCESSORS_H
 
@@ -13,6 +13,9 @@
 #include "lockd/store/store.h"
 
 enum { SUCCESSORS_MAX = 16 };
+
+/* The address in an entry that a peer has passed on. */
+#define SUCCESSOR_ADDRESS_UNKNOWN "-"
 
 struct successor {
 	char address[LIMIT_DIAL_ADDRESS_BYTES_MAX + 1]; /* the member's peer address at which it was found */

@@ -355,6 +355,10 @@ static bool membership_follows(struct replica *replica, uint32_t node, struct me
 		return true;
 	wait = membership_wait(replica, node, &peer);
 	heard = peer.contact > wait->since ? peer.contact : wait->since;
+	/* A caller that has given up does not expect the change when it starts the node, and a swap may be waiting. */
+	if (peer.contact < wait->since && !membership_hears(replica, node) && membership_is_busy(replica) &&
+	    !client_find(replica->node, replica->membership.asker.connection))
+		return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "node %u does not respond, and the caller has gone", node);
 	if (replica->node->clocks.mono - heard >= silence)
 		return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY,
 					"node %u is not catching up: no response for %llu ms at %.127s. The node stays "

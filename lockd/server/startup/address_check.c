@@ -38,7 +38,7 @@ int address_check_advertised(const struct config *config, const struct node *nod
 			continue;
 		log_warning(
 			"new nodes cannot connect to this node, because its address in the member list is a wildcard; "
-			"run 'lockctl cluster add %u --peer-address HOST:PORT --client-address HOST:PORT': address=%s",
+			"run 'lockctl cluster address %u --peer-address HOST:PORT --client-address HOST:PORT': address=%s",
 			member.node, member.peer_address);
 	}
 	return 0;

@@ -15,9 +15,10 @@ move() {
 	done
 	peers_are 1 2 3
 }
-# record I: records the node's current addresses in the cluster.
+# record I: records the node's current addresses in the cluster. Two subcommands can do this.
 record() {
-	$lockctl cluster add "$1" --peer-address "127.0.0.1:${peer_port[$1]}" --client-address "127.0.0.1:${client_port[$1]}" \
+	$lockctl cluster "$([ "$1" = 1 ] && echo add || echo address)" "$1" \
+		--peer-address "127.0.0.1:${peer_port[$1]}" --client-address "127.0.0.1:${client_port[$1]}" \
 		>"$folder/out" 2>&1 || fail "the address of node $1 is not taken: $(cat "$folder/out")"
 }
 all_follow() { $lockctl status --json | jq -e '[.nodes[] | select(.applied != null) | "\(.applied) \(.state_hash)"] | length == 3 and (unique | length == 1)'; }

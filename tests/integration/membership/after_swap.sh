@@ -88,7 +88,7 @@ rm -r "$folder/node3"
 join 3
 await_health "node 3 .* its data directory is empty; run 'lockctl cluster remove 3'"
 expect_exit 0 "$lockctl" cluster remove 3
-expect_text "$folder/err" "to undo it, run 'lockctl cluster add' for node 3 or its successor, then"
+expect_text "$folder/err" "to undo it, start node 3 or a successor and run 'lockctl cluster add 3'; if that succeeds"
 eventually candidates_are 3 || fail "node 3 is not waiting to be added"
 warns "the voters are now 1, 2, 4 and 3" add 3
 ends_with "1:voter 2:voter 3:voter 4:spare"
@@ -118,6 +118,7 @@ ends_with "1:voter 2:voter 3:voter"
 begin "keep the roles" 1 2 3 4
 is_silent prefer 3 0
 is_silent add 1
+is_silent address 3 --client-address "127.0.0.1:${client_port[3]}"
 await_roles "1:voter 2:voter 3:replaced 4:voter"
 is_silent spare 3
 ends_with "1:voter 2:voter 3:spare 4:voter"

@@ -68,6 +68,25 @@ expect_stop_through_node_1
 undo 1 2
 expect_node_3_is_ignored
 
+echo "It does not stop the member that rejoins, even if that member restarts and reaches only the forgotten node."
+names_the_cause() { "$lockctl" health | grep 'node 3 has stopped serving.*SUPERSEDED CLUSTER'; }
+eventually names_the_cause || fail "health does not name the cause: $("$lockctl" health)"
+mv "$folder/node4" "$folder/successor"
+eventually "$lockctl" cluster remove 4 || fail "node 4 is not removed"
+node_start 4
+add_node 4 --learner
+await_log 4 'peer=3 .*has replaced its cluster'
+has_stored_all() { [ "$(wc -l <"$folder/node4/successors")" -eq 3 ]; }
+eventually has_stored_all || fail "node 4 does not store the three undone stops"
+has_joined() { "$lockctl" status --json | jq -e 'any(.nodes[]; .node == 4 and any(.peers[]?; .node == 4))'; }
+eventually has_joined || fail "node 4 does not learn of its addition"
+for i in 1 2 4; do node_kill $i TERM; done
+forget_logs
+node_start 4
+await_log 4 'peer=3 .*has replaced its cluster'
+for i in 1 2; do node_start $i; done
+expect_serving "1 2 4"
+
 echo "The forgotten node rejoins when the stop is undone there too."
 undo 3
 node_start 3

@@ -118,7 +118,7 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		 "lockctl: unknown subcommand 'cluster', allowed: cluster members, cluster add, cluster remove, "
 		 "cluster "
 		 "promote, "
-		 "cluster demote, cluster spare, cluster replace, cluster change, cluster prefer, cluster transfer, "
+		 "cluster demote, cluster spare, cluster replace, cluster change, cluster address, cluster prefer, cluster transfer, "
 		 "cluster groups, "
 		 "cluster grow, cluster move, cluster balance, cluster copies, cluster recover, cluster resume; try 'lockctl --help'\n"},
 		{"cluster add", "lockctl: cluster add: ID is missing: lockctl cluster add ID [OPTION…]; try 'lockctl "

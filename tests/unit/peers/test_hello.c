@@ -373,6 +373,9 @@ static void test_hello__has_room_for_everything(void **state) {
 	memcpy(own.superseded_at, own.leader_address, sizeof own.superseded_at);
 	own.successor.bytes[15] = 9;
 	own.successor_round = UINT32_MAX;
+	own.undone.n = SUCCESSORS_MAX;
+	own.undone.all[SUCCESSORS_MAX - 1].cluster.bytes[15] = 7;
+	own.undone.all[SUCCESSORS_MAX - 1].round = 3;
 	memset(own.resolved_address.number, 'a', sizeof own.resolved_address.number);
 	own.resolved_address.number[sizeof own.resolved_address.number - 1] = '\0';
 	for (own.n_relayed = 0; own.n_relayed < LIMIT_NODES_MAX; own.n_relayed++)
@@ -382,6 +385,9 @@ static void test_hello__has_room_for_everything(void **state) {
 	assert_string_equal(back.superseded_at, own.superseded_at);
 	assert_memory_equal(&back.successor, &own.successor, sizeof own.successor);
 	assert_int_equal(back.successor_round, UINT32_MAX);
+	assert_int_equal(back.undone.n, SUCCESSORS_MAX);
+	assert_int_equal(back.undone.all[SUCCESSORS_MAX - 1].cluster.bytes[15], 7);
+	assert_int_equal(back.undone.all[SUCCESSORS_MAX - 1].round, 3);
 	assert_true(back.supersedes);
 	assert_string_equal(back.text, own.text);
 	assert_int_equal(back.n_replaces, LIMIT_PAST_STORES_MAX);

@@ -50,6 +50,8 @@ static void test_verb_cluster__refusals_have_their_exit_status(void **state) {
 	}
 	setenv("FAKE_ERROR", "the request is invalid: node 9 is not a member", 1);
 	setenv("FAKE_CHANGE", "INVALID", 1);
+	expect("cluster address 3", EXIT_USAGE, "",
+	       "lockctl: cluster address: no address is given; specify --peer-address, --client-address or both\n");
 	expect("cluster prefer 9 1", EXIT_USAGE, "",
 	       "lockctl: cluster prefer: node 9 is not a member; see 'lockctl cluster members'\n");
 	setenv("FAKE_ERROR", "the leader says no", 1);
@@ -85,6 +87,7 @@ static void test_verb_cluster__asks_for_what_the_line_says(void **state) {
 		{"cluster change +4 -1",
 		 "change 2 timeout 60000\nvoter 4 peer NULL client NULL\nabsent 1 peer NULL client "
 		 "NULL\n"},
+		{"cluster address 3 --peer-address a:1", "change 1 timeout 60000\nsame 3 peer a:1 client NULL\n"},
 		{"cluster prefer 3 200", "change 1 timeout 60000\nsame 3 peer NULL client NULL\npriority 200\n"},
 		{"cluster transfer", "transfer 0 timeout 60000\n"},
 		{"cluster transfer 2 --timeout 5s", "transfer 2 timeout 5000\n"},

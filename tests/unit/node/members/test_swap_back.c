@@ -271,6 +271,22 @@ static void test_swap_back__is_cancelled_by_a_change_of_roles(void **unused) {
 	}
 }
 
+static void test_swap_back__survives_a_promotion_whose_caller_has_given_up(void **unused) {
+	node_connection connection;
+	struct fixture f;
+
+	(void)unused;
+	begin_swapped(&f, 4);
+	connection = connect_to_leader(&f);
+	cluster_send_change(&f.cluster, 1, connection, f.id,
+			    &(struct cluster_change){CLIENT__MEMBER_CHANGE__KIND__VOTER, 3, -1}, 1);
+	cluster_advance(&f.cluster, 100 * CLUSTER_MS);
+	cluster_post(&f.cluster, 1, &(struct node_event){.kind = NODE_CLIENT_GONE, .connection = connection});
+	cluster_advance(&f.cluster, 100 * CLUSTER_MS);
+	expect_delay(&f, DELAY);
+	cluster_deinit(&f.cluster);
+}
+
 static void test_swap_back__treats_the_substitute_of_a_removed_voter_as_chosen(void **unused) {
 	struct fixture f;
 
@@ -296,6 +312,7 @@ int main(void) {
 		cmocka_unit_test(test_swap_back__follows_the_place_when_a_displaced_voter_is_promoted),
 		cmocka_unit_test(test_swap_back__undoes_two_swaps_in_any_order),
 		cmocka_unit_test(test_swap_back__is_cancelled_by_a_change_of_roles),
+		cmocka_unit_test(test_swap_back__survives_a_promotion_whose_caller_has_given_up),
 		cmocka_unit_test(test_swap_back__treats_the_substitute_of_a_removed_voter_as_chosen),
 	};
 
