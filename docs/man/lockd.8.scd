@@ -419,8 +419,15 @@ delay as long as the other nodes form a majority. Elections allow for slow write
 
 A voter counts as slow once its writes have taken at least 100 ms for 10 s, while enough other voters for a quorum have
 been at least four times as fast. It logs _event=disk-speed slow=1_ and hands over its groups, and *lockctl health* names
-it. It still counts towards a quorum. Its priority applies again a minute after it was last slow. Nodes of older releases
-do not take part in this comparison.
+it. It still counts towards a quorum. Nodes of older releases do not take part in this comparison.
+
+Other leaders avoid such a node, whatever its priority, until a minute after it was last slow. This period doubles each
+time that the node turns slow or hands over after a stall while it leads, up to 64 minutes. A single stall causes no
+avoidance. The period is a minute again after 30 minutes without avoidance, or after a restart of the node.
+*lockctl cluster transfer* makes a repaired node the leader at once.
+
+If all faster voters are avoided, a slow leader keeps its groups for at most its own period, and a stalled leader for
+about 4 s.
 
 A write that takes 150 ms or more causes the warning _the disk is slow_, at most once a minute.
 

@@ -11,8 +11,6 @@ enum {
 	FASTER_FACTOR = 4,
 	/* An idle node needs three probes, or 6 s, to replace its median. A few slow writes must not count. */
 	SLOW_AFTER_US = 10 * 1000 * 1000,
-	/* A disk may be slow only under the load of a leader. */
-	AVOIDED_US = 60 * 1000 * 1000,
 };
 
 void disk_speed_note_write(struct disk_speed *speed, raft_usec since, raft_usec now) {
@@ -71,8 +69,6 @@ void disk_speed_advance(struct node *node) {
 	else if (speed->slower_since == 0)
 		speed->slower_since = now;
 	speed->slow = speed->slower_since > 0 && now - speed->slower_since >= SLOW_AFTER_US;
-	if (speed->slow)
-		speed->avoided_until = now + AVOIDED_US;
 	if (speed->slow != was_slow)
 		TURN_TRACE(&node->turn, NODE_GROUP_MEMBERS, "event=disk-speed slow=%d write_ms=%llu", speed->slow,
 			   (unsigned long long)disk_speed_write_time(speed) / 1000);

@@ -18,7 +18,6 @@ struct disk_speed {
 	raft_usec sampled_at;                  /* of the latest sample */
 	raft_usec slower_since;                /* a quorum of the other voters is clearly faster; 0: it is not */
 	bool slow;                             /* that has lasted for some time */
-	raft_usec avoided_until;               /* leaders do not hand over to this node of their own accord */
 };
 
 void disk_speed_note_write(struct disk_speed *speed, raft_usec since, raft_usec now);

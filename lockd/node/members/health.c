@@ -142,19 +142,18 @@ bool health_is_cut_off_from(const struct node *node, uint32_t id) {
 	return peer->heard_at - peer->heard_since > silence_limit(node);
 }
 
+bool health_shows_broken_link(const struct node *node, uint32_t a, uint32_t b) {
+	const struct health_peer *one = health_find_peer(node, a), *other = health_find_peer(node, b);
+
+	return a != b && health_hears(node, one) && health_hears(node, other) && !(lists(one, b) && lists(other, a));
+}
+
 bool health_misses_a_voter(const struct node *node, uint32_t id) {
 	const struct raft_configuration *members = raft_members(node->replicas[0]->raft, NULL);
-	const struct health_peer *peer = health_find_peer(node, id);
 
-	if (!health_hears(node, peer))
-		return false;
-	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
-		const struct health_peer *other = health_find_peer(node, member->node);
-
-		if ((member->roles & RAFT_ROLE_VOTER) && other != peer && health_hears(node, other) &&
-		    !(lists(peer, other->node) && lists(other, id)))
+	for (const struct raft_member *member = members->members; member < members->members + members->n; member++)
+		if ((member->roles & RAFT_ROLE_VOTER) && health_shows_broken_link(node, id, member->node))
 			return true;
-	}
 	return false;
 }
 
@@ -251,7 +250,7 @@ static void send_report(struct node *node, struct health_peer *to) {
 	report.confirmed_us = to->disk_clock < links_clock ? to->disk_clock : links_clock;
 	report.write_us = disk_speed_write_time(&node->health.speed);
 	report.slow = node->health.speed.slow;
-	report.avoided = node->clocks.mono < node->health.speed.avoided_until;
+	report.avoided = avoidance_applies(node, node->id);
 	report.spares = report.swap_back = true;
 	report.caught_up = is_displaced(node) && node_get_learner_verdict(node) == QUORUM_OK;
 	report.hears = hears;
@@ -299,6 +298,7 @@ void health_advance(struct node *node) {
 		bool changed = condition != health->condition;
 
 		disk_speed_advance(node);
+		avoidance_advance(node);
 		for (size_t i = 0; i < node->n_replicas; i++)
 			changed |= assessment_advance(node->replicas[i]);
 		if (changed)

@@ -9,6 +9,7 @@
 #define LOCKD_NODE_MEMBERS_HEALTH_H
 
 #include "api/peer.pb-c.h"
+#include "lockd/node/members/avoidance.h"
 #include "lockd/node/members/disk_speed.h"
 #include "lockd/node/node.h"
 
@@ -33,7 +34,7 @@ struct health_peer {
 	raft_usec clock;    /* on the peer's clock */
 	raft_usec confirmed_at;
 	raft_usec write_time; /* 0: unknown */
-	bool slow, avoided;   /* as in struct disk_speed */
+	bool slow, avoided;   /* disk_speed.h, avoidance.h */
 	bool caught_up;       /* it is a displaced voter (swap.h), and has caught up in every group */
 	uint8_t condition;
 	uint16_t n_hears;
@@ -48,6 +49,7 @@ struct health {
 	raft_usec check_at, report_at;
 	uint8_t condition; /* at the last check */
 	struct disk_speed speed;
+	struct avoidance avoidance;
 	struct health_peer peers[RAFT_MEMBERS_MAX];
 };
 
@@ -62,6 +64,8 @@ bool health_hears(const struct node *node, const struct health_peer *peer);
  * for a member that runs an older release. */
 bool health_is_cut_off_from(const struct node *node, uint32_t id);
 
+/* Whether the reports show a broken link between two other members that this node hears. */
+bool health_shows_broken_link(const struct node *node, uint32_t a, uint32_t b);
 /* Whether the reports show a broken link between the member and another voter that this node hears. */
 bool health_misses_a_voter(const struct node *node, uint32_t id);
 

@@ -232,6 +232,35 @@ static void leadership_send_probe(struct replica *replica) {
 	probe->due = now + (now - leadership_waits_since(replica)) / 2;
 }
 
+/* Returns the voter with the highest priority that has stored the probe and is not avoided, or 0. */
+static uint32_t leadership_find_unstalled(const struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct raft_member *best = NULL;
+
+	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
+		struct raft_peer peer;
+
+		if (member->node == replica->node->id || !(member->roles & RAFT_ROLE_VOTER) ||
+		    !raft_get_peer(replica->raft, member->node, &peer) || peer.unfit ||
+		    peer.match < replica->leadership.probe.index || avoidance_applies(replica->node, member->node))
+			continue;
+		if (!best || member->priority > best->priority)
+			best = member;
+	}
+	return best ? best->node : 0;
+}
+
+/* An avoided voter would probably stall too, so it takes over only from a disk that no longer counts as working. */
+static void leadership_hand_over_stalled(struct replica *replica) {
+	struct node *node = replica->node;
+	uint32_t to = leadership_find_unstalled(replica);
+
+	if (to == 0 && node->clocks.mono - leadership_waits_since(replica) <= health_time_limit(node))
+		return;
+	if (leadership_transfer(replica, to, "stalled") == 0)
+		avoidance_note_stall(node);
+}
+
 /* A leader with a stalled disk still answers reads and keep-alives, and an election needs working disks on a quorum.
  * The leader therefore hands over only when a quorum has stored a probe without it. Earlier entries prove nothing,
  * because shared storage may have stalled just after the other voters wrote them. */
@@ -246,7 +275,7 @@ static void leadership_leave_stalled_disk(struct replica *replica) {
 			leadership_send_probe(replica);
 	} else if (raft_quorum_match(replica->raft) >= probe->index) {
 		if (now <= probe->due)
-			(void)leadership_transfer(replica, 0, "stalled");
+			leadership_hand_over_stalled(replica);
 		/* The interval grows with the stall, so that probes cannot fill the queue of saves. */
 		*probe = (struct leadership_probe){.next = now + (now - leadership_waits_since(replica)) / 8};
 	}
@@ -275,12 +304,7 @@ static bool leadership_is_healthy(const struct replica *replica, const struct ra
 }
 
 static bool leadership_may_succeed(const struct replica *replica, const struct raft_member *member) {
-	const struct health_peer *peer;
-
-	if (!leadership_is_healthy(replica, member))
-		return false;
-	peer = health_find_peer(replica->node, member->node);
-	return !(peer && peer->avoided);
+	return leadership_is_healthy(replica, member) && !avoidance_applies(replica->node, member->node);
 }
 
 static void leadership_watch_health(struct replica *replica) {
@@ -386,15 +410,16 @@ static uint32_t leadership_find_home(const struct replica *replica) {
 	return home;
 }
 
-/* Returns the faster voter with the highest priority, and among those the one that leads fewest groups, or 0. */
-static uint32_t leadership_find_faster(const struct replica *replica) {
+/* Returns the faster voter with the highest priority, and among those the one that leads fewest groups, or 0. `avoided`
+ * selects the voters that are avoided, or those that are not. */
+static uint32_t leadership_find_faster(const struct replica *replica, bool avoided) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 	const struct node *node = replica->node;
 	const struct raft_member *best = NULL;
 
 	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
 		if (!leadership_is_healthy(replica, member) || !disk_speed_is_faster(node, member->node) ||
-		    health_misses_a_voter(node, member->node))
+		    health_misses_a_voter(node, member->node) || avoidance_applies(node, member->node) != avoided)
 			continue;
 		if (!best || member->priority > best->priority ||
 		    (member->priority == best->priority &&
@@ -402,6 +427,13 @@ static uint32_t leadership_find_faster(const struct replica *replica) {
 			best = member;
 	}
 	return best ? best->node : 0;
+}
+
+/* An avoided voter would probably turn slow too. It is tried at growing intervals, in case it has been repaired. */
+static uint32_t leadership_choose_faster(const struct replica *replica) {
+	uint32_t faster = leadership_find_faster(replica, false);
+
+	return faster == 0 && avoidance_is_overridden(replica->node) ? leadership_find_faster(replica, true) : faster;
 }
 
 static bool leadership_serves_snapshot(const struct replica *replica) {
@@ -425,10 +457,21 @@ static void leadership_leave_slow_disk(struct replica *replica) {
 	if (leadership_serves_snapshot(replica))
 		return;
 	/* A stall may be shared by all nodes, so the probe of leadership_leave_stalled_disk() decides. */
-	faster = node->stalled ? 0 : leadership_find_faster(replica);
+	faster = node->stalled ? 0 : leadership_choose_faster(replica);
 	if (faster > 0 && leadership_transfer(replica, faster, "slow-disk") == 0)
 		replica->leadership.yield_at =
 			node->clocks.mono + LEADERSHIP_YIELD_ELECTIONS * node->config.timing.election_max;
+}
+
+/* Such a successor would hand the leadership back, and the snapshot would begin again. */
+static bool leadership_would_block_snapshot(const struct replica *replica, uint32_t successor) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+
+	for (uint16_t i = 0; i < members->n; i++)
+		if (replica->effects.need_snapshot >> i & 1 && !bystanders_spare(replica, i) &&
+		    health_shows_broken_link(replica->node, successor, members->members[i].node))
+			return true;
+	return false;
 }
 
 static void leadership_prefer(struct replica *replica) {
@@ -452,7 +495,7 @@ static void leadership_prefer(struct replica *replica) {
 		preferred = replica->following.copies > 0 ? leadership_find_home(replica) : leadership_find_idle(replica);
 		reason = "spread";
 	}
-	if (preferred == 0)
+	if (preferred == 0 || leadership_would_block_snapshot(replica, preferred))
 		return;
 	leadership->preferred = now;
 	(void)leadership_transfer(replica, preferred, reason);

@@ -16,8 +16,10 @@ static void greet(uint32_t node, uint32_t peer, const struct node_memory *memory
 	node_meet_process(cluster_node(&cluster, node)->node, peer, &store, memory, meeting);
 }
 
-static void begin(void) {
-	cluster_init_with(&cluster, 3, &(struct node_config){.checkpoint_log_entries = 8, .trailing_log_entries = 2});
+static void begin_with(struct node_config config) {
+	config.checkpoint_log_entries = 8;
+	config.trailing_log_entries = 2;
+	cluster_init_with(&cluster, 3, &config);
 	for (uint32_t node = 1; node <= 3; node++)
 		for (uint32_t peer = 1; peer <= 3; peer++)
 			if (peer != node)
@@ -30,6 +32,10 @@ static void begin(void) {
 	second = leader_of(2);
 	assert_int_not_equal(first, second);
 	third = 1 + 2 + 3 - first - second;
+}
+
+static void begin(void) {
+	begin_with((struct node_config){0});
 }
 
 static void break_link(void) {
@@ -181,6 +187,38 @@ static void test_route__the_leader_yields_to_a_node_that_can_send_the_snapshot(v
 	two_groups_end();
 }
 
+static void test_route__the_preferred_node_waits_for_a_snapshot_that_it_cannot_send(void **unused) {
+	struct cluster_change changes[] = {{CLIENT__MEMBER_CHANGE__KIND__SAME, 0, 9},
+					   {CLIENT__MEMBER_CHANGE__KIND__LEARNER, 0, -1}};
+	struct test_session session;
+
+	(void)unused;
+	begin_with((struct node_config){.health_reports = true});
+	changes[0].node = first;
+	changes[1].node = second;
+	cluster_hello(&cluster, first, CONNECTION);
+	cluster_send_change(&cluster, first, CONNECTION, 1, changes, 2);
+	cluster_advance(&cluster, 15 * SECOND);
+	assert_int_equal(cluster_take_status(&cluster, CONNECTION, 1), LOCKD_OK);
+	break_link();
+	cluster_stop(&cluster, second);
+	for (int i = 0; i < 40; i++)
+		assert_int_equal(open_session(1, TTL_MS, 0, &session), LOCKD_OK);
+	cluster_node(&cluster, second)->refuse_snapshots = true;
+	restart_second(0);
+	cluster_advance(&cluster, 3 * SECOND);
+	for (int i = 0; i < 300; i++) {
+		assert_int_equal(cluster_leader(&cluster), third);
+		cluster_advance(&cluster, SECOND / 5);
+	}
+
+	cluster_node(&cluster, second)->refuse_snapshots = false;
+	cluster_advance(&cluster, 15 * SECOND);
+	assert_int_equal(cluster_leader(&cluster), first);
+	assert_true(second_follows());
+	two_groups_end();
+}
+
 /* Returns the node to which the first node proxies a client that asks for the second. */
 static uint32_t proxy_target(node_connection connection, bool proxied) {
 	const struct node_visitor visitor = {.principal = "", .address = "client", .proxied = proxied};
@@ -220,6 +258,7 @@ int main(void) {
 		cmocka_unit_test(test_route__a_rolled_back_node_behind_the_relay_is_refused),
 		cmocka_unit_test(test_route__a_copy_that_called_once_does_not_shut_out_the_member),
 		cmocka_unit_test(test_route__the_leader_yields_to_a_node_that_can_send_the_snapshot),
+		cmocka_unit_test(test_route__the_preferred_node_waits_for_a_snapshot_that_it_cannot_send),
 		cmocka_unit_test(test_route__a_client_is_proxied_through_one_relay_at_most),
 	};
 
