@@ -133,7 +133,7 @@ part_simulator() {
 	prepare quick lockd-sim
 	for range in "$seeds" 1000000..1001999 2000000..2009999 3000000..3004999 4000000..4049999 5000000..5049999 \
 		6000000..6019999 7000000..7019999 8000000..8019999 9000000..9019999 10000000..10001999 11000000..11001999 \
-		12000000..12001999 13000000..13019999 14000000..14004999; do
+		12000000..12001999 13000000..13019999 14000000..14004999 15000000..15001999; do
 		step build/release/tests/sim/lockd-sim --seeds "$(share "$range")" --jobs "$jobs" --progress
 	done
 	step env LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group

@@ -367,7 +367,66 @@ static void plan_draw_sites(struct plan *plan, uint64_t seed, struct prng *prng)
 	plan->chaos = prng_range(prng, 30, 40) * SECOND;
 }
 
+/* The long runs have room for three periods of avoidance. */
+static void plan_draw_slow_under_load(struct plan *plan, uint64_t seed, struct prng *prng) {
+	if (prng_chance(prng, 300000))
+		plan_split(plan, seed / 8);
+	remove_faults(plan);
+	plan->slow_under_load = true;
+	plan->priorities = prng_chance(prng, 750000);
+	plan->spares = 0;
+	plan->nodes = prng_chance(prng, 150000) ? 5 : 3;
+	plan->chaos = (prng_chance(prng, 300000) ? 205 : prng_range(prng, 45, 100)) * SECOND;
+	plan->transfer_every = plan->desert_every = plan->backup_every = 0;
+	plan->crash_on_ack_ppm = plan->drift_ppm_real = 0;
+	plan->founding_chaos = false;
+}
+
+/* Of the runs that are not calm, half have only restarts and the operator's changes, so that many swaps are undone. */
+static void plan_draw_returning_voters(struct plan *plan, uint64_t seed, struct prng *prng) {
+	plan_draw_spares(plan, seed / 8, prng);
+	plan->spare_after = prng_range(prng, 1 * SECOND, 2500 * MS);
+	plan->chaos = prng_range(prng, 25, 55) * SECOND;
+	if (plan->calm)
+		return;
+	if (coin(prng)) {
+		remove_faults(plan);
+		plan->calm = false;
+		plan->crash_every = plan->stop_every = 20 * SECOND;
+		plan->slow_under_load = prng_chance(prng, 300000);
+	}
+	plan->change_every = prng_chance(prng, 300000) ? 0 : prng_range(prng, 4 * SECOND, 15 * SECOND);
+}
+
+/* Of eight seeds, one has the slow disturbances, one a slow leader, two are slow under load and four have spares. */
+static void plan_draw_settling(struct plan *plan, uint64_t seed, struct prng *prng) {
+	uint64_t kind = seed % 8, n = (seed - SIM_SEEDS_OF_SETTLING) / 8;
+
+	if (kind < 2) {
+		plan_vary(plan, n + (kind == 0 ? SIM_SEEDS_OF_SLOW_FAULTS : SIM_SEEDS_OF_SLOW_LEADER), prng);
+	} else {
+		/* These runs are long, so they have little traffic. */
+		plan->timing.heartbeat = 100 * MS;
+		plan->timing.election_min = plan->timing.check_quorum = 400 * MS;
+		plan->timing.election_max = 800 * MS;
+		if (kind < 4)
+			plan_draw_slow_under_load(plan, seed, prng);
+		else
+			plan_draw_returning_voters(plan, seed, prng);
+		plan->clients = (uint32_t)prng_range(prng, 1, 2);
+		plan->client_tick *= 2;
+		plan->readers = 0;
+	}
+	plan->settles = true;
+	plan->old_copy_every = 0;
+	memset(plan->old_boots, 0, sizeof(plan->old_boots));
+}
+
 void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
+	if (seed / 1000000 == SIM_SEEDS_OF_SETTLING / 1000000) {
+		plan_draw_settling(plan, seed, prng);
+		return;
+	}
 	if (seed >= SIM_SEEDS_OF_SPARES && seed < SIM_SEEDS_OF_SPARES + 1000000) {
 		plan_draw_spares(plan, seed, prng);
 		return;

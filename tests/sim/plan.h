@@ -49,6 +49,8 @@ static const uint64_t SIM_SEEDS_OF_SLOW_LEADER = 12000000;
 static const uint64_t SIM_SEEDS_OF_LEASE_MODES = 13000000;
 /* A million seeds from here on have protocol clients that request switchovers. Slots move in every second seed. */
 static const uint64_t SIM_SEEDS_OF_SWITCHOVERS = 14000000;
+/* A million seeds from here on have dead voters or slow leaders, and go on until the cluster has settled. */
+static const uint64_t SIM_SEEDS_OF_SETTLING = 15000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -157,6 +159,9 @@ struct plan {
 	bool only_broken_links; /* a covered run with several groups, and no other kind of disturbance */
 	bool sites;             /* a covered run whose only disturbance is that of site_links.h */
 	uint32_t site_shift;    /* added to a process ID to find its site */
+
+	bool settles;         /* the run ends with the check of checkers/checker_settling.h */
+	bool slow_under_load; /* it has the fault of faults/slow_under_load.h */
 };
 
 static inline uint32_t plan_founders(const struct plan *plan) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/sim.h"
 
+#include "tests/sim/checkers/checker_settling.h"
 #include "tests/sim/clients/client_move.h"
 #include "tests/sim/util/memory.h"
 
@@ -142,8 +143,10 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	disturbances_start(sim, prng_fork(&sim->prng));
 	stop_drill_start(sim, prng_fork(&sim->prng));
 	dead_voters_start(sim);
+	slow_under_load_start(sim);
 	while (!liveness_is_reached(sim))
 		sim_step(sim);
+	checker_settling_run(sim);
 	sim->totals.seeds = 1;
 	sim->totals.seeds_of_groups = sim->plan.groups > 0;
 	sim->totals.seeds_of_moves = sim->plan.moves;
@@ -157,6 +160,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds_of_slow_faults = sim->plan.disturb_every > 0;
 	sim->totals.seeds_of_slow_leaders = sim->plan.slow_leader;
 	sim->totals.seeds_of_spares = sim->plan.spare_after > 0;
+	sim->totals.seeds_of_settling = sim->plan.settles;
 	sim->totals.seeds_of_sites = sim->plan.sites;
 	sim->totals.covered_runs = sim->plan.covered;
 	sim->totals.virtual_us = sim->now;

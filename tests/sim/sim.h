@@ -12,6 +12,7 @@
 #include "tests/sim/checkers/checker_move.h"
 #include "tests/sim/checkers/checker_raft.h"
 #include "tests/sim/checkers/checker_session.h"
+#include "tests/sim/checkers/checker_swap_back.h"
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/duplicate_node.h"
 #include "tests/sim/faults/damage.h"
@@ -23,11 +24,13 @@
 #include "tests/sim/library/library.h"
 #include "tests/sim/checkers/liveness.h"
 #include "tests/sim/reference_model/model.h"
+#include "tests/sim/reference_model/model_layout.h"
 #include "tests/sim/reference_model/model_move.h"
 #include "tests/sim/clients/shard_admin.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/environment/network.h"
 #include "tests/sim/faults/old_copy.h"
+#include "tests/sim/faults/slow_under_load.h"
 #include "tests/sim/faults/stop_drill.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/environment/queue.h"
@@ -55,6 +58,7 @@ struct sim {
 	struct clone clone;
 	struct damage damage;
 	struct dead_voters dead_voters;
+	struct slow_under_load slow_under_load;
 	struct liveness liveness;
 	struct host hosts[SIM_NODES_MAX];
 	struct disk disks[SIM_NODES_MAX];
@@ -69,6 +73,7 @@ struct sim {
 	struct backup_files backup_files[SIM_NODES_MAX];
 	struct model model;
 	struct model_moves moves; /* of all groups */
+	struct model_layout layout;
 	struct arena model_arena, client_arena;
 	uint64_t compared[SIM_NODES_MAX]; /* applied index of the last comparison */
 	uint32_t at_once;                 /* events since virtual time moved last */
@@ -77,6 +82,7 @@ struct sim {
 	struct checker_move checker_move;
 	struct checker_raft checker_raft;
 	struct checker_session checker_session;
+	struct checker_swap_back checker_swap_back;
 	struct totals totals;
 	uint32_t group;                           /* whose model, checkers and logs these are (groups.h) … */
 	struct groups_part parts[SIM_GROUPS_MAX]; /* … and those of the others */

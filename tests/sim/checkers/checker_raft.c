@@ -504,8 +504,10 @@ static void note_committed(struct sim *sim, const struct raft *raft, raft_index 
 
 	if (index <= checker->members_index)
 		return;
-	if (sim->group == SIM_GROUP)
+	if (sim->group == SIM_GROUP) {
 		dead_voters_check_commit(sim, members, index);
+		model_layout_commit(sim, members);
+	}
 	checker->members = *members;
 	checker->members_index = index;
 	sim->totals.configurations++;

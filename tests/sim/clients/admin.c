@@ -133,7 +133,7 @@ static void draw_change(struct sim *sim) {
 	struct admin *admin = &sim->admin;
 
 	admin->n_changes = admin->sends = 0;
-	switch (prng_range(prng_of(sim), 0, 7)) {
+	switch (prng_range(prng_of(sim), 0, sim->plan.settles ? 11 : 7)) {
 	case 0:
 	case 1: wish_addition(sim); break;
 	case 2: wish_removal(sim); break;
@@ -141,6 +141,9 @@ static void draw_change(struct sim *sim) {
 	case 4:
 	case 5: wish_exchange(sim, 2); break;
 	case 6: wish_rank(sim); break;
+	/* These move no vote, but make a swap permanent if they name one of its nodes. */
+	case 8: wish(sim, pick(sim, RAFT_ROLE_VOTER), CLIENT__MEMBER_CHANGE__KIND__VOTER); break;
+	case 9: wish(sim, pick(sim, RAFT_ROLE_LEARNER), CLIENT__MEMBER_CHANGE__KIND__SPARE); break;
 	default: wish(sim, pick(sim, RAFT_ROLE_VOTER | RAFT_ROLE_LEARNER), CLIENT__MEMBER_CHANGE__KIND__SAME);
 	}
 	if (admin->n_changes == 0)
@@ -236,7 +239,7 @@ static void draw(struct sim *sim) {
 	const struct plan *plan = &sim->plan;
 
 	admin->n_changes = 0;
-	admin->swaps_before = sim->totals.voters_replaced;
+	admin->swaps_before = sim->totals.voters_replaced + sim->totals.voters_restored;
 	/* With a voter of three in doubt no other may go. */
 	if (sim->old_copy.stage >= OLD_COPY_RETURNED)
 		return;
@@ -316,7 +319,7 @@ static void change_done(struct sim *sim) {
 	const struct admin *admin = &sim->admin;
 	sim->totals.changes++;
 	/* A swap can change the roles again before the reply arrives. */
-	if (sim->totals.voters_replaced > admin->swaps_before)
+	if (sim->totals.voters_replaced + sim->totals.voters_restored > admin->swaps_before)
 		return;
 	for (uint32_t i = 0; i < admin->n_changes; i++) {
 		if (!is_fulfilled(sim, &admin->changes[i]))

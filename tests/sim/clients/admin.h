@@ -27,7 +27,7 @@ struct admin {
 	sim_usec again_at;               /* after a refusal that says: not now */
 	sim_usec change_at, transfer_at; /* next wishes */
 	sim_usec spare_at;               /* the next attempt to mark a spare */
-	uint64_t swaps_before;           /* voters that spares had replaced when the wish was drawn */
+	uint64_t swaps_before;           /* swaps in either direction when the wish was drawn */
 	uint32_t lost;                   /* a node whose store is gone: to be removed and added again; 0: none */
 };
 

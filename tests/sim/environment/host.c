@@ -416,7 +416,7 @@ void host_boot(struct sim *sim, uint32_t id) {
 		.append_entries_max = sim->plan.append_entries,
 		.held_rows_per_page = sim->plan.held_rows,
 		.leader_lease = sim->plan.leader_lease,
-		.health_reports = (sim->plan.disturb_every > 0 || sim->plan.spare_after > 0) &&
+		.health_reports = (sim->plan.disturb_every > 0 || sim->plan.spare_after > 0 || sim->plan.settles) &&
 				  known_version(sim, host) == STATE_MACHINE_VERSION_MAX,
 		.spare_after = sim->plan.spare_after,
 		.machine_version_max = known_version(sim, host),

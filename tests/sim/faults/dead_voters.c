@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/faults/dead_voters.h"
 
-#include "lockd/node/base/configuration.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/node_set.h"
 
 #include <inttypes.h>
 
@@ -15,32 +15,8 @@ enum {
 	RECOVERY_US = 4 * SECOND,
 };
 
-static uint32_t bit(uint32_t node) {
-	return 1u << node;
-}
-
-static uint32_t find_roles(const struct raft_configuration *members, uint8_t roles) {
-	uint32_t nodes = 0;
-
-	for (uint16_t i = 0; i < members->n; i++)
-		nodes |= members->members[i].roles & roles ? bit(members->members[i].node) : 0;
-	return nodes;
-}
-
-static uint32_t find_tag(const struct raft_configuration *members, enum configuration_tag tag) {
-	uint32_t nodes = 0;
-
-	for (uint16_t i = 0; i < members->n; i++)
-		nodes |= members->members[i].tag == tag ? bit(members->members[i].node) : 0;
-	return nodes;
-}
-
 static uint32_t find_spares(const struct raft_configuration *members) {
-	return find_tag(members, CONFIGURATION_SPARE) | find_tag(members, CONFIGURATION_REPLACED);
-}
-
-static uint32_t count(uint32_t nodes) {
-	return (uint32_t)__builtin_popcount(nodes);
+	return node_set_with_tag(members, CONFIGURATION_SPARE) | node_set_with_tag(members, CONFIGURATION_REPLACED);
 }
 
 /* ---- The checks -------------------------------------------------------------------------------------------------- */
@@ -60,40 +36,67 @@ static void check_calm_swap(struct sim *sim, uint32_t replaced, uint32_t promote
 		verdict_fail(VERDICT_SAFETY, "P20 unreachable-spare-promoted", "no majority reaches n%d",
 			     __builtin_ctz(promoted));
 	fault->swaps_due -= fault->swaps_due > 0;
+	checker_swap_back_replaced(sim, node_set_first(replaced));
+}
+
+static uint32_t count_swaps_due(const struct dead_voters *fault, uint32_t voters, uint32_t spares) {
+	uint32_t dead = node_set_count(fault->lost & voters), ready = node_set_count(spares & ~fault->lost);
+
+	return dead < ready ? dead : ready;
+}
+
+/* A swap back can begin before the leader has noticed the latest fault, and then changes what that fault requires. */
+static void note_swap_back(struct sim *sim, const struct raft_configuration *members, uint32_t restored) {
+	struct dead_voters *fault = &sim->dead_voters;
+
+	sim->totals.voters_restored++;
+	sim->totals.voters_restored_in_groups += sim->plan.groups > 1;
+	if (!sim->plan.calm)
+		return;
+	fault->swaps_due = count_swaps_due(fault, node_set_with_roles(members, RAFT_ROLE_VOTER), find_spares(members));
+	checker_swap_back_restored(sim, restored, node_set_with_roles(members, RAFT_ROLE_VOTER_OUTGOING));
 }
 
 void dead_voters_check_commit(struct sim *sim, const struct raft_configuration *members, raft_index index) {
 	const struct raft_configuration *before = &sim->checker_raft.members;
-	uint32_t old = find_roles(members, RAFT_ROLE_VOTER_OUTGOING), voters = find_roles(members, RAFT_ROLE_VOTER);
-	uint32_t replaced = old & find_tag(members, CONFIGURATION_REPLACED), promoted = voters & ~old;
+	uint32_t old = node_set_with_roles(members, RAFT_ROLE_VOTER_OUTGOING),
+		 voters = node_set_with_roles(members, RAFT_ROLE_VOTER);
+	uint32_t replaced = old & node_set_with_tag(members, CONFIGURATION_REPLACED), promoted = voters & ~old;
 
 	if (!sim->plan.spare_after)
 		return;
-	if (!sim->plan.change_every && count(voters) != plan_founders(&sim->plan))
+	if (!sim->plan.change_every && node_set_count(voters) != plan_founders(&sim->plan))
 		verdict_fail(VERDICT_SAFETY, "P20 voter-count", "configuration %" PRIu64 " has %u voters", index,
-			     count(voters));
-	if (!sim->plan.change_every && (find_roles(before, UINT8_MAX) & ~find_roles(members, UINT8_MAX)))
+			     node_set_count(voters));
+	if (!sim->plan.change_every &&
+	    (node_set_with_roles(before, UINT8_MAX) & ~node_set_with_roles(members, UINT8_MAX)))
 		verdict_fail(VERDICT_SAFETY, "P20 member-removed", "configuration %" PRIu64 " lacks a member", index);
+	if (promoted && (old & node_set_with_tag(members, CONFIGURATION_SPARE)))
+		note_swap_back(sim, members, node_set_first(promoted));
 	if (!replaced)
 		return;
-	if (count(replaced) != 1 || count(promoted) != 1 || (old & ~voters) != replaced ||
+	if (node_set_count(replaced) != 1 || node_set_count(promoted) != 1 || (old & ~voters) != replaced ||
 	    !(promoted & find_spares(before)))
 		verdict_fail(VERDICT_SAFETY, "P20 not-a-swap",
 			     "configuration %" PRIu64 " does not exchange one voter and one spare", index);
+	sim->dead_voters.replaced = node_set_first(replaced);
+	sim->dead_voters.substitute = node_set_first(promoted);
 	sim->totals.voters_replaced++;
 	sim->totals.voters_replaced_in_groups += sim->plan.groups > 1;
-	sim->totals.replaced_voters_promoted += (promoted & find_tag(before, CONFIGURATION_REPLACED)) != 0;
+	sim->totals.replaced_voters_promoted += (promoted & node_set_with_tag(before, CONFIGURATION_REPLACED)) != 0;
 	if (sim->plan.calm)
 		check_calm_swap(sim, replaced, promoted);
 }
 
 static void check_completion(struct sim *sim, void *item) {
+	const struct raft_configuration *members = &sim->checker_raft.members;
 	const struct dead_voters *fault = &sim->dead_voters;
 
 	(void)item;
 	if (sim->healed)
 		return;
-	if (fault->swaps_due > 0 || raft_configuration_is_joint(&sim->checker_raft.members))
+	if (fault->swaps_due > 0 || (node_set_with_roles(members, RAFT_ROLE_VOTER_OUTGOING) &
+				     node_set_with_tag(members, CONFIGURATION_REPLACED)))
 		verdict_fail(VERDICT_LIVENESS, "P20 dead-voter-stays",
 			     "a voter has been unreachable for %.1f s, although a spare is ready",
 			     (double)(sim->now - fault->began) / SECOND);
@@ -102,18 +105,11 @@ static void check_completion(struct sim *sim, void *item) {
 
 /* ---- The faults -------------------------------------------------------------------------------------------------- */
 
-/* Returns one of the nodes, or 0 if there is none. */
-static uint32_t draw_node(struct sim *sim, uint32_t nodes) {
-	for (uint64_t n = nodes ? prng_range(&sim->dead_voters.prng, 0, count(nodes) - 1) : 0; n > 0; n--)
-		nodes &= nodes - 1;
-	return nodes ? (uint32_t)__builtin_ctz(nodes) : 0;
-}
-
 /* Drops the frames from each node of `from` to each other node of `to`. */
 static void cut(struct sim *sim, uint32_t from, uint32_t to) {
 	for (uint32_t a = 1; a <= sim->plan.nodes; a++)
 		for (uint32_t b = 1; b <= sim->plan.nodes; b++)
-			if (a != b && (from & bit(a)) && (to & bit(b)))
+			if (a != b && (from & node_set_of(a)) && (to & node_set_of(b)))
 				network_cut(sim, a, b, sim->dead_voters.until);
 }
 
@@ -122,19 +118,33 @@ static void separate(struct sim *sim, uint32_t these, uint32_t those) {
 	cut(sim, those, these);
 }
 
+/* In runs that must settle, most faults strike the latest replaced voter again, or else its substitute. */
+static uint32_t draw_victim(struct sim *sim, uint32_t voters) {
+	struct dead_voters *fault = &sim->dead_voters;
+
+	if (sim->plan.settles && prng_chance(&fault->prng, 700000)) {
+		if (voters & node_set_of(fault->replaced))
+			return fault->replaced;
+		if (voters & node_set_of(fault->substitute))
+			return fault->substitute;
+	}
+	return node_set_draw(&fault->prng, voters);
+}
+
 /* Returns the nodes that no majority reaches. */
 static uint32_t impair(struct sim *sim, uint32_t voters, uint32_t spares) {
-	uint32_t node = draw_node(sim, voters), other = draw_node(sim, voters & ~bit(node));
-	uint32_t kind = (uint32_t)prng_range(&sim->dead_voters.prng, 0, 5), lost = bit(node);
+	struct prng *prng = &sim->dead_voters.prng;
+	uint32_t node = draw_victim(sim, voters), other = node_set_draw(prng, voters & ~node_set_of(node));
+	uint32_t kind = (uint32_t)prng_range(prng, 0, 5), lost = node_set_of(node);
 
 	TRACE("dead voters: fault %u of n%u until %.6f", kind, node, (double)sim->dead_voters.until / SECOND);
 	switch (kind) {
-	case 0: separate(sim, bit(node), bit(other)); return 0;
+	case 0: separate(sim, node_set_of(node), node_set_of(other)); return 0;
 	case 1: cut(sim, lost, ~lost); return lost;
-	case 2: lost |= spares ? bit(draw_node(sim, spares)) : 0; break;
+	case 2: lost |= spares ? node_set_of(node_set_draw(prng, spares)) : 0; break;
 	case 3:
-		lost |= count(voters) >= 5 ? bit(other) : 0;
-		sim->totals.sites_lost += count(lost) == 2;
+		lost |= node_set_count(voters) >= 5 ? node_set_of(other) : 0;
+		sim->totals.sites_lost += node_set_count(lost) == 2;
 		break;
 	default:
 		if (sim_host(sim, node)->up)
@@ -145,29 +155,41 @@ static uint32_t impair(struct sim *sim, uint32_t voters, uint32_t spares) {
 	return lost;
 }
 
+/* The faults of a run that must settle can overlap, unless it is calm. */
+static sim_usec draw_next(struct sim *sim) {
+	struct dead_voters *fault = &sim->dead_voters;
+
+	if (!sim->plan.settles)
+		return fault->until + RECOVERY_US;
+	if (!sim->plan.calm && prng_chance(&fault->prng, 400000))
+		return sim->now + sim->plan.spare_after + prng_range(&fault->prng, SECOND, RECOVERY_US);
+	return fault->until + prng_range(&fault->prng, RECOVERY_US, 2 * RECOVERY_US);
+}
+
 static void strike(struct sim *sim, void *item) {
 	const struct raft_configuration *members = &sim->checker_raft.members;
-	uint32_t voters = find_roles(members, RAFT_ROLE_VOTER), spares = find_spares(members);
+	uint32_t voters = node_set_with_roles(members, RAFT_ROLE_VOTER), spares = find_spares(members);
 	struct dead_voters *fault = &sim->dead_voters;
 	sim_usec patience = sim->plan.spare_after * 10 / 9 + PATIENCE_US;
 	bool brief = prng_chance(&fault->prng, 300000);
 
 	if (sim->healed)
 		return;
-	if (count(voters) < 3 || !spares || nemesis_is_resting(sim) ||
-	    (sim->plan.calm && count(spares) < sim->plan.spares)) {
+	if (node_set_count(voters) < 3 || !spares || nemesis_is_resting(sim) ||
+	    (sim->plan.calm && (node_set_count(spares) < sim->plan.spares || raft_configuration_is_joint(members)))) {
 		queue_push(&sim->queue, sim->now + SECOND, strike, item);
 		return;
 	}
 	fault->began = sim->now;
 	fault->until = sim->now + (brief ? prng_range(&fault->prng, 100 * MS, patience / 2) : patience + MS);
-	fault->lost = impair(sim, voters, spares);
-	fault->swaps_due = count(fault->lost & voters) < count(spares & ~fault->lost) ? count(fault->lost & voters)
-										      : count(spares & ~fault->lost);
+	/* Losing a voter and a displaced one at once can block a swap back that has just begun, and all other swaps. */
+	fault->lost = impair(sim, voters, sim->plan.calm ? node_set_with_tag(members, CONFIGURATION_SPARE) : spares);
+	fault->swaps_due = count_swaps_due(fault, voters, spares);
+	checker_swap_back_lose(sim, fault->lost);
 	sim->totals.swaps_forbidden += sim->plan.calm && !brief && fault->swaps_due == 0;
 	if (sim->plan.calm && !brief && fault->swaps_due > 0)
 		queue_push(&sim->queue, sim->now + patience, check_completion, NULL);
-	queue_push(&sim->queue, fault->until + RECOVERY_US, strike, item);
+	queue_push(&sim->queue, draw_next(sim), strike, item);
 }
 
 void dead_voters_start(struct sim *sim) {

@@ -13,9 +13,10 @@ struct sim;
 
 struct dead_voters {
 	struct prng prng;
-	sim_usec began, until; /* of the latest fault */
-	uint32_t lost;         /* bit i: that fault keeps node i from every majority */
-	uint32_t swaps_due;    /* that it still requires */
+	sim_usec began, until;         /* of the latest fault */
+	uint32_t lost;                 /* bit i: that fault keeps node i from every majority */
+	uint32_t swaps_due;            /* that it still requires */
+	uint32_t replaced, substitute; /* the nodes of the latest swap; 0: none */
 };
 
 /* Does nothing unless the plan has spares that replace voters. */

@@ -18,6 +18,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_SLOW_LEADER_MAP(TOTALS_ADD)
 	TOTALS_NOWAIT_MAP(TOTALS_ADD)
 	TOTALS_SPARE_MAP(TOTALS_ADD)
+	TOTALS_SETTLING_MAP(TOTALS_ADD)
 	TOTALS_SITES_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
@@ -34,6 +35,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_slow_leaders += more->seeds_of_slow_leaders;
 	sum->seeds_of_nowait += more->seeds_of_nowait;
 	sum->seeds_of_spares += more->seeds_of_spares;
+	sum->seeds_of_settling += more->seeds_of_settling;
 	sum->seeds_of_sites += more->seeds_of_sites;
 	sum->virtual_us += more->virtual_us;
 }
@@ -89,6 +91,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of spares:\n");
 		TOTALS_SPARE_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_settling) {
+		printf("  of settling:\n");
+		TOTALS_SETTLING_MAP(TOTALS_PRINT)
+	}
 	if (totals->store_boots) {
 		printf("  on the store:\n");
 		TOTALS_STORE_MAP(TOTALS_PRINT)
@@ -100,6 +106,11 @@ const char *totals_find_zero(const struct totals *totals) {
 #define TOTALS_ZERO(name, text)                                                                                        \
 	if (totals->name == 0)                                                                                         \
 		return text;
+	if (totals->seeds_of_settling == totals->seeds) {
+		TOTALS_SPARE_MAP(TOTALS_ZERO)
+		TOTALS_SETTLING_MAP(TOTALS_ZERO)
+		return NULL;
+	}
 	if (totals->seeds_of_sites == totals->seeds) {
 		TOTALS_SITES_MAP(TOTALS_ZERO)
 		return NULL;

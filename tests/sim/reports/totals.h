@@ -244,9 +244,23 @@
 	X(voters_replaced, "voters replaced")                                                                          \
 	X(voters_replaced_in_groups, "of them with several groups")                                                    \
 	X(replaced_voters_promoted, "replaced voters that became voters again")                                        \
+	X(voters_restored, "swaps back")                                                                               \
+	X(voters_restored_in_groups, "of them with several groups")                                                    \
 	X(sites_lost, "pairs of voters cut off together")                                                              \
 	X(swaps_demanded, "faults that required a swap")                                                               \
 	X(swaps_forbidden, "faults that allowed no swap")
+
+#define TOTALS_SETTLING_MAP(X)                                                                                         \
+	X(roles_awaited, "runs that had to wait for the chosen roles")                                                 \
+	X(leaders_awaited, "runs that had to wait for the chosen leaders")                                             \
+	X(swap_backs_delayed, "swaps back with a check of a doubled delay")                                            \
+	X(substitutes_replaced, "substitutes replaced by another spare")                                               \
+	X(swaps_adopted, "operator changes that made a swap permanent")                                                \
+	X(swaps_outlasting_changes, "operator changes that left a swap to be undone")                                  \
+	X(handovers_bounded, "handovers by nodes that are slow only under load")                                       \
+	X(handovers_repeated, "of them after the first round")                                                         \
+	X(handovers_after_stalls, "of them with a disk that stalls")                                                   \
+	X(handovers_among_slow_nodes, "of them while every node has such a disk")
 
 #define TOTALS_SITES_MAP(X)                                                                                            \
 	X(site_links_silent, "links that drop all packets")                                                            \
@@ -302,13 +316,14 @@ struct totals {
 	TOTALS_SLOW_LEADER_MAP(TOTALS_FIELD)
 	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
 	TOTALS_SPARE_MAP(TOTALS_FIELD)
+	TOTALS_SETTLING_MAP(TOTALS_FIELD)
 	TOTALS_SITES_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
 	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites,
 		seeds_of_modes;
-	uint64_t seeds_of_slow_leaders, seeds_of_switchovers;
+	uint64_t seeds_of_slow_leaders, seeds_of_switchovers, seeds_of_settling;
 	uint64_t virtual_us;
 };
 
