@@ -37,6 +37,9 @@ static void note_failure(struct avoidance *avoidance, raft_usec now) {
 static void avoid_for(struct node *node, raft_usec period) {
 	struct avoidance *avoidance = &node->health.avoidance;
 
+	/* The successor must know before it takes over, or it would spread another group to this node. */
+	if (!avoidance_applies(node, node->id))
+		node->health.report_at = node->clocks.mono;
 	if (avoidance->until < node->clocks.mono + period)
 		avoidance->until = node->clocks.mono + period;
 }

@@ -3,6 +3,7 @@
 #include "tests/unit/node/harness/cluster.h"
 
 #include <stdio.h>
+#include <string.h>
 
 enum { SECOND = 1000 * CLUSTER_MS, STEP = 50 * CLUSTER_MS, MINUTE_S = 60, ALL = 1 << 1 | 1 << 2 | 1 << 3 };
 
@@ -142,6 +143,21 @@ static void test_avoidance__grows_if_groups_are_spread_to_a_slow_node(void **unu
 	}
 }
 
+static void test_avoidance__is_known_to_the_successor_before_it_spreads_the_groups(void **unused) {
+	uint32_t slow, other;
+
+	(void)unused;
+	begin(2, 1 << 1 | 1 << 2);
+	run_healthy(MINUTE_S);
+	slow = leader;
+	other = 3 - slow;
+	assert_int_equal(cluster_leader_of(&cluster, 2), other);
+	cluster_node(&cluster, other)->traces[0] = '\0';
+	await(false, slow, SLOW, 1U << slow);
+	assert_int_equal(leader, other);
+	assert_null(strstr(cluster_node(&cluster, other)->traces, "reason=spread"));
+}
+
 static void test_avoidance__begins_with_the_second_stall(void **unused) {
 	(void)unused;
 	begin(1, 1 << 1);
@@ -182,6 +198,7 @@ int main(void) {
 		cmocka_unit_test_teardown(test_avoidance__slows_the_handovers_if_every_leader_is_slow, end),
 		cmocka_unit_test_teardown(test_avoidance__does_not_keep_a_newly_slow_leader_for_long, end),
 		cmocka_unit_test_teardown(test_avoidance__grows_if_groups_are_spread_to_a_slow_node, end),
+		cmocka_unit_test_teardown(test_avoidance__is_known_to_the_successor_before_it_spreads_the_groups, end),
 		cmocka_unit_test_teardown(test_avoidance__begins_with_the_second_stall, end),
 		cmocka_unit_test_teardown(test_avoidance__two_stalling_preferred_nodes_leave_the_third_to_lead, end),
 		cmocka_unit_test_teardown(test_avoidance__keeps_a_stalling_leader_among_equals_until_its_disk_hangs,
