@@ -52,7 +52,7 @@ enum {
 	 * (in configurations), 4 grants with terms, rests, orders and heirs, 5 principals and rules, 6 rules that are asked
 	 * again when a waiter's turn comes, 7 slots that move, 8 groups on some of the voters (in configurations). A state has
 	 * one of these versions, raised by a Version command only; it stands in every checkpoint header. */
-	STATE_MACHINE_VERSION_MAX = 13,
+	STATE_MACHINE_VERSION_MAX = 14,
 	STATE_MACHINE_VERSION_VERDICT = 2,
 	STATE_MACHINE_VERSION_REPLACEMENT = 3,
 	STATE_MACHINE_VERSION_TERMS = 4,
@@ -71,6 +71,7 @@ enum {
 	STATE_MACHINE_VERSION_UPDATES = 11, /* a holder can change its value, and a lease its TTL */
 	STATE_MACHINE_VERSION_LEASE_MODES = 12, /* a lease can be shared, or hold permits of a semaphore */
 	STATE_MACHINE_VERSION_SWITCHOVER = 13,
+	STATE_MACHINE_VERSION_RULE_TIMER = 14, /* a rule's max-hold also applies to an Acquire that is granted at once */
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */

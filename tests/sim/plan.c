@@ -423,7 +423,7 @@ static void plan_draw_settling(struct plan *plan, uint64_t seed, struct prng *pr
 		plan->move_every = plan->added = 0;
 	}
 	plan->settles = true;
-	plan->old_copy_every = plan->rules_every = 0;
+	plan->old_copy_every = 0;
 	memset(plan->old_boots, 0, sizeof(plan->old_boots));
 }
 

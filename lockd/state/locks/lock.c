@@ -244,6 +244,8 @@ static void lock_acquire_for(struct state *state, struct session *session, uint6
 
 	if (status == LOCKD_OK) {
 		grant = lock_grant_to(state, lock, session, sequence, &terms, value_new(text_of(acquire->value)));
+		if (state->version >= STATE_MACHINE_VERSION_RULE_TIMER)
+			timer_update(state, &grant->row);
 	} else {
 		claim = claim_of_parts(NULL, 0);
 		claim->terms = terms;

@@ -269,6 +269,30 @@ static void test_timers__max_hold_starts_with_the_last_name(void **unused) {
 	two_groups_end();
 }
 
+static void acquire_plainly_under_a_rule(uint32_t version) {
+	Client__Acquire plain = CLIENT__ACQUIRE__INIT;
+
+	begin(version, LONG_MS);
+	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ALL, .hold_ms = 3000}), LOCKD_OK);
+	plain.name = cluster_bytes(name);
+	assert_int_equal(send_in_session(&holder, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ACQUIRE,
+								     .acquire = &plain}),
+			 LOCKD_OK);
+}
+
+static void test_timers__max_hold_of_a_rule_limits_a_plain_acquire(void **unused) {
+	(void)unused;
+	acquire_plainly_under_a_rule(0);
+	expect_end(MAX_HOLD, cluster.now + 3 * SECOND, 30 * CLUSTER_MS);
+	two_groups_end();
+
+	/* The logs of earlier versions must replay as they did. */
+	acquire_plainly_under_a_rule(STATE_MACHINE_VERSION_RULE_TIMER - 1);
+	cluster_advance(&cluster, 6 * SECOND);
+	assert_true(is_running(MAX_HOLD));
+	two_groups_end();
+}
+
 static void test_timers__max_hold_of_a_rule_starts_with_the_last_stage(void **unused) {
 	Command__Use use = COMMAND__USE__INIT;
 
@@ -341,6 +365,7 @@ int main(void) {
 		cmocka_unit_test(test_timers__continue_after_a_move),
 		cmocka_unit_test(test_timers__count_the_downtime_of_all_processes),
 		cmocka_unit_test(test_timers__lose_ten_seconds_at_most_when_all_machines_reboot),
+		cmocka_unit_test(test_timers__max_hold_of_a_rule_limits_a_plain_acquire),
 		cmocka_unit_test(test_timers__run_before_the_upgrade),
 		cmocka_unit_test(test_timers__survive_the_upgrade),
 		cmocka_unit_test(test_timers__end_with_their_grant),
