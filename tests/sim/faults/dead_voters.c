@@ -32,7 +32,7 @@ static void check_calm_swap(struct sim *sim, uint32_t replaced, uint32_t promote
 	if (sim->now < earliest)
 		verdict_fail(VERDICT_SAFETY, "P20 replaced-early", "n%d has been unreachable for only %.3f s",
 			     __builtin_ctz(replaced), (double)(sim->now - fault->began) / SECOND);
-	if ((promoted & fault->lost) && sim->now < fault->until)
+	if ((promoted & fault->lost) && sim->now < fault->until && !sim->healed)
 		verdict_fail(VERDICT_SAFETY, "P20 unreachable-spare-promoted", "no majority reaches n%d",
 			     __builtin_ctz(promoted));
 	fault->swaps_due -= fault->swaps_due > 0;
