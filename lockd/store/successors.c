@@ -18,17 +18,19 @@ enum {
 
 _Static_assert(LIMIT_DIAL_ADDRESS_BYTES_MAX == 127 && CLUSTER_DIGITS == 32, "the field widths in read_entry()");
 
-/* Returns false if the entry is incomplete. It then has at most an address. */
-static bool read_entry(FILE *file, struct successor *ret) {
+/* Advances *text past the entry. Returns false if the entry is incomplete. It then has at most an address. */
+static bool read_entry(const char **text, struct successor *ret) {
 	char cluster[CLUSTER_DIGITS + 1], round[10];
+	int used = 0;
 
 	*ret = (struct successor){0};
-	if (fscanf(file, "%127s %32[0-9a-f] %9[0-9]", ret->address, cluster, round) != 3 ||
+	if (sscanf(*text, "%127s %32[0-9a-f] %9[0-9]%n", ret->address, cluster, round, &used) != 3 ||
 	    strlen(cluster) != CLUSTER_DIGITS)
 		return false;
 	for (size_t i = 0; i < LIMIT_UUID_BYTES; i++)
 		ret->cluster.bytes[i] = (uint8_t)strtoul((char[]){cluster[2 * i], cluster[2 * i + 1], '\0'}, NULL, 16);
 	ret->round = (uint32_t)strtoul(round, NULL, 10);
+	*text += used;
 	return true;
 }
 
@@ -42,12 +44,16 @@ static size_t format_entry(const struct successor *successor, char separator, ch
 				successor->round);
 }
 
-static FILE *open_file(const char *path, const char *name) {
+/* The text is empty if the file cannot be read. */
+static void read_file(const char *path, const char *name, char *ret, size_t bytes) {
 	char *file_path = folder_path(&(struct folder){.path = (char *)path}, name);
-	FILE *file = file_path ? fopen(file_path, "re") : NULL;
+	int fd = file_path ? open(file_path, O_RDONLY | O_CLOEXEC) : -1;
+	ssize_t n = fd < 0 ? 0 : read(fd, ret, bytes - 1);
 
+	if (fd >= 0)
+		(void)close(fd);
 	free(file_path);
-	return file;
+	ret[n > 0 ? n : 0] = '\0';
 }
 
 static int write_file(const char *path, const char *name, const char *text, struct store_error *error) {
@@ -62,24 +68,21 @@ static int write_file(const char *path, const char *name, const char *text, stru
 }
 
 void successors_read(const char *path, struct successors *ret) {
-	FILE *file = open_file(path, FOLDER_SUCCESSORS);
+	char text[SUCCESSORS_MAX * ENTRY_BYTES_MAX];
+	const char *rest = text;
 
+	read_file(path, FOLDER_SUCCESSORS, text, sizeof text);
 	ret->n = 0;
-	if (!file)
-		return;
-	while (ret->n < SUCCESSORS_MAX && read_entry(file, &ret->all[ret->n]))
+	while (ret->n < SUCCESSORS_MAX && read_entry(&rest, &ret->all[ret->n]))
 		ret->n++;
-	(void)fclose(file);
 }
 
 void successors_read_marker(const char *path, struct successor *ret) {
-	FILE *file = open_file(path, FOLDER_SUPERSEDED);
+	char text[ENTRY_BYTES_MAX];
+	const char *rest = text;
 
-	*ret = (struct successor){0};
-	if (!file)
-		return;
-	(void)read_entry(file, ret); /* The marker of an earlier release has only the address. */
-	(void)fclose(file);
+	read_file(path, FOLDER_SUPERSEDED, text, sizeof text);
+	(void)read_entry(&rest, ret); /* The marker of an earlier release has only the address. */
 }
 
 int successors_write_marker(const char *path, const struct successor *successor, struct store_error *error) {
