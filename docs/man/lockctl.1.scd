@@ -553,7 +553,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 	service, stop it: it then transfers all its leaderships.
 
 Subcommands that change membership or leadership wait for the change to complete, even if the leader fails meanwhile.
-They are safe to repeat: a change that is already in effect is not applied again.
+They are safe to repeat: a change that is already in effect is not applied again. After a timeout, the leader may still
+complete a change, but it stops waiting for a future voter that has not responded.
 
 Status 75 means that the set of voters is unchanged and that a retry may succeed. Possible causes are another change in
 progress, a node that has not connected, or a node that did not catch up and so remains a learner. After a timeout

@@ -297,7 +297,7 @@ of the *peer* lines, and print each answer. A drill does not ask, and neither do
 member has. A recovery does not ask if you specify its peer address, and neither its addresses nor any *peer* line
 are those of a member. The time limit is 3 seconds, or twice *election-ms-max* if that is longer.
 
-The command changes nothing and exits with status 69 in two cases, which a dry run also reports:
+The command changes nothing and exits with status 69 in two cases, which a dry run reports with status 64:
 
 - The leader of any Raft group answers, directly or through another member. It must belong to the old cluster or to one
   that the old cluster had replaced. A node of any other cluster is only reported, because it will not stop.
@@ -309,8 +309,10 @@ The command changes nothing and exits with status 69 in two cases, which a dry r
 
 *A missing answer does not prove that the old cluster has stopped.* It may be running beyond a failed link, or a
 firewall may block its client ports. Members that joined after the backup or copy was made are asked only if they have
-a *peer* line. Likewise, a leader needs up to *check-quorum-ms* to notice the loss of its
-quorum. If the old cluster's timeouts are longer than the command's, repeat a refused command after that time.
+a *peer* line.
+
+A leader needs up to *check-quorum-ms* to notice the loss of its quorum. If the old cluster's timeouts are longer than
+the command's, repeat a refused command after that time.
 
 ## Undoing a replacement
 
