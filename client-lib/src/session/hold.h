@@ -71,6 +71,9 @@ bool lockd__hold_is_valid_request(const struct lockd_with *with);
 
 /* All further functions require the client's mutex. */
 
+/* Creates a hold that is not granted yet, with copies of the texts. Returns NULL if out of memory. */
+struct lockd_hold *lockd__hold_new(struct lockd_session *session, const char *const *names, size_t n,
+				   const char *value);
 /* Call when the hold's request has succeeded. Stores the tokens and adds the hold to its session. */
 void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *request, const Client__Reply *reply);
 /* The reply to a retried request lacks the token of a lock that was revoked in the meantime. */
@@ -91,12 +94,18 @@ void lockd__hold_give_up(struct lockd_hold *first);
 
 /* Returns the hold of the request with this sequence, or NULL. */
 struct lockd_hold *lockd__hold_of(struct lockd_session *session, uint64_t sequence);
+/* Returns the hold with the lowest sequence that is at least `sequence`, or NULL. */
+struct lockd_hold *lockd__hold_at_or_after(struct lockd_session *session, uint64_t sequence);
+/* Returns the number of the hold's locks that lockd_release() has not released. */
+size_t lockd__hold_count_unreleased(const struct lockd_hold *hold);
 /* Returns the program's hold that has this lock and fencing token, or NULL. */
 struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token);
 /* Call before submitting the request of lockd_release(), whose lock may belong to a hold. */
 void lockd__hold_release_by_name(struct lockd__request *release);
 
-/* Records a recall or revocation. Returns false if no hold has this sequence. */
+/* Records a recall or revocation. This frees an idle cached hold. */
+void lockd__hold_record_recall(struct lockd_hold *hold, enum lockd_recall recall);
+/* The same for the hold with this sequence. Returns false if there is none. */
 bool lockd__hold_notify(struct lockd_session *session, uint64_t sequence, enum lockd_recall kind);
 /* Returns 0, LOCKD_WANTED or LOCKD_TAKEN, for all stages together. */
 int lockd__hold_get_recall(const struct lockd_hold *hold);
