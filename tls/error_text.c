@@ -2,13 +2,12 @@
 #include "error_text.h"
 
 #include "certificate.h"
-#include "tls.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 
-void error_text_of_certificate(int error, X509 *certificate, char *text, size_t max) {
+enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *text, size_t max) {
 	char date[32];
 
 	switch (error) {
@@ -30,38 +29,48 @@ void error_text_of_certificate(int error, X509 *certificate, char *text, size_t 
 	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
 	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-	case X509_V_ERR_CERT_SIGNATURE_FAILURE: snprintf(text, max, TLS_REASON_UNTRUSTED); break;
+	case X509_V_ERR_CERT_SIGNATURE_FAILURE: snprintf(text, max, TLS_REASON_UNTRUSTED); return TLS_FAILURE_UNTRUSTED;
 	default:
 		snprintf(text, max, "the peer's certificate failed verification: %s",
 			 X509_verify_cert_error_string(error));
 	}
+	return TLS_FAILURE_OTHER;
 }
 
-/* Describes the alert that the peer sent before it closed the connection. */
-static const char *reason_of_alert(int alert) {
+/* If the peer's alert rejects this end's certificate, returns the words that follow TLS_REASON_REJECTED; else NULL. */
+static const char *describe_rejection(int alert) {
 	switch (alert) {
-	case SSL_AD_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";
-	case SSL_AD_CERTIFICATE_EXPIRED: return TLS_REASON_REJECTED ", which has expired";
-	case SSL_AD_CERTIFICATE_REVOKED: return TLS_REASON_REJECTED ", which has been revoked";
-	case SSL_AD_UNSUPPORTED_CERTIFICATE: return TLS_REASON_REJECTED ", which has the wrong extended key usage";
+	case SSL_AD_CERTIFICATE_EXPIRED: return ", which has expired";
+	case SSL_AD_CERTIFICATE_REVOKED: return ", which has been revoked";
+	case SSL_AD_UNSUPPORTED_CERTIFICATE: return ", which has the wrong extended key usage";
 	case SSL_AD_UNKNOWN_CA:
-	case SSL_AD_DECRYPT_ERROR: return TLS_REASON_REJECTED " because it does not trust the issuing CA";
+	case SSL_AD_DECRYPT_ERROR: return " because it does not trust the issuing CA";
 	case SSL_AD_BAD_CERTIFICATE:
-	case SSL_AD_CERTIFICATE_UNKNOWN: return TLS_REASON_REJECTED;
-	case SSL_AD_PROTOCOL_VERSION: return "the peer does not support TLS 1.3";
+	case SSL_AD_CERTIFICATE_UNKNOWN: return "";
 	default: return NULL;
 	}
 }
 
-void error_text_of_error(unsigned long code, char *text, size_t max) {
-	int reason = ERR_GET_REASON(code);
-	const char *words = ERR_GET_LIB(code) == ERR_LIB_SSL ? reason_of_alert(reason - SSL_AD_REASON_OFFSET) : NULL;
+static const char *describe_ssl_reason(int reason) {
+	switch (reason) {
+	case SSL_AD_REASON_OFFSET + SSL_AD_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";
+	case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE: return "the peer sent no certificate";
+	case SSL_AD_REASON_OFFSET + SSL_AD_PROTOCOL_VERSION:
+	case SSL_R_UNSUPPORTED_PROTOCOL: return "the peer does not support TLS 1.3";
+	default: return NULL;
+	}
+}
 
-	if (ERR_GET_LIB(code) == ERR_LIB_SSL && reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
-		words = "the peer sent no certificate";
-	if (ERR_GET_LIB(code) == ERR_LIB_SSL && reason == SSL_R_UNSUPPORTED_PROTOCOL)
-		words = "the peer does not support TLS 1.3";
+enum tls_failure error_text_of_error(unsigned long code, char *text, size_t max) {
+	int reason = ERR_GET_LIB(code) == ERR_LIB_SSL ? ERR_GET_REASON(code) : 0;
+	const char *rejection = describe_rejection(reason - SSL_AD_REASON_OFFSET), *words = describe_ssl_reason(reason);
+
+	if (rejection) {
+		snprintf(text, max, TLS_REASON_REJECTED "%s", rejection);
+		return TLS_FAILURE_REJECTED;
+	}
 	if (!words)
 		words = ERR_reason_error_string(code);
 	snprintf(text, max, "%s", words ? words : "unknown OpenSSL error");
+	return TLS_FAILURE_OTHER;
 }

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes why a TLS connection was refused or failed. Each text completes the sentence "refused because ...". Call
- * these functions only inside the exit guard (exit_guard.h). */
+/* Describes why a TLS connection was refused or failed. Each text completes the sentence "refused because ...". The
+ * functions return the kind of the failure. Call them only inside the exit guard (exit_guard.h). */
 #ifndef TLS_ERROR_TEXT_H
 #define TLS_ERROR_TEXT_H
+
+#include "tls.h"
 
 #include <openssl/x509_vfy.h>
 #include <stddef.h>
 
 /* Describes why this end rejects the peer's certificate. `error` is an X509_V_ERR_ value. */
-void error_text_of_certificate(int error, X509 *certificate, char *text, size_t max);
+enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *text, size_t max);
 /* Describes an entry of OpenSSL's error queue, which reports an alert from the peer or a malformed message. */
-void error_text_of_error(unsigned long code, char *text, size_t max);
+enum tls_failure error_text_of_error(unsigned long code, char *text, size_t max);
 
 #endif

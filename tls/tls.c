@@ -42,6 +42,7 @@ struct tls {
 	int64_t peer_end;
 	uint64_t peer_issuer;
 	char reason[TLS_REASON_BYTES_MAX];
+	enum tls_failure failure;
 };
 
 bool tls_is_hello(const uint8_t *bytes) {
@@ -190,8 +191,8 @@ static int accept_chain(struct tls *tls, const X509_STORE_CTX *verification) {
 	else if (SSL_SESSION_set1_ticket_appdata(SSL_get_session(tls->ssl), &chain, trust_chain_bytes(&chain)) != 1)
 		error = X509_V_ERR_OUT_OF_MEM;
 	if (error)
-		error_text_of_certificate(error, X509_STORE_CTX_get0_cert(verification), tls->reason,
-					  sizeof tls->reason);
+		tls->failure = error_text_of_certificate(error, X509_STORE_CTX_get0_cert(verification), tls->reason,
+							 sizeof tls->reason);
 	return error;
 }
 
@@ -213,8 +214,8 @@ int verify_certificate(int ok, X509_STORE_CTX *chain) {
 	int error = X509_STORE_CTX_get_error(chain);
 
 	if (!ok) {
-		error_text_of_certificate(error, X509_STORE_CTX_get_current_cert(chain), tls->reason,
-					  sizeof tls->reason);
+		tls->failure = error_text_of_certificate(error, X509_STORE_CTX_get_current_cert(chain), tls->reason,
+							 sizeof tls->reason);
 		return 0;
 	}
 	if (X509_STORE_CTX_get_error_depth(chain) > 0)
@@ -356,7 +357,7 @@ static int explain(struct tls *tls, int result) {
 	if (error == SSL_ERROR_ZERO_RETURN)
 		snprintf(tls->reason, sizeof tls->reason, "the peer closed the connection");
 	else if (error == SSL_ERROR_SSL)
-		error_text_of_error(ERR_peek_error(), tls->reason, sizeof tls->reason);
+		tls->failure = error_text_of_error(ERR_peek_error(), tls->reason, sizeof tls->reason);
 	else
 		snprintf(tls->reason, sizeof tls->reason,
 			 "TLS cannot buffer more data: out of memory, or the peer has stopped reading");
@@ -513,4 +514,8 @@ bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by) {
 
 const char *tls_reason(const struct tls *tls) {
 	return tls->reason;
+}
+
+enum tls_failure tls_get_failure(const struct tls *tls) {
+	return tls->failure;
 }

@@ -36,6 +36,13 @@ enum {
 /* tls_reason() if this end does not trust the issuer of the other end's certificate. */
 #define TLS_REASON_UNTRUSTED "the peer's certificate was not signed by a trusted CA"
 
+/* The causes of a connection's end that callers tell apart. The TLS plug-in passes these values to the library. */
+enum tls_failure {
+	TLS_FAILURE_OTHER = 0,
+	TLS_FAILURE_REJECTED = 1,  /* TLS_REASON_REJECTED */
+	TLS_FAILURE_UNTRUSTED = 2, /* TLS_REASON_UNTRUSTED */
+};
+
 /* Grows with realloc(). The owner frees `bytes`. */
 struct tls_buffer {
 	uint8_t *bytes;
@@ -171,5 +178,6 @@ bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by);
 
 /* Returns why the connection has ended, as text that can follow "refused because" or "closed:". Empty until it ends. */
 const char *tls_reason(const struct tls *tls);
+enum tls_failure tls_get_failure(const struct tls *tls);
 
 #endif

@@ -64,6 +64,10 @@ static const char *reason(const void *tls) {
 	return tls_reason(tls);
 }
 
+static enum tls_failure get_failure(const void *tls) {
+	return tls_get_failure(tls);
+}
+
 /* The library reconnects after either reason. A node warns about a certificate for as long as a connection uses it. */
 static const char *find_distrust(const void *tls, const void *identity) {
 	if (tls_is_renewed(tls, identity))
@@ -87,4 +91,5 @@ __attribute__((visibility("default"))) const struct lockd__plugin lockd_tls_plug
 	.reason = reason,
 	.new_identity_with_crl = new_identity_with_crl,
 	.find_distrust = find_distrust,
+	.get_failure = get_failure,
 };

@@ -4,7 +4,6 @@
 #include "client-lib/src/session/drain.h"
 
 #include "api/frame.h"
-#include "tls/tls.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -363,7 +362,7 @@ static bool is_rejected(const struct lockd_client *client) {
 			continue;
 		if (e->greeted || (e->connection && !e->error[0]))
 			return false;
-		rejected = rejected || strstr(e->error, TLS_REASON_REJECTED);
+		rejected = rejected || e->failure == LOCKD__FAILURE_REJECTED;
 	}
 	return rejected;
 }

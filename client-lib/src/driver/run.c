@@ -11,8 +11,6 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/threads.h"
 
-#include "tls/tls.h"
-
 #include <string.h>
 
 enum {
@@ -170,8 +168,7 @@ static bool is_temporary(const struct run *run, enum lockd_status status) {
 /* One node with the wrong TLS settings must not end a campaign while the others are down. */
 static bool all_nodes_need_other_tls_files(const struct lockd_client *client) {
 	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
-		if (e->used &&
-		    (e->greeted || !(strstr(e->error, TLS_REASON_UNTRUSTED) || strstr(e->error, "requires TLS"))))
+		if (e->used && (e->greeted || e->failure != LOCKD__FAILURE_TLS_SETTINGS))
 			return false;
 	return true;
 }

@@ -111,6 +111,17 @@ void lockd__sockets_write(struct lockd_client *client) {
 
 /* ---- Reading ---------------------------------------------------------------------------------------------------- */
 
+static void fail_tls(struct lockd__socket *sock) {
+	enum tls_failure cause = lockd__plugin_get_failure(sock->plugin, sock->tls);
+	enum lockd__failure failure = cause == TLS_FAILURE_REJECTED    ? LOCKD__FAILURE_REJECTED
+				      : cause == TLS_FAILURE_UNTRUSTED ? LOCKD__FAILURE_TLS_SETTINGS
+								       : LOCKD__FAILURE_OTHER;
+	char reason[LOCKD__ERROR_BYTES_MAX];
+
+	(void)snprintf(reason, sizeof reason, "TLS failed: %s", sock->plugin->reason(sock->tls));
+	lockd__connection_fail_as(sock->connection, failure, reason);
+}
+
 static void receive_tls(struct lockd__socket *sock, const uint8_t *bytes, size_t n) {
 	struct lockd__connection *connection = sock->connection;
 	int r = sock->plugin->receive(sock->tls, bytes, n, &sock->decrypted);
@@ -120,7 +131,7 @@ static void receive_tls(struct lockd__socket *sock, const uint8_t *bytes, size_t
 	lockd__connection_received(connection, sock->decrypted.bytes, sock->decrypted.n);
 	sock->decrypted.n = 0;
 	if (r < 0)
-		fail(sock, "TLS failed", sock->plugin->reason(sock->tls));
+		fail_tls(sock);
 	else if (sock->plugin->owed_bytes(sock->tls) > 0)
 		write_output(sock);
 }

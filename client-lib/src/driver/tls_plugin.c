@@ -12,6 +12,18 @@
 #define LOCKD__PLUGIN_FOLDER "/usr/local/lib"
 #endif
 
+enum tls_failure lockd__plugin_get_failure(const struct lockd__plugin *plugin, const void *tls) {
+	/* The plug-ins of 0.4.0 and earlier report only a text. */
+	static const char rejected[] = "the peer rejected our certificate";
+	static const char untrusted[] = "the peer's certificate was not signed by a trusted CA";
+
+	if (plugin->size > offsetof(struct lockd__plugin, get_failure))
+		return plugin->get_failure(tls);
+	if (strncmp(plugin->reason(tls), rejected, strlen(rejected)) == 0)
+		return TLS_FAILURE_REJECTED;
+	return strcmp(plugin->reason(tls), untrusted) == 0 ? TLS_FAILURE_UNTRUSTED : TLS_FAILURE_OTHER;
+}
+
 /* A sanitizer intercepts dlopen(), which then ignores the run path of liblockd.so. */
 static void *open_beside_library(int flags) {
 	static const char library[] = "/liblockd.so";

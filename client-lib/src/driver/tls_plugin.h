@@ -7,6 +7,8 @@
 #ifndef CLIENT_LIB_DRIVER_TLS_PLUGIN_H
 #define CLIENT_LIB_DRIVER_TLS_PLUGIN_H
 
+#include "tls/tls.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -43,11 +45,16 @@ struct lockd__plugin {
 	void *(*new_identity_with_crl)(const char *ca, const char *certificate, const char *key, const char *crl,
 				       char *why);
 	const char *(*find_distrust)(const void *tls, const void *identity);
+
+	/* Call it through lockd__plugin_get_failure(). */
+	enum tls_failure (*get_failure)(const void *tls);
 };
 
 static inline bool lockd__plugin_has_crl(const struct lockd__plugin *plugin) {
 	return plugin->size > offsetof(struct lockd__plugin, find_distrust);
 }
+
+enum tls_failure lockd__plugin_get_failure(const struct lockd__plugin *plugin, const void *tls);
 
 /* Loads the plug-in, which is never unloaded. On failure, returns NULL and writes the reason to `why`
  * (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */

@@ -161,6 +161,10 @@ const char *lockd__connection_silence(const struct lockd__connection *connection
 }
 
 void lockd__connection_fail(struct lockd__connection *connection, const char *reason) {
+	lockd__connection_fail_as(connection, LOCKD__FAILURE_OTHER, reason);
+}
+
+void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd__failure failure, const char *reason) {
 	struct lockd_client *client = connection->client;
 	struct lockd__endpoint *endpoint = connection->endpoint;
 
@@ -171,7 +175,7 @@ void lockd__connection_fail(struct lockd__connection *connection, const char *re
 	TAILQ_REMOVE(&client->connections, connection, link);
 	lockd__driver_disconnect(connection);
 
-	lockd__endpoint_failed(client, endpoint, reason);
+	lockd__endpoint_failed(client, endpoint, failure, reason);
 	lockd__client_requeue(client, NULL, connection);
 	lockd__leader_gone(client, connection, endpoint->node);
 	lockd__client_kick(client);

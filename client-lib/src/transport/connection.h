@@ -21,6 +21,14 @@ struct lockd__buffer {
 /* In this order. A driver may skip any phase but the last. */
 enum lockd__phase { LOCKD__CREATED, LOCKD__RESOLVING, LOCKD__CONNECTING, LOCKD__HANDSHAKING, LOCKD__CONNECTED };
 
+/* The causes of a connection's failure that the library tells apart. */
+enum lockd__failure {
+	LOCKD__FAILURE_OTHER,
+	LOCKD__FAILURE_OTHER_CLUSTER, /* the node has another cluster ID */
+	LOCKD__FAILURE_REJECTED,      /* the node has rejected the client's certificate in the TLS handshake */
+	LOCKD__FAILURE_TLS_SETTINGS,  /* the client does not trust the node's CA, or does not meet its TLS requirement */
+};
+
 struct lockd__connection {
 	TAILQ_ENTRY(lockd__connection) link; /* client->connections, until it is dead */
 	struct lockd_client *client;
@@ -63,6 +71,8 @@ const char *lockd__connection_silence(const struct lockd__connection *connection
 
 /* Ends it, with a reason for people. Its endpoint has no connection any more. Mutex held; nothing happens if dead. */
 void lockd__connection_fail(struct lockd__connection *connection, const char *reason);
+/* The same, for a cause other than LOCKD__FAILURE_OTHER. */
+void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd__failure failure, const char *reason);
 
 void lockd__connection_free(struct lockd__connection *connection);
 

@@ -245,6 +245,11 @@ static bool is_awaited(struct lockd_client *client, const struct lockd__connecti
 	return false;
 }
 
+static void clear_error(struct lockd__endpoint *endpoint) {
+	endpoint->error[0] = '\0';
+	endpoint->failure = LOCKD__FAILURE_OTHER;
+}
+
 /* Ends the connection of a resting one as soon as nothing is outstanding there. false: something is. */
 static bool let_go(struct lockd_client *client, struct lockd__endpoint *endpoint) {
 	if (endpoint->connection && is_awaited(client, endpoint->connection))
@@ -252,7 +257,7 @@ static bool let_go(struct lockd_client *client, struct lockd__endpoint *endpoint
 	if (endpoint->connection)
 		lockd__connection_fail(endpoint->connection, "the node has left the cluster");
 	endpoint->failures = 0;
-	endpoint->error[0] = '\0'; /* nothing is wrong with it */
+	clear_error(endpoint); /* nothing is wrong with it */
 	endpoint->used = !endpoint->learned;
 	return true;
 }
@@ -307,7 +312,7 @@ static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, 
 	endpoint->refused = false;
 	endpoint->connection = lockd__connection_dial(client, endpoint, now_us + GREET_US);
 	if (!endpoint->connection)
-		lockd__endpoint_failed(client, endpoint, "cannot connect: out of memory");
+		lockd__endpoint_failed(client, endpoint, LOCKD__FAILURE_OTHER, "cannot connect: out of memory");
 }
 
 int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
@@ -341,7 +346,8 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 	return next_us;
 }
 
-void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, const char *reason) {
+void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
+			    const char *reason) {
 	int64_t now_us = lockd__clock_us();
 	bool was_greeted = endpoint->greeted;
 
@@ -360,15 +366,17 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	endpoint->connection = NULL;
 	endpoint->greeted = false;
 	endpoint->foreign = endpoint->foreign && endpoint->through[0];
-	if (strstr(reason, lockd_status_text(LOCKD_WRONG_CLUSTER)))
+	if (failure == LOCKD__FAILURE_OTHER_CLUSTER)
 		endpoint->other_cluster = true;
 	endpoint->tried = true;
 	endpoint->failures++;
 	endpoint->dial_us = now_us + 1 + lockd__client_jitter_us(client, endpoint->backoff_us);
 	endpoint->wanted_us = now_us + 1 + lockd__client_jitter_us(client, BACKOFF_US_EAGER);
 	/* What is wrong at its own address says more than that another node cannot reach it either. */
-	if (!endpoint->through[0] || !endpoint->error[0])
+	if (!endpoint->through[0] || !endpoint->error[0]) {
 		(void)snprintf(endpoint->error, sizeof endpoint->error, "%s", reason);
+		endpoint->failure = failure;
+	}
 	/* Requests that ask just this node end when an attempt to reach it does, and there is no other way. */
 	if (was_greeted || !lockd__proxy_next(client, endpoint, now_us))
 		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
@@ -470,7 +478,8 @@ static void choose_cluster(struct lockd_client *client, const struct lockd__endp
 		group->leader.expected = group->leader.term_max = 0;
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
 		if (e->used && e->greeted && e->founded)
-			lockd__connection_fail(e->connection, lockd_status_text(LOCKD_WRONG_CLUSTER));
+			lockd__connection_fail_as(e->connection, LOCKD__FAILURE_OTHER_CLUSTER,
+						  lockd_status_text(LOCKD_WRONG_CLUSTER));
 	lockd__groups_forget(client);
 }
 
@@ -503,6 +512,19 @@ static bool refuses(struct lockd_client *client, const Client__HelloReply *reply
 		return true;
 	}
 	return false;
+}
+
+/* A node that is uninitialised or superseded refuses with WRONG_CLUSTER too, but reports no cluster ID. A node that refuses
+ * with PROTOCOL reports its protocol versions, unless the connection does not meet its TLS requirement. */
+static enum lockd__failure classify_refusal(const struct lockd_client *client, const Client__HelloReply *reply) {
+	if (reply->status == LOCKD_PROTOCOL && reply->protocol_max == 0)
+		return LOCKD__FAILURE_TLS_SETTINGS;
+	if (reply->incarnation.len == LIMIT_UUID_BYTES &&
+	    (reply->status == LOCKD_WRONG_CLUSTER ||
+	     (reply->status == LOCKD_OK && client->incarnated &&
+	      memcmp(reply->incarnation.data, client->incarnation, LIMIT_UUID_BYTES) != 0)))
+		return LOCKD__FAILURE_OTHER_CLUSTER;
+	return LOCKD__FAILURE_OTHER;
 }
 
 static bool knows_any_leader(const struct lockd_client *client) {
@@ -720,7 +742,7 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	choose_cluster(client, endpoint, reply);
 	if (refuses(client, reply, reason)) {
 		endpoint->refused = !endpoint->through[0];
-		lockd__connection_fail(endpoint->connection, reason);
+		lockd__connection_fail_as(endpoint->connection, classify_refusal(client, reply), reason);
 		note_foreign_cluster(client, endpoint, reply);
 		return;
 	}
@@ -736,13 +758,13 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	if (lockd__endpoint_is_covered(client, endpoint)) {
 		endpoint->failures = 0;
 		lockd__connection_fail(endpoint->connection, "already connected to this node through another address");
-		endpoint->error[0] = '\0'; /* nothing is wrong with it */
+		clear_error(endpoint); /* nothing is wrong with it */
 		return;
 	}
 	endpoint->tried = true;
 	endpoint->failures = 0;
 	endpoint->proxies_tried = 0;
-	endpoint->error[0] = '\0';
+	clear_error(endpoint);
 	take_cluster(client, endpoint, reply);
 	take_leaders(client, endpoint, reply, false);
 }
@@ -752,7 +774,7 @@ void lockd__endpoint_news(struct lockd_client *client, struct lockd__endpoint *e
 	char reason[LOCKD__ERROR_BYTES_MAX] = "the node's handshake is malformed";
 
 	if (reply->node != endpoint->node || refuses(client, reply, reason)) {
-		lockd__connection_fail(endpoint->connection, reason);
+		lockd__connection_fail_as(endpoint->connection, classify_refusal(client, reply), reason);
 		return;
 	}
 	take_cluster(client, endpoint, reply);

@@ -10,13 +10,13 @@
 
 #include "api/client.pb-c.h"
 #include "api/limits.h"
+#include "client-lib/src/transport/connection.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct lockd_client;
-struct lockd__connection;
 struct lockd__group;
 
 enum {
@@ -68,6 +68,7 @@ struct lockd__endpoint {
 	unsigned first_address;               /* of the host name's addresses, which to try first, modulo their number */
 	unsigned pinned;                      /* requests for just this one */
 	char error[LOCKD__ERROR_BYTES_MAX];   /* why the last attempt ended; empty while all is well */
+	enum lockd__failure failure;          /* the kind of that error */
 };
 
 /* Normalises one address of a list: "host" → "host:7600"; a path begins with a slash. 0, or -EINVAL: no host, no such port,
@@ -109,7 +110,8 @@ struct lockd__endpoint *lockd__endpoint_for_read(const struct lockd__group *grou
 int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us);
 
 /* The endpoint's connection is gone, for that reason; it is dialled again after a back-off. */
-void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, const char *reason);
+void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
+			    const char *reason);
 
 /* A call begins. If no node is connected, the long pauses end that were made while nobody asked. */
 void lockd__endpoint_want(struct lockd_client *client);

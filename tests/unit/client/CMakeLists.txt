@@ -2,6 +2,7 @@
 foreach(noun admin backup clock credentials endpoint proxy_via_node pool client fork session request leader group migration keepalive roll lock observe watch look lock_options nowait named_lease recall_subscription poll_fd threads)
   unit_test(client-${noun} test_${noun}.c harness/fake.c LIBS lockd-parts tls)
 endforeach()
+unit_test(client-failure_kinds transport/test_failure_kinds.c harness/fake.c LIBS lockd-parts tls)
 target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
 target_link_options(test-client-threads PRIVATE -Wl,--wrap=recv)
 
@@ -27,6 +28,7 @@ endif()
 # Tests which TLS peers are accepted and rejected. LD_LIBRARY_PATH lets the library find its TLS plug-in.
 unit_test(client-tls_stream driver/test_tls_stream.c harness/fake.c ../tls/certificate_generator.c LIBS lockd-parts tls)
 target_compile_definitions(test-client-tls_stream PRIVATE _GNU_SOURCE)
+add_dependencies(test-client-tls_stream lockd-tls)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 

@@ -4,6 +4,7 @@
 #include "tests/unit/client/harness/fake.h"
 
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
 #include "tests/unit/tls/certificate_generator.h"
 
 #include <setjmp.h>
@@ -54,9 +55,9 @@ static struct lockd_client *client_of(const struct fake *fake, const struct cert
 	return client;
 }
 
-/* Checks that no session can be opened, and that the last error contains `why`. */
+/* Checks that no session can be opened, and that the last error contains `why` and is of that kind. */
 static void expect_failure(const struct fake *fake, const struct certificate *own, const struct certificate *trusted,
-			   const char *why) {
+			   const char *why, enum lockd__failure kind) {
 	struct lockd_client *client = client_of(fake, own, trusted);
 	struct lockd_session *session = NULL;
 	char error[1024];
@@ -65,6 +66,9 @@ static void expect_failure(const struct fake *fake, const struct certificate *ow
 	lockd_last_error(client, error, sizeof error);
 	if (!strstr(error, why))
 		fail_msg("expected \"%s\" in: %s", why, error);
+	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
+	assert_int_equal(client->endpoints[0].failure, kind);
+	lockd__client_leave(client);
 	lockd_close(client);
 }
 
@@ -85,16 +89,16 @@ static void test_tls_stream__says_who_refused_whom(void **state) {
 	const struct certificate *made;
 
 	(void)state;
-	expect_failure(fake, stranger, authority, "the peer rejected our certificate");
-	expect_failure(fake, ann, other_authority, "not signed by a trusted CA");
+	expect_failure(fake, stranger, authority, "the peer rejected our certificate", LOCKD__FAILURE_REJECTED);
+	expect_failure(fake, ann, other_authority, "not signed by a trusted CA", LOCKD__FAILURE_TLS_SETTINGS);
 	snprintf(missing.file, sizeof missing.file, "/nowhere/user.crt");
-	expect_failure(fake, &missing, authority, "/nowhere/user.crt");
+	expect_failure(fake, &missing, authority, "/nowhere/user.crt", LOCKD__FAILURE_OTHER);
 	snprintf(elsewhere.key_file, sizeof elsewhere.key_file, "%s", ann->key_file);
-	expect_failure(fake, &elsewhere, authority, "key does not match");
+	expect_failure(fake, &elsewhere, authority, "key does not match", LOCKD__FAILURE_OTHER);
 
 	made = certificate_make(&(struct certificate_spec){.names = "IP:127.0.0.2", .use = NODE_KEY_USAGE}, authority);
 	fake_secure(identity_of(TLS_NODE, made, authority, NULL));
-	expect_failure(fake, ann, authority, "does not match the host of 127.0.0.1");
+	expect_failure(fake, ann, authority, "does not match the host of 127.0.0.1", LOCKD__FAILURE_OTHER);
 	fake_secure(identity_of(TLS_NODE, node, authority, NULL));
 	fake_free(fake);
 }
@@ -106,7 +110,7 @@ static void test_tls_stream__says_that_a_node_may_not_take_it(void **state) {
 	(void)state;
 	fake_secure(NULL);
 	fake_set(fake, &(struct fake_manner){.node = 1, .closes = true});
-	expect_failure(fake, ann, authority, "may have TLS disabled");
+	expect_failure(fake, ann, authority, "may have TLS disabled", LOCKD__FAILURE_OTHER);
 	fake_secure(identity_of(TLS_NODE, node, authority, NULL));
 	fake_free(fake);
 }

@@ -264,7 +264,7 @@ static void lose(struct lockd_client *client, struct lockd__endpoint *endpoint, 
 	if (endpoint->connection)
 		lockd__connection_fail(endpoint->connection, "away");
 	while (times-- > 0)
-		lockd__endpoint_failed(client, endpoint, "away");
+		lockd__endpoint_failed(client, endpoint, LOCKD__FAILURE_OTHER, "away");
 }
 
 static void test_endpoint__is_dialled_less_often_the_longer_it_is_away(void **test) {
