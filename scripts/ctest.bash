@@ -7,14 +7,20 @@ if [ -z "${LOCKD_TEST_REPORTS:-}" ]; then
 	trap 'scripts/skipped.py "$LOCKD_TEST_REPORTS"; rm -rf "$LOCKD_TEST_REPORTS"' EXIT
 fi
 
-# build PRESET TARGET...: prints the build output only after a failure.
-build() {
+# run_silently COMMAND...: prints the output only after a failure, and then exits.
+run_silently() {
 	local log
-	printf '\n== build (%s)\n' "$1"
-	log=$(cmake --preset "$1" 2>&1 && cmake --build --preset "$1" --target "${@:2}" 2>&1) || {
+	log=$("$@" 2>&1) || {
 		echo "$log"
 		exit 1
 	}
+}
+
+# build PRESET TARGET...
+build() {
+	printf '\n== build (%s)\n' "$1"
+	run_silently cmake --preset "$1"
+	run_silently cmake --build --preset "$1" --target "${@:2}"
 }
 
 # run_ctest DIRECTORY ARGUMENT...: runs ctest in build/DIRECTORY. A selection that matches no test is an error.

@@ -63,9 +63,16 @@ case $* in
 	exit 64
 	;;
 *)
-	scripts/packages.sh
+	scripts/packages.sh quick
 	. scripts/ctest.bash
-	build dev all tests
+	run_silently cmake --preset dev
+	selected=$(ctest --test-dir build/dev --show-only=json-v1 "$@")
+	if jq -e 'any(.tests[].properties[]; .name == "LABELS" and any(.value[]; . == "full"))' <<<"$selected" >/dev/null; then
+		scripts/packages.sh
+		build dev all tests
+	elif jq -e '.tests != []' <<<"$selected" >/dev/null; then
+		build dev quick-tests
+	fi
 	run_ctest dev -j "$(nproc)" "$@"
 	;;
 esac

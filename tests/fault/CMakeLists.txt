@@ -42,7 +42,7 @@ if(NOT LOCKD_SANITIZE)
 endif()
 
 add_executable(test-fault-medium memory_disk/test_medium.c)
-target_link_libraries(test-fault-medium PRIVATE medium PkgConfig::CMOCKA)
+target_link_libraries(test-fault-medium PRIVATE medium case-filter)
 target_compile_definitions(test-fault-medium PRIVATE _GNU_SOURCE)
 lockd_test(fault.medium full COMPUTES COMMAND test-fault-medium)
 

@@ -245,4 +245,7 @@ lockd_test(integration.release_build full TIMEOUT 1800 LABELS integration WORKIN
            COMMAND sh -c "cmake --preset release && cmake --build --preset release --target lockd lockctl counter")
 set_tests_properties(integration.release_build PROPERTIES PROCESSORS 2 FIXTURES_SETUP release_build)
 integration_test(manual/demo full ARGS ${PROJECT_SOURCE_DIR})
+if(NOT LOCKD_SANITIZE) # The test makes a build of its own.
+  integration_test(manual/contributing full NAME docs.contributing ARGS ${PROJECT_SOURCE_DIR})
+endif()
 set_tests_properties(integration.demo PROPERTIES FIXTURES_REQUIRED release_build)

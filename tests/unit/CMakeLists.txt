@@ -4,6 +4,10 @@ if(LOCKD_SANITIZE)
   set(timeout 900)
 endif()
 
+add_library(case-filter OBJECT harness/case_filter.c)
+target_link_libraries(case-filter PUBLIC PkgConfig::CMOCKA)
+target_link_options(case-filter INTERFACE -Wl,--wrap=_cmocka_run_group_tests)
+
 # unit_test(name sources… LIBS libraries…): one cmocka program, one ctest case in the quick tier.
 # The subdirectories of a component's tests mirror those of its source. A source that is given without a directory may
 # be in any of them.
@@ -22,7 +26,7 @@ function(unit_test name)
   endforeach()
   add_executable(test-${name} ${sources})
   target_include_directories(test-${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(test-${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
+  target_link_libraries(test-${name} PRIVATE ${arg_LIBS} case-filter)
   set(scheduling)
   if(name MATCHES ^client-) # These tests wait for the library's timeouts.
     set(scheduling WAITS)
