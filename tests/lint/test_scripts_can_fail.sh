@@ -15,6 +15,7 @@ must_fail() {
 }
 for rule in includes leftovers documents style; do must_fail "tests/lint/$rule.sh" "$work"; done
 for tool in shellcheck flake8 mypy eslint; do must_fail tests/lint/scripts.sh "$work" $tool; done
+must_fail tests/lint/workflows.sh "$work"
 must_fail tests/mutants/run.sh --sample . "$work" 1 tests/mutants/cancel-keeps-lock.patch # none is sampled
 must_fail tests/fault/memory_disk/calls.sh tests/fault/memory_disk/calls.list "$work/missing"
 must_fail tests/fault/sim_with_real_store/same_world.sh false false
@@ -85,3 +86,11 @@ for failing in none computes waits other full; do
 	if [ $failing = none ]; then scripts/test.sh --all >/dev/null; else must_fail scripts/test.sh --all; fi
 done
 must_fail scripts/test.sh --all --skip-quick
+
+# A selection installs and builds only what its tiers need.
+stub scripts/packages.sh 'echo "packages ${1:-all}" >>calls'
+stub bin/cmake '[ "$1" != --build ] || { shift 4; echo "build $*" >>calls; }'
+calls_of() { : >calls && { scripts/test.sh "$@" >/dev/null 2>&1 || echo failed >>calls; } && paste -sd , calls; }
+diff <(calls_of -R other) - <<<'packages quick,build quick-tests'
+diff <(calls_of -R 'other|full') - <<<'packages quick,packages all,build all tests,failed'
+diff <(calls_of -R misspelt) - <<<'packages quick,failed'
