@@ -6,7 +6,7 @@
 #   scripts/packages.sh quick    for scripts/test.sh
 #   scripts/packages.sh [all]    for scripts/test.sh --all
 #   scripts/packages.sh search   for scripts/search.sh
-# The set `services` adds to `quick` only what `scripts/search.sh services` needs.
+# The sets `services` and `coverage` add to `quick` only what `scripts/search.sh services` and scripts/coverage.sh need.
 set -euo pipefail
 
 packages=(
@@ -29,14 +29,15 @@ case ${1:-} in
 	packages+=(etcd-server etcd-client golang-etcd-server-dev python3-etcd3)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
-quick | services) packages+=(python3 python3-jsonschema curl xz-utils) ;;
+quick | services | coverage) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 build) ;;
-*) echo "usage: scripts/packages.sh [build|quick|all|search|services]" >&2; exit 64 ;;
+*) echo "usage: scripts/packages.sh [build|quick|all|search|services|coverage]" >&2; exit 64 ;;
 esac
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
 [ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian musl-tools)
 [ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user)
+[ "${1:-}" != coverage ] || packages+=(gcovr)
 [ "${1:-}" != services ] || packages+=(iproute2 celery python3-redis redis-server postgresql keepalived ctdb supervisor)
 
 # shellcheck source=scripts/apt.bash

@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 all_parts=(release current platforms packages clusters gitea services models simulator faults mutants fuzzers sanitizers
-	busy timing)
+	coverage busy timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
@@ -27,6 +27,7 @@ Runs the given parts, or all of them:
   mutants     every deliberate bug must be detected
   fuzzers     libFuzzer on each parser; FUZZ_SECONDS in total (default 4200)
   sanitizers  all tests under ASan, UBSan and TSan
+  coverage    the line coverage of the quick tier, per directory
   busy        the tests with real processes, ROUNDS times (default 3), beside
               one busy loop per core; prints the failures of each test
   timing      limits on durations and system calls; needs an idle machine
@@ -168,6 +169,10 @@ part_sanitizers() {
 				scripts/sanitize.sh "$preset" -R '^integration\.library_stress$'
 		done
 	done
+}
+
+part_coverage() {
+	step scripts/coverage.sh
 }
 
 part_busy() {
