@@ -63,6 +63,13 @@ says 2 '^leading with token '
 [ "$(grep '^leading' out | sort -u | wc -l)" -eq 1 ] || fail "the successor has another token"
 says 1 ' granted '
 
+PATH=${PATH//sbin/none} follow local-cluster # Debian's users have no sbin directory in PATH.
+says 2 '^ok: 3 of 3 voters are up'
+says 2 '^demo '
+[ "$(awk '$1 == "demo" {print $5}' out | sort -u | wc -l)" -eq 1 ] || fail "the holder has lost its lock"
+says 1 ' Killed .*lockd --config'
+! pgrep -af 'lockd --config|lockd-web|lockd-redis|sleep 600' || fail "local-cluster leaves processes behind"
+
 # The recipes that need several hosts and large packages have their tests in tests/services.
 for page in "$source"/docs/recipes/*.md; do
 	page=$(basename "$page" .md)
