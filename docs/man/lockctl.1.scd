@@ -199,8 +199,7 @@ regardless of the locale.
 	The _MACHINE_ and _KNOWN_ columns appear during an upgrade; see UPGRADING in *lockd*(8). _MACHINE_ is the state
 	machine version in use, and _KNOWN_ is the highest version that the node supports. The cluster switches to a new
 	version when every member supports it. The columns disappear when all responding nodes use the latest version.
-	The JSON fields are "machine_version" and "machine_version_max"; they are null for a node that is too old to
-	report them.
+	The JSON fields are "machine_version" and "machine_version_max"; they are null if a node does not report them.
 
 	The _DISK_ column appears if a disk is full or a data directory was found corrupt. Its normal value is "ok". The
 	value "full" means that the node refuses requests until space is freed. During a repair, the column shows
@@ -409,8 +408,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	undone: to return to the recalled holder, make it the target once it waits again.
 
 	A switchover is refused with status 1, and the holder is not recalled, if no waiter or several waiters have the
-	value, if the holder or the target is shared or uses a semaphore, or if the target needs further locks. It is
-	refused with status 70 until all nodes support state machine version 13.
+	value, if the holder or the target is shared or uses a semaphore, or if the target needs further locks.
 
 	*recall --to* waits until the target has the lock and then renews its session, which it does every sixth of its
 	TTL. This shows that the candidate is alive, but not that its service is ready. A lease by name need not be
@@ -454,9 +452,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 *session ls*
 	Lists the sessions, with the numbers of locks that each holds and waits for.
 
-	In a cluster with several Raft groups, a client with a liblockd older than 0.2.0 can appear in several rows. To
-	end its session, run *session end* for each of these rows. A lease by name can be missing while its slot moves to
-	another group; *ls* always shows its lock.
+	A lease by name can be missing while its slot moves to another Raft group; *ls* always shows its lock.
 
 ## Cluster administration
 
@@ -1556,9 +1552,7 @@ settings take effect when the service is restarted.
   the lock is acquired after these units have started
 - an empty *ExecCondition=* in a drop-in whose name sorts after _lockd.conf_
 
-Drop-ins from version 0.1.0 wrap *ExecStart=* in *lockctl lock*. Regenerate them: if another drop-in replaces
-*ExecStart=*, the wrapper is lost and the service runs without the lock. Old and new drop-ins use the same lock, so you
-can update one host at a time.
+For drop-ins of older releases, see _COMPATIBILITY.md_ in _share/doc/lockd_.
 
 # EXIT STATUS
 

@@ -14,8 +14,7 @@ lockd-redis - serve the locks of a lockd cluster to Redis lock libraries
 *SET* with *NX* and a TTL, and short Lua scripts that release or extend a lock. It is not a key-value store.
 
 It is an ordinary client of the cluster and stores no data. Several instances can run at once, and each serves every
-lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host. The cluster must use state
-machine version 11 or later.
+lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host.
 
 _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains how to move a program.
 

@@ -143,7 +143,7 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 :  ends another client's session
 
 The request fields *cooldown_ms*, *unless_cooldown* and *unless_deadlock* have the older names *rest_ms*,
-*unless_resting* and *unless_circle*. Version 0.4.0 knows only those.
+*unless_resting* and *unless_circle*.
 
 # LEASES
 
@@ -225,8 +225,7 @@ The user file (*--users*) has one line per user, with a name, a bearer token, a 
 user = deploy 5d0f8a52c41be9d37a6612fe0c9b84d1 deploy.crt deploy.key
 ```
 
-The older name of the key _user_ is _visitor_. Version 0.4.0 knows only the older names, so *lockctl setup* writes
-those.
+The older name of the key _user_ is _visitor_.
 
 Do not quote the fields. A quoted token causes a warning, and is accepted both with and without its quotes.
 

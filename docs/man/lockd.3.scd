@@ -364,12 +364,7 @@ own free function, which also frees the strings in the list.
 # LIBRARY VERSIONS
 
 A program works with every later version of the library. Structs that begin with _size_ can grow, so zero all members
-that the program does not set.
-
-An older library does not ignore a member that it lacks. Either the dynamic loader refuses to start the program and names
-the missing symbol version, or the call returns *MISUSE* if that member is not 0. Upgrade the library in both cases.
-Libraries up to version 0.4.0 rely on the loader for this, which requires glibc, and a program that was linked with a
-later version.
+that the program does not set. _COMPATIBILITY.md_ in _share/doc/lockd_ covers older libraries and nodes.
 
 # THREADS
 

@@ -251,7 +251,7 @@ _restoring_ and cannot be opened.
   handle this; see *lockd_open*(3). *lockd-web* needs no restart.
 - The access rules are those of the backup. The command prints the administrators, who alone can add nodes.
 - The cluster has the same Raft groups as the backup, regardless of the *groups* key. Every group is replicated on all
-  voters. A version of *lockd* without multi-group support rejects a backup that has several groups.
+  voters.
 - New fencing tokens are greater than all earlier ones, including those issued after the backup or after a previous
   restore of it.
 
@@ -287,8 +287,8 @@ if the node has *peer* lines but none with the successor's address, because rese
 bootstrap a second cluster.
 
 While nodes of both clusters respond to clients, *lockctl health* and *lockctl status* report this and fail. Stop and
-reset the old nodes in that case. They do not stop by themselves if they cannot reach the successor, if it is a drill,
-or if they run an earlier release. _GUARANTEES.md_ in _share/doc/lockd_ lists what can happen until they stop.
+reset the old nodes in that case. They do not stop by themselves if they cannot reach the successor, or if it is a
+drill. _GUARANTEES.md_ in _share/doc/lockd_ lists the other cases, and what can happen until they stop.
 
 ## Protection of a running cluster
 
@@ -336,8 +336,7 @@ systemctl start lockd
 A node that you have forgotten stays superseded until you do the same there. It does not stop the others again, because
 each node lists its earlier stops in the file _successors_, and passes them on to nodes that join. *lockctl health*
 names the forgotten node. A later recovery or restore still stops the cluster. The forgotten node can stop a node that
-was down for the whole stop or runs release 0.4.0, and, if it runs 0.4.0 itself, a node that joins. You must then repeat
-the steps on both.
+was down for the whole stop. You must then repeat the steps on both.
 
 A member whose data directory was recovered or reset must follow *Rejoining with the same ID*. If too few members remain
 for a quorum, follow *FORCED RECOVERY*, which refuses a directory that contains the file _superseded_.
@@ -376,9 +375,6 @@ _disconnected_
 _ineligible_
 	It runs an older release, and reports that it cannot lead.
 
-A node of an older release makes no test writes and does not report its connections. While such a node leads a group,
-*lockctl* shows an estimate, and the metrics lack that group's tolerance.
-
 # UPGRADING
 
 Upgrade one node at a time, and restart it only after *lockctl health --can-stop NODE* has approved. No request is lost,
@@ -392,6 +388,7 @@ the version change until you remove it.
 
 You can downgrade a node until the version is raised. After that, an older *lockd* rejects the log and the checkpoints,
 and exits with a message that names both versions. A joining node must be at least as new as the members.
+_COMPATIBILITY.md_ in _share/doc/lockd_ lists the versions, and how older nodes behave.
 
 Nodes periodically compare hashes of their state. A node whose state differs from the majority's logs this and stops. If
 it stops again after a restart, its data directory is corrupt: follow *Rejoining with the same ID*. If no majority
@@ -423,7 +420,7 @@ delay as long as the other nodes form a majority. Elections allow for slow write
 
 A voter counts as slow once its writes have taken at least 100 ms for 10 s, while enough other voters for a quorum have
 been at least four times as fast. It logs _event=disk-speed slow=1_ and hands over its groups, and *lockctl health* names
-it. It still counts towards a quorum. Nodes of older releases do not take part in this comparison.
+it. It still counts towards a quorum.
 
 Other leaders avoid such a node, whatever its priority, until a minute after it was last slow. This period doubles each
 time that the node turns slow or hands over after a stall while it leads, up to 64 minutes. A single stall causes no
@@ -638,7 +635,7 @@ Nodes that connect to each other with TLS exchange their certificate revocation 
 reached one node takes effect on all nodes in contact with it. A node accepts only CRLs that a CA it trusts has signed.
 It enforces all of them, also after a restart or after *tls-crl* has been replaced with an older file, until their CA is
 no longer trusted. A node that was down admits a revoked certificate until it reaches another node, and then closes the
-connection. Nodes of release 0.4.0 and older enforce only their own file.
+connection.
 
 A node sends at most 1,000 KiB of CRLs, and keeps at most 256 CRLs and 16 MiB. It prefers the latest ones, and logs a
 warning if it leaves one out. Its own *tls-crl* always applies in full.

@@ -122,10 +122,6 @@ A session can have 4096 waiting acquires in each Raft group. They do not delay i
 cancellation is never refused because of them. A further acquire in that group returns *LIMIT* only if it would have to
 wait, so a free lock is still granted and *LOCKD_TRY* works as usual.
 
-Until all nodes support state machine version 10, a session has at most 24 acquires in flight, and one that waits blocks
-further acquires after about 20 others have been granted and released. Use a separate session for a long wait on such a
-cluster.
-
 # USING A HOLD
 
 *lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _cooldown_ms_ starts a
@@ -171,7 +167,7 @@ returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns 
 	using it and release the hold.
 
 After every reconnect or leader change, the library compares the session's holds with the cluster's, so it also reports
-a revocation whose notification was lost. With a leader of version 0.1.0, it can only stop caching its locks.
+a revocation whose notification was lost.
 
 # SESSION HANDOVER
 
@@ -187,9 +183,6 @@ Handover passes a session's locks to a successor process, for example during an 
 
 If *lockd_session_inherit*() times out (*DEADLINE* or *UNREACHABLE*) or the successor crashes during the call, the locks
 stay reserved, and the call can be repeated with the same ID. The next attempt may have to wait for one TTL.
-
-Until all nodes support state machine version 10, an attempt that fails can release the locks. On such a cluster with
-several Raft groups, the successor also needs the permission to list the old holder's sessions.
 
 # RETURN VALUE
 
@@ -237,7 +230,7 @@ After *DEADLINE*, the library releases any late grant.
 	exclusive lock. For *lockd_session_inherit*(), the secret is wrong.
 
 *TOO_OLD*
-	A cluster member runs a version that does not support the request. Use *lockd_acquire*(3) until it is upgraded.
+	The cluster does not support this yet.
 
 *MISUSE*
 	A name is missing, invalid or repeated; a flag is unknown; _permits_ is not between 1 and _of_; or *LOCKD_CACHE*

@@ -84,7 +84,7 @@ On *OK*, both functions fill in _ret_:
 	_write_ returned a nonzero value.
 
 *LIMIT*
-	The state of a group exceeds 1 GiB, and the node runs version 0.1.0 or a 32-bit build.
+	The state of a group exceeds 1 GiB, and the node is a 32-bit build or too old.
 
 *INVALID*
 	The node's version does not support backups.

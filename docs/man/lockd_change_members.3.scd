@@ -81,7 +81,7 @@ has changed. If the leader rejects the request, *lockd_last_error*(3) starts wit
 	node is a voter, or if the replication factor is reduced.
 
 *TOO_OLD*
-	A spare was requested, and a member runs a release without spares. The request had no effect.
+	The cluster does not support spares yet. The request had no effect.
 
 *DEADLINE*
 	The outcome is unknown. The change may still complete, or may stop with a joining node left as a learner. Repeat

@@ -131,7 +131,7 @@ In these cases _aim_ stays set, and the move continues when the quorum returns:
 	The caller lacks the admin permission. See *lockd_set_rule*(3).
 
 *TOO_OLD*
-	A cluster member runs a version that does not support the request.
+	The cluster does not support this yet.
 
 *DEADLINE*
 	No response arrived in time. The change may have been committed.

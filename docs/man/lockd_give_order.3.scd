@@ -47,7 +47,7 @@ the operation applies to all of them. Each holder of a semaphore has its own tok
 	Moves the waiter whose value is _value_ to the front of the queue, and recalls the holder. The call does not
 	wait for the grant. The target of an earlier switchover returns to its original position. If the holder has this
 	value and has not been recalled, the call succeeds without effect. In that case, and while the lock has no
-	holder, as during a cooldown, _token_ is ignored. This operation needs state machine version 13 on all nodes.
+	holder, as during a cooldown, _token_ is ignored.
 
 ## Operations on a cooldown
 
@@ -98,7 +98,7 @@ This does not apply to a switchover. If its target has failed in the meantime, a
 	The access rules do not allow the operation. See *lockd_set_rule*(3).
 
 *TOO_OLD*
-	A cluster member runs a version that does not support the request.
+	The cluster does not support this yet.
 
 *MISUSE*
 	_kind_ is unknown, or a member that it requires is missing.

@@ -75,7 +75,7 @@ later changes wait for it. After *UNREACHABLE*, it has no effect.
 	The lock whose value should change is no longer held, or is not exclusive.
 
 *TOO_OLD*
-	Changing a value needs state machine version 11 on all nodes.
+	The cluster does not support changing a value yet.
 
 *NO_MEMORY*
 	The file descriptor could not be created.

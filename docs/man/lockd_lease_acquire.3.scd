@@ -205,7 +205,7 @@ delayed request cannot undo a later one. With 0, the library reads the version f
 *LOCKD_LEASE_ONCE* is for a gateway whose callers can see each other's changes. The call takes effect at most once,
 however often the library has to send it, and the library never undoes it. *LOCKD_STALE* means that the outcome is
 unknown. The leader recognizes a copy for one to two minutes, unless it has restarted or has applied more than 32,768
-further changes. Nodes of version 0.3.0 or earlier ignore the flag.
+further changes.
 
 - An acquire must be a try-lock without an ID. It takes one commit if its TTL is at most 75 s. After *LOCKD_DEADLINE*,
   it can hold the lock for that TTL.

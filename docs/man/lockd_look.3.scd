@@ -126,7 +126,7 @@ Two functions return more about one row. Set the _size_ member of _ret_ before c
 
 - *lockd_node_protection*() returns the node's TLS mode and its unencrypted connections. It also returns when the
   node's certificate, its CAs and its clients' certificates expire, and whether its TLS files are revoked, rejected or
-  behind. These members begin with _now_, and are 0 if TLS is off or the node is older.
+  behind. These members begin with _now_, and are 0 if TLS is off or they are not reported.
 - *lockd_node_group*() returns the node's status in a Raft group other than group 1, which the row itself describes.
   Increase _position_ from 0 until the call returns *NOT_FOUND*.
 - *lockd_node_sessions*() returns the number of sessions and leases by name that a group contributes to
@@ -161,7 +161,7 @@ responded.
 	The lock passed to *lockd_look*() is neither held nor in cooldown.
 
 *TOO_OLD*
-	A cluster member runs a version that does not support the request.
+	The cluster does not support this yet.
 
 *MISUSE*
 	An argument is missing. _name_ or _prefix_ exceeds 512 bytes. _name_ is empty or contains invalid UTF-8 or a

@@ -54,7 +54,7 @@ _blocked_by_
 	The caller lacks the admin permission.
 
 *TOO_OLD*
-	The cluster does not use state machine version 9 yet.
+	The cluster does not support this yet.
 
 *DEADLINE*, *UNREACHABLE*
 	The leader of group 1 did not answer. After *DEADLINE*, the request may have been recorded.

@@ -59,9 +59,7 @@ _hold_ms_
 
 *lockd_remove_rule*() removes a rule. Removing the last rule allows everything again.
 
-With several Raft groups, both calls return *OK* only when every group has the change. Before state machine version 9,
-the library updates the groups one by one. After an error, only some groups may then have the change, so repeat the
-call.
+With several Raft groups, both calls return *OK* only when every group has the change.
 
 *lockd_get_rules*() returns the rules that apply to the caller and the rules that the caller may change.
 
@@ -95,7 +93,7 @@ entry.
 	The cluster already has the maximum of 1024 rules.
 
 *TOO_OLD*
-	A cluster member runs a version that does not support the request.
+	The cluster does not support this yet.
 
 *MISUSE*
 	An argument is missing or out of range.

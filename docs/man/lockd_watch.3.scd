@@ -93,7 +93,7 @@ an error: the watch starts when the client connects.
 # ERRORS
 
 *TOO_OLD*
-	A cluster member runs a version that does not support the request.
+	The cluster does not support this yet.
 
 *MISUSE*
 	_prefix_, _resume_ or the callback is invalid.
