@@ -197,9 +197,9 @@ regardless of the locale.
 	otherwise.
 
 	The _MACHINE_ and _KNOWN_ columns appear during an upgrade; see UPGRADING in *lockd*(8). _MACHINE_ is the state
-	machine version in use, and _KNOWN_ is the highest version that the node supports. The cluster switches to a new
-	version when every member supports it. The columns disappear when all responding nodes use the latest version.
-	The JSON fields are "machine_version" and "machine_version_max"; they are null if a node does not report them.
+	machine version in use, and _KNOWN_ is the highest version that the node supports. The columns disappear when
+	all responding nodes use the latest version. The JSON fields are "machine_version" and "machine_version_max";
+	they are null if a node does not report them.
 
 	The _DISK_ column appears if a disk is full or a data directory was found corrupt. Its normal value is "ok". The
 	value "full" means that the node refuses requests until space is freed. During a repair, the column shows
@@ -377,10 +377,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 	current leader, unless *--since* is given. A "gap" line means that changes up to this revision were missed; the
 	next line shows the current leader.
 
-	*lockctl* runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until it has printed *--count* lines. If the reader
-	falls more than 1024 changes behind, *lockctl* reports the revision to resume from and exits with status 70. It
-	exits with status 77 if you lack or lose permission to see the election, and with status 69 if the nodes reject
-	your certificate.
+	*observe* ends in the same cases as *watch*, and reports a revision in place of a cursor. It also exits with
+	status 77 if you lack or lose permission to see the election.
 
 *set-value* _VALUE_
 	Run inside the command of *campaign* or *lock*, this changes the value of each lock that the innermost *lockctl*
@@ -1693,16 +1691,8 @@ lockctl campaign db/primary 10.0.0.1:5432 --forever -- run-primary
 lockctl observe db/primary --json
 ```
 
-Replace node 2 with node 4, which was started with an empty data directory:
-
-```
-lockctl cluster members
-lockctl cluster replace 2 4
-```
-
 # SEE ALSO
 
 *lockd*(8), *lockd.conf*(5), *lockd*(3)
 
-_share/doc/lockd/recipes_ contains complete examples: a nightly job, a single active service, PostgreSQL on shared
-storage, a virtual IP address, a pool of N workers and a rolling restart.
+_share/doc/lockd/recipes_ contains complete examples.

@@ -346,8 +346,7 @@ locks. _/usr/local/share/doc/lockd/examples/monitoring_ has alert rules for a Pr
 *SIGHUP*, *systemctl reload lockd-web*
 	Reloads the user file, the users' certificates and the HTTPS files, and checks the files for the cluster. Users
 	keep their sessions if their name and file paths are unchanged. Removed users are rejected from then on. Event
-	streams may end, and clients can resume them. If a file is invalid, the error is logged and its previous contents
-	stay in effect.
+	streams may end, and clients can resume them. An invalid file is logged and not applied.
 
 *SIGTERM*, *SIGINT*
 	Responds to pending requests and exits.

@@ -382,9 +382,8 @@ because a leader transfers leadership before it stops. The VERSION column of *lo
 been upgraded.
 
 Features that change the log are enabled only when every member, including learners, supports them. The leader then
-raises the state machine version, and each node logs _event=machine-version_. During an upgrade, *lockctl status* shows
-the version that each node uses (MACHINE) and the highest that it supports (KNOWN). A permanently failed member blocks
-the version change until you remove it.
+raises the state machine version, and each node logs _event=machine-version_. *lockctl status* shows the progress in the
+columns MACHINE and KNOWN. A permanently failed member blocks the version change until you remove it.
 
 You can downgrade a node until the version is raised. After that, an older *lockd* rejects the log and the checkpoints,
 and exits with a message that names both versions. A joining node must be at least as new as the members.
