@@ -190,7 +190,7 @@ regardless of the locale.
 	Recoveries are reported on standard error. After a recovery, a group grants no locks for a *waiting period*, and
 	the report shows the remaining time. With *--json*, these groups are listed in the field "recoveries".
 
-	_VERSION_ is the node's release and the commit that it was built from, such as _0.4.0+g1a2b3c4_. While the nodes
+	_VERSION_ is the node's release and the commit that it was built from, such as _0.5.0+g1a2b3c4_. While the nodes
 	have different versions, this column is shown even on a narrow terminal.
 
 	The following columns appear only when they are relevant. Their JSON fields are always present, unless noted

@@ -42,7 +42,7 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 	_lockd.service_ would take them. Only root can read that directory.
 
 *--version*
-	Prints the release and the commit, such as _0.4.0+g1a2b3c4_. The commit is omitted if the build could not
+	Prints the release and the commit, such as _0.5.0+g1a2b3c4_. The commit is omitted if the build could not
 	determine it.
 
 *--help*
