@@ -34,7 +34,7 @@ install(FILES completion/_lockctl DESTINATION ${LOCKD_ZSH_COMPLETION_DIR})
 install(FILES completion/lockctl.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
 # lockctl cert and lockctl setup are a separate program, so that lockctl starts without loading OpenSSL.
-file(GLOB cert_sources CONFIGURE_DEPENDS cert/*.c cert/setup/*.c)
+file(GLOB cert_sources CONFIGURE_DEPENDS cert/*.c setup/*.c)
 add_executable(lockctl-cert ${cert_sources})
 target_compile_definitions(lockctl-cert PRIVATE _GNU_SOURCE)
 target_link_libraries(lockctl-cert PRIVATE cli lockd-client PkgConfig::OPENSSL)

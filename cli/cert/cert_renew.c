@@ -3,7 +3,7 @@
 #include "cli/base/report.h"
 #include "cli/cert/commands.h"
 #include "cli/cert/issuing.h"
-#include "cli/cert/setup/instructions.h"
+#include "cli/setup/instructions.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 #include "cli/base/report.h"
 #include "cli/cert/commands.h"
 #include "cli/cert/replacement.h"
-#include "cli/cert/setup/commands.h"
-#include "cli/cert/setup/host_list.h"
+#include "cli/setup/commands.h"
+#include "cli/setup/host_list.h"
 
 #include <string.h>
 

@@ -4,9 +4,9 @@
 #include "cli/cert/commands.h"
 #include "cli/cert/issuing.h"
 #include "cli/cert/revocation.h"
-#include "cli/cert/setup/host_list.h"
-#include "cli/cert/setup/instructions.h"
-#include "cli/cert/setup/user_list.h"
+#include "cli/setup/host_list.h"
+#include "cli/setup/instructions.h"
+#include "cli/setup/user_list.h"
 
 static int open_for_holders(const struct arguments *arguments, struct authority *ret, struct host_list *ret_hosts) {
 	int r = 0;

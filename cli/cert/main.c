@@ -3,7 +3,7 @@
  * its command line, so that lockctl itself does not need OpenSSL. */
 #include "cli/base/report.h"
 #include "cli/cert/commands.h"
-#include "cli/cert/setup/commands.h"
+#include "cli/setup/commands.h"
 
 #include <locale.h>
 #include <string.h>

@@ -7,7 +7,7 @@ BEGIN {
 	order("cli", "base output args format run dev verbs .")
 	order("cli", "base output args format run singleton")
 	order("cli", "base output args top")
-	order("cli", "base output args cert")
+	order("cli", "base output args cert setup")
 	order("gateways/http", "base cache protocol handlers .")
 	order("gateways/redis", "protocol commands .")
 }

@@ -30,4 +30,4 @@ unit_test(cli-process_sessions test_process_sessions.c ${PROJECT_SOURCE_DIR}/cli
   ${PROJECT_SOURCE_DIR}/cli/singleton/process_sessions.c)
 target_compile_definitions(test-cli-process_sessions PRIVATE _GNU_SOURCE)
 
-unit_test(cli-environment_file test_environment_file.c ${PROJECT_SOURCE_DIR}/cli/cert/setup/environment_file.c)
+unit_test(cli-environment_file test_environment_file.c ${PROJECT_SOURCE_DIR}/cli/setup/environment_file.c)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The expected values follow the description of EnvironmentFile= in systemd.exec(5). */
-#include "cli/cert/setup/environment_file.h"
+#include "cli/setup/environment_file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
