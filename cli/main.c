@@ -2,6 +2,7 @@
 /* lockctl: locks, sessions, elections and members of a lockd cluster on the command line. It uses nothing of the project but the
  * public client library. */
 #include "cli/args/arguments.h"
+#include "cli/args/help.h"
 #include "cli/base/report.h"
 
 #include <locale.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/verb.h"
 #include "cli/args/arguments.h"
-#include "cli/output/table.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -1094,90 +1093,4 @@ void verb_synopsis(const struct verb *verb, char *text, size_t n) {
 					 verb->operands[i], verb->operand_repeats || verb->takes_names ? "…" : "");
 	if (used < n)
 		(void)snprintf(text + used, n - used, " [OPTION…]%s", verb->takes_command ? " [-- COMMAND…]" : "");
-}
-
-/* Prints word-wrapped text and a newline. The cursor must be in column `indent`, where further lines also start. */
-static void print_wrapped(const char *text, int indent) {
-	enum { HELP_WIDTH = 80 };
-	int column = indent;
-
-	for (const char *word = text; *word;) {
-		int n = (int)strcspn(word, " \n");
-
-		if (word > text && (word[-1] == '\n' || column + 1 + n > HELP_WIDTH)) {
-			printf("\n%*s", indent, "");
-			column = indent;
-		}
-		column += printf("%s%.*s", column > indent ? " " : "", n, word);
-		word += word[n] ? n + 1 : n;
-	}
-	putchar('\n');
-}
-
-static void print_options(uint64_t set) {
-	enum { HELP_COLUMN = 32 };
-
-	for (int id = 0; id < N_OPTIONS; id++) {
-		const struct option_row *row = &option_rows[id];
-		char left[64];
-
-		if (!(set & OPTION_BIT(id)))
-			continue;
-		(void)snprintf(left, sizeof left, "%c%c%s--%s %s", row->letter ? '-' : ' ',
-			       row->letter ? row->letter : ' ', row->letter ? ", " : "  ", row->name,
-			       row->argument ? row->argument : "");
-		printf("  %-*s", HELP_COLUMN, left);
-		if (strlen(left) >= HELP_COLUMN)
-			printf("\n  %*s", HELP_COLUMN, "");
-		print_wrapped(row->help, HELP_COLUMN + 2);
-	}
-}
-
-static void print_columns(const struct sheet *sheet) {
-	char text[512];
-
-	sheet_list(sheet, text, sizeof text);
-	printf("\nColumns:\n  ");
-	print_wrapped(text, 2);
-}
-
-void verb_print_help(const struct verb *verb) {
-	char synopsis[128];
-
-	verb_synopsis(verb, synopsis, sizeof synopsis);
-	printf("Usage: %s\n", synopsis);
-	printf("\n%c%s.\n\n", verb->summary[0] - 'a' + 'A', verb->summary + 1);
-	printf("%s\nOptions:\n", verb->description);
-	print_options(verb->options);
-	if (verb->sheet)
-		print_columns(verb->sheet);
-	puts("\nSee 'man lockctl' for the full manual.");
-}
-
-static void print_summary(const struct verb *verb) {
-	printf("  %-18s%s\n", verb->name, verb->summary);
-}
-
-void verb_print_family(const char *family) {
-	printf("Usage: lockctl %s SUBCOMMAND [ARGUMENT…] [OPTION…]\n\nSubcommands:\n", family);
-	for (size_t i = 0; i < n_verbs; i++)
-		if (verb_is_in_family(&verbs[i], family))
-			print_summary(&verbs[i]);
-	printf("\nRun 'lockctl help %s SUBCOMMAND' for details and examples.\n", family);
-}
-
-void verb_print_overview(void) {
-	puts("Usage: lockctl SUBCOMMAND [ARGUMENT…] [OPTION…]\n\n"
-	     "Run commands under distributed locks, and administer a lockd cluster.");
-	for (size_t i = 0; i < n_verbs; i++) {
-		if (verbs[i].heading)
-			printf("\n%s:\n", verbs[i].heading);
-		print_summary(&verbs[i]);
-	}
-	puts("\nCommon options:");
-	print_options(OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION));
-	puts("\nEndpoints are taken from --endpoints, LOCKD_ENDPOINTS,\n"
-	     "~/.config/lockd/lockctl.conf or /etc/lockd/lockctl.conf, in that order.\n"
-	     "The default is 127.0.0.1:7600.\n\n"
-	     "Run 'lockctl help SUBCOMMAND' for details and examples.");
 }

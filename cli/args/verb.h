@@ -42,11 +42,6 @@ bool verb_is_in_family(const struct verb *verb, const char *family);
 size_t verb_operands_max(const struct verb *verb);
 /* "lockctl show NAME [OPTION…]" */
 void verb_synopsis(const struct verb *verb, char *text, size_t n);
-void verb_print_help(const struct verb *verb);
-/* Lists the verbs of one family with their summaries. */
-void verb_print_family(const char *family);
-/* What `lockctl --help` says: every verb with its summary. */
-void verb_print_overview(void);
 
 /* Of the verbs that print a table. */
 extern const struct sheet lock_sheet, session_sheet, node_sheet, leader_sheet, history_sheet, member_sheet, group_sheet, rule_sheet;
