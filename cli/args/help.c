@@ -1,9 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/help.h"
+#include "cli/args/arguments.h"
+#include "cli/base/duration.h"
 #include "cli/output/table.h"
 
 #include <stdio.h>
 #include <string.h>
+
+const char *help_of_option(const struct verb *verb, enum option_id id) {
+	for (const struct option_override *row = verb ? verb->overrides : NULL; row && row->help; row++)
+		if (row->id == id)
+			return row->help;
+	return option_rows[id].help;
+}
 
 /* Prints word-wrapped text and a newline. The cursor must be in column `indent`, where further lines also start. */
 static void print_wrapped(const char *text, int indent) {
@@ -23,11 +32,20 @@ static void print_wrapped(const char *text, int indent) {
 	putchar('\n');
 }
 
-static void print_options(uint64_t set) {
+static void print_default_timeout(const struct verb *verb, int indent) {
+	char duration[16];
+
+	duration_format_exactly(verb && verb->timeout_ms ? verb->timeout_ms : ARGUMENT_TIMEOUT_MS_DEFAULT, duration,
+				sizeof duration);
+	printf("%*s(default %s%s)\n", indent, "", duration, verb ? "" : " for most subcommands");
+}
+
+static void print_options(const struct verb *verb, uint64_t set) {
 	enum { HELP_COLUMN = 32 };
 
 	for (int id = 0; id < N_OPTIONS; id++) {
 		const struct option_row *row = &option_rows[id];
+		const char *help = help_of_option(verb, (enum option_id)id);
 		char left[64];
 
 		if (!(set & OPTION_BIT(id)))
@@ -38,7 +56,9 @@ static void print_options(uint64_t set) {
 		printf("  %-*s", HELP_COLUMN, left);
 		if (strlen(left) >= HELP_COLUMN)
 			printf("\n  %*s", HELP_COLUMN, "");
-		print_wrapped(row->help, HELP_COLUMN + 2);
+		print_wrapped(help, HELP_COLUMN + 2);
+		if (id == OPTION_TIMEOUT && !strstr(help, "(default"))
+			print_default_timeout(verb, HELP_COLUMN + 2);
 	}
 }
 
@@ -57,7 +77,7 @@ void verb_print_help(const struct verb *verb) {
 	printf("Usage: %s\n", synopsis);
 	printf("\n%c%s.\n\n", verb->summary[0] - 'a' + 'A', verb->summary + 1);
 	printf("%s\nOptions:\n", verb->description);
-	print_options(verb->options);
+	print_options(verb, verb->options);
 	if (verb->sheet)
 		print_columns(verb->sheet);
 	puts("\nSee 'man lockctl' for the full manual.");
@@ -84,9 +104,10 @@ void verb_print_overview(void) {
 		print_summary(&verbs[i]);
 	}
 	puts("\nCommon options:");
-	print_options(OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION));
+	print_options(NULL, OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION));
 	puts("\nEndpoints are taken from --endpoints, LOCKD_ENDPOINTS,\n"
 	     "~/.config/lockd/lockctl.conf or /etc/lockd/lockctl.conf, in that order.\n"
-	     "The default is 127.0.0.1:7600.\n\n"
+	     "The default is 127.0.0.1:7600. The subcommands set-value, setup, cert and dev\n"
+	     "take no endpoints or TLS options.\n\n"
 	     "Run 'lockctl help SUBCOMMAND' for details and examples.");
 }

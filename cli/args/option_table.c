@@ -3,16 +3,17 @@
 
 #include <string.h>
 
+/* A subcommand in verb.c can override a text. help.c adds the default of --timeout. */
 const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TTL] = {"ttl", 0, "DURATION",
 			"session lease TTL, 3s to 24h (default: 10s, or the cluster's minimum if that is higher)"},
-	[OPTION_TRY] = {"try", 'n', NULL, "fail if the lock is held or has waiters"},
+	[OPTION_TRY] = {"try", 'n', NULL, "fail instead of waiting for the lock"},
 	[OPTION_WAIT] = {"wait", 'w', "DURATION",
-			 "maximum wait, or 'forever', which also outlasts outages\n"
-			 "(default: no limit for a lock, no wait for health)"},
+			 "maximum wait for the lock, or 'forever', which also outlasts outages\n"
+			 "(default: no limit)"},
 	[OPTION_LABEL] = {"label", 0, "TEXT", "session label (default: the command's name)"},
 	[OPTION_CONFLICT_EXIT_CODE] = {"conflict-exit-code", 'E', "N", "exit status if not acquired (default 75)"},
-	[OPTION_QUIET] = {"quiet", 'q', NULL, "print no message if the lock is not acquired"},
+	[OPTION_QUIET] = {"quiet", 'q', NULL, "print no message while waiting, or if the lock is not acquired"},
 	[OPTION_FOREVER] = {"forever", 0, NULL, "campaign again after a recall, a loss or an outage"},
 	[OPTION_LISTEN] = {"listen", 0, "HOST:PORT", "answer HTTP requests with 200 while leading, otherwise 503"},
 	[OPTION_CHECK] = {"check", 0, "COMMAND", "shell command that checks the leader's health"},
@@ -32,7 +33,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_KILL_MODE] = {"kill-mode", 0, "MODE",
 			      "group: signal the command's process group\n"
 			      "mixed: signal the main process first\n"
-			      "(default: group, but mixed for campaign --forever)"},
+			      "(default: group)"},
 	[OPTION_SIGNAL] = {"signal", 0, "SIGNAL", "signal that stops the command, in place of TERM"},
 	[OPTION_SHARED] = {"shared", 0, NULL, "acquire the lock in shared mode"},
 	[OPTION_PERMITS] = {"permits", 0, "K/N", "acquire K permits of a semaphore of size N"},
@@ -42,10 +43,12 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_NO_COOLDOWN_ON_FAILURE] = {"no-cooldown-on-failure", 0, NULL,
 					   "let another host retry a failed job of --once-per"},
 	[OPTION_DELAY] = {"lock-delay", 0, "DURATION", "keep the lock unavailable for DURATION if the session expires"},
-	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "maximum time that a lock may be held"},
+	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "stop the command and release the lock after DURATION"},
 	[OPTION_COOLDOWN] = {"cooldown", 0, "DURATION", "keep the lock unavailable for DURATION after the release"},
-	[OPTION_REQUEST_ID] = {"request-id", 0, "ID", "unique string that identifies one attempt to acquire a lease"},
-	[OPTION_VALUE] = {"value", 0, "VALUE", "new value to publish with the lock"},
+	[OPTION_REQUEST_ID] = {"request-id", 0, "ID", "request ID of the lease; required for a shared lease"},
+	[OPTION_VALUE] = {"value", 0, "VALUE",
+			  "new value to publish with the lock\n"
+			  "(default: unchanged)"},
 	[OPTION_NOTIFY] = {"notify", 0, NULL, "report the holder, token and lease to systemd"},
 	[OPTION_SINCE] = {"since", 0, "REVISION",
 			  "resume after this revision\n"
@@ -54,22 +57,25 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_RESUME] = {"resume", 0, "CURSOR",
 			   "resume after the event with this cursor\n"
 			   "(default: print new events only)"},
-	[OPTION_NOW] = {"now", 0, NULL,
-			"take effect immediately, without waiting for the holder to release the lock or for its "
-			"lease to expire"},
-	[OPTION_LIMIT] = {"limit", 0, "LIST",
-			  "limits per principal: sessions=N,locks=N,waiters=N\n"
-			  "(locks=N counts both held and awaited locks; lock and waiter limits apply per Raft group)"},
+	[OPTION_NOW] =
+		{"now", 0, NULL,
+		 "free the lock immediately, without waiting for the holder to release it or for its lease to expire"},
+	[OPTION_LIMIT] =
+		{"limit", 0, "LIST",
+		 "limits per principal: sessions=N,locks=N,waiters=N\n"
+		 "(only without PREFIX; locks=N counts both held and awaited locks; lock and waiter limits apply per Raft group)"},
 	[OPTION_LEARNER] = {"learner", 0, NULL, "add the node as a non-voting member"},
-	[OPTION_PRIORITY] = {"priority", 0, "N", "leadership priority, 0 to 255 (default 0)"},
+	[OPTION_PRIORITY] = {"priority", 0, "N",
+			     "leadership priority, 0 to 255\n"
+			     "(default: 0; a member keeps its priority)"},
 	[OPTION_PEER_ADDRESS] = {"peer-address", 0, "HOST:PORT",
 				 "address that other nodes connect to\n"
-				 "(default: as reported by the node)"},
+				 "(default: as reported by the node; a member keeps its address)"},
 	[OPTION_CLIENT_ADDRESS] = {"client-address", 0, "HOST:PORT",
 				   "address that clients connect to\n"
-				   "(default: as reported by the node)"},
+				   "(default: as reported by the node; a member keeps its address)"},
 	[OPTION_SLOTS] = {"slots", 0, "LIST", "slots to move (0 to 1023), such as 0-99,512"},
-	[OPTION_TO] = {"to", 0, "TARGET", "a waiter's value (recall) or a Raft group (cluster move, required)"},
+	[OPTION_TO] = {"to", 0, "TARGET", "target Raft group (required)"},
 	[OPTION_CAN_STOP] = {"can-stop", 0, "NODE", "check that the node with this ID can be stopped"},
 	[OPTION_YES] = {"yes", 0, NULL, "confirm the operation (required)"},
 	[OPTION_READ] = {"read", 0, "LEVEL",
@@ -84,7 +90,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 			 "node to read from\n"
 			 "(default: the leader; any node for session and stale reads)"},
 	[OPTION_PARTIAL] = {"partial", 0, NULL, "with --json, print the list even if a Raft group is unavailable"},
-	[OPTION_FORCE] = {"force", 0, NULL, "overwrite the existing backup or the host's newer files"},
+	[OPTION_FORCE] = {"force", 0, NULL, "overwrite FILE if it exists"},
 	[OPTION_VERIFY] = {"verify", 0, NULL, "check an existing backup FILE offline"},
 	[OPTION_DIR] = {"dir", 0, "DIR", "CA directory (default lockd-certs)"},
 	[OPTION_DAYS] = {"days", 0, "N",
@@ -102,9 +108,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TLS_CERT] = {"tls-cert", 0, "FILE", "client certificate"},
 	[OPTION_TLS_KEY] = {"tls-key", 0, "FILE", "private key of the client certificate"},
 	[OPTION_TLS_CRL] = {"tls-crl", 0, "FILE", "certificate revocation lists, or 'off'"},
-	[OPTION_TIMEOUT] = {"timeout", 0, "DURATION",
-			    "maximum wait for the cluster to respond\n"
-			    "(default 5s; cluster changes 60s; backup 10m)"},
+	[OPTION_TIMEOUT] = {"timeout", 0, "DURATION", "maximum wait for the cluster to respond"},
 	[OPTION_HELP] = {"help", 'h', NULL, "show this help"},
 	[OPTION_VERSION] = {"version", 'V', NULL, "print the version"},
 };

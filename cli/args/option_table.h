@@ -91,6 +91,12 @@ struct option_row {
 	const char *name;     /* without the dashes */
 	char letter;          /* short option, or 0 */
 	const char *argument; /* placeholder shown in the help, or NULL if the option takes no argument */
+	const char *help;     /* shell completion shows only the first line */
+};
+
+/* Replaces an option's help in one subcommand. A list of overrides ends with a NULL `help`. */
+struct option_override {
+	enum option_id id;
 	const char *help;
 };
 

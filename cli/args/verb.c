@@ -24,6 +24,14 @@
 	 OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |                 \
 	 OPTIONS_STOPPING | OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) | OPTION_BIT(OPTION_NOTIFY))
 
+#define OVERRIDES(...) ((const struct option_override[]){__VA_ARGS__, {0}})
+#define OVERRIDE_JSON_GRANT {OPTION_JSON, "without COMMAND, print JSON; tokens and revisions are strings"}
+#define OVERRIDE_TIMEOUT_WAITING                                                                                       \
+	{OPTION_TIMEOUT, "maximum wait for the cluster to respond, not for the lock\n"                                 \
+			 "(default 5s, or as long as --wait allows)"}
+#define OVERRIDE_TIMEOUT_CHANGE {OPTION_TIMEOUT, "maximum wait for the change to finish"}
+#define OVERRIDE_TIMEOUT_MOVES {OPTION_TIMEOUT, "maximum wait without progress"}
+
 const struct verb verbs[] = {
 	{
 		.heading = "Locks",
@@ -40,11 +48,13 @@ const struct verb verbs[] = {
 			       "environment contains LOCKD_LOCK, LOCKD_SESSION and the fencing token,\n"
 			       "LOCKD_TOKEN. If several NAMEs are given, all are held together.\n"
 			       "\n"
-			       "If the lease cannot be renewed and is about to expire, the command receives\n"
-			       "SIGTERM, then SIGKILL, and lockctl exits with status 79.\n"
+			       "If the lock is recalled or revoked, --max-hold is reached, or the lease cannot\n"
+			       "be renewed and is about to expire, the command receives SIGTERM, then SIGKILL,\n"
+			       "and lockctl exits with status 79.\n"
 			       "\n"
 			       "Without COMMAND, lockctl prints NAME and the fencing token, and holds the lock\n"
-			       "until SIGINT, SIGTERM or SIGHUP.\n"
+			       "until SIGINT, SIGTERM or SIGHUP (status 0), or until one of the events above\n"
+			       "(status 79).\n"
 			       "\n"
 			       "The exit status is 75 if the lock is not acquired (--try, --wait, --once-per).\n"
 			       "\n"
@@ -56,6 +66,9 @@ const struct verb verbs[] = {
 			       "  lockctl lock licence --permits 1/5 -- simulate\n"
 			       "  lockctl lock db/a db/b -- migrate.sh\n"
 			       "  lockctl lock maintenance\n",
+		.overrides = OVERRIDES(
+			OVERRIDE_JSON_GRANT,
+			OVERRIDE_TIMEOUT_WAITING),
 		.run = verb_lock,
 	},
 	{
@@ -104,9 +117,10 @@ const struct verb verbs[] = {
 		.operands_min = 2,
 		.options = OPTIONS_COMMON,
 		.summary = "check that a fencing token is still current",
-		.description = "The exit status is 0 if the lock is held with TOKEN, and 1 otherwise. The lock\n"
-			       "can be lost right after the check. For safety, make the protected resource\n"
-			       "reject tokens lower than the highest it has seen.\n"
+		.description = "The exit status is 0 if the lock is held with TOKEN, 1 if it is not, and 69 if\n"
+			       "the cluster is unavailable. The lock can be lost right after the check. For\n"
+			       "safety, make the protected resource reject tokens lower than the highest it has\n"
+			       "seen.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl check deploy \"$LOCKD_TOKEN\" && upload\n",
@@ -126,6 +140,8 @@ const struct verb verbs[] = {
 			       "  mkdir -p /etc/systemd/system/worker.service.d\n"
 			       "  lockctl singleton worker >/etc/systemd/system/worker.service.d/lockd.conf\n"
 			       "  systemctl daemon-reload && systemctl restart worker\n",
+		.overrides = OVERRIDES(
+			{OPTION_ONCE_PER, "start the service at most once per DURATION, counting all hosts"}),
 		.run = verb_singleton,
 	},
 	{
@@ -158,6 +174,10 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl health --wait 1m\n"
 			       "  lockctl health --can-stop 2 --wait 10m && systemctl restart lockd\n",
+		.overrides = OVERRIDES(
+			{OPTION_WAIT,
+			 "repeat the check until it succeeds, for up to DURATION or 'forever'\n"
+			 "(default: wait only briefly, as for an election)"}),
 		.run = verb_health,
 	},
 	{
@@ -183,11 +203,13 @@ const struct verb verbs[] = {
 			       "has one of these forms:\n"
 			       "\n"
 			       "  CURSOR EVENT NAME TOKEN OWNER HOST PID\n"
+			       "  CURSOR EVENT NAME\n"
 			       "  CURSOR gap\n"
 			       "\n"
-			       "A gap means that events were missed. To continue after a line, pass its CURSOR\n"
-			       "to --resume. The watch runs until SIGINT, SIGTERM or SIGHUP, or until it has\n"
-			       "printed --count lines.\n"
+			       "The second form marks the start or end of a cooldown or lock-delay. A gap means\n"
+			       "that events were missed. To continue after a line, pass its CURSOR to --resume.\n"
+			       "The watch runs until SIGINT, SIGTERM or SIGHUP, or until it has printed --count\n"
+			       "lines.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl watch\n"
@@ -202,10 +224,13 @@ const struct verb verbs[] = {
 		.sheet = &history_sheet,
 		.summary = "show a lock's recent events, newest first",
 		.description = "The history comes from the Raft leader's memory. An age that begins with > is a\n"
-			       "minimum, because the event is from before that node started.\n"
+			       "minimum, because the event is from before that node started. Without --json, the\n"
+			       "exit status is 1 if there are no events.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl history nightly-backup --count 5\n",
+		.overrides = OVERRIDES(
+			{OPTION_COUNT, "print at most N events (default and maximum: 1000)"}),
 		.run = verb_history,
 	},
 	{
@@ -228,6 +253,17 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  token=$(lockctl lease acquire deploy --ttl 15m --wait 1h)\n",
+		.overrides = OVERRIDES(
+			{OPTION_TTL,
+			 "TTL of the lease, 3s to 24h\n"
+			 "(default: 10s, or the cluster's minimum if that is higher)"},
+			{OPTION_LABEL, "label of the lease (default: lease)"},
+			{OPTION_DELAY, "keep the lock unavailable for DURATION if the lease expires"},
+			{OPTION_MAX_HOLD, "recall the lock after DURATION; renewals still succeed, with a warning"},
+			{OPTION_REQUEST_ID,
+			 "unique string that identifies this attempt\n"
+			 "(default: a random ID)"},
+			OVERRIDE_TIMEOUT_WAITING),
 		.run = verb_lease_acquire,
 	},
 	{
@@ -242,6 +278,10 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl lease renew deploy \"$token\" && make deploy\n",
+		.overrides = OVERRIDES(
+			{OPTION_TTL,
+			 "new TTL, 3s to 24h\n"
+			 "(default: the lease keeps its TTL)"}),
 		.run = verb_lease_renew,
 	},
 	{
@@ -251,9 +291,9 @@ const struct verb verbs[] = {
 		.takes_command = true,
 		.options = OPTIONS_COMMON | OPTIONS_STOPPING | OPTION_BIT(OPTION_REQUEST_ID),
 		.summary = "keep renewing a lease while a command runs",
-		.description = "If the lease is lost, revoked or recalled, lockctl stops the command and exits\n"
-			       "with status 79. Otherwise it exits with the command's status. The lease stays\n"
-			       "held afterwards, so release it in a later step.\n"
+		.description = "COMMAND is required. If the lease is lost, revoked or recalled, lockctl stops\n"
+			       "the command and exits with status 79. Otherwise it exits with the command's\n"
+			       "status. The lease stays held afterwards, so release it in a later step.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl lease run deploy \"$token\" -- make deploy\n",
@@ -272,6 +312,8 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl lease release deploy \"$token\"\n",
+		.overrides = OVERRIDES(
+			{OPTION_REQUEST_ID, "request ID of the lease, or of the request to withdraw"}),
 		.run = verb_lease_release,
 	},
 	{
@@ -283,19 +325,30 @@ const struct verb verbs[] = {
 		.options = OPTIONS_HOLDING | OPTIONS_SERVICE,
 		.summary = "lead an election while a command runs, or until interrupted",
 		.description = "An election is a lock whose holder publishes a VALUE, such as its address.\n"
-			       "lockctl waits until it is elected, and resigns when the command exits or\n"
-			       "lockctl is interrupted. Signals and exit statuses are the same as for 'lockctl\n"
-			       "lock'.\n"
+			       "lockctl waits until it is elected, and resigns when the command exits or lockctl\n"
+			       "is interrupted. Signals and exit statuses are the same as for 'lockctl lock'.\n"
+			       "After too many failed checks (--check), lockctl stops the command and exits with\n"
+			       "status 79.\n"
 			       "\n"
-			       "For a service, use --forever: after a recall, a loss or an outage, lockctl\n"
-			       "stops the command and campaigns again. It exits when the command ends by\n"
-			       "itself, or on SIGTERM, SIGINT or SIGQUIT. The command must not daemonize.\n"
+			       "For a service, use --forever: after a recall, a loss, an outage or failed\n"
+			       "checks, lockctl stops the command and campaigns again. It exits when the command\n"
+			       "ends by itself, or on SIGTERM, SIGINT or SIGQUIT. The command must not\n"
+			       "daemonize.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl campaign db/primary 10.0.0.1:5432 --forever -- run-primary\n"
 			       "  lockctl campaign cache a --forever --check 'redis-cli ping' -- redis-server\n"
 			       "  lockctl campaign web/vip host1 --forever --listen 127.0.0.1:7690\n"
 			       "  lockctl campaign db/primary 10.0.0.1:5432\n",
+		.overrides = OVERRIDES(
+			{OPTION_KILL_MODE,
+			 "group: signal the command's process group\n"
+			 "mixed: signal the main process first\n"
+			 "(default: group, or mixed with --forever)"},
+			{OPTION_TIMEOUT,
+			 "maximum wait for the cluster to respond, not for the election\n"
+			 "(default 5s, or as long as --wait or --forever allows)"},
+			OVERRIDE_JSON_GRANT),
 		.run = verb_campaign,
 	},
 	{
@@ -344,6 +397,8 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl campaign db/primary starting -- \\\n"
 			       "      sh -c 'warm-up && lockctl set-value 10.0.0.1:5432 && exec serve'\n",
+		.overrides = OVERRIDES(
+			{OPTION_TIMEOUT, "maximum wait for the change, which then continues in the background"}),
 		.run = verb_set_value,
 	},
 	{
@@ -354,10 +409,14 @@ const struct verb verbs[] = {
 		.summary = "make a 'lockctl campaign' on this host resign",
 		.description = "Sends SIGTERM to the lockctl process that leads the election and waits for its\n"
 			       "leadership to end. Fails if the leader runs on another host or is not lockctl.\n"
-			       "The exit status is 1 if the election has no leader.\n"
+			       "The exit status is 1 if the election has no leader, and 70 if the leader has not\n"
+			       "resigned within --timeout.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl resign db/primary --timeout 30s\n",
+		.overrides = OVERRIDES(
+			{OPTION_TIMEOUT,
+			 "maximum wait for the cluster to respond, and then for the leadership to end"}),
 		.run = verb_resign,
 	},
 	{
@@ -367,8 +426,10 @@ const struct verb verbs[] = {
 		.operands_min = 1,
 		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TO) | OPTION_BIT(OPTION_WAIT),
 		.summary = "ask the holder to release a lock",
-		.description = "If the holder is lockctl, it stops its command and exits with status 79. Other\n"
-			       "clients receive a callback and may ignore it; the lock is not revoked.\n"
+		.description = "If the holder is lockctl, it stops its command and exits with status 79, or with\n"
+			       "'campaign --forever' campaigns again. Other clients receive a callback and may\n"
+			       "ignore it; the lock is not revoked. The exit status is 1 if the lock is not\n"
+			       "held.\n"
 			       "\n"
 			       "With --to, the waiter with that value gets the lock next (a switchover). lockctl\n"
 			       "waits until that waiter has the lock and has renewed its lease. The exit status\n"
@@ -377,6 +438,12 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl recall deploy\n"
 			       "  lockctl recall web --to host2 --wait 5m\n",
+		.overrides = OVERRIDES(
+			{OPTION_WAIT,
+			 "with --to, maximum wait for the switchover, or 'forever', which also outlasts outages\n"
+			 "(default: no limit)"},
+			{OPTION_TO, "value of the waiter that gets the lock next"},
+			{OPTION_JSON, "with --to, print the lock as JSON"}),
 		.run = verb_recall,
 	},
 	{
@@ -388,7 +455,7 @@ const struct verb verbs[] = {
 		.summary = "revoke a lock from its holder",
 		.description = "The holder is asked to release the lock, and cannot renew its lease until it\n"
 			       "does. The lock is therefore free when the lease expires, if not earlier, and\n"
-			       "mutual exclusion is preserved.\n"
+			       "mutual exclusion is preserved. The exit status is 1 if the lock is not held.\n"
 			       "\n"
 			       "With --now the lock is freed immediately, while the holder may still be\n"
 			       "working. Two clients can then use the protected resource at the same time,\n"
@@ -419,10 +486,13 @@ const struct verb verbs[] = {
 		.summary = "end a session and release its locks",
 		.description = "Blocks renewal, so that the session ends when its lease expires. With --now the\n"
 			       "session ends immediately; use that only if its client has stopped. To find the\n"
-			       "session ID, run 'lockctl session ls'.\n"
+			       "session ID, run 'lockctl session ls'. The exit status is 1 if the session does\n"
+			       "not exist.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl session end 241913.1.327681 --now\n",
+		.overrides = OVERRIDES(
+			{OPTION_NOW, "end the session immediately, without waiting for its lease to expire"}),
 		.run = verb_session_end,
 	},
 	{
@@ -451,6 +521,11 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl backup /srv/backup/lockd-$(date +%F)\n"
 			       "  lockctl backup --verify /srv/backup/lockd-2026-11-22\n",
+		.overrides = OVERRIDES(
+			{OPTION_NODE,
+			 "node that makes the backup\n"
+			 "(default: the leader)"},
+			{OPTION_TIMEOUT, "time limit for the backup, including retries"}),
 		.run = verb_backup,
 	},
 	{
@@ -459,10 +534,10 @@ const struct verb verbs[] = {
 		.sheet = &member_sheet,
 		.summary = "list the members and the nodes waiting to join",
 		.description = "Shows the leader's view of each member: role, priority, addresses, replication\n"
-			       "lag in log entries, heartbeat round-trip time, time since the last response,\n"
-			       "and eligibility to lead (FIT). The role is leader, voter or learner, or joining\n"
-			       "or leaving during a membership change. A second table lists nodes that have\n"
-			       "connected but are not members.\n"
+			       "lag in log entries, heartbeat round-trip time, time since the last response, and\n"
+			       "eligibility to lead (FIT). The role is leader, voter or learner; joining or\n"
+			       "leaving during a membership change; or returning during a repair. A second table\n"
+			       "lists nodes that have connected but are not members.\n"
 			       "\n"
 			       "If no leader responds, a follower's view is shown and the exit status is 69.\n"
 			       "\n"
@@ -488,6 +563,7 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl cluster add 4\n"
 			       "  lockctl cluster add 5 --learner --priority 0\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_add,
 	},
 	{
@@ -503,6 +579,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster remove 1\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_remove,
 	},
 	{
@@ -516,6 +593,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster promote 5\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_promote,
 	},
 	{
@@ -530,6 +608,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster demote 2\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_demote,
 	},
 	{
@@ -549,6 +628,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster spare 4\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_spare,
 	},
 	{
@@ -566,6 +646,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster replace 2 4\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_replace,
 	},
 	{
@@ -581,6 +662,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster change +4 +5 -1 -2\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_change,
 	},
 	{
@@ -595,6 +677,14 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster address 3 --peer-address 10.0.0.13:7601\n",
+		.overrides = OVERRIDES(
+			{OPTION_PEER_ADDRESS,
+			 "address that other nodes connect to\n"
+			 "(default: unchanged)"},
+			{OPTION_CLIENT_ADDRESS,
+			 "address that clients connect to\n"
+			 "(default: unchanged)"},
+			OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_address,
 	},
 	{
@@ -609,6 +699,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster prefer 3 100\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_prefer,
 	},
 	{
@@ -626,6 +717,7 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl cluster transfer\n"
 			       "  lockctl cluster transfer 3\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_transfer,
 	},
 	{
@@ -660,6 +752,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster grow 3 && lockctl cluster balance\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_grow,
 	},
 	{
@@ -673,11 +766,13 @@ const struct verb verbs[] = {
 		.description = "Moves the slots of the named locks, and any given by --slots, together with\n"
 			       "their holders and waiters. lockctl waits for the moves to finish; the timeout\n"
 			       "restarts whenever a move begins. If a slot cannot be moved, lockctl reports the\n"
-			       "reason and exits with status 75.\n"
+			       "reason and exits with status 75. The exit status is 69 if a group is unavailable\n"
+			       "or the timeout expires.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl cluster move jobs/import --to 2\n"
 			       "  lockctl cluster move --slots 0-99,512 --to 3\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES),
 		.run = verb_cluster_move,
 	},
 	{
@@ -692,6 +787,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster balance\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES),
 		.run = verb_cluster_balance,
 	},
 	{
@@ -710,6 +806,7 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl cluster copies 3\n"
 			       "  lockctl cluster copies all\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_copies,
 	},
 	{
@@ -726,6 +823,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl cluster recover 2 --yes\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_recover,
 	},
 	{
@@ -741,6 +839,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl cluster resume --yes\n",
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
 		.run = verb_cluster_resume,
 	},
 	{
@@ -768,6 +867,8 @@ const struct verb verbs[] = {
 			       "  lockctl rule set user:ann all\n"
 			       "  lockctl rule set anybody see,lock --limit sessions=20,locks=200\n"
 			       "  lockctl rule set 'user:pay-*' see,lock payroll/ --max-hold 1h\n",
+		.overrides = OVERRIDES(
+			{OPTION_MAX_HOLD, "revoke locks that are held for longer than DURATION"}),
 		.run = verb_rule_set,
 	},
 	{
@@ -864,6 +965,8 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl setup install n1.example\n",
+		.overrides = OVERRIDES(
+			{OPTION_FORCE, "also install files from an older copy of the CA directory"}),
 		.run = verb_companion,
 	},
 	{
@@ -918,7 +1021,8 @@ const struct verb verbs[] = {
 		.takes_names = true,
 		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS),
 		.summary = "issue client certificates",
-		.description = "A client that presents the certificate is authenticated as user:NAME.\n"
+		.description = "A client that presents the certificate is authenticated as user:NAME. DIR must\n"
+			       "already contain a certificate authority (CA), as after 'lockctl cert nodes'.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cert user alice backup --days 90\n",
@@ -952,6 +1056,10 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl cert renew\n"
 			       "  lockctl cert renew node:1 node:2 node:3\n",
+		.overrides = OVERRIDES(
+			{OPTION_DAYS,
+			 "validity period in days\n"
+			 "(default: the period chosen earlier, or 365; for the CA, its present period)"}),
 		.run = verb_companion,
 	},
 	{
@@ -977,7 +1085,8 @@ const struct verb verbs[] = {
 		.options = OPTIONS_CERT,
 		.summary = "undo a mistaken revocation",
 		.description = "Issues a new certificate for the key that HOLDER had, and restores a user's\n"
-			       "bearer token. Do not use it for a key that may have been stolen.\n"
+			       "bearer token. Do not use it for a key that may have been stolen. The exit status\n"
+			       "is 1 if HOLDER is not revoked.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cert reinstate user:alice\n",

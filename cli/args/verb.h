@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 struct arguments;
+struct option_override;
 struct sheet;
 
 enum { OPERANDS_MAX = 3 };
@@ -28,6 +29,8 @@ struct verb {
 	const char *summary;                  /* one line, no full stop */
 	const char *description;              /* paragraphs and examples for --help */
 	int (*run)(const struct arguments *); /* returns the exit status of the process */
+	/* The help of the options that mean something else here than in option_rows, or NULL. */
+	const struct option_override *overrides;
 };
 
 extern const struct verb verbs[];

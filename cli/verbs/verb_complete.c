@@ -3,6 +3,7 @@
  * columns come from the parser's tables. Lock names, sessions and nodes come from the cluster. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
+#include "cli/args/help.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/stop_signal.h"
@@ -101,7 +102,7 @@ static void offer_options(const struct typed *typed) {
 	uint64_t set = typed->verb ? typed->verb->options : OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION);
 
 	for (int id = 0; id < N_OPTIONS; id++) {
-		const char *help = option_rows[id].help;
+		const char *help = help_of_option(typed->verb, (enum option_id)id);
 		char word[64], line[128];
 
 		if (!(set & ~typed->given & OPTION_BIT(id)))

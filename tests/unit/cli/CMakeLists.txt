@@ -21,6 +21,7 @@ endforeach()
 lockd_test(unit.cli-manual-conf quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_conf.sh $<TARGET_FILE:lockd>
            ${PROJECT_SOURCE_DIR}/docs/man/lockd.conf.5.scd)
 
+cli_test(help)
 cli_test(switchover)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
