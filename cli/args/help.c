@@ -97,7 +97,15 @@ void verb_print_family(const char *family) {
 
 void verb_print_overview(void) {
 	puts("Usage: lockctl SUBCOMMAND [ARGUMENT…] [OPTION…]\n\n"
-	     "Run commands under distributed locks, and administer a lockd cluster.");
+	     "Run commands under distributed locks, and administer a lockd cluster.\n\n"
+	     "Try it:\n"
+	     "  lockctl dev -- bash                     # open a shell with a new cluster\n"
+	     "  lockctl lock demo -- sleep 60 &         # run a command under a lock\n"
+	     "  lockctl ls                              # list the locks that are held\n"
+	     "  lockctl why demo                        # see the holder and the queue\n"
+	     "  lockctl status                          # see the nodes\n"
+	     "  lockctl campaign web host1 -- sleep 5   # lead an election\n"
+	     "The cluster and its data are removed when you leave that shell.");
 	for (size_t i = 0; i < n_verbs; i++) {
 		if (verbs[i].heading)
 			printf("\n%s:\n", verbs[i].heading);

@@ -50,7 +50,8 @@ HOLDING = ("lock", "campaign")
 
 def verbs_with_json() -> Iterator[str]:
     overview = subprocess.run([LOCKCTL, "--help"], capture_output=True, text=True, check=True).stdout
-    for verb in re.findall(r"^  (\S+(?: \S+)?)  +\S", overview.split("Common options:")[0], re.M):
+    listing = overview.split("\nLocks:")[1].split("Common options:")[0]
+    for verb in re.findall(r"^  (\S+(?: \S+)?)  +\S", listing, re.M):
         text = subprocess.run([LOCKCTL, *verb.split(), "--help"], capture_output=True, text=True, check=True).stdout
         if "--json" in text:
             yield verb

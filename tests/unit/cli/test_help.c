@@ -167,6 +167,24 @@ static void test_help__is_also_used_for_completion(void **state) {
 	}
 }
 
+static void test_help__overview_begins_with_dev_and_lists_each_subcommand_once(void **state) {
+	struct process process;
+	char line[64];
+
+	(void)state;
+	process_run(&process, "--help");
+	assert_non_null(strstr(process.out, "lockd cluster.\n\nTry it:\n  lockctl dev "));
+	for (const struct verb *verb = verbs; verb < verbs + n_verbs; verb++) {
+		const char *first;
+
+		(void)snprintf(line, sizeof line, "\n  %s  ", verb->name);
+		first = strstr(process.out, line);
+		if (!first || strstr(first + 1, line))
+			fail_msg("%s is not listed exactly once", verb->name);
+	}
+	process_free(&process);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_help__describes_the_subcommand),
@@ -174,6 +192,7 @@ int main(void) {
 		cmocka_unit_test(test_help__of_an_option_names_no_other_subcommand_or_its_options),
 		cmocka_unit_test(test_help__overrides_only_accepted_options_and_each_once),
 		cmocka_unit_test(test_help__is_also_used_for_completion),
+		cmocka_unit_test(test_help__overview_begins_with_dev_and_lists_each_subcommand_once),
 	};
 
 	return cmocka_run_group_tests(tests, process_setup, process_teardown);
