@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 struct arguments;
+struct option_override;
 struct sheet;
 
 enum { OPERANDS_MAX = 3 };
@@ -28,6 +29,8 @@ struct verb {
 	const char *summary;                  /* one line, no full stop */
 	const char *description;              /* paragraphs and examples for --help */
 	int (*run)(const struct arguments *); /* returns the exit status of the process */
+	/* The help of the options that mean something else here than in option_rows, or NULL. */
+	const struct option_override *overrides;
 };
 
 extern const struct verb verbs[];
@@ -42,11 +45,6 @@ bool verb_is_in_family(const struct verb *verb, const char *family);
 size_t verb_operands_max(const struct verb *verb);
 /* "lockctl show NAME [OPTION…]" */
 void verb_synopsis(const struct verb *verb, char *text, size_t n);
-void verb_print_help(const struct verb *verb);
-/* Lists the verbs of one family with their summaries. */
-void verb_print_family(const char *family);
-/* What `lockctl --help` says: every verb with its summary. */
-void verb_print_overview(void);
 
 /* Of the verbs that print a table. */
 extern const struct sheet lock_sheet, session_sheet, node_sheet, leader_sheet, history_sheet, member_sheet, group_sheet, rule_sheet;

@@ -21,6 +21,7 @@ endforeach()
 lockd_test(unit.cli-manual-conf quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_conf.sh $<TARGET_FILE:lockd>
            ${PROJECT_SOURCE_DIR}/docs/man/lockd.conf.5.scd)
 
+cli_test(help)
 cli_test(switchover)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
@@ -30,4 +31,4 @@ unit_test(cli-process_sessions test_process_sessions.c ${PROJECT_SOURCE_DIR}/cli
   ${PROJECT_SOURCE_DIR}/cli/singleton/process_sessions.c)
 target_compile_definitions(test-cli-process_sessions PRIVATE _GNU_SOURCE)
 
-unit_test(cli-environment_file test_environment_file.c ${PROJECT_SOURCE_DIR}/cli/cert/setup/environment_file.c)
+unit_test(cli-environment_file test_environment_file.c ${PROJECT_SOURCE_DIR}/cli/setup/environment_file.c)
