@@ -256,6 +256,7 @@ regardless of the locale.
 
 	```
 	CURSOR EVENT NAME TOKEN OWNER HOST PID
+	CURSOR EVENT NAME
 	CURSOR gap
 	```
 
@@ -841,7 +842,8 @@ be up to _24d20h_. The names of one *lock* command can have 4096 bytes together.
 
 ## Connection options
 
-All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *FILES*.
+*cert*, *setup* and *dev* accept none of these options, and *set-value* only *--timeout*.
+See also *ENVIRONMENT* and *FILES*.
 
 *--endpoints* _LIST_
 	The nodes to connect to, as a comma-separated list of _HOST:PORT_. The default port is 7600. An entry can also
@@ -863,8 +865,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--timeout* _DURATION_
 	The maximum wait for the cluster to respond. The default is 60s for changes to membership, leadership or groups,
-	10m for a backup, and 5s otherwise. It does not limit the wait for a lock; use *--wait* for that. Without
-	*--wait*, *lockctl* warns once when such a wait outlasts an explicit *--timeout*.
+	10m for a backup, 1s for *complete*, and 5s otherwise. It does not limit the wait for a lock; use *--wait* for
+	that. Without *--wait*, *lockctl* warns once when such a wait outlasts an explicit *--timeout*.
 
 ## Options for lock and campaign
 
@@ -874,7 +876,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	minimum TTL. A *--ttl* below the minimum is an error. If the minimum exceeds 10s, it also becomes the default.
 
 *-n*, *--try*
-	Fail immediately if the lock is held or has waiters.
+	Fail instead of waiting for the lock.
 
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
@@ -1104,14 +1106,14 @@ JSON output always includes this information, in the field "answer".
 	Add the node as a learner, which replicates the log but does not vote.
 
 *--priority* _N_
-	The node's leadership priority, from 0 to 255. The default is 0.
+	The node's leadership priority, from 0 to 255. The default is 0, or the priority that a member has.
 
 *--peer-address* _HOST:PORT_
-	The address that other nodes connect to. The default is the address that the node reports. *cluster address*
-	also takes this option and the next, and keeps an address that is not specified.
+	The address that other nodes connect to. By default, a new node gets the address that it reports, and a member
+	keeps its address. *cluster address* also takes this option and the next.
 
 *--client-address* _HOST:PORT_
-	The address that clients connect to. The default is the address that the node reports.
+	The address that clients connect to, with the same default.
 
 ## Options for cluster move
 
@@ -1162,8 +1164,8 @@ JSON output always includes this information, in the field "answer".
 	The CA directory. The default is _lockd-certs_.
 
 *--days* _N_
-	The validity period in days. A holder or the CA keeps it in renewals and replacements. The default is 365. In
-	the first *setup hosts*, it also applies to _admin_.
+	The validity period in days. A holder or the CA keeps it in renewals and replacements. The default is 365, and
+	3650 for the CA. In the first *setup hosts*, it also applies to _admin_.
 
 *--also* _HOST,HOST_
 	For *cert nodes*, *cert gateway* and *setup hosts*: additional host names and addresses that clients use, such as
