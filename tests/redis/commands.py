@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What lockd-redis adds to the commands of Redis, and what it refuses. differential.py tests the rest."""
+"""What lockd-redis adds to the commands of Redis, and what it refuses. differential.py tests the rest, and
+tests/unit/gateways/redis/ has the cases that need no cluster."""
 import os
 import subprocess
 import time
@@ -26,10 +27,6 @@ def test_connection_commands():
     assert redis("CLIENT", "ID") > 0
     assert redis("ROLE") == [b"master", 0, []]
     assert b"\r\nrole:master\r\n" in redis("INFO", "replication")
-    refused(redis("HELLO", 4), "NOPROTO")
-    refused(redis("HELLO", 3, "SETNAME"), "ERR Syntax error in HELLO option 'SETNAME'")
-    refused(redis("CLIENT", "KILL", "x"), "ERR unknown subcommand 'KILL'")
-    refused(redis("CLIENT", "SETNAME", "n" * 257), "at most 256 bytes")
     refused(redis("AUTH", "secret"), "has no users")
 
 
@@ -47,50 +44,12 @@ def test_wrong_predictions_are_corrected():
 
 
 def test_refusals_change_nothing():
-    """phpredis reports the code ERR like a held lock, so only an unknown command or option has it."""
     assert redis("SET", "held", "v", *LOCK) == "OK"
-    refusals = [
-        (("SET", "free", "v", "NX"), "needs a TTL"),
-        (("SETNX", "free", "v"), "needs a TTL"),
-        (("MSETNX", "free", "v"), "needs a TTL"),
-        (("SET", "held", "v"), "needs a TTL"),
-        (("SET", "free", "v", "KEEPTTL"), "needs a TTL"),
-        (("SET", "held", "other", "PX", 5000), "cannot change the value"),
-        (("SET", "held", "other", "KEEPTTL"), "cannot change the value"),
-        (("SET", "held", "other", "IFEQ", "v", "PX", 5000), "cannot change the value"),
-        (("SETEX", "held", 5, "other"), "cannot change the value"),
-        (("SET", "free", "v", "NX", "EXAT", 2**32), "use EX or PX"),
-        (("SET", "free", "v", "PX", 24 * HOUR_MS + 1), "at most 24 hours"),
-        (("SET", "free", "v", "EX", 2**62), "at most 24 hours"),
-        (("EXPIRE", "held", 25 * 3600), "at most 24 hours"),
-        (("SET", "free", "v" * 4097, *LOCK), "value is too long"),
-        (("SET", "free", b"\0" * 1366, *LOCK), "value is too long"),
-        (("SET", "k" * 505, "v", *LOCK), "key is too long"),
-        (("DEL", "held", "free"), "only one key"),
-        (("MSET", "held", "v", "free", "v"), "only one key"),
-        (("MGET", *range(65)), "at most 64 keys"),
-        (("SUBSCRIBE", "released"), "a lock that polls"),
-    ]
-    unknown = [
-        (("SET", "free", "v", *LOCK, "OFTEN"), "ERR syntax error"),
-        (("DELEX", "held", "IFDEQ", "digest"), "ERR syntax error"),
-        (("EXPIRE", "held", 5, "SOON"), "ERR Unsupported option"),
-        (("SCRIPT", "FLUSH"), "ERR unknown subcommand 'FLUSH'"),
-        ((b"a\r\n+OK",), "ERR unknown command 'a%0D%0A+OK'"),
-        (("HSET", "free", "f", "v"), "Redisson"),
-        (("ZADD", "free", 1, "v"), "semaphore"),
-        (("PSUBSCRIBE", "*"), "a lock that polls"),
-        (("PERSIST", "held"), "use PEXPIRE"),
-        (("WAIT", 1, 0), "omit WAIT"),
-        (("KEYS", "*"), "lockctl ls"),
-        (("CLUSTER", "SLOTS"), "single server"),
-        (("FLUSHALL",), "send other commands to Redis"),
-    ]
-    for code, (words, text) in [("REFUSED", row) for row in refusals] + [("ERR", row) for row in unknown]:
-        reply = redis(*words)
-        refused(reply, text)
-        assert reply.code == code, reply
-        assert redis("MGET", "free", "held") == [None, b"v"] and redis("PTTL", "held") > HOUR_MS / 2, words
+    refused(redis("SET", "free", "v", "NX"), "needs a TTL")
+    refused(redis("SET", "held", "other", "PX", 5000), "cannot change the value")
+    refused(redis("DEL", "held", "free"), "only one key")
+    refused(redis("PERSIST", "held"), "ERR unknown command")
+    assert redis("MGET", "free", "held") == [None, b"v"] and redis("PTTL", "held") > HOUR_MS / 2
 
 
 def test_refusals_are_logged_with_a_rate_limit_per_kind():
@@ -116,17 +75,10 @@ def test_largest_arguments():
 def test_comparisons():
     """The Redis server of differential.py is too old for these."""
     assert redis.pipeline(
-        ("SET", "compared", "v", "IFEQ", "v", "PX", HOUR_MS), ("DELEX", "compared", "IFNE", "v"),
-        ("SET", "compared", "v", "IFNE", "v", "PX", HOUR_MS), ("SET", "compared", "v", "IFNE", "v", "PX", 5000),
-        ("SET", "compared", "x", "IFEQ", "x", "PX", 5000, "GET"), ("SET", "compared", "v", "IFEQ", "v", "EX", 7200),
-        ("DELEX", "compared", "IFEQ", "x"), ("DELEX", "compared", "IFNE", "v"), ("DELIFEQ", "compared", "x"),
-    ) == [None, 0, "OK", None, b"v", "OK", 0, 0, 0]
+        ("SET", "compared", "v", "IFNE", "v", "PX", HOUR_MS), ("SET", "compared", "v", "IFEQ", "v", "EX", 7200),
+        ("DELEX", "compared", "IFEQ", "x"), ("DELIFEQ", "compared", "x")) == ["OK", "OK", 0, 0]
     assert redis("PTTL", "compared") > HOUR_MS
-    for words in ("DELEX", "compared", "IFEQ", "v"), ("DELEX", "compared", "IFNE", "x"), ("DELEX", "compared"), \
-            ("DELIFEQ", "compared", "v"):
-        assert redis.pipeline(words, ("EXISTS", "compared"), ("SET", "compared", "v", *LOCK)) == [1, 0, "OK"], words
-    for words in ("NX", "IFEQ", "v", "PX", 5000), ("PX", 5000, "IFEQ"):
-        refused(redis("SET", "compared", "v", *words), "ERR syntax error")
+    assert redis.pipeline(("DELEX", "compared", "IFEQ", "v"), ("EXISTS", "compared")) == [1, 0]
 
 
 def test_watch_notices_other_clients():
@@ -143,17 +95,8 @@ def test_refused_transaction_changes_nothing():
     take = ("SET", "multi", "v", *LOCK)
     for before, queued, text in [
         ([], [take, ("DEL", "second")], "only one key"),
-        ([], [take, ("EXPIRE", "multi", 5, "SOON")], "REFUSED Unsupported option"),
-        ([], [take, ("EVAL", "return cjson", 0)], "not available"),
-        ([], [("SETNX", "multi", "v")], "needs a TTL"),
-        ([], [("SET", "multi", "v" * 4000, *LOCK), ("MGET", *["multi"] * 70)], "256 KiB"),
         ([], [take, ("INCR", "multi")], "EXECABORT"),
-        ([], [take, ("SELECT", 1)], "EXECABORT"),
-        ([], [take] * 17, "EXECABORT"),
-        ([], [take, *[("ECHO", "x" * 70000)] * 2], "EXECABORT"),
         ([("WATCH", "multi", "second")], [take], "EXECABORT"),
-        ([("WATCH", "multi"), ("WATCH", "second")], [take], "EXECABORT"),
-        ([("WATCH", "multi")], [take], "only a key that exists"),
     ]:
         with gateway.connect() as connection:
             result = connection.pipeline(*before, ("MULTI",), *queued, ("EXEC",))[-1]
@@ -200,8 +143,6 @@ def test_fencing_token():
         assert redis("DEL", "fenced") == 1
         tokens.append(int(token))
     assert tokens[0] < tokens[1]
-    refused(redis("EVAL", "redis.call('psetex', 'fenced', 5000, 'v') return redis.call('lockd.token', 'fenced', 'v')",
-                  0), "no fencing token until")
 
 
 def test_keys_expire_after_their_ttl():
