@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks and reloads the TLS files of the users. Private to the files that implement users.h. */
+#ifndef GATEWAYS_BASE_USER_CERTIFICATES_H
+#define GATEWAYS_BASE_USER_CERTIFICATES_H
+
+#include <stdbool.h>
+
+struct users;
+
+enum check_scope { CHECK_ALL, CHECK_CHANGED };
+
+/* Returns false after printing an error. */
+bool users_check_files(struct users *users, enum check_scope scope);
+/* Files that affect only some clients must not keep the gateway from serving the others. A Unix socket needs none. */
+bool users_can_serve(const struct users *users);
+
+#endif

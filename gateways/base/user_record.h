@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The records of the user table, each with a client handle. Private to the files that implement users.h. */
+#ifndef GATEWAYS_BASE_USER_RECORD_H
+#define GATEWAYS_BASE_USER_RECORD_H
+
+#include "gateways/base/file_watch.h"
+#include "gateways/base/tls_files.h"
+#include "gateways/base/user_file.h"
+#include "gateways/base/users.h"
+
+#include <bsd/sys/queue.h>
+#include <pthread.h>
+
+/* A reload can replace a user's credentials without closing the user's client handle. */
+struct user_credentials {
+	char *token, *quoted_token;
+	struct certificate certificate;
+	struct file_watch certificate_watch;
+	int64_t verified_until_ms;
+};
+
+struct user_record {
+	struct user user;
+	const struct user_hooks *hooks; /* NULL until the user is attached */
+	TAILQ_ENTRY(user_record) next;
+	struct user_file_entry entry; /* its token has moved to `credentials` */
+	struct user_credentials credentials;
+	struct cluster_files *files; /* NULL for a user who connects with the gateway's own certificate */
+};
+
+TAILQ_HEAD(user_record_list, user_record);
+
+struct users {
+	const struct options *options;
+	struct user_hooks hooks;
+	struct file_watch trust_watch;
+	char *endpoints;               /* NULL: the library's default */
+	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */
+	struct user_record *anonymous; /* not in either list */
+	pthread_mutex_t mutex;         /* protects the lists, `anonymous`, the credentials and `trust` */
+	struct client_trust *trust;    /* NULL without a CA for the users */
+	struct user_record_list active, removed;
+};
+
+/* Returns 0, or an exit status after printing an error. */
+int user_credentials_make(const struct user_file_entry *entry, struct user_credentials *ret);
+void user_credentials_free(struct user_credentials *credentials);
+
+/* Takes ownership of the strings in `entry`, which is NULL for the anonymous user. Returns 0, or an exit status after
+ * printing an error. */
+int user_record_new(const struct users *users, struct user_file_entry *entry, struct user_record **ret);
+/* Returns a record for the same user with a new client handle and no credentials, or NULL after printing an error. */
+struct user_record *user_record_reopen(const struct users *users, const struct user_record *old);
+void user_record_free(struct user_record *record);
+void user_records_free(struct user_record_list *list);
+
+#endif
