@@ -22,8 +22,7 @@ report=build/coverage/report
 rm -rf $report
 mkdir $report
 gcovr --root . --filter '(api|cli|client-lib|gateways|lockd|net|raft|tls)/' -j "$(nproc)" \
-	--json-summary $report/summary.json --html-details $report/index.html \
-	build/coverage/{api,cli,client-lib,gateways,lockd,net,raft,tls}
+	--json-summary $report/summary.json --html-details $report/index.html build/coverage
 
 printf '\n== line coverage\n'
 jq -r '.files | (group_by(.filename | sub("/[^/]*$"; ""))[] | [(.[0].filename | sub("[^/]*$"; "")), .]), ["total", .] |
