@@ -98,8 +98,8 @@ void verb_print_family(const char *family) {
 void verb_print_overview(void) {
 	puts("Usage: lockctl SUBCOMMAND [ARGUMENT…] [OPTION…]\n\n"
 	     "Run commands under distributed locks, and administer a lockd cluster.\n\n"
-	     "Try it:\n"
-	     "  lockctl dev -- bash                     # open a shell with a new cluster\n"
+	     "Try it in a new shell that has a temporary cluster:\n"
+	     "  lockctl dev -- bash\n"
 	     "  lockctl lock demo -- sleep 60 &         # run a command under a lock\n"
 	     "  lockctl ls                              # list the locks that are held\n"
 	     "  lockctl why demo                        # see the holder and the queue\n"

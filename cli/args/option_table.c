@@ -10,7 +10,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TRY] = {"try", 'n', NULL, "fail instead of waiting for the lock"},
 	[OPTION_WAIT] = {"wait", 'w', "DURATION",
 			 "maximum wait for the lock, or 'forever', which also outlasts outages\n"
-			 "(default: no limit)"},
+			 "(default: no limit while the cluster responds)"},
 	[OPTION_LABEL] = {"label", 0, "TEXT", "session label (default: the command's name)"},
 	[OPTION_CONFLICT_EXIT_CODE] = {"conflict-exit-code", 'E', "N", "exit status if not acquired (default 75)"},
 	[OPTION_QUIET] = {"quiet", 'q', NULL, "print no message while waiting, or if the lock is not acquired"},

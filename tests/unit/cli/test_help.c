@@ -42,7 +42,8 @@ static void test_help__describes_the_subcommand(void **state) {
 		{"lease renew", "(default: the lease keeps its TTL)", "10s"},
 		{"lease acquire", "(default: lease)", "command's name"},
 		{"lease acquire", "renewals still succeed", "session expires"},
-		{"lock", "(default: no limit)", "health"},
+		{"lock", "(default: no limit while", "health"},
+		{"lock", "69 if an outage", "health"},
 		{"lock", "recalled or revoked", "campaign"},
 		{"campaign", "mixed with --forever", "health)"},
 		{"health", "repeat the check", "no limit"},
@@ -173,7 +174,8 @@ static void test_help__overview_begins_with_dev_and_lists_each_subcommand_once(v
 
 	(void)state;
 	process_run(&process, "--help");
-	assert_non_null(strstr(process.out, "lockd cluster.\n\nTry it:\n  lockctl dev "));
+	assert_non_null(strstr(process.out, "lockd cluster.\n\nTry it "));
+	assert_non_null(strstr(process.out, "cluster:\n  lockctl dev -- bash\n")); /* zsh would pass on a comment */
 	for (const struct verb *verb = verbs; verb < verbs + n_verbs; verb++) {
 		const char *first;
 
