@@ -12,7 +12,9 @@
 
 static struct fixture current;
 
-int fake_clock_gettime(clockid_t clock, struct timespec *ret) __asm__("__wrap_clock_gettime");
+/* The linker also wraps the reference in a sanitizer's shared library, and then rejects a hidden symbol. */
+__attribute__((visibility("default"))) int fake_clock_gettime(clockid_t clock,
+							      struct timespec *ret) __asm__("__wrap_clock_gettime");
 
 int fake_clock_gettime(clockid_t clock, struct timespec *ret) {
 	(void)clock;
