@@ -13,7 +13,7 @@ for script in "${scripts[@]}"; do
 done
 
 if ! command -v actionlint >/dev/null; then
-	micromamba create -q -y -p "$work/conda" --override-channels -c conda-forge actionlint >/dev/null || {
+	timeout 300 micromamba create -q -y -p "$work/conda" --override-channels -c conda-forge actionlint >/dev/null || {
 		echo "skipped: needs actionlint, or micromamba and a connection to conda-forge"
 		exit 77
 	}
