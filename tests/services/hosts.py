@@ -103,6 +103,11 @@ class Host:
     def has_process(self, name):
         return self.attempt(f"pgrep -x {name}").returncode == 0
 
+    def kill_all(self):
+        """No process can react to the death of another. The host has its own process IDs, and process 1 survives."""
+        self.attempt("kill -KILL -1")
+        eventually(lambda: self.run("exec ps -eo comm=").split() == ["sleep", "ps"], "a process survives")
+
     def signal_lockctl(self, name):
         """pkill sees only the processes of this host."""
         self.run(f"pkill -{name} -x lockctl")
