@@ -11,6 +11,7 @@ probe_of() {
 	util-linux) echo program flock ;;
 	man-db) echo program man ;;
 	iproute2) echo program ip ;;
+	iputils-arping) echo program arping ;;
 	e2fsprogs) echo program mkfs.ext4 ;;
 	xz-utils) echo program xz ;;
 	systemd-container) echo program systemd-nspawn ;;

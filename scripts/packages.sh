@@ -22,7 +22,7 @@ case ${1:-} in
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev)
-	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron)
+	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron supervisor iputils-arping)
 	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
@@ -38,7 +38,8 @@ esac
 [ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian musl-tools)
 [ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user)
 [ "${1:-}" != coverage ] || packages+=(gcovr)
-[ "${1:-}" != services ] || packages+=(iproute2 celery python3-redis redis-server postgresql keepalived ctdb supervisor)
+[ "${1:-}" != services ] || packages+=(celery python3-redis redis-server postgresql keepalived ctdb supervisor)
+[ "${1:-}" != services ] || packages+=(iproute2 iputils-arping)
 
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"

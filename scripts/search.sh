@@ -19,7 +19,7 @@ Runs the given parts, or all of them:
   packages    the Debian packages, the container image, pip and FetchContent
   clusters    long runs of real clusters, and the upgrade from older releases
   gitea       Gitea from conda-forge, with its global lock on lockd-redis
-  services    the recipes for Redis, Celery, PostgreSQL, keepalived and CTDB;
+  services    the recipes for Redis, Celery, PostgreSQL, a virtual IP and CTDB;
               needs root
   models      the model checker and the largest log entries, with wider bounds
   simulator   simulated clusters from many seeds

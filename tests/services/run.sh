@@ -14,5 +14,5 @@ python=$(command -pv python3)
 doc_install "$(realpath "$1")"
 chmod 755 "$work"
 rm install.log && touch out # fail() prints these files
-"$python" -B "$here/$2.py" "${@:3}" || fail "$2.py"
+"$python" -B "$here/$2.py" "${@:3}" || { [ $? -ne 77 ] || exit 77; fail "$2.py"; }
 echo ok

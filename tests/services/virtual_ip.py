@@ -1,23 +1,44 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/recipes/virtual-ip.md: two hosts never answer an ARP request for the address together. The hosts cannot reach
-each other, so VRRP does not help."""
-import itertools
+"""virtual_ip.py [planned|faults|keepalived]...: docs/recipes/virtual-ip.md, with a service that binds to the address.
+Two hosts never answer an ARP request for it together. The hosts cannot reach each other, so VRRP does not help."""
+import contextlib
 import socket
 import struct
+import sys
 import threading
 import time
+from pathlib import Path
 
-from hosts import Host, await_standby, read_recipe, require, run, start_network
-from processes import eventually, expect_fast, frozen
+from hosts import Host, read_recipe, require, run, show, start_network
+from processes import eventually, expect_fast, frozen, run_tests
 
 ARP = 0x0806
 ADDRESS = socket.inet_aton("10.0.0.100")
 OWN_MAC = bytes.fromhex("020000000010")
+# Sends its host's name to each client, and records each signal. It serves for $1 more seconds after a stop signal.
+SERVICE = """
+import signal, socket, sys
 
-require("keepalived", "curl")
-candidate, configure, keepalived, recall = read_recipe("virtual-ip")
+def record(number, _):
+    with open("signals", "a") as signals:
+        print(signal.Signals(number).name, file=signals)
+    if number == signal.SIGALRM:
+        sys.exit()
+    if number != signal.SIGHUP:
+        signal.setitimer(signal.ITIMER_REAL, float(sys.argv[1]))
+
+for number in signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGALRM:
+    signal.signal(number, record)
+listener = socket.create_server(("10.0.0.100", 80))
+while True:
+    with listener.accept()[0] as client:
+        client.send(socket.gethostname().encode())
+"""
+
+require("arping")
+install, candidate, recall, keepalived_candidate, configure = read_recipe("virtual-ip")
 nodes = start_network()
-old, new = Host(1, ["/etc/keepalived"]), Host(2, ["/etc/keepalived"])
+old, new = Host(1), Host(2)
 answers = []  # for each request, the set of the MAC addresses that have answered
 
 
@@ -39,55 +60,118 @@ def probe():
                 pass
 
 
+def serving():
+    """Unlike the probe, this client has an ARP cache, which only an announcement updates in time."""
+    with contextlib.suppress(OSError), socket.create_connection(("10.0.0.100", 80), 0.1) as client:
+        client.settimeout(1)
+        return client.recv(16).decode()
+
+
 def await_owner(host):
     since = len(answers)
-    eventually(lambda: any(host.mac in macs for macs in answers[since:]), f"{host.name} does not get the address")
+    eventually(lambda: serving() == host.name and any(host.mac in macs for macs in answers[since:]),
+               f"{host.name} does not serve on the address")
     assert all(len(macs) <= 1 for macs in answers), "two hosts have answered together"
 
 
-def fail_over(fault, cause):
+def await_standby():
+    eventually(lambda: [waiter["value"] for waiter in show("web/vip").get("waiters", [])] == [new.name], "no standby")
+
+
+def fail_over(fault, command, limit_ms=16000):
     global old, new
-    await_standby("web/vip")
+    await_standby()
     began = time.monotonic()
-    cause()
+    old.run(command)
     await_owner(new)
-    expect_fast(f"failover after {fault}", (time.monotonic() - began) * 1000, 20000)
+    expect_fast(f"failover after {fault}", (time.monotonic() - began) * 1000, limit_ms)
     old, new = new, old
 
 
-threading.Thread(target=probe, daemon=True).start()
+@contextlib.contextmanager
+def candidates(command, stop_seconds=0.001):
+    Path("candidate").write_text("exec " + command.replace("sleep infinity", f"python3 ../service.py {stop_seconds}"))
+    for host in old, new:
+        host.start("rm -f off signals; until [ -e off ]; do sh ../candidate || true; done")
+        await_owner(old)
+    await_standby()
+    yield
+    await_standby()
+    for host in new, old:
+        host.run("touch off; pkill -x lockctl")
+        eventually(lambda: not host.has_process("lockctl"), "a candidate does not stop")
+        assert not host.run("ip address show to 10.0.0.100")
+
+
+def survive_faults(limit_ms):
+    since = len(answers)
+    with frozen(*(node.pid for node in nodes)):
+        time.sleep(1.5)
+    await_owner(old)
+    assert all(macs == {old.mac} for macs in answers[since:-2]), "a short stall has removed the address"
+    with old.partitioned():
+        fail_over("a partition", "true", limit_ms)
+    fail_over("the death of lockctl", "pkill -KILL -x lockctl", limit_ms)
+    fail_over("a freeze of lockctl", "pkill -STOP -x lockctl", limit_ms)
+    new.signal_lockctl("CONT")
+
+
+def test_planned():
+    for arguments, status in ("10.0.0.100/24 eth0 true", 64), ("10.0.0.100 eth9 true", 1), ("10.0.0.100 eth0 no", 127):
+        assert old.attempt(f"virtual-ip {arguments}").returncode == status, arguments
+    with candidates(candidate):
+        for _ in range(3):
+            fail_over("a recall", recall, 1000)
+        fail_over("SIGTERM", "pkill -x lockctl", 1000)
+        fail_over("the death of the service", "pkill -KILL -x python3", 1000)
+
+    # The service gets each signal once, and keeps the address during a stop that outlasts the address's lifetime.
+    with candidates(candidate.replace("--forever", "--forever --signal INT"), 5):
+        old.signal_lockctl("HUP")
+        eventually(Path(old.name, "signals").exists, "SIGHUP is not forwarded")
+        fail_over("a recall with a stop of 5 s", f"{recall}\nsleep 4.5; "
+                  "ip address show to 10.0.0.100 | grep -q . || grep -q ALRM signals", 6000)
+        assert new.run("cat signals").split() == ["SIGHUP", "SIGINT", "SIGALRM"]
+
+
+def test_faults():
+    with candidates(candidate):
+        survive_faults(16000)
+        fail_over("the death of the script", "pkill -KILL -f '^virtual-ip'", 2000)
+        fail_over("the death of the watchdog", "pkill -KILL -o -x lockctl-guard")
+        fail_over("a freeze of the script", "pkill -STOP -f '^virtual-ip'")
+        # Without a restart, no cleanup runs. In the second round, the last refresh is close to the end of the lease.
+        for delay in 0, 9:
+            fail_over("the death of lockctl and its watchdog",
+                      f"touch off; pkill -STOP lockctl; sleep {delay}; pkill -KILL lockctl")
+            assert not new.has_process("python3"), "the service survives"
+            new.start("rm off; until [ -e off ]; do sh ../candidate || true; done")
+
+
+def test_keepalived():
+    require("keepalived", "curl")
+    keepalived = "keepalived --dont-fork --log-console"
+    for host in old, new:
+        host.run(f"mount -t tmpfs -o mode=755 tmpfs /etc/keepalived; mount -t tmpfs tmpfs /etc/sysctl.d\n{configure}")
+        host.start(keepalived, "-keepalived")
+    with candidates(keepalived_candidate):
+        survive_faults(20000)
+        fail_over("a recall", recall)
+        fail_over("SIGTERM", "pkill -x lockctl")
+        time.sleep(2)  # the first successful health check ends the start period
+        fail_over("the stop of keepalived", "kill $(cat /run/keepalived.pid)", 20000)
+        new.start(keepalived, "-keepalived")
+        old.run("pkill -STOP -x keepalived; pkill -KILL -x keepalived")
+        fail_over("the death of keepalived and a recall", recall)
+
+
+run(install)
+Path("service.py").write_text(SERVICE)
 for host in old, new:
     run(f"bridge link set dev {host.name} isolated on")
     host.run("ip route add default dev eth0")  # for the answers to the probes
-    host.start(candidate)
-    host.run(configure)
-    host.start(keepalived, "-keepalived")
-    await_owner(old)
-
-await_standby("web/vip")
-since = len(answers)
-with frozen(*(node.pid for node in nodes)):
-    time.sleep(1.5)
-    assert old.attempt("curl --fail --noproxy '*' http://127.0.0.1:7690/").returncode == 0
-await_owner(old)
-assert all(macs == {old.mac} for macs in answers[since:-2]), "a short stall has removed the address"
-
-fail_over("a recall", lambda: old.run(recall))
-await_standby("web/vip")
-with old.partitioned():
-    fail_over("a partition", lambda: None)
-for name in "KILL", "TERM":
-    fail_over(f"SIG{name}", lambda: old.signal_lockctl(name))
-    new.start(candidate)
-fail_over("SIGSTOP", lambda: old.signal_lockctl("STOP"))
-new.signal_lockctl("CONT")
-fail_over("SIGCONT and a recall", lambda: old.run(recall))
-time.sleep(2)  # the first successful health check ends the start period
-fail_over("the stop of keepalived", lambda: old.run("kill $(cat /run/keepalived.pid)"))
-new.start(keepalived, "-keepalived")
-old.run("pkill -STOP -x keepalived; pkill -KILL -x keepalived")
-fail_over("the death of keepalived and a recall", lambda: old.run(recall))
-
-owners = [macs for macs, _ in itertools.groupby(filter(None, answers))]
-assert len(owners) == 9, owners
+# The client keeps a wrong entry for longer than the test waits.
+run("ip ntable change name arp_cache dev lan base_reachable 600000")
+threading.Thread(target=probe, daemon=True).start()
+run_tests(dict(globals()), sys.argv[1:])
 print(f"{len(answers)} requests, none answered by two hosts")
