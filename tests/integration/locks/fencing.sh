@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # fencing.sh BUILD SOURCE RESOURCE…: checks that the recipes in examples/fencing protect a balance stored in a file, in
-# SQLite or in PostgreSQL. A holder reads the balance and is paused until a second client has the lock. The first
+# SQLite, PostgreSQL or Redis. A holder reads the balance and is paused until a second client has the lock. The first
 # holder's writes must then be rejected, both after the second has read and after it has written, so that no update is
 # lost.
 . "$(dirname "$0")/../harness/topology_setup.bash"
@@ -9,10 +9,11 @@ setup_begin "$1" 1
 export bin folder recipes=$2/examples/fencing
 shift 2
 export resources=$* lock="bank's"
-first='' postgres=''
+first='' postgres='' redis=''
 finish() {
 	[ -z "$first" ] || kill -KILL -- "-$first" 2>/dev/null
 	[ -z "$postgres" ] || { kill -QUIT "$postgres" && wait "$postgres"; }
+	[ -z "$redis" ] || { kill "$redis" && wait "$redis"; }
 	cluster_end
 }
 trap finish EXIT
@@ -36,6 +37,16 @@ postgresql_start() {
 	eventually "$programs/pg_isready" || fail "PostgreSQL does not start: $(cat "$folder/postgresql.log")"
 }
 
+redis_start() {
+	command -v redis-server >/dev/null || { echo "Redis is not installed: apt-get install redis-server"; exit 77; }
+	free_ports 1
+	redis-server --bind 127.0.0.1 --port "${ports[-1]}" --dir "$folder" --save '' >"$folder/redis.log" 2>&1 &
+	redis=$!
+	export REDIS_URL=redis://127.0.0.1:${ports[-1]}
+	eventually redis-cli -e -u "$REDIS_URL" SET balance 100 ||
+		fail "Redis does not start: $(cat "$folder/redis.log")"
+}
+
 # balance RESOURCE [VALUE]: prints the balance, after setting it to VALUE if given. Uses the fencing token that lockctl
 # put into the environment.
 balance() {
@@ -45,6 +56,7 @@ balance() {
 	file) "$bin/examples/fenced" balance.fence sh -c "${2:+echo $2 >balance.next && mv balance.next balance && }cat balance" ;;
 	sqlite) "$recipes/sqlite.sh" balance.db "$sql" ;;
 	postgresql) "$recipes/postgresql.sh" "$sql" ;;
+	redis) if [ $# = 2 ]; then "$recipes/redis.sh" SET balance "$2"; else "$recipes/redis.sh" GET balance; fi ;;
 	esac
 }
 export -f balance
@@ -58,6 +70,7 @@ for resource in $resources; do
 		postgresql_start
 		expect_exit 0 psql -X -v ON_ERROR_STOP=1 -f "$recipes/postgresql.sql" -c "$table"
 		;;
+	redis) redis_start ;;
 	*) fail "no such resource: $resource" ;;
 	esac
 done
@@ -112,6 +125,16 @@ for resource in $resources; do
 	done
 	expect_exit 0 "$bin/cli/lockctl" lock "$lock" -- bash -c 'balance $0' "$resource"
 	[ "$(cat "$folder/out")" = 150 ] || fail "$resource: the balance is $(cat "$folder/out") instead of 100 + 50"
+
+	# These tokens are the same double, and the first is the greatest as text.
+	for token in 999999999999999999 1000000000000000001; do
+		expect_exit 0 env LOCKD_LOCK="$lock" LOCKD_TOKEN=$token bash -c 'balance $0' "$resource"
+	done
+	for token in 999999999999999999 1000000000000000000; do
+		! (LOCKD_LOCK=$lock LOCKD_TOKEN=$token balance "$resource" 0 2>/dev/null) ||
+			fail "$resource admits $token"
+	done
 done
+[ -z "$redis" ] || expect_exit 1 env LOCKD_LOCK=other LOCKD_TOKEN=2.7e+17 "$recipes/redis.sh" SET balance 0
 echo "refused twice, nothing lost: $resources"
 setup_verify

@@ -1,0 +1,13 @@
+-- SPDX-License-Identifier: Apache-2.0
+-- Runs a command on one key, unless a higher fencing token has been seen. Redis runs a script atomically.
+--   EVAL SCRIPT 2 FENCE KEY TOKEN COMMAND [ARGUMENT...]
+local token, seen = ARGV[1], redis.call('GET', KEYS[1]) or ''
+if not token:match('^[1-9]%d*$') then
+	return redis.error_reply('ERR invalid fencing token; pass it as a string of digits')
+end
+-- tonumber() would round the tokens to doubles, so compare their lengths and then their digits.
+if #token < #seen or (#token == #seen and token < seen) then
+	return redis.error_reply('FENCED refused: a greater token than ' .. token .. ' has been seen')
+end
+redis.call('SET', KEYS[1], token)
+return redis.call(ARGV[2], KEYS[2], unpack(ARGV, 3))
