@@ -854,6 +854,6 @@ int hold_run(const struct arguments *arguments, const char *value) {
 	return run(arguments, value, NULL, NULL);
 }
 
-int hold_run_task(const struct arguments *arguments, hold_task_fn *task, void *user) {
-	return run(arguments, NULL, task, user);
+int hold_run_task(const struct arguments *arguments, const char *value, hold_task_fn *task, void *user) {
+	return run(arguments, value, task, user);
 }

@@ -15,6 +15,6 @@ int hold_run(const struct arguments *arguments, const char *value);
 typedef int hold_task_fn(void *user, struct lease *lease, struct signals *signals, int wake_fd);
 
 /* Like hold_run(), but calls `task` instead of running the command, whose name serves only for labels and messages. */
-int hold_run_task(const struct arguments *arguments, hold_task_fn *task, void *user);
+int hold_run_task(const struct arguments *arguments, const char *value, hold_task_fn *task, void *user);
 
 #endif

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -245,6 +246,7 @@ int holder_run(struct runtime *runtime) {
 	static char *settings;
 	char program[] = "lockctl", verb[] = "singleton", *argv[SETTINGS_MAX + 1] = {program, verb, runtime->lock};
 	char *command[] = {(char *)runtime->unit, NULL};
+	char host[HOST_NAME_MAX + 1] = ""; /* the lock's value, by which `recall --to` chooses this host */
 	struct arguments arguments;
 	struct holder holder = {.runtime = runtime, .arguments = &arguments, .systemd.timeout_ms = SYSTEMD_TIMEOUT_MS};
 	size_t n;
@@ -263,6 +265,7 @@ int holder_run(struct runtime *runtime) {
 	r = parse_settings(settings, n, argv, &arguments);
 	if (r)
 		return r;
+	(void)gethostname(host, sizeof host);
 	arguments.command = command;
 	arguments.given |= OPTION_BIT(OPTION_NOTIFY);
 	if (arguments.once_per_ms > 0)
@@ -270,7 +273,7 @@ int holder_run(struct runtime *runtime) {
 
 	r = watchdog_start(&holder.watchdog, runtime);
 	if (r == 0)
-		r = hold_run_task(&arguments, run_service, &holder);
+		r = hold_run_task(&arguments, host, run_service, &holder);
 	watchdog_end(&holder.watchdog);
 	systemd_close(&holder.systemd);
 	return r;

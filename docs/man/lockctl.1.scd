@@ -1126,7 +1126,8 @@ JSON output always includes this information, in the field "answer".
 ## Options for recall
 
 *--to* _TARGET_
-	The value of the waiter that gets the lock next. *why* lists the waiters with their values.
+	The value of the waiter that gets the lock next. *why* lists the waiters with their values. The value of a
+	singleton is its host's name.
 
 *-w*, *--wait* _DURATION_
 	With *--to*, the maximum wait for the result, or _forever_. By default there is no limit.
@@ -1190,8 +1191,9 @@ status.
 
 No lock service can prevent a process that was paused beyond its lease from acting when it resumes. To protect a
 resource against this, send it *LOCKD_TOKEN*, which is higher than the tokens of the lock's previous holders. The
-resource must reject tokens lower than the highest it has seen. Scripts that do this for files, SQLite and PostgreSQL
-are installed in _share/doc/lockd/fencing_.
+resource must reject tokens lower than the highest it has seen. Scripts that do this for files, SQLite, PostgreSQL
+and Redis are installed in _share/doc/lockd/fencing_. Compare tokens as 64-bit integers, as *test*(1) does. *awk*(1),
+Lua in Redis and JavaScript use doubles, in which successive tokens are equal.
 
 ## Waiting during an outage
 
@@ -1462,6 +1464,15 @@ The service then starts only on the host that holds the lock _services/worker_. 
 service's command, type, user or sandbox, so it stays valid after a package upgrade or *systemctl edit*. It is tested
 with systemd 252. The service receives the variables *LOCKD_LOCK*, *LOCKD_TOKEN*, *LOCKD_TOKENS* and
 *LOCKD_SESSION*.
+
+Each host publishes its name, as *hostname*(1) prints it, as the lock's value. To move the service to a chosen standby:
+
+```
+lockctl recall services/worker --to host2
+```
+
+A standby that was queued by lockctl 0.5.0 or earlier has no value, and a renamed host has its old name. After the
+upgrade or the renaming, run *systemctl restart worker* on that host.
 
 ## Starting and stopping
 

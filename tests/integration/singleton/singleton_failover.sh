@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # singleton_failover.sh BUILD SOURCE [ROUNDS]: three hosts, each a container with a systemd of its own that runs
 # lockd.service and a service made a singleton by the commands of docs/INSTALL.md, as printed. In each round the service
-# leaves its host in five ways: restarted, recalled, cut off from the cluster, its lock holder killed, its lock holder
-# frozen. It never runs on two hosts; the smallest margin is printed. The service works in a child process with a
-# session of its own.
+# leaves its host in six ways: moved to a chosen host, restarted, recalled, cut off from the cluster, its lock holder
+# killed, its lock holder frozen. It never runs on two hosts; the smallest margin is printed. The service works in a
+# child process with a session of its own.
 # shellcheck source=tests/integration/harness/systemd_hosts.bash
 . "$(dirname "$0")/../harness/systemd_hosts.bash"
 build=$(realpath "$1") source=$(realpath "$2") rounds=${3:-1}
@@ -50,11 +50,16 @@ status_is() { here "$1" systemctl show --property=StatusText lockd-singleton-wor
 eventually starts 1 || give_up "the service does not start"
 
 fail_over() {
-	local number=$1 way=$2 last active token
+	local number=$1 way=$2 last active token target
 	read -r last token _ < <(tail -n 1 "$work/shared/desk.log")
 	active=${last#host}
 	eventually queued "$((active % 3 + 1))" 1 || give_up "nobody waits for the service"
 	case $way in
+	moved)
+		eventually queued "$active" 2 || give_up "a host does not wait for the service"
+		target=$(here "$active" lockctl show services/worker --json | jq -r '.waiters[1].host')
+		here "$active" lockctl recall services/worker --to "$target" --wait $patience
+		;;
 	restarted) here "$active" systemctl restart worker ;;
 	recalled) here "$active" lockctl recall services/worker ;;
 	killed) here "$active" systemctl kill --signal=KILL lockd-singleton-worker ;;
@@ -63,6 +68,7 @@ fail_over() {
 	esac || give_up "it cannot be $way"
 	eventually starts "$((number + 1))" || give_up "$way on $last, it starts nowhere"
 	case $way in
+	moved) sed -n "$((number + 1))p" "$work/shared/desk.log" | grep -q "^$target " || give_up "wrong host" ;;
 	frozen) here "$active" systemctl kill --signal=CONT lockd-singleton-worker ;;
 	"cut off") rm "$work/shared/desk.stubborn"; ip -n "host$active" link set eth0 up ;;
 	esac
@@ -71,7 +77,7 @@ fail_over() {
 }
 n=1
 for ((round = 0; round < rounds; round++)); do
-	for way in restarted recalled "cut off" killed frozen; do fail_over $((n++)) "$way"; done
+	for way in moved restarted recalled "cut off" killed frozen; do fail_over $((n++)) "$way"; done
 done
 
 # A program on the host reaches its node without a network, also a node that was killed, and the node knows who it is.
