@@ -8,7 +8,7 @@ import sys
 import time
 from pathlib import Path
 
-from hosts import Host, await_standby, read_recipe, require, run, show, start_network
+from hosts import Host, attempt, await_standby, read_recipe, require, run, show, start_network
 from processes import PATIENCE, eventually
 
 JOB = """DO $$ DECLARE id bigint; BEGIN LOOP
@@ -18,11 +18,14 @@ JOB = """DO $$ DECLARE id bigint; BEGIN LOOP
     FOR i IN 1..200000 LOOP END LOOP;
 END LOOP; END $$"""
 PSQL = "psql --no-psqlrc --username postgres --tuples-only --no-align"
+SIGNALS = {"crash": "KILL", "hang": "STOP", "shutdown": "TERM"}  # a smart shutdown waits for the job
 
 require("psql")
 create, candidate, recall = read_recipe("postgresql")
 start_network()
-run("mount -t tmpfs -o mode=755 tmpfs /srv")
+run("mount -t tmpfs -o mode=755 tmpfs /srv; mkdir /srv/shared")
+assert attempt(f"set +e; {create}").returncode and not run("ls /srv/shared"), "the database is on the local disk"
+run("mount -t tmpfs -o mode=755 tmpfs /srv/shared")
 Path("job.sql").write_text(JOB)
 old, new = Host(1), Host(2)
 
@@ -51,9 +54,9 @@ def fail_over(number, fault):
             old.run(recall)
         elif fault == "kill":
             old.signal_lockctl("KILL")
-        elif fault in ("crash", "hang"):
+        elif fault in SIGNALS:
             time.sleep(3)  # for the first successful check
-            old.run(f"pkill -{'KILL' if fault == 'crash' else 'STOP'} --oldest -x postgres")
+            old.run(f"pkill -{SIGNALS[fault]} --oldest -x postgres")
         eventually(lambda: show("db/primary").get("value") == f"{new.name}:5432", "the lock does not pass on")
         assert not old.has_process("postgres"), f"{fault}: PostgreSQL still runs when its successor has the lock"
         await_server(new)
@@ -68,14 +71,32 @@ def fail_over(number, fault):
         old.start(candidate)
 
 
+def recover_slowly():
+    """The recovery after the crash of a helper process blocks on a pipe that replaces one of its files."""
+    file = "/srv/shared/pgdata/pg_logical/replorigin_checkpoint"
+    await_standby("db/primary")
+    token, rows = show("db/primary")["token"], query(old, "SELECT count(*) FROM batch")
+    time.sleep(3)  # for the first successful check
+    old.run(f"mv {file} /srv/shared/saved; mkfifo -m 666 {file}; pkill -KILL -f '^postgres: walwriter'")
+    time.sleep(12)  # twice the time of three checks
+    assert show("db/primary")["token"] == token, "a crash recovery causes a failover"
+    assert not query(old, "SELECT 1"), "the recovery does not block"
+    old.run(f"exec >{file}; mv /srv/shared/saved {file}; cat {file}")
+    await_server(old)
+    assert query(old, "SELECT count(*) FROM batch") == rows
+
+
 old.run(create)
+unmounted = Host(3, ["/srv/shared"])
+assert unmounted.start(candidate).wait(PATIENCE) and not unmounted.run("ls /srv/shared")
 for host in old, new:
     host.run("install -d -o postgres /run/postgresql")  # as at boot
     host.start(candidate)
     await_server(old)
 assert query(old, "CREATE TABLE batch (id bigserial PRIMARY KEY)") == "CREATE TABLE"
 for i in range(int(sys.argv[1]) if sys.argv[1:] else 20):
-    fail_over(i + 1, ("kill", "recall", "partition", "crash", "hang")[i % 5])
+    fail_over(i + 1, ("kill", "recall", "partition", *SIGNALS)[i % 6])
     old, new = new, old
+recover_slowly()
 for host in old, new:
     assert "has not stopped in time" not in Path(f"{host.name}.log").read_text(), "a stop was not orderly"
