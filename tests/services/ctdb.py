@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/recipes/ctdb.md: three CTDB nodes follow the holder of the lock through failures."""
+"""docs/recipes/ctdb.md: three CTDB nodes follow the holder of the lock through failures, and keep their data."""
 from hosts import Host, read_recipe, require, run, show, start_lockd, start_network
 from processes import PATIENCE, eventually
 
@@ -10,6 +10,7 @@ helper, configure, ctdbd, inspect = read_recipe("ctdb")
 nodes = start_network()
 run("cp -a /etc/ctdb etc-ctdb")
 hosts = [Host(number, ["/etc/ctdb", "/var/lib/ctdb", "/var/log"]) for number in (1, 2, 3)]
+events = []
 
 
 def await_leader(event, among):
@@ -23,6 +24,11 @@ def await_leader(event, among):
 
     leader = eventually(find, f"CTDB has no leader after {event}", seconds=3 * PATIENCE, interval=0.5)
     print(f"{leader.name} leads after {event}", flush=True)
+    leader.run(f"ctdb attach events.tdb persistent; ctdb pstore events.tdb '{event}' saved")
+    events.append(event)
+    for host in among:
+        for key in events:
+            assert host.run(f"ctdb pfetch events.tdb '{key}'") == "saved", f"{host.name} has lost the record of {key}"
     return leader
 
 
