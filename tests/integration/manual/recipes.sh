@@ -8,12 +8,14 @@ doc_isolate "$(realpath "$0")" "$build" "$source"
 doc_install "$build"
 
 /usr/local/sbin/lockd 2>lockd.log &
+node=$!
 lockctl lock ready --wait $patience -- true || fail "no cluster"
 ln -s "$source/examples" examples
 
-# follow PAGE: runs the page's commands in order, and writes their output to ./out.
+# follow PAGE [EDIT]: runs the page's commands in order, and writes their output to ./out. The sed script EDIT replaces
+# the commands that stand for the user's work.
 follow() {
-	doc_commands "$source/docs/recipes/$1.md" >"$1.typed"
+	doc_commands "$source/docs/recipes/$1.md" | sed "${2:-}" >"$1.typed"
 	[ "$(grep -c . "$1.typed")" -ge 3 ] || fail "$1 shows no commands"
 	echo wait >>"$1.typed"
 	timeout $patience bash -e -o pipefail "$1.typed" >out 2>&1 </dev/null || fail "a command of $1 ends with $?"
@@ -25,12 +27,41 @@ says() {
 	n=$(grep -cE -- "$2" out)
 	[ "$n" -eq "$1" ] || fail "$told: $n times instead of $1: $2"
 }
+# await_state LOCK PATTERN
+await_state() {
+	timeout $patience sh -c 'until lockctl why "$0" 2>&1 | grep -q "$1"; do sleep 0.1; done' "$@" ||
+		fail "$1 is never '$2'"
+}
+
+# ./job FILE works until FILE.done exists. After SIGTERM, it needs longer to save than any default allows.
+cat >job <<'end'
+#!/bin/sh
+trap 'sleep 6; echo saved >>$1; exit 1' TERM
+echo started >>$1
+until [ -e $1.done ]; do sleep 0.1; done
+echo finished >>$1
+end
+chmod +x job
 
 follow nightly
 says 1 '^made on '
 says 1 ' granted '
 says 1 ' woken '
-says 4 '^(failed|retried|vacuuming|the table is free)$'
+says 2 '^(vacuuming|the table is free)$'
+
+# The line of the crontab, on two hosts: the job survives an outage, and the second host repeats it after a stop.
+line=$(sed -n 's|^0 3 [* ]*\(.*\)/usr/local/bin/report|\1./job night|p' "$source/docs/recipes/nightly.md")
+options=$(sed -n 's/^JOB_OPTIONS=//p' "$source/docs/recipes/nightly.md")
+JOB_OPTIONS=$options sh -c "$line" 2>>night.log &
+doc_await started night
+JOB_OPTIONS=$options sh -c "$line" 2>>night.log &
+await_state nightly/report 'in the queue'
+kill -STOP $node; sleep 11; kill -CONT $node
+lockctl recall nightly/report --timeout $patience || fail "nightly: an outage ends the job"
+doc_await saved night
+touch night.done
+wait $!
+[ "$(xargs <night)" = 'started saved started finished' ] || fail "nightly: the job has only $(xargs <night)"
 
 follow active
 [ "$(grep -m 2 'host serves$' out | xargs)" = 'first host serves second host serves' ] || fail "active: no failover"
@@ -38,11 +69,30 @@ says 1 '^no host serves$'
 says 1 '^\{"name":"db/primary","leading":true,.*"10\.0\.0\.1:5432"'
 says 1 '^\{"name":"db/primary","leading":false,.*"10\.0\.0\.2:5432"'
 
+# The service saves its data before the maintenance, whose lease then expires during the work.
+cat >maintain <<'end'
+lockctl lease renew db/primary "$(cat token)" --ttl 3s
+while lockctl leader db/primary | grep maintenance; do sleep 0.5; done
+lockctl why db/primary
+xargs <service
+end
+follow active '/first host/s/exec sleep 600/exec .\/job service/
+	/^lockctl lease acquire/i until [ "$(grep -c started service)" = 2 ]; do sleep 0.1; done
+	s/echo "no host serves"/sh -e maintain/'
+says 1 '^db/primary is in cooldown or lock-delay'
+says 1 '^started saved started saved$'
+lockctl lock db/primary --wait $patience -- true || fail "active: the maintenance does not end"
+
 follow ci-pipeline
 says 2 '^(migrating|deploying) with token [1-9][0-9]*$'
-says 0 '^announcing'
-says 1 '^exit status 79$'
-says 1 '^the lock is free$'
+lockctl lock deploy --try -- true || fail "ci-pipeline: the lock is not free"
+
+# The last step of a cancelled pipeline runs while the migration still does.
+follow ci-pipeline 's/attempt-1/attempt-2/
+	/migrating/s/sh -c .*/.\/job migration \& until [ -e migration ]; do sleep 0.1; done/
+	/deploying/s/sh -c .*/true/; /release deploy "$token"/d
+	$a lockctl lock deploy --try -- echo overlap >>migration || true'
+[ "$(xargs <migration)" = 'started saved' ] || fail "ci-pipeline: the migration has $(xargs <migration)"
 
 follow workers
 says 1 '^convert has 3 of 3 permits taken$'
@@ -50,12 +100,27 @@ says 2 'in the queue'
 says 5 '^end '
 says 1 '^exports has 56 of 60 permits taken$'
 
+# No job is dropped in an outage.
+follow workers "s/sleep 2;/sleep 12;/; s/^lockctl why convert/kill -STOP $node; sleep 11; kill -CONT $node/; /^wait/q"
+says 5 '^end '
+
 follow rolling-restart
 says 3 ' is healthy$'
 [ "$(sed -n 'n;p' out | grep -c healthy)" -eq 3 ] || fail "two hosts at once"
 
+# The first restart fails.
+follow rolling-restart 's/^sleep 0.3/if mkdir failed 2>\/dev\/null; then false; fi/' &
+await_state fleet/web lock-delay
+says 1 ' restarts$'
+lockctl wake fleet/web && wait $! || fail "the rollout does not continue"
+says 2 ' is healthy$'
+
 follow fenced-writer
 says 1 '^exit status 79$'
+says 1 '^10$'
+
+# The writer is killed in the middle of its output.
+follow fenced-writer '/echo 10/{s/echo 10/{ printf 2; kill -KILL $$; }/; s/$/ || true/}'
 says 1 '^10$'
 
 follow leader-upgrade
