@@ -14,7 +14,7 @@ from processes import eventually, expect_fast, frozen, run_tests
 
 ARP = 0x0806
 ADDRESS = socket.inet_aton("10.0.0.100")
-OWN_MAC = bytes.fromhex("020000000010")
+PROBE_MAC = bytes.fromhex("020000000011")  # not that of the bridge, whose ARP cache the answers would update
 # Sends its host's name to each client, and records each signal. It serves for $1 more seconds after a stop signal.
 SERVICE = """
 import signal, socket, sys
@@ -49,7 +49,7 @@ def probe():
         while True:
             sender = struct.pack("!BBH", 10, 1, len(answers))
             answers.append(set())
-            link.sendto(struct.pack("!HHBBH", 1, 0x0800, 6, 4, 1) + OWN_MAC + sender + bytes(6) + ADDRESS,
+            link.sendto(struct.pack("!HHBBH", 1, 0x0800, 6, 4, 1) + PROBE_MAC + sender + bytes(6) + ADDRESS,
                         ("lan", ARP, 0, 0, b"\xff" * 6))
             time.sleep(0.02)
             try:
@@ -172,6 +172,7 @@ for host in old, new:
     host.run("ip route add default dev eth0")  # for the answers to the probes
 # The client keeps a wrong entry for longer than the test waits.
 run("ip ntable change name arp_cache dev lan base_reachable 600000")
+run("ip link set lan promisc on")
 threading.Thread(target=probe, daemon=True).start()
 run_tests(dict(globals()), sys.argv[1:])
 print(f"{len(answers)} requests, none answered by two hosts")
