@@ -12,10 +12,11 @@ node_start 1
 cluster_wait_leader >/dev/null || fail "no leader"
 release_has rule_sync || expect_reconciled_rules
 expect_populated
-if ! release_has group_clock; then # Its node was killed with two timers of 2 s.
+! release_has switchover || expect_switchover 'late-switchover/{g3}'
+if ! release_has group_clock || release_has rule_timers; then # Its node was killed with timers of 2 s.
 	is_recalled() { lockctl history "$1" --json | jq -e 'any(.history[]; .event == "recalled")'; }
 	eventually is_recalled 'max-hold/{g3}' || fail "the max-hold timer does not expire"
-	expect_exit 0 lockctl lock 'short-cooldown/{g2}' --wait $patience -- true
+	release_has group_clock || expect_exit 0 lockctl lock 'short-cooldown/{g2}' --wait $patience -- true
 fi
 if release_has leases; then
 	update_leases
@@ -58,4 +59,15 @@ while read -r name before; do
 	after=$(lockctl lock "$name" --wait $patience -- printenv LOCKD_TOKEN) || fail "$name is not free"
 	[ "$after" -gt "$before" ] || fail "$name has token $after after $before"
 done < <(jq -r '"\(.name) \(.token)"' "$folder/held")
+
+# A superseded node adds its marker to the file `successors`, and omits what it cannot read of either.
+if release_has successors; then
+	unpack node-files
+	node_kill 1
+	cp "$folder/node-files/superseded" "$folder/node1"
+	sed 's/^127.0.0.1/127.0.0.2/' "$folder/node-files/successors" >"$folder/node1/successors"
+	cat "$folder"/{node1,node-files}/successors >"$folder/expected"
+	node_start 1
+	eventually cmp "$folder"/{expected,node1/successors} || fail "the successors are $(<"$folder/node1/successors")"
+fi
 echo ok

@@ -11,10 +11,12 @@ declare -A releases=(
 	[0.2.0]='026181a 10'
 	[0.3.0]='3e22e30 11'
 	[0.4.0]='24bc63f 12'
+	[0.5.0]='2d77e8e 14'
 )
 # The state machine version of the first of these releases that has a feature.
 declare -A features=([groups]=8 [rule_sync]=10 [group_clock]=10 [leases]=10 [lease_updates]=11 [shared_leases]=12
-	[setup]=12 [switchover]=13)
+	[setup]=12 [switchover]=13 [rule_timers]=14 [setup_history]=14 [revocations]=14 [successors]=14 [swap_back]=14
+	[struct_checks]=14)
 
 skip() { echo "skipped: $*"; exit 77; }
 

@@ -16,7 +16,7 @@ lock_as() { lockctl lock job --tls-ca "$1/ca.crt" --tls-cert "$1/user.crt" --tls
 expect_admitted() {
 	local user
 	expect_exit 0 "$1/lockd/lockd" --check-config --config "$host/node/lockd.conf" --tls-key "$host/node/node.key"
-	bin=$1 node_start 1 --tls require --tls-ca "$host/node/ca.crt" --tls-crl "$host/node/ca.crl" \
+	bin=$1 node_start 1 --tls require --tls-ca "$host/node/ca.crt" --tls-crl "${crl:-$host/node/ca.crl}" \
 		--tls-cert "$host/node/node.crt" --tls-key "$host/node/node.key" || fail "the node does not start"
 	for user in "${@:2}"; do expect_exit 0 lock_as "$users/$user" --timeout $patience; done
 	eventually is_refused || fail "the revoked user is not refused: $(<err)"
@@ -26,6 +26,12 @@ expect_admitted() {
 is_refused() { ! lock_as revoked-user --try --timeout 1s 2>err && grep -q 'certificate.*revoked' err; }
 
 expect_admitted "$bin" admin app
+if release_has revocations; then # The node's own CRL predates the revocation.
+	unpack node-files
+	install -D -t node1 node-files/revocations
+	crl=revoked-user/ca.crl expect_admitted "$bin" app
+fi
+! release_has setup_history || cp "$host/history" history
 sha256sum lockd-certs/{ca.*,hosts/*/node/node.key} $users/app/{token,user.key} >unchanged
 expect_exit 0 lockctl setup hosts n4.example
 expect_text out '^  lockctl cluster add 4$'
@@ -38,7 +44,13 @@ expect_text lockd-certs/hosts/n4.example/redis/users " app $(<$users/app/token) 
 ! grep -F "$(<revoked-user/token)" lockd-certs/hosts/*/*/users || fail "the revoked user has returned"
 expect_text lockd-certs/hosts/n4.example/web/options '--host locks.example'
 openssl x509 -noout -checkend $((3660 * 86400)) -in lockd-certs/nodes/4/node.crt >out || fail "node 4 has another period"
-[ ! -e "$host/host" ] || fail "root has got an identity without being asked"
+if release_has setup_history; then
+	! grep -vxFf "$host/history" history || fail "the history has lost these changes"
+	expect_text lockd-certs/hosts/n4.example/node/lockd.conf '^listen-metrics'
+	[ -e lockd-certs/hosts/n4.example/host/host.key ] || fail "root has no identity on the new host"
+else
+	[ ! -e "$host/host" ] || fail "root has got an identity without being asked"
+fi
 for build in "$bin" "$old"; do expect_admitted "$build" app added; done
 
 # The release's lockctl goes on working in a directory with the new features, and its changes can be merged.

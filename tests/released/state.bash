@@ -6,6 +6,7 @@
 # Creates the state with the release's lockctl, and describes it in the files `facts` and `lease-facts`.
 populate() {
 	place_tags
+	! release_has switchover || begin_switchover 'switchover/{g2}'
 	populate_locks
 	release_has rule_sync || diverge_rules
 	! release_has leases || populate_leases
@@ -18,6 +19,7 @@ expect_populated() {
 	expect_locks "$folder/facts"
 	! release_has leases || expect_leases "$folder/lease-facts"
 	! release_has shared_leases || expect_shared_leases
+	! release_has switchover || expect_switchover 'switchover/{g2}'
 }
 
 in_cooldown() { lockctl why "$1" | grep -q 'is in cooldown'; }
@@ -75,6 +77,24 @@ expect_locks() {
 		expect_exit 75 lockctl lock "permits/{g$g}" --permits 2/3 --try -- true
 		in_cooldown "cooldown/{g$g}" || fail "the cooldown in group $g is lost"
 	done
+}
+
+# ---- Switchovers -----------------------------------------------------------------------------------------------------
+
+waiters_are() { [ "$(lease_field "$1" '[.waiters[].label] | join(" ")')" = "$2" ]; }
+expect_switchover() { waiters_are "$1" 'c b' || fail "the switchover is lost: $(lockctl show "$1" --json)"; }
+
+# begin_switchover NAME: the second waiter is the target, and the holder ignores the recall.
+begin_switchover() {
+	local value queue=()
+	expect_exit 0 old_lockctl lease acquire "$1" a --ttl 1h
+	for value in b c; do
+		LD_LIBRARY_PATH=$old/client-lib "$old/cli/lockctl" campaign "$1" $value --label $value \
+			--ttl 1h --wait 1h 2>>"$folder/holders" &
+		queue+=("$value")
+		eventually waiters_are "$1" "${queue[*]}" || fail "$value does not wait for $1"
+	done
+	expect_exit 75 old_lockctl recall "$1" --to c --wait 1s
 }
 
 # ---- Access rules that differ between groups -------------------------------------------------------------------------

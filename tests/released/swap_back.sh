@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # swap_back.sh BUILD VERSION: lockctl reports a swap that the release has made, and the commands that undo it. The
-# leader undoes its own swap only after the last member has been upgraded.
+# leader undoes its own swap only after the last member has been upgraded. If the release records its swaps, the
+# upgraded nodes undo that swap instead.
 . "$(dirname "$0")/release.bash"
 . "$(dirname "$0")/../integration/harness/swaps.bash"
 cluster_begin "$1" 5
@@ -24,6 +25,12 @@ eventually lockctl cluster add 5 --learner || fail "node 5 is not added"
 eventually lockctl cluster spare 4 || fail "node 4 does not become a spare"
 node_kill 3 KILL
 await_roles "1:voter 2:voter 3:replaced 4:voter 5:learner"
+if release_has swap_back; then
+	for i in 1 2 4 5; do node_kill $i; done
+	for i in 1 2 3 4 5; do node_start $i "${flags[@]}"; done
+	await_roles "1:voter 2:voter 3:voter 4:spare 5:learner"
+	exit 0
+fi
 node_start 3 "${flags[@]}"
 for i in 1 2 4; do upgrade $i; done
 await_health "^warning: a spare has replaced node 3 as a voter, and the leader cannot swap them back"

@@ -12,6 +12,7 @@ symbols() { nm -D --defined-only --with-symbol-versions "$1/client-lib/liblockd.
 symbols "$old" >released
 expect_text released '^lockd_run@'
 ! grep -vxFf <(symbols "$bin") released || fail "the library has lost these symbols"
+! release_has struct_checks || exit 0 # Its library refuses unknown members itself.
 
 for function in lockd_{run,lead,open_with,lease_update,lease_update_async}; do
 	echo "void $function(void); void (*used)(void) = $function; int main(void) { return 0; }" >program.c
