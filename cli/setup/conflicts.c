@@ -185,7 +185,8 @@ static int check_file(const struct delivery *delivery, const struct part *part, 
 	/* The node would ignore the new peer list, and go on as a separate cluster that grants the same locks. */
 	if (part->kind == PART_NODE && is_settings && file->state == MANAGED_ABSENT &&
 	    !files_are_there(CREDENTIALS "/" NODE_KEY_CREDENTIAL) && files_are_there(NODE_DATA "/raft.db")) {
-		report("setup install: " NODE_DATA " has the data of an earlier node, so nothing was installed; to set "
+		report("setup install: " NODE_DATA " has the data of an earlier node, so nothing was installed; if it "
+		       "belongs to this cluster, keep it and see " RESTORE_PROCEDURE "; to set "
 		       "it aside, run 'systemctl stop lockd' and 'lockd reset --data " NODE_DATA " --yes'");
 		return EXIT_USAGE;
 	}

@@ -124,12 +124,17 @@ static int activate(const struct part *part) {
 	const struct part_file *settings = part_find(part, part->settings_name);
 	const struct part_file *certificate = part_find(part, part->certificate_name);
 	const bool enables = part->kind == PART_NODE || (certificate && !certificate->was_provided);
+	const bool lacks_data = part->kind == PART_NODE && !files_are_there(NODE_DATA "/raft.db");
 	enum service_activation done;
 	int r = service_activate(part->unit, enables, &done);
 
 	if (r)
 		return r;
 	print_status(part, service_activation_text(done));
+	if (lacks_data && done == SERVICE_STARTED)
+		printf("%-12s " NODE_DATA " had no data. If all hosts of a cluster were lost, stop here\n"
+		       "%-12s and follow " RESTORE_PROCEDURE ".\n",
+		       "", "");
 	if (part->kind != PART_ROOT && (done == SERVICE_RELOADED || done == SERVICE_RELOADED_BUT_DISABLED) &&
 	    settings && (settings->state == MANAGED_OUTDATED || settings->state == MANAGED_ABSENT))
 		printf("%-12s %s has changed; it takes full effect at the next restart\n", "", part->settings);
