@@ -71,6 +71,9 @@ systemctl enable --now lockd
 The node with the lowest ID waits until it has contacted all the others and found them uninitialised. It then writes the
 initial membership. Until then, requests fail because there is no leader.
 
+The new cluster has no access rules and grants every lock at once. To replace a lost cluster, follow *BACKUP AND
+RESTORE* instead.
+
 A node that already belongs to a cluster never bootstraps another one. To start over, reset all nodes before you start
 any of them again. See *RESETTING A NODE*.
 
@@ -151,7 +154,7 @@ If several directories survive, choose the one whose last log entry has the high
 Reset all other nodes (see *RESETTING A NODE*). Then run on the chosen node:
 
 ```
-lockd recover --config /etc/lockd/lockd.conf --yes
+lockd recover --config /etc/lockd/lockd.conf --yes &&
 systemctl start lockd
 ```
 
@@ -216,14 +219,18 @@ systemctl stop lockd
 lockd reset --config /etc/lockd/lockd.conf --yes
 ```
 
+On new machines, install the configuration, but start no node. If you created the cluster as in
+_share/doc/lockd/SETUP.md_, follow "Restore onto new machines" on that page instead.
+
 On one machine, here that of node 1, restore the backup and start the node:
 
 ```
-lockd restore /srv/backup/lockd-2026-11-22 --config /etc/lockd/lockd.conf --yes
+lockd restore /srv/backup/lockd-2026-11-22 --config /etc/lockd/lockd.conf --yes &&
 systemctl start lockd
 ```
 
-Start the node on each of the other machines:
+*Continue only if the restore has succeeded*, because nodes that all lack data bootstrap an empty cluster. Start the
+node on each of the other machines:
 
 ```
 systemctl start lockd
@@ -377,9 +384,9 @@ _ineligible_
 
 # UPGRADING
 
-Upgrade one node at a time, and restart it only after *lockctl health --can-stop NODE* has approved. No request is lost,
-because a leader transfers leadership before it stops. The VERSION column of *lockctl status* shows which nodes have
-been upgraded.
+Upgrade one node at a time, and restart it only after *lockctl health --can-stop NODE* has approved. The Debian package
+restarts a running node, so run the check before you install it. No request is lost, because a leader transfers
+leadership before it stops. The VERSION column of *lockctl status* shows which nodes have been upgraded.
 
 Features that change the log are enabled only when every member, including learners, supports them. The leader then
 raises the state machine version, and each node logs _event=machine-version_. *lockctl status* shows the progress in the

@@ -210,10 +210,11 @@ has_members 1,2,3,4,5
 
 section "Upgrade and monitor"
 invocation=$(here 3 systemctl show --property InvocationID lockd)
-block 3 "OPERATIONS/Upgrade.1"
+echo "block OPERATIONS/Upgrade.1" >>"$work/ran" # packaging/packages.sh runs it.
+block 3 "OPERATIONS/Upgrade.2"
 [ "$(here 3 systemctl show --property InvocationID lockd)" != "$invocation" ] || fail "node 3 was not restarted"
 on 3 systemctl reload lockd
-block 1 "OPERATIONS/Upgrade.2"
+block 1 "OPERATIONS/Upgrade.3"
 on 1 lockctl status --output node,machine
 on 1 lockctl ls --read stale
 on 1 systemd-run --unit holder lockctl lock held -- sleep 600
@@ -256,6 +257,8 @@ old_token=$(token)
 # The restore precedes the recoveries, because it would need --epoch within minutes after them.
 section "Restore"
 for i in 1 2 3; do block "$i" "lockd/Procedure.1"; done
+exits 66 2 bash /shared/blocks/lockd/Procedure.2 # This host has no backup, and a terminal continues after an error.
+exits 3 2 systemctl is-active lockd
 block 1 "lockd/Procedure.2"
 keeps_ownership 1
 for i in 2 3; do block "$i" "lockd/Procedure.3"; done

@@ -33,6 +33,7 @@ mount -t overlay -o "lowerdir=$tree,upperdir=$work/system/upper,workdir=$work/sy
 mkdir "$root/debs"
 cp "$debs"/*.deb "$source/examples/lock.c" "$root/debs"
 rm -f "$root"/debs/*-dbgsym_*
+"$source/tests/integration/manual/procedures.py" extract "$root/debs" "$source/docs/OPERATIONS.md" || exit 1
 cp /etc/resolv.conf "$root/etc"
 inside() { chroot "$root" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive "$@" >"$work/log" 2>&1; }
 inside apt-get update -q && inside sh -c 'apt-get install -q -y --no-install-recommends gcc libc6-dev pkg-config /debs/*.deb' || fail "the installation"
@@ -48,6 +49,13 @@ pid() { systemctl show --property=MainPID --value lockd; }
 # `set -e` overlooks a line that begins with "!", but not a function that fails.
 not() { ! "$@"; }
 not systemctl is-active lockd
+# The service is node 3 of three.
+printf 'peer = %s\n' '1 127.0.0.1:7611 127.0.0.1:7610' '2 127.0.0.1:7621 127.0.0.1:7620' \
+	'3 127.0.0.1:7601 127.0.0.1:7600' >>/etc/lockd/lockd.conf
+echo 'node = 3' >>/etc/lockd/lockd.conf
+start_peer() { systemd-run --unit "peer$1" lockd --config /etc/lockd/lockd.conf --node "$1" --data "/srv/$1"; }
+start_peer 1
+start_peer 2
 systemctl enable --now lockd
 systemctl reload lockd
 lockctl lock jobs/nightly --wait 20s -- echo "my turn"
@@ -93,22 +101,45 @@ cp /etc/default/lockd-web /etc/default/lockd-redis
 systemctl enable --now lockd-redis
 soon redis_locks fedcba9876543210
 not redis_locks 0123456789abcdef
-rm /etc/lockd/visitors
+systemctl stop lockd-web # It can no longer read the file.
 
-# The next version restarts the node, and leaves it with the edited configuration and all that it knows.
+# The upgrade of OPERATIONS restarts the node only when the others have a quorum, and keeps its configuration and data.
 echo 'log-level = debug' >>/etc/lockd/lockd.conf
 lockctl lock kept --once-per 10h -- true
+token=$(lockctl lease acquire held --ttl 1h)
 before=$(pid)
-dpkg-deb --raw-extract lockd_*.deb next
-sed -i '/^Version: /s/$/.1/' next/DEBIAN/control
-echo '# of the next version' >>next/etc/lockd/lockd.conf
-dpkg-deb --build next next.deb
-dpkg --force-confdef --install next.deb
+mkdir next
+for package in lockd lockctl lockd-web lockd-redis; do
+	dpkg-deb --raw-extract "$package"_*.deb $package
+	sed -i '/^Version: /s/$/.1/' $package/DEBIAN/control
+	[ $package != lockd ] || echo '# of the next version' >>lockd/etc/lockd/lockd.conf
+	dpkg-deb -Znone --build $package next
+done
+lockctl health --wait 1m
+systemctl stop peer1
+env -C next bash /debs/OPERATIONS/Upgrade.1 &
+until grep -qsa 'can-sto[p]' /proc/[0-9]*/cmdline; do kill -0 $!; sleep 0.1; done
+sleep 2
+[ "$(pid)" -eq "$before" ]
+start_peer 1
+wait $!
 [ "$(pid)" -ne "$before" ]
+bash -e OPERATIONS/Upgrade.3
+lockctl lease renew held "$token"
+not systemctl is-active lockd-web
 grep -qx 'log-level = debug' /etc/lockd/lockd.conf
 status=0
 lockctl lock kept --once-per 10h --wait 20s -- false || status=$?
 [ "$status" -eq 75 ]
+
+# An upgrade does not start a node that was stopped, for example for a restore.
+systemctl stop lockd peer1 peer2
+dpkg --install next/lockd_*.deb
+not systemctl is-active lockd
+chgrp lockd-web /etc/lockd/visitors
+systemctl start lockd lockd-web
+soon knows fedcba9876543210
+rm /etc/lockd/visitors
 
 dpkg --purge lockd 2>&1 | grep 'data stays in /var/lib/lockd'
 not grep -qsx lockd /proc/[0-9]*/comm
