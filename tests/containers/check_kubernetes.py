@@ -196,7 +196,7 @@ def check_recovery(cluster: Cluster, procedures: Procedures, client: Client) -> 
     run("kubectl", "delete", "--wait=false", "pod/lockd-0", "pod/lockd-1")
     cluster.wait("the quorum is lost", lambda: list(kubelet.pods) == ["lockd-2"] and not kubelet.pods["lockd-2"].ready)
 
-    stop, replace_volume, wait = procedures.blocks("Stop all nodes")
+    stop, replace_volume, _, wait = procedures.blocks("Stop all nodes")
     preview, recover = procedures.blocks("Recover from quorum loss")
     procedures.run(stop)
     kubelet.unschedulable.clear()
@@ -209,12 +209,18 @@ def check_recovery(cluster: Cluster, procedures: Procedures, client: Client) -> 
 
 
 def check_restore(cluster: Cluster, procedures: Procedures, client: Client) -> None:
+    """The StatefulSet and all volumes are lost."""
     (backup,), (restore,) = procedures.blocks("Back up"), procedures.blocks("Restore a backup")
-    stop, _, wait = procedures.blocks("Stop all nodes")
+    _, _, create, wait = procedures.blocks("Stop all nodes")
     procedures.back_up(backup, client)
     token = client.take()
-    for block in stop, wait, restore:
-        procedures.run(block)
+    for kind in "statefulsets", "controllerrevisions", "pods", "pvc":  # No garbage collector runs.
+        run("kubectl", "delete", kind, "--all", "--wait=false")
+    cluster.wait("everything is lost", lambda: not cluster.kubelet.pods and "lockd" not in run("kubectl", "get", "pvc"))
+    procedures.run(create + wait)
+    for pod in cluster.kubelet.pods.values():
+        assert pod.container.execute("test", "-e", "/var/lib/lockd/data").returncode == 1, "an empty node has started"
+    procedures.run("set +e\n" + restore)  # As the page says, `lockd reset` finds no data.
     resume(cluster, procedures, client)
     verify_restore(client)
     assert client.take() > token
