@@ -71,4 +71,11 @@ touch "$BACKUP_DIRECTORY/lockd-29990101T000000Z.backup"
 PATH=$folder/bin:$PATH BACKUP_KEEP=1 expect_exit 0 "$script" "$folder/flaky"
 expect_exit 0 "$lockctl" backup --verify "$(backups)"
 [[ $(list) != *lockd-2999* && $(list) != *lockd-2002* ]] || fail "more than one backup: $(list)"
+
+echo "an empty cluster deletes no backup of the lost one"
+node_kill 1
+rm -r "$folder/node1"
+node_start 1
+for _ in 1 2; do BACKUP_KEEP=1 expect_exit 0 "$script" "$lockctl"; done
+[ "$(backups | wc -l)" -eq 2 ] || fail "expected one backup of each cluster: $(list)"
 echo ok
