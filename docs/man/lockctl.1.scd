@@ -716,6 +716,9 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then starts each service
 	or, if it runs, reloads it. Edited files are kept, as for *setup hosts*. It needs root.
 
+	Nodes that all lack data start an empty cluster. To replace a lost cluster, follow "Restore onto new machines" in
+	_share/doc/lockd/SETUP.md_.
+
 	The gateways and _lockd-backup.timer_ are enabled when they first get a certificate, are not started while they
 	are disabled, and are stopped and disabled when that certificate is revoked. A unit that is masked or not
 	installed is skipped. The keys of revoked users are deleted, also from _DIRECTORY_.
