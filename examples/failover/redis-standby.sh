@@ -42,7 +42,7 @@ attach() {
 
 # require_best_copy SELF: detaches the copies, so that they no longer change, and exits unless SELF may be promoted.
 require_best_copy() {
-	local self=$1 host at marked=0 empties=0 limit=$((SECONDS + 10))
+	local self=$1 host at survivor marked=0 empties=0 limit=$((SECONDS + 10))
 	local -A copies
 	for host in "${hosts[@]}"; do
 		[ "$host" != "$self" ] || continue
@@ -58,8 +58,9 @@ require_best_copy() {
 		! is_ahead "$at" "${copies[$self]}" || give_up "$host is ahead ($at > ${copies[$self]}); its candidate must run"
 		case $at in "$empty") ((++empties)) ;; "$unmarked") ;; *) ((++marked)) ;; esac
 	done
-	((marked * 2 > ${#hosts[@]} || empties == ${#hosts[@]})) ||
-		[ "$(value_of "$LOCKD_LOCK/survivor" 2>/dev/null)" = "$self" ] ||
+	survivor=$(value_of "$LOCKD_LOCK/survivor" 2>/dev/null)
+	[ "${survivor:-$self}" = "$self" ] || give_up "the lease $LOCKD_LOCK/survivor names $survivor"
+	[ -n "$survivor" ] || ((marked * 2 > ${#hosts[@]} || empties == ${#hosts[@]})) ||
 		give_up "only $marked of ${#hosts[@]} servers answer and have the key $key; start the others, or accept" \
 			"this copy with: lockctl lease acquire $LOCKD_LOCK/survivor $self --ttl 1m --try"
 }

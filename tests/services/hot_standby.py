@@ -259,10 +259,25 @@ def restart_all(primary):
     power_on(third)
 
 
-def choose_survivor(address):
+@contextlib.contextmanager
+def chosen(address):
     run(survivor.replace("10.0.0.3", address))
-    assert await_primary() == address
+    yield
     run(f"lockctl revoke {LOCK}/survivor --now")
+
+
+def choose_survivor(address):
+    with chosen(address):
+        assert await_primary() == address
+
+
+def absent_survivor(primary):
+    """While the choice lasts, not even a majority replaces the chosen copy."""
+    successor = standbys()[0]
+    with chosen(primary):
+        power_off(primary)
+        await_refusal(successor, f"names {primary}")
+    power_on(primary)
 
 
 def lone_survivor(primary):
@@ -295,7 +310,7 @@ def adopt_existing_data(primary):
 lossless = [switch_over, switch_to_lagging_replica, recall_with_lagging_replica, kill_lockctl, partition,
             stop_the_cluster] * 2 + [refuse_switchovers, reach_limits, fill_the_disk, crash_repeatedly]
 events = [*lossless, *[stale_replica, lagging_replica, empty_replica, long_absent_host] * 2, *[restart_all] * 6,
-          restart_redis, lone_survivor, adopt_existing_data]
+          restart_redis, lone_survivor, absent_survivor, adopt_existing_data]
 random.Random(os.environ.get("SEED", "1")).shuffle(events)
 events = [{event.__name__: event for event in events}[name] for name in sys.argv[1:]] or events
 
