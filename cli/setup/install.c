@@ -132,8 +132,8 @@ static int activate(const struct part *part) {
 		return r;
 	print_status(part, service_activation_text(done));
 	if (lacks_data && done == SERVICE_STARTED)
-		printf("%-12s " NODE_DATA " had no data. If all hosts of a cluster were lost, stop here\n"
-		       "%-12s and follow " RESTORE_PROCEDURE ".\n",
+		printf("%-12s " NODE_DATA " had no data. To replace a lost cluster, restore one host\n"
+		       "%-12s first: follow " RESTORE_PROCEDURE ".\n",
 		       "", "");
 	if (part->kind != PART_ROOT && (done == SERVICE_RELOADED || done == SERVICE_RELOADED_BUT_DISABLED) &&
 	    settings && (settings->state == MANAGED_OUTDATED || settings->state == MANAGED_ABSENT))

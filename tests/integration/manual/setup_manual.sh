@@ -358,6 +358,11 @@ on 5 sh -c 'head -c 100 kept.backup >lockd.backup'
 exits 65 5 bash "$restore.2"
 for i in 1 2 3; do exits 3 $i systemctl is-active lockd; done
 on 5 mv kept.backup lockd.backup
+on 3 install -D /dev/null /var/lib/lockd/raft.db
+exits 1 5 timeout $patience bash "$restore.2"
+printed raft.db
+exits 1 1 test -e /var/lib/lockd/raft.db
+on 3 rm -r /var/lib/lockd
 on 5 timeout $((3 * patience)) bash "$restore.2"
 [ "$(grep -c 'had no data' "$out")" = 2 ] || fail "not exactly the two other hosts had no data"
 on 1 journalctl --since "@$lost" -u lockd
