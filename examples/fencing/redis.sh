@@ -3,6 +3,7 @@
 # Runs a Redis command in the same script as the fencing token check. REDIS_URL selects the server.
 #   lockctl lock NAME -- redis.sh COMMAND KEY [ARGUMENT...]
 set -eu
+[ $# -ge 2 ] || { echo "usage: $0 COMMAND KEY [ARGUMENT...]" >&2; exit 64; }
 lock=${LOCKD_LOCK:?is set by lockctl lock} token=${LOCKD_TOKEN:?is set by lockctl lock}
 script=$(cat "$(dirname "$0")/redis.lua")
 # -e: without it, redis-cli exits with status 0 after a refusal.

@@ -24,7 +24,7 @@ documents=$(find README.md docs examples raft lockd tests -name '*.md' 2>/dev/nu
 cat $sources >"${TMPDIR:-/tmp}/sources.$$"
 for document in $documents; do
 	# Programs in fences may call what is the reader's own.
-	prose=$(awk '/^```(c|python|java)$/ {code = 1} !code {print} /^```$/ {code = 0}' "$document")
+	prose=$(awk '/^```(c|python|java|sh)$/ {code = 1} !code {print} /^```$/ {code = 0}' "$document")
 	for name in $(grep -oE '`?[a-z_][a-z0-9_]+\(\)' <<<"$prose" | tr -d '`()' | sort -u); do
 		grep -qE "\b$name[ ]?\(" "${TMPDIR:-/tmp}/sources.$$" || complain "$document: no function $name()"
 	done

@@ -71,7 +71,7 @@ says 1 '^\{"name":"db/primary","leading":false,.*"10\.0\.0\.2:5432"'
 
 # The service saves its data before the maintenance, whose lease then expires during the work.
 cat >maintain <<'end'
-lockctl lease renew db/primary "$(cat token)" --ttl 3s
+lockctl lease renew db/primary "$(tail -n 1 tokens)" --ttl 3s
 while lockctl leader db/primary | grep maintenance; do sleep 0.5; done
 lockctl why db/primary
 xargs <service
@@ -82,6 +82,10 @@ follow active '/first host/s/exec sleep 600/exec .\/job service/
 says 1 '^db/primary is in cooldown or lock-delay'
 says 1 '^started saved started saved$'
 lockctl lock db/primary --wait $patience -- true || fail "active: the maintenance does not end"
+
+# The maintenance also works while no candidate runs.
+follow active '/^lockctl lease acquire/,/^lockctl lease release/!d'
+says 1 '^no host serves$'
 
 follow ci-pipeline
 says 2 '^(migrating|deploying) with token [1-9][0-9]*$'
@@ -112,8 +116,19 @@ says 3 ' is healthy$'
 follow rolling-restart 's/^sleep 0.3/if mkdir failed 2>\/dev\/null; then false; fi/' &
 await_state fleet/web lock-delay
 says 1 ' restarts$'
+says 1 '^web. has failed$'
 lockctl wake fleet/web && wait $! || fail "the rollout does not continue"
 says 2 ' is healthy$'
+
+# With two permits, the third host does not take the permit that the second host releases after the failure.
+follow rolling-restart 's/lease acquire/& --permits 1\/2/
+	s/^sleep 0.3/if mkdir failed2 2>\/dev\/null; then false; fi; until [ -e halted ]; do sleep 0.1; done/' &
+await_state fleet/web lock-delay
+touch halted
+await_state fleet/web '^fleet/web is in cooldown'
+[ "$(grep -c ' restarts$' out)" -le 2 ] || fail "the rollout continues after a failure"
+lockctl history fleet/web | { ! grep expired; } || fail "the rollout halts only after the TTL"
+lockctl wake fleet/web && wait $! || fail "the rollout does not continue"
 
 follow fenced-writer
 says 1 '^exit status 79$'
