@@ -118,8 +118,10 @@ switch() {
 		sleep 0.05
 	done
 	lockctl recall "$lock" --to "$target" --wait 30s || exit
+	limit=$((SECONDS + 30))
 	until [ "$(info "$target" role)" = master ]; do
-		[ "$(value_of "$lock")" = "$target" ] || fail "$target was elected but not promoted; see its candidate's log"
+		((SECONDS <= limit)) && [ "$(value_of "$lock")" = "$target" ] ||
+			fail "$target was elected, but its promotion cannot be confirmed; see its candidate's log"
 		sleep 0.1
 	done
 }
