@@ -3,18 +3,18 @@ add_subdirectory(load)
 add_subdirectory(counts)
 
 # Tests the runner's statistics, tables, plots, run order and background load detection on synthetic data.
-lockd_test(bench.runner full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+lockd_test(bench.runner search WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
            COMMAND python3 -B -m unittest sidebyside/results/test_sample.py sidebyside/system/test_background_load.py)
 
-lockd_test(bench.delay_relay full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+lockd_test(bench.delay_relay search WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
            ENVIRONMENT DELAY_RELAY=$<TARGET_FILE:delay-relay>
            COMMAND python3 -B -m unittest sidebyside/test_delay_relay.py)
 
-lockd_test(bench.disturbances full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+lockd_test(bench.disturbances search WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
            ENVIRONMENT SYNC_DELAY=$<TARGET_FILE:sync-delay>
            COMMAND python3 -B -m unittest sidebyside/test_disturbances.py)
 
 if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
-  lockd_test(bench.forms full PROCESSORS 2 TIMEOUT 600 WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+  lockd_test(bench.forms search PROCESSORS 2 TIMEOUT 600 WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
              ENVIRONMENT LOCKD_BUILD=${PROJECT_BINARY_DIR} COMMAND python3 -B -m sidebyside.test_forms)
 endif()

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # The functions that declare tests. docs/internals/DEVELOPING.md, "Declaring a test", describes the tiers and options.
 
-# lockd_test(NAME quick|full [WAITS|COMPUTES] [TIMED] [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...]
+# lockd_test(NAME quick|full|search [WAITS|COMPUTES] [TIMED] [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...]
 #            [LABELS label...] [ENVIRONMENT variable=value...] [WORKING_DIRECTORY directory]
 #            COMMAND program argument...)
 function(lockd_test name tier)
   cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;COMPUTES;TIMED" "TIMEOUT;PROCESSORS;WORKING_DIRECTORY"
                         "NEEDS;LABELS;ENVIRONMENT;COMMAND")
-  if(NOT tier MATCHES "^(quick|full)$")
-    message(FATAL_ERROR "The test ${name} has no tier: its second argument must be quick or full, not '${tier}'. "
-                        "See \"Declaring a test\" in docs/internals/DEVELOPING.md.")
+  if(NOT tier MATCHES "^(quick|full|search)$")
+    message(FATAL_ERROR "The test ${name} has no tier: its second argument must be quick, full or search, "
+                        "not '${tier}'. See \"Declaring a test\" in docs/internals/DEVELOPING.md.")
   endif()
   if(arg_UNPARSED_ARGUMENTS OR NOT arg_COMMAND OR (arg_WAITS AND arg_COMPUTES))
     message(FATAL_ERROR "The test ${name} has wrong arguments. See cmake/Tests.cmake for the right ones.")
@@ -45,7 +45,7 @@ function(lockd_test name tier)
   endif()
 endfunction()
 
-# integration_test(SCRIPT quick|full [NAME name] [ARGS argument...] [options of lockd_test()...])
+# integration_test(SCRIPT quick|full|search [NAME name] [ARGS argument...] [options of lockd_test()...])
 # Runs SCRIPT.sh with the build directory as its first argument. The default name consists of the current directory's
 # name and the script's name, as in web.api. The timeout only ends a test that hangs, so all scripts have the same one.
 function(integration_test script tier)

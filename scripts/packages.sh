@@ -5,6 +5,7 @@
 #   scripts/packages.sh build    for building and the demo
 #   scripts/packages.sh quick    for scripts/test.sh
 #   scripts/packages.sh [all]    for scripts/test.sh --all
+#   scripts/packages.sh variants for the tests of the search tier
 #   scripts/packages.sh search   for scripts/search.sh
 # The sets `services` and `coverage` add to `quick` only what `scripts/search.sh services` and scripts/coverage.sh need.
 set -euo pipefail
@@ -15,7 +16,8 @@ packages=(
 	libsmartcols-dev libncurses-dev libjansson-dev libmicrohttpd-dev liblua5.1-0-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
 )
 case ${1:-} in
-'' | all | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
+'' | all | variants | search)
+	packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
 	packages+=(openssh-client openssh-server)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(golang-go golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)
@@ -26,13 +28,17 @@ case ${1:-} in
 	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
-	packages+=(etcd-server etcd-client golang-etcd-server-dev python3-etcd3)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
 quick | services | coverage) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 build) ;;
-*) echo "usage: scripts/packages.sh [build|quick|all|search|services|coverage]" >&2; exit 64 ;;
+*) echo "usage: scripts/packages.sh [build|quick|all|variants|search|services|coverage]" >&2; exit 64 ;;
 esac
+npm_directories=(tests/redis/clients/npm tests/sdk/npm)
+if [[ ${1:-} =~ ^(variants|search)$ ]]; then
+	packages+=(etcd-server etcd-client golang-etcd-server-dev python3-etcd3)
+	npm_directories+=(bench/load/forms/npm)
+fi
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
 [ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian musl-tools)
@@ -45,7 +51,7 @@ esac
 . "$(dirname "$0")/apt.bash"
 install_packages "${packages[@]}"
 if [[ " ${packages[*]} " == *" npm "* ]]; then
-	for directory in tests/redis/clients/npm tests/sdk/npm bench/load/forms/npm; do
+	for directory in "${npm_directories[@]}"; do
 		"$(dirname "$0")/../$directory/install.sh" || {
 			echo "$0: npm cannot install the packages of $directory; it needs a reachable registry" >&2
 			exit 77

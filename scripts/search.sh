@@ -5,13 +5,14 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_parts=(release current platforms packages clusters gitea services models simulator faults mutants fuzzers sanitizers
-	coverage busy timing)
+all_parts=(variants release current platforms packages clusters gitea services models simulator faults mutants fuzzers
+	sanitizers coverage busy timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
 
 Runs the given parts, or all of them:
+  variants    the search tier: variants of tests, and the benchmark runner
   release     the unit tests in the release build
   current     the newest compilers, runtimes and Redis clients; needs micromamba
   platforms   ARM64 in an emulator, other C libraries, free-threaded Python, and
@@ -67,6 +68,11 @@ prepare() {
 share() {
 	local from=$((10#${1%..*})) to=$((10#${1#*..}))
 	echo "$from..$((from + (to - from) * percent / 100))"
+}
+
+part_variants() {
+	prepare variants all tests
+	step run_ctest release -j "$jobs" -L search
 }
 
 part_release() {
@@ -185,7 +191,7 @@ part_busy() {
 	for ((i = 1; i <= rounds; i++)); do
 		printf '\n== round %d of %d\n' "$i" "$rounds"
 		rm -f $last
-		run_ctest dev -j $((2 * jobs)) -L integration </dev/null || cut -d : -f 2 $last >>"$failed"
+		run_ctest dev -j $((2 * jobs)) -L integration -LE search </dev/null || cut -d : -f 2 $last >>"$failed"
 	done
 	sort "$failed" | uniq -c | sort -rn | while read -r count name; do
 		echo "$name failed in $count of $rounds rounds"

@@ -7,9 +7,10 @@ cd "$(dirname "$0")/.."
 usage() {
 	cat <<'END'
 usage: scripts/test.sh                      the quick tier
-       scripts/test.sh --all                both tiers and a sanitizer sample
+       scripts/test.sh --all                the quick and full tiers, and a
+                                            sanitizer sample
        scripts/test.sh --all --skip-quick   the same without the quick tier
-       scripts/test.sh CTEST_ARGUMENT...    tests of both tiers, as in -R unit
+       scripts/test.sh CTEST_ARGUMENT...    tests of any tier, as in -R unit
 END
 }
 
@@ -48,13 +49,15 @@ case $* in
 	run_tests run_waiting_tests -L quick || failed=1
 	;;
 --all | '--all --skip-quick')
+	tiers='quick|full'
+	[ $# -eq 1 ] || tiers=full
 	scripts/packages.sh
 	. scripts/ctest.bash
 	build dev all tests
 	printf '\n== tests\n'
 	# The waiting tests of this tier start compilers and JVMs, and leave no CPU time to spare.
-	run_waiting_tests ${2:+-L full} || failed=1
-	run_tests true ${2:+-L full} || failed=1
+	run_waiting_tests -L "$tiers" || failed=1
+	run_tests true -L "$tiers" || failed=1
 	scripts/sanitize.sh sample || failed=1
 	;;
 -h | --help) usage ;;
@@ -67,10 +70,14 @@ case $* in
 	. scripts/ctest.bash
 	run_silently cmake --preset dev
 	selected=$(ctest --test-dir build/dev --show-only=json-v1 "$@")
-	if jq -e 'any(.tests[].properties[]; .name == "LABELS" and any(.value[]; . == "full"))' <<<"$selected" >/dev/null; then
+	labels=$(jq -r '.tests[].properties[] | select(.name == "LABELS").value[]' <<<"$selected")
+	if grep -qx search <<<"$labels"; then
+		scripts/packages.sh variants
+		build dev all tests
+	elif grep -qx full <<<"$labels"; then
 		scripts/packages.sh
 		build dev all tests
-	elif jq -e '.tests != []' <<<"$selected" >/dev/null; then
+	elif [ -n "$labels" ]; then
 		build dev quick-tests
 	fi
 	run_ctest dev -j "$(nproc)" "$@"

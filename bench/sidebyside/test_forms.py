@@ -54,6 +54,6 @@ def is_installed() -> bool:
 
 if __name__ == "__main__":
     if not is_installed():
-        print("skipped: needs Go, Java, Node.js, etcd and its clients; run scripts/packages.sh")
+        print("skipped: needs Go, Java, Node.js, etcd and its clients; run scripts/packages.sh variants")
         sys.exit(77)
     unittest.main()
