@@ -39,14 +39,34 @@ func (a *attempt) startSingle(w *window) {
 func (a *attempt) sendSingle(leaveWindow func()) {
 	ctx, cancel := context.WithTimeout(a.ctx, a.request.wait+attemptTimeout)
 	defer cancel()
+	if a.request.persistent {
+		leaveWindow = a.leaveWithCall(leaveWindow)
+	}
 	var result response
 	body, err := a.client.open(ctx, a.target, a.request)
 	if err == nil {
 		err = decode(body, &result)
 		_ = body.Close()
 	}
+	if err != nil && a.batcher != nil && isThrottled(err) {
+		a.batcher.noteThrottling()
+	}
 	leaveWindow()
 	a.end(result, err)
+}
+
+// leaveWithCall makes a renewal leave its window as soon as another copy has been answered. The copies that a load
+// balancer has sent to a hung gateway would otherwise delay all other renewals.
+func (a *attempt) leaveWithCall(leaveWindow func()) func() {
+	ended := make(chan struct{})
+	go func() {
+		select {
+		case <-ended:
+		case <-a.callEnded:
+		}
+		leaveWindow()
+	}()
+	return func() { close(ended) }
 }
 
 func (a *attempt) sendAfterRefusal() {
@@ -100,6 +120,11 @@ func (a *attempt) progress() time.Duration {
 func (a *attempt) wasAcknowledged() bool {
 	b := a.batch.Load()
 	return b != nil && b.acknowledged.Load()
+}
+
+// isBacklogged reports whether the attempt waits behind other requests, so that an early copy would only add load.
+func (a *attempt) isBacklogged() bool {
+	return a.line != nil && a.batch.Load() == nil || a.wasAcknowledged() && a.batcher.load.Load() > backlogLoad
 }
 
 func (a *attempt) pool() *pool {

@@ -20,6 +20,7 @@ type batch struct {
 	batcher  *batcher
 	attempts []*attempt
 	body     []byte
+	number   int64 // in the order of sending
 
 	opened       chan struct{} // closed when the batch has been acknowledged or has failed
 	answered     chan struct{} // closed at its first answer
@@ -47,7 +48,7 @@ func (b *batch) send() {
 	}).Stop()
 
 	answers, err := b.batcher.open(ctx, pathBatch, b.body, len(b.attempts))
-	b.batcher.unacknowledged.Add(-1)
+	b.batcher.noteOutcome(b, err)
 	b.acknowledged.Store(err == nil)
 	close(b.opened)
 	switch {
@@ -55,13 +56,10 @@ func (b *batch) send() {
 		err = b.receive(answers)
 		answers.close()
 	case errors.Is(err, errRefused):
-		b.batcher.requireProbe(pauseAfterRefusal)
 		for _, a := range b.attempts {
 			go a.sendAfterRefusal()
 		}
 		return
-	case ctx.Err() != context.Canceled:
-		b.batcher.requireProbe(0)
 	}
 	for _, a := range b.attempts {
 		a.end(response{}, err)
@@ -159,7 +157,7 @@ func (b *batcher) open(ctx context.Context, path string, body []byte, lines int)
 		return answerStream{}, err
 	}
 	if reply.StatusCode != http.StatusOK {
-		if err = (request{}).readFailure(reply); reply.StatusCode < http.StatusInternalServerError {
+		if err = (request{}).readFailure(reply); isMisconfiguration(err) {
 			err = errRefused
 		}
 		return answerStream{}, err

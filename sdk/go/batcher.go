@@ -13,15 +13,21 @@ import (
 
 const (
 	loneLoadMax   = 32 // from this load on, attempts are batched
+	backlogLoad   = 1000 * loneLoadMax / 2
 	batchLinesMax = 1000
 	batchBytesMax = 128 << 10
 	lineBytesMax  = 16 << 10
 
-	acknowledgementWait = 10 * time.Millisecond // doubles for each unacknowledged batch, up to windowTime
-	commitWait          = 5 * time.Millisecond  // for the first answer of an acknowledged batch
-	probeTimeout        = 5 * time.Second       // the gateway ends a probe's response after 10 s
-	pauseAfterRefusal   = 10 * time.Second      // until the next probe
-	pauseAfterFailure   = 250 * time.Millisecond
+	acknowledgementWait = 10 * time.Millisecond  // doubles for each unacknowledged batch, up to windowTime
+	commitWait          = 5 * time.Millisecond   // for the first answer of an acknowledged batch
+	probeTimeout        = 5 * time.Second        // the gateway ends a probe's response after 10 s
+	minProbeInterval    = 250 * time.Millisecond // doubles with each probe, until a batch is acknowledged
+	maxProbeInterval    = 10 * time.Second
+	throttlePause       = 250 * time.Millisecond // after the status 429, no batch is sent for this time
+	throttleTime        = 2 * time.Second        // and attempts are batched at any load for this time
+
+	// Behind a load balancer, a few failed batches say nothing about the next one.
+	failuresBeforeProbe = 8
 )
 
 // A batcher collects the concurrent attempts for one target. The attempts that arrive until one batch is acknowledged
@@ -31,29 +37,33 @@ type batcher struct {
 	target target
 
 	load           atomic.Int32 // of the attempts in flight that could be batched, whether they are or not
-	unacknowledged atomic.Int32 // batches
 	acknowledged   atomic.Int64 // when the latest acknowledgement arrived
 	commitsQuickly atomic.Bool  // the latest first answer came within commitWait
 	busyUntil      atomic.Int64 // the callers of an answered batch are expected to send more until then
+	throttledUntil atomic.Int64 // throttleTime after the latest status 429
 
-	mutex     sync.Mutex
-	streams   bool // a probe has shown that the target serves batches, and that nothing buffers their responses
-	nextProbe time.Duration
-	queue     []*attempt
-	sending   bool // sendQueue is running
+	mutex            sync.Mutex
+	streams          bool // a probe has shown that the target serves batches, and that nothing buffers their responses
+	nextProbe        time.Duration
+	probeInterval    time.Duration
+	lastSent         int64 // the number of a batch
+	lastAcknowledged int64 // likewise; earlier batches may be at a hung gateway, and no longer count
+	queue            []*attempt
+	sending          bool // sendQueue is running
 }
 
 func (c *Client) batcherFor(t target) *batcher {
 	b, found := t.gateway.batchers.Load(t.address)
 	if !found {
-		b, _ = t.gateway.batchers.LoadOrStore(t.address, &batcher{client: c, target: t})
+		b, _ = t.gateway.batchers.LoadOrStore(t.address, &batcher{client: c, target: t, probeInterval: minProbeInterval})
 	}
 	return b.(*batcher)
 }
 
 // add returns false if the attempt must be sent as a single request.
 func (b *batcher) add(a *attempt) bool {
-	if b.load.Load() < loneLoadMax && int64(a.sent) >= b.busyUntil.Load() || !b.isUsable() {
+	sent := int64(a.sent)
+	if b.load.Load() < loneLoadMax && sent >= b.busyUntil.Load() && sent >= b.throttledUntil.Load() || !b.isUsable() {
 		return false
 	}
 	if a.line = a.request.line(); len(a.line) > lineBytesMax {
@@ -71,12 +81,12 @@ func (b *batcher) add(a *attempt) bool {
 	return true
 }
 
-// isUsable starts a probe if one is due.
+// isUsable starts a probe if one is due. It does not wait for earlier probes, which may be at a hung gateway.
 func (b *batcher) isUsable() bool {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	if !b.streams && now() >= b.nextProbe {
-		b.nextProbe = never
+		b.nextProbe, b.probeInterval = now()+b.probeInterval, shorter(2*b.probeInterval, maxProbeInterval)
 		go b.probe()
 	}
 	return b.streams
@@ -94,33 +104,43 @@ func (b *batcher) probe() {
 	defer b.mutex.Unlock()
 	switch {
 	case late || errors.Is(err, errRefused) || errors.Is(err, errMalformed):
-		b.nextProbe = now() + pauseAfterRefusal
-	case err != nil:
-		b.nextProbe = now() + pauseAfterFailure
+	case err != nil: // an outage says nothing about the support for batches
+		b.nextProbe, b.probeInterval = now()+minProbeInterval, minProbeInterval
 	default:
 		b.streams = true
 	}
 }
 
-// requireProbe stops the batches until another probe has succeeded.
-func (b *batcher) requireProbe(pause time.Duration) {
+// noteOutcome records that a batch was acknowledged, or why it was not.
+func (b *batcher) noteOutcome(sent *batch, err error) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	if b.streams {
-		b.streams, b.nextProbe = false, now()+pause
+	switch {
+	case err == nil:
+		if b.probeInterval = minProbeInterval; sent.number > b.lastAcknowledged {
+			b.lastAcknowledged = sent.number
+		}
+	case isThrottled(err):
+		b.noteThrottling()
+	case errors.Is(err, context.Canceled):
+	case errors.Is(err, errRefused) || sent.number-b.lastAcknowledged >= failuresBeforeProbe:
+		b.streams = false
 	}
 }
+
+func (b *batcher) noteThrottling() { b.throttledUntil.Store(int64(now() + throttleTime)) }
 
 func (b *batcher) sendQueue() {
 	for {
 		runtime.Gosched() // callers that the same response has woken can join the batch
-		next := b.takeBatch()
+		time.Sleep(time.Duration(b.throttledUntil.Load()) - throttleTime + throttlePause - now())
+		next, unacknowledged := b.takeBatch()
 		if next == nil {
 			return
 		}
 		wait := windowTime
-		if others := b.unacknowledged.Add(1) - 1; others < 5 {
-			wait = acknowledgementWait << others
+		if unacknowledged < 5 {
+			wait = acknowledgementWait << unacknowledged
 		}
 		go next.send()
 		awaitClosed(next.opened, wait)
@@ -140,7 +160,7 @@ func awaitClosed(channel <-chan struct{}, limit time.Duration) {
 }
 
 // takeBatch returns nil, and expects sendQueue to end, if nothing is queued.
-func (b *batcher) takeBatch() *batch {
+func (b *batcher) takeBatch() (next *batch, unacknowledged int64) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	var attempts []*attempt
@@ -155,7 +175,10 @@ func (b *batcher) takeBatch() *batch {
 		}
 	}
 	if b.sending = len(attempts) > 0; !b.sending {
-		return nil
+		return nil, 0
 	}
-	return newBatch(b, attempts, body)
+	next, unacknowledged = newBatch(b, attempts, body), b.lastSent-b.lastAcknowledged
+	b.lastSent++
+	next.number = b.lastSent
+	return next, unacknowledged
 }

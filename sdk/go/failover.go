@@ -39,6 +39,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	failures := failures{client: c, request: r}
 	var latest *attempt
 	attempts, latestFailed := 0, false
+	undelivered := 0 // attempts of a release that cannot have ended the lease
 	var window *window
 	var slots chan<- struct{} // not nil while an attempt waits for the window
 	var timer *time.Timer     // runs otherwise
@@ -85,7 +86,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		}
 		attempts++
 		latest, latestFailed = a, false
-		restartTimer(r.wait + r.hedgeDelay)
+		restartTimer(r.wait + r.hedgeDelayAfter(attempts))
 		r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
 	}
 	if ctx.Err() == nil {
@@ -98,8 +99,13 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			start(true)
 		case <-expired:
 			if !latestFailed {
-				if left := latest.progress() + r.hedgeDelay - now(); left > 0 {
-					restartTimer(left)
+				delay := r.hedgeDelayAfter(attempts)
+				left := latest.progress() + delay - now()
+				if latest.isBacklogged() {
+					left += r.hedgeDelay - delay
+				}
+				if left > 0 {
+					restartTimer(shorter(left, delay))
 					break
 				}
 				latestFailed = true
@@ -111,7 +117,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			}
 			start(false)
 		case a := <-results:
-			a.response.repeated = attempts > 1
+			a.response.repeated = attempts-undelivered > 1
 			if a.err == nil || r.ends(a.err) {
 				c.gateways.prefer(a.target)
 				return a.response, r.describe(a.target, a.err)
@@ -122,13 +128,31 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			if failures.add(a.target, a.err); failures.arePermanent() {
 				return a.response, failures.last
 			}
+			if r.path == pathRelease && (isUnrouted(a.err) || isThrottled(a.err)) {
+				undelivered++
+			}
 			if a == latest && !latestFailed {
 				latestFailed = true
-				restartTimer(failures.backoff())
+				pause := failures.backoff()
+				if pause > 0 && isThrottled(a.err) {
+					pause += r.hedgeDelayAfter(attempts)
+				}
+				restartTimer(pause)
 			}
 		}
 	}
 	return response{repeated: attempts > 0}, because(ErrUnavailable, failures.last)
+}
+
+// hedgeDelayAfter is short for a renewal whose lease is about to end. A load balancer can send every second attempt to
+// a hung gateway, so a few attempts are not enough.
+func (r request) hedgeDelayAfter(attempts int) time.Duration {
+	if attempts > 2 {
+		if left := r.validUntil - now(); left > 0 && left < 6*r.hedgeDelay {
+			return r.hedgeDelay / 5 // below the longest pause between batches, so that the copy is in the next one
+		}
+	}
+	return r.hedgeDelay
 }
 
 func (r request) describe(t target, err error) error {
@@ -157,7 +181,7 @@ func (f *failures) add(t target, err error) {
 	described := f.request.describe(t, err)
 	f.client.report(described)
 	// Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
-	if t.address == "" && isMisconfiguration(err) {
+	if t.address == "" && isMisconfiguration(err) && !(isUnrouted(err) && t.gateway.hasAnswered.Load()) {
 		f.misconfigured[t.gateway] = true
 	} else if t.address == "" {
 		delete(f.misconfigured, t.gateway)

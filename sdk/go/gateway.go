@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -22,7 +23,8 @@ type gateway struct {
 	dnsName string // empty if the host is an address, or if a proxy resolves it
 	// Waiters occupy connections for seconds, so renewals, releases and batches have their own.
 	forWaiters, forHolders *pool
-	batchers               sync.Map // by the address of their target
+	batchers               sync.Map    // by the address of their target
+	hasAnswered            atomic.Bool // the URL has led to lockd-web at least once
 
 	addresses  []string      // of dnsName, if it has several; protected by the mutex of gateways
 	nextLookup time.Duration // likewise
@@ -146,6 +148,7 @@ func (s *gateways) prefer(t target) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.preferred = t
+	t.gateway.hasAnswered.Store(true)
 }
 
 // avoid directs further requests away from a target that has failed.

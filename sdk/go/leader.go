@@ -109,6 +109,7 @@ func (o *observer) follow(parent context.Context, t target) (err error) {
 		switch value = strings.TrimPrefix(value, " "); {
 		case key == "id":
 			id = value
+			t.gateway.hasAnswered.Store(true)
 		case key == "data":
 			data += value
 		case key == "" && strings.HasPrefix(value, "unavailable") && len(o.client.gateways.targets()) > 1:

@@ -176,7 +176,8 @@ func (l *Lease) keepRenewing(due time.Duration) {
 		renewal["keep_alive"] = true // safe because this package never shortens a TTL
 		// A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
 		err := l.renew(l.renewal, request{fields: renewal, hedgeDelay: hedgeDelay, maxBackoff: hedgeDelay / 4,
-			persistent: true, isFinal: func(e *Error) bool { return e.HTTPStatus == http.StatusConflict }})
+			validUntil: l.validUntil(), persistent: true,
+			isFinal: func(e *Error) bool { return e.HTTPStatus == http.StatusConflict }})
 		if errors.Is(err, ErrLost) {
 			return
 		}

@@ -36,6 +36,7 @@ type request struct {
 
 	wait       time.Duration // how long an acquire waits for the lock
 	hedgeDelay time.Duration // after `wait` and this time, the next gateway gets the request too
+	validUntil time.Duration // of the lease that a renewal extends
 	maxBackoff time.Duration
 	isFinal    func(*Error) bool // whether an error from lockd-web ends the call; nil: isClientError
 	persistent bool              // continue even if all gateways are misconfigured
@@ -219,6 +220,23 @@ func isMisconfiguration(err error) bool {
 	case errors.As(err, &network) && network.Op == "remote error": // a TLS alert; Go 1.19 has no type for it
 		return strings.Contains(network.Err.Error(), "certificate")
 	}
-	return errors.As(err, &x509.UnknownAuthorityError{}) || errors.As(err, &x509.HostnameError{}) ||
-		errors.As(err, &x509.CertificateInvalidError{}) || errors.As(err, &tls.RecordHeaderError{})
+	return isUnrouted(err) || errors.As(err, &tls.RecordHeaderError{})
+}
+
+// isUnrouted recognizes a proxy without a route to lockd-web, which answers 404 or presents its default certificate. An
+// ingress does that for a moment when it restarts.
+func isUnrouted(err error) bool {
+	return proxyStatus(err) == http.StatusNotFound || errors.As(err, &x509.UnknownAuthorityError{}) ||
+		errors.As(err, &x509.HostnameError{}) || errors.As(err, &x509.CertificateInvalidError{})
+}
+
+func isThrottled(err error) bool { return proxyStatus(err) == http.StatusTooManyRequests }
+
+// proxyStatus returns the HTTP status of a response that does not come from lockd-web, or 0.
+func proxyStatus(err error) int {
+	var e *Error
+	if errors.As(err, &e) && e.Status == "" {
+		return e.HTTPStatus
+	}
+	return 0
 }

@@ -3,13 +3,14 @@
 'use strict';
 const {Scope} = require('./cancellation');
 const {now, onTimeout} = require('./clock');
+const {isClientError, isThrottled} = require('./failures');
 const {RENEW, RESPONSE_LENGTH_MAX, failureOf, interpret, malformed, noResponse, parse, readJson} = require('./gateway');
 
 /** @typedef {import('./batcher').Line} Line */
 
 /**
- * How a batch has ended. `refused` is a status below 500, after which no line has run.
- * @typedef {'refused' | 'malformed' | 'timeout' | 'failed' | 'cancelled' | 'complete'} Outcome
+ * How a batch has ended. `refused` is a status below 500 other than 408 and 429, after which no line has run.
+ * @typedef {'refused' | 'throttled' | 'malformed' | 'timeout' | 'failed' | 'cancelled' | 'complete'} Outcome
  */
 
 /**
@@ -58,7 +59,7 @@ class Batch {
       const {statusCode = 0} = response;
       if (statusCode !== 200) {
         const error = failureOf({}, statusCode, await readJson(response).catch(() => null));
-        this.end(statusCode < 500 ? 'refused' : 'failed', error);
+        this.end(isClientError(error) ? 'refused' : isThrottled(error) ? 'throttled' : 'failed', error);
         return;
       }
       response.on('data', chunk => this.receive(chunk)).on('error', error => this.end('failed', error));

@@ -11,6 +11,7 @@ const {ATTEMPT_TIMEOUT_MS, RENEW, SHORT_POLL_MS, bodyOf} = require('./gateway');
 /** @typedef {import('./gateway').Response} Response */
 
 const LONE_LOAD_MAX = 32; // from this load on, attempts are batched
+const BACKLOG_LOAD = 1000 * LONE_LOAD_MAX / 2;
 const FLUSHES_MAX = 4; // retries arrive one by one, and must not open a connection each
 const BATCH_LINES_MAX = 1000;
 const BATCH_BYTES_MAX = 128 << 10;
@@ -20,8 +21,11 @@ const MIN_ACKNOWLEDGEMENT_WAIT_MS = 10; // doubles for each unacknowledged batch
 const MAX_ACKNOWLEDGEMENT_WAIT_MS = 250;
 const COMMIT_WAIT_MS = 5; // for the first answer of an acknowledged batch
 const PROBE_TIMEOUT_MS = 5000; // the gateway ends a probe's response after 10 s
-const PAUSE_AFTER_REFUSAL_MS = 10000; // until the next probe
-const PAUSE_AFTER_FAILURE_MS = 250;
+const MIN_PROBE_INTERVAL_MS = 250; // doubles with each probe, until a batch is acknowledged
+const MAX_PROBE_INTERVAL_MS = 10000;
+const THROTTLE_PAUSE_MS = 250; // after the status 429, no batch is sent for this time
+const THROTTLE_MS = 2000; // and attempts are batched at any load for this time
+const FAILURES_BEFORE_PROBE = 8; // behind a load balancer, a few failed batches say nothing about the next one
 
 /**
  * The load is low for an acquire that may wait. The waiters of a contended lock would otherwise cause batches of one
@@ -61,6 +65,11 @@ class Line {
     return this.batch?.progress ?? Math.max(this.queued, this.batcher.acknowledged);
   }
 
+  /** Whether the line waits behind other requests, so that an early copy would only add load. */
+  isBacklogged() {
+    return !this.batch || this.batch.acknowledged && this.batcher.load > BACKLOG_LOAD;
+  }
+
   /**
    * @param {Response} [response]
    * @param {unknown} [error]
@@ -91,18 +100,25 @@ class Batcher {
     this.load = 0; // of the attempts in flight that could be batched, whether they are or not
     this.streams = false; // a probe has shown that the target serves batches, and that nothing buffers their responses
     this.nextProbe = -Infinity;
-    /** @type {Batch | undefined} */
-    this.probe = undefined;
+    this.probeIntervalMs = MIN_PROBE_INTERVAL_MS;
+    /** @type {Set<Batch>} */
+    this.probes = new Set();
     /** @type {Line[]} */
     this.queue = [];
     this.isScheduled = false; // sendBatch() is about to run
     this.isFlushing = false; // flush() is about to run
     /** @type {Batch | undefined} the next batch waits for it */
     this.latest = undefined;
-    this.unacknowledged = 0; // batches
+    this.lastSent = 0; // the number of a batch
+    this.lastAcknowledged = 0; // likewise; earlier batches may be at a hung gateway, and no longer count
     this.acknowledged = -Infinity; // when the latest acknowledgement arrived
     this.commitsQuickly = false; // the latest first answer came within COMMIT_WAIT_MS
     this.busyUntil = -Infinity; // the callers of an answered batch are expected to send more until then
+    this.throttled = -Infinity; // when the latest status 429 arrived
+  }
+
+  get unacknowledged() {
+    return this.lastSent - this.lastAcknowledged;
   }
 
   /** @param {Request} request */
@@ -114,7 +130,7 @@ class Batcher {
   endAttempt(request) {
     this.load -= loadOf(request);
     // A socket that is connecting keeps the process alive in spite of unref().
-    if (this.load === 0 && this.probe?.socket?.connecting) this.probe.end('cancelled');
+    if (this.load === 0) for (const probe of this.probes) if (probe.socket?.connecting) probe.end('cancelled');
   }
 
   /**
@@ -123,9 +139,10 @@ class Batcher {
    * @param {Scope} scope
    */
   add(request, scope) {
-    if (this.load < LONE_LOAD_MAX && now() >= this.busyUntil || scope.aborted) return undefined;
+    if (this.load < LONE_LOAD_MAX && now() >= Math.max(this.busyUntil, this.throttled + THROTTLE_MS) || scope.aborted)
+      return undefined;
     if (!this.streams) {
-      if (!this.probe && now() >= this.nextProbe) this.startProbe();
+      if (now() >= this.nextProbe) this.startProbe();
       return undefined;
     }
     const text = `{"action":"${request.path.slice('lease/'.length)}","body":${bodyOf(request)}}\n`;
@@ -142,28 +159,37 @@ class Batcher {
     return line;
   }
 
+  /** Does not wait for earlier probes, which may be at a hung gateway. */
   startProbe() {
-    this.probe = new Batch(this.target, [], this.background, {
+    this.nextProbe = now() + this.probeIntervalMs;
+    this.probeIntervalMs = Math.min(2 * this.probeIntervalMs, MAX_PROBE_INTERVAL_MS);
+    /** @type {Batch} */
+    const probe = new Batch(this.target, [], this.background, {
       onAcknowledged: () => {
         this.streams = true;
-        this.probe?.end('complete');
+        probe.end('complete');
       },
       onEnd: outcome => {
-        const isTransient = outcome === 'failed' || outcome === 'cancelled';
-        this.nextProbe = now() + (isTransient ? PAUSE_AFTER_FAILURE_MS : PAUSE_AFTER_REFUSAL_MS);
-        this.probe = undefined;
+        this.probes.delete(probe);
+        if (outcome !== 'failed' && outcome !== 'throttled' && outcome !== 'cancelled') return;
+        // An outage says nothing about the support for batches.
+        this.probeIntervalMs = MIN_PROBE_INTERVAL_MS;
+        this.nextProbe = now() + MIN_PROBE_INTERVAL_MS;
       },
     });
-    this.probe.send(PROBE_TIMEOUT_MS);
+    this.probes.add(probe);
+    probe.send(PROBE_TIMEOUT_MS);
   }
 
   schedule() {
     if (this.isScheduled || this.latest || this.queue.length === 0) return;
     this.isScheduled = true;
-    setImmediate(() => {
+    const send = () => {
       this.isScheduled = false;
       if (!this.latest) this.sendBatch();
-    });
+    };
+    if (now() < this.throttled + THROTTLE_PAUSE_MS) at(this.throttled + THROTTLE_PAUSE_MS, send);
+    else setImmediate(send);
   }
 
   /** Sends the whole queue, because the application may block the event loop again before any acknowledgement. */
@@ -180,14 +206,16 @@ class Batcher {
       if (this.latest === batch) this.latest = undefined;
       this.schedule();
     };
-    const waitMs = Math.min(MIN_ACKNOWLEDGEMENT_WAIT_MS * 2 ** this.unacknowledged++, MAX_ACKNOWLEDGEMENT_WAIT_MS);
+    const waitMs = Math.min(MIN_ACKNOWLEDGEMENT_WAIT_MS * 2 ** this.unacknowledged, MAX_ACKNOWLEDGEMENT_WAIT_MS);
+    const number = ++this.lastSent;
     let cancelTimer = at(now() + waitMs, allowNext);
     let acknowledged = 0;
     /** @type {Batch} */
     const batch = new Batch(this.target, lines, this.background, {
       onAcknowledged: () => {
         this.acknowledged = acknowledged = batch.progress;
-        this.unacknowledged--;
+        this.lastAcknowledged = Math.max(this.lastAcknowledged, number);
+        this.probeIntervalMs = MIN_PROBE_INTERVAL_MS;
         cancelTimer();
         if (this.commitsQuickly && lines.some(line => !line.request.waitMs))
           cancelTimer = at(acknowledged + COMMIT_WAIT_MS, allowNext);
@@ -202,11 +230,9 @@ class Batcher {
       },
       onEnd: outcome => {
         if (batch.acknowledged) return;
-        if (outcome !== 'cancelled' && this.streams) {
-          this.streams = false;
-          this.nextProbe = now() + (outcome === 'refused' ? PAUSE_AFTER_REFUSAL_MS : 0);
-        }
-        this.unacknowledged--;
+        const failsOften = outcome !== 'cancelled' && number - this.lastAcknowledged >= FAILURES_BEFORE_PROBE;
+        if (outcome === 'throttled') this.throttled = now();
+        else if (outcome === 'refused' || failsOften) this.streams = false;
         allowNext();
       },
     });

@@ -2,10 +2,10 @@
 // Repeats a request through the gateways.
 /* eslint-env node */
 'use strict';
-const {Scope} = require('./cancellation');
+const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
 const {because} = require('./error');
-const {Failures} = require('./failures');
+const {Failures, isThrottled, isUnrouted} = require('./failures');
 const {RELEASE, RENEW, SHORT_POLL_MS, noResponse} = require('./gateway');
 
 /** @typedef {import('./gateway').Response} Response */
@@ -106,14 +106,26 @@ class Call {
     return undefined;
   }
 
+  /**
+   * Resolves when the attempt leaves its window. A renewal does so as soon as another copy has been answered. The
+   * copies that a load balancer has sent to a hung gateway would otherwise delay all other renewals.
+   * @param {Attempt} attempt
+   * @returns {Promise<void>}
+   */
+  sendSingle(attempt) {
+    const exchange = this.exchange(attempt);
+    return this.request.persistent ? waitFor(exchange, Infinity, this.scope) : exchange;
+  }
+
   /** @param {Attempt} attempt */
-  async sendSingle(attempt) {
+  async exchange(attempt) {
     const {target: {gateway, address}, batcher} = attempt;
     if (!attempt.overdue) this.hedge(attempt, now());
     batcher?.beginAttempt(this.request);
     try {
       this.succeed(attempt, await gateway.send(this.request, address, this.scopeOfAttempts));
     } catch (error) {
+      if (batcher && isThrottled(error)) batcher.throttled = now();
       this.fail(attempt, error);
     }
     batcher?.endAttempt(this.request);
@@ -128,16 +140,26 @@ class Call {
   }
 
   /**
+   * The delay is short for a renewal whose lease is about to end. A load balancer can send every second attempt to a
+   * hung gateway, so a few attempts are not enough.
+   */
+  currentHedgeDelayMs() {
+    const leftMs = this.attempts > 2 ? (this.request.validUntil ?? -Infinity) - now() : 0;
+    return leftMs > 0 && leftMs < 6 * this.hedgeDelayMs ? this.hedgeDelayMs / 5 : this.hedgeDelayMs;
+  }
+
+  /**
    * Starts the next attempt when this one has made no progress for the hedge delay.
    * @param {Attempt} attempt
    * @param {number} sent
    */
-  hedge(attempt, sent, delayMs = (this.request.waitMs ?? 0) + this.hedgeDelayMs) {
+  hedge(attempt, sent, delayMs = (this.request.waitMs ?? 0) + this.currentHedgeDelayMs()) {
     this.cancelTimer = onTimeout(delayMs, () => {
       const {target, line} = attempt;
-      const leftMs = line ? line.progress() + this.hedgeDelayMs - now() : 0;
+      const currentMs = this.currentHedgeDelayMs();
+      const leftMs = line ? line.progress() + (line.isBacklogged() ? this.hedgeDelayMs : currentMs) - now() : 0;
       if (leftMs > 0) {
-        this.hedge(attempt, sent, leftMs);
+        this.hedge(attempt, sent, Math.min(leftMs, currentMs));
         return;
       }
       attempt.overdue = true;
@@ -156,7 +178,7 @@ class Call {
    */
   succeed({target}, response) {
     if (this.scope.aborted) return;
-    this.cluster.targets.preferred = target;
+    this.cluster.targets.prefer(target);
     this.resolve(response);
     this.end();
   }
@@ -167,12 +189,16 @@ class Call {
    */
   fail({target, overdue}, error) {
     if (this.scope.aborted) return;
+    const {request} = this;
+    if (request.path === RELEASE && request.attempts && (isUnrouted(error) || isThrottled(error))) request.attempts--;
     if (this.failures.add(target, error)) {
       this.reject(this.failures.last);
       this.end();
     } else if (!overdue) {
       this.cancelTimer?.();
-      this.cancelTimer = at(now() + this.failures.backoffMs(), () => this.next());
+      let pauseMs = this.failures.backoffMs();
+      if (pauseMs > 0 && isThrottled(error)) pauseMs += this.currentHedgeDelayMs();
+      this.cancelTimer = at(now() + pauseMs, () => this.next());
     }
   }
 }

@@ -26,6 +26,23 @@ function isMisconfiguration(error) {
     /wrong version number|alert .*(certificate|unknown ca)/.test(error.message);
 }
 
+/**
+ * The HTTP status of a response that does not come from lockd-web.
+ * @param {unknown} error
+ */
+const proxyStatus = error => error instanceof LockdError && error.status === undefined ? error.httpStatus : undefined;
+
+/**
+ * Recognizes a proxy without a route to lockd-web, which answers 404 or presents its default certificate. An ingress
+ * does that for a moment when it restarts. An alert, in contrast, is about the client's certificate.
+ * @param {any} error
+ */
+const isUnrouted = error =>
+  proxyStatus(error) === 404 || /CERT|UNABLE_TO_VERIFY|INVALID_PURPOSE/.test(error.code) && !/ALERT/.test(error.code);
+
+/** @param {unknown} error */
+const isThrottled = error => proxyStatus(error) === 429;
+
 /** The consecutive failed attempts of one request. */
 class Failures {
   /**
@@ -55,10 +72,11 @@ class Failures {
     const isFinal = error instanceof LockdError && error.status !== undefined && !isGatewayRefusal(error) &&
       (request.isFinal ?? isClientError)(error);
     const operation = `${request.path} of ${JSON.stringify(request.fields.name)}`;
-    const failure = because(isFinal || isMisconfiguration(error) ? 'REFUSED' : 'UNAVAILABLE',
+    const isMisconfigured = isMisconfiguration(error) && !(isUnrouted(error) && gateway.hasAnswered);
+    const failure = because(isFinal || isMisconfigured ? 'REFUSED' : 'UNAVAILABLE',
       `${operation} through ${gateway.url}${address ? ` (${address})` : ''}`, error);
     if (isFinal) {
-      targets.preferred = target;
+      targets.prefer(target);
       this.last = failure;
       return true;
     }
@@ -81,4 +99,4 @@ class Failures {
   }
 }
 
-module.exports = {Failures, MIN_BACKOFF_MS, isClientError};
+module.exports = {Failures, MIN_BACKOFF_MS, isClientError, isThrottled, isUnrouted};

@@ -31,11 +31,12 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {boolean} [single] never batched
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
+ * @property {number} [validUntil] of the lease that a renewal extends
  * @property {number} [maxBackoffMs]
  * @property {(error: LockdError) => boolean} [isFinal] whether an error from lockd-web ends the call
  * @property {boolean} [persistent] continue even if all gateways are misconfigured
  * @property {(body: any) => boolean} [isAnswer] rejects a successful response that does not come from lockd-web
- * @property {number} [attempts] counts the copies that were sent
+ * @property {number} [attempts] counts the copies that were sent, except for those of a release that a proxy rejected
  */
 
 /**
@@ -163,6 +164,7 @@ class Gateway {
     this.forHolders = new Pool(this.protocol, options);
     /** @type {Map<string | undefined, import('./batcher').Batcher>} by address */
     this.batchers = new Map();
+    this.hasAnswered = false; // the URL has led to lockd-web at least once
   }
 
   /**

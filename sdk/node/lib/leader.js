@@ -96,6 +96,7 @@ async function* observeLeader(cluster, name, scope) {
     try {
       for await (const {id, data, isolated} of readEvents(target, request, startTimeoutMs, scope)) {
         scope.throwIfAborted();
+        if (id) target.gateway.hasAnswered = true;
         if (isolated && targets.all().length > 1) throw new Error('the gateway cannot reach the cluster');
         const change = data ? parse(data) : {};
         if (!change || change.event === 'leader' && !isHolder(change)) throw malformed();

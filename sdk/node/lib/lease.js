@@ -131,7 +131,7 @@ class Lease {
       if (this.#renewal.aborted) return;
       try {
         // keep_alive is safe because this package never shortens a TTL.
-        previous = await this.#renew({keep_alive: true}, this.#renewal, policy);
+        previous = await this.#renew({keep_alive: true}, this.#renewal, {...policy, validUntil: this.#validUntil});
         if (now() > due + hedgeDelayMs) admission.noteLateRenewal();
       } catch (error) {
         if (statusOf(error) === 'RECALLED' || statusOf(error) === 'NOT_HOLDER') return;

@@ -44,6 +44,12 @@ class Targets {
     return all[(all.findIndex(other => isSame(other, target)) + 1) % all.length];
   }
 
+  /** @param {Target} target has answered a request */
+  prefer(target) {
+    this.preferred = target;
+    target.gateway.hasAnswered = true;
+  }
+
   /**
    * Directs further requests away from a target that has failed.
    * @param {Target} target

@@ -21,6 +21,7 @@ final class Attempt {
 
     private final Call call;
     private CompletableFuture<Reply> single; // or null
+    private Window.Slot slot; // of the single request
 
     Attempt(Call call, Target target, Request request) {
         this.call = call;
@@ -37,7 +38,8 @@ final class Attempt {
         return true;
     }
 
-    void sendSingle(Window.Slot slot) {
+    void sendSingle(Window.Slot admitted) {
+        slot = admitted;
         if (request.canBeBatched()) {
             target.batcher.load += Batcher.loadOf(request);
         }
@@ -47,6 +49,9 @@ final class Attempt {
         Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> single.cancel(true));
         single.whenCompleteAsync((reply, cancelled) -> {
             timeout.cancel(false);
+            if (reply != null && reply.fault() == Reply.Fault.THROTTLED && request.canBeBatched()) {
+                target.batcher.throttledMs = Time.now();
+            }
             conclude(reply);
             slot.leave();
         }, Threads.LOOP);
@@ -70,6 +75,17 @@ final class Attempt {
         if (end() && single != null) {
             single.cancel(true);
         }
+    }
+
+    void leaveWindow() {
+        if (slot != null) {
+            slot.leave();
+        }
+    }
+
+    /** Returns whether the attempt waits behind other requests, so that an early copy would only add load. */
+    boolean isBacklogged() {
+        return isQueued() || wasAcknowledged() && target.batcher.hasBacklog();
     }
 
     boolean isQueued() {

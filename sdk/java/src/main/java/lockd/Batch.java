@@ -11,6 +11,7 @@ final class Batch implements BatchStream.Listener {
     /** A batch of cancelled attempts is aborted within this time. Most end earlier, and so keep their connection. */
     private static final long CHECK_INTERVAL_MS = 250;
 
+    final long number; // in the order of sending
     boolean acknowledged;
     long acknowledgedMs;
     int answers;
@@ -22,7 +23,8 @@ final class Batch implements BatchStream.Listener {
     private final long deadlineMs = progressMs + Request.SHORT_POLL_MS + Attempt.TIMEOUT_MS;
     private Future<?> timer;
 
-    Batch(Target target, List<Attempt> attempts) {
+    Batch(Target target, List<Attempt> attempts, long number) {
+        this.number = number;
         this.target = target;
         this.attempts = attempts;
         this.stream = new BatchStream(target, this);
@@ -55,7 +57,7 @@ final class Batch implements BatchStream.Listener {
         } else if (Json.number(line, "accepted") == attempts.size()) {
             acknowledged = true;
             acknowledgedMs = progressMs;
-            target.batcher.acknowledgedMs = progressMs;
+            target.batcher.noteAcknowledgement(this);
             target.batcher.proceedAfter(this);
         } else {
             throw new IllegalArgumentException("the acknowledgement has the wrong number of lines");
@@ -65,9 +67,9 @@ final class Batch implements BatchStream.Listener {
     @Override
     public void onEnd(int code, Supplier<Reply> failure) {
         timer.cancel(false);
-        boolean refused = code != 0 && code != Reply.OK && code < Reply.SERVER_ERROR;
+        boolean refused = code != 0 && code != Reply.OK && Reply.isClientError(code);
         if (!acknowledged) {
-            target.batcher.probe.invalidate(refused ? Probe.PAUSE_AFTER_REFUSAL_MS : 0);
+            target.batcher.noteFailure(this, code, refused);
             target.batcher.proceedAfter(this);
         }
         for (Attempt attempt : attempts) {

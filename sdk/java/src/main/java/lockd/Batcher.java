@@ -15,6 +15,7 @@ import java.util.concurrent.Future;
 final class Batcher {
     /** From this load on, attempts are batched. */
     private static final int LONE_LOAD_MAX = 32;
+    private static final int BACKLOG_LOAD = 1000 * LONE_LOAD_MAX / 2;
     private static final int LINES_MAX = 1000;
     private static final int BYTES_MAX = 128 << 10;
     private static final int LINE_BYTES_MAX = 16 << 10;
@@ -23,14 +24,22 @@ final class Batcher {
     private static final long WAIT_MS_MAX = 250;
     /** How long the next batch then waits for the first answer. */
     private static final long COMMIT_WAIT_MS = 5;
+    /** After the status 429, no batch is sent for this time. */
+    private static final long THROTTLE_PAUSE_MS = 250;
+    /** After the status 429, attempts are batched at any load for this time. */
+    private static final long THROTTLE_MS = 2000;
+    /** Behind a load balancer, a few failed batches say nothing about the next one. */
+    private static final int FAILURES_BEFORE_PROBE = 8;
 
     final Probe probe;
     int load; // of the attempts in flight that could be batched, whether they are or not
     long acknowledgedMs; // when the latest acknowledgement arrived
+    long throttledMs = -THROTTLE_MS; // when the latest status 429 arrived
 
     private final Target target;
     private final Queue<Attempt> queue = new ArrayDeque<>();
-    private int unacknowledged; // batches
+    private long lastSent; // the number of a batch
+    private long lastAcknowledged; // likewise; earlier batches may be at a hung gateway, and no longer count
     private boolean sending; // sendNext() will run
     private Batch awaited; // for which the queue waits, or null
     private Future<?> timer; // of that wait
@@ -52,7 +61,7 @@ final class Batcher {
 
     /** Returns false if the attempt must be sent as a single request. */
     boolean add(Attempt attempt) {
-        if (load < LONE_LOAD_MAX && attempt.startedMs >= busyUntilMs) {
+        if (load < LONE_LOAD_MAX && attempt.startedMs >= Math.max(busyUntilMs, throttledMs + THROTTLE_MS)) {
             return false;
         }
         if (!probe.hasSucceeded()) {
@@ -71,9 +80,27 @@ final class Batcher {
         return true;
     }
 
+    boolean hasBacklog() {
+        return load > BACKLOG_LOAD;
+    }
+
+    void noteAcknowledgement(Batch batch) {
+        acknowledgedMs = batch.acknowledgedMs;
+        lastAcknowledged = Math.max(lastAcknowledged, batch.number);
+        probe.resetInterval();
+    }
+
+    /** Records that a batch has ended without an acknowledgement. */
+    void noteFailure(Batch batch, int code, boolean refused) {
+        if (code == Reply.TOO_MANY_REQUESTS) {
+            throttledMs = Time.now();
+        } else if (refused || batch.number - lastAcknowledged >= FAILURES_BEFORE_PROBE) {
+            probe.invalidate();
+        }
+    }
+
     /** Each batch calls this once, when it has been acknowledged or has failed. */
     void proceedAfter(Batch batch) {
-        unacknowledged--;
         if (batch == awaited) {
             timer.cancel(false);
             if (batch.acknowledged && commitsQuickly && !batch.onlyWaits()) {
@@ -101,7 +128,7 @@ final class Batcher {
     private void sendSoon() {
         sending = true;
         awaited = null;
-        Threads.LOOP.execute(this::sendNext);
+        Threads.after(Math.max(0, throttledMs + THROTTLE_PAUSE_MS - Time.now()), this::sendNext);
     }
 
     private void sendNext() {
@@ -118,8 +145,9 @@ final class Batcher {
         }
         sending = !attempts.isEmpty();
         if (sending) {
-            timer = Threads.after(Math.min(WAIT_MS_MAX, WAIT_MS_MIN << Math.min(unacknowledged++, 5)), this::sendSoon);
-            awaited = new Batch(target, attempts);
+            long unacknowledged = lastSent - lastAcknowledged;
+            timer = Threads.after(Math.min(WAIT_MS_MAX, WAIT_MS_MIN << Math.min(unacknowledged, 5)), this::sendSoon);
+            awaited = new Batch(target, attempts, ++lastSent);
             awaited.send(body.toByteArray());
         }
     }

@@ -28,7 +28,9 @@ final class Call {
     private final List<Attempt> unanswered = new ArrayList<>(1);
     private final AtomicBoolean awaitsAdmission = new AtomicBoolean();
     private Request request; // of the next attempt
+    private long validUntilMs; // of the lease that a renewal extends
     private int attempts;
+    private int undelivered; // attempts of a release that cannot have ended the lease
     private Attempt latest; // or null, like the following fields
     private Attempt previous;
     private Window.Slot slot; // for which the next attempt waits
@@ -49,6 +51,13 @@ final class Call {
             call.limitTo(limitMs);
             call.attempt();
         });
+        return call;
+    }
+
+    /** Starts a renewal, which has no time limit. */
+    static Call startRenewal(Gateways gateways, Request request, long validUntilMs) {
+        Call call = start(gateways, request, Time.FOREVER_MS);
+        Threads.LOOP.execute(() -> call.validUntilMs = validUntilMs);
         return call;
     }
 
@@ -95,8 +104,12 @@ final class Call {
         if (request.isAnsweredBy(reply)) {
             gateways.prefer(attempt.target);
             leftNoConnection = attempt.batch != null && attempt.batch.hasUnansweredLines();
-            finish(reply, attempts > 1);
+            finish(reply, attempts - undelivered > 1);
             return;
+        }
+        boolean throttled = reply.fault() == Reply.Fault.THROTTLED;
+        if (request.kind() == Request.Kind.RELEASE && (throttled || reply.fault() == Reply.Fault.UNROUTED)) {
+            undelivered++;
         }
         failures.add(attempt.target, request, reply);
         if (!isRenewal && failures.arePermanent()) {
@@ -104,8 +117,8 @@ final class Call {
         } else if (!attempt.failed) {
             attempt.failed = true;
             timer.cancel(false);
-            timer = Threads.after(failures.backoffMs(isRenewal ? request.hedgeMs() / 4 : Failures.BACKOFF_MS_MAX),
-                    this::retry);
+            long pauseMs = failures.backoffMs(isRenewal ? request.hedgeMs() / 4 : Failures.BACKOFF_MS_MAX);
+            timer = Threads.after(pauseMs > 0 && throttled ? pauseMs + hedgeMs() : pauseMs, this::retry);
         }
     }
 
@@ -161,13 +174,22 @@ final class Call {
         latest = attempt;
         unanswered.removeIf(earlier -> earlier.ended);
         unanswered.add(attempt);
-        timer = Threads.after(request.waitMs() + request.hedgeMs(), this::hedge);
+        timer = Threads.after(request.waitMs() + hedgeMs(), this::hedge);
+    }
+
+    /**
+     * The delay is short for a renewal whose lease is about to end. A load balancer can send every second attempt to a
+     * hung gateway, so a few attempts are not enough.
+     */
+    private long hedgeMs() {
+        long leftMs = attempts > 2 ? validUntilMs - Time.now() : 0;
+        return leftMs > 0 && leftMs < 6 * request.hedgeMs() ? request.hedgeMs() / 5 : request.hedgeMs();
     }
 
     private void hedge() {
-        long leftMs = latest.progressMs() + request.hedgeMs() - Time.now();
+        long leftMs = latest.progressMs() + (latest.isBacklogged() ? request.hedgeMs() : hedgeMs()) - Time.now();
         if (leftMs > 0) {
-            timer = Threads.after(leftMs, this::hedge);
+            timer = Threads.after(Math.min(leftMs, hedgeMs()), this::hedge);
             return;
         }
         latest.failed = true;
@@ -190,7 +212,7 @@ final class Call {
                     : new LockdException("UNREACHABLE", awaitsAdmission.get()
                             ? "earlier acquires of this client are still unanswered"
                             : "no gateway has responded in time", null);
-            finish(new Reply(0, 0, Map.of(), error, false), attempts > 0);
+            finish(new Reply(0, 0, Map.of(), error, Reply.Fault.NONE), attempts > 0);
         }
     }
 
@@ -206,6 +228,9 @@ final class Call {
         for (Attempt attempt : unanswered) {
             if (reply.error() != null || attempt.isQueued()) {
                 attempt.cancel();
+            } else if (request.isFromHolder()) {
+                // The copies that a load balancer has sent to a hung gateway must not delay other holders.
+                attempt.leaveWindow();
             }
         }
         if (leaveAdmission != null) {

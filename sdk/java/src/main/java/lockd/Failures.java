@@ -31,7 +31,7 @@ final class Failures {
             return;
         }
         last = reply;
-        if (reply.misconfigured()) {
+        if (reply.misconfigured() && !(reply.fault() == Reply.Fault.UNROUTED && target.gateway().hasAnswered)) {
             misconfigured.add(target.gateway());
         } else {
             misconfigured.remove(target.gateway());

@@ -33,6 +33,7 @@ final class Gateway {
     /** An application's wrapper may apply its headers or retries only in send(), so it never gets sendAsync(). */
     final boolean hasJdkClient;
     volatile List<Target> addresses = List.of(); // empty unless the name has several
+    volatile boolean hasAnswered; // the URL has led to lockd-web at least once
     volatile boolean closed; // the client is closed, so no probe starts
 
     private final URI uri;

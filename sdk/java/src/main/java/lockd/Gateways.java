@@ -47,6 +47,7 @@ final class Gateways {
 
     synchronized void prefer(Target target) {
         preferred = target;
+        target.gateway().hasAnswered = true;
     }
 
     /** Directs further requests away from a target that has failed. */
@@ -59,7 +60,7 @@ final class Gateways {
 
     void stopProbes() {
         all.forEach(gateway -> gateway.closed = true);
-        Threads.LOOP.execute(() -> targets().forEach(target -> target.batcher.probe.stop(0)));
+        Threads.LOOP.execute(() -> targets().forEach(target -> target.batcher.probe.stop()));
     }
 
     Window windowFor(Request request) {

@@ -78,13 +78,15 @@ final class Observation {
             String line = next.join();
             if (line.matches("id: ?[0-9]+")) {
                 id = line.substring("id:".length()).strip();
+                target.gateway().hasAnswered = true;
             } else if (line.startsWith("data:")) {
                 data += line.substring("data:".length());
             } else if (line.startsWith(": unavailable") && gateways.targets().size() > 1) {
-                return Reply.failure("UNREACHABLE", target + ": the gateway cannot reach the cluster", null, false);
+                return Reply.failure("UNREACHABLE", target + ": the gateway cannot reach the cluster", null,
+                        Reply.Fault.NONE);
             } else if (line.isEmpty()) {
                 if (!dispatch(id, data)) {
-                    return Reply.failure("PROTOCOL", target + ": invalid event", null, false);
+                    return Reply.failure("PROTOCOL", target + ": invalid event", null, Reply.Fault.NONE);
                 }
                 id = revision;
                 data = "";

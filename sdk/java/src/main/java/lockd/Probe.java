@@ -1,23 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
 
 /** Finds out whether a target serves batches, and whether their responses arrive unbuffered. The event loop owns it. */
-final class Probe implements BatchStream.Listener {
-    static final long PAUSE_AFTER_REFUSAL_MS = 10_000;
-    private static final long PAUSE_AFTER_FAILURE_MS = 250;
+final class Probe {
+    /** The interval doubles with each probe, until a batch is acknowledged. */
+    private static final long INTERVAL_MS_MIN = 250;
+    private static final long INTERVAL_MS_MAX = 10_000;
     /** The gateway ends the response after 10 s. Only then does a proxy that buffers pass on the acknowledgement. */
     private static final long TIMEOUT_MS = 5000;
 
     private final Target target;
+    private final List<Exchange> running = new ArrayList<>();
     private boolean succeeded;
-    private boolean hasTimedOut;
+    private long intervalMs = INTERVAL_MS_MIN;
     private long dueMs;
-    private BatchStream stream; // null unless a probe is in progress
-    private Future<?> timeout;
 
     Probe(Target target) {
         this.target = target;
@@ -27,44 +29,55 @@ final class Probe implements BatchStream.Listener {
         return succeeded;
     }
 
+    /** Does not wait for earlier probes, which may be at a hung gateway. */
     void startIfDue() {
-        if (stream == null && Time.now() >= dueMs && !target.gateway().closed) {
-            timeout = Threads.after(TIMEOUT_MS, this::timeOut);
-            stream = new BatchStream(target, this);
-            stream.send("?probe=true", new byte[0]);
+        if (Time.now() >= dueMs && !target.gateway().closed) {
+            dueMs = Time.now() + intervalMs;
+            intervalMs = Math.min(2 * intervalMs, INTERVAL_MS_MAX);
+            Exchange exchange = new Exchange();
+            running.add(exchange);
+            exchange.stream.send("?probe=true", new byte[0]);
         }
+    }
+
+    void resetInterval() {
+        intervalMs = INTERVAL_MS_MIN;
     }
 
     /** Stops the batches until another probe has succeeded. */
-    void invalidate(long pauseMs) {
+    void invalidate() {
         succeeded = false;
-        dueMs = Math.max(dueMs, Time.now() + pauseMs);
     }
 
-    /** Aborts the probe in progress, if any. */
-    void stop(long pauseMs) {
-        if (stream != null) {
-            stream.abort();
-            stream = null;
-            timeout.cancel(false);
-            dueMs = Time.now() + pauseMs;
+    /** Aborts the probes in progress. */
+    void stop() {
+        List.copyOf(running).forEach(Exchange::end);
+    }
+
+    private final class Exchange implements BatchStream.Listener {
+        private final BatchStream stream = new BatchStream(target, this);
+        private final Future<?> timeout = Threads.after(TIMEOUT_MS, this::end);
+
+        @Override
+        public void onLine(Map<?, ?> line) {
+            succeeded |= Json.number(line, "accepted") == 0;
+            end();
         }
-    }
 
-    @Override
-    public void onLine(Map<?, ?> line) {
-        succeeded = Json.number(line, "accepted") == 0;
-        stop(succeeded ? 0 : PAUSE_AFTER_REFUSAL_MS);
-    }
+        @Override
+        public void onEnd(int code, Supplier<Reply> failure) {
+            // An outage says nothing about the support for batches.
+            if (code == 0 || !Reply.isClientError(code)) {
+                resetInterval();
+                dueMs = Time.now() + intervalMs;
+            }
+            end();
+        }
 
-    @Override
-    public void onEnd(int code, Supplier<Reply> failure) {
-        stop(code == 0 || code >= Reply.SERVER_ERROR ? PAUSE_AFTER_FAILURE_MS : PAUSE_AFTER_REFUSAL_MS);
-    }
-
-    /** The first TLS handshakes of a JVM can take this long, so one timeout does not show that a proxy buffers. */
-    private void timeOut() {
-        stop(hasTimedOut ? PAUSE_AFTER_REFUSAL_MS : 0);
-        hasTimedOut = true;
+        private void end() {
+            stream.abort();
+            timeout.cancel(false);
+            running.remove(this);
+        }
     }
 }

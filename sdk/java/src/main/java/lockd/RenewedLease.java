@@ -252,8 +252,8 @@ final class RenewedLease extends Lease {
         fields.put("keep_alive", true); // safe because this package never shortens a TTL
         synchronized (mutex) {
             if (renews) {
-                renewal = Call.start(gateways, new Request(Request.Kind.RENEW, fields, 0, Request.hedgeMsFor(ttlMs)),
-                        Time.FOREVER_MS);
+                renewal = Call.startRenewal(gateways,
+                        new Request(Request.Kind.RENEW, fields, 0, Request.hedgeMsFor(ttlMs)), validUntilMs);
                 renewal.result.thenAccept(this::concludeRenewal);
             }
         }

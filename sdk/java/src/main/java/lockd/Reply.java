@@ -15,16 +15,42 @@ import javax.net.ssl.SSLException;
  * @param code the HTTP status, or 0 without a response from lockd-web
  * @param body the response's JSON object, which is empty after a failure
  * @param error null after a success
- * @param misconfigured whether the error shows a wrong URL, certificate or gateway setting, as opposed to an outage
+ * @param fault what the error shows about the URL
  */
-record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolean misconfigured) {
+record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.Fault fault) {
     static final int OK = 200;
     static final int QUEUED = 202;
     static final int BAD_REQUEST = 400;
     static final int UNAUTHORIZED = 401;
     static final int FORBIDDEN = 403;
+    static final int NOT_FOUND = 404;
     static final int CONFLICT = 409;
+    static final int TOO_MANY_REQUESTS = 429;
     static final int SERVER_ERROR = 500;
+
+    enum Fault {
+        /** A success, the cluster's answer or an outage. */
+        NONE,
+        /** A wrong URL, client certificate or gateway setting. */
+        MISCONFIGURED,
+        /**
+         * A proxy without a route to lockd-web, which answers 404 or presents its default certificate. An ingress does
+         * that for a moment when it restarts.
+         */
+        UNROUTED,
+        /** A proxy that limits the rate of requests. */
+        THROTTLED;
+
+        /** Classifies the HTTP status of a response that does not come from lockd-web. */
+        static Fault of(int code) {
+            return switch (code) {
+                case OK, QUEUED -> NONE;
+                case NOT_FOUND -> UNROUTED;
+                case TOO_MANY_REQUESTS -> THROTTLED;
+                default -> isClientError(code) ? MISCONFIGURED : NONE;
+            };
+        }
+    }
 
     /** Decodes a response. A body that is not lockd-web's is never quoted, because a proxy may echo credentials. */
     static Reply of(Target target, Request request, long sentMs, int code, String text) {
@@ -39,9 +65,8 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
 
     /** Interprets a single response or an answer in a batch. The body is null unless it is a JSON object. */
     static Reply of(Target target, Request request, long sentMs, int code, Map<?, ?> body) {
-        boolean successful = code == OK || code == QUEUED;
-        if (body != null && successful) {
-            Reply reply = new Reply(sentMs, code, body, null, false);
+        if (body != null && (code == OK || code == QUEUED)) {
+            Reply reply = new Reply(sentMs, code, body, null, Fault.NONE);
             try {
                 request.verify(reply);
                 return reply;
@@ -52,16 +77,17 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
             if (request.isUnknownTo(code, Json.text(error, "message"))) {
                 return new Reply(sentMs, code, Map.of(), new LockdException("TOO_OLD", target + ": this lockd-web does "
-                        + "not support shared locks and semaphores; upgrade it", null), true);
+                        + "not support shared locks and semaphores; upgrade it", null), Fault.MISCONFIGURED);
             }
             // The gateway is read-only, or does not know the user yet.
             boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
             return new Reply(sentMs, code, Map.of(),
-                    new LockdException(s, target + ": " + Json.text(error, "message"), null), refusedByGateway);
+                    new LockdException(s, target + ": " + Json.text(error, "message"), null),
+                    refusedByGateway ? Fault.MISCONFIGURED : Fault.NONE);
         }
         return failure(code < SERVER_ERROR ? "PROTOCOL" : "UNREACHABLE",
                 target + ": unexpected response with HTTP status " + code + "; check that this URL leads to lockd-web",
-                null, !successful && isClientError(code));
+                null, Fault.of(code));
     }
 
     /** Describes an exception of the HTTP client. The JDK has no classes for TLS alerts or a peer without TLS. */
@@ -69,39 +95,47 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
         String problem = failure instanceof ConnectException ? "cannot connect; check that lockd-web runs there"
                 : failure.toString();
         String remedy = "";
+        Fault fault = Fault.NONE;
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             String tlsMessage = cause instanceof SSLException ? String.valueOf(cause.getMessage()) : "";
             if (cause instanceof UnresolvedAddressException) {
                 problem = "cannot resolve the host name";
             } else if (cause instanceof CertificateException) {
                 remedy = "; check the CA file and the gateway's certificate";
+                fault = Fault.UNROUTED;
             } else if (tlsMessage.contains("plaintext")) {
                 remedy = "; this gateway does not serve HTTPS, so check the URL";
+                fault = Fault.MISCONFIGURED;
             } else if (tlsMessage.contains("alert") && tlsMessage.contains("certificate")) {
                 remedy = "; check the client certificate";
+                fault = Fault.MISCONFIGURED;
             }
         }
-        return failure("UNREACHABLE", target + ": " + problem + remedy, failure, !remedy.isEmpty());
+        return failure("UNREACHABLE", target + ": " + problem + remedy, failure, fault);
     }
 
     static Reply invalid(Target target, String problem, Throwable cause) {
-        return failure("PROTOCOL", target + ": invalid response: " + problem, cause, false);
+        return failure("PROTOCOL", target + ": invalid response: " + problem, cause, Fault.NONE);
     }
 
     static Reply silence(Target target) {
-        return failure("UNREACHABLE", target + ": no response in time", null, false);
+        return failure("UNREACHABLE", target + ": no response in time", null, Fault.NONE);
     }
 
     static Reply closed() {
-        return failure("CLOSED", "the client is closed", null, false);
+        return failure("CLOSED", "the client is closed", null, Fault.NONE);
     }
 
-    static Reply failure(String status, String message, Throwable cause, boolean misconfigured) {
-        return new Reply(0, 0, Map.of(), new LockdException(status, message, cause), misconfigured);
+    static Reply failure(String status, String message, Throwable cause, Fault fault) {
+        return new Reply(0, 0, Map.of(), new LockdException(status, message, cause), fault);
     }
 
     static boolean isClientError(int code) {
-        return code < SERVER_ERROR && code != 408 && code != 429;
+        return code < SERVER_ERROR && code != 408 && code != TOO_MANY_REQUESTS;
+    }
+
+    boolean misconfigured() {
+        return fault == Fault.MISCONFIGURED || fault == Fault.UNROUTED;
     }
 
     /** Returns whether the cluster has refused the request with one of these statuses. */
