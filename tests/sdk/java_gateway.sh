@@ -23,4 +23,5 @@ printf '%s gateway.test\n' 127.0.0.2 127.0.0.1 >hosts
 # With fewer than three processors, Java 17 does not use its common pool for futures.
 # shellcheck disable=SC2154 # web_start sets it.
 run_suite -XX:ActiveProcessorCount=4 -Djdk.net.hosts.file=hosts GatewayTests "$url"
+run_suite CloseTests
 echo ok

@@ -43,6 +43,7 @@ final class Call {
         this.request = request;
         this.failures = new Failures(gateways);
         this.isRenewal = request.kind() == Request.Kind.RENEW;
+        gateways.addUser();
     }
 
     static Call start(Gateways gateways, Request request, long limitMs) {
@@ -238,5 +239,6 @@ final class Call {
         }
         repeated = hasOtherCopies;
         result.complete(reply);
+        gateways.removeUser();
     }
 }

@@ -14,9 +14,7 @@ import java.net.http.HttpResponse;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
@@ -38,6 +36,7 @@ final class Gateway {
 
     private final URI uri;
     private final String bearerToken; // or null
+    private final ProxySelector ownProxies; // of the HTTP client, or null
     private final Pool forWaiters;
     /** Waiters occupy connections for seconds, so renewals and releases have their own. */
     private final Pool forHolders;
@@ -50,10 +49,11 @@ final class Gateway {
         this.bearerToken = bearerToken;
         boolean hasName = !uri.getHost().matches("[0-9.]+|\\[.*");
         SSLContext context = hasName ? NamedTls.of(tls, uri.getHost().replaceFirst("\\.$", "")) : tls;
-        forWaiters = new Pool(() -> newHttpClient(context, factory));
-        forHolders = new Pool(() -> newHttpClient(context, factory));
-        forBatches = new Pool(() -> newHttpClient(context, factory));
+        forWaiters = new Pool(new HttpClients(context, factory));
+        forHolders = new Pool(new HttpClients(context, factory));
+        forBatches = new Pool(new HttpClients(context, factory));
         hasJdkClient = forWaiters.http().getClass().getModule() == HttpClient.class.getModule();
+        ownProxies = forWaiters.http().proxy().orElse(null);
         // With another TLS context, a connection to an address would not verify the name.
         boolean verifiesName = forWaiters.http().sslContext() == context || uri.getScheme().equals("http");
         nextLookupMs.set(hasName && verifiesName ? 0 : Time.FOREVER_MS);
@@ -61,6 +61,10 @@ final class Gateway {
 
     Pool poolFor(Request request) {
         return request.isFromHolder() ? forHolders : forWaiters;
+    }
+
+    void setUnused(boolean unused) {
+        List.of(forWaiters, forHolders, forBatches).forEach(pool -> pool.setUnused(unused));
     }
 
     /** Starts one attempt, which has no time limit. Cancelling the future aborts it. */
@@ -133,22 +137,9 @@ final class Gateway {
     }
 
     private boolean isDirect(String location) {
-        ProxySelector proxies = forWaiters.http().proxy().orElseGet(ProxySelector::getDefault);
+        ProxySelector proxies = ownProxies != null ? ownProxies : ProxySelector.getDefault();
         return proxies == null
                 || proxies.select(URI.create(location)).stream().noneMatch(proxy -> proxy.type() == Proxy.Type.HTTP);
-    }
-
-    /** HTTP/1.1 gives each request its own connection, so that none waits for another. */
-    private static HttpClient newHttpClient(SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
-        // The client's many small tasks never block. An unbounded pool would start a thread for each on a busy host.
-        Executor tasks = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-http")::execute;
-        HttpClient http = factory.apply(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
-                .executor(tasks).sslContext(tls));
-        if (http.followRedirects() != HttpClient.Redirect.NEVER) {
-            throw new IllegalArgumentException("the HTTP client follows redirects, which could expose the bearer "
-                    + "token; use HttpClient.Redirect.NEVER");
-        }
-        return http;
     }
 
     /** HttpClient refuses the header unless the property jdk.httpclient.allowRestrictedHeaders names it. */

@@ -67,7 +67,7 @@ final class GatewayClient extends LockdClient {
                     CompletableFuture.allOf(work.toArray(new CompletableFuture<?>[0])));
         }
         releases.stop();
-        gateways.stopProbes();
+        gateways.close();
         for (Lease lease : leases) {
             if (!lease.scoped) {
                 lease.stopRenewing();

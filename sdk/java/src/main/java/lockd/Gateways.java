@@ -17,6 +17,8 @@ final class Gateways {
     private final Window renewals = new Window(SINGLE_REQUESTS_MAX);
     private final Window releases = new Window(SINGLE_REQUESTS_MAX);
     private Target preferred; // of the next request, or null before the first; protected by this object's monitor
+    private int users = 1; // the open client, its calls and its renewed leases; likewise
+    private boolean closed; // owned by the event loop
 
     Gateways(List<Gateway> all, ErrorLog errors) {
         this.all = all;
@@ -58,9 +60,28 @@ final class Gateways {
         target.gateway().lookUp();
     }
 
-    void stopProbes() {
+    /** Ends the probes. The connections are closed when the last call has ended and no lease is renewed. */
+    void close() {
         all.forEach(gateway -> gateway.closed = true);
-        Threads.LOOP.execute(() -> targets().forEach(target -> target.batcher.probe.stop()));
+        Threads.LOOP.execute(() -> {
+            if (!closed) {
+                closed = true;
+                targets().forEach(target -> target.batcher.probe.stop());
+                removeUser();
+            }
+        });
+    }
+
+    synchronized void addUser() {
+        if (users++ == 0) {
+            all.forEach(gateway -> gateway.setUnused(false));
+        }
+    }
+
+    synchronized void removeUser() {
+        if (--users == 0) {
+            all.forEach(gateway -> gateway.setUnused(true));
+        }
     }
 
     Window windowFor(Request request) {

@@ -252,7 +252,7 @@ public abstract class LockdClient implements AutoCloseable {
         private Path key;
         private SSLContext tls;
         private Consumer<? super LockdException> errorHook;
-        private Function<HttpClient.Builder, HttpClient> httpFactory = HttpClient.Builder::build;
+        private Function<HttpClient.Builder, HttpClient> httpFactory; // or null
 
         private Builder(List<String> urls) {
             if (urls.isEmpty()) {
@@ -329,7 +329,7 @@ public abstract class LockdClient implements AutoCloseable {
         /**
          * Creates the HTTP clients, for example to set a proxy or to add tracing. Each gateway has one for waiters,
          * one for holders and one for batches. The package replaces a client if its connections seem dead, but never
-         * closes one.
+         * closes one that this function has returned.
          *
          * <p>The function may ignore its argument and return the application's client. Renewals then depend on that
          * client's executor and connections, and the TLS settings of this builder do not apply. With another TLS

@@ -5,26 +5,29 @@ import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.util.function.Supplier;
 
 /** Connections to a gateway, which an HttpClient keeps. */
 final class Pool {
     private static final long REPLACEMENT_INTERVAL_MS = 1000;
 
-    private final Supplier<HttpClient> factory;
+    private final HttpClients clients; // protected by this object's monitor
+    private volatile boolean unused; // the client is closed, and has no call or lease left
     private volatile HttpClient http; // null until it is needed
     private volatile long answeredMs = -1; // when the latest response arrived
     private long replacedMs = -1; // owned by the event loop, like the next field
     private long nextReplacementMs;
 
-    Pool(Supplier<HttpClient> factory) {
-        this.factory = factory;
+    Pool(HttpClients clients) {
+        this.clients = clients;
     }
 
     synchronized HttpClient http() {
         HttpClient current = http;
         if (current == null) {
-            current = factory.get();
+            if (unused) {
+                throw new IllegalStateException("the client is closed");
+            }
+            current = clients.create();
             http = current;
         }
         return current;
@@ -36,6 +39,21 @@ final class Pool {
         HttpResponse<String> response = http().send(request, handler);
         noteResponse();
         return response;
+    }
+
+    /** An unused pool closes its connections. It is used again if a holder releases its lease after that. */
+    void setUnused(boolean isUnused) {
+        unused = isUnused;
+        if (isUnused) {
+            Threads.WORKERS.execute(this::shutDownIfUnused);
+        }
+    }
+
+    private synchronized void shutDownIfUnused() {
+        if (unused) {
+            clients.shutDown();
+            http = null;
+        }
     }
 
     void noteResponse() {

@@ -50,6 +50,7 @@ final class RenewedLease extends Lease {
         ttlMs = grant.ttlMs();
         marginMs = options.marginMs(ttlMs);
         validUntilMs = grant.endMs() - marginMs;
+        gateways.addUser();
     }
 
     static RenewedLease start(Gateways gateways, Releases releases, String name, LockOptions options, Grant grant,
@@ -145,6 +146,9 @@ final class RenewedLease extends Lease {
     @Override
     void stopRenewing() {
         synchronized (mutex) {
+            if (renews) {
+                gateways.removeUser();
+            }
             renews = false;
             renewalTimer.cancel(false);
             if (renewal != null) {
@@ -190,7 +194,6 @@ final class RenewedLease extends Lease {
             boolean wasValid = isValid();
             if (release == null) {
                 signal(CancelReason.CANCELLED, true);
-                stopRenewing();
                 lossTimer.cancel(false);
                 Map<String, Object> fields = identity();
                 LongSupplier cooldown = cooldownMs == REST_OF_PERIOD ? this::restOfPeriodMs : () -> cooldownMs;
@@ -199,6 +202,7 @@ final class RenewedLease extends Lease {
                 }
                 release = releases.start(fields, Math.max(ttlMs, cooldown.getAsLong()),
                         mayArrive ? Map.of("name", name(), "request_id", requestId) : null);
+                stopRenewing(); // any earlier, a closed client would close the connections that the release needs
                 released.complete(null);
             }
             return wasValid;
