@@ -149,6 +149,14 @@ export interface Lease {
   release(options?: ReleaseOptions): Promise<void>;
 }
 
+/**
+ * A lease that `await using` releases at the end of its block, unless the block has called `release`. That throws
+ * `LOST` if the lock was lost. An unconfirmed release goes to `onError`.
+ */
+export type DisposableLease = Lease & {
+  [Key in keyof SymbolConstructor & 'asyncDispose' as SymbolConstructor[Key]]: () => Promise<void>
+};
+
 /** The holder of a lock. */
 export interface Leader {
   /** The holder's fencing token. */
@@ -202,12 +210,17 @@ export class Client {
    * Waits for a lock, also through an outage. The caller must release the lease; `options.signal` applies only
    * to the wait. A wait that ends without a grant leaves nothing in the queue.
    */
+  acquire<L extends DisposableLease = DisposableLease>(name: string, options?: LockOptions): Promise<L>;
+  /** The same call. A substitute in a unit test needs to return only a {@link Lease}. */
   acquire(name: string, options?: LockOptions): Promise<Lease>;
 
   /**
    * Acquires the lock if it is free, and otherwise resolves to null. Rejects with `UNAVAILABLE` if no gateway serves
    * the request within 5 s.
    */
+  tryAcquire<L extends DisposableLease = DisposableLease>(
+    name: string, options?: LeaseOptions & Pick<LockOptions, 'oncePerMs'>): Promise<L | null>;
+  /** The same call. A substitute in a unit test needs to return only a {@link Lease}. */
   tryAcquire(name: string, options?: LeaseOptions & Pick<LockOptions, 'oncePerMs'>): Promise<Lease | null>;
 
   /**

@@ -22,7 +22,7 @@ verify_installation() {
 	expect_exit 0 node -e 'new (require("lockd").Client)()'
 }
 
-expect_blocks 7
+expect_blocks 9
 cp "$source"/{package.json,CMakeLists.txt} ../lockd
 publish_repository "$folder/lockd"
 verify_installation 3 node_modules/lockd
@@ -39,8 +39,13 @@ if modules=$("$source/tests/sdk/npm/install.sh" --find); then
 	ln -s "$modules/node-cron" node_modules
 	scheduled_example js >scheduled.mjs
 	verify_scheduled_example node scheduled.mjs
+	readme_block ts 1 >report.ts
+	PATH=$modules/.bin:$PATH expect_exit 0 sh -ec "$(readme_block sh 4)"
+	expect_exit 0 "$modules/.bin/esbuild" report.ts --bundle --platform=node --target=node18 --minify --outfile=report.cjs
+	mv report.?js "$folder" # no node_modules is there
+	for bundle in "$folder"/report.{mjs,cjs}; do verify_lock_example node "$bundle"; done
 else
-	echo "skipped: the scheduled job, because node-cron is not installed"
+	echo "skipped: the scheduled job and the bundles, because node-cron and esbuild are not installed"
 fi
 
 # The tests load the package with require(). Each file must also exit by itself and without a warning.

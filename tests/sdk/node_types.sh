@@ -15,3 +15,11 @@ check() { tsc --strict --noEmit --target es2022 --module commonjs --typeRoots "$
 check sdk/node/none --lib es2022,dom --exactOptionalPropertyTypes tests/sdk/node/usage.ts
 check $types --types node --lib es2022,dom --skipLibCheck --allowJs --checkJs --noUnusedLocals --noImplicitReturns \
 	sdk/node/index.js tests/sdk/node/implementation.ts
+
+# `await using` needs a newer compiler than Debian's.
+if modules=$(tests/sdk/npm/install.sh --find); then
+	PATH=$modules/.bin:$PATH check sdk/node/none --lib es2022,dom,esnext.disposable --skipDefaultLibCheck \
+		tests/sdk/node/{usage,disposal}.ts
+else
+	echo "skipped: the types for await using, because the npm packages are not installed"
+fi

@@ -28,6 +28,19 @@ function checkReleaseOptions(options) {
     throw new RangeError(`cooldownMs is ${cooldownMs}; use 0 to ${MAX_COOLDOWN_MS}`);
 }
 
+// Before Node.js 18.18, compilers use the registered symbol instead.
+const ASYNC_DISPOSE = Reflect.get(Symbol, 'asyncDispose') ?? Symbol.for('Symbol.asyncDispose');
+
+/**
+ * Releases a lease at the end of `await using`. As in withLock(), only a loss is an error.
+ * @param {import('../index').Lease} lease
+ * @param {import('./cluster').Cluster} cluster
+ */
+const dispose = (lease, cluster) => lease.release().catch(error => {
+  if (codeOf(error) === 'LOST') throw error;
+  cluster.report(error);
+});
+
 /** The lease of one lock. index.d.ts documents the public members. */
 class Lease {
   #waiter;
@@ -231,6 +244,10 @@ class Lease {
     return this.#release;
   }
 
+  async [ASYNC_DISPOSE]() {
+    if (!this.#release) await dispose(this, this.#waiter.cluster);
+  }
+
   /**
    * The rest of a period is computed for each attempt, so an outage does not extend the period. After the period it is
    * 1 ms. That still dismisses the waiters of `lockctl lock --once-per`, which would repeat the job.
@@ -276,4 +293,4 @@ class Lease {
 // Each lease has the getter as its own property, so that {...lease} copies it.
 const ENDED_PROPERTY = {...Object.getOwnPropertyDescriptor(Lease.prototype, 'ended'), enumerable: true};
 
-module.exports = {Lease, checkReleaseOptions};
+module.exports = {ASYNC_DISPOSE, Lease, checkReleaseOptions, dispose};

@@ -9,7 +9,7 @@ const {Scope, scopeOf, sleep, waitFor, within} = require('./cancellation');
 const {now} = require('./clock');
 const {because, codeOf, statusOf} = require('./error');
 const {MIN_BACKOFF_MS} = require('./failures');
-const {Lease, checkReleaseOptions} = require('./lease');
+const {ASYNC_DISPOSE, Lease, checkReleaseOptions, dispose} = require('./lease');
 const {CLEAN_UP_WAIT_MS, Waiter} = require('./waiter');
 
 /**
@@ -51,7 +51,7 @@ async function acquireGroup(cluster, name, options, scope, parent, renewalParent
       }
     }).catch(error => error);
     const signalled = parts.find(part => !part.isValid() || part.signal.aborted);
-    if (parts.length === names.length && !signalled) return new LeaseGroup(name, parts, options);
+    if (parts.length === names.length && !signalled) return new LeaseGroup(cluster, name, parts, options);
     const reason = signalled?.signal.reason;
     await waitFor(Promise.allSettled(parts.map(part => part.release({cooldownMs: 0}))), CLEAN_UP_WAIT_MS);
     scope.throwIfAborted();
@@ -64,6 +64,7 @@ async function acquireGroup(cluster, name, options, scope, parent, renewalParent
 
 /** Its signals fire with those of any part. index.d.ts documents the public members. */
 class LeaseGroup {
+  #cluster;
   #parts;
   #options;
   #ended;
@@ -71,11 +72,13 @@ class LeaseGroup {
   #release;
 
   /**
+   * @param {import('./cluster').Cluster} cluster
    * @param {string} name
    * @param {Lease[]} parts
    * @param {import('../index').LockOptions} options
    */
-  constructor(name, parts, options) {
+  constructor(cluster, name, parts, options) {
+    this.#cluster = cluster;
     this.#options = options;
     this.#parts = parts;
     this.#ended = new Scope(parts.map(part => scopeOf(part.ended)));
@@ -108,6 +111,10 @@ class LeaseGroup {
   async release(options = {}) {
     checkReleaseOptions(options);
     return this.#release ??= this.#releaseParts(options);
+  }
+
+  async [ASYNC_DISPOSE]() {
+    if (!this.#release) await dispose(this, this.#cluster);
   }
 
   /**

@@ -12,6 +12,7 @@ const {DAY_MS, connect, eventually, port, startRelay} = require('./harness');
 
 const client = connect();
 const aborted = signal => signal.aborted || once(signal, 'abort');
+const dispose = lease => lease[Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')]();
 const LONGEST_MS = 31 * DAY_MS - 1;
 
 test('import and require load the same classes', async () => {
@@ -39,6 +40,31 @@ test('invalid arguments send nothing', async t => {
   await client.close();
   await assert.rejects(client.acquire('a'), {code: 'CLOSED'});
   assert.deepEqual(requests, []);
+});
+
+test('disposal releases a lease, and reports a loss once', async () => {
+  const releaseElsewhere = ({name, token}) => global.fetch(`http://127.0.0.1:${port}/v1/lease/release`, {
+    method: 'POST', body: JSON.stringify({name, token: String(token)}),
+    headers: {'Authorization': `Bearer ${process.env.LOCKD_BEARER_TOKEN}`, 'Content-Type': 'application/json'},
+  }).then(response => response.text());
+  for (const moreNames of [[], ['disposed/more']]) {
+    const acquire = () => client.acquire('disposed', {ttlMs: DAY_MS, waitMs: 60000, moreNames});
+    await dispose(await acquire());
+    const lost = await acquire();
+    await releaseElsewhere(lost);
+    await assert.rejects(dispose(lost), {code: 'LOST'});
+    await dispose(lost);
+  }
+});
+
+test('an unconfirmed disposal is only reported', async t => {
+  const errors = [];
+  const relay = await startRelay(t, {admits: request => !request.includes('release')});
+  const client = connect({gateways: [relay], onError: error => errors.push(error.message)});
+  const lease = await client.acquire('undisposed', {ttlMs: DAY_MS});
+  await dispose(lease);
+  await client.close();
+  assert(errors.some(message => message.startsWith('no gateway served')), errors.join());
 });
 
 test('the largest request', async () => {
