@@ -27,10 +27,10 @@ class Line(Exchange):
 
 
 class BatchProxy(Proxy):
-    """With `buffers`, it holds back the response to a probe. With `refuses`, it serves only probes."""
+    """With `buffers`, it holds back the response to a probe."""
 
-    def __init__(self, gateway, rules, buffers=False, refuses=False):
-        self.buffers, self.refuses = buffers, refuses
+    def __init__(self, gateway, rules, buffers=False):
+        self.buffers = buffers
         self.probes, self.batches = 0, 0
         super().__init__(gateway, rules)
 
@@ -41,8 +41,6 @@ class BatchProxy(Proxy):
         probe = handler.path.endswith("?probe=true")
         self.probes += probe
         self.batches += not probe
-        if self.refuses and not probe:
-            return super().serve_batch(handler, body)
         answers = queue.SimpleQueue()
         lines = [Line(handler, json.loads(text), i, answers) for i, text in enumerate(body.splitlines())]
         handler.send_response(200)

@@ -56,8 +56,9 @@ class Call:
 class Calls(contextlib.ExitStack):
     """Its end kills the processes."""
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: Run, ttl_ms: int = TTL_MS, urls: list[str] | None = None) -> None:
         super().__init__()
+        self._ttl_ms, self._urls = ttl_ms, urls or run.cluster.urls[:1]
         self.run, self.drivers, self.jobs, self.errors = run, [], {}, {}
         self._gate = self.enter_context(run.transcript.path.with_suffix(".gate").open("w"))
         fcntl.flock(self._gate, fcntl.LOCK_EX)
@@ -68,7 +69,7 @@ class Calls(contextlib.ExitStack):
             own = [call for call in calls if call.language == language]
             if own:
                 texts = [",".join(map(str, dataclasses.astuple(call)[1:])) for call in own]
-                driver = self.run.start(language, "calls", "-", TTL_MS, *texts, urls=self.run.cluster.urls[:1],
+                driver = self.run.start(language, "calls", "-", self._ttl_ms, *texts, urls=self._urls,
                                         stay=True, log=True)
                 self.callback(driver.kill)
                 self.drivers.append(driver)

@@ -61,7 +61,7 @@ def isolated_gateway(run):
 def gateways_behind_one_name(run):
     """The certificate is valid only for the name."""
     if not (wrapper := run.cluster.resolver_wrapper()):
-        print("gateways_behind_one_name: skipped, because it needs mount namespaces")
+        print("skipped: gateways_behind_one_name, because it needs mount namespaces")
         return
     with run.cluster.gateways_with_one_name() as (url, ca, gateways):
         holders, waiters = run.pairs(functools.partial(run.lock, urls=[url], ca=ca, wrapper=wrapper))
@@ -108,7 +108,7 @@ def refusing_gateway(run):
 def stalled_burst(run):
     """A burst opens connections no faster than its window admits requests."""
     stays = [0.25, 0.25, 0.5, 1, 2]  # of the first windows
-    probes = 1  # the probe for batches has its own connection, outside the window
+    probes = 5  # the probes for batches of this time have their own connections, outside the window
     for language in run.languages:
         with socket.create_server(("127.0.0.1", 0), backlog=1024) as server, contextlib.ExitStack() as connections:
             server.settimeout(PATIENCE)

@@ -325,6 +325,18 @@ def cooldown_in_outage(run):
     await_cooldown(run, holders)
 
 
+def await_renewals(run, names):
+    """Waits until the end of each lease has moved."""
+    def seconds_left(name):
+        holders = run.cluster.http("lock", name=name).get("holders")
+        assert holders, f"{name} is lost"
+        return (holders[0]["lease_ms"] or 0) / 1000
+
+    latest_ends = {name: seconds_left(name) + time.monotonic() for name in names}
+    for name, end in latest_ends.items():
+        eventually(lambda: time.monotonic() + seconds_left(name) > end + 0.5, f"{name} is not renewed", interval=0.2)
+
+
 @scenario("burst")
 def burst(run):
     """The languages take turns. The HTTP packages use HTTPS, on a host that completes 150 handshakes per second.
@@ -335,7 +347,10 @@ def burst(run):
             driver = run.start(language, "burst", f"burst/{language}", ttl_ms, 1000, 1200, urls=[relay.url])
             driver.expect("ready")
             driver.expect("holding")
-            outlast_ttl(ttl_ms)
+            if TIMING:
+                outlast_ttl(ttl_ms)
+            else:
+                await_renewals(run, [f"{driver.name}/{i}" for i in range(1000)])
             driver.send("finish")
             complete([driver], "ok")
             if language in OVER_HTTP:

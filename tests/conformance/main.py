@@ -5,7 +5,8 @@ import resource
 import time
 from pathlib import Path
 
-import batch_scenarios  # noqa: F401 (registers its scenarios)
+import balancer_scenarios  # noqa: F401 (registers its scenarios)
+import batch_scenarios  # noqa: F401
 import http_scenarios  # noqa: F401
 import kind_scenarios  # noqa: F401
 import lock_scenarios  # noqa: F401

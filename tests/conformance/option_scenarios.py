@@ -4,6 +4,7 @@ import itertools
 import signal
 import time
 from collections.abc import Callable, Iterable
+from concurrent.futures import Future, ThreadPoolExecutor
 
 from calls import Call, Calls
 from driver import OVER_HTTP
@@ -154,10 +155,10 @@ def disturb(run: Run, running: Calls, tokens: dict[Call, str], ending: str) -> N
            lambda _: "recalled" if ending == "recall" else "lost")
 
 
-def run_ending(run: Run, running: Calls, ending: str) -> None:
+def run_ending(run: Run, running: Calls, ending: str, combinations: list[tuple[str, ...]]) -> None:
     action, result, _ = ENDINGS[ending]
-    blocked = make_calls(run, f"{ending}/blocked", COMBINATIONS, action)
-    calls = blocked + make_calls(run, f"{ending}/free", COMBINATIONS, action)
+    blocked = make_calls(run, f"{run.name}/{ending}/blocked", combinations, action)
+    calls = blocked + make_calls(run, f"{run.name}/{ending}/free", combinations, action)
     for call in calls:
         if ending == "recall" and call.max_hold_ms:
             call.max_hold_ms = SHORT_MAX_HOLD_MS
@@ -184,9 +185,17 @@ def run_ending(run: Run, running: Calls, ending: str) -> None:
 
 @scenario("options")
 def option_pairs(run: Run) -> None:
+    """Each pair gets one ending. The last combination, which the endings affect most, gets all."""
+    for i, ending in enumerate(ENDINGS):
+        with Calls(run) as running:
+            run_ending(run, running, ending, [*COMBINATIONS[i:-1:len(ENDINGS)], COMBINATIONS[-1]])
+
+
+@scenario("variants")
+def option_pairs_with_all_endings(run: Run) -> None:
     for ending in ENDINGS:
         with Calls(run) as running:
-            run_ending(run, running, ending)
+            run_ending(run, running, ending, COMBINATIONS)
 
 
 @scenario("options")
@@ -222,25 +231,34 @@ def nested_calls(run: Run) -> None:
                            lambda: f"{call.name}: {running.errors[call].read_text()}")
 
 
+def slowest_read_ms(run: Run, name: str, work: Future) -> float:
+    """Reads the lock until the work is done."""
+    slowest, previous = 0.0, time.monotonic()
+    while not work.done():
+        look(run, name)
+        time.sleep(0.01)
+        slowest, previous = max(slowest, time.monotonic() - previous), time.monotonic()
+    return slowest * 1000
+
+
 @scenario("options")
 def semaphore_sizes(run: Run) -> None:
-    """The explanation is omitted if the cluster is slow, so the calls are repeated."""
-    def explains_all(options: tuple[str, ...], wait_ms: int) -> bool:
-        calls = [call for call in make_calls(run, f"{run.name}/{next(attempts)}", [options]) if call.language in silent]
-        for call in calls:
-            call.wait_ms = wait_ms
-        block(run, calls, permits=1, of=3)
+    """An error omits the sizes if reading them takes 250 ms. Only slow reads during the call can excuse that."""
+    def result_of(call: Call) -> str:
         with Calls(run) as running:
-            running.start(calls)
-            for call, result in running.await_event(calls, "done").items():
-                if result.startswith("timeout") and "has size 3, not 5" in result:
-                    silent.remove(call.language)
-        return not silent
+            running.start([call])
+            return running.await_event([call], "done")[call]
 
-    attempts = itertools.count()
-    for options, wait_ms in (("semaphore",), 0), (("semaphore", "names"), 1000):
-        silent = {*run.languages, "lockctl"}
-        eventually(lambda: explains_all(options, wait_ms), lambda: f"{silent} do not name the sizes")
+    for call in make_calls(run, f"{run.name}/limited", [("semaphore",), ("semaphore", "names")]):
+        call.wait_ms = 1000 if call.more_name else 0
+        block(run, [call], permits=1, of=3)
+        with ThreadPoolExecutor() as thread:
+            work = thread.submit(result_of, call)
+            read_ms = slowest_read_ms(run, call.name, work)
+        assert (result := work.result()).startswith("timeout"), f"{call.name}: {result}"
+        if "has size 3, not 5" not in result:
+            assert read_ms > 100, f"{call.name}: {result}"
+            print(f"skipped: the sizes in the error of {call.name}, because a read took {read_ms:.0f} ms")
 
     waiters = [call for call in make_calls(run, run.name, [("semaphore",)]) if call.language != "c"]
     block(run, waiters, permits=1, of=3)

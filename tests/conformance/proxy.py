@@ -7,7 +7,6 @@ import http.server
 import json
 import socket
 import threading
-import time
 import urllib.parse
 
 from processes import PATIENCE
@@ -22,7 +21,6 @@ class Exchange:
         self._handler, self._proxy = handler, handler.server
         self.connection, self.path, self.headers = handler, handler.path, handler.headers
         self.action, self.fields, self.name = action, fields, fields["name"]
-        self.arrived = time.monotonic()
         self.status = None  # of the response, once it has been sent
         self._proxy.record(self)
 
@@ -64,7 +62,7 @@ class Exchange:
         self.drop()
 
 
-class _Handler(http.server.BaseHTTPRequestHandler):
+class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
@@ -73,17 +71,21 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             super().handle()
 
     def do_POST(self):
-        location = urllib.parse.urlsplit(self.path)
-        action, length = location.path.rpartition("/")[2], int(self.headers["Content-Length"] or 0)
+        length = int(self.headers["Content-Length"] or 0)
         body = self.rfile.read(length)
         if len(body) < length:
             self.close_connection = True
-        elif action == "batch":
-            self.server.serve_batch(self, body)
         else:
-            Exchange(self, action, json.loads(body) if body else dict(urllib.parse.parse_qsl(location.query))).serve()
+            self.serve(urllib.parse.urlsplit(self.path).path.rpartition("/")[2], body)
 
     do_GET = do_POST
+
+    def serve(self, action, body):
+        if action == "batch":
+            self.server.serve_batch(self, body)
+        else:
+            query = urllib.parse.urlsplit(self.path).query
+            Exchange(self, action, json.loads(body) if body else dict(urllib.parse.parse_qsl(query))).serve()
 
     def log_message(self, *_):
         pass
@@ -93,10 +95,11 @@ class Proxy(http.server.ThreadingHTTPServer):
     """Relays the requests for leases. `rules` maps an action, such as "renew", to a function that answers instead.
     It refuses batches, as a gateway of 0.4.0 does."""
 
+    handler = Handler
     request_queue_size = 1024
 
     def __init__(self, gateway, rules):
-        super().__init__(("127.0.0.1", 0), _Handler)
+        super().__init__(("127.0.0.1", 0), self.handler)
         self.gateway, self.rules, self.exchanges = gateway, rules, []
         self._mutex, self._by_request = threading.Lock(), {}
         self.url = f"http://127.0.0.1:{self.server_port}"

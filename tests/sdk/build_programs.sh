@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# build_programs.sh BUILD go|java: compiles the conformance driver, the election example and the package's tests into
+# build_programs.sh BUILD go|java: compiles the conformance drivers, the election example and the package's tests into
 # BUILD/tests/sdk/LANGUAGE, unless they are up to date. CTest runs it as a fixture. The tests call it too, before they
 # start any process, so that they also work by hand.
 . "$(dirname "$0")/java.bash"
@@ -13,12 +13,14 @@ compile_go() {
 	export GOCACHE=$build/go-cache GOPROXY=off GOFLAGS=-buildvcs=false
 	go build -o "$output/election" examples/election/election.go
 	go build -race -o "$output/driver" ./tests/conformance/drivers/go
+	CGO_ENABLED=0 go build -tags faketime -o "$output/virtual" ./tests/conformance/virtual_time/go
 	go test -race -c -o "$output/tests" ./tests/sdk/go
 }
 
 compile_java() {
 	run_javac -d "$output" "$java_sources"/lockd/*.java examples/election/Election.java \
 		tests/conformance/drivers/Driver.java tests/sdk/java/*.java
+	run_javac -d "$output/virtual" -cp "$output" tests/conformance/virtual_time/java/lockd/*.java
 }
 
 case $language in
@@ -31,7 +33,7 @@ exec {lock}>"$output.lock"
 flock "$lock" # several tests may share the build directory
 
 sources=("sdk/$language" examples/election tests/conformance/drivers "tests/sdk/$language" go.work
-	tests/sdk/{build_programs.sh,java.bash})
+	"tests/conformance/virtual_time/$language" tests/sdk/{build_programs.sh,java.bash})
 [ ! -e "$output/built" ] || [ -n "$(find "${sources[@]}" -newer "$output/built" -print -quit)" ] || exit 0
 rm -rf "$output"
 mkdir "$output"

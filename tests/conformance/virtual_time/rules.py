@@ -1,0 +1,208 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""rules.py BUILD go|java|node [RULE...]: the rules of batching, admission and retries, in virtual time."""
+import collections
+import functools
+import os
+import random
+import subprocess
+import sys
+import time
+import traceback
+from pathlib import Path
+
+from simulation import GRANT, HANG_MS, Simulation, failure
+
+HERE = Path(__file__).resolve().parent
+SEED = int(os.environ.get("SEED", 1))
+RULES = {}
+
+
+def rule(function):
+    RULES[function.__name__] = function
+
+
+def together(count, finish, start=0):
+    return [(start, finish)] * count
+
+
+def spread(count, finish):
+    """The renewals of these locks are due at different times."""
+    return [(i * 2000 // count, finish) for i in range(count)]
+
+
+def during(begin, end, respond):
+    return lambda request: respond(request) if begin <= request.time < end else request.serve()
+
+
+def assert_results(run, **expected):
+    assert run.results == expected, dict(run.results)
+
+
+@rule
+def lone_requests(simulate):
+    run = simulate([(0, 5000)])
+    assert_results(run, ok=1)
+    assert [x.kind for x in run.requests] == ["single"] * 4, run.requests
+
+
+@rule
+def slow_batch(simulate):
+    """The answers of a batch take many hedge delays, but keep arriving. Those of the second burst stop."""
+    def answer(attempt):
+        if attempt.action != "acquire" or not attempt.batched or attempt.number > 0:
+            return 2, *GRANT
+        return HANG_MS if attempt.time > 9000 and attempt.index > 40 else attempt.index * 50, *GRANT
+
+    run = simulate(together(100, 100) + together(132, 8000, start=1000) + together(132, 16_000, start=10_000),
+                   during(1000, 20_000, lambda request: request.serve(answer)))
+    assert_results(run, ok=364)
+    assert max(x.index for x in run.attempts("acquire", 1000, 9000)) > 40
+    copies = [x.time for x in run.attempts("acquire") if x.number > 0]
+    assert copies and 13_000 <= min(copies) and max(copies) < 13_100, copies
+
+
+@rule
+def refused_batches(simulate):
+    """Probes succeed, but no batch does."""
+    for status in 404, 413, 500:
+        run = simulate(together(100, 40_000), lambda x: x.reject(status) if x.kind == "batch" else x.serve())
+        assert_results(run, ok=100)
+        assert run.times("batch") and 1 <= len(run.times("probe", 22_000)) <= 2, (status, run.times("probe"))
+        batched = collections.Counter(x.batched for x in run.attempts("renew", 22_000))
+        assert batched[True] < batched[False] / 2, (status, batched)
+
+
+@rule
+def single_retries(simulate):
+    """A load balancer sends the batches to a gateway that is cut off from the cluster."""
+    def answer(attempt):
+        return (2, *failure(503, "UNREACHABLE")) if attempt.batched else (100, *GRANT)
+
+    run = simulate(together(30, 3000), during(3000, 9000, lambda request: request.serve(answer)))
+    assert_results(run, ok=30)
+    retries = [x for x in run.attempts("release") if x.number > 0]
+    assert len(retries) > 20 and not any(x.batched for x in retries), retries
+
+
+@rule
+def late_renewals_slow_acquires(simulate):
+    """One lock is held, and its first renewal is answered at 3.5 s or in time. No other acquire is answered."""
+    def admitted_each_second(renewal_ms):
+        def answer(attempt):
+            return HANG_MS if attempt.lock else renewal_ms if 1000 < attempt.time < 3500 else 2, *GRANT
+
+        jobs = together(1, 9000) + together(100, 1) + together(600, 9000, start=3600)
+        run = simulate(jobs, during(1000, 9000, lambda request: request.serve(answer)), end=5500)
+        return [sum(x.number == 0 for x in run.attempts("acquire", begin, begin + 1000)) for begin in (3550, 4550)]
+
+    assert (counts := admitted_each_second(2)) == [256, 256], counts
+    assert (counts := admitted_each_second(1500)) == [8, 8], counts
+
+
+@rule
+def hung_gateway(simulate):
+    """A load balancer sends half of all requests to a gateway that hangs, is cut off from the cluster or is down."""
+    faults = {"hung": lambda x: x.hang(), "cut off": lambda x: x.serve(lambda _: (HANG_MS, *GRANT)),
+              "down": lambda x: x.reject(502)}
+    for fault, locks, has_batches in [("hung", 1, True), ("hung", 100, True), ("hung", 100, False),
+                                      ("cut off", 100, True), ("down", 100, True)]:
+        def respond(request):
+            # Retries have jitter, so without a limit some run would draw only failures for one renewal.
+            is_faulty = chance.random() < 0.5 and all(failures[x.lock] < 16 for x in request.attempts)
+            for attempt in request.attempts:
+                failures[attempt.lock] = failures[attempt.lock] + 1 if is_faulty else 0
+            if is_faulty and 3000 <= request.time < 33_000:
+                return faults[fault](request)
+            return request.serve() if has_batches or request.kind == "single" else request.reject(404)
+
+        chance, failures = random.Random(SEED), collections.Counter()
+        run = simulate(spread(locks, 45_000), respond)
+        assert run.results == {"ok": locks}, (fault, locks, has_batches, dict(run.results))
+
+
+@rule
+def hung_probes(simulate):
+    """The first two probes go to a hung gateway."""
+    hung = iter([True, True])
+    run = simulate(spread(400, 5000), lambda x: x.hang() if x.kind == "probe" and next(hung, False) else x.serve())
+    assert run.times("batch", end=run.times("probe")[0] + 1000), run.times("probe")
+
+
+@rule
+def urgent_renewals(simulate):
+    """Nothing is answered. The attempts are frequent only while they can save the lease."""
+    for locks in 1, 100:
+        run = simulate(together(locks, 30_000), during(3000, 30_000, lambda x: x.hang()))
+        assert_results(run, lost=locks)
+        for begin, end, fewest, most in (3000, 5900, 2, 2), (3000, 10_900, 18, 28), (12_000, 29_000, 1, 17):
+            counts = collections.Counter(x.lock for x in run.attempts("renew", begin, end)).values()
+            assert fewest <= min(counts) and max(counts) <= most, (locks, begin, end, min(counts), max(counts))
+
+
+@rule
+def slow_gateways(simulate):
+    """Every request takes this long, before or after its acknowledgement. The rates are per lock and second."""
+    for locks, before, after, rate_max in (100, 1800, 0, 1), (100, 2800, 0, 2.5), (1100, 1, 2800, 1.2):
+        run = simulate(together(locks, 15_000),
+                       during(3000, 13_000, lambda x: x.serve(lambda _: (after, *GRANT), before)))
+        assert_results(run, ok=locks)
+        assert (rate := len(run.attempts("renew", 3000, 13_000)) / locks / 10) <= rate_max, (before, after, rate)
+
+
+@rule
+def throttling_proxy(simulate):
+    run = simulate(spread(100, 20_000), during(8000, 12_000, lambda x: x.reject(429)))
+    assert_results(run, ok=100)
+    assert len(run.times(None, 8000, 12_000)) <= 20 < len(run.times(None, 4000, 8000)), run.times(None, 8000, 12_000)
+    assert not run.times("probe", 8000)
+    run = simulate([(0, 20_000)], lambda x: x.reject(429) if x.time < 4000 else x.serve())
+    assert_results(run, ok=1)
+    assert len(run.times(end=4000)) <= 7, run.times()
+
+
+@rule
+def restarting_ingress(simulate):
+    """An acquire and a release begin while the proxy has no route. Its other refusals still end a call."""
+    for status in 404, "certificate":
+        assert_results(simulate([(0, 1100), (1200, 9000)], during(1000, 2000, lambda x: x.reject(status))), ok=2)
+        never_worked = simulate([(0, 1000)], lambda x: x.reject(status))
+        assert_results(never_worked, error=1)
+        assert never_worked.ends[0] < 10
+    assert_results(simulate([(0, 500), (1200, 9000)], during(1000, 2000, lambda x: x.reject(403))), ok=1, error=1)
+
+
+@rule
+def loss_before_release(simulate):
+    """The lease is gone. Only a copy that may have reached the cluster can explain that."""
+    for status, result in (404, "lost"), (429, "lost"), (502, "ok"):
+        def respond(request):
+            return request.reject(status) if request.time < 1010 else request.serve(
+                lambda _: (2, *failure(409, "NOT_HOLDER")))
+
+        assert_results(simulate(together(100, 1000), during(1000, 9000, respond)), **{result: 100})
+
+
+def main(build, language, *names):
+    programs = Path(build, "tests/sdk", language)
+    if language != "node":
+        if status := subprocess.run([HERE.parents[1] / "sdk/build_programs.sh", build, language]).returncode:
+            return status
+    # In virtual time, Go's concurrent garbage collector can wait for ever.
+    command = {"go": ["env", "GOMAXPROCS=1", "GOGC=off", programs / "virtual"], "node": ["node", HERE / "driver.js"],
+               "java": ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp",
+                        f"{programs}/virtual:{programs}", "lockd.VirtualDriver"]}[language]
+    failed = False
+    for name in names or RULES:
+        began = time.monotonic()
+        try:
+            RULES[name](functools.partial(Simulation, command))
+            print(f"{name}: {time.monotonic() - began:.1f} s", flush=True)
+        except AssertionError:
+            print(f"FAILED: {name} with SEED={SEED}\n{traceback.format_exc()[:2000]}", flush=True)
+            failed = True
+    return failed
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]) if len(sys.argv) > 2 else __doc__)

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs an HTTP package with a virtual clock, and takes the place of its transport. Times are in milliseconds.
+
+A driver gets the arguments `END START:FINISH...`. For each pair, it acquires a lock with the default options at START,
+and releases it at FINISH. The locks are numbered from 0. The driver prints these events, and reads one line after each:
+
+    TIME done LOCK ok|lost|error    the line is empty
+    TIME request PATH BODY          the line is `TIME STATUS`, followed by `TIME TEXT` for each line of the response
+
+Tabs separate the lines of a body. The statuses `reset` and `certificate` are failures of the connection.
+"""
+import collections
+import dataclasses
+import json
+import subprocess
+
+HANG_MS = 20_000  # longer than any attempt
+GRANT = 200, {"held": True, "token": "1", "ttl_ms": 10_000, "lease_ms": 9900}
+
+
+def failure(http_status, status):
+    return http_status, {"error": {"status": status, "message": "injected failure"}}
+
+
+@dataclasses.dataclass
+class Attempt:
+    """`number` counts the earlier attempts with the same lock and action, and `index` the earlier lines of a batch."""
+    time: int
+    action: str
+    lock: int
+    number: int
+    index: int
+    batched: bool
+
+
+@dataclasses.dataclass
+class Request:
+    """Its methods return responses. The kind is `single`, `batch` or `probe`."""
+    time: int
+    kind: str
+    attempts: list[Attempt]
+
+    def serve(self, answer=lambda attempt: (2, *GRANT), delay=1):
+        """The gateway gets the request after the delay. `answer` returns a further delay, a status and a body."""
+        begin = self.time + delay
+        answers = sorted(((*answer(attempt), attempt.index) for attempt in self.attempts), key=lambda each: each[0])
+        if self.kind == "single":
+            ms, status, body, _ = answers[0]
+            return [(begin + ms, status), (begin + ms, json.dumps(body))]
+        return [(begin, 200), (begin, json.dumps({"accepted": len(answers)})),
+                *((begin + ms, json.dumps({"index": i, "status": status, "body": body}))
+                  for ms, status, body, i in answers)]
+
+    def reject(self, status):
+        return [(self.time + 1, status)]
+
+    def hang(self):
+        return [(self.time + HANG_MS, "reset")]
+
+
+class Simulation:
+    """One complete run. `respond` maps each Request to its response, and `jobs` has pairs of start and finish."""
+
+    def __init__(self, command, jobs, respond=Request.serve, end=None):
+        self.requests, self.results, self.ends = [], collections.Counter(), {}
+        self._numbers = collections.Counter()
+        end = end or max(finish for _, finish in jobs) + 20_000
+        with subprocess.Popen([*command, str(end), *(f"{start}:{finish}" for start, finish in jobs)],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as driver:
+            for line in driver.stdout:
+                time, event, subject, rest = line.rstrip("\n").split(" ", 3)
+                if event == "done":
+                    self.results[rest] += 1
+                    self.ends[int(subject)] = int(time)
+                steps = respond(self._record(int(time), subject, rest)) if event == "request" else []
+                driver.stdin.write("\t".join(f"{at} {text}" for at, text in steps) + "\n")
+        assert driver.returncode == 0, f"the driver has ended with {driver.returncode}"
+
+    def _record(self, time, path, body):
+        action, lines = path.rpartition("/")[2], [json.loads(text) for text in body.split("\t") if text]
+        request = Request(time, "single" if action != "batch" else "batch" if lines else "probe", [])
+        for index, line in enumerate(lines if action == "batch" else [{"action": action, "body": lines[0]}]):
+            key = line["action"], int(line["body"]["name"])
+            request.attempts.append(Attempt(time, *key, self._numbers[key], index, action == "batch"))
+            self._numbers[key] += 1
+        self.requests.append(request)
+        return request
+
+    def times(self, kind=None, begin=0, end=float("inf")):
+        return [x.time for x in self.requests if kind in (None, x.kind) and begin <= x.time < end]
+
+    def attempts(self, action, begin=0, end=float("inf")):
+        return [x for request in self.requests for x in request.attempts
+                if x.action == action and begin <= x.time < end]
