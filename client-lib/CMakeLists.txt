@@ -5,6 +5,7 @@ file(GLOB_RECURSE core CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} sr
 set(driver ${core})
 list(FILTER core EXCLUDE REGEX ^src/driver/)
 list(FILTER driver INCLUDE REGEX ^src/driver/)
+include(unwinding.cmake)
 
 # The deterministic core. The simulator links it with a driver of its own.
 add_library(lockd-core OBJECT ${core})
@@ -31,11 +32,12 @@ target_link_options(lockd-shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SO
 add_library(lockd-client ALIAS lockd-shared)
 
 # Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide with
-# those of the program.
+# those of the program. Section groups are dissolved, because the linker would keep only one of the program's and the
+# library's copies of a group, although they no longer share its symbol.
 add_custom_command(
   OUTPUT lockd.o
   COMMAND ${CMAKE_LINKER} -r -o lockd.o ${objects}
-  COMMAND ${CMAKE_OBJCOPY} --localize-hidden lockd.o
+  COMMAND ${CMAKE_OBJCOPY} --localize-hidden --remove-section=.group lockd.o
   DEPENDS lockd-core lockd-driver api lookup ${objects}
   COMMAND_EXPAND_LISTS
   VERBATIM)

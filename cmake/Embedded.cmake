@@ -13,6 +13,7 @@ find_program(LOCKD_PROTOC_C NAMES protoc protoc-c REQUIRED)
 
 set(PROTOC_C ${LOCKD_PROTOC_C})
 include(api/schemas.cmake)
+include(client-lib/unwinding.cmake)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/api/*.c ${PROJECT_SOURCE_DIR}/net/address_queue.c
   ${PROJECT_SOURCE_DIR}/net/lookup.c ${PROJECT_SOURCE_DIR}/client-lib/src/*.c)
 add_library(lockd ${sources} ${generated})
@@ -36,10 +37,10 @@ if(type STREQUAL SHARED_LIBRARY)
   target_link_options(lockd PRIVATE -Wl,--version-script=${PROJECT_SOURCE_DIR}/client-lib/liblockd.map -Wl,-z,nodelete)
 else()
   # Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide
-  # with those of the program.
+  # with those of the program. client-lib/CMakeLists.txt explains the section groups.
   add_custom_command(TARGET lockd POST_BUILD
     COMMAND ${CMAKE_LINKER} -r -o lockd.o $<TARGET_OBJECTS:lockd>
-    COMMAND ${CMAKE_OBJCOPY} --localize-hidden lockd.o
+    COMMAND ${CMAKE_OBJCOPY} --localize-hidden --remove-section=.group lockd.o
     COMMAND ${CMAKE_COMMAND} -E rm $<TARGET_FILE:lockd>
     COMMAND ${CMAKE_AR} rcs $<TARGET_FILE:lockd> lockd.o
     COMMAND_EXPAND_LISTS

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the program's callbacks: one at a time per client, with the mutex released. */
+/* Runs the program's callbacks: one at a time per client, with the mutex released. This file is compiled without
+ * unwind tables, so that a C++ exception in a callback terminates the process; see unwinding.cmake. */
 #include "client-lib/src/client.h"
 
 #include <stdlib.h>

@@ -397,11 +397,26 @@ they wait:
 :  the hold is unchanged
 
 Every other call completes first, within its timeout. Callbacks run with cancellation disabled, also in
-*lockd_dispatch*(3) and *lockd_backup*(3). They must not enable it or leave by *pthread_exit*(3), *longjmp*(3) or a C++
-exception. Asynchronous cancellation is not supported.
+*lockd_dispatch*(3) and *lockd_backup*(3). They must not enable it or leave by *pthread_exit*(3) or *longjmp*(3).
+Asynchronous cancellation is not supported.
 
 A hold or session that a cancelled thread has already received stays valid, and is renewed. Release it in a cleanup
 handler (*pthread_cleanup_push*(3)), or use *lockd_run*().
+
+# C++ EXCEPTIONS
+
+[[ *Thrown by*
+:< *Effect*
+|  the function of *lockd_run*() or *lockd_lead*()
+:  releases the lock as after a failed job, and reaches the caller
+|  the function of *lockd_backup*()
+:  cancels the backup, and reaches the caller
+|  any other callback
+:  calls *std::terminate*(); the locks expire with their leases
+
+In the first two cases, the client stays usable. The last case applies on the library's threads, and also on the
+program's thread in *lockd_dispatch*(3) or while a session or client is closed. Catch exceptions inside these callbacks.
+The _unlock_ and _relock_ functions of a direct call must not throw.
 
 # POSIX SIGNALS
 

@@ -95,8 +95,11 @@ the protected resource, and returns when the hold's signal fires. The lease is r
 after a signal. A lost lock is never reacquired while _fn_ runs.
 
 _fn_ returns 0 on success. Use negative numbers for its own errors, because positive ones are values of
-_enum lockd_status_. It must not release the hold or use it after returning, and must not leave by *longjmp*(3) or a C++
-exception.
+_enum lockd_status_. It must not release the hold or use it after returning, and must not leave by *longjmp*(3).
+
+A C++ exception that leaves _fn_ counts as a failure of _fn_. The call releases the lock, with the same cooldown as
+after a returned error, and passes the exception to its caller. *lockd_lead*() does not campaign again. The client stays
+usable. For other callbacks, see C++ EXCEPTIONS in *lockd*(3).
 
 ## Once per period
 
@@ -131,7 +134,8 @@ not block and is async-signal-safe.
 A waiting call leaves the queue and returns *CANCELLED*. In an outage it returns after one second, and the withdrawal
 continues in the background. A running _fn_ gets *LOCKD_SIGNAL_CANCELLED*, and keeps the lock until it returns.
 
-If the thread is cancelled or calls *pthread_exit*(3), the call also leaves the queue or releases the lock.
+If the thread is cancelled or calls *pthread_exit*(3), the call also leaves the queue or releases the lock. With glibc,
+this requires unwind tables for _fn_ and the code that it calls, which are the default on x86-64 and arm64.
 
 ## Sessions
 

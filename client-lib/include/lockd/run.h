@@ -44,7 +44,8 @@ struct lockd_run_options {
 };
 
 /* Runs on the caller's thread and may block. It passes lockd_hold_token() to the protected resource, and stops when
- * lockd_hold_signal() or lockd_hold_wait() returns nonzero. It must not release the hold, throw or call longjmp().
+ * lockd_hold_signal() or lockd_hold_wait() returns nonzero. It must not release the hold or call longjmp().
+ * A C++ exception releases the lock like a returned error, and then reaches the caller.
  * Returns 0 on success. Negative errors can be told apart from the values of enum lockd_status. */
 typedef int lockd_run_fn(void *user, struct lockd_hold *hold);
 

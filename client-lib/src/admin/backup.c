@@ -20,6 +20,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#ifndef __EXCEPTIONS
+#error "compile this file with -fexceptions, or a C++ exception would leave the client unusable"
+#endif
+
 enum {
 	/* A node reads a part from its disk, behind a checkpoint at worst. One that takes longer hangs. */
 	PART_US = 30 * 1000 * 1000,
@@ -94,15 +98,30 @@ static enum lockd_status damaged(struct backup *backup) {
 	return LOCKD_DAMAGED;
 }
 
+struct write_call {
+	struct lockd_client *client;
+	int cancel_state;
+};
+
+static void end_write(struct write_call *call) {
+	lockd__driver_lock(call->client);
+	lockd__driver_restore_cancellation(call->cancel_state);
+}
+
+/* The function may throw a C++ exception, so all callers free their resources in cleanup functions. */
+static int call_write(struct backup *backup, const struct lockd_backup_part *part) {
+	int state = lockd__driver_defer_cancellation();
+	struct write_call call __attribute__((cleanup(end_write))) = {backup->client, state};
+
+	lockd__driver_unlock(call.client);
+	return backup->write(backup->user, part);
+}
+
 /* The caller's function may take its time, and may call the library. */
 static enum lockd_status write_out(struct backup *backup, const void *bytes, size_t n) {
 	struct lockd_backup_part part = {.offset = backup->offset, .total = backup->total, .bytes = bytes, .n = n};
-	int state = lockd__driver_defer_cancellation(), r;
+	int r = call_write(backup, &part);
 
-	lockd__driver_unlock(backup->client);
-	r = backup->write(backup->user, &part);
-	lockd__driver_lock(backup->client);
-	lockd__driver_restore_cancellation(state);
 	if (backup->client->closing)
 		return LOCKD_CLOSED;
 	backup->offset += n;
@@ -241,9 +260,10 @@ static enum lockd_status run_parts(struct backup *backup) {
 	uint64_t bytes = backup->archive.lead.bytes, at = 0;
 	enum lockd_status status = LOCKD_OK;
 	const Client__BackupPart *part;
-	struct lockd__page page;
 
 	while (status == LOCKD_OK && at < bytes) {
+		struct lockd__page page __attribute__((cleanup(lockd__page_deinit))) = {0};
+
 		status = fetch_part(backup, at, &page);
 		part = status == LOCKD_OK ? page.reply->backup : NULL;
 		if (part && part->data.len > 0 && part->data.len <= bytes - at) {
@@ -253,16 +273,14 @@ static enum lockd_status run_parts(struct backup *backup) {
 			backup->archive.fault = "a chunk is missing or too long";
 			status = damaged(backup);
 		}
-		lockd__page_deinit(&page);
 	}
 	return status;
 }
 
 static enum lockd_status run_group(struct backup *backup, uint32_t node) {
-	struct lockd__page page;
+	struct lockd__page page __attribute__((cleanup(lockd__page_deinit))) = {0};
 	enum lockd_status status = begin(backup, node, &page);
 
-	lockd__page_deinit(&page);
 	if (status == LOCKD_OK)
 		status = run_parts(backup);
 	return status == LOCKD_OK ? hand_on(backup, backup->digest, sizeof backup->digest) : status;
@@ -302,9 +320,17 @@ static void pause_before_another(struct backup *backup) {
 		lockd__driver_wait(backup->client, &backup->client->left, until_us);
 }
 
+static void end_backup(struct backup *backup) {
+	if (!backup->client)
+		return;
+	free(backup->gathered);
+	archive_deinit(&backup->archive);
+	lockd__client_leave_blocking(backup->client);
+}
+
 enum lockd_status lockd_backup(struct lockd_client *client, uint32_t node, lockd_backup_fn *write, void *user,
 			       int timeout_ms, struct lockd_backup_info *ret) {
-	struct backup backup = {.client = client, .write = write, .user = user};
+	struct backup backup __attribute__((cleanup(end_backup))) = {.write = write, .user = user};
 	enum lockd_status status;
 
 	if (!client || !write || !ret || timeout_ms < LOCKD_FOREVER)
@@ -313,6 +339,7 @@ enum lockd_status lockd_backup(struct lockd_client *client, uint32_t node, lockd
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)
 		return status;
+	backup.client = client;
 	client->error[0] = '\0';
 	while ((status = run_once(&backup, node)) != LOCKD_OK && is_worth_another(&backup)) {
 		archive_deinit(&backup.archive);
@@ -324,13 +351,10 @@ enum lockd_status lockd_backup(struct lockd_client *client, uint32_t node, lockd
 	if (status == LOCKD_DEADLINE && backup.overtaken > 1)
 		(void)snprintf(client->error, sizeof client->error,
 			       "slots moved during the backup; retry after the moves have finished");
-	free(backup.gathered);
 	if (status == LOCKD_OK) {
 		fill_info(&backup.archive, ret);
 		ret->node = backup.node;
 	}
-	archive_deinit(&backup.archive);
-	lockd__client_leave_blocking(client);
 	return status;
 }
 

@@ -13,6 +13,10 @@
 
 #include <string.h>
 
+#ifndef __EXCEPTIONS
+#error "compile this file with -fexceptions, or a C++ exception would leave its lock held"
+#endif
+
 enum {
 	REPLY_MS = 1000,       /* how long after the end of a limited wait the cluster's reply may arrive */
 	ATTEMPT_MS_MIN = 3000, /* even a try has the time to connect and to outlast an election */
@@ -287,7 +291,7 @@ static int repeat(struct run *run) {
 	}
 }
 
-/* Also runs if the thread is cancelled or exits. */
+/* Also runs if the thread is cancelled or exits, or if the function throws a C++ exception. */
 static void finish(void *arg) {
 	struct run *run = arg;
 
@@ -300,6 +304,20 @@ static void finish(void *arg) {
 	lockd__nesting_leave(&run->shared_call);
 	lockd__client_leave_blocking(run->client);
 }
+
+#ifndef __GLIBC__
+/* The macros of musl ignore exceptions. These call the same functions, but also run the handler during unwinding. */
+static void pop_handler(struct __ptcb *handler) {
+	_pthread_cleanup_pop(handler, 1);
+}
+#define BEGIN_CLEANUP(function, arg)                                                                                   \
+	struct __ptcb handler __attribute__((cleanup(pop_handler)));                                                   \
+	_pthread_cleanup_push(&handler, function, arg)
+#define END_CLEANUP() (void)0
+#else
+#define BEGIN_CLEANUP(function, arg) pthread_cleanup_push(function, arg)
+#define END_CLEANUP() pthread_cleanup_pop(1)
+#endif
 
 /* ---- Arguments -------------------------------------------------------------------------------------------------- */
 
@@ -372,11 +390,11 @@ static int start(struct run *run, const struct lockd_run_options *options) {
 		run->deadline_us +=
 			(int64_t)(run->wait_ms < ATTEMPT_MS_MIN - REPLY_MS ? ATTEMPT_MS_MIN - run->wait_ms : REPLY_MS) *
 			1000;
-	pthread_cleanup_push(finish, run);
+	BEGIN_CLEANUP(finish, run);
 	if (nested)
 		lockd__nesting_warn(nested);
 	result = repeat(run);
-	pthread_cleanup_pop(1);
+	END_CLEANUP();
 	return result;
 }
 

@@ -51,12 +51,17 @@ project fetched 'include(FetchContent)
 	FetchContent_Declare(lockd GIT_REPOSITORY https://example.org/lockd.git)
 	set(CMAKE_INSTALL_RPATH "$ORIGIN/../lib")
 	FetchContent_MakeAvailable(lockd)
+	enable_language(CXX)
+	set(CMAKE_CXX_FLAGS "${CMAKE_C_FLAGS}")
+	add_executable(exceptions ${lockd_SOURCE_DIR}/tests/integration/library/exceptions.cpp)
+	target_link_libraries(exceptions PRIVATE lockd::lockd)
 	install(TARGETS lockd lockd-tls DESTINATION lib COMPONENT libraries EXCLUDE_FROM_ALL)'
 launcher=$(command -v ccache)
 for shared in OFF ON; do
 	# A sanitizer's dlopen() ignores the run path of the program.
 	[ -z "$san" ] || export LD_LIBRARY_PATH=$folder/fetched/build/_deps/lockd-build
 	serves fetched "-DFETCHCONTENT_SOURCE_DIR_LOCKD=$source" -DBUILD_SHARED_LIBS=$shared ${launcher:+"-DCMAKE_C_COMPILER_LAUNCHER=$launcher"}
+	expect_exit 0 "$folder/fetched/build/exceptions"
 	for component in Unspecified libraries; do
 		expect_exit 0 cmake --install "$folder/fetched/build" --prefix "$folder/shared-$shared" --component $component
 	done
@@ -66,7 +71,7 @@ for shared in OFF ON; do
 	mv "$folder/fetched/hidden" "$folder/fetched/build"
 done
 ours=$(cmake --build "$folder/fetched/build" --target help | grep -oP '^[\w.-]+(?=: phony$)' |
-	grep -vxE 'all|api|clean|codegen|config|edit_cache|help|install|list_install_components|lock|lockd|lockd-tls|liblockd.*|rebuild_cache|test|tests')
+	grep -vxE 'all|api|clean|codegen|config|edit_cache|exceptions|help|install|list_install_components|lock|lockd|lockd-tls|liblockd.*|rebuild_cache|test|tests')
 [ -z "$ours" ] || fail "these targets came along: $ours"
 expect_exit 0 cmake --install "$folder/fetched/build" --prefix "$folder/theirs"
 [ "$(cd "$folder/theirs" && find . -type f)" = ./bin/lock ] || fail "these files came along: $(find "$folder/theirs")"
