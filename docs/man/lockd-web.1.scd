@@ -106,6 +106,8 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 :  a page of sessions
 |  /v1/visitor
 :  the caller's identity and write access
+|  /readyz
+:  whether this instance reaches the cluster; see *HEALTH CHECK*
 
 Writes use POST with a JSON object and _Content-Type: application/json_:
 
@@ -198,6 +200,17 @@ A repeated acquire must have the same names and mode (*shared*, *permits*, *of*)
 *hold_ms*. Otherwise it fails with _MISMATCH_.
 
 If the client stops renewing, each lock with a lock-delay (*delay_ms*) is released with a cooldown of that length.
+
+# HEALTH CHECK
+
+_/readyz_ is for load balancers. It returns status 200 if, within the last 2.5 seconds, this instance has reached a
+majority of the voters, or a leader that is in contact with a majority. Otherwise, and at shutdown, it returns 503.
+A leader election, or a single Raft group without a quorum, affects all instances alike and does not fail the check.
+
+The check accepts GET and HEAD, without authentication and with any Host header or none. It reveals nothing else, and
+the request metrics omit it. While checks arrive, at any rate, the instance polls the nodes four times per second.
+
+Do not use it as a liveness probe, or as the readiness probe of a pod that also contains a node.
 
 # ERRORS
 

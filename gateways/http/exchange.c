@@ -3,6 +3,7 @@
 #include "gateways/base/request_metrics.h"
 #include "gateways/http/base/asset.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/cache/node_poller.h"
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/protocol/origin_check.h"
 #include "gateways/http/protocol/request.h"
@@ -18,7 +19,8 @@ struct exchange {
 	struct task task;
 	const struct asset *asset;
 	int64_t began_us;
-	bool unread; /* the response is sent without reading the body */
+	bool is_check; /* a load balancer's health check, which the request metrics omit */
+	bool unread;   /* the response is sent without reading the body */
 };
 
 static void answer_asset(struct request *request, const struct asset *asset) {
@@ -52,12 +54,24 @@ static bool admit_method(struct request *request, const char *method) {
 	return false;
 }
 
+static void answer_readiness(struct request *request) {
+	if (!request->web->stopping && node_poller_reaches_cluster(request->web->poller))
+		request_reply(request, json_object());
+	else
+		request_fail_with(request, LOCKD_UNREACHABLE, NULL,
+				  "lockd-web cannot reach the cluster or is shutting down; use another instance");
+}
+
 /* Runs the checks that need only the headers. */
 static bool admit(struct exchange *exchange, const char *path, const char *method) {
 	struct request *request = exchange->request;
 	const char *why_not, *type;
 	bool lines;
 
+	/* Load balancers send no credentials and an arbitrary Host header. The response has no cluster data. */
+	exchange->is_check = !strcmp(path, "/readyz");
+	if (exchange->is_check)
+		return admit_method(request, method);
 	request->route = route_find(path);
 	if (!origin_check(request))
 		return false;
@@ -127,6 +141,10 @@ static bool prepare(struct exchange *exchange) {
 
 	if (request->response)
 		return false;
+	if (exchange->is_check) {
+		answer_readiness(request);
+		return false;
+	}
 	if (exchange->asset) {
 		answer_asset(request, exchange->asset);
 		return false;
@@ -165,7 +183,8 @@ static enum MHD_Result respond(const struct exchange_source *source, const struc
 
 	if (!request->response)
 		return MHD_NO;
-	count(exchange);
+	if (!exchange->is_check)
+		count(exchange);
 	add_headers(request->response);
 	if (source->closing || source->web->stopping)
 		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONNECTION, "close");

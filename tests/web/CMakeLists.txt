@@ -31,3 +31,5 @@ set_tests_properties(web.election_examples web.election_supervision
 integration_test(failover full WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(election_nginx full WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(election_haproxy full WAITS ARGS ${PROJECT_SOURCE_DIR})
+integration_test(readiness full WAITS TIMED ARGS ${PROJECT_SOURCE_DIR})
+integration_test(proxied_releases full WAITS ARGS ${PROJECT_SOURCE_DIR})

@@ -18,6 +18,8 @@ enum {
 	POLL_MS_IDLE = 1000, /* used after IDLE_MS without a query */
 	IDLE_MS = 10000,
 	TIMEOUT_MS = 2000, /* an unresponsive node delays a poll by at most one second */
+	/* Longer than the time between two polls. A holder with the default TTL has 6 s to find another gateway. */
+	REACHED_MS = POLL_MS + TIMEOUT_MS + 250,
 };
 
 struct term {
@@ -45,7 +47,7 @@ struct node_poller {
 	json_t *nodes;    /* NULL before the first poll */
 	bool is_private;  /* `nodes` was obtained with a user's certificate */
 	bool omits_names; /* `nodes` has a warning about clients */
-	int64_t polled_ms, queried_ms;
+	int64_t polled_ms, queried_ms, reached_until_ms;
 	uint32_t n_groups;                              /* at the last poll; 0 if it failed */
 	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
 	uint32_t waiting_period_ms[LOCKD_GROUPS_MAX];   /* at the last poll */
@@ -166,6 +168,12 @@ static void note_leader(struct leader_history *history, const struct group_summa
 	history->led_ms = now_ms;
 }
 
+/* A majority includes a node that can proxy to any leader. If there is no leader, as in an election or in a group
+ * without a quorum, no other gateway can do better. */
+static bool reaches_cluster(const struct cluster_summary *summary) {
+	return summary->voters_up > summary->voters / 2;
+}
+
 static void poll_nodes(struct node_poller *poller, const struct user *user) {
 	struct lockd_node_list *list = NULL;
 	enum lockd_status status = lockd_nodes(user->client, TIMEOUT_MS, &list);
@@ -196,6 +204,8 @@ static void poll_nodes(struct node_poller *poller, const struct user *user) {
 	json_decref(poller->nodes);
 	poller->nodes = document;
 	poller->polled_ms = clock_ms();
+	if (reaches_cluster(&summary))
+		poller->reached_until_ms = poller->polled_ms + REACHED_MS;
 	poller->is_private = user->name != NULL;
 	poller->omits_names = summary.warnings.omits_names;
 	poller->n_groups = summary.n_groups;
@@ -301,6 +311,16 @@ json_t *node_poller_nodes(struct node_poller *poller, const struct user *reader)
 	if (warnings)
 		(void)json_object_set_new(document, "warnings", warnings);
 	return document;
+}
+
+bool node_poller_reaches_cluster(struct node_poller *poller) {
+	bool reaches;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	poller->queried_ms = clock_ms();
+	reaches = poller->queried_ms < poller->reached_until_ms;
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return reaches;
 }
 
 static uint32_t group_of(struct node_poller *poller, const char *name) {
