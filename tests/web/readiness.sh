@@ -16,7 +16,7 @@ expect_status() { has_status "$@" || fail "the check does not give $*: $(cat bod
 haproxy_uses_gateway() { grep -oE 'web1 is (UP|DOWN)' haproxy.log | tail -n 1 | grep -q UP; }
 haproxy_avoids_gateway() { grep -oE 'web1 is (UP|DOWN)' haproxy.log | tail -n 1 | grep -q DOWN; }
 
-web_start
+web_start --allow-writes
 expect_status 503
 ! grep "${client_port[1]}" body || fail "the response names a node"
 
