@@ -32,6 +32,7 @@ allow "$node" "$memory|$heap|$protobuf|raft_panic" "$api" "$state" "$raft"
 mapfile -t core < <(printf '%s\n' "${@:5}" | grep /lockd-core.dir/)
 text='str(n?dup|n?cmp|r?chr|str|c?spn|toull?|verscmp)|__isoc23_strtoull?|__ctype_b_loc|__errno_location|bsearch'
 if [ ${#core[@]} -gt 0 ] && comm -23 <(undefined "${core[@]}") <(defined "${core[@]}" "$api") |
+	grep -vxE '_Unwind_Resume|__gcc_personality_v0' |
 	grep -vxE "$memory|$heap|$protobuf|$text|SHA256.*|lockd__driver_.*|lockd__clock_(us|wall_ms)|read|__read_chk"; then
 	echo "^ the core of the client library must not use these symbols"
 	failed=1

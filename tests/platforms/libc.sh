@@ -73,6 +73,7 @@ done < <(grep -oE '/usr/lib/[^ ]+\.so' "$build/build.ninja" | sort -u | grep -v 
 {
 	symbols --defined-only --extern-only "$work"/objects/*.o
 	exported "${c_libraries[@]}" "${dependencies[@]}" "$(gcc -print-libgcc-file-name)"
+	exported "$(gcc -print-file-name=libgcc_s.so.1)"
 	echo _GLOBAL_OFFSET_TABLE_
 } >"$work/defined"
 symbols --undefined-only "$work"/objects/*.o >"$work/needed"

@@ -103,7 +103,7 @@ def example(schema: dict[str, Any]) -> Any:
 
 def test_paths_and_fields() -> None:
     routes = set(re.findall(r'"(/v1/[a-z/-]+[a-z])"', (root / "gateways/http/route.c").read_text()))
-    assert routes == set(spec["paths"]), routes ^ set(spec["paths"])
+    assert routes | {"/readyz"} == set(spec["paths"]), routes ^ set(spec["paths"])
     for path in sorted(routes - {"/v1/lease/batch"}):
         method, found = operation(path)
         fields, required = fields_of(found), required_of(found)
@@ -423,6 +423,14 @@ def test_batch() -> None:
         check(json.loads(line), found["responses"]["200"]["content"][lines]["schema"])
     used.add((path, "200"))
     refused(path, 415, "MISUSE", None, lines)
+
+
+def test_health_check() -> None:
+    assert ask("/readyz") == {}
+    status, text, _ = raw("POST", "/readyz", b"")
+    assert status == 405
+    check(json.loads(text), spec["components"]["schemas"]["Error"])
+    used.add(("/readyz", "default"))
 
 
 def test_all_answers_were_seen() -> None:
