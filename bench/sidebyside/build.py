@@ -34,7 +34,7 @@ def run(command: Sequence[str], log: Path) -> None:
 
 def install(log: Path) -> None:
     """Packages of lockd and of its peers; quick when all are there."""
-    run(["scripts/packages.sh"], log)
+    run(["scripts/packages.sh", "variants"], log)
     run(["bench/packages.sh"], log)
 
 

@@ -56,5 +56,5 @@ def for_etcd(form: str, service: Service) -> Program:
         return Program([INTERPRETER, "-B", str(SOURCES / "forms_etcd.py"), leader], {})
     modules = output([str(SOURCES / "npm/install.sh"), "--find"]).strip()
     if not modules:
-        raise Failure("the npm package etcd3 is not installed; run scripts/packages.sh")
+        raise Failure("the npm package etcd3 is not installed; run scripts/packages.sh variants")
     return Program(["node", str(SOURCES / "forms_etcd.js"), leader], {"NODE_PATH": modules})
