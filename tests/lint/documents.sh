@@ -21,12 +21,13 @@ fi
 sources=$(find api net raft lockd client-lib cli gateways tests examples sdk \( -name '*.c' -o -name '*.h' -o -name '*.py' \) 2>/dev/null)
 documents=$(find README.md docs examples raft lockd tests -name '*.md' 2>/dev/null)
 [ -n "$sources" ] && [ -n "$documents" ] || { echo "no sources or no documents under $root"; exit 1; }
-cat $sources >"${TMPDIR:-/tmp}/sources.$$"
+declare -A functions
+for name in $(LC_ALL=C grep -ohP '\b\w+(?= ?\()' $sources | LC_ALL=C sort -u); do functions[$name]=yes; done
 for document in $documents; do
 	# Programs in fences may call what is the reader's own.
 	prose=$(awk '/^```(c|python|java|sh)$/ {code = 1} !code {print} /^```$/ {code = 0}' "$document")
 	for name in $(grep -oE '`?[a-z_][a-z0-9_]+\(\)' <<<"$prose" | tr -d '`()' | sort -u); do
-		grep -qE "\b$name[ ]?\(" "${TMPDIR:-/tmp}/sources.$$" || complain "$document: no function $name()"
+		[ -n "${functions[$name]:-}" ] || complain "$document: no function $name()"
 	done
 	for path in $(grep -oP '(?<![\w/-])(api|net|raft|lockd|client-lib|cli|gateways|tests|docs|scripts|systemd|examples|cmake|sdk)/[A-Za-z0-9_./-]*[A-Za-z0-9_]' "$document" | sort -u); do
 		[ -e "$path" ] || [ -e "$path.c" ] || compgen -G "*/include/$path" >/dev/null || compgen -G "$path*" >/dev/null || complain "$document: no file $path"
@@ -42,7 +43,7 @@ for document in $documents; do
 		grep -qE "\b$name\(" "$path" 2>/dev/null || complain "$document: $path has no $name()"
 	done < <(grep -oP '`[a-z][\w/-]*\.[ch]`: (`\w+\(\)`(, )?)+' "$document" | tr -d '`(),' | awk '{for (i = 2; i <= NF; i++) print substr($1, 1, length($1) - 1), $i}')
 	for name in $(grep -oE '\btest_[a-z]+(_[a-z]+)*__[a-z0-9_]+' "$document" | sort -u); do
-		grep -qE "\b$name\(" "${TMPDIR:-/tmp}/sources.$$" || complain "$document: no test $name"
+		[ -n "${functions[$name]:-}" ] || complain "$document: no test $name"
 	done
 	for name in $(grep -oP '\bmutants? \K[a-z]+(-[a-z]+)+(( and |, )[a-z]+(-[a-z]+)+)*' "$document" | sed 's/ and /\n/g; s/, /\n/g' | sort -u); do
 		[ -e "tests/mutants/$name.patch" ] || complain "$document: no mutant $name"
@@ -62,5 +63,4 @@ if [ -e docs/internals/ANSWERS.md ]; then
 		grep -qF -- "--scenario $(basename "$text" .txt)" docs/internals/ANSWERS.md || complain "docs/internals/ANSWERS.md: leaves $(basename "$text" .txt) out"
 	done
 fi
-rm -f "${TMPDIR:-/tmp}/sources.$$"
 exit $failed

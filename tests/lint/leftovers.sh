@@ -15,7 +15,7 @@ refuse() {
 	local why=$1 pattern=$2
 	shift 2
 	[ $# -gt 0 ] || return 0
-	if grep -HnE "$pattern" "$@"; then
+	if LC_ALL=C grep -HnE "$pattern" "$@"; then
 		echo "^ $why"
 		failed=1
 	fi
@@ -36,7 +36,8 @@ refuse 'a sleep in a unit test: the design is missing an input' '\b(sleep|usleep
 
 for file in $sources $(find scripts tests cmake api net raft tls lockd client-lib cli gateways systemd examples docs \
 	\( -name '*.sh' -o -name CMakeLists.txt -o -name '*.cmake' -o -name '*.proto' \) 2>/dev/null); do
-	head -n 3 "$file" | grep -q 'SPDX-License-Identifier: Apache-2.0' || { echo "$file: no SPDX line"; failed=1; }
+	mapfile -n 3 lines <"$file"
+	[[ ${lines[*]} == *'SPDX-License-Identifier: Apache-2.0'* ]] || { echo "$file: no SPDX line"; failed=1; }
 done
 for name in utils util helpers helper common misc; do
 	for file in $(find api net raft tls lockd client-lib cli gateways examples tests -name "$name.[ch]" 2>/dev/null); do

@@ -88,6 +88,8 @@ if ! "$lint/style.sh" "$tree" | grep '^skipped: '; then
 	expect style.sh raft/src/a.h 'extern int  f;'
 	expect style.sh cli/a.c $'int f(const int *p);\nint f(const int *p) {\n\treturn p ? 0 : *p;\n}'
 	expect style.sh cli/a.c $'int f(int n);\nint f(int n) {\n\treturn n == n;\n}'
+	expect style.sh cli/a.c 'extern int __reserved;'
+	expect style.sh cli/a.c '#define _RESERVED 1'
 	# An older file is exempt only under its listed path.
 	fresh
 	echo 'int  f(void);' >"$tree/api/frame.c"

@@ -26,7 +26,7 @@ select_files() {
 case $tool in
 shellcheck)
 	select_files 'sh|bash' 'sh|bash'
-	shellcheck --format gcc "${files[@]}"
+	printf '%s\0' "${files[@]}" | xargs -0 -n 8 -P "$(nproc)" shellcheck --format gcc
 	;;
 flake8)
 	select_files py python3

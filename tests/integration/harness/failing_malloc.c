@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 /* These functions belong to the C library, whose headers use reserved names for the parameters. */
-/* NOLINTBEGIN(bugprone-reserved-identifier,readability-inconsistent-declaration-parameter-name) */
+/* NOLINTBEGIN(*-reserved-identifier,readability-inconsistent-declaration-parameter-name) */
 extern void *__libc_malloc(size_t bytes);
 extern void *__libc_calloc(size_t n, size_t bytes);
 extern void *__libc_realloc(void *p, size_t bytes);
@@ -64,4 +64,4 @@ void *calloc(size_t n, size_t bytes) {
 void *realloc(void *p, size_t bytes) {
 	return !calloc_only && fails() ? NULL : __libc_realloc(p, bytes);
 }
-/* NOLINTEND(bugprone-reserved-identifier,readability-inconsistent-declaration-parameter-name) */
+/* NOLINTEND(*-reserved-identifier,readability-inconsistent-declaration-parameter-name) */

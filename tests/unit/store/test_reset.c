@@ -29,7 +29,7 @@ static bool has_crashed(void) {
 	return true;
 }
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker defines these names. */
+/* NOLINTBEGIN(*-reserved-identifier): the linker defines these names. */
 int __real_renameat(int from, const char *name, int into, const char *new_name);
 int __wrap_renameat(int from, const char *name, int into, const char *new_name);
 int __wrap_renameat(int from, const char *name, int into, const char *new_name) {
@@ -47,7 +47,7 @@ int __wrap_fsync(int fd);
 int __wrap_fsync(int fd) {
 	return has_crashed() ? -1 : __real_fsync(fd);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(*-reserved-identifier) */
 
 static struct scene scene;
 static struct node_uuid old_uuid;

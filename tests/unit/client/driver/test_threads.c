@@ -85,7 +85,7 @@ struct caller {
 
 static _Thread_local bool has_read;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the names that ld --wrap requires */
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the names that ld --wrap requires */
 ssize_t __real_recv(int fd, void *bytes, size_t n, int flags);
 ssize_t __wrap_recv(int fd, void *bytes, size_t n, int flags);
 
@@ -95,7 +95,7 @@ ssize_t __wrap_recv(int fd, void *bytes, size_t n, int flags) {
 	has_read = has_read || r > 0;
 	return r;
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+/* NOLINTEND(*-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 static void *run_call(void *arg) {
 	const struct lockd_with with = {
