@@ -10,16 +10,17 @@ import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from unittest import mock
 
 import lockd
 from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
-from lockd.core import claim, direct_call
+from lockd.core import claim, claim_with_options, direct_call
 from lockd.core.callbacks import receivers
 from lockd.core.claim_with_options import HoldClaim
 from lockd.core.session_state import Lease
 from lockd.library import HAS_GIL, atomic
-from processes import eventually
+from processes import PATIENCE, eventually
 
 
 class DirectCalls(Cluster):
@@ -34,34 +35,38 @@ class DirectCalls(Cluster):
         self.client._engine.post(lambda: time.sleep(0.2) or results.append(inspect()))
         return results
 
+    def extend_direct_waits(self) -> None:
+        """Makes every result arrive within the wait of its direct call, even on a busy machine."""
+        acquire, release = "_new_acquire_call", "_new_release_call"
+        for module, name in (claim, acquire), (claim, release), (claim_with_options, acquire):
+            call = getattr(module, name)()
+            self.assertGreater(call.timeout_ms, 0)
+            call.timeout_ms = int(PATIENCE * 1000)
+            self.enterContext(mock.patch.object(module, name, partial(type(call).from_buffer_copy, bytes(call))))
+
     def assert_forgotten(self, held) -> None:
         eventually(lambda: held._claim.number not in receivers and not self.session._lease.claims)
 
     @unittest.skipUnless(HAS_GIL, "direct calls need the GIL")
     def test_prompt_results_need_no_job(self) -> None:
+        self.extend_direct_waits()
         for acquire in self.acquires():
-            for _ in range(1000):  # a busy machine can delay some results
-                with acquire() as held:
-                    self.assertIsNone(held.recall)
-                self.assertIs(held.recall, lockd.Recall.TAKEN)
-                self.assert_forgotten(held)
-                calls = held._claim._acquire_call, held._claim._release_call
-                if all(call and call.state == direct_call.FINISHED for call in calls):
-                    break
-            else:
-                self.fail("no direct call has returned a result")
+            with acquire() as held:
+                self.assertIsNone(held.recall)
+            self.assertIs(held.recall, lockd.Recall.TAKEN)
+            self.assert_forgotten(held)
+            for call in held._claim._acquire_call, held._claim._release_call:
+                self.assertEqual(call.state, direct_call.FINISHED)
 
     @unittest.skipUnless(HAS_GIL, "direct calls need the GIL")
     def test_lock_with_an_idle_session_needs_no_job(self) -> None:
+        self.extend_direct_waits()
         engine = self.client._engine
-        with mock.patch.object(engine, "jobs", wraps=engine.jobs) as jobs:
-            def needs_no_job() -> bool:
-                jobs.reset_mock()
-                with self.client.lock(self.name, ttl=LONG_TTL):
-                    pass
-                return not jobs.put.called
-
-            eventually(needs_no_job)  # a busy machine can delay some results
+        with self.client.lock(self.name, ttl=LONG_TTL):
+            pass
+        with mock.patch.object(engine, "jobs", wraps=engine.jobs) as jobs, self.client.lock(self.name, ttl=LONG_TTL):
+            pass
+        jobs.put.assert_not_called()
 
     @unittest.skipUnless(HAS_GIL, "direct calls need the GIL")
     def test_lock_is_refused_if_closing_has_found_its_session_unused(self) -> None:

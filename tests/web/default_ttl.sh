@@ -21,7 +21,7 @@ expect_text "$folder/out" "minimum TTL of $minimum ms"
 web_stop
 
 if ldd "$bin/client-lib/liblockd.so" | grep -q 'lib[at]san'; then
-	echo "skipped Python: it cannot load a library built with this sanitizer"
+	echo "skipped: Python, which cannot load a library built with this sanitizer"
 	exit 0
 fi
 expect_exit 1 env LD_LIBRARY_PATH="$bin/client-lib" PYTHONPATH="$source/sdk/python" python3 -B -c '

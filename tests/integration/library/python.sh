@@ -11,8 +11,9 @@ eventually "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule se
 export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/sdk/python PYTHONDONTWRITEBYTECODE=1
 export LOCKCTL=$bin/cli/lockctl
 
-timeout -s ABRT 800 "$python" -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
+timeout -s ABRT 800 "$python" -X dev -m unittest discover -v -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
 grep -o 'skipped: .*' "$folder/out" || true
+sed -nE "s/.* skipped '(.*)'$/skipped: \1/p" "$folder/out" | sort -u # unittest's own skips
 
 awk -v out="$folder/shown" '/^```$/ {on = 0} on {print > (out n ".py")} /^```python$/ {on = 1; n++}' "$source/docs/PYTHON.md"
 [ -s "$folder/shown1.py" ] || fail "docs/PYTHON.md shows no programs"

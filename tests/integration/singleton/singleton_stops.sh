@@ -253,11 +253,15 @@ check_isolate() {
 	is active MainPID "$pid" || fail "isolating a target that wants the service has stopped it"
 }
 
-# The start timeout is no longer than the usual wait for the lock. A busy machine may need several attempts.
-prepare_hasty() { worker hasty && unit hasty.service.d/test.conf '[Service]' TimeoutStartSec=1s Restart=no; }
+# In the timing run, the start timeout is no longer than the usual wait for the lock.
+prepare_hasty() {
+	local timeout=$patience
+	[ -z "${LOCKD_TEST_TIMING:-}" ] || timeout=1
+	worker hasty && unit hasty.service.d/test.conf '[Service]' "TimeoutStartSec=${timeout}s" Restart=no
+}
 check_hasty() {
 	hold_all hasty hasty
-	eventually there systemctl start hasty || fail "the start fails on a standby host"
+	there systemctl start hasty || fail "the start fails on a standby host"
 	rival_leaves hasty
 }
 

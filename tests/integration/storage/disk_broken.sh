@@ -68,7 +68,7 @@ if [ -w "/sys/fs/ext4/${device##*/}/trigger_fs_error" ] && mount -o remount,erro
 	ends 1 'the file system has become read-only'
 	comes_back 1 'the file system has become read-only'
 else
-	echo "left out: this kernel lets nobody break a file system"
+	echo "skipped: the read-only file system, because this kernel cannot inject an ext4 error"
 fi
 
 # Blocks that the image has not had before find no room any more: what the log grows by is lost when it is synced.

@@ -56,13 +56,10 @@ node_start 5
 eventually via 5 cluster resume --yes || fail "the copy has no leader"
 freeze "${node_pid[1]}" "${node_pid[2]}"
 peers_are 4 5
-recovers() {
-	rm -r "$folder/node4"
-	cp -a "$folder/learner" "$folder/node4"
-	expect_exit 0 offline 4 recover "${peer_flags[@]}"
-	grep -q 'node 3 .*running, does not lead' "$folder/out" && grep -q 'node 5 .*ANOTHER CLUSTER' "$folder/out"
-}
-for _ in {1..10}; do recovers && break; done # On a busy machine, the running nodes may answer too late.
+rm -r "$folder/node4"
+cp -a "$folder/learner" "$folder/node4"
+# The running nodes get 20 s to answer. The command waits that long for the frozen ones.
+expect_exit 0 offline 4 recover "${peer_flags[@]}" --election-ms-max 10000
 expect_text "$folder/out" 'node 1 .*no answer: timed out'
 expect_text "$folder/out" 'node 3 .*running, does not lead'
 expect_text "$folder/out" 'node 5 .*ANOTHER CLUSTER'
