@@ -173,8 +173,11 @@ static void test_snapshot__refuses_what_does_not_fit(void **unused) {
 	header->machine_version = 99;
 	lagging->may_fail = true;
 	stage(cluster, bench.lagging, header);
-	assert_non_null(strstr(lagging->fatal, "machine version 99, but this node supports only versions up to 14: "
-					       "upgrade this node"));
+	char expected[128];
+	snprintf(expected, sizeof expected,
+		 "machine version 99, but this node supports only versions up to %d: upgrade this node",
+		 STATE_MACHINE_VERSION_MAX);
+	assert_non_null(strstr(lagging->fatal, expected));
 	record__header__free_unpacked(header, NULL);
 	cluster_deinit(cluster);
 }
