@@ -59,6 +59,16 @@ if [[ " ${packages[*]} " == *" npm "* ]]; then
 	done
 fi
 
+# jq 1.6 takes ten times as long to start as Debian 13's version, which is most of the CPU time of many shell tests.
+fast_jq=$(realpath -m "$(dirname "$0")/../build/jq")
+if [[ ${1:-all} =~ ^(all|variants|search)$ && ! -e $fast_jq/bin/jq && $(jq --version) == jq-1.6 ]] &&
+	command -v micromamba >/dev/null; then
+	timeout 300 micromamba create -q -y -p "$fast_jq" --override-channels -c conda-forge jq=1.7.1 >/dev/null || {
+		rm -rf "$fast_jq"
+		echo "$0: cannot install jq from conda-forge; the tests will use the system's slower jq" >&2
+	}
+fi
+
 # Debian's nodejs contains the type declarations of Node.js, which tests/sdk/node_types.sh needs. If Node.js comes from
 # elsewhere, the two packages conflict, so Debian's is only unpacked.
 unpacked=$(dirname "$0")/../build/debian-nodejs

@@ -8,6 +8,10 @@ if [ -z "${LOCKD_TEST_JQ:-}" ] && LOCKD_TEST_JQ=$(command -v jq); then
 	export LOCKD_TEST_JQ
 	PATH=$(realpath "$(dirname "${BASH_SOURCE[0]}")/bin"):$PATH
 fi
+# scripts/packages.sh may have installed a faster jq. Only this shell uses it, and only until it changes PATH, so the
+# examples and the commands of the manual still run with the system's jq.
+fast_jq=$(realpath -m "${BASH_SOURCE[0]%/*}/../../../build/jq/bin/jq")
+[ ! -x "$fast_jq" ] || hash -p "$fast_jq" jq
 
 fail() {
 	echo "FAILED: $*" >&2
