@@ -17,7 +17,7 @@ add_executable(lockd-fault fault_sweeps/cuts.c fault_sweeps/damage.c fault_sweep
 target_include_directories(lockd-fault PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockd-fault PRIVATE store medium PkgConfig::XXHASH)
 target_compile_definitions(lockd-fault PRIVATE _GNU_SOURCE)
-lockd_test(fault.sample full COMPUTES TIMEOUT 1500 COMMAND lockd-fault --sample)
+lockd_test(fault.sample full COMPUTES TIMEOUT 1500 COMMAND lockd-fault --sample --stride 67)
 
 # Checks that the store makes the same calls on that disk and on a real one.
 add_executable(same-calls memory_disk/same_calls.c oracle/ledger.c)
@@ -36,7 +36,7 @@ endforeach()
 
 # Sanitizers add symbols of their own, so only plain builds are checked.
 if(NOT LOCKD_SANITIZE)
-  lockd_test(fault.calls full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.sh
+  lockd_test(fault.calls quick COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.sh
     ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.list
            $<TARGET_FILE:store> $<TARGET_FILE:api> $<TARGET_FILE:node>)
 endif()

@@ -53,7 +53,9 @@ for path in "$source"/*; do
 	case $work/ in "$path"/*) continue ;; esac
 	[ "$path" = "$source/build" ] || cp -Rp "$path" "$work/tree"
 done
-cmake -S "$work/tree" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo >"$work/cmake.log"
+# The sample spends most of its time in the compiler.
+cmake -S "$work/tree" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo \
+	${sample:+-DCMAKE_C_FLAGS_RELWITHDEBINFO=-Og} >"$work/cmake.log"
 cmake --build "$work/build" --target lockd-sim --parallel "$jobs" >"$work/build.log"
 
 # judge NAME FOUND WHERE NOWHERE: one line of the table

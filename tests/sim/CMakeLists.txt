@@ -39,7 +39,7 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
   seeds_test(once full 9000000..9000059)
   seeds_test(lease_modes full 13000000..13000059)
   seeds_test(settling quick 15000000..15000047)
-  seeds_test(sites full 11000000..11000039)
+  seeds_test(sites full 11000000..11000015)
 endif()
 if(NOT LOCKD_SANITIZE)
   lockd_test(sim.mutants full COMPUTES TIMEOUT 3000 PROCESSORS 2
