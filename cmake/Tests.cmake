@@ -1,6 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 # The functions that declare tests. docs/internals/DEVELOPING.md, "Declaring a test", describes the tiers and options.
 
+# The approximate seconds of the slowest tests. CTest starts them first, also in a new build directory.
+set(LOCKD_TEST_COSTS
+  docs.setup=270
+  lint.style=250
+  lint.shellcheck=200
+  integration.python=200
+  sim.mutants=100
+  docs.operations=90
+  docs.recipes=90
+  integration.lockctl_stopping=75
+  web.failover=70
+  integration.cmake_consumer=60
+  integration.setup_install=60
+  unit.store-store_flips=25
+  web.api=20)
+
 # lockd_test(NAME quick|full|search [WAITS|COMPUTES] [TIMED] [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...]
 #            [LABELS label...] [ENVIRONMENT variable=value...] [WORKING_DIRECTORY directory]
 #            COMMAND program argument...)
@@ -25,9 +41,15 @@ function(lockd_test name tier)
   if(LOCKD_SANITIZE AND DEFINED arg_TIMEOUT)
     math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 3")
   endif()
+  set(arg_COST)
+  if(";${LOCKD_TEST_COSTS}" MATCHES ";${name}=([0-9]+)")
+    set(arg_COST ${CMAKE_MATCH_1})
+  elseif(arg_WAITS AND arg_PROCESSORS)
+    set(arg_COST 1000) # Otherwise, smaller tests would take each free slot, and these would all run at the end.
+  endif()
   add_test(NAME ${name} COMMAND ${arg_COMMAND} COMMAND_EXPAND_LISTS)
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
-  foreach(property LABELS TIMEOUT PROCESSORS ENVIRONMENT WORKING_DIRECTORY)
+  foreach(property COST LABELS TIMEOUT PROCESSORS ENVIRONMENT WORKING_DIRECTORY)
     if(DEFINED arg_${property})
       set_property(TEST ${name} PROPERTY ${property} ${arg_${property}})
     endif()

@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by the scripts that run tests. The outermost script lists the skipped tests when it exits.
+# Sourced by the scripts that run tests. The outermost script lists the slowest and the skipped tests when it exits.
+
+summarize_reports() {
+	scripts/slowest.py "$LOCKD_TEST_REPORTS"
+	scripts/skipped.py "$LOCKD_TEST_REPORTS"
+	rm -rf "$LOCKD_TEST_REPORTS"
+}
 
 if [ -z "${LOCKD_TEST_REPORTS:-}" ]; then
 	LOCKD_TEST_REPORTS=$(mktemp -d)
 	export LOCKD_TEST_REPORTS
-	trap 'scripts/skipped.py "$LOCKD_TEST_REPORTS"; rm -rf "$LOCKD_TEST_REPORTS"' EXIT
+	trap summarize_reports EXIT
 fi
 
 # run_silently COMMAND...: prints the output only after a failure, and then exits.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs missing packages, builds, runs tests and lists the skipped ones.
+# Installs missing packages, builds, runs tests and lists the slowest and the skipped ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,26 +14,43 @@ usage: scripts/test.sh                      the quick tier
 END
 }
 
-run_waiting_tests() { run_ctest dev -j $((2 * $(nproc))) -L waits "$@" </dev/null; }
+# run_linters: ends the script after a failure, which would otherwise be reported many minutes later.
+run_linters() {
+	printf '\n== linters\n'
+	run_ctest dev -j "$(nproc)" -L "$tiers" -R '^lint\.' </dev/null || {
+		echo "$0: a linter failed, so the other tests have not run" >&2
+		exit 1
+	}
+}
 
-# run_tests FIRST CTEST_ARGUMENT...: runs the command FIRST and then the tests without a label for their use of the CPU.
-# The tests with the label `computes` run beside both, at a lower priority.
-# The lowest priority would starve them on a busy machine. The pipe holds their output back until the others finish.
-run_tests() {
-	local first=$1
-	shift
-	# Each run of ctest needs its own directory for its records.
-	mkdir -p build/dev/computing
-	echo 'subdirs(..)' >build/dev/computing/CTestTestfile.cmake
-	{
+# run_kind waiting|computing|other: runs the tests that use the CPU in this way.
+run_kind() (
+	case $1 in
+	waiting) selection=(-j $((2 * $(nproc))) -L waits) ;;
+	other) selection=(-j "$(nproc)" -LE 'computes|waits') ;;
+	computing)
+		selection=(-j "$(nproc)" -L computes)
+		# The lowest priority would starve these tests on a busy machine.
 		renice -n 5 -p $BASHPID >/dev/null
-		output=$(run_ctest dev/computing -j "$(nproc)" -L computes "$@" 2>&1) && status=0 || status=$?
+		;;
+	esac
+	# Each run of ctest needs its own directory for its records.
+	mkdir -p "build/dev/$1"
+	echo 'subdirs(..)' >"build/dev/$1/CTestTestfile.cmake"
+	run_ctest "dev/$1" "${selection[@]}" -L "$tiers" -E '^lint\.' </dev/null
+)
+
+# run_tests BACKGROUND_KIND KIND...: runs the kinds of tests in turn, and the background kind beside them. The pipe
+# holds its output back until the others finish.
+run_tests() {
+	printf '\n== tests\n'
+	{
+		output=$(run_kind "$1" 2>&1) && status=0 || status=$?
 		echo "$output"
 		exit "$status"
 	} | {
 		status=0
-		"$first" "$@" || status=$?
-		run_ctest dev -j "$(nproc)" -LE 'computes|waits' "$@" </dev/null || status=$?
+		for kind in "${@:2}"; do run_kind "$kind" || status=$?; done
 		cat
 		exit "$status"
 	}
@@ -42,11 +59,12 @@ run_tests() {
 failed=0
 case $* in
 '')
+	tiers=quick
 	scripts/packages.sh quick
 	. scripts/ctest.bash
 	build dev quick-tests
-	printf '\n== tests\n'
-	run_tests run_waiting_tests -L quick || failed=1
+	run_linters
+	run_tests computing waiting other || failed=1
 	;;
 --all | '--all --skip-quick')
 	tiers='quick|full'
@@ -54,10 +72,9 @@ case $* in
 	scripts/packages.sh
 	. scripts/ctest.bash
 	build dev all tests
-	printf '\n== tests\n'
-	# The waiting tests of this tier start compilers and JVMs, and leave no CPU time to spare.
-	run_waiting_tests -L "$tiers" || failed=1
-	run_tests true -L "$tiers" || failed=1
+	run_linters
+	# The waiting tests of the full tier take about as long as all others together.
+	run_tests waiting computing other || failed=1
 	scripts/sanitize.sh sample || failed=1
 	;;
 -h | --help) usage ;;

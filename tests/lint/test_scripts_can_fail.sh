@@ -75,10 +75,10 @@ fuzzers     passed
 
 END
 
-# A failure in any of the three runs of ctest fails the quick tier, and a test of the full tier does not run in it.
+# A failure in any of the four runs of ctest fails the quick tier, and a test of the full tier does not run in it.
 stub scripts/sanitize.sh true
-for failing in none computes waits other full; do
-	for label in computes waits other full; do
+for failing in none lint.a computes waits other full; do
+	for label in lint.a computes waits other full; do
 		echo "add_test($label test $label != $failing)"
 		echo "set_tests_properties($label PROPERTIES LABELS \"$label$([ $label = full ] || echo ';quick')\")"
 	done >build/dev/CTestTestfile.cmake
@@ -94,3 +94,24 @@ calls_of() { : >calls && { scripts/test.sh "$@" >/dev/null 2>&1 || echo failed >
 diff <(calls_of -R other) - <<<'packages quick,build quick-tests'
 diff <(calls_of -R 'other|full') - <<<'packages quick,packages all,build all tests,failed'
 diff <(calls_of -R misspelt) - <<<'packages quick,failed'
+
+# declare_test NAME LABELS [STATUS]: adds a test that records its run.
+declare_test() {
+	echo "add_test($1 sh -c \"touch $work/ran/$1; exit ${3:-0}\")"
+	echo "set_tests_properties($1 PROPERTIES LABELS \"$2\")"
+} >>build/dev/CTestTestfile.cmake
+
+# The full tier omits the other tiers, and ends with its slowest tests.
+mkdir ran
+rm build/dev/CTestTestfile.cmake
+for name in lint.a computes waits other{1..20}; do declare_test "$name" "full;$name"; done
+for tier in quick search; do declare_test $tier $tier 1; done
+scripts/test.sh --all --skip-quick >out
+[ "$(grep -cE '^ +[0-9]+ s  \S+ \(dev\)$' out)" = 20 ]
+diff <(calls_of -R search) - <<<'packages quick,packages variants,build all tests,failed'
+
+# No other test runs after a linter has failed.
+rm ran/*
+declare_test lint.b full 1
+must_fail scripts/test.sh --all --skip-quick
+diff <(echo ran/*) - <<<'ran/lint.a ran/lint.b'
