@@ -48,8 +48,8 @@ func (a *attempt) sendSingle(leaveWindow func()) {
 		err = decode(body, &result)
 		_ = body.Close()
 	}
-	if err != nil && a.batcher != nil && isThrottled(err) {
-		a.batcher.noteThrottling()
+	if a.batcher != nil {
+		a.batcher.noteSingle(err)
 	}
 	leaveWindow()
 	a.end(result, err)

@@ -22,7 +22,7 @@ type batch struct {
 	body     []byte
 	number   int64 // in the order of sending
 
-	opened       chan struct{} // closed when the batch has been acknowledged or has failed
+	opened       chan struct{} // closed when the batch has been acknowledged
 	answered     chan struct{} // closed at its first answer
 	acknowledged atomic.Bool
 	progress     atomic.Int64 // when the batch was sent, or the latest line of its response arrived
@@ -50,9 +50,9 @@ func (b *batch) send() {
 	answers, err := b.batcher.open(ctx, pathBatch, b.body, len(b.attempts))
 	b.batcher.noteOutcome(b, err)
 	b.acknowledged.Store(err == nil)
-	close(b.opened)
 	switch {
 	case err == nil:
+		close(b.opened)
 		err = b.receive(answers)
 		answers.close()
 	case errors.Is(err, errRefused):
@@ -157,7 +157,9 @@ func (b *batcher) open(ctx context.Context, path string, body []byte, lines int)
 		return answerStream{}, err
 	}
 	if reply.StatusCode != http.StatusOK {
-		if err = (request{}).readFailure(reply); isMisconfiguration(err) {
+		if err = (request{}).readFailure(reply); reply.StatusCode == http.StatusNotFound && lines > 0 {
+			err = (request{}).failure(http.StatusNotFound, nil) // the route existed at the probe, and may return
+		} else if isMisconfiguration(err) {
 			err = errRefused
 		}
 		return answerStream{}, err

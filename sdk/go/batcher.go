@@ -24,10 +24,11 @@ const (
 	minProbeInterval    = 250 * time.Millisecond // doubles with each probe, until a batch is acknowledged
 	maxProbeInterval    = 10 * time.Second
 	throttlePause       = 250 * time.Millisecond // after the status 429, no batch is sent for this time
-	throttleTime        = 2 * time.Second        // and attempts are batched at any load for this time
+	throttleTime        = 2 * time.Second        // after that or a failed batch, attempts are batched at any load
 
 	// Behind a load balancer, a few failed batches say nothing about the next one.
-	failuresBeforeProbe = 8
+	failuresBeforeTrial = 8
+	trialInterval       = 250 * time.Millisecond
 )
 
 // A batcher collects the concurrent attempts for one target. The attempts that arrive until one batch is acknowledged
@@ -39,7 +40,7 @@ type batcher struct {
 	load           atomic.Int32 // of the attempts in flight that could be batched, whether they are or not
 	acknowledged   atomic.Int64 // when the latest acknowledgement arrived
 	commitsQuickly atomic.Bool  // the latest first answer came within commitWait
-	busyUntil      atomic.Int64 // the callers of an answered batch are expected to send more until then
+	busyUntil      atomic.Int64 // the callers of a recent batch are expected to send more until then
 	throttledUntil atomic.Int64 // throttleTime after the latest status 429
 
 	mutex            sync.Mutex
@@ -48,6 +49,8 @@ type batcher struct {
 	probeInterval    time.Duration
 	lastSent         int64 // the number of a batch
 	lastAcknowledged int64 // likewise; earlier batches may be at a hung gateway, and no longer count
+	failing          bool  // batches keep failing, so some attempts are sent singly as a trial
+	nextTrial        time.Duration
 	queue            []*attempt
 	sending          bool // sendQueue is running
 }
@@ -89,6 +92,10 @@ func (b *batcher) isUsable() bool {
 		b.nextProbe, b.probeInterval = now()+b.probeInterval, shorter(2*b.probeInterval, maxProbeInterval)
 		go b.probe()
 	}
+	if b.failing && now() >= b.nextTrial {
+		b.nextTrial = now() + trialInterval
+		return false
+	}
 	return b.streams
 }
 
@@ -108,6 +115,7 @@ func (b *batcher) probe() {
 		b.nextProbe, b.probeInterval = now()+minProbeInterval, minProbeInterval
 	default:
 		b.streams = true
+		b.target.gateway.hasAnswered.Store(true)
 	}
 }
 
@@ -117,14 +125,29 @@ func (b *batcher) noteOutcome(sent *batch, err error) {
 	defer b.mutex.Unlock()
 	switch {
 	case err == nil:
-		if b.probeInterval = minProbeInterval; sent.number > b.lastAcknowledged {
+		b.probeInterval, b.failing = minProbeInterval, false
+		if sent.number > b.lastAcknowledged {
 			b.lastAcknowledged = sent.number
 		}
 	case isThrottled(err):
 		b.noteThrottling()
 	case errors.Is(err, context.Canceled):
-	case errors.Is(err, errRefused) || sent.number-b.lastAcknowledged >= failuresBeforeProbe:
+	case errors.Is(err, errRefused):
 		b.streams = false
+	case sent.number > b.lastAcknowledged:
+		b.busyUntil.Store(int64(now() + throttleTime))
+		b.failing = b.failing || sent.number-b.lastAcknowledged >= failuresBeforeTrial
+	}
+}
+
+// noteSingle stops the batches if only they fail. In an outage, single requests would fail too, and cost much more.
+func (b *batcher) noteSingle(err error) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if b.failing && (err == nil || statusOf(err) != "") {
+		b.streams, b.failing = false, false
+	} else if err != nil && isThrottled(err) {
+		b.noteThrottling()
 	}
 }
 

@@ -9,7 +9,7 @@ const {RENEW, RESPONSE_LENGTH_MAX, failureOf, interpret, malformed, noResponse, 
 /** @typedef {import('./batcher').Line} Line */
 
 /**
- * How a batch has ended. `refused` is a status below 500 other than 408 and 429, after which no line has run.
+ * How a batch has ended. `refused` is a status below 500 that a repetition would not change; no line has run.
  * @typedef {'refused' | 'throttled' | 'malformed' | 'timeout' | 'failed' | 'cancelled' | 'complete'} Outcome
  */
 
@@ -58,8 +58,10 @@ class Batch {
       }, address, scope);
       const {statusCode = 0} = response;
       if (statusCode !== 200) {
-        const error = failureOf({}, statusCode, await readJson(response).catch(() => null));
-        this.end(isClientError(error) ? 'refused' : isThrottled(error) ? 'throttled' : 'failed', error);
+        const body = await readJson(response).catch(() => null);
+        const lacksRoute = statusCode === 404 && lines.length > 0; // the route existed at the probe, and may return
+        const error = failureOf({}, statusCode, lacksRoute ? null : body);
+        this.end(isClientError(error) && !lacksRoute ? 'refused' : isThrottled(error) ? 'throttled' : 'failed', error);
         return;
       }
       response.on('data', chunk => this.receive(chunk)).on('error', error => this.end('failed', error));

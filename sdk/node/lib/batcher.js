@@ -3,7 +3,9 @@
 'use strict';
 const {Batch} = require('./batch');
 const {at, now} = require('./clock');
+const {statusOf} = require('./error');
 const {wasJustBlocked} = require('./event_loop');
+const {isThrottled} = require('./failures');
 const {ATTEMPT_TIMEOUT_MS, RENEW, SHORT_POLL_MS, bodyOf} = require('./gateway');
 
 /** @typedef {import('./cancellation').Scope} Scope */
@@ -24,8 +26,9 @@ const PROBE_TIMEOUT_MS = 5000; // the gateway ends a probe's response after 10 s
 const MIN_PROBE_INTERVAL_MS = 250; // doubles with each probe, until a batch is acknowledged
 const MAX_PROBE_INTERVAL_MS = 10000;
 const THROTTLE_PAUSE_MS = 250; // after the status 429, no batch is sent for this time
-const THROTTLE_MS = 2000; // and attempts are batched at any load for this time
-const FAILURES_BEFORE_PROBE = 8; // behind a load balancer, a few failed batches say nothing about the next one
+const THROTTLE_MS = 2000; // after that or a failed batch, attempts are batched at any load
+const TRIAL_INTERVAL_MS = 250;
+const FAILURES_BEFORE_TRIAL = 8; // behind a load balancer, a few failed batches say nothing about the next one
 
 /**
  * The load is low for an acquire that may wait. The waiters of a contended lock would otherwise cause batches of one
@@ -113,8 +116,10 @@ class Batcher {
     this.lastAcknowledged = 0; // likewise; earlier batches may be at a hung gateway, and no longer count
     this.acknowledged = -Infinity; // when the latest acknowledgement arrived
     this.commitsQuickly = false; // the latest first answer came within COMMIT_WAIT_MS
-    this.busyUntil = -Infinity; // the callers of an answered batch are expected to send more until then
+    this.busyUntil = -Infinity; // the callers of a recent batch are expected to send more until then
     this.throttled = -Infinity; // when the latest status 429 arrived
+    this.isFailing = false; // batches keep failing, so some attempts are sent singly as a trial
+    this.nextTrial = -Infinity;
   }
 
   get unacknowledged() {
@@ -134,6 +139,15 @@ class Batcher {
   }
 
   /**
+   * Stops the batches if only they fail. In an outage, single requests would fail too, and cost much more.
+   * @param {unknown} [error] of a single request
+   */
+  noteSingle(error) {
+    if (this.isFailing && (!error || statusOf(error))) this.streams = this.isFailing = false;
+    else if (isThrottled(error)) this.throttled = now();
+  }
+
+  /**
    * Returns undefined if the attempt must be sent as a single request.
    * @param {Request} request
    * @param {Scope} scope
@@ -143,6 +157,10 @@ class Batcher {
       return undefined;
     if (!this.streams) {
       if (now() >= this.nextProbe) this.startProbe();
+      return undefined;
+    }
+    if (this.isFailing && now() >= this.nextTrial) {
+      this.nextTrial = now() + TRIAL_INTERVAL_MS;
       return undefined;
     }
     const text = `{"action":"${request.path.slice('lease/'.length)}","body":${bodyOf(request)}}\n`;
@@ -166,7 +184,7 @@ class Batcher {
     /** @type {Batch} */
     const probe = new Batch(this.target, [], this.background, {
       onAcknowledged: () => {
-        this.streams = true;
+        this.streams = this.target.gateway.hasAnswered = true;
         probe.end('complete');
       },
       onEnd: outcome => {
@@ -215,6 +233,7 @@ class Batcher {
       onAcknowledged: () => {
         this.acknowledged = acknowledged = batch.progress;
         this.lastAcknowledged = Math.max(this.lastAcknowledged, number);
+        this.isFailing = false;
         this.probeIntervalMs = MIN_PROBE_INTERVAL_MS;
         cancelTimer();
         if (this.commitsQuickly && lines.some(line => !line.request.waitMs))
@@ -230,10 +249,16 @@ class Batcher {
       },
       onEnd: outcome => {
         if (batch.acknowledged) return;
-        const failsOften = outcome !== 'cancelled' && number - this.lastAcknowledged >= FAILURES_BEFORE_PROBE;
-        if (outcome === 'throttled') this.throttled = now();
-        else if (outcome === 'refused' || failsOften) this.streams = false;
-        allowNext();
+        if (outcome === 'cancelled') {
+          allowNext();
+        } else if (outcome === 'throttled') {
+          this.throttled = now();
+        } else if (outcome === 'refused') {
+          this.streams = false;
+        } else if (number > this.lastAcknowledged) {
+          this.busyUntil = now() + THROTTLE_MS;
+          this.isFailing ||= number - this.lastAcknowledged >= FAILURES_BEFORE_TRIAL;
+        }
       },
     });
     this.latest = batch;

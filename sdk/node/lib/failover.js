@@ -124,8 +124,9 @@ class Call {
     batcher?.beginAttempt(this.request);
     try {
       this.succeed(attempt, await gateway.send(this.request, address, this.scopeOfAttempts));
+      batcher?.noteSingle();
     } catch (error) {
-      if (batcher && isThrottled(error)) batcher.throttled = now();
+      batcher?.noteSingle(error);
       this.fail(attempt, error);
     }
     batcher?.endAttempt(this.request);

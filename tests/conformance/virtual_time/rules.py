@@ -162,6 +162,15 @@ def throttling_proxy(simulate):
 
 
 @rule
+def proxy_outage(simulate):
+    """Every request fails at once for 4 s. The client sends fewer requests than before."""
+    for status in 404, 503, "reset", "certificate":
+        run = simulate(spread(100, 16_000), during(6000, 10_000, lambda x: x.reject(status)))
+        assert_results(run, ok=100)
+        assert (count := len(run.times(None, 6000, 10_000))) <= 50 < len(run.times(None, 2000, 6000)), (status, count)
+
+
+@rule
 def restarting_ingress(simulate):
     """An acquire and a release begin while the proxy has no route. Its other refusals still end a call."""
     for status in 404, "certificate":
@@ -177,8 +186,9 @@ def loss_before_release(simulate):
     """The lease is gone. Only a copy that may have reached the cluster can explain that."""
     for status, result in (404, "lost"), (429, "lost"), (502, "ok"):
         def respond(request):
-            return request.reject(status) if request.time < 1010 else request.serve(
-                lambda _: (2, *failure(409, "NOT_HOLDER")))
+            if any(attempt.number == 0 for attempt in request.attempts):
+                return request.reject(status)
+            return request.serve(lambda _: (2, *failure(409, "NOT_HOLDER")))
 
         assert_results(simulate(together(100, 1000), during(1000, 9000, respond)), **{result: 100})
 

@@ -42,6 +42,7 @@ final class Attempt {
         slot = admitted;
         if (request.canBeBatched()) {
             target.batcher.load += Batcher.loadOf(request);
+            target.batcher.noteSingleSent();
         }
         slot.expireWithBackoff();
         single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(target, request)
@@ -49,8 +50,8 @@ final class Attempt {
         Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> single.cancel(true));
         single.whenCompleteAsync((reply, cancelled) -> {
             timeout.cancel(false);
-            if (reply != null && reply.fault() == Reply.Fault.THROTTLED && request.canBeBatched()) {
-                target.batcher.throttledMs = Time.now();
+            if (reply != null && request.canBeBatched()) {
+                target.batcher.noteSingle(reply);
             }
             conclude(reply);
             slot.leave();

@@ -67,10 +67,10 @@ final class Batch implements BatchStream.Listener {
     @Override
     public void onEnd(int code, Supplier<Reply> failure) {
         timer.cancel(false);
-        boolean refused = code != 0 && code != Reply.OK && Reply.isClientError(code);
+        // A missing route existed at the probe, and may return.
+        boolean refused = code != 0 && code != Reply.OK && code != Reply.NOT_FOUND && Reply.isClientError(code);
         if (!acknowledged) {
             target.batcher.noteFailure(this, code, refused);
-            target.batcher.proceedAfter(this);
         }
         for (Attempt attempt : attempts) {
             if (refused) {

@@ -91,8 +91,7 @@ final class BatchStream implements BodySubscriber<String> {
                     response -> response.statusCode() == Reply.OK ? this : BodySubscribers.replacing("")).statusCode();
             if (code != Reply.OK) {
                 Threads.LOOP.execute(() -> end(code, () -> Reply.failure("UNREACHABLE",
-                        target + ": a batch has failed with HTTP status " + code, null,
-                        code == Reply.TOO_MANY_REQUESTS ? Reply.Fault.THROTTLED : Reply.Fault.NONE)));
+                        target + ": a batch has failed with HTTP status " + code, null, Reply.Fault.of(code))));
             }
         } catch (IOException | InterruptedException | RuntimeException error) {
             onError(error);

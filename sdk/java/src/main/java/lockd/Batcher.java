@@ -26,15 +26,15 @@ final class Batcher {
     private static final long COMMIT_WAIT_MS = 5;
     /** After the status 429, no batch is sent for this time. */
     private static final long THROTTLE_PAUSE_MS = 250;
-    /** After the status 429, attempts are batched at any load for this time. */
+    /** After the status 429 or a failed batch, attempts are batched at any load for this time. */
     private static final long THROTTLE_MS = 2000;
     /** Behind a load balancer, a few failed batches say nothing about the next one. */
-    private static final int FAILURES_BEFORE_PROBE = 8;
+    private static final int FAILURES_BEFORE_TRIAL = 8;
+    private static final long TRIAL_INTERVAL_MS = 250;
 
     final Probe probe;
     int load; // of the attempts in flight that could be batched, whether they are or not
     long acknowledgedMs; // when the latest acknowledgement arrived
-    long throttledMs = -THROTTLE_MS; // when the latest status 429 arrived
 
     private final Target target;
     private final Queue<Attempt> queue = new ArrayDeque<>();
@@ -44,7 +44,10 @@ final class Batcher {
     private Batch awaited; // for which the queue waits, or null
     private Future<?> timer; // of that wait
     private boolean commitsQuickly; // the latest first answer came within COMMIT_WAIT_MS
-    private long busyUntilMs; // the callers of an answered batch are expected to send more until then
+    private long busyUntilMs; // the callers of a recent batch are expected to send more until then
+    private long throttledMs = -THROTTLE_MS; // when the latest status 429 arrived
+    private boolean failing; // batches keep failing, so some attempts are sent singly as a trial
+    private long nextTrialMs;
 
     Batcher(Target target) {
         this.target = target;
@@ -68,6 +71,9 @@ final class Batcher {
             probe.startIfDue();
             return false;
         }
+        if (failing && Time.now() >= nextTrialMs) {
+            return false;
+        }
         byte[] line = attempt.request.toLine();
         if (line.length > LINE_BYTES_MAX) {
             return false;
@@ -80,6 +86,20 @@ final class Batcher {
         return true;
     }
 
+    void noteSingleSent() {
+        nextTrialMs = Time.now() + TRIAL_INTERVAL_MS;
+    }
+
+    /** Stops the batches if only they fail. In an outage, single requests would fail too, and cost much more. */
+    void noteSingle(Reply reply) {
+        if (failing && reply.code() != 0) {
+            failing = false;
+            probe.invalidate();
+        } else if (reply.fault() == Reply.Fault.THROTTLED) {
+            throttledMs = Time.now();
+        }
+    }
+
     boolean hasBacklog() {
         return load > BACKLOG_LOAD;
     }
@@ -87,6 +107,7 @@ final class Batcher {
     void noteAcknowledgement(Batch batch) {
         acknowledgedMs = batch.acknowledgedMs;
         lastAcknowledged = Math.max(lastAcknowledged, batch.number);
+        failing = false;
         probe.resetInterval();
     }
 
@@ -94,12 +115,15 @@ final class Batcher {
     void noteFailure(Batch batch, int code, boolean refused) {
         if (code == Reply.TOO_MANY_REQUESTS) {
             throttledMs = Time.now();
-        } else if (refused || batch.number - lastAcknowledged >= FAILURES_BEFORE_PROBE) {
+        } else if (refused) {
             probe.invalidate();
+        } else if (batch.number > lastAcknowledged) {
+            busyUntilMs = Time.now() + THROTTLE_MS;
+            failing |= batch.number - lastAcknowledged >= FAILURES_BEFORE_TRIAL;
         }
     }
 
-    /** Each batch calls this once, when it has been acknowledged or has failed. */
+    /** Ends the wait for a batch that was acknowledged or cancelled. After a failure, the wait paces the retries. */
     void proceedAfter(Batch batch) {
         if (batch == awaited) {
             timer.cancel(false);

@@ -61,6 +61,9 @@ final class Probe {
         @Override
         public void onLine(Map<?, ?> line) {
             succeeded |= Json.number(line, "accepted") == 0;
+            if (succeeded) {
+                target.gateway().hasAnswered = true;
+            }
             end();
         }
 
