@@ -168,7 +168,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		if !r.isGrant() {
 			if r.Warning != "" && warning == nil {
 				warning = errors.New(r.Warning)
-				w.client.report(fmt.Errorf("lockd: %w", warning))
+				w.client.reportWait(fmt.Errorf("lockd: %w", warning))
 			}
 			if o.Wait > 0 && now() >= w.end {
 				return r, because(ErrTimeout, warning)

@@ -47,7 +47,7 @@ type Client struct {
 	gateways                     gateways
 	bearerToken                  string
 	onError                      func(error)
-	nextLog                      atomic.Int64
+	nextLog, nextWaitLog         atomic.Int64
 	hasWarnedOfNesting           atomic.Bool
 	transport                    http.RoundTripper
 	acquires, renewals, releases *window
@@ -175,10 +175,15 @@ func interruption(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func (c *Client) report(err error) {
+func (c *Client) report(err error) { c.reportLimited(err, &c.nextLog) }
+
+// reportWait has its own limit, because a waiter says only once why its wait may be long.
+func (c *Client) reportWait(err error) { c.reportLimited(err, &c.nextWaitLog) }
+
+func (c *Client) reportLimited(err error, nextLog *atomic.Int64) {
 	if c.onError != nil {
 		c.onError(err)
-	} else if next := c.nextLog.Load(); int64(now()) >= next && c.nextLog.CompareAndSwap(next, int64(now()+logInterval)) {
+	} else if next := nextLog.Load(); int64(now()) >= next && nextLog.CompareAndSwap(next, int64(now()+logInterval)) {
 		go log.Print(err) // a stalled log must not delay a renewal
 	}
 }

@@ -9,6 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from calls import Call, Calls
 from driver import OVER_HTTP
 from processes import eventually, killed
+from proxy import Proxy
 from scenario import LONG_TTL_MS, Run, scenario
 
 PERIOD_MS, LOCK_DELAY_MS, SHORT_MAX_HOLD_MS, SHORT_WAIT_MS = 3_600_000, 600_000, 5000, 3000
@@ -262,7 +263,9 @@ def semaphore_sizes(run: Run) -> None:
 
     waiters = [call for call in make_calls(run, run.name, [("semaphore",)]) if call.language != "c"]
     block(run, waiters, permits=1, of=3)
-    running = run.enter_context(Calls(run))
+    # The failure of the first URL is logged just before the warning, and must not suppress it.
+    failing = run.enter_context(Proxy(run.cluster.gateways[0].port, {"acquire": lambda x: x.drop()}))
+    running = run.enter_context(Calls(run, urls=[failing.url, run.cluster.urls[0]]))
     running.start(waiters)
     for call in waiters:
         eventually(lambda: "has size 3, not 5" in running.errors[call].read_text(), f"{call.language} does not warn")

@@ -57,7 +57,7 @@ class Cluster {
     this.admission = new Admission();
     this.renewalTimer = new RenewalTimer();
     this.onError = options.onError;
-    this.nextLog = -Infinity;
+    this.nextLog = {failure: -Infinity, wait: -Infinity};
     this.closing = new Scope(); // aborted when close() begins
     this.background = new Scope(); // aborted when close() ends
     /** @type {Set<Promise<unknown>>} operations that close() waits for */
@@ -101,10 +101,12 @@ class Cluster {
    */
   report(error, alwaysLog = false) {
     const {onError} = this;
+    // A waiter says only once why its wait may be long, so that warning has its own limit.
+    const kind = error.code === 'HELD' ? 'wait' : 'failure';
     if (onError) {
       queueMicrotask(() => onError(error)); // an exception of the callback must not interrupt a renewal
-    } else if (alwaysLog || now() >= this.nextLog) {
-      this.nextLog = now() + LOG_INTERVAL_MS;
+    } else if (alwaysLog || now() >= this.nextLog[kind]) {
+      this.nextLog[kind] = now() + LOG_INTERVAL_MS;
       console.error(`lockd: ${error.message}`);
     }
   }

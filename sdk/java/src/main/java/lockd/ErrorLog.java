@@ -14,13 +14,16 @@ final class ErrorLog {
 
     private final Consumer<? super LockdException> hook; // or null
     private final Executor thread = Threads.pool(1, 1, new LinkedBlockingQueue<>(BACKLOG_MAX), "lockd-errors");
-    private final AtomicLong nextLogMs = new AtomicLong();
+    private final AtomicLong nextFailureMs = new AtomicLong();
+    private final AtomicLong nextWaitMs = new AtomicLong();
 
     ErrorLog(Consumer<? super LockdException> hook) {
         this.hook = hook;
     }
 
     void report(LockdException error) {
+        // A waiter says only once why its wait may be long, so that warning has its own limit.
+        AtomicLong nextLogMs = error.status().equals("HELD") ? nextWaitMs : nextFailureMs;
         long dueMs = nextLogMs.get();
         if (hook != null || Time.now() >= dueMs && nextLogMs.compareAndSet(dueMs, Time.now() + INTERVAL_MS)) {
             warn(error);
