@@ -180,6 +180,9 @@ func (f *failures) add(t target, err error) {
 	f.count++
 	described := f.request.describe(t, err)
 	f.client.report(described)
+	if f.request.onFailure != nil {
+		f.request.onFailure(described)
+	}
 	// Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
 	if t.address == "" && isMisconfiguration(err) && !(isUnrouted(err) && t.gateway.hasAnswered.Load()) {
 		f.misconfigured[t.gateway] = true

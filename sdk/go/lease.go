@@ -18,8 +18,6 @@ const (
 	restOfPeriod = time.Duration(-1) // the cooldown that Options.OncePer asks for, if any
 )
 
-var errNotRenewed = because(ErrLost, errors.New("the lease could not be renewed in time"))
-
 // A Lease is a held lock. It is renewed in the background until it is released, also after its context is cancelled.
 // With Options.MoreNames it stands for all the locks: it is recalled or lost when any of them is.
 type Lease struct {
@@ -47,6 +45,7 @@ type Lease struct {
 	end     time.Duration // of the lease, on the clock of now()
 	version uint64        // the highest ttl_version seen
 	err     error         // why the lock must not be used; set once, when `held` ends
+	seen    evidence
 }
 
 func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease {
@@ -61,10 +60,12 @@ func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease
 	l.extend(grant)
 	// Most leases are released before they need these goroutines.
 	due := l.nextRenewal()
-	l.starter = time.AfterFunc(shorter(due-now(), time.Second), func() {
+	at := now()
+	l.seen.wakeUp = shorter(due, at+time.Second)
+	l.starter = time.AfterFunc(l.seen.wakeUp-at, func() {
 		go l.keepRenewing(due)
 		for l.Valid() {
-			sleepUntil(l.held, l.validUntil())
+			sleepUntil(l.held, l.planWakeUp())
 		}
 	})
 	return l
@@ -117,10 +118,27 @@ func (l *Lease) check() error {
 	}
 	l.begun().mutex.Lock()
 	defer l.mutex.Unlock()
-	if now() >= l.end-l.margin {
-		l.endLocked(errNotRenewed)
+	at := now()
+	l.seen.noteRunning(at)
+	if l.err == nil && at >= l.end-l.margin {
+		l.endLocked(l.seen.explainExpiry(l.ttl, l.renewal.Err() != nil))
 	}
 	return l.err
+}
+
+// planWakeUp returns the time of the next check for expiry. A late check reveals a pause of the process.
+func (l *Lease) planWakeUp() time.Duration {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.seen.wakeUp = shorter(l.end-l.margin, l.seen.wakeUp.Truncate(time.Second)+time.Second)
+	return l.seen.wakeUp
+}
+
+func (l *Lease) observe(change func(seen *evidence)) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.seen.noteRunning(now())
+	change(&l.seen)
 }
 
 func (l *Lease) validUntil() time.Duration {
@@ -190,16 +208,21 @@ func (l *Lease) keepRenewing(due time.Duration) {
 // renew sends a renewal or a change, and applies its result.
 func (l *Lease) renew(ctx context.Context, r request) error {
 	r.path = pathRenew
+	r.onFailure = func(err error) { l.observe(func(seen *evidence) { seen.noteFailure(err) }) }
+	var pausedBefore time.Duration // a pause before the response still counts afterwards
+	l.observe(func(seen *evidence) { pausedBefore = seen.paused })
 	result, err := l.client.call(ctx, r)
 	switch {
 	case err == nil:
 		l.extend(result)
+		l.observe(func(seen *evidence) { seen.paused, seen.failure = longer(seen.paused-pausedBefore, 0), nil })
 	case errors.Is(err, ErrUnavailable):
 	case statusOf(err) == "RECALLED":
 		err = ErrRevoked
 		l.endWith(err)
 	case statusOf(err) == "NOT_HOLDER":
-		err = because(ErrLost, err)
+		l.Valid() // a lease that has run out has not ended early
+		err = endedEarly(err)
 		l.endWith(err)
 	}
 	return err
@@ -327,7 +350,7 @@ func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {
 	case r.repeated:
 		return nil // an earlier copy may have released the lock
 	}
-	return because(ErrLost, err)
+	return endedEarly(err)
 }
 
 // A cooldownUntil is encoded as the time that remains at each attempt, so an outage does not extend the period. After

@@ -23,7 +23,8 @@ type Options struct {
 	Wait time.Duration
 	// Value is published with the lock, for example the address of a leader.
 	Value string
-	// Label is shown with the holder.
+	// Label is shown with the holder. The default names the program, process and host, which lets `lockctl why` find
+	// deadlocks.
 	Label string
 	// Margin is the time that the holder has to stop: the lock counts as lost when less than this remains of the
 	// lease. The default is a tenth of the TTL, and the maximum is half of it.
@@ -100,7 +101,7 @@ func (o Options) margin(ttl time.Duration) time.Duration {
 }
 
 func (o Options) fields(name, id string) fields {
-	body := fields{"name": name, "request_id": id}
+	body := fields{"name": name, "request_id": id, "label": defaultLabel}
 	for key, duration := range map[string]time.Duration{"ttl_ms": o.TTL, "delay_ms": o.LockDelay, "hold_ms": o.MaxHold} {
 		if duration != 0 {
 			body[key] = milliseconds(duration)

@@ -39,6 +39,7 @@ type request struct {
 	validUntil time.Duration // of the lease that a renewal extends
 	maxBackoff time.Duration
 	isFinal    func(*Error) bool // whether an error from lockd-web ends the call; nil: isClientError
+	onFailure  func(error)       // if set, receives each failed attempt
 	persistent bool              // continue even if all gateways are misconfigured
 	single     bool              // never batched
 }
@@ -177,7 +178,7 @@ func (r request) isUnknownTo(e *Error) bool {
 
 var (
 	errMalformed  = errors.New("the response is malformed; check that the URL leads to lockd-web")
-	errNoResponse = errors.New("the gateway does not respond")
+	errNoResponse = errors.New("no response in time from the gateway or from the cluster behind it")
 )
 
 func decode(body io.Reader, document any) error {

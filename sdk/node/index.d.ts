@@ -57,7 +57,7 @@ export interface LeaseOptions extends CallOptions {
   ttlMs?: number | undefined;
   /** Published with the lock, for example the address of a leader. */
   value?: string | undefined;
-  /** Shown with the holder. */
+  /** Shown with the holder. The default names the program, process and host, by which `lockctl why` finds deadlocks. */
   label?: string | undefined;
   /**
    * The time that the holder has to stop: the lock counts as lost when less than this remains of the lease. Default: a

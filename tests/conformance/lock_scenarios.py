@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules for all libraries."""
+import re
+import socket
 import time
 
 from driver import OVER_HTTP
@@ -10,6 +12,15 @@ from scenario import LONG_TTL_MS, NO_LIMIT, TTL_MS, complete, expect, finish, ou
 HEDGE_SECONDS = 0.3  # no package repeats an unanswered request sooner
 HOUR_MS = 3_600_000
 UNUSUAL_TEXT = "a b+c%20&d=\"e\"\\#?/../é€𝄞"
+CAUSES = "no connection or no quorum|no connection|no quorum|this process did not run|the cluster ended the grant early"
+
+
+def expect_loss(drivers, *causes):
+    """Each error names exactly one of the causes. A busy machine can pause a driver as well."""
+    for driver, message in zip(drivers, expect(drivers, "done lost")):
+        named = set(re.findall(CAUSES, message))
+        excused = set() if TIMING else {"this process did not run"}
+        assert len(named & {*causes}) == 1 and named <= {*causes, *excused}, f"{driver.id}: {message}"
 
 
 def observed_value(observer, token):
@@ -211,7 +222,8 @@ def revocation_before_renewal(run):
         result = holder.expect("done")
         # A slow release is repeated, and the second copy cannot tell a loss from the effect of the first.
         may_be_repeated = language in OVER_HTTP and time.monotonic() - began > HEDGE_SECONDS
-        assert result == "lost" or (result == "ok" and may_be_repeated), f"{holder.id} reports '{result}'"
+        is_explained = result.startswith("lost") and "the cluster ended the grant early" in result
+        assert is_explained or (result == "ok" and may_be_repeated), f"{holder.id} reports '{result}'"
         holder.expect_exit()
 
 
@@ -227,7 +239,9 @@ def paused_holder(run):
         assert sorted(holder.unread()) == ["signal lost", "valid no"], f"{holder.id}: {holder.unread()}"
         holder.consumed += 2
     finish(holders)
-    complete(holders, "lost")
+    expect_loss(holders, "this process did not run")
+    for holder in holders:
+        holder.expect_exit()
     for waiter in waiters:
         waiter.expect_valid()
 
@@ -259,7 +273,7 @@ def outage(run):
             driver.expect_valid("no")
         finish(holders + leaders)
         expect(prompt, "returned")
-        expect(holders + prompt, "done lost")
+        expect_loss(holders + prompt, "no connection", "no connection or no quorum")
     with killed(*run.cluster.nodes, *run.cluster.gateways):
         time.sleep(2)
     expect(holders + leaders, "started")
@@ -312,6 +326,28 @@ def cooldown(run):
     send(holders, f"release {HOUR_MS}")
     expect(holders, "released", "unconfirmed")
     await_cooldown(run, holders)
+
+
+@scenario("outage")
+def causes_of_loss(run):
+    """With this TTL, a gateway's answer after its timeout of 5 s arrives long before the loss."""
+    holders = run.lock(2 * TTL_MS)
+    over_http = [language for language in run.languages if language in OVER_HTTP]
+    cut_off = run.lock(urls=run.cluster.urls[1:], languages=over_http, suffix="/cut off")
+    expect(holders + cut_off, "started")
+    with killed(run.cluster.gateways[1], *run.cluster.nodes[1:]):
+        expect(holders + cut_off, "signal lost")
+        finish(holders + cut_off)
+        expect_loss(holders, "no quorum")
+        expect_loss(cut_off, "no connection", *([] if TIMING else ["no connection or no quorum"]))
+
+
+@scenario("waits", OVER_HTTP)
+def default_label(run):
+    programs = {"go": "driver", "java": "Driver", "node": "driver.js"}
+    for language, holder in zip(run.languages, run.acquire(LONG_TTL_MS)):
+        label = run.cluster.http("lock", name=holder.name)["holders"][0]["label"]
+        assert label == f"{programs[language]} (pid {holder.process.pid} on {socket.gethostname()})", label
 
 
 @scenario("outage")

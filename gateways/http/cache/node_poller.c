@@ -361,6 +361,18 @@ uint32_t node_poller_leader(struct node_poller *poller, const char *name) {
 	return leader;
 }
 
+const char *node_poller_outage(struct node_poller *poller, const char *name) {
+	uint32_t group = group_of(poller, name);
+	const char *cause = NULL;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	if (poller->nodes && !poller->groups[group - 1].leader)
+		cause = poller->n_groups ? "no quorum: none of the nodes that lockd-web reaches is the leader"
+					 : "no connection: lockd-web reaches no node of the cluster";
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return cause;
+}
+
 uint32_t node_poller_waiting_period_ms(struct node_poller *poller, uint32_t group) {
 	int64_t left_ms;
 

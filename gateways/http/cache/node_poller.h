@@ -31,6 +31,8 @@ uint32_t node_poller_waiting_period_ms(struct node_poller *poller, uint32_t grou
 /* Returns whether the polls have found no leader for `ms` in the group of lock `name`, or in some group if `name` is
  * NULL. Does not wait for a poll. */
 bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms);
+/* Returns why the last poll has found no leader for the group of lock `name`, or NULL if it has found one. */
+const char *node_poller_outage(struct node_poller *poller, const char *name);
 /* Returns whether a recent poll has reached a majority of the voters, or a leader that does. Does not wait for a
  * poll, but selects the same polling rate as node_poller_nodes(). */
 bool node_poller_reaches_cluster(struct node_poller *poller);

@@ -3,6 +3,7 @@
 #include "gateways/base/clock.h"
 #include "gateways/base/options.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/cache/node_poller.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -203,6 +204,7 @@ static unsigned http_status_of(enum lockd_status status) {
 
 void request_fail(struct request *request, enum lockd_status status, const char *field) {
 	char message[1024], why[512] = "";
+	const char *outage = NULL;
 
 	/* The library's text consists of the status text and the groups that lack the change. */
 	if (status == LOCKD_INCOMPLETE) {
@@ -214,8 +216,10 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE || status == LOCKD_PROTOCOL ||
 	    status == LOCKD_WRONG_CLUSTER || status == LOCKD_INVALID)
 		lockd_last_error(request->user->client, why, sizeof why);
-	(void)snprintf(message, sizeof message, "%s%s%s%s", lockd_status_text(status), *why ? " (" : "", why,
-		       *why ? ")" : "");
+	if ((status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE) && request_text(request, "name"))
+		outage = node_poller_outage(request->web->poller, request_text(request, "name"));
+	(void)snprintf(message, sizeof message, "%s%s%s%s%s%s", outage ? outage : "", outage ? "; " : "",
+		       lockd_status_text(status), *why ? " (" : "", why, *why ? ")" : "");
 	refuse(request, http_status_of(status), status, field, message);
 }
 

@@ -83,6 +83,7 @@ class Failures {
     this.count++;
     targets.avoid(target);
     cluster.report(failure);
+    request.onFailure?.(failure);
     // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
     if (!address && failure.code === 'REFUSED') misconfigured.add(gateway);
     else if (!address) misconfigured.delete(gateway);

@@ -34,6 +34,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {number} [validUntil] of the lease that a renewal extends
  * @property {number} [maxBackoffMs]
  * @property {(error: LockdError) => boolean} [isFinal] whether an error from lockd-web ends the call
+ * @property {(error: LockdError) => void} [onFailure] receives each failed attempt
  * @property {boolean} [persistent] continue even if all gateways are misconfigured
  * @property {(body: any) => boolean} [isAnswer] rejects a successful response that does not come from lockd-web
  * @property {number} [attempts] counts the copies that were sent, except for those of a release that a proxy rejected
@@ -60,7 +61,9 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
 /** @typedef {import('./cancellation').Scope} Scope */
 
 const malformed = () => new Error('the response is malformed; check that the URL leads to lockd-web');
-const noResponse = () => new Error('the gateway does not respond');
+
+class NoResponse extends Error {}
+const noResponse = () => new NoResponse('no response in time from the gateway or from the cluster behind it');
 
 /** @param {string} text */
 function parse(text) {
@@ -267,6 +270,6 @@ class Gateway {
 }
 
 module.exports = {
-  ACQUIRE, ATTEMPT_TIMEOUT_MS, Gateway, RELEASE, RENEW, RESPONSE_LENGTH_MAX, SHORT_POLL_MS, bodyOf, failureOf,
-  interpret, malformed, noResponse, parse, readJson,
+  ACQUIRE, ATTEMPT_TIMEOUT_MS, Gateway, NoResponse, RELEASE, RENEW, RESPONSE_LENGTH_MAX, SHORT_POLL_MS, bodyOf,
+  failureOf, interpret, malformed, noResponse, parse, readJson,
 };

@@ -8,7 +8,8 @@ const {Scope, scopeOf, waitFor, within} = require('./cancellation');
 const {cleanUp} = require('./clean_up');
 const {at, now} = require('./clock');
 const {LockdError, because, codeOf, statusOf} = require('./error');
-const {blockedMs, monitorEventLoop} = require('./event_loop');
+const {monitorEventLoop} = require('./event_loop');
+const {Evidence} = require('./evidence');
 const {call, hedgeDelayFor} = require('./failover');
 const {isClientError} = require('./failures');
 const {RENEW} = require('./gateway');
@@ -17,6 +18,7 @@ const {CLEAN_UP_WAIT_MS, MAX_COOLDOWN_MS, isGrant} = require('./waiter');
 const RELEASE_WAIT_MS = 3000;
 
 const LOST_TEXT = 'the lock was lost';
+const ENDED_EARLY_TEXT = `${LOST_TEXT}: the cluster ended the grant early`;
 const RELEASED = new LockdError('RELEASED', 'the lease was released'); // shared, because a stack trace is expensive
 
 /** @param {import('../index').ReleaseOptions} options */
@@ -52,7 +54,7 @@ class Lease {
   #endedSignal;
   #renewal; // aborted by the release
   #validUntil = -Infinity; // the end of the lease less the margin, on the clock of now()
-  #blockedAtRenewalMs = 0; // blockedMs() when the latest successful renewal began
+  #evidence = new Evidence();
   #version = 0; // the highest ttl_version seen
   /** @type {Promise<unknown>} settles after all calls of setValue() so far */
   #changes = Promise.resolve();
@@ -77,7 +79,6 @@ class Lease {
     Object.defineProperty(this, 'ended', ENDED_PROPERTY);
     Object.freeze(this);
     this.#ended.onAbort(monitorEventLoop());
-    this.#blockedAtRenewalMs = blockedMs();
     this.#extend(grant);
     this.#watchClock();
     this.#keepRenewing();
@@ -90,18 +91,14 @@ class Lease {
   }
 
   isValid() {
-    if (!this.#ended.aborted && now() >= this.#validUntil)
-      this.#end(new LockdError('LOST', `${LOST_TEXT}: ${this.#explainExpiry()}`));
-    return !this.#ended.aborted;
-  }
-
-  #explainExpiry() {
-    if (this.#renewal.aborted) return 'the lease was not renewed, because the client is closed';
-    const text = 'the lease could not be renewed in time';
-    const ms = blockedMs() - this.#blockedAtRenewalMs;
-    if (ms < this.#ttlMs / 5) return text;
-    return `${text}; the event loop was blocked for ${(ms / 1000).toFixed(1)} s since the last renewal; ` +
-      'raise ttlMs, or move synchronous work to a worker thread';
+    if (this.#ended.aborted) return false;
+    const time = now();
+    this.#evidence.noteRunning(time);
+    if (time < this.#validUntil) return true;
+    const cause = this.#renewal.aborted ? 'the lease was not renewed, because the client is closed' :
+      this.#evidence.explainExpiry(this.#ttlMs);
+    this.#end(new LockdError('LOST', `${LOST_TEXT}: ${cause}`));
+    return false;
   }
 
   /** @param {LockdError} reason */
@@ -121,7 +118,8 @@ class Lease {
   // The loss does not wait for pending I/O, because the holder's code could run first and would miss the signal.
   #watchClock() {
     if (!this.isValid()) return;
-    const forget = this.#ended.onAbort(at(this.#validUntil, () => {
+    this.#evidence.wakeUp = Math.min(this.#validUntil, now() + 1000);
+    const forget = this.#ended.onAbort(at(this.#evidence.wakeUp, () => {
       forget();
       this.#watchClock();
     }, {ref: false}));
@@ -179,15 +177,17 @@ class Lease {
    */
   async #renew(change, scope, policy) {
     const request = {...policy, path: RENEW, fields: {...this.#identity(), ...change}, isAnswer: isGrant};
-    const blockedBeforeMs = blockedMs();
+    request.onFailure = failure => this.#evidence.noteFailure(failure);
+    this.#evidence.noteRunning(now());
+    const noteSuccess = this.#evidence.beginRenewal();
     try {
       const response = await call(this.#waiter.cluster, request, scope);
-      this.#blockedAtRenewalMs = Math.max(this.#blockedAtRenewalMs, blockedBeforeMs);
+      noteSuccess();
       this.#extend(response);
       return response.sent;
     } catch (error) {
       if (statusOf(error) === 'RECALLED') this.#end(new LockdError('REVOKED', 'the lock was revoked'));
-      if (statusOf(error) === 'NOT_HOLDER') this.#end(because('LOST', LOST_TEXT, error));
+      if (statusOf(error) === 'NOT_HOLDER' && this.isValid()) this.#end(because('LOST', ENDED_EARLY_TEXT, error));
       throw error;
     }
   }
@@ -283,7 +283,7 @@ class Lease {
     if (!result) throw new LockdError('UNAVAILABLE', 'no gateway served the request');
     const {error, repeated} = result;
     if (statusOf(error) === 'NOT_HOLDER') {
-      if (!repeated) throw because('LOST', LOST_TEXT, error);
+      if (!repeated) throw because('LOST', ENDED_EARLY_TEXT, error);
     } else if (error) {
       throw error;
     }

@@ -9,6 +9,7 @@ const {LockdError, because, codeOf, statusOf} = require('./error');
 const {call, hedgeDelayFor} = require('./failover');
 const {MIN_BACKOFF_MS, isClientError} = require('./failures');
 const {ACQUIRE, SHORT_POLL_MS} = require('./gateway');
+const {DEFAULT_LABEL} = require('./label');
 
 /** @typedef {import('./cancellation').Scope} Scope */
 
@@ -162,7 +163,8 @@ class Waiter {
   async send(waitMs, single, scope) {
     const {ttlMs, value, label, lockDelayMs, maxHoldMs, failInCooldown, oncePerMs, permits, of} = this.options;
     const fields = {
-      name: this.name, request_id: this.id, ttl_ms: whole(ttlMs), value: value || undefined, label: label || undefined,
+      name: this.name, request_id: this.id, ttl_ms: whole(ttlMs), value: value || undefined,
+      label: label || DEFAULT_LABEL,
       delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs), unless_resting: oncePerMs ? true : failInCooldown,
       ...this.mode === 'shared' && {shared: true}, ...this.mode === 'semaphore' && {permits, of},
     };

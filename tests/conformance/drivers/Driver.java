@@ -251,7 +251,7 @@ public final class Driver {
         } catch (NotAcquiredException error) {
             return "timeout";
         } catch (LockLostException error) {
-            return "lost";
+            return "lost " + error.getMessage();
         } catch (InterruptedException error) {
             return "cancelled";
         } catch (LockdException error) {

@@ -207,7 +207,7 @@ static void report(int result) {
 	case LOCKD_CLOSED:
 	case LOCKD_CANCELLED: emit("done cancelled"); break;
 	case LOCKD_NOT_HOLDER:
-	case LOCKD_SESSION_EXPIRED: emit("done lost"); break;
+	case LOCKD_SESSION_EXPIRED: emit("done lost %s", reason); break;
 	default: emit("done error %s (%s)", lockd_status_text(result), reason);
 	}
 }

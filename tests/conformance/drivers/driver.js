@@ -60,7 +60,8 @@ async function burst(client, options, locks, calls) {
 
 function resultOf(error) {
   if (error.name === 'AbortError' || error.code === 'CLOSED') return 'cancelled';
-  if (error.code === 'LOST' || error.code === 'SKIPPED') return error.code.toLowerCase();
+  if (error.code === 'LOST') return `lost ${error.message}`;
+  if (error.code === 'SKIPPED') return 'skipped';
   return ['TIMEOUT', 'HELD', 'UNAVAILABLE'].includes(error.code) ? 'timeout' : `error ${error.message}`;
 }
 

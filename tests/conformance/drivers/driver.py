@@ -58,8 +58,8 @@ def reporting_result():
         report("done skipped")
     except (lockd.Held, lockd.WaitExpired, lockd.Deadline):
         report("done timeout")
-    except lockd.LockLost:
-        report("done lost")
+    except lockd.LockLost as error:
+        report("done lost", error)
     except (lockd.Error, ValueError) as error:
         report("done error", error)
     else:

@@ -21,7 +21,7 @@ function suspend(ms) {
 
 test('a suspend counts without a timer', async () => {
   await assert.rejects(connect().withLock('suspended', {ttlMs: DAY_MS}, () => suspend(DAY_MS)),
-    {code: 'LOST', message: 'the lock was lost: the lease could not be renewed in time'});
+    {code: 'LOST', message: /could not be renewed in time; this process did not run for 86\d{3}\.\d s or longer$/});
 });
 
 test('the margin ends the lease early', async () => {

@@ -131,7 +131,7 @@ func resultOf(err error) string {
 	case err == nil:
 		return "ok"
 	case errors.Is(err, lockd.ErrLost):
-		return "lost"
+		return "lost " + err.Error()
 	case errors.Is(err, lockd.ErrSkipped):
 		return "skipped"
 	case errors.Is(err, lockd.ErrTimeout), errors.Is(err, lockd.ErrHeld), errors.Is(err, lockd.ErrUnavailable):

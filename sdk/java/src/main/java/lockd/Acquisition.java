@@ -93,6 +93,7 @@ final class Acquisition {
             return Reply.closed();
         }
         Map<String, Object> fields = new HashMap<>(options.fields);
+        fields.putIfAbsent("label", DefaultLabel.TEXT);
         fields.putAll(identity());
         long waitMs = options.maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, waitEndMs - Time.now()));
         boolean wasQueued = mayBeQueued;

@@ -2,6 +2,7 @@
 package lockd;
 
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -10,11 +11,14 @@ final class Failures {
     static final long BACKOFF_MS_MIN = 50;
     static final long BACKOFF_MS_MAX = 1000;
 
+    private static final List<String> CAUSES = List.of("no connection: ", "no connection or no quorum: ", "");
+
     int count;
     volatile Reply last; // or null
 
     private final Gateways gateways;
     private final Set<Gateway> misconfigured = new HashSet<>();
+    private volatile Reply mostInformative; // or null
 
     Failures(Gateways gateways) {
         this.gateways = gateways;
@@ -25,6 +29,9 @@ final class Failures {
         count++;
         gateways.avoid(target);
         gateways.errors.report(reply.toException(request.operation()));
+        if (mostInformative == null || rank(reply) >= rank(mostInformative)) {
+            mostInformative = reply;
+        }
         // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if (target.isAddress()) {
             last = misconfigured.contains(target.gateway()) ? last : reply;
@@ -36,6 +43,17 @@ final class Failures {
         } else {
             misconfigured.remove(target.gateway());
         }
+    }
+
+    /** Returns a clause for an error message, or "". After a pause of the process, any request is overdue. */
+    String explain(boolean afterPause) {
+        Reply reply = mostInformative;
+        return reply == null || afterPause && reply.code() == 0 ? ""
+                : "; " + CAUSES.get(rank(reply)) + reply.error().getMessage();
+    }
+
+    private static int rank(Reply reply) {
+        return reply.code() != 0 ? 2 : reply.fault() == Reply.Fault.SILENT ? 1 : 0;
     }
 
     /** Returns whether every target has failed, and every URL because of its configuration. */

@@ -86,7 +86,8 @@ public final class LockOptions {
     }
 
     /**
-     * Sets a text that is shown with the holder.
+     * Sets a text that is shown with the holder. The default names the program, process and host, which lets
+     * {@code lockctl why} find deadlocks.
      *
      * @param label the text
      * @return the changed options

@@ -4,6 +4,7 @@ package lockd;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -15,6 +16,8 @@ final class RenewedLease extends Lease {
     static final long REST_OF_PERIOD = -1;
 
     private static final long CHANGE_MS_MAX = 10_000;
+    private static final long CHECK_INTERVAL_MS = 1000;
+    private static final String ENDED_EARLY = "the cluster ended the grant early: ";
 
     private final Gateways gateways;
     private final Releases releases;
@@ -35,7 +38,10 @@ final class RenewedLease extends Lease {
     private Future<?> lossTimer;
     private Call renewal; // in progress, or null
     private Call release; // or null
-    private LockdException lossCause; // or null
+    private long wakeUpMs = Long.MAX_VALUE; // of lossTimer, which is late only if the process is paused
+    private long pausedMs; // since the last successful renewal began
+    private long pausedBeforeRenewalMs;
+    private String lossCause = "";
 
     private RenewedLease(Gateways gateways, Releases releases, String name, LockOptions options, Grant grant,
             String requestId, boolean mayArrive) {
@@ -67,11 +73,30 @@ final class RenewedLease extends Lease {
     @Override
     public boolean isValid() {
         synchronized (mutex) {
-            if (Time.now() >= validUntilMs) {
-                lose(CancelReason.LOST, renewal == null ? null : renewal.failures.last);
+            if (noteRunning() >= validUntilMs && !loss.isDone()) {
+                lose(CancelReason.LOST, explainExpiry());
             }
             return super.isValid();
         }
+    }
+
+    /** Returns the current time. */
+    private long noteRunning() {
+        long nowMs = Time.now();
+        pausedMs += Math.max(0, nowMs - wakeUpMs);
+        wakeUpMs = Math.max(wakeUpMs, nowMs);
+        return nowMs;
+    }
+
+    private String explainExpiry() {
+        if (!renews) {
+            return "its lease was not renewed, because the client is closed";
+        }
+        String text = "its lease was not renewed in time";
+        if (pausedMs >= ttlMs / 5) {
+            text += String.format(Locale.ROOT, "; this process did not run for %.1f s or longer", pausedMs / 1000.0);
+        }
+        return renewal == null ? text : text + renewal.failures.explain(pausedMs >= ttlMs / 2);
     }
 
     @Override
@@ -133,11 +158,10 @@ final class RenewedLease extends Lease {
         synchronized (mutex) {
             if (loss.join() == CancelReason.CANCELLED && wasGoneAtRelease()) {
                 return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost before its release: "
-                        + release.result.join().error().getMessage(), cause);
+                        + ENDED_EARLY + release.result.join().error().getMessage(), cause);
             }
             if (loss.join() == CancelReason.LOST) {
-                return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost: "
-                        + (lossCause == null ? "its lease was not renewed in time" : lossCause.getMessage()), cause);
+                return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost: " + lossCause, cause);
             }
             return super.lossException(cause);
         }
@@ -180,7 +204,7 @@ final class RenewedLease extends Lease {
     private static long defaultCooldownMs(List<RenewedLease> leases) {
         for (RenewedLease lease : leases) {
             synchronized (lease.mutex) {
-                if (lease.periodMs > 0 && lease.lossCause != null && lease.lossCause.status().equals("NOT_HOLDER")) {
+                if (lease.periodMs > 0 && lease.lossCause.startsWith(ENDED_EARLY)) {
                     return lease.lockDelayMs;
                 }
             }
@@ -233,7 +257,9 @@ final class RenewedLease extends Lease {
     }
 
     private void scheduleLoss() {
-        lossTimer = Threads.after(validUntilMs - Time.now(), () -> {
+        long nowMs = noteRunning();
+        wakeUpMs = Math.min(validUntilMs, nowMs - nowMs % CHECK_INTERVAL_MS + CHECK_INTERVAL_MS);
+        lossTimer = Threads.after(wakeUpMs - nowMs, () -> {
             synchronized (mutex) {
                 if (isValid()) {
                     scheduleLoss();
@@ -256,6 +282,8 @@ final class RenewedLease extends Lease {
         fields.put("keep_alive", true); // safe because this package never shortens a TTL
         synchronized (mutex) {
             if (renews) {
+                noteRunning();
+                pausedBeforeRenewalMs = pausedMs;
                 renewal = Call.startRenewal(gateways,
                         new Request(Request.Kind.RENEW, fields, 0, Request.hedgeMsFor(ttlMs)), validUntilMs);
                 renewal.result.thenAccept(this::concludeRenewal);
@@ -267,6 +295,7 @@ final class RenewedLease extends Lease {
         synchronized (mutex) {
             apply(reply);
             renewal = null;
+            pausedMs -= reply.error() == null ? pausedBeforeRenewalMs : 0;
             if (reply.error() == null && Time.now() > renewalDueMs + Request.hedgeMsFor(ttlMs)) {
                 gateways.admission.noteLateRenewal();
             }
@@ -287,9 +316,9 @@ final class RenewedLease extends Lease {
         if (reply.error() == null) {
             extend(Grant.of(reply));
         } else if (reply.isConflict("RECALLED")) {
-            lose(CancelReason.REVOKED, reply);
-        } else if (reply.isConflict("NOT_HOLDER")) {
-            lose(CancelReason.LOST, reply);
+            lose(CancelReason.REVOKED, "");
+        } else if (reply.isConflict("NOT_HOLDER") && isValid()) {
+            lose(CancelReason.LOST, ENDED_EARLY + reply.error().getMessage());
         }
     }
 
@@ -305,10 +334,10 @@ final class RenewedLease extends Lease {
         }
     }
 
-    private void lose(CancelReason reason, Reply failure) {
+    private void lose(CancelReason reason, String cause) {
         synchronized (mutex) {
             if (!loss.isDone()) {
-                lossCause = failure == null ? null : failure.error();
+                lossCause = cause;
                 signal(reason, true);
             }
         }

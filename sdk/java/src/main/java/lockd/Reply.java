@@ -31,6 +31,8 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     enum Fault {
         /** A success, the cluster's answer or an outage. */
         NONE,
+        /** No response. A gateway also stays silent while it waits for the cluster. */
+        SILENT,
         /** A wrong URL, client certificate or gateway setting. */
         MISCONFIGURED,
         /**
@@ -119,7 +121,8 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     }
 
     static Reply silence(Target target) {
-        return failure("UNREACHABLE", target + ": no response in time", null, Fault.NONE);
+        return failure("UNREACHABLE", target + ": no response in time from the gateway or from the cluster behind it",
+                null, Fault.SILENT);
     }
 
     static Reply closed() {

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {blockedMs} = require('./event_loop');
+const {NoResponse} = require('./gateway');
+
+/** @typedef {import('./error').LockdError} LockdError */
+
+// The kinds of failures, with the most informative last. A gateway also stays silent while it waits for the cluster.
+const [NOT_CONNECTED, SILENT, ANSWERED] = [0, 1, 2];
+const PREFIXES = ['no connection: ', 'no connection or no quorum: ', ''];
+
+/** @param {LockdError | undefined} failure */
+const kindOf = failure => failure?.status ? ANSWERED : failure?.cause instanceof NoResponse ? SILENT : NOT_CONNECTED;
+
+/** @param {number} ms */
+const seconds = ms => `${(ms / 1000).toFixed(1)} s`;
+
+/** What a lease has observed since its last renewal. */
+class Evidence {
+  wakeUp = Infinity; // the lease reads the clock again by this time, unless the process is paused
+  #pausedMs = 0;
+  #atRenewal = {pausedMs: 0, blockedMs: blockedMs()};
+  /** @type {LockdError | undefined} the latest of the most informative kind */
+  #failure;
+
+  /** @param {number} time */
+  noteRunning(time) {
+    this.#pausedMs += Math.max(time - this.wakeUp, 0);
+    this.wakeUp = Math.max(this.wakeUp, time);
+  }
+
+  /** @param {LockdError} failure */
+  noteFailure(failure) {
+    if (kindOf(failure) >= kindOf(this.#failure)) this.#failure = failure;
+  }
+
+  /** Returns the function to call if the renewal succeeds. A pause before its response still counts afterwards. */
+  beginRenewal() {
+    const totals = {pausedMs: this.#pausedMs, blockedMs: blockedMs()};
+    return () => {
+      this.#atRenewal = totals;
+      this.#failure = undefined;
+    };
+  }
+
+  /** @param {number} ttlMs */
+  explainExpiry(ttlMs) {
+    const blockMs = blockedMs() - this.#atRenewal.blockedMs;
+    const pauseMs = Math.max(this.#pausedMs - this.#atRenewal.pausedMs, blockMs);
+    let text = 'the lease could not be renewed in time';
+    if (blockMs >= Math.max(ttlMs / 5, pauseMs / 2)) {
+      text += `; the event loop was blocked for ${seconds(blockMs)} since the last renewal, or this process did not ` +
+        'run for that time; raise ttlMs, or move synchronous work to a worker thread';
+    } else if (pauseMs >= ttlMs / 5) {
+      text += `; this process did not run for ${seconds(pauseMs)} or longer`;
+    }
+    // A long pause makes any request overdue.
+    const kind = kindOf(this.#failure);
+    if (this.#failure && (kind === ANSWERED || pauseMs < ttlMs / 2))
+      text += `; ${PREFIXES[kind]}${this.#failure.message}`;
+    return text;
+  }
+}
+
+module.exports = {Evidence};
