@@ -6,6 +6,7 @@
 
 #include "certificate.h"
 #include "exit_guard.h"
+#include "expiry_warning.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -223,14 +224,18 @@ static int set_validity(const struct reading *reading, const X509_STORE_CTX *ver
 	for (size_t i = 0; i < identity->trust.n_anchors; i++)
 		if (trust_digest_prefix(&identity->trust.anchors[i].key) == replaced_ca)
 			validity->replaced_ca = replaced_ca;
+	validity->warning = validity->ca_warning = INT64_MAX;
 	for (int i = 0; i < sk_X509_num(verified); i++) {
 		get_period(reading, sk_X509_value(verified, i), &begin, &end);
 		validity->begin = MAX(validity->begin, begin);
 		validity->end = MIN(validity->end, end);
+		if (i + 1 < sk_X509_num(verified) || end == validity->end) /* a trusted CA has its own warning */
+			validity->warning = MIN(validity->warning, tls_warning_time(begin, end));
 	}
 	for (int i = 0; i < sk_X509_num(reading->authorities); i++) {
 		get_period(reading, sk_X509_value(reading->authorities, i), &begin, &end);
 		validity->ca_end = MIN(validity->ca_end, end);
+		validity->ca_warning = MIN(validity->ca_warning, tls_warning_time(begin, end));
 	}
 	return 0;
 }

@@ -12,9 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The parsed CRL is not kept, because it is several times as large as its text. */
 struct list {
-	X509_CRL *crl;
-	const X509 *signer;
 	struct trust
 		entries; /* their digests include the signer's key, so lists of different CAs have none in common */
 	int64_t issued;
@@ -32,7 +31,6 @@ struct merge {
 };
 
 static void list_deinit(struct list *list) {
-	X509_CRL_free(list->crl);
 	trust_deinit(&list->entries);
 	BIO_free(list->pem);
 }
@@ -41,11 +39,7 @@ static void list_deinit(struct list *list) {
 static bool list_init(struct list *list, X509_CRL *crl, const X509 *signer) {
 	char *text;
 
-	X509_CRL_up_ref(crl);
-	*list = (struct list){.crl = crl,
-			      .signer = signer,
-			      .issued = certificate_time(X509_CRL_get0_lastUpdate(crl)),
-			      .pem = BIO_new(BIO_s_mem())};
+	*list = (struct list){.issued = certificate_time(X509_CRL_get0_lastUpdate(crl)), .pem = BIO_new(BIO_s_mem())};
 	if (!list->pem || PEM_write_bio_X509_CRL(list->pem, crl) != 1)
 		return false;
 	list->n_text = (size_t)BIO_get_mem_data(list->pem, &text);
@@ -144,6 +138,63 @@ static bool add_text(struct merge *merge, const struct tls_buffer *text) {
 	return ok;
 }
 
+/* A total order in which a list precedes those that supersede it. */
+static int compare_by_size(const void *first, const void *second) {
+	const struct list *a = first, *b = second;
+
+	if (a->entries.n_revoked != b->entries.n_revoked)
+		return a->entries.n_revoked < b->entries.n_revoked ? -1 : 1;
+	return compare_lists(b, a);
+}
+
+/* counts[i] is the number of lists that contain all->revoked[i]. Adds `change` for each entry of the list, and returns
+ * whether all of them are still in some list. */
+static bool count_entries(const struct trust *all, int *counts, const struct list *list, int change) {
+	bool covered = true;
+
+	for (size_t i = 0; i < list->entries.n_revoked; i++) {
+		int *count = &counts[trust_find_revocation(all, &list->entries.revoked[i])];
+
+		*count += change;
+		covered = covered && *count > 0;
+	}
+	return covered;
+}
+
+/* Drops each list whose entries are all in the remaining ones. If a CA removes expired entries, that applies to most of
+ * its lists, although none is a subset of another. All nodes drop in the same order, so their exchange ends. */
+static bool drop_redundant(struct merge *merge) {
+	struct trust all = {0};
+	bool ok = true;
+	int *counts;
+	size_t n = 0;
+
+	if (merge->n_lists < 3)
+		return true;
+	for (size_t i = 0; ok && i < merge->n_lists; i++)
+		ok = trust_add_revocations(&all, &merge->lists[i].entries);
+	counts = ok ? calloc(all.n_revoked, sizeof *counts) : NULL;
+	if (!counts) {
+		trust_deinit(&all);
+		return false;
+	}
+	qsort(merge->lists, merge->n_lists, sizeof *merge->lists, compare_by_size);
+	for (size_t i = 0; i < merge->n_lists; i++)
+		(void)count_entries(&all, counts, &merge->lists[i], 1);
+	for (size_t i = 0; i < merge->n_lists; i++) {
+		if (count_entries(&all, counts, &merge->lists[i], -1)) {
+			list_deinit(&merge->lists[i]);
+		} else {
+			(void)count_entries(&all, counts, &merge->lists[i], 1);
+			merge->lists[n++] = merge->lists[i];
+		}
+	}
+	merge->n_lists = n;
+	free(counts);
+	trust_deinit(&all);
+	return true;
+}
+
 /* Appends the remaining lists that fit within `bytes_max` to the result, and returns their number. */
 static unsigned include(struct merge *merge, size_t bytes_max, unsigned n_max) {
 	struct tls_buffer *pem = &merge->result.pem;
@@ -187,7 +238,7 @@ static bool enforce(const struct merge *merge) {
 	size_t n_own = trust->n_revoked;
 
 	for (size_t i = 0; i < merge->n_lists; i++)
-		if (merge->lists[i].included && !trust_add_crl(trust, merge->lists[i].crl, merge->lists[i].signer))
+		if (merge->lists[i].included && !trust_add_revocations(trust, &merge->lists[i].entries))
 			return false;
 	if (!trust_set_anchors(trust, identity->authorities, identity->issuers))
 		return false;
@@ -207,7 +258,7 @@ int tls_identity_enforce(struct tls_identity *identity, const struct tls_buffer 
 		ok = add_crl(&merge, sk_X509_CRL_value(identity->crls, i));
 	for (size_t i = 0; ok && i < n_inputs; i++)
 		ok = add_text(&merge, &inputs[i]);
-	ok = ok && write_union(&merge) && enforce(&merge);
+	ok = ok && drop_redundant(&merge) && write_union(&merge) && enforce(&merge);
 	for (size_t i = 0; i < merge.n_lists; i++)
 		list_deinit(&merge.lists[i]);
 	free(merge.lists);

@@ -39,7 +39,7 @@ struct tls {
 	struct tls_buffer *out; /* OpenSSL's output buffer: `owed`, or the buffer of tls_send() */
 
 	char principal[TLS_PRINCIPAL_BYTES_MAX];
-	int64_t peer_end;
+	int64_t peer_end, peer_warning;
 	uint64_t peer_issuer;
 	char reason[TLS_REASON_BYTES_MAX];
 	enum tls_failure failure;
@@ -374,8 +374,10 @@ static int shake_hands(struct tls *tls) {
 	certificate = SSL_get0_peer_certificate(tls->ssl);
 	assert(certificate);
 	tls->peer_end = certificate_time(X509_get0_notAfter(certificate));
+	tls->peer_warning = tls_warning_time(certificate_time(X509_get0_notBefore(certificate)), tls->peer_end);
 	if (get_chain(SSL_get_session(tls->ssl), &chain)) {
 		tls->peer_end = chain.sent_end;
+		tls->peer_warning = chain.warning;
 		tls->peer_issuer = trust_digest_issuer(&chain);
 	}
 	if (!certificate_principal(certificate, tls->principal, sizeof tls->principal))
@@ -468,6 +470,10 @@ const char *tls_principal(const struct tls *tls) {
 
 int64_t tls_peer_end(const struct tls *tls) {
 	return tls->peer_end;
+}
+
+int64_t tls_peer_warning(const struct tls *tls) {
+	return tls->peer_warning;
 }
 
 uint64_t tls_peer_issuer(const struct tls *tls) {

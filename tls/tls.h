@@ -80,13 +80,14 @@ void tls_identity_free(struct tls_identity *identity);
 
 /* Times are in seconds since the Unix epoch. */
 struct tls_validity {
-	int64_t begin, end;   /* the period in which a node's certificate and all CAs above it are valid */
-	int64_t ca_end;       /* the earliest expiry of a trusted CA */
-	int64_t crl_end;      /* the earliest next update of a CRL, or INT64_MAX; an expired CRL still applies */
-	bool revoked;         /* the CRLs revoke the node's certificate or a CA above it */
-	uint64_t trusted_cas; /* a digest of the keys of the trusted CAs, in any order */
-	uint64_t issuer;      /* a digest of the key of the CA that has signed the certificate */
-	uint64_t replaced_ca; /* such a digest of a trusted CA that is being replaced; 0: none */
+	int64_t begin, end;          /* the period in which a node's certificate and all CAs above it are valid */
+	int64_t ca_end;              /* the earliest expiry of a trusted CA */
+	int64_t crl_end;             /* the earliest next update of a CRL, or INT64_MAX; an expired CRL still applies */
+	bool revoked;                /* the CRLs revoke the node's certificate or a CA above it */
+	uint64_t trusted_cas;        /* a digest of the keys of the trusted CAs, in any order */
+	uint64_t issuer;             /* a digest of the key of the CA that has signed the certificate */
+	uint64_t replaced_ca;        /* such a digest of a trusted CA that is being replaced; 0: none */
+	int64_t warning, ca_warning; /* when the warnings about `end` and `ca_end` begin */
 	uint32_t missing_revocations; /* the enforced revocations that the CRL file lacks */
 };
 
@@ -107,7 +108,7 @@ enum {
 	TLS_UNION_SENT_BYTES_MAX = 1000 << 10,
 };
 
-/* CRLs of which none has a subset of another's entries. The same CRLs always give the same bytes. Where a limit applies,
+/* CRLs that each have an entry that the others lack. The same CRLs always give the same bytes. Where a limit applies,
  * the CRLs that were issued last are preferred. */
 struct tls_crl_union {
 	struct tls_buffer pem; /* the owner frees pem.bytes */
@@ -163,6 +164,8 @@ const char *tls_principal(const struct tls *tls);
 /* Returns the earliest expiry in the peer's chain, in seconds since the Unix epoch. CAs from this end's CA file do not
  * count: they can be renewed while the connection is open, and tls_identity_validity() reports them. */
 int64_t tls_peer_end(const struct tls *tls);
+/* Returns when the warnings about that expiry begin. */
+int64_t tls_peer_warning(const struct tls *tls);
 /* Returns a digest of the key of the CA that has signed the peer's certificate, as in struct tls_validity. */
 uint64_t tls_peer_issuer(const struct tls *tls);
 /* Whether the peer's certificate is valid for the host of "host:port". The host must match a DNS name or an IP address

@@ -2,11 +2,13 @@
 #include "trust.h"
 
 #include "certificate.h"
+#include "expiry_warning.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 static bool digest_key(const X509 *certificate, struct trust_digest *ret) {
@@ -78,6 +80,21 @@ bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer) {
 	return true;
 }
 
+bool trust_add_revocations(struct trust *trust, const struct trust *from) {
+	struct trust_digest *revoked;
+
+	if (from->n_revoked == 0)
+		return true;
+	revoked = realloc(trust->revoked, (trust->n_revoked + from->n_revoked) * sizeof *revoked);
+	if (!revoked)
+		return false;
+	memcpy(revoked + trust->n_revoked, from->revoked, from->n_revoked * sizeof *revoked);
+	trust->revoked = revoked;
+	trust->n_revoked += from->n_revoked;
+	sort_revocations(trust);
+	return true;
+}
+
 static X509 *find_issuer(X509 *certificate, const STACK_OF(X509) * issuers) {
 	for (int i = 0; i < sk_X509_num(issuers); i++) {
 		X509 *issuer = sk_X509_value(issuers, i);
@@ -138,6 +155,13 @@ static bool includes_anchors(const struct trust *all, const struct trust *some) 
 	return true;
 }
 
+size_t trust_find_revocation(const struct trust *trust, const struct trust_digest *serial) {
+	const struct trust_digest *found =
+		bsearch(serial, trust->revoked, trust->n_revoked, sizeof *serial, compare_digests);
+
+	return (size_t)(found - trust->revoked);
+}
+
 bool trust_includes_revocations(const struct trust *all, const struct trust *some) {
 	for (size_t i = 0; i < some->n_revoked; i++)
 		if (!is_revoked(all, &some->revoked[i]))
@@ -183,10 +207,14 @@ bool trust_chain_init(struct trust_chain *chain, const X509_STORE_CTX *verificat
 
 	if (n <= 0 || n > TRUST_CHAIN_MAX)
 		return false;
-	*chain =
-		(struct trust_chain){.verified = time(NULL), .end = INT64_MAX, .sent_end = INT64_MAX, .n = (uint64_t)n};
+	*chain = (struct trust_chain){.verified = time(NULL),
+				      .end = INT64_MAX,
+				      .sent_end = INT64_MAX,
+				      .warning = INT64_MAX,
+				      .n = (uint64_t)n};
 	for (int i = n - 1; i >= 0; i--) {
 		const X509 *certificate = sk_X509_value(verified, i);
+		int64_t begin = certificate_time(X509_get0_notBefore(certificate));
 		int64_t end = certificate_time(X509_get0_notAfter(certificate));
 		struct trust_link *link = &chain->links[i];
 
@@ -196,8 +224,10 @@ bool trust_chain_init(struct trust_chain *chain, const X509_STORE_CTX *verificat
 			return false;
 		if (end < chain->end)
 			chain->end = end;
-		if (end < chain->sent_end && (i == 0 || i < n_sent))
-			chain->sent_end = end;
+		if (i == 0 || i < n_sent) {
+			chain->sent_end = MIN(chain->sent_end, end);
+			chain->warning = MIN(chain->warning, tls_warning_time(begin, end));
+		}
 	}
 	return true;
 }

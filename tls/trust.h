@@ -27,6 +27,7 @@ struct trust_chain {
 	int64_t verified; /* seconds since the Unix epoch */
 	int64_t end;      /* the earliest expiry of its certificates */
 	int64_t sent_end; /* the same without the certificates from the CA file, which can be renewed later */
+	int64_t warning;  /* the earliest tls_warning_time() of the certificates that count for sent_end */
 	uint64_t n;
 	struct trust_link {
 		struct trust_digest key;    /* of the public key */
@@ -49,11 +50,14 @@ enum trust_verdict { TRUST_VALID, TRUST_REVOKED, TRUST_UNKNOWN_CA };
 
 /* Returns the CA among `issuers` that has signed the CRL, or NULL. */
 const X509 *trust_find_signer(X509_CRL *crl, const STACK_OF(X509) * issuers);
-/* Both return false if out of memory. Set the anchors after adding CRLs. `issuers` are all known CA certificates: an
+/* These return false if out of memory. Set the anchors after adding CRLs. `issuers` are all known CA certificates: an
  * anchor is revoked if it or one of its issuers is. */
 bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer);
+bool trust_add_revocations(struct trust *trust, const struct trust *from);
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers);
 void trust_deinit(struct trust *trust);
+/* Returns the index of `serial` in trust->revoked, which must contain it. */
+size_t trust_find_revocation(const struct trust *trust, const struct trust_digest *serial);
 /* Returns true if `all` has every revocation of `some`. */
 bool trust_includes_revocations(const struct trust *all, const struct trust *some);
 bool trust_equals(const struct trust *a, const struct trust *b);

@@ -369,11 +369,24 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    id, source->commit - member->match);
 }
 
+static void warn_of_backups(const struct lockd_node_list *list, struct warnings *warnings) {
+	for (size_t row = 0; row < list->n; row++) {
+		struct lockd_protection protection = {.size = sizeof protection};
+
+		if (lockd_node_protection(list, row, &protection) == LOCKD_OK && protection.backup_failed)
+			warnings_append(warnings_begin(warnings),
+					"the last backup on the host of node %" PRIu32 " has failed; fix the error in "
+					"'journalctl -u lockd-backup' there, and run 'systemctl start lockd-backup'",
+					list->nodes[row].node);
+	}
+}
+
 void cluster_collect_warnings(const struct lockd_node_list *list, enum client_naming naming, struct warnings *ret) {
 	struct group_summary first = {0};
 	const struct lockd_node_info *source = summarize_group(list, 1, &first);
 
 	tls_warnings_collect(list, naming, ret);
+	warn_of_backups(list, ret);
 	if (source)
 		swaps_warn(list, source, ret);
 }

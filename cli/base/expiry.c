@@ -7,8 +7,8 @@
 
 enum { MINUTE_S = 60, HOUR_S = 60 * MINUTE_S, WARNING_S = 28 * EXPIRY_DAY_S };
 
-bool expiry_is_near(int64_t end, int64_t now) {
-	return end > 0 && now > 0 && end - now < WARNING_S;
+bool expiry_is_near(int64_t warning, int64_t end, int64_t now) {
+	return end > 0 && now > 0 && now >= warning && end - now < WARNING_S;
 }
 
 struct expiry_text expiry_describe(int64_t end, int64_t now) {

@@ -107,21 +107,25 @@ static uint64_t revocations_key(const struct lockd_protection *tls) {
 static void write_revocations(char *text, const struct reports *nodes) {
 	const uint32_t n = nodes->all[0]->tls.missing_revocations;
 
-	warnings_append(text, "the files of ");
+	warnings_append(text, "the CRL of ");
 	append_nodes(text, nodes);
-	warnings_append(text, " are behind: the CRL lacks %" PRIu32 " revocation%s, which the node%s anyway; ", n,
-			n == 1 ? "" : "s", nodes->n == 1 ? " enforces" : "s enforce");
+	warnings_append(text, " lacks %" PRIu32 " revocation%s, which the node%s anyway; ", n, n == 1 ? "" : "s",
+			nodes->n == 1 ? " enforces" : "s enforce");
 	warnings_append(text, "install the current files on ");
 	append_hosts(text, nodes);
+	warnings_append(text,
+			" (if they come from an outdated copy of the CA, repeat the revocations there first); or, "
+			"if the CA has only dropped expired certificates, set 'share-revocations = no' in "
+			"lockd.conf on every node and reload");
 }
 
 /* Certificates that were issued together expire some seconds apart, so only the date counts. */
-static uint64_t expiry_key(int64_t end, int64_t now) {
-	return expiry_is_near(end, now) ? 2 * (uint64_t)(end / EXPIRY_DAY_S) + 1 + (end <= now) : 0;
+static uint64_t expiry_key(int64_t warning, int64_t end, int64_t now) {
+	return expiry_is_near(warning, end, now) ? 2 * (uint64_t)(end / EXPIRY_DAY_S) + 1 + (end <= now) : 0;
 }
 
 static uint64_t ca_key(const struct lockd_protection *tls) {
-	return expiry_key(tls->ca_end, tls->now);
+	return expiry_key(tls->ca_warning, tls->ca_end, tls->now);
 }
 
 static void write_ca(char *text, const struct reports *nodes) {
@@ -139,7 +143,9 @@ static void write_ca(char *text, const struct reports *nodes) {
 
 /* The expiry of a node's certificate includes its chain. A CA that expires has its own warning. */
 static uint64_t certificate_key(const struct lockd_protection *tls) {
-	return tls->certificate_end != tls->ca_end ? expiry_key(tls->certificate_end, tls->now) : 0;
+	return tls->certificate_end != tls->ca_end
+		       ? expiry_key(tls->certificate_warning, tls->certificate_end, tls->now)
+		       : 0;
 }
 
 static void write_certificate(char *text, const struct reports *nodes) {
@@ -220,8 +226,7 @@ static bool find_next_client(const struct reports *nodes, struct client *clients
 		const struct lockd_protection *tls = &nodes->all[i]->tls;
 
 		for (size_t j = 0; j < tls->n_expiring; j++)
-			if (expiry_is_near(tls->expiring[j]->end, tls->now) &&
-			    (!first.certificate || tls->expiring[j]->end < first.certificate->end) &&
+			if ((!first.certificate || tls->expiring[j]->end < first.certificate->end) &&
 			    !is_among(clients, n, tls->expiring[j]->principal))
 				first = (struct client){tls->expiring[j], tls->now};
 	}
@@ -275,7 +280,7 @@ static void warn_of_unnamed_clients(struct warnings *warnings, const struct repo
 	for (size_t i = 0; i < nodes->n; i++) {
 		const struct lockd_protection *tls = &nodes->all[i]->tls;
 
-		if ((naming == CLIENTS_UNNAMED || tls->n_expiring == 0) && expiry_is_near(tls->client_end, tls->now) &&
+		if ((naming == CLIENTS_UNNAMED || tls->n_expiring == 0) && tls->expiring_connections > 0 &&
 		    (!first || tls->client_end < first->client_end))
 			first = tls;
 	}

@@ -2,14 +2,12 @@
 #include "cli/cert/issuing.h"
 
 #include "cli/base/escape.h"
-#include "cli/base/expiry.h"
 #include "cli/base/report.h"
 #include "cli/cert/crl.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <string.h>
-#include <time.h>
 
 enum { NAME_BYTES_MAX = 64 };
 
@@ -220,11 +218,6 @@ int issuing_renew(struct authority *authority, const char *who, int days) {
 	X509_free(cert);
 	if (r == 0)
 		r = holder_renew(authority, who, days, &cert);
-	if (r == 0 && days == 0 && !ca_limits(&authority->ca, cert) &&
-	    expiry_is_near(time(NULL) + certificate_left_s(cert), time(NULL)))
-		report("cert: warning: %s keeps its period of %d days, which is short enough for 'lockctl health' to warn; "
-		       "to choose a longer one, add --days",
-		       who, certificate_days(cert));
 	return r ? r : print_issued(authority, who, cert, "");
 }
 

@@ -273,7 +273,7 @@ certificates and keys, and the files that the environment or _lockctl.conf_ name
 |  A certificate has expired, is not valid yet, is revoked by *--tls-crl*, or is not meant for servers (*--https-cert*)
 :  warning
 :  fails
-|  A file expires within 28 days, a CA has expired, or a CRL is outdated
+|  A certificate expires soon, a CA has expired, or a CRL is outdated
 :  warning
 :  warns
 
@@ -328,10 +328,11 @@ with *systemd-sysusers*. Give it access to private files with *chgrp lockd-web* 
 # METRICS
 
 *--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain the names of users, but not of
-locks. _/usr/local/share/doc/lockd/examples/monitoring_ has alert rules for a Prometheus job named _lockd-gateway_.
+locks. _/usr/local/share/doc/lockd/examples/monitoring_ has alert rules for Prometheus.
 
 *lockd_gateway_requests_total*{_request_, _code_}
 	Answered requests, by API path and HTTP status. Static files and unknown paths count as _other_.
+	An acquire of a lease whose caller has closed the connection has the code 499.
 
 *lockd_gateway_request_seconds*{_request_}
 	A histogram of the time until the response begins. It includes the wait for a lock.
@@ -347,6 +348,9 @@ locks. _/usr/local/share/doc/lockd/examples/monitoring_ has alert rules for a Pr
 
 *lockd_tls_expiry_timestamp_seconds*{_file_, _user_}
 	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_.
+
+*lockd_tls_warning_timestamp_seconds*{_file_, _user_}
+	When the warnings begin: in the last sixth of a certificate's lifetime, and at most 28 days before its expiry.
 
 *lockd_tls_reload_failed*
 	1 while the gateway rejects a TLS file.

@@ -627,8 +627,9 @@ TLS files from _/etc/credstore_ (see *CREDENTIALS_DIRECTORY*). Only the key need
 that directory, so run *systemctl reload lockd* after you change a file in it. A credential from another source, such
 as *LoadCredentialEncrypted=*, changes only with a restart.
 
-From 28 days before an expiry, the node logs a daily warning about its own TLS files and about the certificates of
-connected clients. After such a client's certificate file is renewed, the client reconnects and keeps its sessions.
+In the last sixth of a certificate's lifetime, but for at most 28 days, the node logs a daily warning. This covers its
+own files and connected clients. A CRL causes a warning once it is outdated.
+After an expiring client's certificate file is renewed, the client reconnects and keeps its sessions.
 
 Access rules (ACLs) restrict what each client may do; see *rule set* in *lockctl*(1). A client is identified by its
 certificate or, on the Unix socket (*listen-local*), by its user ID. Clients on plain TCP are anonymous.
@@ -767,8 +768,8 @@ Other paths return 404. Methods other than GET and HEAD return 405. The node kee
 closes the oldest to accept a new one. It also closes connections that are idle for 5 s. HTTP requests do not block lock
 requests. Values can be up to 100 ms old.
 
-Prometheus alert rules and a Grafana dashboard are installed in _share/doc/lockd/monitoring_. They expect a job named
-_lockd_.
+Prometheus alert rules and a Grafana dashboard are installed in _share/doc/lockd/monitoring_. Each cluster needs its
+own job, or its own value of the target label _cluster_.
 
 Counters reset when the process starts, unless noted otherwise. You can sum the request, reply and session counters
 across nodes. Do not sum the gauges for sessions, locks and waiters: every node reports the same replicated state.
@@ -850,6 +851,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_waiters* (gauge)
 	Waiters in all lock queues.
 
+*lockd_waiting_period_seconds* (gauge)
+	The longest time left of the waiting period after a restore or recovery, in the groups that this node leads.
+
 *lockd_pending_requests* (gauge)
 	Requests that this node has accepted and not yet answered.
 
@@ -917,6 +921,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	The series _client-cert_ have the label _user_. They cover the 8 principals whose certificates expire first,
 	among the clients that are connected to this node with TLS. A CA in *tls-ca* counts only under _tls-ca_.
 
+*lockd_tls_warning_timestamp_seconds* (gauge)
+	The time from which each of these certificates needs a warning. Clients that have reached it are listed first.
+
 *lockd_tls_missing_revocations* (gauge)
 	Revocations that the node enforces although its *tls-crl* file lacks them. See SECURITY.
 
@@ -953,6 +960,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_disk_full* (gauge)
 	1 while the node rejects writes because the disk is full.
 
+*lockd_backup_failed* (gauge)
+	1 if the last scheduled backup on this host has failed. See *LOCKD_BACKUP_FAILURE_FILE*.
+
 *lockd_restoring* (gauge)
 	1 while the node is catching up after its data directory was found corrupt.
 
@@ -981,6 +991,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *LOCKD_CONF_NODE*, *LOCKD_CONF_PEER*, ...
 	Each configuration key has a variable. See ENVIRONMENT in *lockd.conf*(5).
+
+*LOCKD_BACKUP_FAILURE_FILE*
+	While this file exists, the node reports a failed backup. Use a file system in memory, because the node checks
+	it every second. _lockd.service_ sets _/run/lockd-backup.failed_, which _lockd-backup.service_ maintains.
 
 *STATE_DIRECTORY*
 	The data directory, if *data* is not set. See *systemd.exec*(5).

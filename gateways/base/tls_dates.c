@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/tls_dates.h"
+#include "tls/expiry_warning.h"
 
 #include <gnutls/x509.h>
 #include <string.h>
@@ -34,8 +35,10 @@ static bool read_certificates(const gnutls_datum_t *text, struct tls_dates *date
 		const int64_t end = gnutls_x509_crt_get_expiration_time(all[i]);
 
 		dates->begin = MAX(dates->begin, begin);
-		if (end >= 0 && end < dates->end && !is_renewed(all, n, all[i]))
-			dates->end = end;
+		if (end < 0 || is_renewed(all, n, all[i]))
+			continue;
+		dates->end = MIN(dates->end, end);
+		dates->warning = MIN(dates->warning, tls_warning_time(begin, end));
 	}
 	for (unsigned i = 0; i < n; i++)
 		gnutls_x509_crt_deinit(all[i]);
@@ -53,7 +56,7 @@ static bool read_crls(const gnutls_datum_t *text, struct tls_dates *dates) {
 		const int64_t end = gnutls_x509_crl_get_next_update(all[i]);
 
 		if (end >= 0)
-			dates->end = MIN(dates->end, end);
+			dates->warning = dates->end = MIN(dates->end, end);
 		gnutls_x509_crl_deinit(all[i]);
 	}
 	gnutls_free(all);
@@ -61,7 +64,7 @@ static bool read_crls(const gnutls_datum_t *text, struct tls_dates *dates) {
 }
 
 bool tls_dates_read(const char *path, enum tls_file_kind kind, struct tls_dates *ret) {
-	struct tls_dates dates = {.end = INT64_MAX};
+	struct tls_dates dates = {.end = INT64_MAX, .warning = INT64_MAX};
 	gnutls_datum_t text;
 	bool found;
 
@@ -70,6 +73,8 @@ bool tls_dates_read(const char *path, enum tls_file_kind kind, struct tls_dates 
 	found = kind == TLS_FILE_CRL ? read_crls(&text, &dates) : read_certificates(&text, &dates);
 	gnutls_free(text.data);
 	if (found)
-		*ret = (struct tls_dates){.begin = kind == TLS_FILE_CERTIFICATE ? dates.begin : 0, .end = dates.end};
+		*ret = (struct tls_dates){.begin = kind == TLS_FILE_CERTIFICATE ? dates.begin : 0,
+					  .end = dates.end,
+					  .warning = dates.warning};
 	return found;
 }

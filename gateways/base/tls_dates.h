@@ -10,8 +10,9 @@ enum tls_file_kind { TLS_FILE_CERTIFICATE, TLS_FILE_CA, TLS_FILE_CRL };
 
 /* In seconds since the Unix epoch. */
 struct tls_dates {
-	int64_t begin; /* the latest beginning in a certificate file; 0 for the other kinds */
-	int64_t end;   /* the earliest expiry, or next update of a CRL; INT64_MAX: none */
+	int64_t begin;   /* the latest beginning in a certificate file; 0 for the other kinds */
+	int64_t end;     /* the earliest expiry, or next update of a CRL; INT64_MAX: none */
+	int64_t warning; /* when the warnings about `end` begin */
 };
 
 /* Returns false if the file has no objects of this kind. */

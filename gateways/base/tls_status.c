@@ -68,7 +68,7 @@ static void warn(const struct entry *entry, const char *problem, const char *rem
 static void warn_of_expiry(struct entry *entry, int64_t now) {
 	char problem[64] = "has expired";
 
-	if (!tls_warning_take(&entry->warning, entry->dates.end, now))
+	if (!tls_warning_take(&entry->warning, entry->dates.warning, entry->dates.end, now))
 		return;
 	if (now < entry->dates.end)
 		(void)snprintf(problem, sizeof problem, "expires soon, in %" PRId64 " hours",
@@ -77,7 +77,8 @@ static void warn_of_expiry(struct entry *entry, int64_t now) {
 }
 
 void tls_status_note(const struct tls_file *file, enum tls_file_state state) {
-	struct entry changed = {.kind = file->kind, .state = state, .dates.end = INT64_MAX}, *entry;
+	struct entry changed = {.kind = file->kind, .state = state, .dates = {.end = INT64_MAX, .warning = INT64_MAX}};
+	struct entry *entry;
 	const int64_t now = time(NULL);
 
 	(void)snprintf(changed.label, sizeof changed.label, "%s-%s", file->prefix, kinds[file->kind].suffix);
@@ -136,8 +137,8 @@ void tls_status_visit(const char *user, tls_visit_fn *visit, void *arg) {
 	format_user(user, name);
 	(void)pthread_mutex_lock(&mutex);
 	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
-		struct tls_file_status file = {entry->label, TLS_OWNER_GATEWAY, entry->kind, entry->state,
-					       entry->dates.end};
+		struct tls_file_status file = {entry->label, TLS_OWNER_GATEWAY, entry->kind,
+					       entry->state, entry->dates.end,  entry->dates.warning};
 
 		if (*entry->user)
 			file.owner = strcmp(entry->user, name) ? TLS_OWNER_OTHER_USER : TLS_OWNER_USER;
@@ -147,21 +148,29 @@ void tls_status_visit(const char *user, tls_visit_fn *visit, void *arg) {
 	(void)pthread_mutex_unlock(&mutex);
 }
 
-/* The metrics have the names of the node's, so the same alerts apply. */
-void tls_status_write_metrics(FILE *out) {
-	static const char name[] = "lockd_tls_expiry_timestamp_seconds";
-	bool rejected = false;
-
-	prometheus_begin(out, name, "gauge", "Earliest expiry in each TLS file, in seconds since the Unix epoch.");
-	(void)pthread_mutex_lock(&mutex);
+/* Writes the expiry of each file, or the time at which the warnings about it begin. */
+static void write_times(FILE *out, const char *name, const char *help, bool warning) {
+	prometheus_begin(out, name, "gauge", help);
 	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
-		rejected = rejected || entry->state == TLS_FILE_REJECTED;
 		if (!*entry->label || entry->dates.end == INT64_MAX)
 			continue;
 		(void)fprintf(out, "%s{file=\"%s%s", name, entry->label, *entry->user ? "\",user=\"" : "");
 		prometheus_write_label_value(out, entry->user);
-		(void)fprintf(out, "\"} %" PRId64 "\n", entry->dates.end);
+		(void)fprintf(out, "\"} %" PRId64 "\n", warning ? entry->dates.warning : entry->dates.end);
 	}
+}
+
+/* The metrics have the names of the node's, so the same alerts apply. */
+void tls_status_write_metrics(FILE *out) {
+	bool rejected = false;
+
+	(void)pthread_mutex_lock(&mutex);
+	write_times(out, "lockd_tls_expiry_timestamp_seconds",
+		    "Earliest expiry in each TLS file, in seconds since the Unix epoch.", false);
+	write_times(out, "lockd_tls_warning_timestamp_seconds",
+		    "Time from which an expiry needs a warning, in seconds since the Unix epoch.", true);
+	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++)
+		rejected = rejected || entry->state == TLS_FILE_REJECTED;
 	(void)pthread_mutex_unlock(&mutex);
 	prometheus_write(out, "lockd_tls_reload_failed", "gauge", "1 while changed TLS settings or files are rejected.",
 			 rejected);

@@ -30,7 +30,7 @@ struct tls_file_status {
 	enum tls_file_owner owner;
 	enum tls_file_kind kind;
 	enum tls_file_state state;
-	int64_t end; /* as in struct tls_dates */
+	int64_t end, warning; /* as in struct tls_dates */
 };
 
 /* Runs with a mutex held, so it must not call this module. */

@@ -77,7 +77,8 @@ static void append_answer(struct batch *batch, struct line *line) {
 	if (!request->document || json_dump_callback(request->document, append, batch, JSON_COMPACT) < 0)
 		batch->out_of_memory = true;
 	append_text(batch, "}\n");
-	request_metrics_add(request->route ? request->route->path : "other", code, batch->began_us);
+	request_metrics_add(request->route ? request->route->path : "other", request->caller_left ? "499" : code,
+			    batch->began_us);
 	TAILQ_INSERT_TAIL(&batch->unsent, line, next);
 }
 

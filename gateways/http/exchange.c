@@ -175,7 +175,8 @@ static void count(const struct exchange *exchange) {
 	char code[16];
 
 	(void)snprintf(code, sizeof code, "%u", exchange->request->status);
-	request_metrics_add(route ? route->path : "other", code, exchange->began_us);
+	request_metrics_add(route ? route->path : "other", exchange->request->caller_left ? "499" : code,
+			    exchange->began_us);
 }
 
 static enum MHD_Result respond(const struct exchange_source *source, const struct exchange *exchange) {

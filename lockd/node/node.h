@@ -179,6 +179,7 @@ struct node_visitor {
 	bool plain;            /* it comes over a network and without TLS */
 	bool proxied;          /* it comes through another node */
 	int64_t certificate_end; /* seconds since the Unix epoch; 0: it has no TLS connection to this node */
+	int64_t certificate_warning; /* from this time on, the certificate is reported as expiring */
 	uint64_t certificate_issuer; /* like node_tls_files.issuer; 0 in the same case */
 };
 
@@ -425,8 +426,8 @@ void node_prefer_configured(struct node *node, uint32_t id, bool preferred);
 /* The node's TLS files, as in client.TlsFiles. Times are in seconds since the Unix epoch. */
 struct node_tls_files {
 	int64_t now;
-	int64_t warning_end; /* a certificate that expires before this time is reported as expiring */
 	int64_t certificate_end, ca_end;
+	int64_t certificate_warning, ca_warning;
 	uint64_t trusted_cas, issuer;
 	uint64_t replaced_ca; /* like `issuer`, of a trusted CA that is being replaced; 0: none */
 	uint32_t missing_revocations;
@@ -438,6 +439,7 @@ struct node_cover {
 	bool open;       /* strangers on other machines may use the node */
 	uint32_t plain_nodes;
 	const struct node_tls_files *files; /* borrowed; NULL: TLS is off */
+	bool backup_failed;                 /* as in client.Cover */
 };
 void node_set_cover(struct node *node, const struct node_cover *cover);
 /* What a node says in every HELLO of its disk, as this process found it: a later one would hide what was forgotten behind

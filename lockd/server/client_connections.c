@@ -210,6 +210,7 @@ static struct node_visitor describe(const struct client *client) {
 	return (struct node_visitor){.principal = connection_principal(client->connection),
 				     .address = connection_remote(client->connection),
 				     .certificate_end = connection_certificate_end(client->connection),
+				     .certificate_warning = connection_certificate_warning(client->connection),
 				     .certificate_issuer = connection_certificate_issuer(client->connection),
 				     .plain = connection_cover(client->connection) == CONNECTION_OPEN};
 }

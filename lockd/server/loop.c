@@ -265,8 +265,10 @@ static void tell_cover(struct loop *loop) {
 	struct tls_report *report = &loop->tls_report;
 
 	tls_report_tick(report, &loop->security, loop->node, loop->clocks.mono);
+	backup_status_tick(&loop->backup_status, loop->clocks.mono);
 	node_set_cover(loop->node, &(struct node_cover){.tls = config_tls_name(mode),
 							.open = loop->reachable && mode != SECURITY_REQUIRE,
+							.backup_failed = loop->backup_status.failed,
 							.plain_nodes = passport_count_open(&loop->peers),
 							.files = report->enabled ? &report->files : NULL});
 }
@@ -364,6 +366,7 @@ void loop_publish_survey(struct loop *loop) {
 	survey_take(loop->config.node.node, loop->node, &loop->peers, &loop->clients, &survey);
 	survey.stopping = loop->stage != STAGE_SERVING;
 	survey.superseded = loop->superseded;
+	survey.backup_failed = loop->backup_status.failed;
 	survey.taken = loop->clocks.mono;
 	survey.full_since = loop->full_since;
 	survey.owed_since = storage_waits_since(loop->storage);

@@ -13,6 +13,7 @@
 #include "lockd/io/network/listener.h"
 #include "lockd/peers/founding.h"
 #include "lockd/peers/peers.h"
+#include "lockd/server/monitoring/backup_status.h"
 #include "lockd/server/monitoring/quorum_log.h"
 #include "lockd/server/monitoring/systemd_watchdog.h"
 #include "lockd/server/monitoring/tls_report.h"
@@ -67,6 +68,7 @@ struct loop {
 	struct watchdog watchdog;
 	struct quorum_log quorum_log;
 	struct tls_report tls_report;
+	struct backup_status backup_status;
 	struct inbox_item stop;
 };
 

@@ -2,6 +2,7 @@
 """The metrics of requests and limits, and the log lines about limits."""
 import re
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
@@ -50,6 +51,16 @@ def test_web_requests() -> None:
         for name in "sessions", "connections", "waiters", "requests":
             await_metric(web, f'limit_used{{limit="{name}"}}', 0)
         check_exposition(web)
+
+
+def test_a_caller_that_gives_up_is_no_failure() -> None:
+    with start_web() as web:
+        web.post("lease/acquire", name="awaited", ttl_ms=LONG_TTL_MS)
+        with web.begin("lease/acquire", name="awaited", wait_ms=LONG_TTL_MS) as caller:
+            await_metric(web, 'limit_used{limit="waiters"}', 1)
+            caller.shutdown(socket.SHUT_WR)
+            assert receive(caller)[0] == 504
+        assert requests(web) == {("/v1/lease/acquire", "200"): 1, ("/v1/lease/acquire", "499"): 1}
 
 
 def test_redis_requests() -> None:

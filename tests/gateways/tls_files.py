@@ -108,7 +108,7 @@ def test_check_of_a_running_gateway() -> None:
 
 def test_expiry_and_reload() -> None:
     for program, start, prefix in GATEWAYS:
-        end = issue("changing", "clientAuth,serverAuth", end_s=5 * 86400)
+        end = issue("changing", "clientAuth,serverAuth", begin_s=-55 * 86400, end_s=5 * 86400)
         options = *users(**{'a"\\n': "changing"}), *own("changing"), *served(prefix, "changing")
         user = 'tls_expiry_timestamp_seconds{file="user-cert",user="a\\"\\\\n"}'
         series = expiry("tls-cert"), expiry(f"{prefix}-cert"), user
@@ -116,6 +116,7 @@ def test_expiry_and_reload() -> None:
         with start(*options) as gateway:
             gateway.await_log(r"changing.crt \(.*\) expires soon, in 1\d\d hours", 3)
             assert [scrape(gateway)[name] for name in series] == [end] * 3
+            assert [scrape(gateway)[name.replace("expiry", "warning")] for name in series] == [end - 10 * 86400] * 3
 
             shutil.copy("good.key", "changing.key")
             gateway.await_log("cannot use the TLS files for the cluster: .*changing.key")

@@ -69,7 +69,7 @@ enum lockd_order_kind {
 	LOCKD_ORDER_SWITCHOVER, /* moves the waiter with `value` to the front of the queue, and recalls the holder */
 };
 
-/* A connected client whose certificate expires within 28 days. Later versions may append members. */
+/* A connected client whose certificate expires soon. Later versions may append members. */
 struct lockd_expiring_client {
 	const char *principal, *address;
 	int64_t end; /* in seconds since the Unix epoch */
@@ -87,11 +87,11 @@ struct lockd_protection {
 	int64_t now;                   /* the node's clock */
 	int64_t certificate_end;       /* the earliest expiry of the node's certificate and the CAs in its chain */
 	int64_t ca_end;                /* the earliest expiry of a trusted CA */
-	int64_t client_end;            /* the earliest expiry of a connected client's certificate */
+	int64_t client_end;            /* the earliest expiry of the expiring_connections or, without any, of all */
 	int revoked;                   /* the node's own certificate is revoked */
 	int reload_failed;             /* the node rejects its changed TLS settings or files */
 	uint32_t missing_revocations;  /* learned from other nodes and enforced, but absent from the node's own CRL */
-	uint32_t expiring_connections; /* client connections whose certificate expires within 28 days */
+	uint32_t expiring_connections; /* client connections whose certificate expires soon */
 	uint64_t issuer;               /* a digest of the key of the CA that has signed the node's certificate */
 	uint64_t trusted_cas;          /* the sum of such digests for the trusted CAs */
 	size_t n_expiring;             /* 0 if the caller may not see the clients */
@@ -100,6 +100,9 @@ struct lockd_protection {
 	uint32_t old_ca_connections; /* client connections with a certificate of that old CA */
 	const char *old_ca_client;   /* the principal of one of them; empty if the caller may not see it */
 	const char *old_ca_address;  /* the address of the same client */
+	int64_t certificate_warning; /* from this time on, certificate_end needs a warning */
+	int64_t ca_warning;          /* the same for ca_end */
+	int backup_failed;           /* the last scheduled backup on the node's host has failed; also set without TLS */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

@@ -508,6 +508,8 @@ static void fill_tls_files(struct lockd__pool *pool, const Client__TlsFiles *fil
 	ret->now = (int64_t)files->now;
 	ret->certificate_end = (int64_t)files->certificate_end;
 	ret->ca_end = (int64_t)files->ca_end;
+	ret->certificate_warning = (int64_t)files->certificate_warning;
+	ret->ca_warning = (int64_t)files->ca_warning;
 	ret->client_end = (int64_t)files->client_end;
 	ret->revoked = files->revoked;
 	ret->reload_failed = files->reload_failed;
@@ -534,6 +536,7 @@ static void fill_tls_files(struct lockd__pool *pool, const Client__TlsFiles *fil
 static void fill_protection(struct lockd__pool *pool, const Client__Cover *cover, struct lockd_protection *ret) {
 	ret->tls = lockd__pool_text(pool, &cover->tls);
 	ret->open = cover->open;
+	ret->backup_failed = cover->backup_failed;
 	ret->plain_nodes = cover->plain_nodes;
 	ret->plain_clients = cover->plain_clients;
 	ret->plain = join(pool, cover->plain_addresses, cover->n_plain_addresses);

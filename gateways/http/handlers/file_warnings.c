@@ -20,7 +20,7 @@ static void warn(const struct collection *collection, const char *subject, const
 								 ? "cannot be loaded"
 								 : "is revoked or not meant for this use"));
 	/* An outdated CRL still applies, so it stops nothing. */
-	if (file->kind != TLS_FILE_CRL && expiry_is_near(file->end, collection->now))
+	if (file->kind != TLS_FILE_CRL && expiry_is_near(file->warning, file->end, collection->now))
 		(void)json_array_append_new(
 			collection->warnings,
 			json_sprintf("%s %s; renew it and install the files%s", subject,
@@ -43,7 +43,7 @@ static void collect(void *arg, const struct tls_file_status *file) {
 	case TLS_OWNER_OTHER_USER:
 		if (file->state > collection->others.state)
 			collection->others.state = file->state;
-		if (file->end < collection->others.end)
+		if (file->warning <= collection->now && file->end < collection->others.end)
 			collection->others.end = file->end;
 		break;
 	}

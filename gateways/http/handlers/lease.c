@@ -142,6 +142,7 @@ static bool caller_has_left(const struct request *request) {
 }
 
 static void fail_disconnected(struct request *request) {
+	request->caller_left = true;
 	request_fail_with(request, LOCKD_DEADLINE, NULL,
 			  "the acquire was cancelled because the client closed the connection; "
 			  "keep the connection open until the response arrives");

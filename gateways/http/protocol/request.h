@@ -25,6 +25,7 @@ struct request {
 	size_t n_body;
 
 	unsigned status;
+	bool caller_left; /* the status reports only that the caller has given up, so the metrics count it as 499 */
 	struct MHD_Response *response;
 
 	void *state;    /* for the handler; passed to free() with the last reference */

@@ -30,6 +30,7 @@ void events_add_visitor(struct events *events, node_connection connection, const
 	copy->visitor.address = memcpy(copy->texts + principal_bytes, visitor->address, address_bytes);
 	copy->visitor.plain = visitor->plain;
 	copy->visitor.certificate_end = visitor->certificate_end;
+	copy->visitor.certificate_warning = visitor->certificate_warning;
 	copy->visitor.certificate_issuer = visitor->certificate_issuer;
 	copy->next = events->visitors;
 	events->visitors = copy;

@@ -702,6 +702,10 @@ const char *connection_remote(const struct connection *c) {
 const char *connection_principal(const struct connection *c) {
 	return c->principal;
 }
+int64_t connection_certificate_warning(const struct connection *c) {
+	return c->wire == WIRE_TLS ? tls_peer_warning(c->tls) : 0;
+}
+
 int64_t connection_certificate_end(const struct connection *c) {
 	return c->wire == WIRE_TLS ? tls_peer_end(c->tls) : 0;
 }

@@ -72,6 +72,8 @@ const char *connection_remote(const struct connection *connection);
 const char *connection_principal(const struct connection *connection);
 /* Returns tls_peer_end(), or 0 without TLS. Valid from the first frame on. */
 int64_t connection_certificate_end(const struct connection *connection);
+/* The same for tls_peer_warning(). */
+int64_t connection_certificate_warning(const struct connection *connection);
 /* Returns tls_peer_issuer(), or 0 without TLS. Valid from the first frame on. */
 uint64_t connection_certificate_issuer(const struct connection *connection);
 /* How it is protected. From the first frame on. */

@@ -40,6 +40,7 @@ void client_meet(struct node *node, node_connection connection, const struct nod
 	client->address = memory_copy(visitor->address, strlen(visitor->address) + 1);
 	client->plain = visitor->plain;
 	client->certificate_end = visitor->certificate_end;
+	client->certificate_warning = visitor->certificate_warning;
 	client->certificate_issuer = visitor->certificate_issuer;
 	client->proxied = visitor->proxied;
 	if (n > 0 && n <= LIMIT_PRINCIPAL_BYTES_MAX && text_is_valid(visitor->principal, n))

@@ -23,6 +23,7 @@ struct client {
 	node_connection connection;
 	char *principal, *address; /* as the driver says; NULL: anybody, from anywhere */
 	int64_t certificate_end;   /* as in struct node_visitor */
+	int64_t certificate_warning;   /* as in struct node_visitor */
 	uint64_t certificate_issuer;
 	bool plain; /* it comes without TLS */
 	bool proxied; /* it comes through another node */

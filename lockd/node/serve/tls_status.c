@@ -49,6 +49,8 @@ static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 	files->now = (uint64_t)from->now;
 	files->certificate_end = (uint64_t)from->certificate_end;
 	files->ca_end = (uint64_t)from->ca_end;
+	files->certificate_warning = (uint64_t)from->certificate_warning;
+	files->ca_warning = (uint64_t)from->ca_warning;
 	files->revoked = from->revoked;
 	files->reload_failed = from->reload_failed;
 	files->missing_revocations = from->missing_revocations;
@@ -56,7 +58,7 @@ static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 	files->issuer = from->issuer;
 	fill_replacement(node, names_clients, files);
 
-	client_expiry_collect(node, from->warning_end, clients);
+	client_expiry_collect(node, from->now, clients);
 	files->expiring_connections = clients->expiring_connections;
 	files->client_end = clients->n > 0 ? (uint64_t)clients->first[0].end : 0;
 	if (names_clients)
@@ -73,6 +75,7 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 	client__cover__init(cover);
 	cover->tls = text_of(node->cover.tls);
 	cover->open = node->cover.open;
+	cover->backup_failed = node->cover.backup_failed;
 	cover->plain_nodes = node->cover.plain_nodes;
 	cover->plain_addresses = turn_alloc(&node->turn, ADDRESSES_MAX * sizeof *cover->plain_addresses);
 	HASH_ITER (hh, node->clients, client, next) {

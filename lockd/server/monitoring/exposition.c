@@ -267,6 +267,9 @@ static void write_service(const struct survey *survey, FILE *out) {
 	write_groups(survey, out, "lockd_locks", LOCKS);
 	write_gauge(out, "lockd_waiters", "Waiters in lock queues in this node's applied state.", survey->counts.seats);
 	write_groups(survey, out, "lockd_waiters", WAITERS);
+	write_seconds(out, "lockd_waiting_period_seconds", "gauge",
+		      "Longest time left of the waiting period after a restore or recovery, in the groups that this node leads.",
+		      survey->waiting_period);
 	write_gauge(out, "lockd_pending_requests", "Admitted requests that have not been answered yet.",
 		    survey->tally.pending);
 	write_gauge(out, "lockd_client_connections", "Open client connections.", survey->connections);
@@ -317,25 +320,37 @@ static void put_principal(FILE *out, const char *principal) {
 		fprintf(out, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
 }
 
+/* Writes the expiry of each certificate, or the time at which the warnings about it begin. */
+static void write_certificates(const struct survey_tls *tls, const char *name, bool warning, FILE *out) {
+	const struct tls_validity *own = &tls->validity;
+
+	if (!tls->enabled)
+		return;
+	fprintf(out, "%s{file=\"tls-cert\"} %" PRId64 "\n", name, warning ? own->warning : own->end);
+	fprintf(out, "%s{file=\"tls-ca\"} %" PRId64 "\n", name, warning ? own->ca_warning : own->ca_end);
+	for (size_t i = 0; i < tls->clients.n; i++) {
+		const struct client_expiry_entry *client = &tls->clients.first[i];
+
+		fprintf(out, "%s{file=\"client-cert\",user=\"", name);
+		put_principal(out, client->principal);
+		fprintf(out, "\"} %" PRId64 "\n", warning ? client->warning : client->end);
+	}
+}
+
 static void write_tls(const struct survey_tls *tls, FILE *out) {
 	static const char name[] = "lockd_tls_expiry_timestamp_seconds";
+	static const char warning[] = "lockd_tls_warning_timestamp_seconds";
 
 	write_gauge(out, "lockd_tls_reload_failed", "1 while changed TLS settings or files are rejected.",
 		    tls->reload_failed);
 	write_gauge(out, "lockd_tls_missing_revocations", "Enforced revocations that this node's tls-crl file lacks.",
 		    tls->enabled ? tls->validity.missing_revocations : 0);
 	begin(out, name, "gauge", "Earliest expiry in each TLS file, in seconds since the Unix epoch.");
-	if (!tls->enabled)
-		return;
-	fprintf(out, "%s{file=\"tls-cert\"} %" PRId64 "\n", name, tls->validity.end);
-	fprintf(out, "%s{file=\"tls-ca\"} %" PRId64 "\n", name, tls->validity.ca_end);
-	if (tls->validity.crl_end != INT64_MAX)
+	write_certificates(tls, name, false, out);
+	if (tls->enabled && tls->validity.crl_end != INT64_MAX)
 		fprintf(out, "%s{file=\"tls-crl\"} %" PRId64 "\n", name, tls->validity.crl_end);
-	for (size_t i = 0; i < tls->clients.n; i++) {
-		fprintf(out, "%s{file=\"client-cert\",user=\"", name);
-		put_principal(out, tls->clients.first[i].principal);
-		fprintf(out, "\"} %" PRId64 "\n", tls->clients.first[i].end);
-	}
+	begin(out, warning, "gauge", "Time from which an expiry needs a warning, in seconds since the Unix epoch.");
+	write_certificates(tls, warning, true, out);
 }
 
 /* ---- Disk ---------------------------------------------------------------------------------------------------------
@@ -375,6 +390,8 @@ static void write_disk(const struct exposition *from, FILE *out) {
 		    from->sizes.reserve_bytes);
 	write_gauge(out, "lockd_disk_full", "1 while requests are refused because the disk is full.",
 		    survey->full_since > 0);
+	write_gauge(out, "lockd_backup_failed", "1 if the last scheduled backup on this host has failed.",
+		    survey->backup_failed);
 	write_gauge(out, "lockd_restoring",
 		    "1 while this node is restoring a corrupt data directory from its peers.",
 		    survey->tally.restoring);

@@ -2,6 +2,7 @@
 #include "survey.h"
 
 #include "lockd/peers/succession.h"
+#include "lockd/state/shard/recovery.h"
 
 static void take_peer(const struct raft *raft, const struct peers *peers, uint32_t node, struct survey *ret) {
 	const struct peer *peer = peer_table_find(&peers->table, node);
@@ -36,9 +37,13 @@ static void add_exclusion(struct survey *survey, uint32_t node, enum quorum_cond
 static void take_quorum(const struct node *node, uint32_t group, struct survey *ret) {
 	struct quorum quorum;
 	uint32_t peer;
+	raft_usec wait;
 
 	if (!node_get_quorum(node, group, &quorum))
 		return;
+	wait = (raft_usec)state_waiting_period_ms(node_state(node, group)) * 1000;
+	if (wait > ret->waiting_period)
+		ret->waiting_period = wait;
 	ret->quorums[ret->n_quorums++] = (struct survey_quorum){group, quorum_tolerance(&quorum)};
 	for (uint16_t i = 0; i < quorum.n; i++) {
 		enum quorum_condition condition = quorum_get_condition(&quorum, i, &peer);

@@ -54,6 +54,8 @@ struct survey {
 	enum quorum_condition condition, verdict; /* node_get_condition(), node_get_verdict() */
 	enum quorum_condition learner_verdict;    /* if learner: node_get_learner_verdict() */
 	uint64_t failovers;
+	raft_usec waiting_period; /* the longest time left in the groups that this node leads */
+	bool backup_failed;
 	struct raft_status raft;
 	raft_index applied;
 	struct state_counts counts;

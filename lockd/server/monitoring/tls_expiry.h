@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logs warnings about TLS files that expire soon or have expired, and about a revoked node certificate. */
+/* Logs warnings about TLS files that expire soon, have expired, are revoked, or lack revocations. */
 #ifndef LOCKD_SERVER_TLS_EXPIRY_H
 #define LOCKD_SERVER_TLS_EXPIRY_H
 
@@ -8,7 +8,7 @@
 
 /* The last warning about each file. Starts zeroed. */
 struct tls_expiry {
-	struct tls_warning certificate, ca, crl, revocation;
+	struct tls_warning certificate, ca, crl, revocation, missing;
 };
 
 /* Call regularly. Each warning is repeated daily. `now` is in seconds since the Unix epoch. */

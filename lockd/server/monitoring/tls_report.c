@@ -12,7 +12,7 @@ static void warn_of_clients(struct tls_report *report) {
 	int64_t now = report->files.now;
 	bool expired = clients->n > 0 && clients->first[0].end <= now;
 
-	if (clients->n_expiring == 0 || !tls_warning_take(expired ? &report->expired : &report->expiring, 0, now))
+	if (clients->n_expiring == 0 || !tls_warning_take(expired ? &report->expired : &report->expiring, 0, 0, now))
 		return;
 	for (size_t i = 0; i < clients->n_expiring; i++) {
 		const struct client_expiry_entry *client = &clients->first[i];
@@ -40,7 +40,8 @@ void tls_report_tick(struct tls_report *report, struct security *security, const
 		return;
 	wall = (int64_t)(clock_wall() / 1000000);
 	report->files = (struct node_tls_files){.now = wall,
-						.warning_end = wall + TLS_WARNING_PERIOD_S,
+						.certificate_warning = validity.warning,
+						.ca_warning = validity.ca_warning,
 						.certificate_end = validity.end,
 						.ca_end = validity.ca_end,
 						.trusted_cas = validity.trusted_cas,
@@ -49,6 +50,6 @@ void tls_report_tick(struct tls_report *report, struct security *security, const
 						.missing_revocations = validity.missing_revocations,
 						.revoked = validity.revoked,
 						.reload_failed = security->reload_failed};
-	client_expiry_collect(node, report->files.warning_end, &report->clients);
+	client_expiry_collect(node, wall, &report->clients);
 	warn_of_clients(report);
 }

@@ -55,7 +55,7 @@ lasts $users/app/user.crt 10
 expect user:app serial "$(openssl x509 -noout -serial -in $users/app/user.crt | cut -d= -f2)"
 expect user:app state valid
 ctl cert renew user:app
-expect_text err 'keeps its period of 10 days.*add --days'
+lasts $users/app/user.crt 10
 ctl cert renew node:4 --days 200
 ctl cert revoke node:4 gateway:n4
 sed -i /n4/d lockd-certs/setup-hosts.conf

@@ -140,9 +140,13 @@ exits 1 1 lockctl rule test me break x
 printed '^host:n1.example may not break'
 exits 64 1 setpriv --reuid 65534 env -u HOME lockctl ls
 on 1 systemctl is-active lockd-backup.timer
+on 1 sh -c 'echo BACKUP_DIRECTORY=/usr/backups >/etc/default/lockd-backup'
+exits 1 1 systemctl start lockd-backup
+await has_warning 'the last backup on the host of node 1 has failed'
 on 1 sh -ec 'printf "\357\273\277BACKUP_KEEP=\"2\"\r\n" >/etc/default/lockd-backup
 	for i in 1 2 3; do systemctl start lockd-backup; done'
 on 1 sh -ec 'set -- /var/backups/lockd/*; [ $# = 2 ]; lockctl backup --verify $1'
+await has_no_warning
 
 section "Hold a lock"
 cp "$blocks/Hold a lock.1" "$work/6/root/root/app/Main.java"
@@ -214,7 +218,7 @@ await answers n2.example "$(cat "$work/5/root/root/colleague/lockd-certs/users/r
 section "Renew the certificates and the CA"
 on 5 lockctl cert renew gateway:n1.example --days 1
 run_printed_loop
-await has_warning gateway:n1.example
+await has_no_warning
 on 5 lockctl health --wait "$patience"
 on 5 lockctl cert renew
 on 5 lockctl cert renew authority

@@ -3,6 +3,8 @@
 # tls_client_expiry.sh BUILD: checks that a node warns about a connected client whose certificate expires soon, and that
 # the warning ends when the client's file is renewed. The client keeps its lock.
 . "$(dirname "$0")/../harness/test.bash"
+# shellcheck source=tests/integration/harness/certificates.bash
+. "$(dirname "$0")/../harness/certificates.bash"
 cluster_begin "$(realpath "$1")" 1
 cd "$folder" || exit 1
 echo "peer = 1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" >lockd.conf
@@ -11,6 +13,7 @@ expect_exit 0 "$lockctl" cert user ann --days 20
 expect_exit 0 "$lockctl" cert user bob --days 40
 expect_exit 0 "$lockctl" cert user admin
 node=lockd-certs/nodes/1 users=lockd-certs/users
+backdate lockd-certs/ca.{crt,key} $users/ann/user.crt
 node_start 1 --tls require --tls-ca $node/ca.crt --tls-cert $node/node.crt --tls-key $node/node.key \
 	--listen-metrics 127.0.0.1:0 --log-level debug
 export LOCKD_TLS_CA=$node/ca.crt LOCKD_TLS_CERT=$users/admin/user.crt LOCKD_TLS_KEY=$users/admin/user.key
@@ -21,7 +24,7 @@ http=http://$(grep -o 'listening metrics=[0-9.:]*' node1.log | cut -d= -f2)
 end_of() { date -d "$(openssl x509 -noout -enddate -in "$users/$1/user.crt" | cut -d= -f2)" +%s; }
 # reports USER [END]: the metric has this expiry for the user, or no series.
 reports() {
-	[ "$(curl -sf "$http/metrics" | grep -F "{file=\"client-cert\",user=\"user:$1\"}" | cut -d' ' -f2)" = "${2:-}" ]
+	[ "$(curl -sf "$http/metrics" | grep -F "expiry_timestamp_seconds{file=\"client-cert\",user=\"user:$1\"}" | cut -d' ' -f2)" = "${2:-}" ]
 }
 
 declare -A holder

@@ -4,6 +4,8 @@
 # signal, keeps its certificate when it is given one for another host, and reports problems. Clients enforce their own
 # CRL.
 . "$(dirname "$0")/../harness/test.bash"
+# shellcheck source=tests/integration/harness/certificates.bash
+. "$(dirname "$0")/../harness/certificates.bash"
 source=$(realpath "$2")
 cluster_begin "$1" 1
 cd "$folder" || exit 1
@@ -22,6 +24,7 @@ cmp -s issuing.crt ca/nodes/1/ca.crt || fail "the node is told to trust more tha
 
 # Both ends trust only the root, and the paths are relative to the configuration file.
 cp ca/nodes/1/* etc && cp root.crt etc/ca.crt
+backdate issuing.crt ca/ca.key etc/node.crt
 cp -r ca/users/bob .
 printf 'tls = require\ntls-ca = ca.crt\ntls-cert = node.crt\ntls-key = node.key\ntls-crl = ca.crl\n' >etc/lockd.conf
 export LOCKD_TLS_CA=root.crt LOCKD_TLS_CERT=ca/users/ann/user.crt LOCKD_TLS_KEY=ca/users/ann/user.key

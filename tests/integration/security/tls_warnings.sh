@@ -4,6 +4,8 @@
 # healthy, and each warning ends after its remedy.
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
+# shellcheck source=tests/integration/harness/certificates.bash
+. "$(dirname "$0")/../harness/certificates.bash"
 cluster_begin "$(realpath "$1")" 3
 cd "$folder" || exit 1
 free_ports 2
@@ -33,9 +35,10 @@ expect_no_warning() { eventually health_is_quiet || fail "warnings remain: $(cat
 expect_no_page_warning() { eventually page_is_quiet || fail "warnings remain: $(jq .warnings page.json)"; }
 
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >lockd.conf
-cert nodes lockd.conf
-for user in admin app hidden guest lost; do cert user "$user"; done
-cert gateway web.example redis.example
+# Certificates with a short lifetime cause no warning while they are new.
+cert nodes lockd.conf --days 7
+for user in admin app hidden guest lost; do cert user "$user" --days 1; done
+cert gateway web.example redis.example --days 7
 install_nodes 1 2 3
 for i in 1 2 3; do
 	node_start "$i" --tls require --tls-ca "host$i/ca.crt" --tls-crl "host$i/ca.crl" --tls-cert "host$i/node.crt" \
@@ -54,7 +57,7 @@ issue_https() {
 	openssl req -x509 -key https.key -subj /CN=web -addext subjectAltName=IP:127.0.0.1 -days "$1" -out new.crt &&
 		mv new.crt https.crt
 }
-issue_https 90
+issue_https 1
 write_users() { for user; do echo "user = $user $user-0123456789abcdef $certs/users/$user/user.crt $certs/users/$user/user.key"; done; }
 (umask 077 && write_users app guest >web.users && write_users app hidden >redis.users)
 start_gateways() {
@@ -73,6 +76,7 @@ expect_no_page_warning
 echo "the certificates of nodes"
 cert renew node:1 node:2 --days 27
 cert renew node:3 --days 29
+backdate $certs/ca.{crt,key} $certs/nodes/?/node.crt
 install_nodes 1 2 3
 serves_its_file() {
 	openssl s_client -connect "127.0.0.1:${client_port[$1]}" </dev/null | openssl x509 | cmp - "host$1/node.crt"
@@ -97,6 +101,8 @@ expect_no_warning
 echo "idle gateways and their users"
 cert renew user:hidden user:guest gateway:web.example gateway:redis.example --days 10
 issue_https 10
+backdate $certs/ca.{crt,key} $certs/users/{hidden,guest}/user.crt $certs/gateways/*/gateway-client.crt
+backdate https.{crt,key} https.crt
 # A connection keeps the certificate of its handshake unless that one is about to expire.
 kill "${gateways[@]}" && wait "${gateways[@]}"
 start_gateways
@@ -124,12 +130,13 @@ expect_no_warning
 echo "hosts that miss a revocation"
 cert revoke user:lost
 install_nodes 1
-expect_warning 'the files of nodes 2 and 3 are behind: the CRL lacks 1 revocation, .*; install the current files on 127.0.0.1'
+expect_warning 'the CRL of nodes 2 and 3 lacks 1 revocation, .*; install the current files on 127.0.0.1'
 install_nodes 2 3
 expect_no_warning
 
 echo "a CA that expires before the certificates"
 openssl x509 -in $certs/ca.crt -signkey $certs/ca.key -days 5 -out short.crt 2>err || fail "$(cat err)"
+cp $certs/ca.key short.key && backdate $certs/ca.{crt,key} short.crt
 for i in 1 2 3; do put short.crt "host$i/ca.crt"; done
 expect_warning "a CA trusted by nodes 1, 2 and 3 $expiry; run 'lockctl cert renew authority'"
 [ "$(grep -c '^warning' health.out)" -eq 1 ] || fail "a certificate is blamed for its CA: $(cat health.out)"

@@ -78,4 +78,20 @@ rm -r "$folder/node1"
 node_start 1
 for _ in 1 2; do BACKUP_KEEP=1 expect_exit 0 "$script" "$lockctl"; done
 [ "$(backups | wc -l)" -eq 2 ] || fail "expected one backup of each cluster: $(list)"
+
+echo "the node reports a failed run until the next success"
+node_kill 1
+free_ports 1
+metrics=127.0.0.1:${ports[-1]}
+LOCKD_BACKUP_FAILURE_FILE=$folder/failed node_start 1 --listen-metrics "$metrics"
+record=$(sed -n "s/^ExecStopPost=[^']*'\(.*\)'.*/\1/p" "$script.service.in" | tr -s '$')
+reports_failures() {
+	"$lockctl" health >"$folder/health" && [ "$(grep -c '^warning: the last backup' "$folder/health")" = "$1" ] &&
+		curl -sf "http://$metrics/metrics" | grep -x "lockd_backup_failed $1"
+}
+eventually reports_failures 0 || fail "a failure is reported before the first run"
+for result in exit-code:1 success:0 timeout:1; do
+	SERVICE_RESULT=${result%:*} sh -c "$record" "$folder/failed"
+	eventually reports_failures "${result#*:}" || fail "after $result: $(cat "$folder/health")"
+done
 echo ok

@@ -4,6 +4,9 @@
 # was held at the time of the backup. A refused acquire does not count.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
+free_ports 1
+metrics=127.0.0.1:${ports[-1]}
+reports_wait() { curl -sf "http://$metrics/metrics" | grep "^lockd_waiting_period_seconds $1"; }
 
 # expect_waiting_period BACKUP SECONDS: restores the backup into the directory BACKUP.data.
 expect_waiting_period() {
@@ -29,10 +32,12 @@ for groups in 1 2; do
 	node_kill 1
 	rm -r "$folder/node1"
 	mv "$folder/lease$groups.data" "$folder/node1"
-	node_start 1 || fail "the restored node does not start"
+	node_start 1 --listen-metrics "$metrics" || fail "the restored node does not start"
 	eventually "$lockctl" ls || fail "the restored node does not serve"
 	"$lockctl" lease acquire job --wait 2s && fail "the lock is granted during the waiting period"
+	eventually reports_wait '[1-9]' || fail "the metrics do not show the waiting period"
 	expect_exit 0 "$lockctl" cluster resume --yes
+	eventually reports_wait 0.000000 || fail "the metrics still show the waiting period"
 	expect_exit 0 "$lockctl" lease acquire job --wait $patience
 	node_kill 1
 	rm -r "$folder/node1"

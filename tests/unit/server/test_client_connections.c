@@ -60,6 +60,11 @@ const char *connection_remote(const struct connection *c) {
 	(void)c;
 	return "192.0.2.1:1";
 }
+int64_t connection_certificate_warning(const struct connection *c) {
+	(void)c;
+	return 0;
+}
+
 int64_t connection_certificate_end(const struct connection *c) {
 	(void)c;
 	return 0;

@@ -160,7 +160,9 @@ static void test_tls_expiry__warns_daily_for_28_days_and_at_the_expiry(void **st
 	struct tls_expiry expiry = {0};
 
 	(void)state;
-	assert_string_equal(warnings_at(&expiry, &validity, end - 28 * day), "");
+	validity.warning = tls_warning_time(end - 365 * day, end);
+	validity.ca_warning = INT64_MAX;
+	assert_string_equal(warnings_at(&expiry, &validity, end - 28 * day - 1), "");
 	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 28 * day + 1), "tls-cert expires soon"));
 	assert_string_equal(warnings_at(&expiry, &validity, end - 27 * day), "");
 	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 27 * day + 1), "hours=647"));
@@ -168,12 +170,38 @@ static void test_tls_expiry__warns_daily_for_28_days_and_at_the_expiry(void **st
 	assert_non_null(strstr(warnings_at(&expiry, &validity, end), "tls-cert has expired"));
 	assert_string_equal(warnings_at(&expiry, &validity, end + 1), "");
 	validity.ca_end = end + day;
+	validity.ca_warning = end;
 	assert_non_null(strstr(warnings_at(&expiry, &validity, end + 2), "tls-ca expires soon"));
+}
+
+static void test_tls_expiry__is_silent_until_a_daily_renewal_is_overdue(void **state) {
+	const int64_t day = DAY;
+
+	(void)state;
+	for (int64_t end = 7 * day; end <= 3650 * day; end += day) {
+		assert_true(tls_warning_time(0, end) > end - end / 3 + day);
+		assert_true(tls_warning_time(0, end) < end - day);
+	}
+}
+
+static void test_tls_expiry__is_silent_about_a_current_crl_and_during_its_installation(void **state) {
+	struct tls_validity validity = {.warning = INT64_MAX, .ca_warning = INT64_MAX, .crl_end = DAY};
+	struct tls_expiry expiry = {0};
+
+	(void)state;
+	assert_string_equal(warnings_at(&expiry, &validity, 1), "");
+	validity.missing_revocations = 1;
+	assert_string_equal(warnings_at(&expiry, &validity, 600), "");
+	assert_non_null(strstr(warnings_at(&expiry, &validity, 1000), "share-revocations = no"));
+	assert_string_equal(warnings_at(&expiry, &validity, DAY - 1), "");
+	assert_non_null(strstr(warnings_at(&expiry, &validity, DAY), "tls-crl has expired"));
 }
 
 int main(void) {
 #define test(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
+		test(test_tls_expiry__is_silent_until_a_daily_renewal_is_overdue),
+		test(test_tls_expiry__is_silent_about_a_current_crl_and_during_its_installation),
 		test(test_tls_setup__keeps_a_working_certificate),
 		test(test_tls_setup__compares_hosts_with_the_old_certificate_without_a_peer_list),
 		test(test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_faulty),

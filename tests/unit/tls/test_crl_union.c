@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-enum { USERS = 6, LISTS = 6, SEEDS = 8, ORDERS = 4, FILE_BYTES_MAX = 4096 };
+enum { USERS = 6, LISTS = 6, SEEDS = 24, ORDERS = 4, FILE_BYTES_MAX = 4096 };
 
 static const struct certificate *ca, *node, *users[USERS];
 static struct tls_identity *base; /* has no CRL file */
@@ -72,7 +72,7 @@ static struct tls_crl_union add_shuffled(struct tls_buffer *lists, uint64_t *see
 	return all;
 }
 
-static void test_crl_union__does_not_depend_on_the_order_of_arrival(void **state) {
+static void test_crl_union__converges_after_any_order_of_arrival(void **state) {
 	(void)state;
 	for (uint64_t first = 1; first <= SEEDS; first++) {
 		struct tls_buffer lists[LISTS];
@@ -92,6 +92,8 @@ static void test_crl_union__does_not_depend_on_the_order_of_arrival(void **state
 		for (int i = 0; i < ORDERS; i++) {
 			struct tls_crl_union got = add_shuffled(lists, &seed, all);
 
+			assert_int_equal(add(base, &got, expected.pem).missing_revocations, __builtin_popcount(all));
+			(void)add(base, &expected, got.pem);
 			if (got.pem.n != expected.pem.n || memcmp(got.pem.bytes, expected.pem.bytes, got.pem.n) != 0)
 				fail_msg("seed %d", (int)first);
 			free(got.pem.bytes);
@@ -100,6 +102,23 @@ static void test_crl_union__does_not_depend_on_the_order_of_arrival(void **state
 		for (int i = 0; i < LISTS; i++)
 			free(lists[i].bytes);
 	}
+}
+
+static void test_crl_union__drops_lists_that_others_cover_together(void **state) {
+	struct tls_crl_union all = {0};
+	size_t needed_bytes = 0;
+
+	(void)state;
+	for (int day = 0; day < 4; day++) {
+		struct tls_buffer list = make_list(7U << day, (day - 4L) * DAY);
+
+		assert_int_equal(add(base, &all, list).missing_revocations, 3 + day);
+		needed_bytes += day == 0 || day == 3 ? list.n : 0;
+		free(list.bytes);
+	}
+	assert_int_equal(all.pem.n, needed_bytes);
+	assert_int_equal(add(base, &all, (struct tls_buffer){0}).missing_revocations, USERS);
+	free(all.pem.bytes);
 }
 
 static void test_crl_union__skips_foreign_and_corrupt_lists(void **state) {
@@ -169,9 +188,10 @@ static void test_crl_union__enforces_a_list_that_is_too_large_to_send(void **sta
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_crl_union__drops_lists_that_others_cover_together),
 		cmocka_unit_test(test_crl_union__skips_foreign_and_corrupt_lists),
 		cmocka_unit_test(test_crl_union__replaces_a_subset_and_counts_what_the_file_lacks),
-		cmocka_unit_test(test_crl_union__does_not_depend_on_the_order_of_arrival),
+		cmocka_unit_test(test_crl_union__converges_after_any_order_of_arrival),
 		cmocka_unit_test(test_crl_union__enforces_a_list_that_is_too_large_to_send),
 	};
 	int failed;

@@ -551,10 +551,11 @@ static Client__Reply *read_status(struct scene *scene, node_connection connectio
 	return cluster_take_reply(&scene->cluster, connection, scene->id);
 }
 
-/* Connection i belongs to user i % 10 and expires at 200 - i. The last 20 are expiring. */
+/* Connection i belongs to user i % 10 and expires at 200 - i. The last 20 are expiring. The others have short-lived
+ * certificates, which expire earlier but need no warning. */
 static void test_access__status_names_expiring_clients_only_to_those_that_see_sessions(void **unused) {
 	enum { CONNECTIONS = 30, FIRST = 100 };
-	static const struct node_tls_files files = {.now = 100, .warning_end = 191};
+	static const struct node_tls_files files = {.now = 100};
 	struct node_visitor visitors[CONNECTIONS];
 	char principals[CONNECTIONS][8];
 	const Client__TlsFiles *reported;
@@ -569,6 +570,9 @@ static void test_access__status_names_expiring_clients_only_to_those_that_see_se
 		(void)snprintf(principals[i], sizeof principals[i], "u%u", i % 10);
 		visitors[i] =
 			(struct node_visitor){.principal = principals[i], .address = "a", .certificate_end = 200 - i};
+		visitors[i].certificate_warning = 110 - i;
+		if (i < 10)
+			visitors[i].certificate_end = 120;
 		meet(&scene.cluster, FIRST + i, &visitors[i]);
 	}
 

@@ -149,9 +149,10 @@ static void test_exposition__escapes_the_principal_of_a_client(void **state) {
 	char *text;
 
 	(void)state;
-	of.survey.tls = (struct survey_tls){.enabled = true, .clients = {.n = 1, .first = {{7, "a\"b\\c", ""}}}};
+	of.survey.tls = (struct survey_tls){.enabled = true, .clients = {.n = 1, .first = {{7, 5, "a\"b\\c", ""}}}};
 	text = write_text(&of);
 	expect_line(text, "lockd_tls_expiry_timestamp_seconds{file=\"client-cert\",user=\"a\\\"b\\\\c\"} 7");
+	expect_line(text, "lockd_tls_warning_timestamp_seconds{file=\"client-cert\",user=\"a\\\"b\\\\c\"} 5");
 	free(text);
 }
 
