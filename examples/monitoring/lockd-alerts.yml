@@ -1,31 +1,53 @@
 # SPDX-License-Identifier: Apache-2.0
-# Alert rules for Prometheus. These rules and the dashboard expect all nodes of a cluster in one job named lockd,
-# and the gateways in a job named lockd-gateway. The rules about TLS files apply to both.
+# Alert rules for Prometheus. Scrape all nodes of a cluster in one job, and the gateways in another. Give each cluster
+# its own jobs, or its own value of the target label `cluster`. The rules about TLS files also apply to gateways.
 groups:
   - name: lockd
     rules:
-      # Every other rule is silent without series, for example after service discovery has dropped all targets.
+      # In a job with another name, a target counts as a node from its first successful scrape on.
+      - record: lockd:node_up
+        expr: >-
+          up{job="lockd"} or (up and on (job, cluster, instance) lockd_raft_is_leader)
+          or (up == 0 and last_over_time(lockd:node_up[1d]))
+
+      # Every other rule is silent without series, for example after service discovery has dropped all targets. While
+      # other clusters remain, a cluster without targets is reported for a day.
       - alert: LockdMetricsMissing
-        expr: absent(lockd_raft_is_leader{job="lockd"}) unless max by (job) (up{job="lockd"}) == 0
+        expr: >-
+          (max by (job, cluster) (last_over_time(lockd:node_up[1d]) unless on (instance) lockd_raft_is_leader)
+            unless on (job, cluster) (lockd_raft_is_leader or max by (job, cluster) (lockd:node_up) == 0))
+          or (absent(up{job="lockd"}) unless on () last_over_time(lockd:node_up[1d]))
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: No lockd node reports metrics, so the state of the cluster is unknown
-          description: Check that the nodes run, and that the job named lockd scrapes their listen-metrics addresses.
+          description: >-
+            Check that the nodes run, and that the job named {{ $labels.job }} scrapes their listen-metrics addresses.
+
+      - alert: LockdClustersMixed
+        expr: max by (job, cluster) (count_values by (job, cluster) ("id", lockd_node_id)) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Several targets have the same node ID, so one cluster can hide the failure of another
+          description: Give each cluster its own job or its own value of the label cluster, and scrape each node once.
 
       - alert: LockdNodeNotScraped
-        expr: count by (job) (up{job="lockd"}) <= max by (job) (count by (job, instance) (lockd_peer_connected == 1))
+        expr: >-
+          count by (job, cluster) (lockd:node_up)
+          <= max by (job, cluster) (count by (job, cluster, instance) (lockd_peer_connected == 1))
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The cluster has more running nodes than Prometheus has targets
-          description: Add every node to the job named lockd. Some alerts depend on the metrics of the leader.
+          description: >-
+            Add every node to the job named {{ $labels.job }}. Some alerts depend on the metrics of the leader.
 
       # A ready node knows the leader, whose own metrics may be missing.
       - alert: LockdNoLeader
         expr: >-
-          (sum by (job) (lockd_raft_is_leader{group=""}) == 0 unless max by (job) (lockd_ready) == 1)
-          or max by (job) (up{job="lockd"}) == 0
+          (sum by (job, cluster) (lockd_raft_is_leader{group=""}) == 0 unless max by (job, cluster) (lockd_ready) == 1)
+          or max by (job, cluster) (lockd:node_up) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -35,8 +57,8 @@ groups:
       # Only a ready voter of the group can vouch for a leader. A standby replica reports no commit index.
       - alert: LockdGroupWithoutLeader
         expr: >-
-          sum by (job, group) (lockd_raft_is_leader{group!=""}) == 0 unless on (job, group)
-          (lockd_raft_leader_id > 0 and lockd_raft_commit_index and on (job, instance) lockd_ready == 1)
+          sum by (job, cluster, group) (lockd_raft_is_leader{group!=""}) == 0 unless on (job, cluster, group)
+          (lockd_raft_leader_id > 0 and lockd_raft_commit_index and on (job, cluster, instance) lockd_ready == 1)
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -45,28 +67,39 @@ groups:
 
       # Only a leader reports the tolerance, and one that cannot commit may lose its leadership again and again.
       - alert: LockdCannotCommit
-        expr: last_over_time((min by (job) (lockd_failure_tolerance))[1m:5s]) < 0
+        expr: last_over_time((min by (job, cluster) (lockd_failure_tolerance))[1m:5s]) < 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: Too few voters can store log entries, so locks are not granted
           description: >-
-            {{ range printf "max by (peer, cause) (lockd_voter_excluded{job=%q})" $labels.job | query | sortByLabel "peer" -}}
+            {{ range printf "max by (peer, cause) (lockd_voter_excluded{job=%q, cluster=%q})"
+            $labels.job $labels.cluster | query | sortByLabel "peer" -}}
             Node {{ .Labels.peer }}: {{ .Labels.cause }}. {{ end }}Run lockctl health for the remedy.
+
+      - alert: LockdWaitingPeriod
+        expr: max by (job, cluster) (lockd_waiting_period_seconds) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: After a restore or recovery, locks are not granted for another {{ $value | humanizeDuration }}
+          description: Wait, or run lockctl cluster resume --yes if all earlier holders have stopped.
 
       # The time counts for each node separately, so that the steps of a rolling restart do not add up.
       - alert: LockdNoFailureTolerance
-        expr: max by (job, peer) (lockd_voter_excluded) and on (job) min by (job) (lockd_failure_tolerance) == 0
+        expr: >-
+          max by (job, cluster, peer) (lockd_voter_excluded)
+          and on (job, cluster) min by (job, cluster) (lockd_failure_tolerance) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: No more nodes can fail, because node {{ $labels.peer }} does not count towards a quorum
           description: >-
-            {{ range printf "max by (cause) (lockd_voter_excluded{job=%q, peer=%q})" $labels.job $labels.peer | query -}}
+            {{ range printf "max by (cause) (lockd_voter_excluded{job=%q, cluster=%q, peer=%q})"
+            $labels.job $labels.cluster $labels.peer | query -}}
             Cause: {{ .Labels.cause }}. {{ end }}Run lockctl health for the remedy.
 
       - alert: LockdNodeDown
-        expr: up{job="lockd"} == 0
+        expr: lockd:node_up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -77,7 +110,7 @@ groups:
       - alert: LockdNodeNotReady
         expr: >-
           (lockd_ready == 0 unless lockd_learner == 1)
-          and on (job) (lockd_raft_is_leader{group=""} == 1 or lockd_ready == 1)
+          and on (job, cluster) (lockd_raft_is_leader{group=""} == 1 or lockd_ready == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -86,7 +119,9 @@ groups:
 
       # Also detects a member that is not scraped, or that reports itself ready because it leads a cluster of its own.
       - alert: LockdMemberDisconnected
-        expr: max by (job, peer) (lockd_peer_connected and on (job, instance) lockd_raft_is_leader{group=""} == 1) == 0
+        expr: >-
+          max by (job, cluster, peer) (lockd_peer_connected
+          and on (job, cluster, instance) lockd_raft_is_leader{group=""} == 1) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -108,7 +143,9 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left for its data directory"
 
       - alert: LockdSlowSync
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(lockd_store_write_seconds_bucket[5m]))) > 0.1
+        expr: >-
+          histogram_quantile(0.99, sum by (job, cluster, instance, le) (
+            rate(lockd_store_write_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -116,7 +153,7 @@ groups:
           description: Every acquire waits for one sync on a majority of the nodes.
 
       - alert: LockdSlowCommit
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(lockd_commit_seconds_bucket[5m]))) > 0.25
+        expr: histogram_quantile(0.99, sum by (job, cluster, le) (rate(lockd_commit_seconds_bucket[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -125,7 +162,7 @@ groups:
 
       # Leadership transfers, such as those of a rolling restart, are not failovers.
       - alert: LockdLeaderUnsteady
-        expr: max by (job) (sum by (job, group) (increase(lockd_raft_failovers_total[15m]))) > 4
+        expr: max by (job, cluster) (sum by (job, cluster, group) (increase(lockd_raft_failovers_total[15m]))) > 4
         labels: {severity: warning}
         annotations:
           summary: A group has lost its leader {{ $value | printf "%.0f" }} times in 15 minutes
@@ -133,7 +170,7 @@ groups:
 
       # The series moves with the leadership.
       - alert: LockdNodeLags
-        expr: max by (job, group, peer) (lockd_peer_lag_entries) > 10000
+        expr: max by (job, cluster, group, peer) (lockd_peer_lag_entries) > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -141,28 +178,43 @@ groups:
 
       # The node may have been down for longer than an hour before the repair.
       - alert: LockdRepaired
-        expr: increase(lockd_repairs_total[1h]) > 0 or lockd_repairs_total - last_over_time(lockd_repairs_total[7d] offset 1h) > 0
+        expr: >-
+          increase(lockd_repairs_total[1h]) > 0
+          or lockd_repairs_total - last_over_time(lockd_repairs_total[7d] offset 1h) > 0
         labels: {severity: warning}
         annotations:
           summary: The data directory of {{ $labels.instance }} was found corrupt
           description: The node restores its data from its peers. Check or replace its disk.
 
+      - alert: LockdBackupFailed
+        expr: lockd_backup_failed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: The last backup on the host of {{ $labels.instance }} has failed
+          description: Fix the error in journalctl -u lockd-backup there, and run systemctl start lockd-backup.
+
       - alert: LockdTurnsAway
-        expr: sum by (job) (rate(lockd_replies_total{status=~"BUSY|DISK_FULL"}[5m])) > 1
+        expr: sum by (job, cluster) (rate(lockd_replies_total{status=~"BUSY|DISK_FULL"}[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} requests per second are rejected"
 
+      # Redis keys and waiters that have left expire in healthy use. Only an older release counts them here.
       - alert: LockdSessionsLost
-        expr: sum by (job) (increase(lockd_sessions_expired_total[10m])) > 20
+        expr: >-
+          sum by (job, cluster) (
+            increase(lockd_holders_expired_total[10m]) or increase(lockd_sessions_expired_total[10m])) > 20
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} sessions expired within 10 minutes"
           description: Their locks were released. Run lockctl history NAME to see the previous holders of a lock.
 
+      # The warning time depends on the lifetime of the certificate. Older releases do not report it.
       - alert: LockdCertificateExpiresSoon
-        expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() < 28 * 86400 > 0
+        expr: >-
+          lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() < 28 * 86400 > 0
+          unless lockd_tls_warning_timestamp_seconds > time()
         labels: {severity: warning}
         annotations:
           summary: >-
@@ -184,8 +236,10 @@ groups:
             {{ $labels.instance }}{{ end }} has expired
           description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
 
+      # The delay allows for a CA that publishes its next CRL at the last moment.
       - alert: LockdCrlOutdated
         expr: lockd_tls_expiry_timestamp_seconds{file=~".*-crl"} <= time()
+        for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The CRL of {{ $labels.instance }} is outdated"
@@ -198,7 +252,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The CRL of {{ $labels.instance }} lacks {{ $value }} of the cluster's revocations"
-          description: The node enforces them anyway, but gateways on its host may not. Install the current files there.
+          description: >-
+            The node enforces them anyway, but gateways on its host may not. Install the current files there (if
+            they come from an outdated copy of the CA, repeat the revocations there first). Or, if the CA has only
+            dropped expired certificates, set share-revocations = no in lockd.conf on every node and reload.
 
       - alert: LockdTlsReloadFailed
         expr: lockd_tls_reload_failed == 1
@@ -210,8 +267,13 @@ groups:
 
   - name: lockd-gateway
     rules:
+      - record: lockd:gateway_up
+        expr: >-
+          up{job="lockd-gateway"} or (up and lockd_gateway_cluster_reachable)
+          or (up == 0 and last_over_time(lockd:gateway_up[1d]))
+
       - alert: LockdGatewayDown
-        expr: up{job="lockd-gateway"} == 0
+        expr: lockd:gateway_up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -239,12 +301,12 @@ groups:
           summary: "{{ $labels.instance }} has reached its limit on {{ $labels.limit }}"
           description: Its log gives the effect and the remedy.
 
-      # Some Redis libraries hide REFUSED from the program.
+      # Some Redis libraries hide REFUSED from the program. A caller that gives up has the code 499.
       - alert: LockdGatewayRequestsFail
         expr: >-
-          sum by (job, instance) (
+          sum by (job, cluster, instance) (
             rate(lockd_gateway_requests_total{code=~"5..|CLUSTERDOWN|UNCERTAIN|TRYAGAIN|REFUSED|OOM"}[5m]))
-          / sum by (job, instance) (rate(lockd_gateway_requests_total[5m])) > 0.05
+          / sum by (job, cluster, instance) (rate(lockd_gateway_requests_total[5m])) > 0.05
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -253,7 +315,7 @@ groups:
       # These requests never wait for a lock.
       - alert: LockdGatewaySlow
         expr: >-
-          histogram_quantile(0.99, sum by (job, instance, le) (
+          histogram_quantile(0.99, sum by (job, cluster, instance, le) (
             rate(lockd_gateway_request_seconds_bucket{request=~"/v1/(lease/)?(renew|release)|set|eval|evalsha"}[5m])))
           > 0.5
         for: 10m

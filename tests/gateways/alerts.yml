@@ -140,12 +140,12 @@ tests:
     interval: 1m
     input_series:
       - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd-gateway", instance="bad", file="server-crl"}'
-        values: 30x2
+        values: 30x20
       - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd-gateway", instance="good", file="server-crl"}'
-        values: 86400x2
+        values: 86400x20
     alert_rule_test:
       - alertname: LockdCrlOutdated
-        eval_time: 1m
+        eval_time: 16m
         exp_alerts:
           - exp_labels: {severity: warning, job: lockd-gateway, instance: bad, file: server-crl}
             exp_annotations:

@@ -191,7 +191,7 @@ tests:
             exp_annotations:
               summary: tls-ca of c has expired
               description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
-      - eval_time: 20m
+      - eval_time: 26m
         alertname: LockdCrlOutdated
         exp_alerts:
           - exp_labels: {severity: warning, job: lockd, instance: b, file: tls-crl}
@@ -238,7 +238,9 @@ tests:
             exp_annotations:
               summary: The CRL of a lacks 2 of the cluster's revocations
               description: >-
-                The node enforces them anyway, but gateways on its host may not. Install the current files there.
+                The node enforces them anyway, but gateways on its host may not. Install the current files there (if
+                they come from an outdated copy of the CA, repeat the revocations there first). Or, if the CA has only
+                dropped expired certificates, set share-revocations = no in lockd.conf on every node and reload.
 
   - name: all nodes fail, and then service discovery drops their targets
     interval: 30s

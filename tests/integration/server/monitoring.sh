@@ -12,7 +12,8 @@ web=127.0.0.1:${ports[-1]}
 metrics_port=("" "${ports[@]: -4:3}")
 
 cp "$from/lockd-alerts.yml" "$(dirname "$0")/alerts.yml" "$folder"
-(cd "$folder" && promtool check rules lockd-alerts.yml && promtool test rules alerts.yml) >"$folder/out" 2>&1 || fail "promtool: $(cat "$folder/out")"
+python3 "$(dirname "$0")/alert_cases.py" "$from/lockd-alerts.yml" >"$folder/cases.yml" || fail "no test cases"
+(cd "$folder" && promtool check rules lockd-alerts.yml && GOGC=800 promtool test rules alerts.yml cases.yml) >"$folder/out" 2>&1 || fail "promtool: $(cat "$folder/out")"
 
 start() { node_start "$1" --groups 6 --listen-metrics "127.0.0.1:${metrics_port[$1]}"; }
 targets=''
@@ -24,7 +25,7 @@ cluster_wait_leader >/dev/null || fail "no leader"
 cat >"$folder/prometheus.yml" <<end
 global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [lockd-alerts.yml]
-scrape_configs: [{job_name: lockd, static_configs: [{targets: [$targets]}]}]
+scrape_configs: [{job_name: locks, static_configs: [{targets: [$targets], labels: {cluster: test}}]}]
 end
 prometheus --config.file="$folder/prometheus.yml" --storage.tsdb.path="$folder/tsdb" --web.listen-address="$web" 2>"$folder/prometheus.log" &
 prometheus=$!
@@ -43,6 +44,7 @@ ask() { promtool query instant "http://$web" "$1" 2>&1; }
 # A result looks like "{…} => 0.0048 @[…]". NaN means that there were no samples.
 shows_something() { ask "$1" | grep -E '=> ' | grep -vq '=> NaN'; }
 while IFS=$'\t' read -r title query; do
+	query=${query//\$job/locks} && query=${query//\$cluster/test}
 	eventually shows_something "${query//\$__rate_interval/20s}" || fail "the panel '$title' shows nothing: $query: $(ask "${query//\$__rate_interval/20s}")"
 done < <(jq -r '.panels[] | .title as $title | .targets[] | [$title, .expr] | @tsv' "$from/lockd-dashboard.json")
 echo "$(jq '.panels | length' "$from/lockd-dashboard.json") panels have something to show"
