@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by the scripts that run tests. The outermost script lists the slowest and the skipped tests when it exits.
+# Sourced by the scripts that run tests. The outermost script lists the slowest, skipped and failed tests at its end.
 
 summarize_reports() {
 	scripts/slowest.py "$LOCKD_TEST_REPORTS"
 	scripts/skipped.py "$LOCKD_TEST_REPORTS"
+	scripts/failed.py "$LOCKD_TEST_REPORTS"
 	rm -rf "$LOCKD_TEST_REPORTS"
 }
 

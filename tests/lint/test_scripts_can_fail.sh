@@ -53,6 +53,10 @@ sh: no systemd
 whole (dev): needs root
 END
 
+echo 'add_test(fails sh -c "seq 99; echo FAILED: the cause; echo a log; exit 1")' >build/dev/CTestTestfile.cmake
+diff <(bash -c '. scripts/ctest.bash; run_ctest dev' 2>/dev/null | tail -n 13) \
+	<(echo '== failed: fails (dev)' && seq 89 99 && echo 'FAILED: the cause')
+
 # The search goes on after a failed step and after a failed build, and its summary names both.
 stub() { mkdir -p "$(dirname "$1")" && printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
 stub scripts/packages.sh true
