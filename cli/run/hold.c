@@ -592,7 +592,10 @@ static int work(struct hold *hold, struct child_lock lock, struct lease *lease) 
 		return hold_until_interrupted(hold, lease);
 	/* A grant that was delivered late is worth nothing: the command would start without the lock. */
 	if (lockd_session_remaining_ms(hold->session) == 0) {
-		report("%s: %s: the lease was lost before the command started", lease->verb, lease->name);
+		char reason[512];
+
+		lockd_session_last_error(hold->session, reason, sizeof reason);
+		report("%s: %s: the lease was lost before the command started (%s)", lease->verb, lease->name, reason);
 		hold->interrupted = true;
 		return EXIT_LEASE_LOST;
 	}

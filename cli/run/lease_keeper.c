@@ -56,6 +56,8 @@ int64_t lease_keeper_step(struct lease_keeper *keeper) {
 	int64_t interval_ms = keeper->ttl_ms / 5 < INTERVAL_MS_MAX ? keeper->ttl_ms / 5 : INTERVAL_MS_MAX;
 	int64_t now_ms = clock_ms();
 
+	keeper->paused_ms = keeper->step_due_ms ? now_ms - keeper->step_due_ms : 0;
+	keeper->step_due_ms = now_ms + interval_ms;
 	if (!idle || keeper->revoked || now_ms >= keeper->end_ms)
 		return interval_ms;
 	if (now_ms < keeper->sent_ms + interval_ms)

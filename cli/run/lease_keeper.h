@@ -18,6 +18,8 @@ struct lease_keeper {
 	int64_t sent_ms;          /* when the latest renewal started, on clock_ms() */
 	enum lockd_status status; /* of the latest renewal that has completed */
 	int64_t end_ms;           /* the lease is valid until then; 0: not known to be valid */
+	int64_t step_due_ms;      /* when lease_keeper_step() should be called next; 0: not known */
+	int64_t paused_ms;        /* by how much the latest call was late */
 	uint32_t ttl_ms;
 	bool recalled; /* the holder is asked to release the lock */
 	bool revoked;  /* the cluster refuses further renewals */

@@ -7,10 +7,31 @@
 #include "cli/run/lease_keeper.h"
 #include "cli/run/systemd_notify.h"
 
+#include <stdio.h>
+#include <string.h>
+
+static void explain(const struct lease *lease, char *text, size_t n) {
+	const struct lease_keeper *keeper = lease->keeper;
+
+	if (lease->ladder.cause == LADDER_REVOKED || (keeper && lease->ladder.session_ended))
+		(void)snprintf(text, n, "the cluster ended the grant early");
+	else if (!keeper)
+		lockd_session_last_error(lease->session, text, n);
+	else if (keeper->paused_ms > keeper->ttl_ms / 10)
+		(void)snprintf(text, n, "this process did not run for %.1f s", (double)keeper->paused_ms / 1000);
+	else
+		lockd_last_error(lease->client, text, n);
+}
+
 static void warn(const struct lease *lease, int64_t remaining_ms) {
 	char left[16], reason[512];
 
 	duration_format((uint64_t)remaining_ms, left, sizeof left);
+	explain(lease, reason, sizeof reason);
+	if (strstr(reason, "this process did not run") || strstr(reason, "ended the grant early")) {
+		report("%s: %s: %s; the lease expires in %s", lease->verb, lease->name, reason, left);
+		return;
+	}
 	lockd_last_error(lease->client, reason, sizeof reason);
 	report("%s: %s: the cluster is not responding; the lease expires in %s%s%s%s", lease->verb, lease->name, left,
 	       *reason ? " (" : "", reason, *reason ? ")" : "");
@@ -26,11 +47,14 @@ static void say_stopping(const struct lease *lease) {
 		[LADDER_LOST] = "the lease is lost",
 	};
 	const enum ladder_cause cause = lease->ladder.cause;
+	const char *command = lease->command;
+	char reason[512] = "";
 
-	if (lease->command)
-		report("%s: %s: %s: stopping %s", lease->verb, lease->name, causes[cause], lease->command);
-	else
-		report("%s: %s: %s", lease->verb, lease->name, causes[cause == LADDER_EXPIRING ? LADDER_LOST : cause]);
+	if (cause != LADDER_RECALLED && cause != LADDER_UNHEALTHY)
+		explain(lease, reason, sizeof reason);
+	report("%s: %s: %s%s%s%s%s%s", lease->verb, lease->name,
+	       causes[cause == LADDER_EXPIRING && !command ? LADDER_LOST : cause], command ? ": stopping " : "",
+	       command ? command : "", *reason ? " (" : "", reason, *reason ? ")" : "");
 }
 
 /* Returns an enum lockd_recall, or 0. */

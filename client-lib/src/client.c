@@ -67,6 +67,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	client->kicked = false;
 	if (client->closing)
 		return tick_closing(client, now_us);
+	lockd__loss_note_pause(&client->pauses, now_us);
 	next_us = lockd__session_tick(client, now_us);
 	next_us = earlier(next_us, lockd__signals_tick(client, now_us));
 	next_us = earlier(next_us, lockd__idle_sessions_tick(client, now_us));
@@ -83,6 +84,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__leader_tick(client, now_us));
 	if (!RB_EMPTY(&client->sessions))
 		next_us = earlier(next_us, now_us + SLEEP_US_MAX);
+	client->pauses.tick_due_us = next_us > now_us ? next_us : now_us;
 	return next_us;
 }
 
@@ -396,19 +398,20 @@ static const struct lockd__group *find_quorum_loss(const struct lockd_client *cl
 }
 
 void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
-	const struct lockd__group *lost;
-	char loss[LOCKD__ERROR_BYTES_MAX];
-	bool greeted;
-	size_t at;
-
 	if (!text || n == 0)
 		return;
 	text[0] = '\0';
 	if (!client || lockd__client_enter(client) != LOCKD_OK)
 		return;
-	at = append(text, n, 0, "%s%s", client->error, "");
-	greeted = is_any_connected(client);
-	lost = greeted ? find_quorum_loss(client, loss, sizeof loss) : NULL;
+	lockd__client_describe_nodes(client, text, n, append(text, n, 0, "%s%s", client->error, ""));
+	lockd__client_leave(client);
+}
+
+void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at) {
+	char loss[LOCKD__ERROR_BYTES_MAX];
+	const bool greeted = is_any_connected(client);
+	const struct lockd__group *lost = greeted ? find_quorum_loss(client, loss, sizeof loss) : NULL;
+
 	if (lost)
 		at = append(text, n, at, "%s%s", at ? "; " : "", loss);
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
@@ -428,5 +431,4 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 		if (group->number == LOCKD__GROUP_MEMBERS || group->leader.expected == 0)
 			at = append(text, n, at, at ? "; %s%s" : "%s%s", "no leader", number);
 	}
-	lockd__client_leave(client);
 }

@@ -87,6 +87,7 @@ struct lockd_client {
 	struct lockd__leases leases;
 	struct lockd__looks looks;
 	struct lockd__signals signals;
+	struct lockd__pauses pauses;
 	struct lockd__idle_sessions idle_sessions;
 
 	struct lockd__observations observations, eventful;
@@ -116,6 +117,9 @@ void lockd__client_leave_blocking(struct lockd_client *client);
 
 /* Runs timers and sends pending requests. Returns the time of the next tick, unless it sets `kicked` again. */
 int64_t lockd__client_tick(struct lockd_client *client);
+
+/* Appends the current problems of the nodes to the `at` bytes in `text`. */
+void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at);
 
 /* Requests a tick. */
 void lockd__client_kick(struct lockd_client *client);

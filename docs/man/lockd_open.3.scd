@@ -63,8 +63,9 @@ The call waits up to 3 s in total for these requests and for unconfirmed release
 if no leader accepts it in that time. The waiter can then still be granted the lock, and keeps it until the session
 expires.
 
-*lockd_last_error*() copies a description of the most recent connection failure or rejected request into _text_. The
-result is truncated to _n_ bytes and always NUL-terminated. It is empty if there has been no error.
+*lockd_last_error*() copies a description of the most recent connection failure, rejected request or lock that
+*lockd_run*(3) has lost into _text_. The result is truncated to _n_ bytes and always NUL-terminated. It is empty if there
+has been no error.
 
 # RESTORE AND FORCED RECOVERY
 

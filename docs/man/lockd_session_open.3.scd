@@ -2,7 +2,7 @@ lockd_session_open(3)
 
 # NAME
 
-lockd_session_open, lockd_session_open_for, lockd_session_open_async, lockd_session_close, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
+lockd_session_open, lockd_session_open_for, lockd_session_open_async, lockd_session_close, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_last_error, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
 
 # SYNOPSIS
 
@@ -36,6 +36,7 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client,
 enum lockd_status lockd_session_close(struct lockd_session *session, int timeout_ms);
 enum lockd_session_state lockd_session_get_state(struct lockd_session *session);
 int64_t lockd_session_remaining_ms(struct lockd_session *session);
+void lockd_session_last_error(struct lockd_session *session, char *text, size_t n);
 const char *lockd_session_id(struct lockd_session *session);
 uint32_t lockd_session_ttl_ms(struct lockd_session *session);
 ```
@@ -70,6 +71,11 @@ the end of the lease. If the cluster has not confirmed the close, the library re
 *lockd_session_remaining_ms*() returns how long the lease is still guaranteed. The lease starts when the last
 acknowledged keep-alive was sent, and is shortened to allow for clock drift. Check it after every blocking operation,
 and stop using the locks when it is 0.
+
+*lockd_session_last_error*() describes why the session has expired, or else why its renewal is or last was overdue: "no
+quorum", "no connection", "this process did not run for 4.2 s" or "the cluster ended the grant early". The current
+problems of the nodes follow the first two. The result is truncated to _n_ bytes and always NUL-terminated. It is empty
+if every renewal was on time. TROUBLESHOOTING.md explains the causes.
 
 *lockd_session_id*() returns the ID shown by *lockctl session ls*, in the form "epoch.group.opened".
 

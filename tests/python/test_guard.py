@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests of Client.lock() and Client.lead() with threads. tests/conformance has the scenarios for a whole cluster."""
 
+import contextlib
 import datetime
 import queue
 import signal
@@ -71,13 +72,30 @@ class Lock(Cluster):
             self.assertEqual((guard.wait_ending(), guard.valid, guard.stop_reason), (True, False, StopReason.RECALLED))
 
     def test_loss_is_reported_even_if_the_block_never_looks(self):
-        with self.assertRaises(lockd.LockLost), self.client.lock(self.name):
+        with self.assertRaisesRegex(lockd.LockLost, "revoked.*ended the grant early"), self.client.lock(self.name):
             lockctl("break", "--now", self.name)
-        with self.assertRaises(lockd.LockLost), self.client.lock(self.name):
+        with self.assertRaisesRegex(lockd.LockLost, "ended the grant early"), self.client.lock(self.name):
             lockctl("session", "end", "--now", self.client.holder(self.name).session)
 
+    def test_expired_session_names_the_cause(self):
+        with contextlib.suppress(lockd.SessionExpired), self.client.session(LONG_TTL) as session:
+            hold = session.acquire(self.name)
+            lockctl("session", "end", "--now", session.id)
+            self.assertRaisesRegex(lockd.SessionExpired, "ended the grant early", hold.release)
+            self.assertRaisesRegex(lockd.SessionExpired, "ended the grant early", session.acquire, self.name)
+
+    def test_election_logs_why_a_leadership_was_lost(self):
+        def work(guard):
+            if not log.output:
+                lockctl("break", "--now", self.name)
+                guard.wait_stop()
+
+        with self.assertLogs("lockd") as log:
+            self.client.lead(self.name, work)
+        self.assertRegex(log.output[-1], "lost the leadership of .*: the cluster ended the grant early")
+
     def test_signal_precedes_the_end_of_the_lease_and_the_client_works_after_the_outage(self):
-        with self.assertRaisesRegex(lockd.LockLost, "lease ended"):
+        with self.assertRaisesRegex(lockd.LockLost, "lease ended.*(no connection|did not run)"):
             with self.client.lock(self.name, ttl=4, margin=2) as lost, frozen_node():
                 self.assertEqual(lost.wait_stop(), StopReason.LOST)
                 self.assertTrue(lost.valid or not TIMING)  # a busy machine can use up the margin

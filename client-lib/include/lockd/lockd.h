@@ -158,6 +158,9 @@ LOCKD_PUBLIC enum lockd_session_state lockd_session_get_state(struct lockd_sessi
  * keep-alive that was answered. 0: none, stop. The answer ages: ask again behind every wait. */
 LOCKD_PUBLIC int64_t lockd_session_remaining_ms(struct lockd_session *session);
 
+/* Like lockd_last_error(), but describes why the session has expired, or else why its renewal is or last was overdue. */
+LOCKD_PUBLIC void lockd_session_last_error(struct lockd_session *session, char *text, size_t n);
+
 /* "epoch.group.opened" as lockctl shows it; lives as long as the session. */
 LOCKD_PUBLIC const char *lockd_session_id(struct lockd_session *session);
 

@@ -245,6 +245,7 @@ static enum lockd_status campaign(struct run *run) {
 /* Calls the function and releases the lock. */
 static int execute(struct run *run) {
 	enum lockd_status released = lockd__client_enter(run->client);
+	struct lockd__loss loss = LOCKD__LOSS_REVOKED;
 	bool needs_cooldown;
 	int result = 0;
 
@@ -258,7 +259,17 @@ static int execute(struct run *run) {
 	}
 	run->signal = lockd_hold_signal(run->hold);
 	needs_cooldown = find_cooldown_ms(run) > 0;
+	if (run->signal == LOCKD_SIGNAL_LOST && lockd__client_enter(run->client) == LOCKD_OK) {
+		loss = lockd__loss_find(run->session);
+		lockd__client_leave(run->client);
+	}
 	released = end_attempt(run, CLOSE_MS);
+	/* The signal has published the loss, but any request since then can have replaced the text. */
+	if ((run->signal >= LOCKD_SIGNAL_LOST || released == LOCKD_NOT_HOLDER) &&
+	    lockd__client_enter(run->client) == LOCKD_OK) {
+		lockd__loss_publish(run->client, run->name, loss);
+		lockd__client_leave(run->client);
+	}
 
 	if (result != 0)
 		return result;

@@ -61,6 +61,9 @@ static enum lockd_signal refresh(struct lockd_hold *hold, int64_t now_us) {
 	if (value <= signal->value)
 		return signal->value;
 	signal->value = value;
+	if (value >= LOCKD_SIGNAL_LOST && hold->whole->run.thread && hold->default_name)
+		lockd__loss_publish(hold->client, hold->default_name,
+				    value == LOCKD_SIGNAL_LOST ? lockd__loss_find(hold->whole) : LOCKD__LOSS_REVOKED);
 	LIST_FOREACH (waiter, &signal->waiters, link)
 		lockd__driver_signal(&waiter->changed);
 	if (signal->monitored && signal->fd >= 0)

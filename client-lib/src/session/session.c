@@ -195,6 +195,8 @@ static void end_lease(struct lockd_session *session) {
 	bool used = is_used(session);
 
 	session->state = LOCKD_EXPIRED;
+	if (used)
+		lockd__loss_record(session, lockd__clock_us());
 	lockd__roll_strike(session);
 	if (used && whole->state != LOCKD_EXPIRED)
 		lapse(whole);
@@ -372,6 +374,8 @@ void lockd__session_renew(struct lockd_session *session, int64_t sent_us, int64_
 	(void)lockd__session_update(session, now_us);
 	if (session->state == LOCKD_EXPIRED)
 		return;
+	lockd__loss_record(session, now_us);
+	session->renewal_blocked = false;
 	lease_from(session, sent_us, lease_us);
 	if (session->state == LOCKD_JEOPARDY && now_us < jeopardy_us(session)) {
 		change_state(session, LOCKD_SAFE);

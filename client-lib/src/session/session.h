@@ -13,6 +13,7 @@
 #include "client-lib/src/session/grant_recall.h"
 #include "client-lib/src/session/grants.h"
 #include "client-lib/src/session/hold.h"
+#include "client-lib/src/session/loss_diagnosis.h"
 #include "client-lib/src/rpc/nowait.h"
 #include "client-lib/src/rpc/request.h"
 #include "client-lib/src/rpc/window.h"
@@ -72,6 +73,7 @@ struct lockd_session {
 	struct lockd__command entrust;    /* of the whole: what each part that comes later says, too; or none */
 	struct lockd__request *entrusting; /* of a sub-session: its outstanding copy of that command, or NULL */
 	uint64_t client_hash;             /* of a successor: as in Reply.client_hash */
+	bool renewal_blocked;             /* the cluster has refused the latest keep-alive */
 	bool granted;                     /* the program may hold something there */
 	struct lockd__grants grants;
 
@@ -117,6 +119,7 @@ struct lockd_session {
 	lockd_grant_recall_fn *on_recall;
 	void *recall_user;
 	struct lockd__run_settings run; /* of the whole */
+	struct lockd__loss loss;        /* of the whole */
 
 	enum lockd_session_state told; /* what the program knows, or will with the last of `changes` */
 	enum lockd_session_state changes[LOCKD__CHANGES];

@@ -215,6 +215,8 @@ async def lead(client: Client, options: LockOptions, work: Callable[[Guard], Awa
         was_deposed = block.guard is not None and block.guard._attempt.was_deposed()
         if not was_deposed or term.cancelled() or _has_own_error(term):
             return term.result()
+        assert block.guard
+        block.guard._attempt.log_lost_leadership()
 
 
 async def _serve(block: GuardedBlock, work: Callable[[Guard], Awaitable[Result]]) -> Result:

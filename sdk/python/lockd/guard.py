@@ -174,4 +174,6 @@ def lead(
                 return result
         finally:
             request.engine.jobs.put(abandon)  # a signal handler can raise just outside the `with` statement
+        if guard:
+            request.attempt.log_lost_leadership()
     return None

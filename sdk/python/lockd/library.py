@@ -256,6 +256,7 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_open": (c_int, POINTER(Options), POINTER(c_void_p)),
         "lockd_close": (None, c_void_p),
         "lockd_last_error": (None, c_void_p, c_char_p, c_size_t),
+        "lockd_session_last_error": (None, c_void_p, c_char_p, c_size_t),
         "lockd_is_rejected": (c_int, c_void_p),
         "lockd_is_replaced": (c_int, c_void_p),
         "lockd_poll_fd": (c_int, c_void_p, POINTER(c_int)),

@@ -128,6 +128,13 @@ static void test_waits_end(void) {
 	OK(lockd_session_close(session, PATIENCE_MS));
 }
 
+static bool has_error(const char *part) {
+	char text[512];
+
+	lockd_last_error(client, text, sizeof text);
+	return strstr(text, part) != NULL;
+}
+
 static int drain(void *user, struct lockd_hold *hold) {
 	uint64_t count;
 	int fd;
@@ -155,6 +162,7 @@ static int drain(void *user, struct lockd_hold *hold) {
 static void test_only_a_loss_is_an_error(void) {
 	OK(lockd_run(client, "drained", LOCKD_FOREVER, &options, drain, &(bool){false}));
 	EXPECT(lockd_run(client, "drained", LOCKD_FOREVER, &options, drain, &(bool){true}), LOCKD_NOT_HOLDER);
+	CHECK(has_error("the cluster ended the grant early: the lock was revoked; lost the lock drained"));
 }
 
 /* No thread waits in the library, so only the I/O thread's timer can post the descriptor. */
@@ -178,6 +186,7 @@ static void test_signal_precedes_the_end_of_the_lease(void) {
 	options.ttl_ms = 10000;
 	options.margin_ms = 5000;
 	EXPECT(lockd_run(client, "blocked", LOCKD_FOREVER, &options, outlive_lease, NULL), LOCKD_SESSION_EXPIRED);
+	CHECK(has_error("; lost the lock blocked"));
 }
 
 static atomic_bool started;

@@ -173,6 +173,8 @@ static void renew(const struct lockd__keepalive *keepalive, const Client__Reply 
 			lockd__session_renew(session, keepalive->sent_us, lease_us, now_us);
 		else if (reply->keep_alives[i] == LOCKD_SESSION_EXPIRED)
 			lockd__session_expire(session);
+		else if (reply->keep_alives[i] == LOCKD_RECALLED)
+			session->renewal_blocked = true;
 	}
 }
 

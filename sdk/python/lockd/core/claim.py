@@ -58,7 +58,7 @@ class Claim(Operation):
         on_recall: Callable[[Recall], object] | None,
         misuse: str,
     ) -> None:
-        super().__init__(lease.engine, f"acquiring {subject}", misuse)
+        super().__init__(lease.engine, f"acquiring {subject}", misuse, lease)
         self.wait_ms = to_ms(wait, "wait")
         self.timeout = check_timeout(timeout)
         if timeout is None and wait:
@@ -79,7 +79,7 @@ class Claim(Operation):
         return self._is_released_by_job or self._is_released_directly()
 
     def new_release(self) -> Operation:
-        return Operation(self.engine, f"releasing {self.subject}")
+        return Operation(self.engine, f"releasing {self.subject}", "", self.lease)
 
     def get_recall(self) -> Recall | None:
         recall = Recall.TAKEN if self.released else self.query_recall()
@@ -100,7 +100,7 @@ class Claim(Operation):
 
     def new_value_change(self, value: str) -> tuple[Operation, Job]:
         """Return the operation and the job that starts it."""
-        operation = Operation(self.engine, f"changing the value of {self.subject}", NAME_RULE)
+        operation = Operation(self.engine, f"changing the value of {self.subject}", NAME_RULE, self.lease)
         job = partial(self._set_value, operation, to_bytes(value, "value"))
         self.leave_by_job()
         return operation, job

@@ -105,7 +105,8 @@ class HoldClaim(Claim):
 
     def new_downgrade(self) -> Operation:
         self.leave_by_job()
-        return Operation(self.engine, f"downgrading {self.subject} to shared mode", "requires a single held lock")
+        return Operation(self.engine, f"downgrading {self.subject} to shared mode", "requires a single held lock",
+                         self.lease)
 
     def query_recall(self) -> int:
         recall: int = queries.lockd_hold_recall(self._handle)

@@ -13,13 +13,16 @@ import time
 import warnings
 import weakref
 from collections.abc import Callable, Iterator
-from typing import Any, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from lockd.core.callbacks import Job, numbers, receivers
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
-from lockd.errors import Closed, Deadline, Forked, Misuse, Unreachable, check, error_of
+from lockd.errors import Closed, Deadline, Forked, Misuse, SessionExpired, Unreachable, check, error_of
 from lockd.library import Options, check_timeout, library, queries, take, to_bytes
+
+if TYPE_CHECKING:
+    from lockd.core.session_state import Lease
 
 Result = TypeVar("Result")
 
@@ -78,8 +81,9 @@ class Operation(Notifier):
 
     semaphore: Semaphore | None = None  # of an acquire
 
-    def __init__(self, engine: Engine, doing: str, misuse: str = "") -> None:
+    def __init__(self, engine: Engine, doing: str, misuse: str = "", session: Lease | None = None) -> None:
         super().__init__(engine)
+        self._in_session = session
         self.doing, self.misuse = doing, misuse
         self.number = next(numbers)
         self.status: int | None = None
@@ -128,6 +132,8 @@ class Operation(Notifier):
         """Raise unless the operation has succeeded. Called after a wait."""
         if self.status is None:
             self.raise_unanswered()
+        if self.status == SessionExpired.number and self._in_session:
+            self.reason = self._in_session.last_error()
         check(self.status, self.doing, self.reason, misuse=self.misuse)
 
     def raise_unanswered(self) -> NoReturn:

@@ -128,11 +128,21 @@ class LockAttempt(Operation):
         if self.engine.has_ended() and (loss is StopReason.LOST or not self._has_returned()):
             raise LockLost(doing, text="the client was closed before the code returned")
         if loss:
-            raise LockLost(doing, text=_LOSS_TEXTS[loss])
+            raise LockLost(doing, reason=self._explain(loss), text=_LOSS_TEXTS[loss])
         if self._has_returned():
             self._update_signals()
         if self._signals.get("ending") is StopReason.LOST:
-            raise LockLost(doing, text="the lease was about to end before the code returned")
+            raise LockLost(doing, reason=self._explain(StopReason.LOST),
+                           text="the lease was about to end before the code returned")
+
+    def log_lost_leadership(self) -> None:
+        """An election campaigns again instead of raising LockLost."""
+        loss = self._loss() or self._signals.get("ending")
+        if loss and loss in _LOSS_TEXTS and not self.engine.closing:
+            _log.warning("lost the leadership of %s: %s", self.options.subject, self._explain(loss))
+
+    def _explain(self, loss: StopReason) -> str:
+        return "the cluster ended the grant early" if loss is StopReason.REVOKED else self.session.last_error()
 
     def _has_returned(self) -> bool:
         return len(self._exit_results) >= _STATE_STEPS

@@ -67,6 +67,13 @@ class Lease(Operation, Part):
         self._close_ms = 0
         self._open: Callable[[Lease], None] = Lease.open_async  # the method that repeats the request
         self._has_met_limit = False
+        self._last_error = ""  # saved before the handle is freed
+
+    def last_error(self) -> str:
+        """Why the session has expired, or else why its renewal is or last was overdue."""
+        text = ctypes.create_string_buffer(512)
+        queries.lockd_session_last_error(self.handle, text, len(text))
+        return text.value.decode(errors="replace") or self._last_error
 
     def is_confirmed_closed(self) -> bool:
         return self.closed.status in (0, SessionExpired.number)
@@ -165,6 +172,7 @@ class Lease(Operation, Part):
         self.end()
 
     def detach(self) -> None:
+        self._last_error = self.last_error()
         take(self.handle)
         for claim in list(self.claims):
             claim.detach()

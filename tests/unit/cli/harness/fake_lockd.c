@@ -132,6 +132,11 @@ int lockd_is_replaced(struct lockd_client *client) {
 	return 0;
 }
 
+void lockd_session_last_error(struct lockd_session *session, char *text, size_t n) {
+	(void)session;
+	(void)snprintf(text, n, "%s", "");
+}
+
 void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 	const char *error = getenv("FAKE_ERROR");
 

@@ -117,7 +117,7 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
 	Client__SessionId session = CLIENT__SESSION_ID__INIT;
-	uint32_t leader = known_leader(sock->node, group_of(request)), renewed[] = {LOCKD_OK};
+	uint32_t leader = known_leader(sock->node, group_of(request)), renewed[] = {(uint32_t)virtual_cluster.renewal};
 	bool replies = true;
 
 	if (request->body_case == CLIENT__REQUEST__BODY_STATUS) {
@@ -256,6 +256,10 @@ void virtual_run(struct lockd_client *client, int ms) {
 			send_hello_reply(sock);
 	for (int64_t end_us = now_us + (int64_t)ms * 1000; now_us < end_us;)
 		step(client);
+}
+
+void virtual_pause(int ms) {
+	now_us += (int64_t)ms * 1000;
 }
 
 void virtual_send_news(uint32_t node, uint32_t leader, uint64_t term) {

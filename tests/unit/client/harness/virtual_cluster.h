@@ -39,6 +39,7 @@ struct virtual_cluster {
 	uint32_t last_reader;                         /* the node that answered the latest List request */
 	bool direct;                                  /* the nodes' own addresses are reachable too */
 	uint64_t term;                                /* of every group */
+	enum lockd_status renewal;                    /* the result of each keep-alive */
 	unsigned redirects;                           /* NOT_LEADER replies so far */
 	/* If set, fills a leader's reply to a Lease request. It returns false to send no reply. */
 	bool (*answer_lease)(const Client__Request *request, Client__Reply *reply);
@@ -55,6 +56,9 @@ struct lockd_client *virtual_begin_direct(unsigned seed);
 
 /* Applies changes of `virtual_cluster` to the open connections, then lets `ms` pass. */
 void virtual_run(struct lockd_client *client, int ms);
+
+/* Lets `ms` pass while the client does not run. */
+void virtual_pause(int ms);
 
 /* Delivers news in which `node` names `leader` for every group. The client must be connected to that node. */
 void virtual_send_news(uint32_t node, uint32_t leader, uint64_t term);
