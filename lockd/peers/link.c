@@ -53,7 +53,7 @@ void link_replace(struct peers *peers, struct link *link) {
 void link_complain_of_stranger(struct peers *peers, const struct link *link, const char *why) {
 	unsigned unreported;
 
-	if (throttle_pass(&peers->complaints, peers->now, &unreported))
+	if (throttle_pass_refusal(&peers->complaints, peers->now, connection_remote(link->connection), why, &unreported))
 		log_warning("refused a node: from=%s reason=\"%s\" unreported=%u", connection_remote(link->connection),
 			    why, unreported);
 }

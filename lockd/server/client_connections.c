@@ -224,9 +224,17 @@ static const char *find_fault(const struct client_connections *clients, const st
 static void complain(struct client_connections *clients, const struct connection *connection, const char *why) {
 	unsigned unreported;
 
-	if (throttle_pass(&clients->complaints, clients->now, &unreported))
+	if (throttle_pass_refusal(&clients->complaints, clients->now, connection_remote(connection), why, &unreported))
 		log_info("closed a client connection: from=%s reason=\"%s\" unreported=%u",
 			 connection_remote(connection), why, unreported);
+}
+
+static void log_refusal(struct client_connections *clients, const struct client *client, uint32_t status, const char *why) {
+	/* A proxy request for a node that is down is routine, and the peer's failure has its own log line. */
+	if (status == LOCKD_UNREACHABLE)
+		log_debug("cannot proxy a client connection: from=%s reason=\"%s\"", connection_remote(client->connection), why);
+	else if (why != clients->wrong_cluster) /* That reason has been logged once, with its remedy. */
+		complain(clients, client->connection, why);
 }
 
 /* The answer to a HELLO, which libraries of any age understand. */
@@ -234,11 +242,7 @@ static void refuse(struct client_connections *clients, struct client *client, en
 	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
 	uint8_t body[REFUSAL_BYTES_MAX];
 
-	/* A proxy request for a node that is down is routine, and the peer's failure has its own log line. */
-	if (status == LOCKD_UNREACHABLE)
-		log_debug("cannot proxy a client connection: from=%s reason=\"%s\"", connection_remote(client->connection), why);
-	else if (why != clients->wrong_cluster) /* That reason has been logged once, with its remedy. */
-		complain(clients, client->connection, why);
+	log_refusal(clients, client, status, why);
 	client->refused = true;
 	reply.status = (uint32_t)status;
 	reply.text = (ProtobufCBinaryData){.len = strlen(why), .data = (uint8_t *)why};
@@ -410,9 +414,9 @@ static void explain_close(struct client_connections *clients, const struct clien
 	reply = client__hello_reply__unpack(NULL, frame->body_bytes, frame->body);
 	if (reply && reply->text.len > 0)
 		(void)snprintf(why, sizeof why, "%.*s", (int)reply->text.len, (const char *)reply->text.data);
+	log_refusal(clients, client, reply ? reply->status : LOCKD_PROTOCOL, why);
 	if (reply)
 		client__hello_reply__free_unpacked(reply, NULL);
-	complain(clients, client->connection, why);
 }
 
 void client_connections_send(struct client_connections *clients, const struct node_client_frame *frame) {

@@ -39,8 +39,22 @@ static void test_throttle__counts_what_it_held_back(void **state) {
 	assert_int_equal(held, 0);
 }
 
+static void test_throttle__omits_a_repeated_refusal(void **state) {
+	struct throttle throttle = {0};
+	unsigned held;
+
+	(void)state;
+	assert_true(throttle_pass_refusal(&throttle, SECOND, "[::1]:1", "expired", &held));
+	assert_true(throttle_pass_refusal(&throttle, SECOND, "[::2]:1", "expired", &held));
+	assert_true(throttle_pass_refusal(&throttle, SECOND, "[::1]:2", "revoked", &held));
+	assert_false(throttle_pass_refusal(&throttle, 60 * SECOND, "[::1]:3", "expired", &held));
+	assert_true(throttle_pass_refusal(&throttle, 61 * SECOND, "[::1]:4", "expired", &held));
+	assert_int_equal(held, 1);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_throttle__omits_a_repeated_refusal),
 		cmocka_unit_test(test_throttle__holds_back_what_is_too_much),
 		cmocka_unit_test(test_throttle__counts_what_it_held_back),
 	};
