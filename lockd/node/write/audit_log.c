@@ -11,9 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-static void audit_log_add(struct deed *record, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void audit_log_add(struct deed *record, const char *format, ...) {
+void audit_log_add(struct deed *record, const char *format, ...) {
 	size_t space = sizeof record->text - record->n;
 	va_list args;
 	int n;
@@ -43,11 +41,13 @@ static void audit_log_add_value(struct deed *record, const char *key, ProtobufCB
 	audit_log_add_text(record, key, value.data, n);
 }
 
-static void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id) {
+void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id) {
 	struct state_session session;
 
-	if (state_get_session(replica->state, id, &session))
-		audit_log_add(record, " session=%u.%u.%llu", session.epoch, session.group, (unsigned long long)id);
+	/* Its sub-sessions in other groups can outlive a session. */
+	if (!state_get_session(replica->state, id, &session))
+		session = (struct state_session){.epoch = replica->node->epoch, .group = replica->group};
+	audit_log_add(record, " session=%u.%u.%llu", session.epoch, session.group, (unsigned long long)id);
 }
 
 static void audit_log_add_admin_operation(const struct replica *replica, struct deed *record,

@@ -19,6 +19,10 @@ struct deed {
 	size_t n;
 };
 
+/* Appends to the record, and truncates what does not fit. */
+void audit_log_add(struct deed *record, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id);
+
 /* Formats the audit record of a request. Sets ret->n to 0 if the request is not audited. */
 void deed_write(const struct replica *replica, const struct client *client, const Client__Request *request,
 		struct deed *ret);

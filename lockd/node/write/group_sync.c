@@ -211,6 +211,13 @@ static bool sync_has_orphans(const struct node *node, state_session_id session) 
 	return false;
 }
 
+int group_sync_status(const struct replica *replica, const struct state_outcome *outcome) {
+	if (outcome->status == LOCKD_SESSION_EXPIRED && replica->group == NODE_GROUP_MEMBERS &&
+	    sync_is_supported(replica->state) && sync_has_orphans(replica->node, outcome->session))
+		return LOCKD_OK;
+	return outcome->status;
+}
+
 void group_sync_reply(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome) {
 	struct client *client = client_find(replica->node, asker->connection);
 	struct sync_reply *waiting;
@@ -222,9 +229,7 @@ void group_sync_reply(struct replica *replica, const struct asker *asker, const 
 	}
 	waiting = memory_new(sizeof *waiting);
 	waiting->asker = asker_admit(replica->node, client, asker->id, asker->bytes);
-	waiting->status = outcome->status;
-	if (outcome->status == LOCKD_SESSION_EXPIRED && sync_has_orphans(replica->node, outcome->session))
-		waiting->status = LOCKD_OK;
+	waiting->status = group_sync_status(replica, outcome);
 	waiting->revision = outcome->revision;
 	waiting->deadline =
 		replica->node->clocks.mono + SYNC_REPLY_ELECTIONS_MAX * replica->node->config.timing.election_max;

@@ -33,5 +33,7 @@ void group_sync_session_opened(struct replica *replica, state_session_id id);
 /* Replies to a rule change or a termination, at once or after its propagation. */
 void group_sync_reply(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome);
 void group_sync_resign(struct replica *replica);
+/* The result of an admin operation in the whole cluster: ending a session succeeds if any group has a part of it. */
+int group_sync_status(const struct replica *replica, const struct state_outcome *outcome);
 
 #endif

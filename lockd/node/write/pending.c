@@ -290,7 +290,7 @@ static void pending_settle(struct replica *replica, const struct state_outcome *
 		pending_settle_asker(replica, pending);
 		if (pending->kind == PENDING_DEED || pending->kind == PENDING_SYNC)
 			deed_tell(replica, (struct node_bytes){.bytes = pending->batch + pending->n, .n = pending->note_n},
-				  pending->index << 16 | pending->position, outcome ? outcome->status : status);
+				  pending->index << 16 | pending->position, outcome ? group_sync_status(replica, outcome) : status);
 		if (outcome && pending->kind == PENDING_SYNC)
 			group_sync_reply(replica, &pending->asker, outcome);
 		else if (outcome)

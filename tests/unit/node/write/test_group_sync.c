@@ -184,6 +184,7 @@ static void test_group_sync__subsessions_that_outlived_their_session_can_be_ende
 	begin_with_subsessions(&root, &unrelated);
 	detach(&root);
 	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
+	assert_true(is_logged(" did=end session="));
 	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
 	two_groups_end();
 }
