@@ -201,6 +201,10 @@ A repeated acquire must have the same names and mode (*shared*, *permits*, *of*)
 
 If the client stops renewing, each lock with a lock-delay (*delay_ms*) is released with a cooldown of that length.
 
+If such a session holds locks, the gateway logs _event=expired_ with _kind=http-session_ and the fields that *lockd*(8)
+describes. _gateway_lease=lost_ means that the gateway's own session in the cluster was no longer valid, so the client
+may have been unable to renew. Lines beyond 100 in a minute are counted in _event=expiries-omitted_.
+
 # HEALTH CHECK
 
 _/readyz_ is for load balancers. It returns status 200 if, within the last 2.5 seconds, this instance has reached a

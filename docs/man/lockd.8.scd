@@ -723,6 +723,8 @@ at most 3 for one connection. _unreported_ counts the denials that were omitted 
 event=denied who="user:bob" from=10.0.0.7:50112 verb=acquire lock="payroll/june" unreported=0
 ```
 
+A client or node that is refused repeatedly for the same reason is logged once a minute for each host.
+
 A log that is not read does not stop the node. If a write to standard error takes more than 50 ms, the node continues
 and queues up to 1 MiB of further lines. When the queue is full, or a write fails, it drops lines and counts them in
 *lockd_log_lines_dropped_total*. As soon as it can write again, it logs their number, whatever the log level is:
@@ -735,6 +737,65 @@ A quarter of the queue is reserved for errors and audit records. An operation do
 operators need *lockctl* most during such failures. Its audit record is then written after the reply, and is lost if
 the node exits first or the reserve is used up. Before it exits, the node waits up to 5 s for the queue to be written,
 but only 1 s if nothing is read.
+
+## Expired holders
+
+At the levels *info* and *debug*, the leader of a Raft group logs one line when a session or lease expires while it
+holds locks in that group. Search the logs of all nodes for the lock's name. A line, wrapped here, looks like this:
+
+```
+event=expired lock="nightly" token=265983 locks=1 kind=session session=7.1.196608 owner="ann" host="app1" pid=4711
+  ttl_ms=10000 renewed_ms_ago=10002 connection=closed from=10.0.0.7:50112 idle_ms=10002
+  closed_ms_ago=9120 revision=524288
+```
+
+_lock_, _token_, _locks_, _lock2_ to _lock5_
+	The first lock with its fencing token, the number of locks, and up to four more names if they fit into the line.
+
+_kind_, _session_, _who_, _owner_, _host_, _pid_, _label_
+	The holder, which is a _session_ or a _lease_. _who_ is its authenticated principal. Empty fields are omitted, and
+	long ones are shortened. Values are never logged.
+
+_ttl_ms_, _renewed_ms_ago_
+	The TTL, and the age of the last accepted renewal or of the request that began the session or lease. The age is
+	_unknown_ if this leader has accepted none, as after an election, a restart or a slot move. _observed_ms_ is then
+	the time for which it has waited for one. Look for a loss of quorum in the preceding lines.
+
+_connection_, _from_, _idle_ms_, _closed_ms_ago_
+	The connection of that renewal: _open_, _closed_ or _unknown_, its address, and the times since its last request and
+	since it closed. The node remembers the details of the last 1,024 closed connections. For HTTP, Go, Java, Node.js and
+	Redis clients, this is the gateway's connection, which says nothing about the holder's process.
+
+_node_paused_ms_
+	This node itself did not run for that long since the renewal.
+
+_renewal=blocked_
+	A revocation, *lockctl session end*, the max-hold of an access rule or a recovery has blocked renewals.
+
+_grant=unclaimed_
+	No caller has collected the grant of the lease, which can therefore end before its TTL.
+
+_handover=enabled_, _handover=expired_
+	The locks may stay reserved for a successor; or no successor has taken them within _linger_ms_.
+
+The connection of a session narrows down the cause:
+
+- _closed_, with _closed_ms_ago_ near _idle_ms_: the process has exited or was killed, or the connection was reset.
+- _open_, with _idle_ms_ near the TTL: the process was paused or cut off. The node can tell these apart only after 30 s,
+  when it closes the connection of an unreachable host. The holder's own error says more.
+- _open_, with a small _idle_ms_: the client still sends requests, but has not renewed this session.
+
+A request that reaches its max-hold is recalled, and is logged as _event=max-hold_ with its locks, its holder and
+_max_hold_ms_. *lockd-web*(1) logs the HTTP sessions that it ends. A holder that gives up and releases its locks before
+they expire is not logged. A leader change can repeat a line, with the same _revision_, and a crash can lose one.
+
+Each class of holders has its own limit of lines per minute and node. It is 100 for _session_, _lease_ and
+_lease-or-key_ (a lease with a value, which a new leader cannot tell from a Redis key). It is 10 for _redis-key_ (which
+includes other at-most-once leases), _unclaimed_ and _max-hold_. After that minute, the node reports what it has omitted:
+
+```
+event=expiries-omitted class=redis-key unreported=4210
+```
 
 # METRICS
 

@@ -26,6 +26,7 @@
 /* ---- Client connections ------------------------------------------------------------------------------------------ */
 
 static void client_remove(struct node *node, struct client *client) {
+	expiry_log_note_closed(node, client);
 	seats_forget_client(client);
 	client_free(node, client);
 }
@@ -287,6 +288,7 @@ static void node_notice_pause(struct node *node, const struct raft_clocks *befor
 	slept = slept > awake + patience ? slept - awake : 0;
 	if (late + slept == 0)
 		return;
+	node->expiries.paused_ms += (uint32_t)((late + slept) / 1000);
 	for (size_t i = 0; i < node->n_replicas; i++) {
 		if (late > 0)
 			leases_pause(&node->replicas[i]->leases, late);
@@ -367,6 +369,8 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	health_advance(node);
 	spares_watch(node);
 	hello_repeat(node);
+	if (node->expiries.period_end > 0)
+		expiry_log_advance(node);
 	if (node->clocks.mono >= node->census.weigh_at)
 		census_weigh(node);
 	node_fill_effects(node, effects);

@@ -424,6 +424,8 @@ static int replica_apply_commands(struct replica *replica, const struct node_ent
 
 	if (r < 0)
 		return r;
+	if (replica->leading)
+		expiry_log_write(replica, entry);
 	group_clock_applied(replica, entry->term);
 	if (state_get_moves(replica->state)->steps != replica->mover.steps)
 		mover_notice(replica);
@@ -646,5 +648,8 @@ void replica_lease_renewed(struct replica *replica, const struct pending *pendin
 }
 
 void replica_session_opened(struct replica *replica, const struct pending *pending, state_session_id session) {
+	/* The answer precedes STATE_OPENED, but the timer must exist to record the request as the first renewal. */
+	if (replica->ready)
+		lease_open(replica, session);
 	keepalive_opened(replica, pending, session);
 }

@@ -40,6 +40,7 @@
 #include "lockd/node/write/seat.h"
 #include "lockd/node/serve/sighting.h"
 #include "lockd/node/log/snapshot.h"
+#include "lockd/node/write/expiry_log.h"
 #include "lockd/node/write/group_clock.h"
 #include "lockd/node/write/group_sync.h"
 #include "lockd/node/write/legacy_timers.h"
@@ -181,6 +182,7 @@ struct node {
 	struct controller controller;
 	struct cluster_lease cluster_lease;
 	struct census census;
+	struct expiry_log expiries;
 };
 
 /* ---- Node ---------------------------------------------------------------------------------------------------------

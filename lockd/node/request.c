@@ -556,6 +556,7 @@ static void request_handle(struct node *node, struct client *client, const struc
 void request_recv(struct node *node, const struct node_event *event) {
 	struct client *client = client_open(node, event->connection);
 
+	client->received_at = node->clocks.boot;
 	if (client->closing)
 		return;
 	if (!client->greeted)

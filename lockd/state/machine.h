@@ -373,6 +373,8 @@ struct outcome_list {
 	struct chunk_list texts;
 	state_revision *ended; /* the grants that are over, by the revision that granted them */
 	size_t n_ended, ended_max;
+	struct state_expiry *expiries;
+	size_t n_expiries, expiries_max;
 };
 
 /* ---- State ---- */
@@ -483,6 +485,10 @@ struct session *session_new(const uint8_t *nonce, struct state_text owner, struc
 bool session_insert(struct state *state, struct session *session);
 void session_seize(struct state *state, struct session *session, int more);
 void session_free_all(struct state *state);
+
+/* expiry.c */
+void expiry_note_session(struct state *state, struct session *session);
+void expiry_note_max_hold(struct state *state, struct grant *first);
 
 /* session_grants.c */
 struct lock *grant_lock(const struct grant *grant);
@@ -667,6 +673,7 @@ void outcome_change(struct state *state, const struct lock *lock);
 void outcome_grant(struct state *state, enum state_outcome_kind kind, const struct grant *grant, uint32_t ms);
 void outcome_lock(struct state *state, enum state_outcome_kind kind, const struct lock *lock, uint32_t ms);
 /* A grant is over. */
+struct state_text outcome_text(struct state *state, struct state_text text);
 void outcome_end(struct state *state, const struct grant *grant);
 void outcome_seat(struct state *state, const struct seat *seat);
 void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, uint32_t slot);

@@ -4,11 +4,13 @@
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/base/usage.h"
+#include "gateways/http/handlers/session_log.h"
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/protocol/user_auth.h"
 
 #include <assert.h>
 #include <bsd/sys/queue.h>
+#include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,6 +59,7 @@ struct http_session {
 	struct user *user; /* counted reference */
 	struct lockd_session *handle;
 	uint32_t ttl_ms;
+	char host[INET6_ADDRSTRLEN], label[LIMIT_LABEL_BYTES_MAX + 1];
 	unsigned pins;
 	bool closing;
 	int64_t last_request_ms;
@@ -76,6 +79,7 @@ struct http_sessions {
 	pthread_t thread;
 	bool stopping;
 	char instance[2 * INSTANCE_BYTES + 1];
+	struct session_log log;
 	struct http_session *table;
 	LIST_HEAD(, http_session) expired; /* out of the table, but still open in the cluster */
 };
@@ -419,7 +423,7 @@ bool http_sessions_issued(const struct http_sessions *sessions, const char *key)
 }
 
 enum lockd_status http_session_add(struct http_sessions *sessions, struct user *user, struct lockd_session *handle,
-				   uint32_t ttl_ms, struct http_session **ret) {
+				   const char *host, const char *label, struct http_session **ret) {
 	struct http_session *session = calloc(1, sizeof *session);
 
 	if (!session || !write_random(stpcpy(session->key, sessions->instance), SECRET_BYTES)) {
@@ -429,7 +433,9 @@ enum lockd_status http_session_add(struct http_sessions *sessions, struct user *
 	session->sessions = sessions;
 	session->user = user;
 	session->handle = handle;
-	session->ttl_ms = ttl_ms;
+	session->ttl_ms = lockd_session_ttl_ms(handle);
+	(void)snprintf(session->host, sizeof session->host, "%s", host ? host : "");
+	(void)snprintf(session->label, sizeof session->label, "%s", label ? label : "");
 	session->pins = 1;
 	TAILQ_INIT(&session->holds);
 
@@ -544,11 +550,34 @@ static void on_delay_started(void *user, enum lockd_status status, const struct 
 	(void)pthread_mutex_unlock(&session->sessions->mutex);
 }
 
+static void log_expiry(const struct http_session *session, int64_t now_ms) {
+	struct session_expiry expiry = {.handle = session->handle,
+					.owner = session->user->name,
+					.host = session->host,
+					.label = session->label,
+					.renewed_ms = session->last_request_ms};
+	const struct hold *hold;
+	const char *name;
+
+	TAILQ_FOREACH (hold, &session->holds, next) {
+		for (size_t i = 0; hold->state == HOLD_HELD && (name = lockd_hold_name(hold->held, i)); i++) {
+			if (expiry.locks == 0)
+				expiry.token = lockd_hold_token(hold->held, name);
+			if (expiry.locks < SESSION_LOG_NAMES_MAX)
+				expiry.names[expiry.locks] = name;
+			expiry.locks++;
+		}
+	}
+	if (expiry.locks > 0)
+		session_log_write(&session->sessions->log, &expiry, now_ms);
+}
+
 /* The cluster applies no lock-delay when a session is closed. Each hold that has one is therefore released first, with
  * a cooldown of the same length. The session is closed once the cluster has confirmed that, or the delays are over. */
 static void expire(struct http_session *session, int64_t now_ms) {
 	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
 
+	log_expiry(session, now_ms);
 	HASH_DEL(session->sessions->table, session);
 	limit_release(&gateway_limits[USAGE_SESSIONS]);
 	LIST_INSERT_HEAD(&session->sessions->expired, session, next_expired);
@@ -595,6 +624,7 @@ static void *run(void *user) {
 				end_abandoned(session, now_ms);
 		}
 		close_expired(sessions, now_ms);
+		session_log_advance(&sessions->log, now_ms);
 		while (!sessions->stopping && clock_wait(&sessions->changed, &sessions->mutex, now_ms + TICK_MS))
 			;
 	}
@@ -624,6 +654,7 @@ void http_sessions_stop(struct http_sessions *sessions) {
 	(void)pthread_cond_broadcast(&sessions->changed);
 	(void)pthread_mutex_unlock(&sessions->mutex);
 	(void)pthread_join(sessions->thread, NULL);
+	session_log_advance(&sessions->log, INT64_MAX);
 }
 
 void http_sessions_free(struct http_sessions *sessions) {

@@ -40,7 +40,7 @@ bool http_sessions_issued(const struct http_sessions *sessions, const char *key)
 /* Takes ownership of `handle` and stores a pinned session in *ret. On failure (LIMIT if the table is full), the caller
  * still owns `handle`. */
 enum lockd_status http_session_add(struct http_sessions *sessions, struct user *user, struct lockd_session *handle,
-				   uint32_t ttl_ms, struct http_session **ret);
+				   const char *host, const char *label, struct http_session **ret);
 /* Finds a session and pins it, so that it is not freed during the request. Returns NULL if the key is unknown, the
  * lease has expired, or the session belongs to another user or to a cluster that was replaced. */
 struct http_session *http_session_find(struct http_sessions *sessions, const struct user *user, const char *key);

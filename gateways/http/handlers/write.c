@@ -33,18 +33,17 @@ void post_open(struct request *request) {
 	uint32_t ttl_ms = (uint32_t)request_number(request, "ttl_ms", 0);
 	const struct lockd_session_options options = {.ttl_ms = ttl_ms, .label = request_text(request, "label")};
 	char address[INET6_ADDRSTRLEN];
+	const char *host = client_address(request->connection, address);
 	struct lockd_session *handle;
-	enum lockd_status status =
-		lockd_session_open_for(request->user->client, &options, client_address(request->connection, address),
-				       request->web->options->timeout_ms, &handle);
+	enum lockd_status status = lockd_session_open_for(request->user->client, &options, host,
+							  request->web->options->timeout_ms, &handle);
 	struct http_session *session;
 
 	if (status) {
 		request_fail(request, status, NULL);
 		return;
 	}
-	status =
-		http_session_add(request->web->sessions, request->user, handle, lockd_session_ttl_ms(handle), &session);
+	status = http_session_add(request->web->sessions, request->user, handle, host, options.label, &session);
 	if (status) {
 		(void)lockd_session_close(handle, 0);
 		request_fail(request, status, NULL);

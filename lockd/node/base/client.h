@@ -38,6 +38,7 @@ struct client {
 	uint32_t held;                       /* such reads */
 	uint32_t requests;                   /* admitted and not yet answered */
 	uint32_t keep_alives;                /* waiting for a proof of leadership */
+	raft_usec received_at;               /* boot clock: its latest frame */
 	struct denial_budget denials;
 	LIST_HEAD(client_seats, seat) seats; /* whose requester it is */
 	UT_hash_handle hh;
@@ -63,6 +64,7 @@ struct asker {
 	/* Of a Lease command. */
 	bool promises_nothing; /* it is deferred or an ABANDON, so the reply must not report a lease */
 	bool clears_marks;     /* applying it resets the session's LATE marks */
+	bool once;             /* it takes effect at most once */
 	uint64_t renews;       /* the session whose timer counts this renewal as waiting; 0: none */
 	uint64_t changes;      /* the session whose timer counts this command as pending; 0: none */
 };

@@ -2,9 +2,11 @@
 #include "lockd/node/base/denial_log.h"
 
 #include "api/command.pb-c.h"
+#include "api/log_quote.h"
 #include "lockd/node/replica.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* Longer texts are truncated, so that the line fits into the log. */
 enum { QUOTED_BYTES_MAX = 512 };
@@ -13,23 +15,6 @@ static bool denial_budget_allows(struct denial_budget *budget, uint32_t lines_ma
 	if (now >= budget->until)
 		*budget = (struct denial_budget){.until = now + DENIAL_LOG_PERIOD_MS * 1000ull};
 	return budget->lines < lines_max;
-}
-
-/* Escapes the text so that it cannot forge further fields. field.c and client_meet() reject control characters. */
-static const char *denial_log_quote(struct node_bytes text, char ret[QUOTED_BYTES_MAX]) {
-	size_t n = 0;
-
-	for (size_t i = 0; i < text.n; i++) {
-		bool continues_character = (text.bytes[i] & 0xc0) == 0x80;
-
-		if (n + (continues_character ? 2 : 5) > QUOTED_BYTES_MAX)
-			break;
-		if (text.bytes[i] == '"' || text.bytes[i] == '\\')
-			ret[n++] = '\\';
-		ret[n++] = (char)text.bytes[i];
-	}
-	ret[n] = '\0';
-	return ret;
 }
 
 void denial_log_write(struct replica *replica, node_connection connection, const char *verb, struct node_bytes name) {
@@ -46,9 +31,11 @@ void denial_log_write(struct replica *replica, node_connection connection, const
 	client->denials.lines++;
 	log->budget.lines++;
 	(void)snprintf(line, sizeof line, "event=denied who=\"%s\" from=%s verb=%s%s%s%s unreported=%llu",
-		       client->principal ? denial_log_quote(client_principal(client), who) : "anybody",
+		       client->principal ? log_quote(client->principal, strlen(client->principal), sizeof who, who)
+					 : "anybody",
 		       client->address ? client->address : "unknown", verb, name.n > 0 ? " lock=\"" : "",
-		       denial_log_quote(name, lock), name.n > 0 ? "\"" : "", (unsigned long long)log->unreported);
+		       log_quote(name.bytes, name.n, sizeof lock, lock), name.n > 0 ? "\"" : "",
+		       (unsigned long long)log->unreported);
 	log->unreported = 0;
 	turn_trace(&node->turn, replica->group, line);
 }

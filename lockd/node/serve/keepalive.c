@@ -175,6 +175,7 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 
 void keepalive_serve(struct replica *replica, struct query *query) {
 	const Client__KeepAlive *request = keepalive_unpack(replica, query);
+	const struct lease_observation renewal = lease_observation_of(replica, &query->asker, query->arrived);
 	struct queries *queries = &replica->queries;
 	uint32_t *statuses = keepalive_statuses(replica, request);
 	struct keepalive_renewals renewals = {0};
@@ -184,8 +185,10 @@ void keepalive_serve(struct replica *replica, struct query *query) {
 		struct lease *lease = keepalive_find(replica, query, request, session += request->sessions[i]);
 
 		statuses[i] = keepalive_status(lease);
-		if (statuses[i] == LOCKD_OK)
+		if (statuses[i] == LOCKD_OK) {
+			lease_observe(lease, renewal);
 			keepalive_hear(replica, lease, query->arrived, &renewals);
+		}
 	}
 	keepalive_flush(replica, &renewals);
 
@@ -208,6 +211,7 @@ void keepalive_opened(struct replica *replica, const struct pending *pending, st
 		keepalive_reply_opened(replica, &pending->asker, session);
 		return;
 	}
+	lease_observe(lease, lease_observation_of(replica, &pending->asker, pending->arrived));
 	keepalive_hear(replica, lease, pending->arrived, &renewals);
 	keepalive_flush(replica, &renewals);
 	if (renewals.ticket == 0) {
@@ -232,6 +236,7 @@ void keepalive_lease(struct replica *replica, const struct pending *pending, con
 		return;
 	}
 	if (!lease->barred) {
+		lease_observe(lease, lease_observation_of(replica, &pending->asker, pending->arrived));
 		if (pending->asker.clears_marks)
 			lease_clear_marks(replica, lease);
 		keepalive_hear(replica, lease, pending->arrived, &renewals);

@@ -155,6 +155,7 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 	}
 	lease_hear(lease, query->arrived);
 	replica->node->tally.kept_alive++;
+	lease_observe(lease, lease_observation_of(replica, &query->asker, query->arrived));
 	named_lease_reply(replica, &query->asker, query->session);
 }
 
@@ -279,6 +280,7 @@ bool named_lease_restarts_timer(struct replica *replica, const Client__Request *
 	bool is_conditional = is_once(request) && request->lease_version > 0;
 	state_session_id session = state_find_lease(replica->state, lease);
 
+	asker->once = is_once(request);
 	if (is_once(request) && lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
 		note_admitted(replica, request);
 	if (session > 0 && lease_expect_command(replica, session))

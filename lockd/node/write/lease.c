@@ -38,6 +38,8 @@ static void lease_new(struct replica *replica, const struct state_session *sessi
 	struct lease *lease = lease_table_add(&replica->leases.table, session->id);
 	raft_usec silent;
 
+	lease->observed.at = replica->node->clocks.boot;
+	lease->observed.paused_ms = replica->node->expiries.paused_ms;
 	lease->epoch = session->epoch;
 	lease->group = session->group;
 	lease->ttl_us = lease_ttl_us(replica, session);
@@ -123,6 +125,14 @@ uint32_t lease_left_ms(const struct replica *replica, state_session_id session) 
 void lease_hear(struct lease *lease, raft_usec arrived) {
 	if (arrived > lease->heard)
 		lease->heard = arrived;
+}
+
+struct lease_observation lease_observation_of(const struct replica *replica, const struct asker *asker, raft_usec arrived) {
+	return (struct lease_observation){.at = replica->node->clocks.boot - (leases_clock(replica) - arrived),
+					  .connection = asker->connection,
+					  .paused_ms = replica->node->expiries.paused_ms,
+					  .renewed = true,
+					  .once = asker->once};
 }
 
 bool lease_is_marked(const struct lease *lease, uint64_t applied) {
@@ -313,6 +323,7 @@ static void lease_mark(const struct replica *replica, struct lease *lease, raft_
 		marks->lingering_quarters[marks->n_lingering++] = lease->quarters;
 	} else if (lease->quarters == LEASE_QUARTERS) {
 		marks->expired[marks->n_expired++] = lease->session;
+		lease->observed.expiring = true;
 	} else {
 		marks->late[marks->n_late] = lease->session;
 		marks->quarters[marks->n_late++] = lease->quarters;

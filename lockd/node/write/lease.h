@@ -10,6 +10,7 @@
 
 #include "lockd/node/write/lease_table.h"
 
+struct asker;
 struct replica;
 
 enum {
@@ -47,6 +48,12 @@ void lease_detach(struct replica *replica, state_session_id session);
 uint32_t lease_left_ms(const struct replica *replica, state_session_id session);
 /* A sign of life that arrived at that time restarts the timer. */
 void lease_hear(struct lease *lease, raft_usec arrived);
+struct lease_observation lease_observation_of(const struct replica *replica, const struct asker *asker, raft_usec arrived);
+/* Records an accepted renewal for the expiry log. A keep-alive can overtake a renewal that goes through the log. */
+static inline void lease_observe(struct lease *lease, struct lease_observation renewal) {
+	if (!lease->observed.expiring && (renewal.at >= lease->observed.at || !lease->observed.renewed))
+		lease->observed = renewal;
+}
 /* Whether a LATE or EXPIRE may still take effect on it, or a RENEWED is not applied yet: an acknowledgement must wait.
  */
 bool lease_is_marked(const struct lease *lease, uint64_t applied);

@@ -22,6 +22,16 @@ enum {
 
 #define LEASE_NEVER UINT64_MAX
 
+/* The last renewal that this leader has accepted, for the expiry log. Unlike `heard`, it is never an estimate. */
+struct lease_observation {
+	raft_usec at;        /* boot clock; without a renewal, when this leader started the timer */
+	uint64_t connection; /* of the renewal */
+	uint32_t paused_ms;  /* expiry_log.paused_ms at that time */
+	bool renewed;
+	bool once;     /* the renewal was an at-most-once request */
+	bool expiring; /* an EXPIRE is on its way, so further renewals will fail */
+};
+
 struct lease {
 	state_session_id session; /* 0: the place is vacant */
 	uint32_t epoch, group;    /* of its id: a session keeps them for life */
@@ -35,6 +45,7 @@ struct lease {
 	uint8_t waiting;   /* renewals and conditional changes of a lease by name, admitted and not applied yet */
 	uint8_t quarters; /* last mark put into the log, applied or not: LATE 1–3, EXPIRE 4, RENEWED 0 */
 	uint8_t batch;    /* leases.batch of the last LATE or EXPIRE */
+	struct lease_observation observed;
 };
 
 struct lease_block {

@@ -9,6 +9,7 @@
 void outcome_reset(struct outcome_list *list) {
 	list->n = 0;
 	list->n_ended = 0;
+	list->n_expiries = 0;
 	chunk_reset(&list->texts);
 }
 
@@ -16,6 +17,7 @@ void outcome_deinit(struct outcome_list *list) {
 	chunk_deinit(&list->texts);
 	free(list->outcomes);
 	free(list->ended);
+	free(list->expiries);
 }
 
 static struct state_outcome *outcome_append(struct state *state, enum state_outcome_kind kind) {
@@ -152,7 +154,7 @@ void outcome_judge(struct state *state, uint64_t index, struct state_hash hash) 
 	outcome->hash = hash;
 }
 
-static struct state_text outcome_text(struct state *state, struct state_text text) {
+struct state_text outcome_text(struct state *state, struct state_text text) {
 	return (struct state_text){.bytes = chunk_copy(&state->outcomes.texts, text.bytes, text.n), .n = text.n};
 }
 

@@ -147,6 +147,7 @@ void order_overdue(struct state *state, const Command__Overdue *overdue) {
 	struct session *session = session_find(state, overdue->opened);
 	struct grant *grant = session ? grant_find(session, overdue->sequence) : NULL;
 
+	expiry_note_max_hold(state, grant);
 	while (grant) {
 		struct share *share = lock_bind(state, grant);
 

@@ -154,6 +154,7 @@ void heir_linger(struct state *state, const Command__Linger *linger) {
 		if (!session || !session->detached || quarters <= session->late_quarters)
 			continue;
 		if (quarters >= LINGER_QUARTERS) {
+			expiry_note_session(state, session);
 			session_end_now(state, session);
 			continue;
 		}

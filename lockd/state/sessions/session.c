@@ -246,6 +246,7 @@ void session_expire(struct state *state, const Command__Expire *expire) {
 		session = session_find(state, expire->opened[i]);
 		if (!session || !session->ending)
 			continue;
+		expiry_note_session(state, session);
 		if (session_has_heir(session))
 			session_wait_for_heir(state, session);
 		else

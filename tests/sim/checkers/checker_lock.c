@@ -282,6 +282,8 @@ static void promise(struct sim *sim, uint64_t id, sim_usec sent, const Client__R
 			     (double)session->ended_at / 1e6, (double)sent / 1e6);
 	if (session->keep_until < until)
 		session->keep_until = until;
+	if (!reply->barred && session->renewal_sent < sent)
+		session->renewal_sent = sent;
 }
 
 static void check_barred(const struct sim *sim, uint64_t id) {

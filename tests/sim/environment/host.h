@@ -37,6 +37,7 @@ struct host_progress {
 };
 
 struct host {
+	raft_usec elected_at[SIM_GROUPS_MAX]; /* on its boot clock */
 	uint32_t id;
 	uint32_t group; /* that the world has turned to (groups.h) */
 	struct node_uuid store;

@@ -91,6 +91,8 @@ struct model_session {
 	sim_usec heard_barred; /* heard there while it was not to be renewed; counts once it has given back; 0: not */
 	uint64_t heard_in;     /* term of the leader that heard its client last */
 	sim_usec keep_until;   /* no EXPIRE may be applied before that */
+	sim_usec renewal_sent; /* of the latest acknowledged keep-alive */
+	uint64_t expired_by;   /* the revision of its EXPIRE */
 	sim_usec ended_at;
 	bool detached, evicted, ended_by_order;
 	bool was_barred; /* its keep-alives were to be refused once */

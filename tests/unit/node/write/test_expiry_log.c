@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/node/harness/two_group_cluster.h"
+
+#include "lockd/node/write/expiry_log.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { TTL_MS = 4000, HOLDER = 100000 };
+
+static void wait_s(raft_usec seconds) {
+	cluster_advance(&cluster, seconds * SECOND);
+}
+
+/* Counts the lines of all nodes that match the shell pattern. */
+static void expect_lines(int expected, const char *pattern) {
+	int n = 0;
+
+	for (uint32_t node = 1; node <= cluster.n; node++) {
+		char copy[sizeof cluster.nodes[0].traces];
+
+		memcpy(copy, cluster_node(&cluster, node)->traces, sizeof copy);
+		for (char *line = copy, *end; (end = strchr(line, '\n')); line = end + 1) {
+			*end = '\0';
+			n += fnmatch(pattern, line, FNM_NOESCAPE) == 0;
+		}
+	}
+	if (n != expected)
+		fail_msg("%d lines match %s:\n%s%s%s", n, pattern, cluster.nodes[0].traces, cluster.nodes[1].traces,
+			 cluster.nodes[2].traces);
+}
+
+static int start(void **unused) {
+	(void)unused;
+	two_groups_begin(0);
+	return 0;
+}
+
+static int stop(void **unused) {
+	(void)unused;
+	two_groups_end();
+	return 0;
+}
+
+static void renew(const struct test_session *session) {
+	cluster_send_keep_alive(&cluster, leader_of(1), HOLDER, 1, session->id);
+	cluster_settle(&cluster);
+}
+
+/* Takes two locks, and renews the session a second later on the connection HOLDER. */
+static struct test_session hold(uint32_t max_hold_ms) {
+	static const struct node_visitor visitor = {.principal = "", .address = "10.0.0.7:5"};
+	struct test_session session;
+
+	assert_int_equal(open_session(1, TTL_MS, 0, &session), LOCKD_OK);
+	assert_int_equal(acquire(&session, name_in(1, 0), name_in(1, 1), (Command__Take){.hold_ms = max_hold_ms}),
+			 LOCKD_OK);
+	wait_s(1);
+	cluster_post(&cluster, leader_of(1),
+		     &(struct node_event){.kind = NODE_CLIENT_MET, .connection = HOLDER, .visitor = &visitor});
+	cluster_hello(&cluster, leader_of(1), HOLDER);
+	renew(&session);
+	return session;
+}
+
+static void acquire_lease(uint8_t number, const char *text, bool once) {
+	Command__Lease lease = COMMAND__LEASE__INIT;
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {1, number};
+	char name[LIMIT_NAME_BYTES_MAX];
+
+	(void)snprintf(name, sizeof name, "%s/%d%s%s%s", name_in(1, 0), number, text, text, text);
+	lease.name = cluster_bytes(name);
+	lease.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	lease.ttl_ms = TTL_MS;
+	lease.owner = lease.host = lease.label = cluster_bytes(text);
+	lease.value = cluster_bytes("secret");
+	assert_int_equal(send_request(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_LEASE,
+							    .lease = &lease,
+							    .lease_once = {once ? sizeof nonce : 0, nonce}}),
+			 LOCKD_OK);
+}
+
+static void test_expiry_log__ignores_a_session_without_locks(void **unused) {
+	struct test_session session = hold(0);
+
+	(void)unused;
+	assert_int_equal(release(&session, 1, 0), LOCKD_OK);
+	wait_s(5);
+	expect_lines(0, "event=expir*");
+}
+
+static void test_expiry_log__reports_a_silent_connection_once(void **unused) {
+	(void)unused;
+	(void)hold(0);
+	wait_s(5);
+	for (uint32_t node = 1; node <= cluster.n; node++)
+		cluster_restart(&cluster, node);
+	wait_s(5);
+	expect_lines(1, "event=expir*");
+	expect_lines(1, "event=expired lock=\"{*}0\" token=* locks=2 kind=session * ttl_ms=4000 renewed_ms_ago=40?? "
+			"connection=open from=10.0.0.7:5 idle_ms=40?? revision=* lock2=\"{*}1\"");
+}
+
+static void test_expiry_log__counts_the_opening_as_a_renewal(void **unused) {
+	struct test_session session;
+
+	(void)unused;
+	assert_int_equal(open_session(1, TTL_MS, 0, &session), LOCKD_OK);
+	assert_int_equal(acquire(&session, name_in(1, 0), NULL, (Command__Take){0}), LOCKD_OK);
+	wait_s(5);
+	expect_lines(1, "* renewed_ms_ago=40?? connection=open *");
+}
+
+static void test_expiry_log__reports_a_closed_connection(void **unused) {
+	(void)unused;
+	(void)hold(0);
+	wait_s(1);
+	cluster_post(&cluster, leader_of(1), &(struct node_event){.kind = NODE_CLIENT_GONE, .connection = HOLDER});
+	wait_s(4);
+	expect_lines(1, "* connection=closed from=10.0.0.7:5 idle_ms=40?? closed_ms_ago=30?? *");
+}
+
+static void test_expiry_log__does_not_count_a_blocked_renewal(void **unused) {
+	struct test_session session = hold(0);
+
+	(void)unused;
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__SEIZE, name_in(1, 0), 0), LOCKD_OK);
+	wait_s(3);
+	renew(&session);
+	wait_s(2);
+	expect_lines(1, "* renewed_ms_ago=40?? connection=open * idle_ms=10?? renewal=blocked *");
+}
+
+static void test_expiry_log__reports_a_pause_of_the_node(void **unused) {
+	struct test_session session = hold(0);
+
+	(void)unused;
+	cluster_node(&cluster, leader_of(1))->suspended += 6 * (raft_usec)SECOND;
+	renew(&session);
+	wait_s(1);
+	expect_lines(1, "* renewed_ms_ago=6??? * node_paused_ms=6000 *");
+}
+
+static void test_expiry_log__new_leader_knows_no_renewal(void **unused) {
+	(void)unused;
+	(void)hold(0);
+	cluster_stop(&cluster, leader_of(1));
+	wait_s(10);
+	expect_lines(1, "* renewed_ms_ago=unknown connection=unknown observed_ms=*");
+}
+
+static void test_expiry_log__new_group_knows_no_renewal(void **unused) {
+	char pattern[128];
+
+	(void)unused;
+	(void)snprintf(pattern, sizeof pattern, "* session=*.1.%llu * renewed_ms_ago=unknown *",
+		       (unsigned long long)hold(0).id);
+	move(name_in(1, 0));
+	wait_s(10);
+	expect_lines(1, "event=expir*");
+	expect_lines(1, pattern);
+}
+
+static void test_expiry_log__reports_max_hold(void **unused) {
+	(void)unused;
+	(void)hold(2000);
+	wait_s(2);
+	expect_lines(1, "event=max-hold lock=* locks=2 * max_hold_ms=2000 *");
+}
+
+static void test_expiry_log__reports_a_handover_without_successor(void **unused) {
+	struct test_session session = hold(0);
+
+	(void)unused;
+	enable_handover(&session, 5000);
+	wait_s(10);
+	expect_lines(1, "event=expired * ttl_ms=4000 * handover=enabled *");
+	expect_lines(1, "event=expired * handover=expired linger_ms=5000 *");
+}
+
+static void test_expiry_log__escapes_and_shortens_texts(void **unused) {
+	char quotes[LIMIT_OWNER_BYTES_MAX + 1] = "";
+
+	(void)unused;
+	acquire_lease(0, memset(quotes, '"', sizeof quotes - 1), false);
+	wait_s(5);
+	expect_lines(1,
+		     "*\\\"\" token=* kind=lease * label=\"\\\"*\\\"\" ttl_ms=4000 renewed_ms_ago=40?? * revision=*");
+	expect_lines(0, "*secret*");
+}
+
+static void test_expiry_log__redis_keys_hide_no_other_lease(void **unused) {
+	(void)unused;
+	for (int i = 0; i < EXPIRY_LOG_ROUTINE_LINES + 150; i++)
+		acquire_lease((uint8_t)i, "key", true);
+	wait_s(1);
+	acquire_lease(UINT8_MAX, "job", false);
+	wait_s(5 + EXPIRY_LOG_PERIOD_MS / 1000);
+	expect_lines(EXPIRY_LOG_ROUTINE_LINES, "*label=\"key\"*");
+	expect_lines(1, "*label=\"job\"*");
+	expect_lines(1, "event=expiries-omitted class=redis-key unreported=150");
+	acquire_lease(UINT8_MAX - 1, "later", true);
+	wait_s(5);
+	expect_lines(1, "*label=\"later\"*");
+}
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(test_expiry_log__counts_the_opening_as_a_renewal, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__ignores_a_session_without_locks, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_silent_connection_once, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_closed_connection, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__does_not_count_a_blocked_renewal, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_pause_of_the_node, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__new_leader_knows_no_renewal, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__new_group_knows_no_renewal, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_max_hold, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_handover_without_successor, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__escapes_and_shortens_texts, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__redis_keys_hide_no_other_lease, start, stop),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
