@@ -161,7 +161,8 @@ final class RenewedLease extends Lease {
                         + ENDED_EARLY + release.result.join().error().getMessage(), cause);
             }
             if (loss.join() == CancelReason.LOST) {
-                return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost: " + lossCause, cause);
+                return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost: " + lossCause,
+                        cause);
             }
             return super.lossException(cause);
         }
