@@ -8,8 +8,8 @@
 
 enum { TLS_WARNING_PERIOD_S = 28 * 24 * 60 * 60 };
 
-/* Returns when the warnings about a certificate begin: in the last sixth of its lifetime, and at most 28 days before its
- * expiry. `lockctl cert renew` renews in the last third, so a regular renewal comes first. */
+/* Returns when the warnings about a certificate begin: in the last sixth of its lifetime, and at most 28 days before
+ * its expiry. `lockctl cert renew` renews in the last third, so a regular renewal comes first. */
 static inline int64_t tls_warning_time(int64_t begin, int64_t end) {
 	const int64_t period = begin < end ? (end - begin) / 6 : 0;
 

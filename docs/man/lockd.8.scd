@@ -950,6 +950,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_sessions_expired_total* (counter)
 	Sessions that this node, as leader, expired because they were not renewed.
 
+*lockd_holders_expired_total* (counter)
+	Sessions and leases that expired while they held a lock, counted by the leader of each group concerned. Redis
+	keys and unclaimed grants do not count.
+
 *lockd_received_bytes_total* (counter)
 	Bytes received. The _with_ label distinguishes clients from peers.
 

@@ -375,6 +375,7 @@ struct node_tally {
 	uint64_t commands;                   /* leader: commands that it has proposed, its own included */
 	uint64_t kept_alive;                 /* leader: sessions that it told that they were heard, one by one */
 	uint64_t expired;                    /* leader: sessions that it gave up for their silence */
+	uint64_t holders_expired;            /* leader: those of them that held a lock, except Redis keys */
 	uint64_t leaders;                    /* another leader, or the same one in another term, became known */
 	uint64_t voters_replaced;            /* by spares */
 	struct latency latencies[NODE_LATENCIES];

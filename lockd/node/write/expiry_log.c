@@ -135,6 +135,7 @@ void expiry_log_write(struct replica *replica, const struct node_entry *entry) {
 		enum expiry_class category = classify(&expiries[i], lease);
 		struct expiry_log *log = &replica->node->expiries;
 
+		replica->node->tally.holders_expired += category == EXPIRY_SESSION || category == EXPIRY_LEASE;
 		if (log->period_end == 0)
 			log->period_end = replica->node->clocks.mono + EXPIRY_LOG_PERIOD_MS * 1000ull;
 		if (log->counts[category]++ < lines_max(category))

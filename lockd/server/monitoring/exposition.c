@@ -268,7 +268,7 @@ static void write_service(const struct survey *survey, FILE *out) {
 	write_gauge(out, "lockd_waiters", "Waiters in lock queues in this node's applied state.", survey->counts.seats);
 	write_groups(survey, out, "lockd_waiters", WAITERS);
 	write_seconds(out, "lockd_waiting_period_seconds", "gauge",
-		      "Longest time left of the waiting period after a restore or recovery, in the groups that this node leads.",
+		      "Leader only: time left of the waiting period after a restore or recovery.",
 		      survey->waiting_period);
 	write_gauge(out, "lockd_pending_requests", "Admitted requests that have not been answered yet.",
 		    survey->tally.pending);
@@ -285,6 +285,9 @@ static void write_service(const struct survey *survey, FILE *out) {
 	write_counter(out, "lockd_sessions_expired_total",
 		      "Sessions that this node expired as leader because they were not renewed.",
 		      survey->tally.expired);
+	write_counter(out, "lockd_holders_expired_total",
+		      "Sessions and leases that expired while they held a lock, except Redis keys.",
+		      survey->tally.holders_expired);
 }
 
 /* ---- Transport ----------------------------------------------------------------------------------------------------

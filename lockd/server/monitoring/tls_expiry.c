@@ -27,11 +27,11 @@ void tls_expiry_warn(struct tls_expiry *expiry, const struct config *config, con
 	if (validity->missing_revocations == 0)
 		expiry->missing.due = now + INSTALLATION_S;
 	else if (tls_warning_take(&expiry->missing, 0, 0, now))
-		log_warning(
-			"tls-crl lacks revocations, which the node enforces anyway; install the current CRL (if it comes "
-			"from an outdated copy of the CA, repeat the revocations there first); or, if the CA has only "
-			"dropped expired certificates, set 'share-revocations = no' on every node and reload: missing=%u",
-			validity->missing_revocations);
+		log_warning("tls-crl lacks revocations, which the node enforces anyway; install the current CRL (if it "
+			    "comes from an outdated copy of the CA, repeat the revocations there first); or, if the CA "
+			    "has only dropped expired certificates, set 'share-revocations = no' on every node and "
+			    "reload: missing=%u",
+			    validity->missing_revocations);
 	if (!validity->revoked)
 		expiry->revocation = (struct tls_warning){0};
 	else if (tls_warning_take(&expiry->revocation, 0, 0, now))

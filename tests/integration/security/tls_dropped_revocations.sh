@@ -17,7 +17,8 @@ cert user admin ann bob --dir ca
 cp -r ca outdated
 cert revoke user:ann --dir ca
 cp -r ca/nodes/1 host
-printf '%s\n' 'tls = require' 'tls-ca = ca.crt' 'tls-cert = node.crt' 'tls-key = node.key' 'tls-crl = ca.crl' >host/lockd.conf
+printf '%s\n' 'tls = require' 'tls-ca = ca.crt' 'tls-cert = node.crt' 'tls-key = node.key' 'tls-crl = ca.crl' \
+	>host/lockd.conf
 export LOCKD_TLS_CA=ca/ca.crt LOCKD_TLS_CERT=ca/users/admin/user.crt LOCKD_TLS_KEY=ca/users/admin/user.key
 node_start 1 --config "$folder/host/lockd.conf"
 eventually is_quiet || fail "a warning without a cause: $(cat health.out)"

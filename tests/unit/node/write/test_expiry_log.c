@@ -31,6 +31,13 @@ static void expect_lines(int expected, const char *pattern) {
 			 cluster.nodes[2].traces);
 }
 
+static void expect_counted_holders(uint64_t expected) {
+	struct node_tally tally;
+
+	node_get_tally(cluster_node(&cluster, leader_of(1))->node, &tally);
+	assert_int_equal(tally.holders_expired, expected);
+}
+
 static int start(void **unused) {
 	(void)unused;
 	two_groups_begin(0);
@@ -88,6 +95,7 @@ static void test_expiry_log__ignores_a_session_without_locks(void **unused) {
 	assert_int_equal(release(&session, 1, 0), LOCKD_OK);
 	wait_s(5);
 	expect_lines(0, "event=expir*");
+	expect_counted_holders(0);
 }
 
 static void test_expiry_log__reports_a_silent_connection_once(void **unused) {
@@ -119,6 +127,7 @@ static void test_expiry_log__reports_a_closed_connection(void **unused) {
 	cluster_post(&cluster, leader_of(1), &(struct node_event){.kind = NODE_CLIENT_GONE, .connection = HOLDER});
 	wait_s(4);
 	expect_lines(1, "* connection=closed from=10.0.0.7:5 idle_ms=40?? closed_ms_ago=30?? *");
+	expect_counted_holders(1);
 }
 
 static void test_expiry_log__does_not_count_a_blocked_renewal(void **unused) {
@@ -200,6 +209,7 @@ static void test_expiry_log__redis_keys_hide_no_other_lease(void **unused) {
 	expect_lines(EXPIRY_LOG_ROUTINE_LINES, "*label=\"key\"*");
 	expect_lines(1, "*label=\"job\"*");
 	expect_lines(1, "event=expiries-omitted class=redis-key unreported=150");
+	expect_counted_holders(1);
 	acquire_lease(UINT8_MAX - 1, "later", true);
 	wait_s(5);
 	expect_lines(1, "*label=\"later\"*");
