@@ -15,6 +15,11 @@ int duration_parse(const char *text, int *ret_ms);
 /* "850ms", "4.2s", "3m12s", "5h03m", "2d04h": two units, never more than 8 characters below a thousand years. */
 void duration_format(uint64_t ms, char *text, size_t n);
 
+/* The words before a duration that may be only a lower bound. */
+static inline const char *duration_qualifier(int is_minimum) {
+	return is_minimum ? "at least " : "";
+}
+
 /* The shortest form that duration_parse() reads back: "24h", "3333ms". */
 void duration_format_exactly(int64_t ms, char *text, size_t n);
 

@@ -1,28 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How text output names the process of a holder or waiter. A lease by name has no process, and is reported as pid 0. */
+/* The process behind a holder or waiter. A lease by name, and a session of a gateway's client, have pid 0. The Go, Java
+ * and Node.js packages name their process in the default label instead: "PROGRAM (pid PID on HOST)". */
 #ifndef CLI_BASE_HOLDER_PROCESS_H
 #define CLI_BASE_HOLDER_PROCESS_H
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
+#include "api/limits.h"
 
-struct holder_process {
-	char text[sizeof "pid 4294967295"];
+#include <lockd/lockd.h>
+#include <stdbool.h>
+
+struct labelled_process {
+	char program[LIMIT_LABEL_BYTES_MAX + 1], host[LIMIT_LABEL_BYTES_MAX + 1];
+	uint32_t pid;
 };
 
-/* Returns "pid 4242" or "lease". */
-static inline struct holder_process holder_process(uint32_t pid) {
-	struct holder_process process = {"lease"};
+/* Returns false if the holder has a pid of its own, or if its label has another form. */
+bool holder_process_parse(const struct lockd_person *holder, struct labelled_process *ret);
 
-	if (pid > 0)
-		(void)snprintf(process.text, sizeof process.text, "pid %" PRIu32, pid);
-	return process;
-}
+/* Whether both are known to belong to one process. */
+bool holder_process_is_same(const struct lockd_person *a, const struct lockd_person *b);
 
-/* Returns the label to print after the process. The default label of lockctl lease would repeat the word. */
-static inline const char *holder_label(uint32_t pid, const char *label) {
-	return pid == 0 && strcmp(label, "lease") == 0 ? "" : label;
-}
+/* The texts are not escaped. */
+struct holder_process {
+	char text[600]; /* "alice on build1, pid 4242", "alice on build1, lease" or "worker.js on build1, pid 4242" */
+	char note[300]; /* the label, or "gateway user alice" if `text` comes from the label; may be empty */
+	char full[904]; /* `text`, and `note` in parentheses */
+};
+
+struct holder_process holder_process(const struct lockd_person *holder);
+
+/* Converts any struct that has these four members, such as an event, for use within the current block. */
+#define HOLDER_OF(from)                                                                                                \
+	(&(const struct lockd_person){                                                                                 \
+		.owner = (from)->owner, .host = (from)->host, .label = (from)->label, .pid = (from)->pid})
 
 #endif

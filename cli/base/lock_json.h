@@ -4,6 +4,8 @@
 #ifndef CLI_BASE_LOCK_JSON_H
 #define CLI_BASE_LOCK_JSON_H
 
+#include "cli/base/wait_graph.h"
+
 #include <jansson.h>
 #include <lockd/lockd.h>
 
@@ -16,6 +18,9 @@ json_t *lock_json_participant(const struct lockd_person *participant, enum unkno
 /* Describes a lock with its holders and waiters. The keys that identify the first holder are repeated at the top level,
  * as in `lockctl ls`, and are null if there is no holder. */
 json_t *lock_json_view(const struct lockd_view *view, enum unknown_lease unknown);
+
+/* Returns the keys that `lockctl why` adds to a lock. */
+json_t *lock_json_waits(const struct wait_graph *graph, enum unknown_lease unknown);
 
 json_t *lock_json_event(const struct lockd_news *event);
 

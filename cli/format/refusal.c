@@ -14,7 +14,7 @@ enum { LOOK_MS = 1000 };
 /* Each text is empty if it does not apply or is not known. */
 struct reason {
 	char cooldown_left[16];
-	char holder[512];
+	char holder[1024];
 	char size_conflict[SIZE_CONFLICT_BYTES];
 };
 
@@ -31,19 +31,18 @@ const char *refusal_size_conflict(const struct arguments *arguments, const struc
 }
 
 /* Writes " (held by alice on build1, pid 4242, make, for 3m12s)". Every version of the cluster supports this read. */
-static void describe_holder(struct lockd_client *client, const char *name, char *text, size_t n) {
+static void describe_holder(struct lockd_client *client, const char *name, bool is_minimum, char *text, size_t n) {
 	struct lockd_lock_list *list;
 	char held[16];
 
 	if (lockd_show(client, name, NULL, LOOK_MS, &list))
 		return;
 	if (list->n > 0) {
-		const struct lockd_session_info *holder = &list->locks->holder;
-		const char *label = holder_label(holder->pid, holder->label);
+		const struct holder_process holder = holder_process(HOLDER_OF(&list->locks->holder));
 
 		duration_format(list->locks->held_ms, held, sizeof held);
-		(void)snprintf(text, n, " (held by %s on %s, %s%s%s, for %s)", holder->owner, holder->host,
-			       holder_process(holder->pid).text, *label ? ", " : "", label, held);
+		(void)snprintf(text, n, " (held by %s%s%s, for %s%s)", holder.text, *holder.note ? ", " : "",
+			       holder.note, duration_qualifier(is_minimum), held);
 	}
 	lockd_lock_list_free(list);
 }
@@ -52,6 +51,7 @@ static void find_reason(const struct arguments *arguments, struct lockd_client *
 			struct reason *reason) {
 	struct lockd_views *views;
 	enum lockd_status status = lockd_look(client, name, NULL, LOOK_MS, &views);
+	const bool is_minimum = status == LOCKD_OK && views->n > 0 && views->views[0]->held_is_minimum;
 
 	if (status == LOCKD_OK) {
 		if (views->n > 0 && views->views[0]->rest_ms > 0)
@@ -62,7 +62,7 @@ static void find_reason(const struct arguments *arguments, struct lockd_client *
 		lockd_views_free(views);
 	}
 	if (!*reason->cooldown_left && exit_status_of(status) != EXIT_UNREACHABLE)
-		describe_holder(client, name, reason->holder, sizeof reason->holder);
+		describe_holder(client, name, is_minimum, reason->holder, sizeof reason->holder);
 }
 
 void refusal_report(const struct arguments *arguments, struct lockd_client *client, const char *name,

@@ -6,11 +6,10 @@
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 
-#include <assert.h>
 #include <stdio.h>
 
-int show_report_free(const struct arguments *arguments, const char *verb, const char *nobody,
-		     const struct lockd_views *views) {
+static int show_report_free(const struct arguments *arguments, const char *verb, const char *nobody,
+			    const struct lockd_views *views) {
 	char left[16] = "";
 
 	if (views && views->n > 0 && views->views[0]->rest_left_ms > 0)
@@ -21,30 +20,25 @@ int show_report_free(const struct arguments *arguments, const char *verb, const 
 }
 
 int show_lock(const struct arguments *arguments, const char *verb, const char *nobody,
-	      int (*print)(const struct arguments *arguments, const struct lockd_lock_list *list)) {
+	      int (*print)(const struct arguments *arguments, const struct lockd_views *list)) {
 	struct lockd_client *client;
-	struct lockd_lock_list *list;
+	struct lockd_views *views = NULL; /* stays NULL after an error */
 	enum lockd_status status;
 	int r;
 
 	r = connection_open(arguments, &client);
 	if (r)
 		return r;
-	status = lockd_show(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &list);
-	if (status == LOCKD_NOT_FOUND) {
-		struct lockd_views *views = NULL; /* stays NULL after an error */
-
-		(void)lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views);
-		r = show_report_free(arguments, verb, nobody, views);
-		lockd_views_free(views);
-	} else if (status) {
+	status = lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views);
+	if (status && status != LOCKD_NOT_FOUND) {
 		r = report_status(client, verb, status);
+	} else if (status || views->n == 0 || views->views[0]->n_holders == 0) {
+		r = show_report_free(arguments, verb, nobody, views);
 	} else {
-		assert(list->n == 1);
-		r = print(arguments, list);
-		answer_report(arguments, &list->answer);
-		lockd_lock_list_free(list);
+		r = print(arguments, views);
+		answer_report(arguments, &views->answer);
 	}
+	lockd_views_free(views);
 	lockd_close(client);
 	return r;
 }

@@ -10,10 +10,6 @@
 /* Prints the lock that the first operand names, a list of one. `nobody` says what it is when nobody holds it, `verb`
  * stands in front of messages. Returns the exit status: that of `print`, EXIT_NOTHING, or as report_status() has it. */
 int show_lock(const struct arguments *arguments, const char *verb, const char *nobody,
-	      int (*print)(const struct arguments *arguments, const struct lockd_lock_list *list));
-
-/* Reports that the lock has no holder, with the cooldown that `views` shows, if any. Returns the exit status. */
-int show_report_free(const struct arguments *arguments, const char *verb, const char *nobody,
-		     const struct lockd_views *views);
+	      int (*print)(const struct arguments *arguments, const struct lockd_views *list));
 
 #endif

@@ -91,8 +91,9 @@ static void explain_holder(const struct wait_notice *notice, const struct lockd_
 		(void)snprintf(queue, sizeof queue, "position %zu of %" PRIu64, position, lock->waiting);
 	else
 		(void)snprintf(queue, sizeof queue, "%" PRIu64, lock->waiting);
-	report("%s: %s: waiting (%s in the queue); %sheld for %s by %s%s", notice->arguments->verb->name, lock->name,
-	       queue, permits, held, holder_text(lock, holder), refusal_size_conflict(notice->arguments, lock, sizes));
+	report("%s: %s: waiting (%s in the queue); %sheld for %s%s by %s%s", notice->arguments->verb->name, lock->name,
+	       queue, permits, duration_qualifier(lock->held_is_minimum), held, holder_text(lock, holder),
+	       refusal_size_conflict(notice->arguments, lock, sizes));
 }
 
 /* Returns false if this lock is not the reason for the wait. */

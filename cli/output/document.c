@@ -19,15 +19,16 @@ json_t *document_id(uint64_t id) {
 	return json_string(text);
 }
 
-json_t *document_lock(const struct lockd_lock_info *lock) {
-	const struct lockd_session_info *holder = &lock->holder;
+json_t *document_lock(const struct lockd_view *lock) {
+	const struct lockd_person *holder = lock->holders[0];
 
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:I, s:I}", "name", document_text(lock->name),
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:I, s:I, s:b}", "name", document_text(lock->name),
 			 "value", document_text(lock->value), "token", document_id(lock->token), "revision",
-			 document_id(lock->granted_revision), "owner", document_text(holder->owner), "host",
+			 document_id(lock->revision), "owner", document_text(holder->owner), "host",
 			 document_text(holder->host), "pid", (json_int_t)holder->pid, "session",
-			 document_text(holder->id), "label", document_text(holder->label), "held_ms",
-			 (json_int_t)lock->held_ms, "waiting", (json_int_t)lock->waiting);
+			 document_text(holder->session), "label", document_text(holder->label), "held_ms",
+			 (json_int_t)lock->held_ms, "waiting", (json_int_t)lock->waiting, "held_is_minimum",
+			 lock->held_is_minimum);
 }
 
 int document_print(json_t *document, enum document_form form) {

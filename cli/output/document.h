@@ -6,14 +6,14 @@
 #include <jansson.h>
 #include <stdint.h>
 
-struct lockd_lock_info;
+struct lockd_view;
 
 /* Missing or empty text is null, as in tables. */
 json_t *document_text(const char *text);
 /* Tokens and revisions: a string, since a double holds 53 bits only. */
 json_t *document_id(uint64_t id);
 /* What every verb says of a held lock, in the same words: those of `lockctl ls`. */
-json_t *document_lock(const struct lockd_lock_info *lock);
+json_t *document_lock(const struct lockd_view *lock);
 
 enum document_form { DOCUMENT_INDENTED, DOCUMENT_LINE };
 

@@ -168,11 +168,27 @@ void table_put_number(struct table *table, uint64_t number) {
 	put(table, text);
 }
 
-void table_put_pid(struct table *table, uint32_t pid) {
-	if (pid == 0 && !table->json)
+void table_put_holder(struct table *table, const struct lockd_person *holder) {
+	struct labelled_process process;
+	const bool labelled = !table->json && !table->output && holder_process_parse(holder, &process);
+
+	table_put_text(table, labelled ? process.program : holder->owner);
+	table_put_text(table, labelled ? process.host : holder->host);
+	if (holder->pid == 0 && *holder->owner && !labelled && !table->json)
 		table_put_text(table, "lease");
 	else
-		table_put_number(table, pid);
+		table_put_number(table, labelled ? process.pid : holder->pid);
+}
+
+void table_put_elapsed(struct table *table, uint64_t ms, bool is_minimum) {
+	char text[17] = ">";
+
+	if (is_minimum && !table->json) {
+		duration_format(ms, text + 1, sizeof text - 1);
+		table_put_text(table, text);
+	} else {
+		table_put_number(table, ms);
+	}
 }
 
 void table_put_bool(struct table *table, bool value) {

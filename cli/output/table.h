@@ -3,6 +3,7 @@
 #ifndef CLI_TABLE_H
 #define CLI_TABLE_H
 
+#include "cli/base/holder_process.h"
 #include "cli/output/columns.h"
 
 #include <jansson.h>
@@ -44,8 +45,11 @@ void table_stream(struct table *table);
 void table_begin_line(struct table *table);
 void table_put_text(struct table *table, const char *text);
 void table_put_number(struct table *table, uint64_t number);
-/* The pid of a lease by name is 0 in JSON, and shows as "lease" otherwise. */
-void table_put_pid(struct table *table, uint32_t pid);
+/* Fills three cells: owner, host and pid. The pid of a lease by name is 0 in JSON, and shows as "lease" otherwise. In text
+ * with the default columns, a label that names a process replaces all three (holder_process.h). */
+void table_put_holder(struct table *table, const struct lockd_person *holder);
+/* In text, a lower bound shows as ">2m05s". */
+void table_put_elapsed(struct table *table, uint64_t ms, bool is_minimum);
 
 void table_put_bool(struct table *table, bool value);
 

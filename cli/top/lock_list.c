@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/top/lock_list.h"
 
+#include "cli/base/holder_process.h"
+
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +41,8 @@ const char *lock_list_copy_text(struct lock_list *list, const char *text) {
 static bool is_same(const struct lock_summary *a, const struct lock_summary *b) {
 	return a->waiting == b->waiting && a->taken == b->taken && a->pid == b->pid && a->ttl_ms == b->ttl_ms &&
 	       a->grants == b->grants && a->permits == b->permits && a->held == b->held && a->detached == b->detached &&
-	       strcmp(a->owner, b->owner) == 0 && strcmp(a->host, b->host) == 0;
+	       a->held_is_minimum == b->held_is_minimum && strcmp(a->owner, b->owner) == 0 &&
+	       strcmp(a->host, b->host) == 0;
 }
 
 static size_t hash_of(const struct lock_summary *summary) {
@@ -53,17 +56,20 @@ static size_t hash_of(const struct lock_summary *summary) {
 static const struct lock_summary *summarize(struct lock_list *list, const struct lockd_view *view) {
 	static const struct lockd_person nobody = {.owner = "", .host = ""};
 	const struct lockd_person *first = view->n_holders > 0 ? view->holders[0] : &nobody;
+	struct labelled_process process;
+	const bool labelled = holder_process_parse(first, &process);
 	struct lock_summary summary = {
-		.owner = first->owner,
-		.host = first->host,
+		.owner = labelled ? process.program : first->owner,
+		.host = labelled ? process.host : first->host,
 		.waiting = view->waiting,
 		.taken = view->taken,
-		.pid = first->pid,
+		.pid = labelled ? process.pid : first->pid,
 		.ttl_ms = first->ttl_ms,
 		.grants = view->grants,
 		.permits = view->shared ? 0 : view->of,
 		.held = view->n_holders > 0,
 		.detached = first->detached != 0,
+		.held_is_minimum = view->held_is_minimum != 0,
 	};
 	const struct lock_summary **recent = &list->recent[hash_of(&summary) % LOCK_LIST_RECENT];
 	struct lock_summary *copy;

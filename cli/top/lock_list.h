@@ -14,7 +14,7 @@ struct lock_summary {
 	uint64_t waiting, taken;
 	uint32_t pid, ttl_ms, grants;
 	uint32_t permits; /* semaphore size; 0: not a semaphore */
-	bool held, detached;
+	bool held, detached, held_is_minimum;
 };
 
 struct row {

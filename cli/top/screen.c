@@ -361,8 +361,9 @@ static void draw_lock(int y, const struct model *model, const struct row *row, b
 		x += columns.holder + 1;
 	}
 	if (columns.held) {
-		duration_format(row->time_ms + (lock && lock->held ? (uint64_t)age_ms : 0), text, sizeof text);
-		put_right(y, x, columns.held, how, lock ? text : "-");
+		*text = '>';
+		duration_format(row->time_ms + (lock && lock->held ? (uint64_t)age_ms : 0), text + 1, sizeof text - 1);
+		put_right(y, x, columns.held, how, lock ? text + !lock->held_is_minimum : "-");
 		x += columns.held + 1;
 	}
 	if (columns.lease) {
@@ -436,13 +437,6 @@ static void draw_locks(int y, struct model *model) {
 
 /* ---- One lock --------------------------------------------------------------------------------------------------- */
 
-static void describe(const struct lockd_person *person, char text[2048]) {
-	const char *label = holder_label(person->pid, person->label);
-
-	(void)snprintf(text, 2048, "%s on %s, %s%s%s%s", person->owner, person->host, holder_process(person->pid).text,
-		       *label ? " (" : "", label, *label ? ")" : "");
-}
-
 static int draw_people(int y, const struct lockd_view *view, int64_t age_ms) {
 	int lease = COLS >= 60 ? 17 : 0;
 	char text[2048], number[32];
@@ -451,8 +445,7 @@ static int draw_people(int y, const struct lockd_view *view, int64_t age_ms) {
 	for (size_t i = 0; i < view->n_holders && y < LINES - 1; i++) {
 		const struct lockd_person *holder = view->holders[i];
 
-		describe(holder, text);
-		(void)put(y, 3, COLS - 4 - lease, A_BOLD, text);
+		(void)put(y, 3, COLS - 4 - lease, A_BOLD, holder_process(holder).full);
 		if (lease)
 			draw_lease(y, COLS - lease, lease - 1, false,
 				   (struct lease_times){holder->lease_ms, holder->ttl_ms, holder->detached != 0},
@@ -476,8 +469,7 @@ static int draw_people(int y, const struct lockd_view *view, int64_t age_ms) {
 		}
 		(void)snprintf(number, sizeof number, "%zu.", i + 1);
 		put_right(y, 1, 4, A_NORMAL, number);
-		describe(view->waiters[i], text);
-		(void)put(y++, 6, COLS - 6, A_NORMAL, text);
+		(void)put(y++, 6, COLS - 6, A_NORMAL, holder_process(view->waiters[i]).full);
 	}
 	return y;
 }
@@ -499,7 +491,8 @@ static const char *name_event(int kind, attr_t *ret_how) {
 static void draw_history(int y, const struct lockd_history *history, int64_t age_ms) {
 	char text[2048];
 
-	(void)put(y++, 1, COLS, COLOR_PAIR(QUIET), "HISTORY");
+	(void)put(y++, 1, COLS, COLOR_PAIR(QUIET),
+		  history->incomplete ? "HISTORY (older events may be missing)" : "HISTORY");
 	for (size_t i = 0; i < history->n && y < LINES - 1; i++) {
 		const struct lockd_news *news = history->news[i];
 		attr_t how;
@@ -511,8 +504,8 @@ static void draw_history(int y, const struct lockd_history *history, int64_t age
 		(void)put(y, 10, 5, A_NORMAL, "ago");
 		(void)put(y, 15, 9, how, event);
 		if (*news->owner) {
-			(void)snprintf(text, sizeof text, "%s on %s, %s, token %" PRIu64, news->owner, news->host,
-				       holder_process(news->pid).text, news->token);
+			(void)snprintf(text, sizeof text, "%s, token %" PRIu64, holder_process(HOLDER_OF(news)).text,
+				       news->token);
 			(void)put(y, 25, COLS - 25, A_NORMAL, text);
 		}
 		y++;
@@ -535,9 +528,9 @@ static void draw_inside(int y, const struct model *model) {
 	if (view) {
 		duration_format(view->held_ms + (uint64_t)age_ms, held, sizeof held);
 		if (view->n_holders > 0)
-			(void)snprintf(text, sizeof text, "%s for %s, token %" PRIu64 "%s",
-				       view->shared ? "shared" : "held", held, view->token,
-				       view->recalled ? ", recalled" : "");
+			(void)snprintf(text, sizeof text, "%s for %s%s, token %" PRIu64 "%s",
+				       view->shared ? "shared" : "held", duration_qualifier(view->held_is_minimum),
+				       held, view->token, view->recalled ? ", recalled" : "");
 		else
 			(void)snprintf(text, sizeof text, "in cooldown");
 		(void)put(y++, 1, COLS - 1, A_NORMAL, text);

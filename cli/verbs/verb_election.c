@@ -17,23 +17,21 @@ static const struct column columns[] = {
 
 const struct sheet leader_sheet = {"leader", columns, sizeof columns / sizeof *columns};
 
-static int print_leader(const struct arguments *arguments, const struct lockd_lock_list *list) {
-	const struct lockd_lock_info *lock = list->locks;
+static int print_leader(const struct arguments *arguments, const struct lockd_views *list) {
+	const struct lockd_view *lock = list->views[0];
 	struct table table;
 
 	table_init(&table, &leader_sheet, arguments->output, false);
 	table_begin_line(&table);
 	table_put_text(&table, lock->value);
 	table_put_number(&table, lock->token);
-	table_put_text(&table, lock->holder.owner);
-	table_put_text(&table, lock->holder.host);
-	table_put_pid(&table, lock->holder.pid);
+	table_put_holder(&table, lock->holders[0]);
 	return table_print(&table);
 }
 
-static int print_leader_document(const struct arguments *arguments, const struct lockd_lock_list *list) {
+static int print_leader_document(const struct arguments *arguments, const struct lockd_views *list) {
 	(void)arguments;
-	return document_print(document_lock(list->locks), DOCUMENT_LINE);
+	return document_print(document_lock(list->views[0]), DOCUMENT_LINE);
 }
 
 int verb_leader(const struct arguments *arguments) {

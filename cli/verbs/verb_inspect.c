@@ -23,14 +23,22 @@ static const char *in_words(uint64_t ms, char text[16]) {
 
 /* "alice on build1, pid 4242 (make)" */
 static void print_person(const struct lockd_person *person) {
-	visible_print("%s on %s, %s", person->owner, person->host, holder_process(person->pid).text);
-	if (*holder_label(person->pid, person->label))
-		visible_print(" (%s)", person->label);
+	char text[16];
+
+	visible_print("%s", holder_process(person).full);
 	if (*person->principal)
 		visible_print(", authenticated as %s", person->principal);
+	if (person->waited_ms > 0)
+		printf(", waiting %s%s", duration_qualifier(person->waited_is_minimum),
+		       in_words(person->waited_ms, text));
 }
 
-static void print_holder(const struct lockd_person *holder) {
+/* Whether print_person() ends with the word "lease". */
+static bool ends_with_lease(const struct lockd_person *holder) {
+	return holder->pid == 0 && !*holder_process(holder).note && !*holder->principal;
+}
+
+static void print_holder(const struct lockd_person *holder, const char *value) {
 	char text[16];
 
 	printf("  held by ");
@@ -38,13 +46,36 @@ static void print_holder(const struct lockd_person *holder) {
 	if (holder->detached)
 		printf(", session handover pending");
 	else if (holder->lease_ms > 0)
-		printf(", lease %s%s", in_words(holder->lease_ms, text), holder->barred ? ", renewal blocked" : "");
+		printf("%s %s%s", ends_with_lease(holder) ? "" : ", lease", in_words(holder->lease_ms, text),
+		       holder->barred ? ", renewal blocked" : "");
 	putchar('\n');
+	if (*value)
+		visible_print("    value: %s\n", value);
 	for (size_t i = 0; i < holder->n_waits_for; i++)
 		visible_print("    waiting for %s\n", holder->waits_for[i]);
 }
 
-static int print_view(const struct lockd_view *view) {
+static void print_edges(const struct wait_graph *graph, bool in_cycle, const char *heading) {
+	for (const struct wait_edge *edge = graph->edges; edge < graph->edges + graph->n_edges; edge++) {
+		if (edge->in_cycle != in_cycle)
+			continue;
+		(void)fputs(heading, stdout);
+		heading = "";
+		visible_print("  the holder of %s waits for %s: ", graph->locks[edge->from]->name,
+			      graph->locks[edge->to]->name);
+		print_person(edge->waiter);
+		putchar('\n');
+	}
+}
+
+static void print_graph(const struct wait_graph *graph) {
+	print_edges(graph, false, "waits by process:\n");
+	print_edges(graph, true, "possible deadlock, unless another thread or holder releases one of these locks:\n");
+	if (graph->incomplete)
+		puts("some waits may be missing: the search reached its limit, or a Raft group did not respond");
+}
+
+static int print_view(const struct lockd_view *view, const struct wait_graph *graph) {
 	const char *held = view->kept ? "held (cached by its client)" : "held";
 	char text[16];
 
@@ -56,10 +87,11 @@ static int print_view(const struct lockd_view *view) {
 	else if (view->of > 0 && !view->shared)
 		visible_print("%s has %" PRIu64 " of %" PRIu32 " permits taken\n", view->name, view->taken, view->of);
 	else
-		visible_print("%s is %s for %s, token %" PRIu64 "%s\n", view->name, view->shared ? "shared" : held,
-			      in_words(view->held_ms, text), view->token, view->recalled ? ", recalled" : "");
+		visible_print("%s is %s for %s%s, token %" PRIu64 "%s\n", view->name, view->shared ? "shared" : held,
+			      duration_qualifier(view->held_is_minimum), in_words(view->held_ms, text), view->token,
+			      view->recalled ? ", recalled" : "");
 	for (size_t i = 0; i < view->n_holders; i++)
-		print_holder(view->holders[i]);
+		print_holder(view->holders[i], i == 0 ? view->value : "");
 	if (view->grants > view->n_holders && view->n_holders > 0)
 		printf("  and %" PRIu64 " more\n", (uint64_t)view->grants - view->n_holders);
 	if (view->n_holders > 0 && view->rest_ms > 0)
@@ -75,12 +107,15 @@ static int print_view(const struct lockd_view *view) {
 	}
 	if (view->waiting > view->n_waiters)
 		printf("  and %" PRIu64 " more\n", view->waiting - view->n_waiters);
+	print_graph(graph);
 	return report_stdout();
 }
 
-static int print_view_document(const struct lockd_view *view, uint32_t waiting_period_ms) {
+static int print_view_document(const struct lockd_view *view, const struct wait_graph *graph,
+			       uint32_t waiting_period_ms) {
 	json_t *document = lock_json_view(view, UNKNOWN_LEASE_ZERO);
 
+	(void)json_object_update_new(document, lock_json_waits(graph, UNKNOWN_LEASE_ZERO));
 	if (waiting_period_ms > 0)
 		(void)json_object_set_new(document, "waiting_period_ms", json_integer(waiting_period_ms));
 	return document_print(document, DOCUMENT_INDENTED);
@@ -93,6 +128,8 @@ static int explain(const struct arguments *arguments, struct lockd_client *clien
 	bool is_free = !view || (view->n_holders == 0 && view->rest_ms == 0);
 	size_t index;
 	uint32_t period_ms = is_free ? recovery_status_find_wait(client, &name, 1, &index) : 0;
+	struct wait_graph graph;
+	int r;
 
 	if (period_ms > 0) {
 		recovery_status_report_wait("why", name, period_ms);
@@ -100,9 +137,13 @@ static int explain(const struct arguments *arguments, struct lockd_client *clien
 		report("why: %s: the lock is free", name);
 		return EXIT_NOTHING;
 	}
+	wait_graph_init(&graph, client, view ? view : &unused, arguments->timeout_ms);
 	if (arguments_given(arguments, OPTION_JSON))
-		return print_view_document(view ? view : &unused, period_ms);
-	return view ? print_view(view) : 0;
+		r = print_view_document(view ? view : &unused, &graph, period_ms);
+	else
+		r = view ? print_view(view, &graph) : 0;
+	wait_graph_deinit(&graph);
+	return r;
 }
 
 int verb_why(const struct arguments *arguments) {
@@ -193,22 +234,12 @@ static int print_history(const struct lockd_history *history, const struct argum
 	table_init(&table, &history_sheet, arguments->output, json);
 	for (size_t i = 0; i < history->n; i++) {
 		const struct lockd_news *news = history->news[i];
-		char minimum[17] = ">";
 
 		table_begin_line(&table);
-		duration_format(news->age_ms, minimum + 1, sizeof minimum - 1);
-		if (news->age_is_minimum && !json)
-			table_put_text(&table, minimum);
-		else
-			table_put_number(&table, news->age_ms);
+		table_put_elapsed(&table, news->age_ms, news->age_is_minimum);
 		table_put_text(&table, event_kind_name(news->kind));
 		table_put_number(&table, news->token);
-		table_put_text(&table, news->owner);
-		table_put_text(&table, news->host);
-		if (*news->owner)
-			table_put_pid(&table, news->pid);
-		else
-			table_put_number(&table, news->pid);
+		table_put_holder(&table, HOLDER_OF(news));
 		table_put_text(&table, news->session);
 		table_put_text(&table, arguments->operands[0]);
 		table_put_text(&table, news->value);
@@ -218,9 +249,22 @@ static int print_history(const struct lockd_history *history, const struct argum
 	table_hide(&table, "value");
 	table_hide(&table, "age_is_minimum");
 	if (json)
-		table_set_rest(&table,
-			       json_pack("{s:I, s:b}", "node", (json_int_t)history->node, "more", history->more));
+		table_set_rest(&table, json_pack("{s:I, s:b, s:b}", "node", (json_int_t)history->node, "more",
+						 history->more, "incomplete", history->incomplete));
 	return table_print(&table);
+}
+
+/* Returns the exit status. */
+static int report_history_extent(const char *name, const struct lockd_history *history) {
+	if (history->incomplete && !history->more)
+		report("history: %s: older events may be missing, because node %" PRIu32
+		       " keeps only the recent events "
+		       "of all locks, in memory; for a lost lock, search the nodes' logs",
+		       name, history->node);
+	else if (history->n == 0)
+		report("history: %s: node %" PRIu32 " has recorded no events for this lock since it started", name,
+		       history->node);
+	return history->n == 0 ? EXIT_NOTHING : 0;
 }
 
 int verb_history(const struct arguments *arguments) {
@@ -238,11 +282,8 @@ int verb_history(const struct arguments *arguments) {
 		r = report_status(client, "history", status);
 	} else {
 		r = print_history(history, arguments);
-		if (r == 0 && history->n == 0 && !json) {
-			report("history: %s: node %" PRIu32 " has recorded no events for this lock since it started",
-			       name, history->node);
-			r = EXIT_NOTHING;
-		}
+		if (r == 0 && !json)
+			r = report_history_extent(name, history);
 		lockd_history_free(history);
 	}
 	lockd_close(client);

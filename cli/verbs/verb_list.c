@@ -29,6 +29,7 @@ static const struct column lock_columns[] = {
 	{"LABEL", "label", COLUMN_TEXT, 4},
 	{"VALUE", "value", COLUMN_TEXT, 3},
 	{"REVISION", "revision", COLUMN_ID, 0},
+	{"MINIMUM", "held_is_minimum", COLUMN_BOOL, 0},
 };
 
 const struct sheet lock_sheet = {"locks", lock_columns, sizeof lock_columns / sizeof *lock_columns};
@@ -50,17 +51,16 @@ static void put_lock(struct table *table, const struct lockd_view *lock, const c
 
 	table_begin_line(table);
 	table_put_text(table, lock->name);
-	table_put_text(table, holder->owner);
-	table_put_text(table, holder->host);
-	table_put_pid(table, holder->pid);
+	table_put_holder(table, holder);
 	table_put_number(table, lock->token);
-	table_put_number(table, lock->held_ms);
+	table_put_elapsed(table, lock->held_ms, lock->held_is_minimum);
 	table_put_number(table, lock->waiting);
 	table_put_text(table, how);
 	table_put_text(table, holder->session);
 	table_put_text(table, holder->label);
 	table_put_text(table, lock->value);
 	table_put_number(table, lock->revision);
+	table_put_bool(table, lock->held_is_minimum);
 }
 
 /* Skips locks that are only in cooldown. Returns whether any lock is more than a plain exclusive lock. */
@@ -89,6 +89,7 @@ static int list_locks(struct lockd_client *client, const struct arguments *argum
 	table_init(&table, &lock_sheet, arguments->output, json);
 	table_stream(&table);
 	table_hide(&table, "revision");
+	table_hide(&table, "held_is_minimum");
 	while (!cursor.done && !withheld && !ferror(stdout)) {
 		struct lockd_views *page;
 
@@ -163,9 +164,7 @@ static int print_people(const struct sheet *sheet, const struct lockd_person *co
 	for (size_t i = 0; i < n; i++) {
 		table_begin_line(&table);
 		table_put_number(&table, i + 1);
-		table_put_text(&table, people[i]->owner);
-		table_put_text(&table, people[i]->host);
-		table_put_pid(&table, people[i]->pid);
+		table_put_holder(&table, people[i]);
 		table_put_text(&table, people[i]->session);
 		table_put_text(&table, people[i]->label);
 	}
@@ -189,14 +188,14 @@ static int print_lock(const struct lockd_view *lock) {
 	print_field("Value:", lock->value);
 	printf("%-10s%" PRIu64 "\n", "Token:", lock->token);
 	print_field("Mode:", describe_hold(lock, text));
-	visible_print("%-10s%s on %s, %s\n", "Holder:", holder->owner, holder->host, holder_process(holder->pid).text);
+	print_field("Holder:", holder_process(holder).text);
 	print_field("Known as:", holder->principal);
 	print_field("Session:", holder->session);
 	print_field("Label:", holder->label);
 	duration_format(holder->ttl_ms, text, sizeof text);
 	print_field("TTL:", text);
 	duration_format(lock->held_ms, text, sizeof text);
-	print_field("Held:", text);
+	printf("%-10s%s%s\n", "Held:", duration_qualifier(lock->held_is_minimum), text);
 	printf("%-10s%" PRIu64 "\n", "Granted:", lock->revision);
 	printf("%-10s%" PRIu64 "\n", "Waiting:", lock->waiting);
 	if (lock->grants > 1)
@@ -206,25 +205,11 @@ static int print_lock(const struct lockd_view *lock) {
 	return r;
 }
 
-int verb_show(const struct arguments *arguments) {
-	struct lockd_views *views = NULL;
-	struct lockd_client *client;
-	enum lockd_status status;
-	int r = connection_open(arguments, &client);
+static int print_shown(const struct arguments *arguments, const struct lockd_views *list) {
+	return arguments_given(arguments, OPTION_JSON) ? print_lock_document(list->views[0], &list->answer)
+						       : print_lock(list->views[0]);
+}
 
-	if (r)
-		return r;
-	status = lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views);
-	if (status && status != LOCKD_NOT_FOUND) {
-		r = report_status(client, "show", status);
-	} else if (status || views->n == 0 || views->views[0]->n_holders == 0) {
-		r = show_report_free(arguments, "show", "not held", views);
-	} else {
-		r = arguments_given(arguments, OPTION_JSON) ? print_lock_document(views->views[0], &views->answer)
-							    : print_lock(views->views[0]);
-		answer_report(arguments, &views->answer);
-	}
-	lockd_views_free(views);
-	lockd_close(client);
-	return r;
+int verb_show(const struct arguments *arguments) {
+	return show_lock(arguments, "show", "not held", print_shown);
 }

@@ -34,9 +34,7 @@ static int print_sessions(const struct lockd_session_list *list, uint64_t missin
 
 		table_begin_line(&table);
 		table_put_text(&table, session->id);
-		table_put_text(&table, session->owner);
-		table_put_text(&table, session->host);
-		table_put_pid(&table, session->pid);
+		table_put_holder(&table, HOLDER_OF(session));
 		table_put_number(&table, session->ttl_ms);
 		table_put_number(&table, session->held);
 		table_put_number(&table, session->waiting);

@@ -146,12 +146,24 @@ regardless of the locale.
 	Shows a lock's holders and waiters. Exits with status 1 if the lock is not held.
 
 *why* _NAME_
-	Explains why a lock is not free. The output shows how long the lock has been held, its holders, the time left on
-	their leases, and the locks that they are waiting for. It also shows the queue and any remaining cooldown. The
-	hold time restarts when a slot moves or a node restarts. For an election, the queue lists the candidates and
-	their values. Exits with status 1 if the lock is free, that is, neither held nor in a cooldown or lock-delay.
-	During the waiting period after a recovery no lock is free: *why* reports the remaining time on standard error
-	and exits with status 0.
+	Explains why a lock is not free. The output shows how long the lock has been held, its holders, the first
+	holder's value and the time left on each lease. It also shows any remaining cooldown, and the queue with each
+	waiter's value and waiting time. Exits with status 1 if the lock is free, that is, neither held nor in a
+	cooldown or lock-delay. During the waiting period after a recovery no lock is free: *why* reports the remaining
+	time on standard error and exits with status 0.
+
+	*why* then follows each holder's process to the locks for which it is waiting, in all Raft groups. It reports a
+	cycle through two or more locks as a "possible deadlock". The deadlock is not certain, because the threads of a
+	process can be independent, and another holder of a semaphore can release its permits. Locks that the access
+	rules hide are not followed.
+
+	A process is identified by its user, host and process ID. The Go, Java and Node.js packages use the default
+	label "_PROGRAM_ (pid _PID_ on _HOST_)" instead, so a lease with your own label is not followed. Neither are
+	Redis clients and nested *lockctl* commands. Text output shows the parts of a default label as the holder;
+	*--json* and *--output* leave all fields unchanged.
+
+	The search covers 64 locks and the oldest few thousand waiters, and takes at most 4 seconds. The output says so
+	if it reached a limit, or if a Raft group did not respond.
 
 *check* _NAME_ _TOKEN_
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
@@ -272,9 +284,13 @@ regardless of the locale.
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
 	(the session expired), "broken" (an administrator revoked the lock), "recalled", "resting" (a cooldown or
-	lock-delay began) and "woken" (it ended). The history comes from the Raft leader's memory. Of the events from
-	before that node started, it contains only those that the node replayed from its log. Their time is not known,
-	so _AGO_ shows a minimum, such as ">2m05s", and the JSON field "age_is_minimum" is true.
+	lock-delay began) and "woken" (it ended). The history comes from the Raft leader's memory, which holds the
+	latest 65536 changes of all locks in the group. If older events may be missing, *lockctl* says so, and the JSON
+	field "incomplete" is true.
+
+	A node does not know the time of an event from before it restarted or regained contact with the cluster. A slot
+	move also restarts the times of holders and waiters. All subcommands then show a minimum, such as ">2m05s" or
+	"at least 2m05s", and set the JSON field "age_is_minimum", "held_is_minimum" or "waited_is_minimum".
 
 ## Leases by name
 

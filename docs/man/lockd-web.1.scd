@@ -93,7 +93,7 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 |  /v1/locks
 :  a page of locks, selected by *prefix*, *find*, *session*, *order*, *offset* and *limit*
 |  /v1/lock
-:  one lock with its holders and waiters
+:  one lock with its holders and waiters; with *waits=true*, also any possible deadlock
 |  /v1/history
 :  recent events of one lock
 |  /v1/watch

@@ -140,6 +140,8 @@ returned, so a leader can finish its work.
 :  list locks while a Raft group is unavailable
 |  *lockd_look_next*()
 :  list locks page by page
+|  *lockd_look_waits*()
+:  list waiting requests
 |  *lockd_session_entrust*()
 :  hand locks over to another process
 |  *lockd_give_order*()

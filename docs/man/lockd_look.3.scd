@@ -2,7 +2,7 @@ lockd_look(3)
 
 # NAME
 
-lockd_look, lockd_look_async, lockd_look_below, lockd_views_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_node_replaced_voter, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - read locks, sessions and nodes
+lockd_look, lockd_look_async, lockd_look_below, lockd_look_waits, lockd_views_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_node_replaced_voter, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - read locks, sessions and nodes
 
 # SYNOPSIS
 
@@ -19,6 +19,8 @@ enum lockd_status lockd_look(struct lockd_client *client, const char *name,
                              const struct lockd_read *read, int timeout_ms, struct lockd_views **ret);
 enum lockd_status lockd_look_below(struct lockd_client *client, const char *prefix,
                                    const struct lockd_read *read, int timeout_ms, struct lockd_views **ret);
+enum lockd_status lockd_look_waits(struct lockd_client *client, int timeout_ms,
+                                   struct lockd_views **ret, int *ret_incomplete);
 void lockd_views_free(struct lockd_views *views);
 
 typedef void lockd_view_fn(void *user, enum lockd_status status, const struct lockd_view *view);
@@ -65,7 +67,7 @@ enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_curs
 
 - up to 1000 holders, with their fencing tokens and remaining leases, and how long the lock has been held;
 - the locks that the first holder is itself waiting for;
-- the waiters and their values, in queue order;
+- the waiters with their values and waiting times, in queue order;
 - the remaining cooldown.
 
 *lockd_look_async*() starts a linearizable *lockd_look*() and returns immediately. If it returns *OK*, it calls _done_
@@ -75,13 +77,17 @@ during the callback.
 *lockd_look_below*() lists the locks whose names start with _prefix_, with at most one holder each. NULL matches all
 locks. The holder of an election's lock is its leader.
 
+*lockd_look_waits*() lists the oldest waiting requests, up to 4096 per Raft group and about 16384 in all. Each view has
+only a name and one waiter. An older node lists locks instead, as for *lockd_look_below*(). _ret_incomplete_ receives a
+nonzero value if a group has more, or has not responded within half of the timeout.
+
 *lockd_sessions*() returns the open sessions.
 
 *lockd_session_principal*() returns the authenticated identity of a session in such a list, such as "user:app".
 It returns "" for an anonymous client. Unlike _owner_, the principal is verified by the cluster.
 
 The header file describes the members of the results. _held_ms_ is for display only, because the leader counts it from
-when it saw the grant.
+when it saw the grant. _held_is_minimum_ is nonzero if the grant may be older.
 
 # READ CONSISTENCY
 

@@ -83,7 +83,8 @@ a watch that was stopped before it started.
 *lockd_get_history*() returns up to _max_ recent events of one lock, newest first; 0 returns all retained events. The
 history comes from the leader's memory. It includes the events from before a slot move if that node still has them from
 the previous group. For an event that the node replayed from its log when it started, _age_is_minimum_ is nonzero and
-_age_ms_ counts from the replay.
+_age_ms_ counts from the replay. The same applies to an event that it received late. _incomplete_ is nonzero if the node
+may lack older events.
 
 # RETURN VALUE
 

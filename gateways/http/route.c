@@ -37,6 +37,7 @@ static const struct field locks_fields[] = {{"prefix", FIELD_TEXT, false, 0, LIM
 					    WINDOW,
 					    PARTIAL};
 static const struct field name_fields[] = {NAME};
+static const struct field lock_fields[] = {NAME, {"waits", FIELD_FLAG, false, 0, 0}};
 static const struct field election_fields[] = {NAME, {"leader", FIELD_TEXT, false, 1, LIMIT_VALUE_BYTES_MAX}};
 static const struct field terms_fields[] = {{"name", FIELD_TEXT, false, 1, LIMIT_NAME_BYTES_MAX}};
 static const struct field history_fields[] = {NAME, {"count", FIELD_NUMBER, false, 1, WEB_ROWS_MAX}};
@@ -117,7 +118,7 @@ static const struct route routes[] = {
 	GET("/v1/terms", get_terms, terms_fields),
 	{"/v1/visitor", ROUTE_READ, get_user, NULL, 0, ROUTE_BLOCKING},
 	GET("/v1/locks", get_locks, locks_fields),
-	GET("/v1/lock", get_lock, name_fields),
+	GET("/v1/lock", get_lock, lock_fields),
 	GET("/v1/history", get_history, history_fields),
 	GET("/v1/election", get_election, election_fields),
 	GET("/v1/sessions", get_sessions, sessions_fields),

@@ -253,6 +253,24 @@ static bool replica_heard_leader(const struct replica *replica, const struct raf
 	       message->from == replica->status.leader && message->term == replica->status.term;
 }
 
+static void replica_mark_late(struct replica *replica, raft_index index) {
+	if (replica->replayed_to < index)
+		replica->replayed_to = index;
+}
+
+/* After a time without contact, a follower receives entries of unknown age. */
+static void replica_note_catch_up(struct replica *replica, const struct raft_message *message) {
+	const raft_usec now = replica->node->clocks.boot, election = replica->node->config.timing.election_max;
+
+	if (replica->contact == 0 || now - replica->contact > 4 * election)
+		replica->catch_up_until = now + election;
+	if (now >= replica->catch_up_until || message->type != RAFT_APPEND)
+		return;
+	replica_mark_late(replica, message->index + message->n);
+	if (message->commit > message->index) /* still behind */
+		replica->catch_up_until = now + election;
+}
+
 static void replica_note_contact(struct replica *replica, const struct raft_event *event) {
 	bool heard = replica_heard_leader(replica, event) && !replica->bystander.is;
 
@@ -274,6 +292,7 @@ int replica_raft(struct replica *replica, const struct raft_event *event, const 
 		outbox_push(replica, &effects->messages[i]);
 	if (effects->installed) {
 		snapshot_install(replica);
+		replica_mark_late(replica, state_applied(replica->state));
 		group_clock_received(replica);
 		group_clock_applied(replica, 0);
 	}
@@ -286,6 +305,8 @@ int replica_raft(struct replica *replica, const struct raft_event *event, const 
 	}
 	if (effects->members_changed && replica->group == NODE_GROUP_MEMBERS)
 		replica->node->news.members = true;
+	if (replica_heard_leader(replica, event))
+		replica_note_catch_up(replica, event->message);
 	replica_note_contact(replica, event);
 	if (effects->read_round > 0) {
 		queries_hear(replica);
@@ -490,7 +511,7 @@ void replica_apply(struct replica *replica) {
 		struct raft_status status;
 
 		raft_get_status(replica->raft, &status);
-		replica->replayed_to = status.last;
+		replica_mark_late(replica, status.last);
 	}
 	if (index > first)
 		sightings_add(&replica->sightings, index - 1, replica->node->clocks.mono);

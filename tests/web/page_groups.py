@@ -127,6 +127,22 @@ def test_session_links_and_ends() -> None:
     await_count(link, 0)
 
 
+def test_possible_deadlock() -> None:
+    names = ["<b>left</b>", "right"]
+    sessions = [post("open", ttl_ms=600000, label=f"worker.js (pid {pid} on build1)")["session"] for pid in (41, 42)]
+    for session, name in zip(sessions, names):
+        post("acquire", session=session, name=name)
+    for session, name in zip(sessions, reversed(names)):
+        post("acquire", session=session, name=name, hold="inner", poll_ms=1)
+    browser.run("location.hash = '#lock=right'")
+    await_text("#lock .cycle", "possible deadlock")
+    await_text("#lock .cycle", "The holder of right waits for <b>left</b>: worker.js on build1, pid 42, waiting")
+    browser.screenshot(pictures / "deadlock.png")
+    for session in sessions:
+        post("close", session=session)
+    await_count("#lock .cycle", 0)
+
+
 def test_no_quorum() -> None:
     browser.run("location.hash = '#lock=primary'")
     await_text("#lock", "10.0.0.7:5432")

@@ -34,7 +34,8 @@ struct lockd_news {
 	uint32_t pid;
 	uint64_t age_ms;    /* history only: age of the event, by the responding node's clock */
 	const char *resume; /* watch only: pass this to lockd_watch() to resume after this event */
-	int age_is_minimum; /* history only: the event may be older, because the node replayed it when it started */
+	int age_is_minimum; /* history only: the event may be older, because the node applied it late */
+	const char *label;  /* of the session */
 };
 
 typedef void lockd_news_fn(void *user, const struct lockd_news *news);
@@ -78,6 +79,7 @@ struct lockd_history {
 	const struct lockd_news *const *news; /* newest first */
 	int more;                             /* older events were omitted */
 	uint32_t node;                        /* the responding node; each node keeps its own history */
+	int incomplete; /* the node may lack older events, after a restart, a snapshot, a slot move or an overflow */
 };
 
 /* Returns up to `max` recent events of one lock, or all retained events if `max` is 0. */
@@ -99,6 +101,8 @@ struct lockd_person {
 	uint32_t held, waiting; /* grants and waiting requests of the session in the lock's Raft group */
 	uint64_t token;         /* holder only: its fencing token; 0: the node is too old to report it */
 	uint64_t ttl_version;   /* of an exclusive lease by name (lease.h), and 1 until it is claimed; otherwise 0 */
+	uint64_t waited_ms;     /* waiter only: its time in the queue; 0: the node is too old to report it */
+	int waited_is_minimum;  /* like held_is_minimum */
 };
 
 /* A lock that is held or in cooldown. */
@@ -116,6 +120,7 @@ struct lockd_view {
 	uint32_t of;                    /* semaphore size; 0: exclusive lock */
 	uint32_t rest_ms, rest_left_ms; /* length of the cooldown (0: none), and upper bound on the time left */
 	uint64_t revision;              /* revision of the grant */
+	int held_is_minimum; /* the grant may be older than held_ms, after a restart, a loss of contact or a slot move */
 };
 
 struct lockd_views {
@@ -131,6 +136,11 @@ LOCKD_PUBLIC enum lockd_status lockd_look(struct lockd_client *client, const cha
 LOCKD_PUBLIC enum lockd_status lockd_look_below(struct lockd_client *client, const char *prefix,
 						const struct lockd_read *read, int timeout_ms,
 						struct lockd_views **ret);
+/* Returns the oldest waiting requests of each Raft group, each as a view with only a name and one waiter. An older node
+ * lists locks instead, as for lockd_look_below(). *ret_incomplete is nonzero if a group has more, or has not responded
+ * within half of the timeout. */
+LOCKD_PUBLIC enum lockd_status lockd_look_waits(struct lockd_client *client, int timeout_ms, struct lockd_views **ret,
+						int *ret_incomplete);
 LOCKD_PUBLIC void lockd_views_free(struct lockd_views *views);
 
 /* `view` is NULL unless the status is OK, and is valid during the callback. */

@@ -15,11 +15,13 @@
 #include <string.h>
 
 enum { CURSOR_ROWS_MAX = 4096 }; /* per page of lockd_look_next(), from all groups together */
+enum { WAIT_ROWS_MAX = 16384 };  /* of lockd_look_waits(), from all groups together */
 
 struct view_list {
 	struct lockd_views list; /* must be first: the caller gets a pointer to it */
 	struct lockd__pool pool;
 	const struct lockd_view **rows;
+	bool more; /* a reply was cut off */
 };
 
 /* ---- Rows ------------------------------------------------------------------------------------------------------- */
@@ -66,6 +68,8 @@ static const struct lockd_person *person_of(struct lockd__pool *pool, const Clie
 		.held = session->held,
 		.waiting = session->waiting,
 		.token = session->token ? session->token : token,
+		.waited_ms = session->waited_ms,
+		.waited_is_minimum = session->waited_is_minimum,
 	};
 	return person;
 }
@@ -91,6 +95,7 @@ const struct lockd_view *lockd__convert_view(struct lockd__pool *pool, const Cli
 		.value = lockd__pool_text(pool, &lock->value),
 		.token = lock->token,
 		.held_ms = lock->held_ms,
+		.held_is_minimum = lock->held_is_minimum,
 		.grants = lock->grants > 0 ? lock->grants : lock->holder != NULL,
 		.waiting = lock->waiting,
 		.n_waiters = lock->n_waiters,
@@ -125,6 +130,7 @@ static enum lockd_status add(void *user, const Client__Reply *reply) {
 		return LOCKD_NO_MEMORY;
 	list->rows = rows;
 	list->list.views = rows;
+	list->more = list->more || reply->more;
 	for (size_t i = 0; i < reply->n_locks; i++) {
 		rows[list->list.n] = lockd__convert_view(&list->pool, reply->locks[i]);
 		if (list->pool.failed)
@@ -157,7 +163,7 @@ static enum lockd_status fetch_views(struct lockd_client *client, struct lockd__
 	asked.list = list;
 	asked.answer = list ? &list->list.answer : NULL;
 	status = list ? lockd__page_fetch_locks(client, &asked) : LOCKD_NO_MEMORY;
-	if (status == LOCKD_OK && client->n_groups > 1 && list->list.n > 1)
+	if (status == LOCKD_OK && client->n_groups > 1 && list->list.n > 1 && !asked.waits)
 		list->list.n = lockd__page_sort(list->rows, list->list.n, sizeof *list->rows, compare_names);
 	lockd__client_leave_blocking(client);
 	if (status == LOCKD_OK)
@@ -247,6 +253,23 @@ enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_curs
 	return LOCKD_OK;
 }
 
+enum lockd_status lockd_look_waits(struct lockd_client *client, int timeout_ms, struct lockd_views **ret,
+				   int *ret_incomplete) {
+	const int wait_ms = timeout_ms > 0 ? timeout_ms / 2 : timeout_ms;
+	struct lockd__partial partial = {.wait_until_us = lockd__clock_deadline_us(lockd__clock_us(), wait_ms)};
+	struct lockd__page_range range = {.after = "", .limit = WAIT_ROWS_MAX};
+	const struct lockd__page_locks asked = {
+		.kind = LOCKD__LIST, .waits = true, .partial = &partial, .range = &range};
+	enum lockd_status status;
+
+	if (!client || !ret || !ret_incomplete || timeout_ms < LOCKD_FOREVER)
+		return LOCKD_MISUSE;
+	status = fetch_views(client, asked, (struct lockd_answer){0}, timeout_ms, ret);
+	if (status == LOCKD_OK)
+		*ret_incomplete = partial.missing || ((const struct view_list *)*ret)->more;
+	return status;
+}
+
 void lockd_views_free(struct lockd_views *views) {
 	struct view_list *whole = (struct view_list *)views;
 
@@ -278,6 +301,7 @@ void lockd__convert_news(struct lockd__pool *pool, const Client__Event *event, s
 		.owner = holder ? lockd__pool_text(pool, &holder->owner) : "",
 		.host = holder ? lockd__pool_text(pool, &holder->host) : "",
 		.pid = holder ? holder->pid : 0,
+		.label = holder ? lockd__pool_text(pool, &holder->label) : "",
 		.age_ms = event->age_ms,
 		.age_is_minimum = event->age_is_minimum,
 		.resume = "",
@@ -298,6 +322,7 @@ static enum lockd_status fill_history(struct history *whole, const Client__Reply
 	}
 	whole->history = (struct lockd_history){
 		.n = reply->n_events, .news = pointers, .more = reply->more, .node = reply->node_id};
+	whole->history.incomplete = reply->revision > 0;
 	return whole->pool.failed ? LOCKD_NO_MEMORY : LOCKD_OK;
 }
 

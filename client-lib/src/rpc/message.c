@@ -257,6 +257,7 @@ void lockd__send_list(const struct lockd__request *request, Client__Request *mes
 	list.after = text_of(request->as.read.after);
 	list.limit = request->as.read.limit;
 	list.resting = request->as.read.resting;
+	list.waits = request->as.read.waits;
 	fill_read_level(request, message);
 	message->body_case = CLIENT__REQUEST__BODY_LIST;
 	message->list = &list;

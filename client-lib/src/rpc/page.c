@@ -93,6 +93,7 @@ static enum lockd_status ask_locks(struct lockd_client *client, const struct loc
 	}
 	request->group = group;
 	request->as.read.resting = asked->resting;
+	request->as.read.waits = asked->waits;
 	request->as.read.after = after;
 	if (asked->range)
 		request->as.read.limit = asked->range->limit / (uint32_t)client->n_groups + 1;

@@ -41,6 +41,7 @@ struct lockd__page_locks {
 	enum lockd__request_kind kind; /* LIST or SHOW */
 	const char *name;              /* or prefix */
 	bool resting;                  /* also locks that only rest */
+	bool waits;                    /* LIST with a range: the waiting requests instead of the locks */
 	const struct lockd_read *read;
 	struct lockd_answer *answer; /* what add() has noted so far */
 	int64_t deadline_us;

@@ -87,6 +87,7 @@ union lockd__arguments {
 		uint64_t at_least;     /* the minimum revision at level SESSION */
 		uint32_t limit;        /* rows per page; 0: the node's maximum */
 		bool resting;          /* include locks that only have a cooldown */
+		bool waits;            /* list the waiting requests instead of the locks */
 		char *after;           /* owned; the last name of the previous page, or NULL */
 		uint64_t after_opened; /* the last session of the previous page */
 	} read;

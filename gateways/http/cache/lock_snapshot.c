@@ -23,7 +23,7 @@ struct lock_record {
 	uint32_t grants, waiting, of, rest_ms, rest_left_ms;
 	uint32_t pid, ttl_ms, lease_ms, holder_held, holder_waiting;
 	float heat;
-	bool shared : 1, kept : 1, recalled : 1, has_holder : 1, detached : 1, barred : 1;
+	bool shared : 1, kept : 1, recalled : 1, has_holder : 1, detached : 1, barred : 1, held_is_minimum : 1;
 	char texts[]; /* one terminated string per enum record_text */
 };
 
@@ -70,6 +70,7 @@ static struct lock_record *encode(struct lock_snapshot *snapshot, const struct l
 	*record = (struct lock_record){.token = view->token,
 				       .revision = view->revision,
 				       .held_ms = view->held_ms,
+				       .held_is_minimum = view->held_is_minimum,
 				       .taken = view->taken,
 				       .read_ms = now_ms,
 				       .grants = view->grants,
@@ -121,6 +122,7 @@ static void decode(const struct lock_record *record, struct lock_row *row) {
 					.token = record->token,
 					.revision = record->revision,
 					.held_ms = record->held_ms,
+					.held_is_minimum = record->held_is_minimum,
 					.grants = record->grants,
 					.n_holders = record->has_holder,
 					.holders = row->holders,

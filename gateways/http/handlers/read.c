@@ -203,6 +203,13 @@ void get_lock(struct request *request) {
 	}
 	document = to_json_view(views->views[0], SIZE_MAX);
 	(void)json_object_set_new(document, "answer", to_json_answer(&views->answer));
+	if (request_flag(request, "waits")) {
+		struct wait_graph graph;
+
+		wait_graph_init(&graph, request->user->client, views->views[0], request->web->options->timeout_ms);
+		(void)json_object_update_new(document, lock_json_waits(&graph, UNKNOWN_LEASE_NULL));
+		wait_graph_deinit(&graph);
+	}
 	lockd_views_free(views);
 	request_reply(request, document);
 }
@@ -224,10 +231,11 @@ void get_history(struct request *request) {
 
 		(void)json_object_set_new(event, "age_ms", json_integer((json_int_t)history->news[i]->age_ms));
 		(void)json_object_set_new(event, "age_is_minimum", json_boolean(history->news[i]->age_is_minimum));
+		(void)json_object_set_new(event, "label", to_json_text(history->news[i]->label));
 		(void)json_array_append_new(events, event);
 	}
-	request_reply(request, json_pack("{s:I, s:b, s:o}", "node", (json_int_t)history->node, "more", history->more,
-					 "events", events));
+	request_reply(request, json_pack("{s:I, s:b, s:b, s:o}", "node", (json_int_t)history->node, "more",
+					 history->more, "incomplete", history->incomplete, "events", events));
 	lockd_history_free(history);
 }
 

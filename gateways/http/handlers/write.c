@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/write.h"
+#include "api/text.h"
 #include "gateways/base/options.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
@@ -11,6 +12,8 @@
 #include <lockd/admin.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 /* ---- Sessions ---------------------------------------------------------------------------------------------------- */
 
@@ -29,11 +32,19 @@ static struct http_session *find_session(struct request *request) {
 	return session;
 }
 
+/* Never returns NULL, with which the session would get the gateway's pid, and all local clients would look like one
+ * process. */
+static const char *session_host(const struct request *request, char text[LIMIT_HOST_BYTES_MAX]) {
+	if (client_address(request->connection, text))
+		return text;
+	return gethostname(text, LIMIT_HOST_BYTES_MAX) == 0 && text_is_valid(text, strlen(text)) ? text : "localhost";
+}
+
 void post_open(struct request *request) {
 	uint32_t ttl_ms = (uint32_t)request_number(request, "ttl_ms", 0);
 	const struct lockd_session_options options = {.ttl_ms = ttl_ms, .label = request_text(request, "label")};
-	char address[INET6_ADDRSTRLEN];
-	const char *host = client_address(request->connection, address);
+	char text[LIMIT_HOST_BYTES_MAX];
+	const char *host = session_host(request, text);
 	struct lockd_session *handle;
 	enum lockd_status status = lockd_session_open_for(request->user->client, &options, host,
 							  request->web->options->timeout_ms, &handle);

@@ -92,8 +92,31 @@ export function roughly(ms) {
 export const number = (n) => n.toLocaleString("en");
 export const plural = (n, one, many) => `${number(n)} ${n === 1 ? one : many}`;
 
-/** "alice on build-1" */
+/** Parses the default label of the Go, Java and Node.js packages. Returns undefined for any other holder. */
+export function labelledProcess(person) {
+	return person.pid === 0 ? /^(?<program>.+) \(pid (?<pid>[1-9]\d*) on (?<host>.+)\)$/.exec(person.label ?? "")?.groups : undefined;
+}
+
+/** "pid 4242" or "lease" */
+export function pidText(person) {
+	const pid = labelledProcess(person)?.pid ?? person.pid;
+	return pid === 0 ? "lease" : `pid ${pid}`;
+}
+
+/** Returns the text that follows who(), or null. */
+export function labelText(person) {
+	return labelledProcess(person) ? `${pidText(person)}, gateway user ${person.owner}` : person.label;
+}
+
+/** Formats a duration that may be only a lower bound. */
+export function elapsed(ms, isMinimum) {
+	return `${isMinimum ? "at least " : ""}${duration(ms)}`;
+}
+
+/** "alice on build-1" or "worker.js on build-1" */
 export function who(person) {
+	const labelled = labelledProcess(person);
+	if (labelled) return `${labelled.program} on ${labelled.host}`;
 	return person.host ? `${person.owner ?? "unknown"} on ${person.host}` : person.owner ?? "unknown";
 }
 

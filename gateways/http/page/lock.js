@@ -2,11 +2,12 @@
 // The detail panel of one lock: holders, queue, history and admin operations.
 import { endCooldown, hasSeveralTokens, recall, revoke } from "./admin.js";
 import { Refusal, look, repeat } from "./api.js";
-import { arrange, bar, button, duration, element, explain, fill, find, number, plural, radio, roughly, sessionLink, who, write } from "./dom.js";
+import { arrange, bar, button, duration, elapsed, element, explain, fill, find, labelText, number, pidText, plural, radio, roughly, sessionLink, who, write } from "./dom.js";
 import { Palette, SPANS, draw, holdsOf, spanOf } from "./timeline.js";
 import { visitor } from "./user.js";
 
 const LOOK_MS = 500;
+const WAITS_MS = 2000; // the pause between searches for waits, each of which reads all Raft groups
 const EVENTS = 300;
 const EVENTS_LISTED = 12;
 const QUEUE_LISTED = 50;
@@ -26,7 +27,7 @@ function carried(value) {
 }
 
 function person(one, palette, ...more) {
-	const label = one.label ? element("span", "label", one.label) : "";
+	const label = one.label ? element("span", "label", labelText(one)) : "";
 	return element("li", "", element("i", `dot ${palette.of(one)}`), element("div", "", element("strong", "", who(one)), label, ...more));
 }
 
@@ -63,7 +64,23 @@ function newHolder(first, palette, newButtons) {
 function summary(lock) {
 	if (lock.grants === 0) return `In cooldown, ${duration(lock.rest_left_ms)} left`;
 	const held = lock.permits > 0 ? `${lock.permits_taken} of ${lock.permits} permits in use` : lock.shared ? `Shared by ${number(lock.grants)}` : "Held";
-	return `${held} for ${duration(lock.held_ms)}${lock.recalled ? ", recalled" : ""}`;
+	return `${held} for ${elapsed(lock.held_ms, lock.held_is_minimum)}${lock.recalled ? ", recalled" : ""}`;
+}
+
+const waitedText = (one) => (one.waited_ms ? `waiting ${elapsed(one.waited_ms, one.waited_is_minimum)}` : "");
+
+/** Renders the result of /v1/lock with `waits`. */
+function waitElements({ waits, waits_incomplete: incomplete }) {
+	function section(inCycle, title, ...notes) {
+		const items = waits.filter((wait) => wait.in_cycle === inCycle).map(({ holds, awaits, waiter }) =>
+			element("li", "", `The holder of ${holds} waits for ${awaits}: ${[who(waiter), pidText(waiter), waitedText(waiter)].filter(Boolean).join(", ")}`));
+		return items.length > 0 ? [element("div", inCycle ? "cycle" : "", element("strong", "", title), element("ul", "", ...items), ...notes)] : [];
+	}
+	return [
+		...section(false, "Waits by process"),
+		...section(true, "These waits form a possible deadlock", "Another thread or holder may still release one of these locks."),
+		...(incomplete ? [element("div", "", "Some waits may be missing: the search reached its limit, or a Raft group did not respond.")] : []),
+	];
 }
 
 function tokenText(lock) {
@@ -77,19 +94,19 @@ function tokenText(lock) {
  * appear under the wrong name. @param {string} name @param {() => void} leave @param {() => void} refresh */
 function newDetails(name, leave, refresh) {
 	const palette = new Palette();
-	let chosenSpan = null, lock = null, holders = new Map();
+	let chosenSpan = null, lock = null, holders = new Map(), waitsDue = 0;
 
 	const parts = {
 		close: element("button", "close", "✕"), title: element("h2", "", name), state: element("p", "state", "Loading …"), token: element("p", "token"),
 		actions: element("div", "actions"), said: element("p", "said"), holders: element("ol", "people"), queueTitle: element("h3"),
 		queue: element("ol", "people queue"), time: element("div", "spans", element("h3", "", "Holders and Raft leaders")), timeline: element("div", "timeline"),
-		eventsTitle: element("h3", "", "History"), events: element("ol", "events"),
+		eventsTitle: element("h3", "", "History"), events: element("ol", "events"), waits: element("div", "waits"),
 	};
 	parts.close.setAttribute("aria-label", "Close");
 	parts.close.addEventListener("click", leave);
 	parts.said.setAttribute("role", "status");
 	parts.timeline.setAttribute("role", "img");
-	const data = element("div", "", parts.token, parts.holders, parts.actions, parts.said, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events);
+	const data = element("div", "", parts.token, parts.holders, parts.actions, parts.said, parts.waits, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events);
 	data.hidden = true;
 
 	/** @param {Promise<string|null>} operation */
@@ -135,7 +152,7 @@ function newDetails(name, leave, refresh) {
 		const waiting = found?.waiting ?? 0;
 		write(parts.queueTitle, waiting > 0 ? plural(waiting, "waiter", "waiters") : "No waiters");
 		const listed = (found?.waiters ?? []).slice(0, QUEUE_LISTED);
-		parts.queue.replaceChildren(...listed.map((one) => person(one, palette, ...carried(one.value))));
+		parts.queue.replaceChildren(...listed.map((one) => person(one, palette, ...carried(one.value), element("small", "", waitedText(one)))));
 		if (waiting > listed.length) parts.queue.append(element("li", "more", `and ${number(waiting - listed.length)} more`));
 		arrange(parts.actions, offeredActions());
 	}
@@ -159,7 +176,15 @@ function newDetails(name, leave, refresh) {
 			const age = event.age_ms < 1000 && !event.age_is_minimum ? "now" : ago;
 			return element("li", event.event, element("time", "", age), element("span", "", said));
 		}));
-		if (history.events.length === 0) parts.events.append(element("li", "", `Node ${history.node} has no recorded events for this lock.`));
+		if (history.incomplete && history.events.length <= EVENTS_LISTED) parts.events.append(element("li", "note", `Older events may be missing: node ${history.node} keeps only recent events.`));
+		else if (history.events.length === 0) parts.events.append(element("li", "note", `Node ${history.node} has no recorded events for this lock.`));
+	}
+
+	async function loadWaits() {
+		waitsDue = Infinity;
+		const found = await look("lock", { name, waits: true }).catch((error) => ({ waits: [], waits_incomplete: error.status !== "NOT_FOUND" }));
+		parts.waits.replaceChildren(...waitElements(found));
+		waitsDue = performance.now() + WAITS_MS;
 	}
 
 	async function load() {
@@ -175,6 +200,8 @@ function newDetails(name, leave, refresh) {
 			data.classList.remove("stale");
 			showState(found);
 			showHistory(history, terms);
+			if (!found) parts.waits.replaceChildren();
+			else if (performance.now() >= waitsDue) loadWaits(); // not awaited, because another group may be down
 		} catch (error) {
 			data.classList.add("stale");
 			write(parts.state, `Cannot read the lock: ${error.message}.${data.hidden ? "" : " The details below may be out of date."}`);

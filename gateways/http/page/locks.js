@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of locks. It can be very long, so only the visible rows are fetched and rendered.
 import { look, repeat } from "./api.js";
-import { bar, duration, element, explain, fill, find, number, plural, radio, roughly, visible, who, write } from "./dom.js";
+import { bar, duration, element, explain, fill, find, labelText, number, plural, radio, roughly, visible, who, write } from "./dom.js";
 
 const LOOK_MS = 1000;
 const OLD_MS = 30000; // show the age of the cached list when it is older than this
@@ -25,7 +25,7 @@ function newRow() {
 export function holderText(lock) {
 	const holder = lock.holders[0];
 	if (!holder) return lock.rest_ms > 0 ? "in cooldown" : "free";
-	const label = holder.label ? ` (${holder.label})` : "";
+	const label = holder.label ? ` (${labelText(holder)})` : "";
 	const others = lock.grants > 1 ? ` and ${plural(lock.grants - 1, "other", "others")}` : "";
 	const mode = lock.permits > 0 ? `${number(lock.permits_taken)} of ${number(lock.permits)} permits: ` : lock.shared ? "shared: " : "";
 	const value = lock.value && !mode ? `${lock.value} · ` : "";
@@ -58,7 +58,7 @@ function fillRow(parts, lock) {
 	const lease = holder?.lease_ms ?? null;
 	parts.lease.classList.toggle("none", !holder);
 	fill(parts.lease, holder && lease !== null ? lease / holder.ttl_ms : null, lease === null ? "unknown" : duration(lease));
-	write(parts.held, !holder ? (lock.rest_ms > 0 ? `${duration(lock.rest_left_ms)} left` : "") : `${lock.recalled ? "recalled, held" : "held"} ${lock.held_ms < 60000 ? duration(lock.held_ms) : roughly(lock.held_ms)}`);
+	write(parts.held, !holder ? (lock.rest_ms > 0 ? `${duration(lock.rest_left_ms)} left` : "") : `${lock.recalled ? "recalled, held" : "held"} ${lock.held_is_minimum ? ">" : ""}${lock.held_ms < 60000 ? duration(lock.held_ms) : roughly(lock.held_ms)}`);
 	write(parts.queue, lock.waiting > 0 ? number(lock.waiting) : "");
 	parts.queue.title = lock.waiting > 0 ? `${number(lock.waiting)} waiting` : "";
 	write(parts.next, lock.waiters[0] ? `next: ${who(lock.waiters[0])}` : "");

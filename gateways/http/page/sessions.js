@@ -2,14 +2,14 @@
 // The list of sessions, one page at a time.
 import { endSession } from "./admin.js";
 import { look, repeat } from "./api.js";
-import { arrange, button, duration, element, explain, find, number, sessionLink, who, write } from "./dom.js";
+import { arrange, button, duration, element, explain, find, labelledProcess, number, sessionLink, who, write } from "./dom.js";
 import { visitor } from "./user.js";
 
 const LOOK_MS = 2000;
 const PAGE_ROWS = 100;
 
 function cellsOf(session) {
-	return [who(session), session.label ?? "", session.id, session.pid === 0 ? "lease" : String(session.pid), duration(session.ttl_ms).replace(".0", ""), number(session.held), number(session.waiting)];
+	return [who(session), session.label ?? "", session.id, session.pid === 0 ? labelledProcess(session)?.pid ?? "lease" : String(session.pid), duration(session.ttl_ms).replace(".0", ""), number(session.held), number(session.waiting)];
 }
 
 /** Creates the row of one session. It is never reused for another, so its button cannot change its target.

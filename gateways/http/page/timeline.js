@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A timeline of one lock's holders, with the Raft leaders below them on the same axis.
-import { duration, element, explain, who } from "./dom.js";
+import { duration, elapsed, element, explain, labelledProcess, who } from "./dom.js";
 
 export const SPANS = new Map([["30 s", 30e3], ["2 min", 120e3], ["10 min", 600e3], ["1 h", 3600e3], ["1 day", 86400e3]]);
 const HOLDS_SEEN = 10; // holds that the default time range should cover
@@ -16,15 +16,15 @@ export function holdsOf(events, lock) {
 	for (const event of [...events].reverse()) {
 		const key = `${event.session} ${event.token}`;
 		if (event.event === "granted") {
-			const hold = { person: event, from: event.age_ms, to: 0, end: null };
+			const hold = { person: event, from: event.age_ms, isMinimum: event.age_is_minimum, to: 0, end: null };
 			open.set(key, hold);
 			holds.push(hold);
 		} else if (open.has(key) && event.event in endings) {
-			Object.assign(open.get(key), { to: event.age_ms, end: event.event });
+			Object.assign(open.get(key), { to: event.age_ms, endIsMinimum: event.age_is_minimum, end: event.event });
 			open.delete(key);
 		}
 	}
-	if (open.size === 0 && lock?.holders.length > 0) holds.push({ person: lock.holders[0], from: lock.held_ms, to: 0, end: null });
+	if (open.size === 0 && lock?.holders.length > 0) holds.push({ person: lock.holders[0], from: lock.held_ms, isMinimum: lock.held_is_minimum, to: 0, end: null });
 	return holds;
 }
 
@@ -67,9 +67,11 @@ function lanesOf(holds) {
 function segment(hold, span, palette) {
 	const made = element("div", `hold ${palette.of(hold.person)} ${hold.end ?? "now"}`);
 	const part = place(made, hold.from, hold.to, span);
+	const { host, program = hold.person.owner } = labelledProcess(hold.person) ?? hold.person;
 	// The host comes first, because a narrow bar cuts off the end and holders often have the same user name.
-	if (part > 0.09) made.append(element("span", "", [hold.person.host, hold.person.owner].filter(Boolean).join(" · ") || "unknown"));
-	explain(made, `${who(hold.person)} for ${duration(hold.from - hold.to)}${hold.end ? `; ${endings[hold.end]} ${duration(hold.to)} ago` : ", still held"}`);
+	if (part > 0.09) made.append(element("span", "", [host, program].filter(Boolean).join(" · ") || "unknown"));
+	const length = hold.endIsMinimum ? "an unknown time" : elapsed(hold.from - hold.to, hold.isMinimum);
+	explain(made, `${who(hold.person)} for ${length}${hold.end ? `; ${endings[hold.end]} ${elapsed(hold.to, hold.endIsMinimum)} ago` : ", still held"}`);
 	return made;
 }
 

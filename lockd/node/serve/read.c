@@ -19,6 +19,7 @@
 #include <lockd/status.h>
 
 enum { READ_WAITS_MAX = 16 }; /* names that a holder waits for */
+enum { READ_WAIT_ROWS_MAX = 4096 }; /* waiting requests that one List examines */
 /* The holders of a lock share one frame with a page of waiters and the lock itself. */
 enum { READ_HOLDERS_BYTES_MAX = LIMIT_FRAME_BYTES_MAX - READ_PAGE_BYTES_MAX - (64 << 10) };
 
@@ -115,10 +116,18 @@ static uint32_t read_rest_left_ms(const struct replica *replica, const struct st
 	return left_us == 0 ? rest->rest_ms > 0 : (uint32_t)((left_us + 999) / 1000);
 }
 
-static void read_fill_lock(struct replica *replica, const struct state_lock *from, struct read_lock *ret) {
-	raft_usec now = replica->node->clocks.mono;
-	raft_usec seen = sightings_find(&replica->sightings, from->granted >> 16, now);
+/* Returns the time since a grant or request of the lock `name`. A slot import gives both a new revision. */
+static uint64_t read_elapsed_ms(const struct replica *replica, struct state_text name, state_revision revision,
+				protobuf_c_boolean *ret_is_minimum) {
+	const raft_usec now = replica->node->clocks.mono;
+	const raft_index index = revision >> 16;
 
+	*ret_is_minimum = index <= replica->replayed_to || index > replica->sightings.last ||
+			  index <= state_get_place(replica->state, slot_of_name(name.bytes, name.n))->arrived >> 16;
+	return (now - sightings_find(&replica->sightings, index, now)) / 1000;
+}
+
+static void read_fill_lock(struct replica *replica, const struct state_lock *from, struct read_lock *ret) {
 	client__lock__init(&ret->lock);
 	ret->lock.name = read_text(from->name);
 	ret->lock.value = read_text(from->value);
@@ -133,7 +142,7 @@ static void read_fill_lock(struct replica *replica, const struct state_lock *fro
 	if (from->holder == 0)
 		return;
 	ret->lock.holder = read_fill_session(replica, from->holder, &ret->holder);
-	ret->lock.held_ms = (now - seen) / 1000;
+	ret->lock.held_ms = read_elapsed_ms(replica, from->name, from->granted, &ret->lock.held_is_minimum);
 }
 
 static bool read_has_prefix(const struct state_lock *lock, const Client__List *list) {
@@ -226,6 +235,42 @@ static void read_list(struct replica *const *replicas, size_t n, const struct qu
 	client_reply(node, query->asker.connection, query->asker.id, &reply);
 }
 
+static Client__Session *read_fill_waiter(struct replica *replica, const struct state_seat *seat, struct read_session *ret) {
+	Client__Session *waiter = read_fill_session(replica, seat->session, ret);
+	uint64_t ms = read_elapsed_ms(replica, seat->name, seat->enqueued, &waiter->waited_is_minimum);
+
+	waiter->waited_ms = ms > 0 ? ms : 1;
+	return waiter;
+}
+
+/* The oldest requests come first, so a deadlock is eventually listed even if the group has too many waiters. */
+static void read_waits(struct replica *replica, const struct query *query, const Client__List *list) {
+	const struct state_text reader = access_principal(replica, query->asker.connection);
+	Client__Reply reply = read_begin_reply(replica, query->level);
+	size_t max = list->limit > 0 && list->limit < READ_WAIT_ROWS_MAX ? list->limit : READ_WAIT_ROWS_MAX, bytes = 0;
+	struct read_wait {
+		Client__Lock lock;
+		Client__Session *waiter;
+		struct read_session session;
+	} *row = turn_scratch(&replica->node->turn, max * (sizeof *row + sizeof *reply.locks));
+	struct state_seat seat = {0};
+
+	reply.locks = (Client__Lock **)(row + max);
+	for (size_t i = 0; !reply.more && state_next_seat(replica->state, seat.enqueued, &seat); i++) {
+		reply.more = i == max || bytes > READ_PAGE_BYTES_MAX;
+		if (reply.more || !state_may(replica->state, reader, STATE_MAY_SEE, seat.name))
+			continue;
+		row->waiter = read_fill_waiter(replica, &seat, &row->session);
+		client__lock__init(&row->lock);
+		row->lock.name = read_text(seat.name);
+		row->lock.waiters = &row->waiter;
+		row->lock.n_waiters = 1;
+		bytes += client__lock__get_packed_size(&row->lock);
+		reply.locks[reply.n_locks++] = &row++->lock;
+	}
+	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
+}
+
 static void read_fill_waiters(struct replica *replica, const Client__Show *show, Client__Lock *lock) {
 	struct turn *turn = &replica->node->turn;
 	struct read_session *rows = turn_scratch(turn, LIMIT_LIST_ROWS_MAX * (sizeof *rows + sizeof *lock->waiters));
@@ -235,7 +280,7 @@ static void read_fill_waiters(struct replica *replica, const Client__Show *show,
 	lock->waiters = (Client__Session **)(rows + LIMIT_LIST_ROWS_MAX);
 	while (lock->n_waiters < LIMIT_LIST_ROWS_MAX && bytes <= READ_PAGE_BYTES_MAX &&
 	       state_next_waiter(replica->state, show->name.data, show->name.len, seat.enqueued, &seat)) {
-		Client__Session *waiter = read_fill_session(replica, seat.session, &rows[lock->n_waiters]);
+		Client__Session *waiter = read_fill_waiter(replica, &seat, &rows[lock->n_waiters]);
 
 		waiter->value = read_text(seat.value);
 		bytes += read_session_bytes(waiter) + seat.value.n;
@@ -434,7 +479,12 @@ void read_serve(struct replica *replica, const struct query *query) {
 		return;
 	}
 	switch (request->body_case) {
-	case CLIENT__REQUEST__BODY_LIST: read_list(&replica, 1, query, request->list); break;
+	case CLIENT__REQUEST__BODY_LIST:
+		if (request->list->waits)
+			read_waits(replica, query, request->list);
+		else
+			read_list(&replica, 1, query, request->list);
+		break;
 	case CLIENT__REQUEST__BODY_SHOW: read_show(replica, replica, query, request->show); break;
 	case CLIENT__REQUEST__BODY_SESSIONS: read_sessions(replica, query, request->sessions); break;
 	case CLIENT__REQUEST__BODY_OBSERVE: watch_observe(replica, &query->asker, request->observe); break;

@@ -7,6 +7,8 @@ static const struct sighting *sighting_at(const struct sighting_level *level, ui
 }
 
 void sightings_add(struct sightings *sightings, raft_index index, raft_usec at) {
+	/* A mark has the first index of its batch. Otherwise the batch would get the time of the previous mark. */
+	const struct sighting mark = {.index = sightings->last + 1, .at = at};
 	raft_usec grain = SIGHTING_GRAIN_US;
 
 	if (sightings->last == 0)
@@ -18,7 +20,7 @@ void sightings_add(struct sightings *sightings, raft_index index, raft_usec at) 
 
 		if (level->n > 0 && at - sighting_at(level, level->n - 1)->at < grain)
 			return;
-		level->marks[level->n++ % SIGHTING_MARKS] = (struct sighting){.index = index, .at = at};
+		level->marks[level->n++ % SIGHTING_MARKS] = mark;
 	}
 }
 

@@ -25,7 +25,7 @@ struct sightings {
 	raft_index last; /* applied */
 };
 
-/* `index` is applied at that time. */
+/* The entries since the previous call, up to `index`, are applied at that time. */
 void sightings_add(struct sightings *sightings, raft_index index, raft_usec at);
 /* When `index` was seen applied; of what was applied before the first sighting, when that was. `now` when it was not seen. */
 raft_usec sightings_find(const struct sightings *sightings, raft_index index, raft_usec now);

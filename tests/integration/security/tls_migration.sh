@@ -63,7 +63,7 @@ expect_exit 0 as alice "$lockctl" lock ruled -- true
 expect_exit 0 as alice "$lockctl" rule remove user:alice
 
 # A client without a valid certificate gets the reason, and cannot change the cluster's state.
-state() { as alice "$lockctl" show kept --json | jq -cS 'del(.answer, (.. | .held_ms?, .age_ms?, .lease_ms?, .revision?))'; }
+state() { as alice "$lockctl" show kept --json | jq -cS 'del(.answer, (.. | .held_ms?, .held_is_minimum?, .waited_ms?, .waited_is_minimum?, .age_ms?, .lease_ms?, .revision?))'; }
 "$lockctl" "${alice[@]}" lock kept -- sleep 1000 &
 kept=$!
 eventually eval 'state | grep -q alice || state | grep -q kept' || fail "no lock under TLS"

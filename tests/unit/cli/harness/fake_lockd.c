@@ -856,6 +856,12 @@ enum lockd_status lockd_look(struct lockd_client *client, const char *name, cons
 	return LOCKD_OK;
 }
 
+enum lockd_status lockd_look_waits(struct lockd_client *client, int timeout_ms, struct lockd_views **ret,
+				   int *ret_incomplete) {
+	(void)client, (void)timeout_ms, (void)ret, (void)ret_incomplete;
+	return LOCKD_TOO_OLD;
+}
+
 void lockd_views_free(struct lockd_views *views) {
 	free(views);
 }

@@ -48,7 +48,7 @@ static void test_verb_election__leader_is_shown(void **state) {
 	expect("leader db/primary --json", 0,
 	       "{\"name\":\"db/primary\",\"value\":\"10.0.0.1:5432\",\"token\":\"41\",\"revision\":\"655360\","
 	       "\"owner\":\"alice\",\"host\":\"build1\",\"pid\":4242,\"session\":\"1.1.65536\",\"label\":\"make \\\"all\\\"\","
-	       "\"held_ms\":850,\"waiting\":2}\n",
+	       "\"held_ms\":850,\"waiting\":2,\"held_is_minimum\":false}\n",
 	       "");
 }
 

@@ -454,6 +454,8 @@ static void test_access__denials_are_logged_at_a_limited_rate(void **test) {
 
 /* The holder of a lock that the probe may see waits for a lock that the probe may not see. */
 static void test_access__a_circle_hides_what_one_may_not_see(void **test) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__List list = CLIENT__LIST__INIT;
 	Client__Reply *reply;
 	struct scene scene;
 
@@ -469,6 +471,16 @@ static void test_access__a_circle_hides_what_one_may_not_see(void **test) {
 	reply = cluster_take_reply(&scene.cluster, PROBE, 903);
 	assert_non_null(reply);
 	assert_int_equal(reply->locks[0]->holder->n_waits_for, 1);
+	client__reply__free_unpacked(reply, NULL);
+	list.waits = true;
+	request.body_case = CLIENT__REQUEST__BODY_LIST;
+	request.list = &list;
+	cluster_request(&scene.cluster, LEADER, PROBE, 904, &request);
+	cluster_settle(&scene.cluster);
+	reply = cluster_take_reply(&scene.cluster, PROBE, 904);
+	assert_non_null(reply);
+	assert_int_equal(reply->n_locks, 1);
+	assert_int_equal(reply->locks[0]->n_waiters, 1);
 	assert_false(was_told(&scene.cluster, PROBE));
 	client__reply__free_unpacked(reply, NULL);
 	cluster_deinit(&scene.cluster);

@@ -124,6 +124,7 @@ static void test_read__shows_holder_and_waiters_in_order(void **unused) {
 	assert_int_equal(reply->locks[0]->waiters[0]->id->opened, second);
 	assert_int_equal(reply->locks[0]->waiters[1]->id->opened, first);
 	assert_in_range(reply->locks[0]->held_ms, 1400, 1500);
+	assert_in_range(reply->locks[0]->waiters[0]->waited_ms, 1400, 1500);
 	client__reply__free_unpacked(reply, NULL);
 	cluster_deinit(&cluster);
 }
@@ -231,11 +232,48 @@ static void test_read__tells_that_the_lease_of_a_sole_voter_never_ends(void **un
 	cluster_deinit(&cluster);
 }
 
+static bool is_minimum_on_node_3(struct cluster *cluster, const char *name) {
+	Client__Reply *reply;
+	bool is_minimum;
+
+	cluster_advance(cluster, 5000 * CLUSTER_MS);
+	cluster_send_read(cluster, 3, 6, 78, name, CLIENT__READ_LEVEL__STALE, 0);
+	cluster_settle(cluster);
+	reply = cluster_take_reply(cluster, 6, 78);
+	assert_non_null(reply);
+	assert_int_equal(reply->n_locks, 1);
+	is_minimum = reply->locks[0]->held_is_minimum;
+	client__reply__free_unpacked(reply, NULL);
+	return is_minimum;
+}
+
+static void test_read__marks_a_grant_that_arrived_late(void **unused) {
+	struct cluster cluster;
+	uint64_t session;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster_found(&cluster);
+	cluster_hello(&cluster, 1, 5);
+	cluster_hello(&cluster, 3, 6);
+	session = cluster_open(&cluster, 1, 5, "holder", 600000);
+	cluster_advance(&cluster, 5000 * CLUSTER_MS);
+	cluster_node(&cluster, 3)->cut = true;
+	(void)cluster_acquire(&cluster, 1, 5, session, 1, "late");
+	cluster_advance(&cluster, 10000 * CLUSTER_MS);
+	cluster_node(&cluster, 3)->cut = false;
+	assert_true(is_minimum_on_node_3(&cluster, "late"));
+	(void)cluster_acquire(&cluster, 1, 5, session, 2, "prompt");
+	assert_false(is_minimum_on_node_3(&cluster, "prompt"));
+	cluster_deinit(&cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_read__lists_by_prefix_page_by_page),
 		cmocka_unit_test(test_read__ends_a_page_before_it_outgrows_a_frame),
 		cmocka_unit_test(test_read__shows_holder_and_waiters_in_order),
+		cmocka_unit_test(test_read__marks_a_grant_that_arrived_late),
 		cmocka_unit_test(test_read__lists_sessions),
 		cmocka_unit_test(test_read__gives_its_status_even_when_blank),
 		cmocka_unit_test(test_read__tells_the_lease_and_the_smallest_ttl),

@@ -11,6 +11,9 @@ static void test_sighting__knows_nothing_of_what_was_not_seen(void **unused) {
 	assert_int_equal(sightings_find(&sightings, 11, 77), 77);
 	assert_int_equal(sightings_find(&sightings, 10, 77), 50);
 	assert_int_equal(sightings_find(&sightings, 3, 77), 50);
+	sightings_add(&sightings, 13, 9000); /* a batch after an idle period */
+	assert_int_equal(sightings_find(&sightings, 11, 9999), 9000);
+	assert_int_equal(sightings_find(&sightings, 10, 9999), 50);
 }
 
 static void test_sighting__is_off_by_a_thirtieth_at_most(void **unused) {
