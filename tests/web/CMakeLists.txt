@@ -25,7 +25,7 @@ integration_test(unpolled_acquires full WAITS)
 integration_test(replaced_cluster full WAITS)
 integration_test(leases full WAITS TIMED)
 integration_test(batches full)
-integration_test(wait_graph full WAITS ARGS ${PROJECT_SOURCE_DIR})
+integration_test(wait_graph full WAITS)
 integration_test(election_examples full WAITS ARGS ${PROJECT_SOURCE_DIR} node go java)
 integration_test(election_supervision full WAITS ARGS ${PROJECT_SOURCE_DIR} node go java)
 set_tests_properties(web.election_examples web.election_supervision

@@ -128,18 +128,20 @@ def test_session_links_and_ends() -> None:
 
 
 def test_possible_deadlock() -> None:
-    names = ["<b>left</b>", "right"]
-    sessions = [post("open", ttl_ms=600000, label=f"worker.js (pid {pid} on build1)")["session"] for pid in (41, 42)]
-    for session, name in zip(sessions, names):
-        post("acquire", session=session, name=name)
-    for session, name in zip(sessions, reversed(names)):
-        post("acquire", session=session, name=name, hold="inner", poll_ms=1)
+    requests = [("<b>left</b>", 41), ("right", 42), ("right", 41), ("<b>left</b>", 42)]
+
+    def is_shown() -> bool:
+        for name, pid in requests:
+            post("lease/acquire", name=name, request_id=f"of {pid}", ttl_ms=600000, wait_ms=1,
+                 label=f"worker.js (pid {pid} on build1)")
+        text = browser.text("#lock")
+        return "possible deadlock" in text and "right waits for <b>left</b>: worker.js on build1, pid 42, wait" in text
+
     browser.run("location.hash = '#lock=right'")
-    await_text("#lock .cycle", "possible deadlock")
-    await_text("#lock .cycle", "The holder of right waits for <b>left</b>: worker.js on build1, pid 42, waiting")
+    eventually(is_shown, "the page shows no deadlock")
     browser.screenshot(pictures / "deadlock.png")
-    for session in sessions:
-        post("close", session=session)
+    for name, pid in reversed(requests):
+        post("lease/release", name=name, request_id=f"of {pid}")
     await_count("#lock .cycle", 0)
 
 

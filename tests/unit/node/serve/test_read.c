@@ -232,12 +232,12 @@ static void test_read__tells_that_the_lease_of_a_sole_voter_never_ends(void **un
 	cluster_deinit(&cluster);
 }
 
-static bool is_minimum_on_node_3(struct cluster *cluster, const char *name) {
+static bool is_minimum_on(struct cluster *cluster, uint32_t node, const char *name) {
 	Client__Reply *reply;
 	bool is_minimum;
 
 	cluster_advance(cluster, 5000 * CLUSTER_MS);
-	cluster_send_read(cluster, 3, 6, 78, name, CLIENT__READ_LEVEL__STALE, 0);
+	cluster_send_read(cluster, node, 6, 78, name, CLIENT__READ_LEVEL__STALE, 0);
 	cluster_settle(cluster);
 	reply = cluster_take_reply(cluster, 6, 78);
 	assert_non_null(reply);
@@ -250,21 +250,24 @@ static bool is_minimum_on_node_3(struct cluster *cluster, const char *name) {
 static void test_read__marks_a_grant_that_arrived_late(void **unused) {
 	struct cluster cluster;
 	uint64_t session;
+	uint32_t leader, follower;
 
 	(void)unused;
 	cluster_init(&cluster, 3);
 	cluster_found(&cluster);
-	cluster_hello(&cluster, 1, 5);
-	cluster_hello(&cluster, 3, 6);
-	session = cluster_open(&cluster, 1, 5, "holder", 600000);
+	leader = cluster_leader(&cluster);
+	follower = leader % 3 + 1;
+	cluster_hello(&cluster, leader, 5);
+	cluster_hello(&cluster, follower, 6);
+	session = cluster_open(&cluster, leader, 5, "holder", 600000);
 	cluster_advance(&cluster, 5000 * CLUSTER_MS);
-	cluster_node(&cluster, 3)->cut = true;
-	(void)cluster_acquire(&cluster, 1, 5, session, 1, "late");
+	cluster_node(&cluster, follower)->cut = true;
+	(void)cluster_acquire(&cluster, leader, 5, session, 1, "late");
 	cluster_advance(&cluster, 10000 * CLUSTER_MS);
-	cluster_node(&cluster, 3)->cut = false;
-	assert_true(is_minimum_on_node_3(&cluster, "late"));
-	(void)cluster_acquire(&cluster, 1, 5, session, 2, "prompt");
-	assert_false(is_minimum_on_node_3(&cluster, "prompt"));
+	cluster_node(&cluster, follower)->cut = false;
+	assert_true(is_minimum_on(&cluster, follower, "late"));
+	(void)cluster_acquire(&cluster, leader, 5, session, 2, "prompt");
+	assert_false(is_minimum_on(&cluster, follower, "prompt"));
 	cluster_deinit(&cluster);
 }
 
