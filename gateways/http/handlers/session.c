@@ -10,7 +10,6 @@
 
 #include <assert.h>
 #include <bsd/sys/queue.h>
-#include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,7 +58,7 @@ struct http_session {
 	struct user *user; /* counted reference */
 	struct lockd_session *handle;
 	uint32_t ttl_ms;
-	char host[INET6_ADDRSTRLEN], label[LIMIT_LABEL_BYTES_MAX + 1];
+	char host[LIMIT_HOST_BYTES_MAX], label[LIMIT_LABEL_BYTES_MAX + 1];
 	unsigned pins;
 	bool closing;
 	int64_t last_request_ms;
