@@ -16,7 +16,7 @@ key=$(jq -r .session "$folder/out")
 post acquire '{"session": "'"$key"'", "names": ["one", "two"]}'
 die_holding killed
 expect_logged 'event=expired lock="killed" .* pid=[0-9]+ .*ttl_ms=3000 .*connection=(closed from=127|unknown)'
-expect_logged 'event=expired lock="one" label="a \\"job\\"" lock2="two" .*locks=2 kind=http-session'
+expect_logged 'event=expired lock="one" host="[^"]+" label="a \\"job\\"" lock2="two" .*locks=2 kind=http-session'
 ! grep -F "$key" "$folder"/*.log || fail "a log reveals the session's key"
 
 expect_logged 'node 3 cannot be reached from .*does not respond'
