@@ -672,8 +672,8 @@ void outcome_session(struct state *state, enum state_outcome_kind kind, const st
 void outcome_change(struct state *state, const struct lock *lock);
 void outcome_grant(struct state *state, enum state_outcome_kind kind, const struct grant *grant, uint32_t ms);
 void outcome_lock(struct state *state, enum state_outcome_kind kind, const struct lock *lock, uint32_t ms);
-/* A grant is over. */
 struct state_text outcome_text(struct state *state, struct state_text text);
+/* A grant is over. */
 void outcome_end(struct state *state, const struct grant *grant);
 void outcome_seat(struct state *state, const struct seat *seat);
 void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, uint32_t slot);

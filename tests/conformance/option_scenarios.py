@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each pair of options has the same result in every library and in lockctl. README.md lists the exceptions."""
 import itertools
+import json
 import signal
 import time
 from collections.abc import Callable, Iterable
@@ -272,3 +273,21 @@ def semaphore_sizes(run: Run) -> None:
     unblock(run, waiters)
     running.finish()
     verify_results(running, waiters, lambda _: "ok")
+
+
+@scenario("options")
+def waits_by_process(run: Run) -> None:
+    """Each language holds one lock, and waits in another call for the lock of the previous language."""
+    awaited, expected = f"{run.name}/first", []
+    block(run, [Call("", awaited)])
+    running = run.enter_context(Calls(run))
+    for language in run.languages:
+        held = Call(language, f"{run.name}/{language}")
+        running.start([held, Call(language, awaited)])
+        running.await_event([held], "started")
+        eventually(lambda: look(run, awaited)["waiters"], f"{language} does not wait")
+        expected.insert(0, (held.name, awaited))
+        awaited = held.name
+    why = json.loads(run.cluster.lockctl("why", "--json", awaited))
+    assert [(wait["holds"], wait["awaits"]) for wait in why["waits"]] == expected, why
+    assert not why["possible_deadlock"], why
