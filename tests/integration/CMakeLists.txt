@@ -236,6 +236,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(singleton/singleton_failover full ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stock_units full)
   integration_test(manual/operations_manual full NAME docs.operations ARGS ${PROJECT_SOURCE_DIR})
+  integration_test(manual/troubleshooting full WAITS NAME docs.troubleshooting ARGS ${PROJECT_SOURCE_DIR})
   integration_test(lockctl/setup_install full)
   integration_test(manual/setup_manual full NAME docs.setup ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stops full TIMED)
