@@ -172,8 +172,8 @@ void table_put_holder(struct table *table, const struct lockd_person *holder) {
 	struct labelled_process process;
 	const bool labelled = !table->json && !table->output && holder_process_parse(holder, &process);
 
-	table_put_text(table, labelled ? process.program : holder->owner);
-	table_put_text(table, labelled ? process.host : holder->host);
+	table_put_text(table, holder->owner);
+	table_put_text(table, holder->host);
 	if (holder->pid == 0 && *holder->owner && !labelled && !table->json)
 		table_put_text(table, "lease");
 	else

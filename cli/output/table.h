@@ -46,7 +46,7 @@ void table_begin_line(struct table *table);
 void table_put_text(struct table *table, const char *text);
 void table_put_number(struct table *table, uint64_t number);
 /* Fills three cells: owner, host and pid. The pid of a lease by name is 0 in JSON, and shows as "lease" otherwise. In text
- * with the default columns, a label that names a process replaces all three (holder_process.h). */
+ * with the default columns, a label that names a process provides the pid (holder_process.h). */
 void table_put_holder(struct table *table, const struct lockd_person *holder);
 /* In text, a lower bound shows as ">2m05s". */
 void table_put_elapsed(struct table *table, uint64_t ms, bool is_minimum);

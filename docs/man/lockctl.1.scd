@@ -159,8 +159,8 @@ regardless of the locale.
 
 	A process is identified by its user, host and process ID. The Go, Java and Node.js packages use the default
 	label "_PROGRAM_ (pid _PID_ on _HOST_)" instead, so a lease with your own label is not followed. Neither are
-	Redis clients and nested *lockctl* commands. Text output shows the parts of a default label as the holder;
-	*--json* and *--output* leave all fields unchanged.
+	Redis clients and nested *lockctl* commands. Tables show the process ID of a default label, except with *--json*
+	or *--output*.
 
 	The search covers 64 locks and the oldest few thousand waiters, and takes at most 4 seconds. The output says so
 	if it reached a limit, or if a Raft group did not respond.

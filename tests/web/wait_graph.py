@@ -62,7 +62,7 @@ def test_cycle_across_groups_and_modes() -> None:
     print(text, lockctl("why", "pool"))
     assert "held by worker.js on build1, pid 1 " in text and r"value: left\xe2\x80\xaeright" in text
     for verb in "ls", "history":
-        assert "worker.js build1 1 " in " ".join(lockctl(verb, "entry").split())
+        assert "{owner} {host} 1 ".format(**web.get("lock?name=entry")) in " ".join(lockctl(verb, "entry").split())
 
 
 def test_process_of_the_library() -> None:
