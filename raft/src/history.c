@@ -55,10 +55,6 @@ void raft__history_install(struct raft__history *history, raft_index index,
 	history->n++;
 }
 
-const struct raft__history_item *raft__history_latest(const struct raft__history *history) {
-	return history->n > 0 ? &history->items[history->n - 1] : NULL;
-}
-
 const struct raft__history_item *raft__history_at(const struct raft__history *history, raft_index index) {
 	uint16_t n = raft__history_before(history, index + 1);
 

@@ -36,7 +36,9 @@ void raft__history_install(struct raft__history *history, raft_index index,
 			   const struct raft_configuration *configuration, raft_index configuration_index);
 
 /* The latest; the latest at or below an index. NULL if there is none. */
-const struct raft__history_item *raft__history_latest(const struct raft__history *history);
+static inline const struct raft__history_item *raft__history_latest(const struct raft__history *history) {
+	return history->n > 0 ? &history->items[history->n - 1] : NULL;
+}
 const struct raft__history_item *raft__history_at(const struct raft__history *history, raft_index index);
 
 #endif
