@@ -23,10 +23,11 @@ run_linters() {
 	}
 }
 
-# run_kind waiting|computing|other: runs the tests that use the CPU in this way.
+# run_kind waiting|packages|computing|other: runs the tests that use the CPU in this way.
 run_kind() (
 	case $1 in
-	waiting) selection=(-j $((2 * $(nproc))) -L waits) ;;
+	waiting) selection=(-j $((2 * $(nproc))) -L waits -LE packages) ;;
+	packages) selection=(-j $((2 * $(nproc))) -L packages) ;;
 	other) selection=(-j "$(nproc)" -LE 'computes|waits') ;;
 	computing)
 		selection=(-j "$(nproc)" -L computes)
@@ -73,8 +74,9 @@ case $* in
 	. scripts/ctest.bash
 	build dev all tests
 	run_linters
-	# The waiting tests of the full tier take about as long as all others together.
-	run_tests waiting computing other || failed=1
+	# Beside the tests that boot containers, the packages get too little CPU time to renew hundreds of leases.
+	run_tests computing packages || failed=1
+	run_tests waiting other || failed=1
 	scripts/sanitize.sh sample || failed=1
 	;;
 -h | --help) usage ;;

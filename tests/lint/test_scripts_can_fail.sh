@@ -81,12 +81,14 @@ END
 
 # A failure in any of the four runs of ctest fails the quick tier, and a test of the full tier does not run in it.
 stub scripts/sanitize.sh true
-for failing in none lint.a computes waits other full; do
+for failing in none lint.a computes waits other packages full; do
 	for label in lint.a computes waits other full; do
 		echo "add_test($label test $label != $failing)"
 		echo "set_tests_properties($label PROPERTIES LABELS \"$label$([ $label = full ] || echo ';quick')\")"
 	done >build/dev/CTestTestfile.cmake
-	if [[ $failing =~ none|full ]]; then scripts/test.sh >/dev/null; else must_fail scripts/test.sh; fi
+	printf '%s\n' "add_test(packages test packages != $failing)" \
+		'set_tests_properties(packages PROPERTIES LABELS "full;waits;packages")' >>build/dev/CTestTestfile.cmake
+	if [[ $failing =~ none|full|packages ]]; then scripts/test.sh >/dev/null; else must_fail scripts/test.sh; fi
 	if [ $failing = none ]; then scripts/test.sh --all >/dev/null; else must_fail scripts/test.sh --all; fi
 done
 must_fail scripts/test.sh --all --skip-quick
@@ -108,7 +110,7 @@ declare_test() {
 # The full tier omits the other tiers, and ends with its slowest tests.
 mkdir ran
 rm build/dev/CTestTestfile.cmake
-for name in lint.a computes waits other{1..20}; do declare_test "$name" "full;$name"; done
+for name in lint.a computes waits packages other{1..20}; do declare_test "$name" "full;$name"; done
 for tier in quick search; do declare_test $tier $tier 1; done
 scripts/test.sh --all --skip-quick >out
 [ "$(grep -cE '^ +[0-9]+ s  \S+ \(dev\)$' out)" = 20 ]
