@@ -8,6 +8,8 @@
 
 _Static_assert(WAIT_GRAPH_LOCKS_MAX <= 64, "a set of locks is a uint64_t");
 
+enum { CYCLE_MS_MIN = 1000 };
+
 struct search {
 	struct wait_graph *graph;
 	struct lockd_client *client;
@@ -107,15 +109,23 @@ static void drop_released(const struct search *search) {
 	graph->n_edges = kept;
 }
 
+/* The independent threads of a pool form cycles all the time, but only for as long as each holds its lock. */
+static bool has_lasted(const struct wait_graph *graph, const struct wait_edge *edge) {
+	const uint64_t waited_ms = edge->waiter->waited_ms; /* 0: an older node */
+
+	return graph->locks[edge->from]->held_ms >= CYCLE_MS_MIN && (waited_ms == 0 || waited_ms >= CYCLE_MS_MIN);
+}
+
 static void mark_cycles(struct wait_graph *graph) {
 	uint64_t reachable[WAIT_GRAPH_LOCKS_MAX] = {0};
 	const struct wait_edge *end = graph->edges + graph->n_edges;
 
 	for (size_t round = 0; round < graph->n_locks; round++)
 		for (const struct wait_edge *edge = graph->edges; edge < end; edge++)
-			reachable[edge->from] |= UINT64_C(1) << edge->to | reachable[edge->to];
+			if (has_lasted(graph, edge))
+				reachable[edge->from] |= UINT64_C(1) << edge->to | reachable[edge->to];
 	for (struct wait_edge *edge = graph->edges; edge < end; edge++) {
-		edge->in_cycle = reachable[edge->to] >> edge->from & 1;
+		edge->in_cycle = has_lasted(graph, edge) && reachable[edge->to] >> edge->from & 1;
 		graph->has_cycle |= edge->in_cycle;
 	}
 }

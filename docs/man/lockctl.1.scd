@@ -153,9 +153,9 @@ regardless of the locale.
 	time on standard error and exits with status 0.
 
 	*why* then follows each holder's process to the locks for which it is waiting, in all Raft groups. It reports a
-	cycle through two or more locks as a "possible deadlock". The deadlock is not certain, because the threads of a
-	process can be independent, and another holder of a semaphore can release its permits. Locks that the access
-	rules hide are not followed.
+	cycle through two or more locks as a "possible deadlock" once it has lasted a second. The deadlock is not
+	certain, because the threads of a process can be independent, and another holder of a semaphore can release its
+	permits. Locks that the access rules hide are not followed.
 
 	A process is identified by its user, host and process ID. The Go, Java and Node.js packages use the default
 	label "_PROGRAM_ (pid _PID_ on _HOST_)" instead, so a lease with your own label is not followed. Neither are

@@ -39,9 +39,14 @@ def wait(name: str, label: str, *headers: str) -> None:
 
 
 def expect_waits(name: str, *expected: tuple[str, str, bool]) -> None:
-    """The search has a time limit, which a busy machine can reach."""
+    """The search has a time limit, which a busy machine can reach. A cycle counts only after a second."""
+    def settled(lock: Any) -> Any:
+        assert all(each["waiter"]["waited_ms"] >= 1000 for each in lock["waits"] if each["in_cycle"]), lock
+        is_young = any(each["waiter"]["waited_ms"] < 1000 for each in lock["waits"]) or lock["held_ms"] < 1000
+        return not lock["waits_incomplete"] and not (lock["waits"] and is_young) and lock
+
     for read in lambda: json.loads(lockctl("why", name, "--json")), lambda: web.get(f"lock?name={name}&waits=true"):
-        lock = eventually(lambda: not (found := read())["waits_incomplete"] and found, "the search is incomplete")
+        lock = eventually(lambda: settled(read()), "the search is incomplete", interval=0.2)
         assert tuple((each["holds"], each["awaits"], each["in_cycle"]) for each in lock["waits"]) == expected, lock
         assert lock["possible_deadlock"] == any(each[2] for each in expected)
 
