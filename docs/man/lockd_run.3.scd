@@ -167,7 +167,7 @@ returns *CANCELLED* if its canceller was cancelled. In every other case it retur
 
 When a lock is lost or revoked, *lockd_last_error*(3) gives its name and one of the causes of
 *lockd_session_last_error*(3). Read it after the call, or in _fn_ after the signal, as *lockd_lead*() requires. All
-threads of a client share this text.
+threads of a client share this text. If _fn_ returns nonzero after a recall, the cause is "the lock was recalled".
 
 These errors mean that _fn_ has run:
 

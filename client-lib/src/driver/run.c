@@ -246,7 +246,7 @@ static enum lockd_status campaign(struct run *run) {
 static int execute(struct run *run) {
 	enum lockd_status released = lockd__client_enter(run->client);
 	struct lockd__loss loss = LOCKD__LOSS_REVOKED;
-	bool needs_cooldown;
+	bool needs_cooldown, was_interrupted;
 	int result = 0;
 
 	if (released == LOCKD_OK) {
@@ -264,8 +264,11 @@ static int execute(struct run *run) {
 		lockd__client_leave(run->client);
 	}
 	released = end_attempt(run, CLOSE_MS);
+	was_interrupted = run->signal == LOCKD_SIGNAL_RECALLED && result != 0;
+	if (was_interrupted)
+		loss.cause = "the lock was recalled";
 	/* The signal has published the loss, but any request since then can have replaced the text. */
-	if ((run->signal >= LOCKD_SIGNAL_LOST || released == LOCKD_NOT_HOLDER) &&
+	if ((run->signal >= LOCKD_SIGNAL_LOST || released == LOCKD_NOT_HOLDER || was_interrupted) &&
 	    lockd__client_enter(run->client) == LOCKD_OK) {
 		lockd__loss_publish(run->client, run->name, loss);
 		lockd__client_leave(run->client);

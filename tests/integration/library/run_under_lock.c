@@ -159,7 +159,14 @@ static int drain(void *user, struct lockd_hold *hold) {
 	return 0;
 }
 
+static int stop_on_recall(void *user, struct lockd_hold *hold) {
+	(void)drain(user, hold);
+	return LOCKD_CANCELLED;
+}
+
 static void test_only_a_loss_is_an_error(void) {
+	EXPECT(lockd_run(client, "stopped", LOCKD_FOREVER, &options, stop_on_recall, &(bool){false}), LOCKD_CANCELLED);
+	CHECK(has_error("the lock was recalled; lost the lock stopped"));
 	OK(lockd_run(client, "drained", LOCKD_FOREVER, &options, drain, &(bool){false}));
 	EXPECT(lockd_run(client, "drained", LOCKD_FOREVER, &options, drain, &(bool){true}), LOCKD_NOT_HOLDER);
 	CHECK(has_error("the cluster ended the grant early: the lock was revoked; lost the lock drained"));
