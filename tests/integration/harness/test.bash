@@ -83,9 +83,10 @@ die_holding() { expect_exit 137 "$bin/cli/lockctl" lock "$@" --ttl 3s -- sh -c '
 
 has_ended() { ! kill -0 "$1" 2>/dev/null; }
 
-# states_agree N: N nodes answer, and all have applied the same entries with the same result.
+# states_agree N: N nodes answer, and all have applied the same entries with the same result. Nodes that have not
+# joined a cluster yet are equal too, but do not count.
 states_agree() {
-	"$bin/cli/lockctl" status --json | jq -e --argjson n "$1" '([.nodes[] | select(.status == "OK")] | length == $n) and
+	"$bin/cli/lockctl" status --json | jq -e --argjson n "$1" '([.nodes[] | select(.status == "OK" and .applied > 0)] | length == $n) and
 		([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)'
 }
 
