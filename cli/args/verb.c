@@ -761,7 +761,7 @@ const struct verb verbs[] = {
 		.name = "cluster move",
 		.operands = {"NAME"},
 		.takes_names = true,
-		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_SLOTS) | OPTION_BIT(OPTION_TO),
+		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_SLOTS) | OPTION_BIT(OPTION_TO) | OPTION_BIT(OPTION_FORCE),
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.sheet = &group_sheet,
 		.summary = "move slots to another Raft group",
@@ -774,12 +774,13 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl cluster move jobs/import --to 2\n"
 			       "  lockctl cluster move --slots 0-99,512 --to 3\n",
-		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES),
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES,
+				       {OPTION_FORCE, "move even if holders could lose their locks"}),
 		.run = verb_cluster_move,
 	},
 	{
 		.name = "cluster balance",
-		.options = OPTIONS_TABLE,
+		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_FORCE),
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.sheet = &group_sheet,
 		.summary = "move slots to even out the load of the Raft groups",
@@ -789,7 +790,8 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster balance\n",
-		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES),
+		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES,
+				       {OPTION_FORCE, "move even if holders could lose their locks"}),
 		.run = verb_cluster_balance,
 	},
 	{

@@ -24,7 +24,7 @@ static const struct column group_columns[] = {
 
 const struct sheet group_sheet = {"groups", group_columns, sizeof group_columns / sizeof *group_columns};
 
-enum { HINDERED_OTHERWISE = LOCKD_HINDERED_BY_MOVE + 1 };
+enum { HINDERED_OTHERWISE = LOCKD_HINDERED_BY_TRANSIT + 1 };
 
 static const struct {
 	const char *word, *advice;
@@ -47,11 +47,15 @@ static const struct {
 		{"move",
 		 "an earlier move cannot finish, because its source or target group has no quorum; see 'lockctl "
 		 "status'"},
+	[LOCKD_HINDERED_BY_TRANSIT] =
+		{"transit",
+		 "holders could lose their locks, because the target group's disks are too slow for a slot of this "
+		 "size or its leader lags; retry later, or move the slot anyway with --force"},
 	[HINDERED_OTHERWISE] = {"other", "unrecognised reason; upgrade lockctl to see it"},
 };
 
 static unsigned hindrance_of(const struct lockd_slot *slot) {
-	return slot->hindrance > LOCKD_HINDERED_BY_MOVE ? HINDERED_OTHERWISE : (unsigned)slot->hindrance;
+	return slot->hindrance > LOCKD_HINDERED_BY_TRANSIT ? HINDERED_OTHERWISE : (unsigned)slot->hindrance;
 }
 
 static void put_voters(struct table *table, const uint32_t *voters) {

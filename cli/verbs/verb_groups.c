@@ -167,6 +167,8 @@ static enum lockd_status ask_move(struct lockd_client *client, const struct argu
 	for (uint32_t i = 0; i < LOCKD_SLOTS; i++)
 		if (named.has[i])
 			slots[n++] = i;
+	if (arguments_given(arguments, OPTION_FORCE))
+		return lockd_force_move(client, slots, n, arguments->to, arguments->timeout_ms);
 	return lockd_move(client, slots, n, arguments->to, arguments->timeout_ms);
 }
 
@@ -196,6 +198,8 @@ int verb_cluster_move(const struct arguments *arguments) {
 }
 
 static enum lockd_status ask_balance(struct lockd_client *client, const struct arguments *arguments) {
+	if (arguments_given(arguments, OPTION_FORCE))
+		return lockd_force_balance(client, arguments->timeout_ms);
 	return lockd_balance(client, arguments->timeout_ms);
 }
 

@@ -593,6 +593,9 @@ detection apply per Raft group.
 	Moves the slots of the named locks, and any given by *--slots*, to the group given by *--to*. All locks in a
 	slot move together, and keep their holders, fencing tokens, cooldowns and queue order.
 
+	If a slot would be in transit for so long that its holders could lose their locks, it stays in its group, and
+	the command exits with status 75. *--force* overrides this.
+
 	The source and target groups must both be available. The command exits with status 69 if either has no quorum,
 	is being recovered, or is in the waiting period that follows a recovery.
 
@@ -1141,6 +1144,14 @@ JSON output always includes this information, in the field "answer".
 
 *--to* _GROUP_
 	The target group. This option is required.
+
+*--force*
+	Move slots even if their holders could lose their locks, because the disks are slow or the target's leader lags.
+
+## Options for cluster balance
+
+*--force*
+	As for *cluster move*.
 
 ## Options for recall
 

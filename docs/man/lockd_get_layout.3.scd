@@ -2,7 +2,7 @@ lockd_get_layout(3)
 
 # NAME
 
-lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_group_of, lockd_grow, lockd_move, lockd_balance, lockd_set_copies - manage Raft groups and the placement of locks
+lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_group_of, lockd_grow, lockd_move, lockd_balance, lockd_force_move, lockd_force_balance, lockd_set_copies - manage Raft groups and the placement of locks
 
 # SYNOPSIS
 
@@ -19,6 +19,9 @@ enum lockd_status lockd_grow(struct lockd_client *client, uint32_t groups, int t
 enum lockd_status lockd_move(struct lockd_client *client, const uint32_t *slots, size_t n, uint32_t group,
                              int timeout_ms);
 enum lockd_status lockd_balance(struct lockd_client *client, int timeout_ms);
+enum lockd_status lockd_force_move(struct lockd_client *client, const uint32_t *slots, size_t n,
+                                   uint32_t group, int timeout_ms);
+enum lockd_status lockd_force_balance(struct lockd_client *client, int timeout_ms);
 enum lockd_status lockd_set_copies(struct lockd_client *client, uint32_t copies, int timeout_ms);
 ```
 
@@ -77,11 +80,14 @@ groups cannot be removed. Limits on locks and waiters, and deadlock detection, a
 *lockd_balance*() distributes busy slots by lock count and load, then uses idle slots to even out the number of slots
 per group.
 
+*lockd_force_move*() and *lockd_force_balance*() do the same, but override *LOCKD_HINDERED_BY_TRANSIT*. Holders can then
+lose their locks.
+
 *lockd_set_copies*() sets the replication factor of every group except group 1: 3 to 9, or 0 for all voters. The
 remaining nodes are standby replicas, which take no part in the group's writes. A group is unavailable while a majority
 of its own voters is down.
 
-These four calls return once the desired layout is committed, and are safe to retry. The cluster then moves the slots,
+These six calls return once the desired layout is committed, and are safe to retry. The cluster then moves the slots,
 one at a time per group. To wait for completion, poll *lockd_get_layout*() until _settled_ is nonzero.
 
 The slot's _hindrance_ gives the reason why a move is blocked; later versions may add values. In these cases the move is
@@ -99,6 +105,10 @@ not retried until it is requested again:
 
 *LOCKD_HINDERED_BY_TARGET*
 	The target group would exceed its capacity.
+
+*LOCKD_HINDERED_BY_TRANSIT*
+	Holders could lose their locks, because the target group's disks are too slow for a slot of this size, or
+	because its leader lags behind the source group.
 
 In these cases _aim_ stays set, and the move continues when the quorum returns:
 

@@ -84,6 +84,8 @@ enum lockd_hindrance {
 	/* With the next two, the move stays pending and continues by itself. Later versions may add values. */
 	LOCKD_HINDERED_BY_QUORUM, /* the source or the target group has no quorum */
 	LOCKD_HINDERED_BY_MOVE,   /* one of them is reserved by another move, which is waiting for a quorum */
+	/* The move was declined, because it would take so long that holders could lose their locks. */
+	LOCKD_HINDERED_BY_TRANSIT,
 };
 
 /* Only the library allocates this struct and the next. Later versions may append members. */
@@ -110,7 +112,7 @@ struct lockd_layout {
 LOCKD_PUBLIC enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret);
 LOCKD_PUBLIC void lockd_layout_free(struct lockd_layout *layout);
 
-/* The next four calls block until the desired layout is committed, and are safe to retry. The cluster then applies it
+/* The next six calls block until the desired layout is committed, and are safe to retry. The cluster then applies it
  * in the background; lockd_get_layout() reports completion and blocked moves. They require the admin permission. They
  * return TOO_OLD if a member does not support them. After INVALID, lockd_last_error() gives the reason. */
 
@@ -121,6 +123,10 @@ LOCKD_PUBLIC enum lockd_status lockd_move(struct lockd_client *client, const uin
 					  int timeout_ms);
 /* Distributes busy slots by lock count and load, then uses idle slots to even out the number of slots per group. */
 LOCKD_PUBLIC enum lockd_status lockd_balance(struct lockd_client *client, int timeout_ms);
+/* Like the previous two, but they override LOCKD_HINDERED_BY_TRANSIT, so holders can lose their locks. */
+LOCKD_PUBLIC enum lockd_status lockd_force_move(struct lockd_client *client, const uint32_t *slots, size_t n,
+						uint32_t group, int timeout_ms);
+LOCKD_PUBLIC enum lockd_status lockd_force_balance(struct lockd_client *client, int timeout_ms);
 /* Sets the replication factor of every group except group 1: 3 to 9, or 0 for all voters (the default). A group is
  * unavailable while a majority of its own replicas is down. Returns UNSETTLED during a membership change, and NOT_READY
  * if too few members respond. */

@@ -133,6 +133,24 @@ enum lockd_status lockd_balance(struct lockd_client *client, int timeout_ms) {
 	return arrange(client, lockd__command_arrange(CLIENT__ARRANGE__KIND__BALANCE, 0, NULL, 0), timeout_ms);
 }
 
+static struct lockd__command forced(struct lockd__command command) {
+	if (command.body)
+		((Client__Arrange *)command.body)->force = true;
+	return command;
+}
+
+enum lockd_status lockd_force_move(struct lockd_client *client, const uint32_t *slots, size_t n, uint32_t group,
+				   int timeout_ms) {
+	if (!slots || n == 0 || n > LIMIT_SLOTS)
+		return LOCKD_MISUSE;
+	return arrange(client, forced(lockd__command_arrange(CLIENT__ARRANGE__KIND__MOVE, group, slots, n)),
+		       timeout_ms);
+}
+
+enum lockd_status lockd_force_balance(struct lockd_client *client, int timeout_ms) {
+	return arrange(client, forced(lockd__command_arrange(CLIENT__ARRANGE__KIND__BALANCE, 0, NULL, 0)), timeout_ms);
+}
+
 enum lockd_status lockd_set_copies(struct lockd_client *client, uint32_t copies, int timeout_ms) {
 	return arrange(client, lockd__command_arrange(CLIENT__ARRANGE__KIND__COPIES, copies, NULL, 0), timeout_ms);
 }

@@ -122,6 +122,8 @@ int controller_arrange(struct replica *replica, const Client__Arrange *arrange, 
 		break;
 	}
 	controller_aim(replica, groups, ret);
+	if (arrange->force)
+		ret->hindrance = STATE_MOVE_BLOCKED_BY_TRANSIT;
 	return recovery_request_check_move(node, ret, ret_fault->text, sizeof ret_fault->text);
 }
 

@@ -4,12 +4,12 @@
 #include "lockd/node/base/reply_fields.h"
 #include "lockd/node/boot/found.h"
 #include "lockd/node/replica.h"
-
-/* Half of a log entry, which leaves space for requests on other slots. */
-enum { MIGRATION_CHUNKS_AT_ONCE = LIMIT_ENTRY_BYTES_MAX / LIMIT_PARCEL_BYTES / 2 };
+#include "lockd/node/shard/transit.h"
 
 /* The source waits this many election timeouts for the target: long enough for a leader change and one commit. */
 enum { MIGRATION_PREPARE_ELECTIONS = 2 };
+/* It waits this much longer for a target that has a leader, which may have slow disks or need a snapshot. */
+enum { MIGRATION_SLOW_TARGET_US = 10 * 1000 * 1000 };
 
 bool migration_is_concurrent(const struct replica *replica) {
 	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_CONCURRENT_MOVES;
@@ -79,25 +79,21 @@ static void migration_announce(struct replica *replica) {
 	mover->reached = reached;
 }
 
-/* An export cannot be undone, so the source keeps serving the slot until the target has committed PREPARE. If the groups
- * have different voters, each leader may be a standby in the other's group, and both must catch up first. */
+/* An export cannot be undone, so the source keeps serving the slot until the target has committed PREPARE. If this
+ * node is a standby in the target, it must also catch up first. */
 static bool migration_target_is_ready(const struct replica *source, const struct replica *target, uint32_t number) {
-	uint32_t leader = bystander_find_leader(target);
-	struct raft_peer peer;
-
 	/* The controller has seen a later version, so this node's replica of the target is stale. */
 	if (state_get_version(target->state).current < STATE_MACHINE_VERSION_MOVES)
 		return false;
 	if (migration_is_concurrent(target) && state_get_moves(target->state)->prepared < number)
 		return false;
-	if (target->leading || (source->following.copies == 0 && target->following.copies == 0))
+	if (target->leading)
 		return true;
-	return !bystander_is_behind(target) && raft_get_peer(source->raft, leader, &peer) && peer.caught_up &&
-	       membership_hears(source, leader);
+	return !bystander_is_behind(target) && membership_hears(source, bystander_find_leader(target));
 }
 
 /* Returns true when the source has waited long enough for the target. It then declines, to be free for other moves. */
-static bool migration_wait_is_over(struct replica *replica, uint32_t number) {
+static bool migration_wait_is_over(struct replica *replica, const struct replica *target, uint32_t number) {
 	const struct node *node = replica->node;
 	struct mover *mover = &replica->mover;
 
@@ -105,6 +101,8 @@ static bool migration_wait_is_over(struct replica *replica, uint32_t number) {
 		mover->awaited = number;
 		mover->decline_at = node->clocks.mono + MIGRATION_PREPARE_ELECTIONS * node->config.timing.election_max;
 	}
+	if (bystander_find_leader(target) > 0 && node->clocks.mono < mover->decline_at + MIGRATION_SLOW_TARGET_US)
+		return false;
 	return node->clocks.mono >= mover->decline_at && migration_is_concurrent(node->replicas[0]);
 }
 
@@ -119,6 +117,18 @@ static void migration_prepare(struct replica *replica, const struct state_move *
 	replica->mover.ticket = migration_propose(replica, &move);
 }
 
+/* Returns the reason to decline a move whose target is ready. The access rules have no holders to protect. */
+static enum state_hindrance migration_find_blocker(const struct replica *source, const struct replica *target,
+						   uint32_t slot) {
+	if (!state_has_room_for_slot(target->state))
+		return STATE_MOVE_BLOCKED_BY_TARGET;
+	if (slot == STATE_SLOT_OF_RULES || state_get_place(source->node->replicas[0]->state, slot)->forced)
+		return STATE_UNHINDERED;
+	if (transit_importer_lags(source, target) || transit_is_too_long(source, target, slot))
+		return STATE_MOVE_BLOCKED_BY_TRANSIT;
+	return STATE_UNHINDERED;
+}
+
 static void migration_export(struct replica *replica, const struct state_move *plan) {
 	const struct replica *target = node_find_replica(replica->node, plan->to);
 	Command__Move move = COMMAND__MOVE__INIT;
@@ -129,14 +139,14 @@ static void migration_export(struct replica *replica, const struct state_move *p
 	move.slot = plan->slot;
 	move.to = plan->to;
 	if (state_get_moves(replica->state)->done < plan->number) {
-		move.step = COMMAND__MOVE__STEP__DEPART;
-		if (migration_target_is_ready(replica, target, plan->number))
-			move.hindrance = state_has_room_for_slot(target->state) ? STATE_UNHINDERED
-										: STATE_MOVE_BLOCKED_BY_TARGET;
-		else if (migration_wait_is_over(replica, plan->number))
-			move.hindrance = STATE_MOVE_BLOCKED_BY_QUORUM;
-		else
+		bool ready = migration_target_is_ready(replica, target, plan->number);
+
+		if ((!ready || transit_importer_lags(replica, target)) &&
+		    !migration_wait_is_over(replica, target, plan->number))
 			return;
+		move.step = COMMAND__MOVE__STEP__DEPART;
+		move.hindrance =
+			ready ? migration_find_blocker(replica, target, plan->slot) : STATE_MOVE_BLOCKED_BY_QUORUM;
 	} else if (state_count_move_chunks(replica->state) > 0 &&
 		   state_get_move_chunk(replica->state, 0)->move == plan->number &&
 		   state_get_moves(target->state)->done >= plan->number) {
@@ -156,7 +166,7 @@ static void migration_import(struct replica *replica, const struct replica *expo
 	    state_get_move_chunk(source, 0)->move <= state_get_moves(replica->state)->done ||
 	    state_is_overfull(replica->state))
 		return;
-	for (uint32_t i = have; i < all && i < have + MIGRATION_CHUNKS_AT_ONCE; i++) {
+	for (uint32_t i = have; i < all && i < have + TRANSIT_CHUNKS_PER_BATCH; i++) {
 		const struct state_parcel *from = state_get_move_chunk(source, i);
 		Record__Parcel parcel = RECORD__PARCEL__INIT;
 		Command__Move move = COMMAND__MOVE__INIT;
@@ -172,6 +182,7 @@ static void migration_import(struct replica *replica, const struct replica *expo
 		parcel.data = read_text(from->data);
 		replica->mover.ticket = migration_propose(replica, &move);
 	}
+	replica->pendings.burst_to = replica->mover.ticket;
 }
 
 void mover_advance(struct replica *replica) {

@@ -113,6 +113,8 @@ static void audit_log_add_group_change(struct deed *record, const Client__Arrang
 		audit_log_add(record, " did=set-copies copies=%u", arrange->group);
 	else
 		audit_log_add(record, " did=balance");
+	if (arrange->force)
+		audit_log_add(record, " force=1");
 }
 
 void deed_write(const struct replica *replica, const struct client *client, const Client__Request *request,

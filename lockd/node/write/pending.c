@@ -211,6 +211,13 @@ void pendings_get_deadline(const struct replica *replica, raft_usec *deadline) {
 		*deadline = replica->pendings.patient_to;
 }
 
+static bool pendings_burst_continues(const struct pendings *pendings) {
+	const struct pending *next = STAILQ_FIRST(&pendings->backlog.own);
+
+	return next && next->ticket <= pendings->burst_to && pendings->n_chosen == 0 &&
+	       pendings->n_proposed < PENDING_AHEAD_MAX;
+}
+
 static bool pendings_must_wait(const struct replica *replica) {
 	const struct pendings *pendings = &replica->pendings;
 
@@ -233,6 +240,10 @@ void pendings_propose(struct replica *replica) {
 		pendings->patient_to = STAILQ_FIRST(&pendings->chosen)->patient_to;
 	else
 		pendings_propose_chosen(replica);
+	while (pendings_burst_continues(pendings)) {
+		pendings_choose(replica, state_get_version(replica->state).current);
+		pendings_propose_chosen(replica);
+	}
 }
 
 /* ---- Out of the log -----------------------------------------------------------------------------------------------

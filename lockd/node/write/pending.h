@@ -93,6 +93,7 @@ struct pendings {
 	raft_usec patient_to; /* when what is chosen is proposed by itself; 0: not a matter of time */
 	uint64_t issued;      /* last ticket given */
 	uint64_t applied;     /* all tickets up to here are applied or void */
+	uint64_t burst_to;    /* tickets up to here are proposed together, even if they need several entries */
 };
 
 void pendings_init(struct pendings *pendings);

@@ -120,6 +120,7 @@ static bool move_aim(struct state *state, const Command__Move *move) {
 		place = counter_change_place(state, move->slots[i]);
 		place->aim = move->groups[i];
 		place->hindrance = STATE_UNHINDERED;
+		place->forced = move->hindrance == STATE_MOVE_BLOCKED_BY_TRANSIT;
 	}
 	outcome_answer(state, 0, 0, LOCKD_OK, state->revision);
 	return true;

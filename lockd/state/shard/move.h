@@ -20,13 +20,15 @@ enum state_hindrance {
 	STATE_MOVE_BLOCKED_BY_TARGET,
 	STATE_MOVE_BLOCKED_BY_QUORUM, /* the source or the target has no quorum; the move stays pending */
 	STATE_MOVE_BLOCKED_BY_MOVE, /* never stored: the source or the target is reserved by a move that lacks a quorum */
+	STATE_MOVE_BLOCKED_BY_TRANSIT, /* the slot would be in transit for so long that holders could lose their locks */
 };
 
-/* See record.Slot. The last two fields are local to this replica and are reset by a restore. */
+/* See record.Slot. The last three fields are local to this replica and are reset by a restore. */
 struct state_place {
 	uint32_t group, stay;
 	uint32_t aim, hindrance;
 	uint32_t draws;         /* token allocations, modulo 2^32 */
+	bool forced;            /* the last AIM overrides STATE_MOVE_BLOCKED_BY_TRANSIT */
 	state_revision arrived; /* of the slot's import; this group's history lacks the events in its previous group */
 };
 
@@ -59,6 +61,9 @@ const struct state_moves *state_get_moves(const struct state *state);
  * position, oldest first. The second returns the open move whose source or target is `group`. */
 bool state_get_open_move(const struct state *state, uint32_t position, struct state_move *ret);
 bool state_find_move(const struct state *state, uint32_t group, struct state_move *ret);
+
+/* Returns the approximate size of the slot's export in bytes, or 0 if the slot is empty or DEPART would refuse it. */
+size_t state_measure_export(struct state *state, uint32_t slot);
 
 /* The chunks of an export, or the chunks of an import that have been received so far. */
 uint32_t state_count_move_chunks(const struct state *state);

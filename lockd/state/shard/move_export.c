@@ -243,6 +243,19 @@ static bool export_pack(struct state *state, const struct manifest *manifest, co
 	return n <= LIMIT_MOVE_BYTES_MAX;
 }
 
+size_t state_measure_export(struct state *state, uint32_t slot) {
+	struct manifest manifest = {.slot = slot};
+	uint8_t record[RECORD_BYTES_MAX];
+	size_t n = 0;
+
+	if (export_gather(state, &manifest) && export_find_blocker(state, &manifest) == STATE_UNHINDERED)
+		for (size_t i = 0; i < manifest.n && n <= LIMIT_MOVE_BYTES_MAX; i++)
+			if (manifest.rows[i] != &state->counters[slot].row)
+				n += sizeof(uint32_t) + export_record(state, slot, manifest.rows[i], record);
+	free(manifest.rows);
+	return n <= LIMIT_MOVE_BYTES_MAX ? n : 0;
+}
+
 /* Final results also remain here until the low-water mark passes them, because some cover other slots too. */
 static void export_remove_rows(struct state *state, const struct manifest *manifest) {
 	struct lock **locks = memory_new((manifest->n + 1) * sizeof(struct lock *));

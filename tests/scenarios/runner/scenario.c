@@ -18,7 +18,7 @@ static const struct scenario *const chapters[] = {
 	disruption_scenarios, distance_scenarios,   election_scenarios,    fuzz_scenarios,
 	leader_scenarios,     lease_scenarios,      load_scenarios,        membership_scenarios,
 	read_scenarios,       repair_scenarios,     replication_scenarios, restart_scenarios,
-	term_scenarios,       controller_scenarios, move_scenarios, copies_scenarios,
+	term_scenarios,       controller_scenarios, move_scenarios, transit_scenarios, copies_scenarios,
 	group_recovery_scenarios,
 };
 

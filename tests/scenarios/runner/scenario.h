@@ -29,6 +29,7 @@ extern const struct scenario controller_scenarios[];
 extern const struct scenario copies_scenarios[];
 extern const struct scenario group_recovery_scenarios[];
 extern const struct scenario move_scenarios[];
+extern const struct scenario transit_scenarios[];
 extern const struct scenario crash_scenarios[];
 extern const struct scenario distance_scenarios[];
 extern const struct scenario leader_scenarios[];

@@ -1060,6 +1060,17 @@ enum lockd_status lockd_move(struct lockd_client *client, const uint32_t *slots,
 	return answer("FAKE_ARRANGE");
 }
 
+enum lockd_status lockd_force_move(struct lockd_client *client, const uint32_t *slots, size_t n, uint32_t group,
+				   int timeout_ms) {
+	note("forced move");
+	return lockd_move(client, slots, n, group, timeout_ms);
+}
+
+enum lockd_status lockd_force_balance(struct lockd_client *client, int timeout_ms) {
+	note("forced balance");
+	return lockd_balance(client, timeout_ms);
+}
+
 enum lockd_status lockd_set_copies(struct lockd_client *client, uint32_t copies, int timeout_ms) {
 	assert(client);
 	assert(timeout_ms > 0);

@@ -79,6 +79,13 @@ static void test_verb_raft_groups__slots_that_stayed_are_named(void **state) {
 	expect("cluster move job --to 2", EXIT_NOT_ACQUIRED, "GROUP", "slot 3 ended up outside the target group");
 	expect("cluster balance --json", EXIT_NOT_ACQUIRED, "\"size\"", "slots 1-2 not moved");
 	expect("cluster grow 2", 0, "GROUP", "");
+	setenv("FAKE_HINDRANCE", "7", 1);
+	expect("cluster move --slots 2 --to 2 --json", EXIT_NOT_ACQUIRED, "\"transit\"", "anyway with --force");
+	setenv("FAKE_HINDRANCE", "0", 1);
+	expect("cluster move --slots 2 --to 1 --force", 0, "GROUP", "");
+	process_await_log("forced move");
+	expect("cluster balance --force", 0, "GROUP", "");
+	process_await_log("forced balance");
 	setenv("FAKE_HINDRANCE", "99", 1);
 	expect("cluster groups", 0, "GROUP", "upgrade lockctl");
 	unsetenv("FAKE_HINDRANCE");
