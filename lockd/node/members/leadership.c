@@ -124,6 +124,7 @@ static bool leadership_disk_is_busy(const struct replica *replica) {
 }
 
 void leadership_note_save(struct replica *replica) {
+	replica->leadership.trailing_probes = 0;
 	if (!leadership_disk_is_busy(replica))
 		replica->leadership.disk_quiet = replica->node->clocks.mono;
 }
@@ -221,6 +222,7 @@ static void leadership_leave_for_stop(struct replica *replica) {
 
 /* The other voters must store the probe in half the time for which this node has waited. */
 static void leadership_send_probe(struct replica *replica) {
+	uint32_t earlier = replica->leadership.trailing_probes;
 	struct leadership_probe *probe = &replica->leadership.probe;
 	struct raft_entry entry = {.type = RAFT_ENTRY_NOOP};
 	struct raft_event event = {.kind = RAFT_PROPOSE, .entries = &entry, .n = 1};
@@ -228,6 +230,7 @@ static void leadership_send_probe(struct replica *replica) {
 
 	if (replica_raft(replica, &event, &(struct node_entry){.type = RAFT_ENTRY_NOOP}) != 0)
 		return;
+	replica->leadership.trailing_probes = earlier + 1;
 	probe->index = replica->effects.appended;
 	probe->due = now + (now - leadership_waits_since(replica)) / 2;
 }

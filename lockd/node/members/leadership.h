@@ -50,6 +50,9 @@ struct leadership {
 		raft_usec due;    /* mono: a quorum that stores it later is no faster than this node */
 		raft_usec next;   /* mono: the earliest time for another one */
 	} probe;
+	/* How many of the latest saves are probes. Commands do not wait for them: on a disk whose every write counts as
+	 * a stall, each probe causes the next. */
+	uint32_t trailing_probes;
 	raft_usec yield_at;   /* mono: the earliest next transfer because of a snapshot or a slow disk */
 	struct leadership_health {
 		uint32_t node;

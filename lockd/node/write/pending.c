@@ -221,7 +221,7 @@ static bool pendings_burst_continues(const struct pendings *pendings) {
 static bool pendings_must_wait(const struct replica *replica) {
 	const struct pendings *pendings = &replica->pendings;
 
-	if (!replica->leading || replica->last_seq > replica->saved_seq)
+	if (!replica->leading || replica->last_seq > replica->saved_seq + replica->leadership.trailing_probes)
 		return true;
 	return pendings->n_proposed > 0 &&
 	       (raft_quorum_rtt(replica->raft) <= PENDING_NEAR_US_MAX || pendings->n_proposed == PENDING_AHEAD_MAX);
