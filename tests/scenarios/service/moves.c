@@ -10,7 +10,7 @@
 #include <lockd/status.h>
 #include <stdio.h>
 
-enum { WAIT_MS = 600000, LARGE_SEATS = 50 };
+enum { WAIT_MS = 600000, LARGE_SEATS = 50, LARGE_CLIENTS = 5 };
 
 static const char *const STEPS[] = {[MODEL_BEGUN] = "BEGIN",
 				    [MODEL_DEPARTED] = "DEPART",
@@ -40,21 +40,21 @@ static void expect_moved(const struct program *program, uint64_t frame) {
 		     program->client->id);
 }
 
-/* Returns a cluster in which group 2 owns lock-0 and has sessions of c1 to c3. */
-static struct world *prepare(void) {
-	struct world *world =
-		world_new(&(struct world_setup){.nodes = 3, .programs = 4, .groups = 3, .seed = 229, .ttl_ms = 60000});
+/* Returns a cluster in which group 2 owns lock-0 and has a session of each client. */
+static struct world *prepare(uint32_t clients) {
+	struct world *world = world_new(
+		&(struct world_setup){.nodes = 3, .programs = clients + 1, .groups = 3, .seed = 229, .ttl_ms = 60000});
 
 	world_run(world, 20 * SECOND); /* let the leaders spread over the nodes */
 	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(0));
 	slots_settle(world);
-	for (uint32_t i = 0; i < 3; i++)
+	for (uint32_t i = 0; i < clients; i++)
 		slots_open_session(&world->programs[i], 0);
 	return world;
 }
 
 static void q22i_held_lock(void) {
-	struct world *world = prepare();
+	struct world *world = prepare(3);
 	struct program *c1 = &world->programs[0], *c2 = &world->programs[1], *c3 = &world->programs[2];
 	sim_usec at[MODEL_DISCARDED + 1];
 	uint64_t token, second, third;
@@ -98,7 +98,7 @@ static void q22i_held_lock(void) {
 }
 
 static void q22i_listeners(void) {
-	struct world *world = prepare();
+	struct world *world = prepare(3);
 	struct program *c1 = &world->programs[0], *c2 = &world->programs[1], *c3 = &world->programs[2];
 	const struct model_lock *arrived = &groups_model(world->sim, 3)->locks[0];
 	uint64_t attends, observes;
@@ -126,7 +126,7 @@ static void q22i_listeners(void) {
 }
 
 static void q22i_lost_holder(void) {
-	struct world *world = prepare();
+	struct world *world = prepare(3);
 	struct program *c1 = &world->programs[0], *c2 = &world->programs[1];
 	uint64_t token = await_token(c1, program_acquire(c1, 0, 0));
 	sim_usec deadline = program_deadline(c1), acked_at = c1->client->acked_at;
@@ -155,12 +155,12 @@ static void q22i_lost_holder(void) {
 }
 
 /* Makes c1 hold lock-0, and queues more waiters than fit into one log entry. Returns c1's token. */
-static uint64_t crowd(struct world *world) {
+static uint64_t crowd(struct world *world, uint32_t clients) {
 	uint64_t token = await_token(&world->programs[0], program_acquire(&world->programs[0], 0, 0));
 
 	world->sim->plan.value_bytes = LIMIT_VALUE_BYTES_MAX;
-	for (uint32_t i = 0; i < 2 * LARGE_SEATS; i++) {
-		(void)program_acquire(&world->programs[1 + i % 2], 0, WAIT_MS);
+	for (uint32_t i = 0; i < clients * LARGE_SEATS; i++) {
+		(void)program_acquire(&world->programs[1 + i % clients], 0, WAIT_MS);
 		world_run(world, 20 * MS);
 	}
 	world->sim->plan.value_bytes = 0;
@@ -174,9 +174,9 @@ static bool has_some_parcels(struct world *world) {
 /* Crashes the group's leader at `stage`, and returns how long the rest of the move takes. With `halfway`, the crash
  * comes after some of the chunks have arrived. */
 static sim_usec crash_at(enum model_stage stage, bool halfway, uint32_t group) {
-	struct world *world = prepare();
+	struct world *world = prepare(1 + LARGE_CLIENTS);
 	struct program *c1 = &world->programs[0];
-	uint64_t token = crowd(world);
+	uint64_t token = crowd(world, LARGE_CLIENTS);
 	sim_usec took;
 
 	slots_move_to_next_group(world, 0);
@@ -192,8 +192,8 @@ static sim_usec crash_at(enum model_stage stage, bool halfway, uint32_t group) {
 	world_run(world, 2 * SECOND);
 	slots_follow_move(c1);
 	world_expect(await_token(c1, program_repeat(c1)) == token, "the same token", "c1 is granted again");
-	world_expect(groups_model(world->sim, 3)->locks[0].n_queue == (size_t)2 * LARGE_SEATS, "all waiters",
-		     "some are lost");
+	world_expect(groups_model(world->sim, 3)->locks[0].n_queue == (size_t)LARGE_CLIENTS * LARGE_SEATS,
+		     "all waiters", "some are lost");
 	world_free(world);
 	return took;
 }
@@ -209,7 +209,7 @@ static void crash_each(const char *when, enum model_stage stage, bool halfway) {
 static void q22i_crashes(void) {
 	story_act(
 		"A slot with a holder and %d waiters of 4 KiB each moves from group 2 to group 3. The leader of the controller, of the source or of the target fails permanently. From then until END it takes",
-		2 * LARGE_SEATS);
+		LARGE_CLIENTS * LARGE_SEATS);
 	crash_each("BEGIN", MODEL_BEGUN, false);
 	crash_each("DEPART", MODEL_DEPARTED, false);
 	crash_each("some of the chunks", MODEL_DEPARTED, true);
@@ -278,11 +278,11 @@ static void repeat_in_group(struct sim *sim, uint32_t node) {
 }
 
 static void q22i_late_steps(void) {
-	struct world *world = prepare();
+	struct world *world = prepare(3);
 
 	story_act(
 		"A slot with a holder and waiters goes round three groups twice. Then each log is applied again, up to each of its entries, and every earlier step is repeated there.");
-	(void)crowd(world);
+	(void)crowd(world, 2);
 	for (uint32_t i = 0; i < 6; i++) {
 		slots_move_to_next_group(world, 0);
 		slots_settle(world);

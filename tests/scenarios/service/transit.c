@@ -106,7 +106,7 @@ static void q22i_slow_disks(void) {
 	story_act("A slot has one lock, and each sync takes 625 ms.");
 	set_sync_time(world, 625 * MS);
 	expect_short_move(world, TARGET);
-	story_act("Each sync takes 900 ms.");
+	story_act("Each sync takes 900 ms, which counts as a stall.");
 	set_sync_time(world, 900 * MS);
 	expect_short_move(world, SOURCE);
 	world_free(world);
