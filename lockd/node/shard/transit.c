@@ -4,8 +4,8 @@
 #include "lockd/node/replica.h"
 
 enum {
-	/* A holder with the default TTL has at least 6.5 s left. The rest is for the importer's lag and for errors. */
-	TRANSIT_US_MAX = 4000 * 1000,
+	/* A holder with the default TTL has at least 6.5 s left, but lockctl stops its command about 3 s earlier. */
+	TRANSIT_US_MAX = 3000 * 1000,
 	/* An entry waits for the write in progress, and then for its own. */
 	TRANSIT_WRITES_PER_COMMIT = 2,
 	/* A full batch also takes its share of the syncs with which the store empties its WAL. */

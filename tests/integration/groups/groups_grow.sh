@@ -63,7 +63,7 @@ expect_exit 75 $lockctl cluster move pair/a --to 3
 expect_text "$folder/err" 'slot [0-9]+ not moved: .* multi-lock request'
 kill $pair
 wait $pair
-expect_exit 0 $lockctl cluster move pair/a legacy --to 3
+expect_exit 0 $lockctl cluster move pair/a legacy --to 3 --force
 
 # A client of the first release can read all groups. A slot in which it takes a lock moves to group 1, and stays there
 # while the lock is held.

@@ -7,14 +7,13 @@
 #include <inttypes.h>
 #include <lockd/status.h>
 
-enum { SOURCE = 2, TARGET = 3, CLIENTS = 10, LARGE_WAITERS = 600, LONG_MS = 600000, TRANSIT_MAX = 4 * SECOND };
+enum { SOURCE = 2, TARGET = 3, CLIENTS = 10, LARGE_WAITERS = 600, LONG_MS = 600000, TRANSIT_MAX = 3 * SECOND };
 
-static uint64_t await_ok(struct program *program, uint64_t frame) {
+static void await_ok(struct program *program, uint64_t frame) {
 	const struct program_answer *answer = program_await(program, frame, 10 * SECOND);
 
 	world_expect(answer && answer->status == LOCKD_OK, "success", "c%u receives %s", program->client->id,
 		     answer ? lockd_status_name(answer->status) : "nothing");
-	return answer->token;
 }
 
 /* Returns a cluster in which c1 holds lock-0 in the source. Each waiter adds 4 KiB to the slot. */
@@ -32,7 +31,7 @@ static struct world *prepare(uint32_t waiters, uint32_t checkpoint_entries) {
 	slots_settle(world);
 	for (uint32_t i = 0; i < CLIENTS; i++)
 		slots_open_session(&world->programs[i], 0);
-	(void)await_ok(&world->programs[0], program_acquire(&world->programs[0], 0, 0));
+	await_ok(&world->programs[0], program_acquire(&world->programs[0], 0, 0));
 	world->sim->plan.value_bytes = LIMIT_VALUE_BYTES_MAX;
 	for (uint32_t i = 0; i < waiters; i++) {
 		(void)program_acquire(&world->programs[i % CLIENTS], 0, LONG_MS);
@@ -62,7 +61,7 @@ static void request_move(struct world *world, uint32_t group, bool force) {
 	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
 	request.arrange = &arrange;
 	(void)program_connect(admin, world_await_leader(world, 5 * SECOND));
-	(void)await_ok(admin, program_send(admin, &request));
+	await_ok(admin, program_send(admin, &request));
 	program_disconnect(admin);
 }
 
@@ -97,6 +96,7 @@ static void expect_declined_move(struct world *world, uint32_t group) {
 	request_move(world, group, false);
 	transit = finish_move(world);
 	world_expect(transit == 0, "a declined move", "the slot is in transit for %" PRIu64 " ms", transit / MS);
+	world_expect(world->sim->totals.declined_by_quorum == 0, "a quorum", "the source reports that there is none");
 	story_say("The move is declined.");
 }
 
@@ -108,14 +108,14 @@ static void q22i_slow_disks(void) {
 	expect_short_move(world, TARGET);
 	story_act("Each sync takes 900 ms, which counts as a stall.");
 	set_sync_time(world, 900 * MS);
-	expect_short_move(world, SOURCE);
+	expect_declined_move(world, SOURCE);
 	world_free(world);
 
-	story_act("A slot has %d waiters of 4 KiB each, and each sync takes 250 ms.", LARGE_WAITERS);
+	story_act("A slot has %d waiters of 4 KiB each, and each sync takes 200 ms.", LARGE_WAITERS);
 	world = prepare(LARGE_WAITERS, 0);
-	set_sync_time(world, 250 * MS);
+	set_sync_time(world, 200 * MS);
 	request_move(world, TARGET, false);
-	world_expect(finish_move(world) < 9 * 250 * MS && world->sim->moves.places[0].group == TARGET,
+	world_expect(finish_move(world) < 9 * 200 * MS && world->sim->moves.places[0].group == TARGET,
 		     "several entries per sync", "the import is slow or was declined");
 	story_say("The slot moves, and needs fewer syncs than log entries.");
 
@@ -130,6 +130,7 @@ static void q22i_slow_disks(void) {
 	world_expect(finish_move(world) > 0, "a forced move", "it is declined");
 	story_say("The next leader exports the slot.");
 	world_restart(world, crashed);
+	world->sim->totals.declined_by_quorum = 0;
 
 	story_act("The next move is not forced.");
 	set_sync_time(world, 625 * MS);
@@ -137,7 +138,6 @@ static void q22i_slow_disks(void) {
 
 	story_act("The disks recover.");
 	set_sync_time(world, 0);
-	world->sim->totals.declined_by_quorum = 0;
 	expect_short_move(world, TARGET);
 	story_answer("it moves if the estimated transit is short, or if the operator forces it.");
 	world_free(world);
