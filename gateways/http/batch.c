@@ -6,6 +6,7 @@
 #include "gateways/http/base/usage.h"
 #include "gateways/http/scheduler.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,6 +47,7 @@ struct batch {
 static int append(const char *text, size_t n, void *user) {
 	struct batch *batch = user;
 
+	assert(batch->n_taken <= batch->n_output && batch->n_output <= batch->capacity);
 	if (n > batch->capacity - batch->n_output) {
 		const size_t capacity = MAX(2 * (batch->n_output + n), BLOCK_BYTES);
 		char *output = realloc(batch->output, capacity);
@@ -72,6 +74,8 @@ static void append_answer(struct batch *batch, struct line *line) {
 
 	(void)snprintf(code, sizeof code, "%u", request->status);
 	(void)snprintf(start, sizeof start, "{\"index\":%td,\"status\":%s,\"body\":", line - batch->lines, code);
+	/* Each line gets one answer, and none of it has been taken. */
+	assert(line->offset == 0 && batch->n_taken == 0);
 	line->offset = batch->n_output;
 	append_text(batch, start);
 	if (!request->document || json_dump_callback(request->document, append, batch, JSON_COMPACT) < 0)
@@ -86,6 +90,7 @@ static void append_answer(struct batch *batch, struct line *line) {
  * count as unsent. */
 static void end_lines(struct lines *lines, size_t n_taken) {
 	for (struct line *line = TAILQ_FIRST(lines); line; line = TAILQ_NEXT(line, next)) {
+		assert(gateway_limits[USAGE_BATCHED].used > 0);
 		scheduler_end(&line->task);
 		if (line->offset >= n_taken && line->request->on_unsent)
 			line->request->on_unsent(line->request);
@@ -272,6 +277,7 @@ void batch_start(struct request *request, const struct route *(*find_action)(con
 
 	offset = 0;
 	for (struct line *line = batch->lines; (text = next_line(request, &offset, &n)); line++) {
+		assert(line < batch->lines + MIN(n_lines, WEB_BATCH_LINES_MAX));
 		line->request = request_new_in_batch(request);
 		if (!line->request) {
 			batch->out_of_memory = true;

@@ -3,6 +3,8 @@
 
 #include "lockd/node/replica.h"
 
+#include <assert.h>
+
 enum {
 	FIRST_PERIOD_US = 60 * 1000 * 1000,
 	FAILURES_MAX = 7, /* a period of 64 minutes */
@@ -11,6 +13,7 @@ enum {
 };
 
 static raft_usec get_period(const struct avoidance *avoidance) {
+	assert(avoidance->failures <= FAILURES_MAX);
 	return (raft_usec)FIRST_PERIOD_US << (avoidance->failures > 0 ? avoidance->failures - 1 : 0);
 }
 
@@ -49,6 +52,8 @@ void avoidance_advance(struct node *node) {
 	raft_usec now = node->clocks.mono;
 	bool leads = leads_a_group(node);
 
+	/* A failure that lasts has been counted, and has started an avoidance. */
+	assert(avoidance->failed_at == 0 || (avoidance->failures > 0 && avoidance->until >= avoidance->failed_at));
 	if (!leads || now > avoidance->until + FIRST_PERIOD_US)
 		avoidance->failed_at = 0;
 	if (now > avoidance->until + FORGET_AFTER_US)

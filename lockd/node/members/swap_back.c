@@ -5,9 +5,13 @@
 #include "lockd/node/members/swap.h"
 #include "lockd/node/replica.h"
 
+#include <assert.h>
+
 /* ---- On every member --------------------------------------------------------------------------------------------- */
 
 static bool has_run_out(const struct node *node, const struct swap_back_timer *timer) {
+	assert(timer->displaced ? timer->factor > 0 : timer->healthy_since == 0);
+	assert(timer->factor <= SWAP_BACK_DELAY_FACTOR_MAX);
 	return timer->healthy_since > 0 &&
 	       node->clocks.mono - timer->healthy_since >= timer->factor * node->config.spare_after;
 }
@@ -93,6 +97,7 @@ void swap_back_advance(const struct swap_back *swap_back, struct replica *replic
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 	struct node *node = replica->node;
 
+	assert(replica->leading && replica->group == NODE_GROUP_MEMBERS && !raft_configuration_is_joint(members));
 	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
 		const struct raft_member *displaced = swap_find_displaced(members, member);
 		uint32_t substitute = member->node;
