@@ -27,6 +27,9 @@ enum quorum_condition {
 /* The same flags as in enum raft_member_role. */
 enum { QUORUM_VOTER = 1, QUORUM_OUTGOING = 2, QUORUM_LOST = 8 };
 
+/* Why a voter with a higher priority than the leader does not take over. The same numbers as in enum lockd_takeover. */
+enum quorum_takeover { QUORUM_TAKEOVER_UNHINDERED, QUORUM_TAKEOVER_UNSTEADY, QUORUM_TAKEOVER_AVOIDED };
+
 struct quorum_member {
 	uint32_t node;
 	uint8_t roles;
@@ -34,6 +37,7 @@ struct quorum_member {
 	uint16_t unheard;       /* bit i: this member does not hear member i */
 	uint32_t confirmed_ms;  /* age of the oldest evidence for `condition`; UINT32_MAX: none */
 	uint32_t slow_write_ms; /* the time for a write if its disk is slow, which does not exclude it; otherwise 0 */
+	uint32_t takeover;      /* enum quorum_takeover */
 };
 
 struct quorum {

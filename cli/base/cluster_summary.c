@@ -381,6 +381,29 @@ static void warn_of_backups(const struct lockd_node_list *list, struct warnings 
 	}
 }
 
+/* Returns whether it has warned. A member that is down or slow at present is reported as a problem instead. */
+static bool warn_of_takeovers(const struct lockd_node_list *list, uint32_t group, struct warnings *warnings) {
+	struct lockd_quorum quorum = {.size = sizeof quorum};
+	size_t before = warnings->n;
+
+	(void)lockd_group_quorum(list, group, &quorum); /* Without a leader, there are no members. */
+	for (size_t i = 0; i < quorum.n_members; i++) {
+		const char *cause = NULL;
+
+		if (quorum.takeover[i] == LOCKD_TAKEOVER_UNSTEADY)
+			cause = "its replies are often late or lost; check its network and load";
+		if (quorum.takeover[i] == LOCKD_TAKEOVER_AVOIDED)
+			cause = "its disk has been slow; wait up to 64 minutes, or restart it after a repair";
+		if (cause && quorum.members[i].condition == LOCKD_CONDITION_OK && quorum.slow_write_ms[i] == 0)
+			warnings_append(warnings_begin(warnings),
+					"node %" PRIu32
+					" has a higher priority than the leader, but does not take over, "
+					"because %s",
+					quorum.members[i].node, cause);
+	}
+	return warnings->n > before;
+}
+
 void cluster_collect_warnings(const struct lockd_node_list *list, enum client_naming naming, struct warnings *ret) {
 	struct group_summary first = {0};
 	const struct lockd_node_info *source = summarize_group(list, 1, &first);
@@ -389,6 +412,9 @@ void cluster_collect_warnings(const struct lockd_node_list *list, enum client_na
 	warn_of_backups(list, ret);
 	if (source)
 		swaps_warn(list, source, ret);
+	for (uint32_t group = 1; summarize_group(list, group, &first); group++)
+		if (warn_of_takeovers(list, group, ret))
+			break;
 }
 
 void cluster_summarize(const struct lockd_node_list *list, struct cluster_summary *ret) {

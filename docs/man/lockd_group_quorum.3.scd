@@ -39,6 +39,11 @@ _slow_write_ms_
 	For each of _members_, the time that its disk takes for a write if that disk is slow, and otherwise 0. A slow
 	voter counts towards a quorum, but hands over leadership; see *lockd*(8).
 
+_takeover_
+	For each of _members_, why it does not take over although its priority is higher than the leader's:
+	*LOCKD_TAKEOVER_UNSTEADY* if its replies are repeatedly late or lost, or *LOCKD_TAKEOVER_AVOIDED* if its disk has
+	recently been slow. Otherwise it is *LOCKD_TAKEOVER_UNHINDERED*. Later versions may add values.
+
 *lockd_group_can_stop*() checks whether the group keeps a quorum without _node_. A voter counts only if its
 _confirmed_ms_ is at most _within_ms_. Nodes take several seconds to notice a failure. To exclude every failure that
 began before some moment, pass the time from that moment to the call of *lockd_nodes*(3), and repeat both calls until

@@ -97,6 +97,7 @@ integration_test(groups/groups_broken_links full WAITS)
 integration_test(groups/groups_sync full)
 integration_test(groups/groups quick)
 integration_test(lockctl/health full WAITS)
+integration_test(lockctl/health_takeover full WAITS)
 lockd_test(integration.dev full TIMED TIMEOUT 1200 LABELS integration
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lockctl/dev.py ${PROJECT_BINARY_DIR})
 integration_test(lockctl/dev_installed full)

@@ -41,6 +41,13 @@ enum lockd_condition {
 	LOCKD_CONDITION_INELIGIBLE,   /* runs an older release, which reports only that the node cannot lead */
 };
 
+/* Why a voter with a higher priority than the leader does not take over. Later versions may add values. */
+enum lockd_takeover {
+	LOCKD_TAKEOVER_UNHINDERED,
+	LOCKD_TAKEOVER_UNSTEADY, /* its replies are repeatedly late or lost */
+	LOCKD_TAKEOVER_AVOIDED,  /* its disk has recently been slow */
+};
+
 enum { LOCKD_QUORUM_MEMBERS_MAX = 16 };
 
 struct lockd_quorum_member {
@@ -60,6 +67,7 @@ struct lockd_quorum {
 	struct lockd_quorum_member members[LOCKD_QUORUM_MEMBERS_MAX]; /* group 1: all members; otherwise the voters */
 	/* For each of `members`: the time for a write if a quorum of the other voters is clearly faster; otherwise 0. */
 	uint32_t slow_write_ms[LOCKD_QUORUM_MEMBERS_MAX];
+	enum lockd_takeover takeover[LOCKD_QUORUM_MEMBERS_MAX]; /* for each of `members` */
 };
 
 /* Gets the failure tolerance of a group from a result of lockd_nodes(). Returns NOT_FOUND if no responding node leads

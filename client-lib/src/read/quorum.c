@@ -33,7 +33,8 @@ void lockd__node_health_fill(struct lockd__pool *pool, const Client__NodeStatus 
 									      .condition = (uint8_t)member->condition,
 									      .unheard = (uint16_t)member->unheard,
 									      .confirmed_ms = member->confirmed_ms,
-									      .slow_write_ms = member->slow_write_ms};
+									      .slow_write_ms = member->slow_write_ms,
+									      .takeover = member->takeover};
 		}
 	}
 }
@@ -182,6 +183,7 @@ enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_
 		member->condition = (enum lockd_condition)quorum_get_condition(&quorum, i, &member->peer);
 		member->confirmed_ms = quorum.members[i].confirmed_ms;
 		result.slow_write_ms[i] = quorum.members[i].slow_write_ms;
+		result.takeover[i] = (enum lockd_takeover)quorum.members[i].takeover;
 	}
 	memcpy(ret, &result, result.size < sizeof result ? result.size : sizeof result);
 	return LOCKD_OK;

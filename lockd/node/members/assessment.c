@@ -218,7 +218,8 @@ bool node_get_quorum(const struct node *node, uint32_t group, struct quorum *ret
 						       .roles = member->roles,
 						       .condition = (uint8_t)assess_member(replica, i, member->node),
 						       .confirmed_ms = find_confirmed_ms(replica, i, member->node),
-						       .slow_write_ms = find_slow_write_ms(node, member->node)};
+						       .slow_write_ms = find_slow_write_ms(node, member->node),
+						       .takeover = leadership_get_takeover(replica, i)};
 	}
 	for (uint16_t i = 0; i < ret->n; i++)
 		ret->members[i].unheard = find_unheard(node, ret, ret->members[i].node);
@@ -242,6 +243,7 @@ static Client__Quorum *pack_quorum(struct turn *turn, uint32_t group, const stru
 		rows[i].unheard = member->unheard;
 		rows[i].confirmed_ms = member->confirmed_ms;
 		rows[i].slow_write_ms = member->slow_write_ms;
+		rows[i].takeover = member->takeover;
 		out->members[out->n_members++] = &rows[i];
 	}
 	return out;

@@ -310,6 +310,13 @@ static bool leadership_may_succeed(const struct replica *replica, const struct r
 	return leadership_is_healthy(replica, member) && !avoidance_applies(replica->node, member->node);
 }
 
+static bool leadership_is_steady(const struct replica *replica, const struct leadership_health *health) {
+	const struct node *node = replica->node;
+
+	return health->since > 0 &&
+	       node->clocks.mono - health->since >= LEADERSHIP_HEALTHY_ELECTIONS * node->config.timing.election_max;
+}
+
 static void leadership_watch_health(struct replica *replica) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 
@@ -318,11 +325,30 @@ static void leadership_watch_health(struct replica *replica) {
 		const struct raft_member *member = &members->members[i];
 		bool may_succeed = leadership_may_succeed(replica, member);
 
-		if (health->node != member->node || !may_succeed)
+		if (health->node != member->node)
 			*health = (struct leadership_health){.node = member->node};
+		if (health->since > 0 && !may_succeed) {
+			health->interruptions = leadership_is_steady(replica, health) ? 0 : health->interruptions + 1;
+			health->since = 0;
+		}
 		if (health->since == 0 && may_succeed)
 			health->since = replica->node->clocks.mono;
 	}
+}
+
+enum quorum_takeover leadership_get_takeover(const struct replica *replica, uint16_t position) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct raft_member *own = configuration_find(members, replica->node->id);
+	const struct raft_member *member = &members->members[position];
+	const struct leadership_health *health = &replica->leadership.health[position];
+
+	if (!own || !(member->roles & RAFT_ROLE_VOTER) || member->priority <= own->priority ||
+	    health->node != member->node || leadership_is_steady(replica, health))
+		return QUORUM_TAKEOVER_UNHINDERED;
+	if (avoidance_applies(replica->node, member->node))
+		return QUORUM_TAKEOVER_AVOIDED;
+	return health->interruptions >= LEADERSHIP_INTERRUPTIONS_MAX ? QUORUM_TAKEOVER_UNSTEADY
+								     : QUORUM_TAKEOVER_UNHINDERED;
 }
 
 /* The healthy voter with the highest priority above our own; 0: none. A voter behind a broken link could lose the

@@ -7,6 +7,7 @@
 #ifndef LOCKD_NODE_LEADERSHIP_H
 #define LOCKD_NODE_LEADERSHIP_H
 
+#include "api/quorum.h"
 #include "lockd/node/base/client.h"
 
 struct replica;
@@ -19,6 +20,8 @@ enum {
 	LEADERSHIP_RETRY_ELECTIONS = 30,
 	LEADERSHIP_LAG_ENTRIES_MAX = 1000,
 	LEADERSHIP_CONTACT_HEARTBEATS = 2,
+	/* A voter is reported as unsteady once its healthy period has ended early this many times in a row. */
+	LEADERSHIP_INTERRUPTIONS_MAX = 3,
 	/* Longest election time-outs within which whoever asked wants to hear who leads. */
 	LEADERSHIP_ANSWER_ELECTIONS = 2,
 	/* Longest election time-outs before a leader repeats a failed transfer because of a snapshot or a slow disk. */
@@ -56,6 +59,7 @@ struct leadership {
 	raft_usec yield_at;   /* mono: the earliest next transfer because of a snapshot or a slow disk */
 	struct leadership_health {
 		uint32_t node;
+		uint32_t interruptions;
 		raft_usec since;    /* mono; 0: not healthy */
 	} health[RAFT_MEMBERS_MAX]; /* by position in the latest configuration */
 };
@@ -78,6 +82,8 @@ bool leadership_is_fit(const struct replica *replica);
 void leadership_tell_fitness(struct replica *replica);
 /* Leader: hands over if it should. Anybody: says who has taken over. */
 void leadership_advance(struct replica *replica);
+/* Leader: for the member at this position of the latest configuration. */
+enum quorum_takeover leadership_get_takeover(const struct replica *replica, uint16_t position);
 void leadership_resign(struct replica *replica);
 /* Pulls *deadline forward to the time by which the disk would count as stalled, or an answer is due. */
 void leadership_get_deadline(const struct replica *replica, raft_usec *deadline);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When this process saw an index applied, roughly: what "held since" shows to people, and how long locks were held. It also
- * estimates a follower's lag, but safety must not depend on it.
+/* When this process saw an index applied, roughly: what "held since" shows to people, and how long locks were held.
+ * It also estimates a follower's lag, but safety must not depend on it.
  * The longer ago, the rougher: levels of marks, each with twice the grain of the one before, so that a time is off by a
  * thirtieth of its age or by the smallest grain. */
 #ifndef LOCKD_NODE_SIGHTING_H

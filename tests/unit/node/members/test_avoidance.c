@@ -80,10 +80,14 @@ static int end(void **unused) {
 }
 
 static void test_avoidance__two_slow_preferred_nodes_leave_the_third_to_lead(void **unused) {
+	struct quorum quorum;
+
 	(void)unused;
 	begin(1, 1 << 1 | 1 << 2);
 	assert_int_equal(run(SLOW, 1 << 1 | 1 << 2, 70), 2);
 	assert_int_equal(leader, 3);
+	assert_true(node_get_quorum(cluster_node(&cluster, leader)->node, 1, &quorum));
+	assert_int_equal(quorum.members[1].takeover, QUORUM_TAKEOVER_AVOIDED);
 }
 
 static void test_avoidance__doubles_up_to_a_limit_and_is_forgotten(void **unused) {

@@ -440,6 +440,13 @@ static void test_leadership__goes_to_a_preferred_voter_that_is_healthy(void **un
 	cluster_deinit(&cluster);
 }
 
+static uint32_t takeover_of(struct cluster *cluster, uint32_t id) {
+	struct quorum quorum;
+
+	assert_true(node_get_quorum(cluster_node(cluster, cluster_leader(cluster))->node, 1, &quorum));
+	return quorum.members[id - 1].takeover;
+}
+
 static void test_leadership__does_not_go_to_one_that_comes_and_goes(void **unused) {
 	struct cluster cluster;
 	uint32_t leader, preferred;
@@ -454,7 +461,12 @@ static void test_leadership__does_not_go_to_one_that_comes_and_goes(void **unuse
 		cluster_advance(&cluster, 150 * CLUSTER_MS);
 		cluster_node(&cluster, preferred)->cut = false;
 		assert_int_equal(cluster_leader(&cluster), leader);
+		if (i == 0)
+			assert_int_equal(takeover_of(&cluster, preferred), QUORUM_TAKEOVER_UNHINDERED);
 	}
+	assert_int_equal(takeover_of(&cluster, preferred), QUORUM_TAKEOVER_UNSTEADY);
+	prefer(&cluster, leader, preferred, 0);
+	assert_int_equal(takeover_of(&cluster, preferred), QUORUM_TAKEOVER_UNHINDERED);
 	cluster_deinit(&cluster);
 }
 
