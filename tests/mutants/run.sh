@@ -16,6 +16,7 @@
 # some workloads, and named by the counts; where no process may trace another one it is skipped.
 #   # expect: I6 vote-twice
 #   # seeds: 1..200
+#   # set: crash_every,groups=0
 #   # scenario: q09_no_self_vote
 #   # program: lockd-fault --script votes --policy lose
 #   # unit: node-recover
@@ -110,6 +111,7 @@ for patch in "$@"; do
 		continue
 	fi
 	seeds=$(header "$patch" seeds)
+	switches=$(header "$patch" set)
 	if [ -n "$sample" ]; then
 		guarantee=$(header "$patch" sample)
 		[ -n "$guarantee" ] || continue
@@ -133,7 +135,8 @@ for patch in "$@"; do
 	if cmake --build "$work/build" --target ${target:-lockd-sim} --parallel "$jobs" >"$work/build.log" 2>&1; then
 		if [ -n "$seeds" ]; then
 			# With several jobs, the first violation would depend on timing.
-			"$work/build/tests/sim/lockd-sim" --seeds "$seeds" --jobs 1 >"$work/$name.log" 2>&1 || true
+			"$work/build/tests/sim/lockd-sim" --seeds "$seeds" ${switches:+--set "$switches"} --jobs 1 \
+				>"$work/$name.log" 2>&1 || true
 			seed=$(sed -n 's/^lockd-sim: seed \([0-9]*\) failed/\1/p' "$work/$name.log" | head -n 1)
 			judge "$name" "$(violation "$work/$name.log")" "$seed" "none of $seeds"
 		fi

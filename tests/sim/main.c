@@ -2,6 +2,7 @@
 /* lockd-sim: runs seeds, in several processes if asked to, and adds up what happened. */
 #include "tests/scenarios/runner/scenario.h"
 #include "tests/sim/disk/backing.h"
+#include "tests/sim/reports/failures.h"
 #include "tests/sim/sim.h"
 
 #include <errno.h>
@@ -20,16 +21,17 @@
 enum {
 	JOBS_MAX = 64,
 	MEMORY_BYTES_MAX = 1 << 30,
-	EXTRA_MAX = 8,
+	EXTRA_MAX = 32,
 	PROGRESS_SECONDS = 5,
-	SEEDS_FOR_TOTALS = 200, /* fewer may miss a kind of fault by chance */
+	SEEDS_FOR_TOTALS = 1000, /* fewer may miss a kind of fault by chance */
 };
 
 struct options {
 	uint64_t first, last;
 	uint32_t jobs, seconds;
-	bool single, trace, progress;
-	const char *extra[EXTRA_MAX]; /* what backing_parse() took, for the replay */
+	bool single, trace, progress, keep_going, overridden;
+	struct plan_overrides overrides;
+	const char *extra[EXTRA_MAX + 1]; /* the options that a replay needs */
 	size_t n_extra;
 };
 
@@ -37,18 +39,23 @@ struct options {
 struct shared {
 	struct totals totals[JOBS_MAX];
 	uint64_t seed[JOBS_MAX]; /* being run */
+	char violation[JOBS_MAX][VERDICT_SUMMARY_BYTES];
 };
 
 static void usage(FILE *out) {
 	fprintf(out,
-		"usage: %s [--seeds FROM..TO | --seed N] [--jobs N] [--seconds VIRTUAL] [--trace] [--progress]\n"
-		"       %s --scenario NAME | all | list\n",
-		backing_program, backing_program);
+		"usage: %s [--seeds FROM..TO | --seed N] [OPTION...]\n"
+		"       %s --scenario NAME | all | list\n"
+		"       %s --switches\n",
+		backing_program, backing_program, backing_program);
 	fputs("Runs clusters of lockd under virtual time, with faults, and checks their promises after every step.\n"
 	      "  --seeds FROM..TO  run these seeds (1..100)\n"
 	      "  --seed N          run one seed, and print its last trace lines if it fails\n"
 	      "  --jobs N          use so many processes (1)\n"
 	      "  --seconds N       virtual seconds with faults; otherwise the seed decides\n"
+	      "  --set LIST        override what the seed draws, as in covered,leases,groups=3,rules_every=0\n"
+	      "  --switches        list the fault levels and the switches for --set\n"
+	      "  --keep-going      continue after a failure, and group the failures by kind\n"
 	      "  --trace           with --seed: print every line as it happens\n"
 	      "  --progress        every few seconds: seeds done, rate and time left, on standard error\n"
 	      "  --scenario NAME   tell the scenarios whose names begin so; list: name them all; all: one line each\n",
@@ -80,6 +87,33 @@ static bool parse_range(const char *text, struct options *options) {
 	       parse_number(dots + 2, UINT64_MAX - 1, &options->last) && options->first <= options->last;
 }
 
+static void list_switches(void) {
+	static const char *const kinds[] = {"size", "feature", "fault", "timed fault"};
+
+	puts("Fault levels: calm, covered, unrestricted. Times are in microseconds, unless the name ends in _ms.");
+	for (const struct plan_switch *s = switches; s->name; s++)
+		printf("%-23s %-12s %3u%%  %s%" PRIu64 "..%" PRIu64 "%s%s\n", s->name, kinds[s->kind], s->percent,
+		       s->percent < 100 ? "0 or " : "", s->min, s->max, s->needs ? ", needs " : "",
+		       s->needs ? s->needs : "");
+}
+
+static bool parse_overrides(const char *list, struct options *options) {
+	char *copy = strdup(list), *rest = copy;
+	const char *error = NULL;
+
+	options->overridden = true;
+	while (rest && !error) {
+		char *value = strsep(&rest, ",");
+		const char *name = strsep(&value, "=");
+
+		error = plan_override(&options->overrides, name, value);
+		if (error)
+			fprintf(stderr, "%s: --set %s: %s; see --switches\n", backing_program, name, error);
+	}
+	free(copy);
+	return !error;
+}
+
 static bool parse_option(const char *name, const char *value, struct options *options) {
 	uint64_t number;
 	if (strcmp(name, "--seeds") == 0)
@@ -99,9 +133,11 @@ static bool parse_option(const char *name, const char *value, struct options *op
 		if (!parse_number(value, 100000, &number) || number == 0)
 			return false;
 		options->seconds = (uint32_t)number;
-		return true;
+		options->overridden = true;
+	} else if (strcmp(name, "--set") == 0 ? !parse_overrides(value, options) : !backing_parse(name, value)) {
+		return false;
 	}
-	if (options->n_extra + 2 > EXTRA_MAX || !backing_parse(name, value))
+	if (options->n_extra + 2 > EXTRA_MAX)
 		return false;
 	options->extra[options->n_extra++] = name;
 	options->extra[options->n_extra++] = value;
@@ -115,6 +151,8 @@ static bool parse(int argc, char **argv, struct options *options) {
 			options->trace = true;
 		} else if (strcmp(argv[i], "--progress") == 0) {
 			options->progress = true;
+		} else if (strcmp(argv[i], "--keep-going") == 0) {
+			options->keep_going = true;
 		} else if (i + 1 == argc || !parse_option(argv[i], argv[i + 1], options)) {
 			fprintf(stderr, "%s: %s: unknown option, or its value is missing or wrong\n", backing_program,
 				argv[i]);
@@ -126,43 +164,70 @@ static bool parse(int argc, char **argv, struct options *options) {
 	return true;
 }
 
+static struct plan draw_plan(uint64_t seed, const struct options *options) {
+	struct plan plan;
+
+	plan_draw(&plan, seed, &options->overrides);
+	if (options->seconds)
+		plan.chaos = (sim_usec)options->seconds * 1000000;
+	return plan;
+}
+
 /* The command line that meets the same violation again, with a trace. */
 static void run_replayable(uint64_t seed, const struct options *options, struct totals *totals) {
-	char seed_text[32], seconds_text[32];
-	char name[] = "lockd-sim", seed_option[] = "--seed", seconds_option[] = "--seconds";
-	char *argv[3 + EXTRA_MAX + 3] = {name, seed_option, seed_text};
+	struct plan plan = draw_plan(seed, options);
+	char seed_text[32];
+	char name[] = "lockd-sim", seed_option[] = "--seed";
+	char *argv[3 + EXTRA_MAX + 1] = {name, seed_option, seed_text};
 	size_t n = 3;
 
 	snprintf(seed_text, sizeof(seed_text), "%" PRIu64, seed);
-	snprintf(seconds_text, sizeof(seconds_text), "%u", options->seconds);
 	for (size_t i = 0; i < options->n_extra; i++)
 		argv[n++] = (char *)options->extra[i];
-	if (options->seconds) {
-		argv[n++] = seconds_option;
-		argv[n++] = seconds_text;
-	}
 	setenv("LOCKD_SIM_REPLAY", "1", 1);
-	sim_run(seed, options->seconds, argv, totals);
+	sim_run(seed, &plan, argv, totals);
 }
 
 static int run_single(const struct options *options) {
 	struct totals totals = {0};
-	sim_run(options->first, options->seconds, NULL, &totals);
+	struct plan plan = draw_plan(options->first, options);
+	sim_run(options->first, &plan, NULL, &totals);
 	if (getenv("LOCKD_SIM_REPLAY")) {
 		printf("VIOLATION unsteady: seed %" PRIu64 " failed, and passes when it is run again\n",
 		       options->first);
 		return VERDICT_UNSTEADY;
 	}
 	totals_print(&totals);
+	plan_print(&plan, stdout);
 	printf("seed %" PRIu64 " passes, %.1f virtual seconds\n", options->first, (double)totals.virtual_us / 1e6);
 	return VERDICT_OK;
 }
 
-static void work(struct shared *shared, uint32_t job, const struct options *options) {
-	for (uint64_t seed = options->first + job; seed <= options->last; seed += options->jobs) {
+/* A run needs some ten megabytes; one that eats the machine is a bug and shall die like one. */
+static void limit_memory(void) {
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+	(void)setrlimit(RLIMIT_AS, &(struct rlimit){MEMORY_BYTES_MAX, MEMORY_BYTES_MAX});
+#endif
+}
+
+static pid_t start_worker(struct shared *shared, uint32_t job, uint64_t first, const struct options *options) {
+	fflush(stdout);
+	pid_t pid = fork();
+	if (pid < 0) {
+		perror("lockd-sim: fork");
+		exit(VERDICT_CRASH);
+	}
+	if (pid > 0)
+		return pid;
+	limit_memory();
+	strcpy(shared->violation[job], "crash: the process has ended without a report");
+	if (options->keep_going)
+		verdict_summarize_in(shared->violation[job]);
+	for (uint64_t seed = first; seed <= options->last; seed += options->jobs) {
 		shared->seed[job] = seed;
 		run_replayable(seed, options, &shared->totals[job]);
 	}
+	_exit(VERDICT_OK);
 }
 
 static double seconds_of(const struct timespec *begin) {
@@ -195,9 +260,10 @@ static void start_alarm(void) {
 	(void)setitimer(ITIMER_REAL, &(struct itimerval){pace, pace}, NULL);
 }
 
-/* Waits for all; the first failure ends the others, so that one violation is reported. */
-static int wait_for(const struct shared *shared, pid_t *workers, const struct options *options,
+/* Waits for all. Without --keep-going, the first failure ends the others, so that one violation is reported. */
+static int wait_for(struct shared *shared, pid_t *workers, const struct options *options,
 		    const struct timespec *begin) {
+	struct failures failures = {0};
 	int failure = VERDICT_OK;
 	uint32_t jobs = options->jobs;
 	for (uint32_t left = jobs; left > 0; left--) {
@@ -211,7 +277,14 @@ static int wait_for(const struct shared *shared, pid_t *workers, const struct op
 			if (workers[job] != pid)
 				continue;
 			workers[job] = 0;
-			if (status != 0 && failure == VERDICT_OK) {
+			if (status != 0 && options->keep_going) {
+				failure = failure ? failure : WIFEXITED(status) ? WEXITSTATUS(status) : VERDICT_CRASH;
+				printf("seed %" PRIu64 ": VIOLATION %s\n", shared->seed[job], shared->violation[job]);
+				failures_add(&failures, shared->seed[job], shared->violation[job]);
+				shared->totals[job].seeds++;
+				workers[job] = start_worker(shared, job, shared->seed[job] + jobs, options);
+				left++;
+			} else if (status != 0 && failure == VERDICT_OK) {
 				failure = WIFEXITED(status) ? WEXITSTATUS(status) : VERDICT_CRASH;
 				printf("lockd-sim: seed %" PRIu64 " failed\n", shared->seed[job]);
 				for (uint32_t other = 0; other < jobs; other++) {
@@ -221,6 +294,7 @@ static int wait_for(const struct shared *shared, pid_t *workers, const struct op
 			}
 		}
 	}
+	failures_finish(&failures);
 	return failure;
 }
 
@@ -231,7 +305,7 @@ static int report(const struct shared *shared, const struct options *options, do
 	totals_print(&totals);
 	printf("%" PRIu64 " seeds, %.2f virtual hours, %.1f s, %.1f seeds/s\n", totals.seeds,
 	       (double)totals.virtual_us / 3.6e9, seconds, (double)totals.seeds / seconds);
-	const char *zero = totals.seeds >= SEEDS_FOR_TOTALS ? totals_find_zero(&totals) : NULL;
+	const char *zero = totals.seeds >= SEEDS_FOR_TOTALS && !options->overridden ? totals_find_zero(&totals) : NULL;
 	if (!zero)
 		zero = backing_find_zero(&totals);
 	if (zero) {
@@ -239,13 +313,6 @@ static int report(const struct shared *shared, const struct options *options, do
 		return VERDICT_VOID;
 	}
 	return VERDICT_OK;
-}
-
-/* A run needs some ten megabytes; one that eats the machine is a bug and shall die like one. */
-static void limit_memory(void) {
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-	(void)setrlimit(RLIMIT_AS, &(struct rlimit){MEMORY_BYTES_MAX, MEMORY_BYTES_MAX});
-#endif
 }
 
 static int run_many(const struct options *options) {
@@ -258,18 +325,8 @@ static int run_many(const struct options *options) {
 		return VERDICT_CRASH;
 	}
 	clock_gettime(CLOCK_MONOTONIC, &begin);
-	for (uint32_t job = 0; job < options->jobs; job++) {
-		workers[job] = fork();
-		if (workers[job] < 0) {
-			perror("lockd-sim: fork");
-			return VERDICT_CRASH;
-		}
-		if (workers[job] == 0) {
-			limit_memory();
-			work(shared, job, options);
-			_exit(VERDICT_OK);
-		}
-	}
+	for (uint32_t job = 0; job < options->jobs; job++)
+		workers[job] = start_worker(shared, job, options->first + job, options);
 	if (options->progress)
 		start_alarm();
 	int failure = wait_for(shared, workers, options, &begin);
@@ -283,6 +340,10 @@ int main(int argc, char **argv) {
 		usage(stdout);
 		return VERDICT_OK;
 	}
+	if (argc == 2 && strcmp(argv[1], "--switches") == 0) {
+		list_switches();
+		return VERDICT_OK;
+	}
 	if (argc == 3 && strcmp(argv[1], "--scenario") == 0)
 		return scenario_main(argv[2]);
 	if (!parse(argc, argv, &options)) {
@@ -290,5 +351,6 @@ int main(int argc, char **argv) {
 		return VERDICT_USAGE;
 	}
 	verdict_init(options.single && options.trace);
+	verdict_set_options(options.extra);
 	return options.single ? run_single(&options) : run_many(&options);
 }

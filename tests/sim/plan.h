@@ -4,58 +4,39 @@
 #ifndef TESTS_SIM_PLAN_H
 #define TESTS_SIM_PLAN_H
 
+#include "tests/sim/switches.h"
 #include "tests/sim/util/prng.h"
 #include "tests/sim/environment/queue.h"
 
 #include <raft/raft.h>
 #include <stdbool.h>
+#include <stdio.h>
 
 enum {
 	SIM_NODES_MAX = 8,
 	SIM_CLIENTS_MAX = 12,
 	SIM_PARTS_MAX = 48, /* clients, and the guests that were split from them (client_move.h) */
 	SIM_READERS_MAX = 2,
-	SIM_LOCKS_MAX = 6,
+	SIM_LOCKS_MAX = 10,
 	SIM_GROUPS_MAX = 8,
 	SIM_SITES = 3,
 	SIM_GROUP = 1, /* the first group, which has every lock where there is no other */
 };
 
-/* Seeds from here on have two or three groups, and are otherwise as they would be with one. */
-static const uint64_t SIM_SEEDS_OF_GROUPS = 1000000;
-/* From here on groups are added and slots move between them, in a shorter time with faults. */
-static const uint64_t SIM_SEEDS_OF_MOVES = 2000000;
-/* From here on further groups live on some of the voters, and there is time for the others to fall behind. */
-static const uint64_t SIM_SEEDS_OF_COPIES = 3000000;
-/* From here on there are up to eight groups, with backups, restores and forced recoveries while slots move. */
-static const uint64_t SIM_SEEDS_OF_RECOVERY = 4000000;
-/* From here on programs use the real client library (library/program.h), with one group, several, or moving slots. */
-static const uint64_t SIM_SEEDS_OF_LIBRARY = 5000000;
-/* From here on those programs also use leases by name. */
-static const uint64_t SIM_SEEDS_OF_LEASES = 6000000;
-/* From here on those programs meet slow disturbances (faults/disturbance.h). */
-static const uint64_t SIM_SEEDS_OF_SLOW_FAULTS = 7000000;
-/* From here on those programs have neither leases by name nor slow disturbances, and release without waiting. */
-static const uint64_t SIM_SEEDS_OF_NOWAIT = 8000000;
-/* From here on they are like those from SIM_SEEDS_OF_LEASES on, and most callers use LOCKD_LEASE_ONCE. */
-static const uint64_t SIM_SEEDS_OF_ONCE = 9000000;
-/* The million seeds from here on have protocol clients, and spares that replace voters (faults/dead_voters.h). */
-static const uint64_t SIM_SEEDS_OF_SPARES = 10000000;
-/* A million seeds from here on are covered runs in which links between three sites break (faults/site_links.h). */
-static const uint64_t SIM_SEEDS_OF_SITES = 11000000;
-/* A million seeds from here on are covered runs in which a leader's disk stays slow. */
-static const uint64_t SIM_SEEDS_OF_SLOW_LEADER = 12000000;
-/* A million seeds from here on are like those from SIM_SEEDS_OF_LEASES on, with shared leases and permits. */
-static const uint64_t SIM_SEEDS_OF_LEASE_MODES = 13000000;
-/* A million seeds from here on have protocol clients that request switchovers. Slots move in every second seed. */
-static const uint64_t SIM_SEEDS_OF_SWITCHOVERS = 14000000;
-/* A million seeds from here on have dead voters or slow leaders, and go on until the cluster has settled. */
-static const uint64_t SIM_SEEDS_OF_SETTLING = 15000000;
+enum plan_level {
+	LEVEL_CALM = 1,    /* the nodes meet no fault, or only one timed fault */
+	LEVEL_COVERED = 2, /* the faults stay within the conditions of P17 */
+	LEVEL_UNRESTRICTED = 4,
+	LEVELS_ALL = 7,
+};
 
 struct plan {
+	enum plan_level level; /* 0 in a scenario */
+	uint32_t voters;   /* at the bootstrap */
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
 	uint32_t spares;   /* blank ones that do not found the cluster */
 	uint32_t groups;   /* 0: one */
+	uint32_t more_groups; /* included in `groups`; a separate switch keeps large clusters rare */
 	uint32_t added;    /* of them, after the founding */
 	sim_usec chaos;    /* length of the phase with faults */
 	sim_usec liveness; /* budget of the phase without */
@@ -82,6 +63,7 @@ struct plan {
 
 	/* Node. */
 	bool leader_lease;
+	bool health_reports; /* off only in scenarios */
 	bool priorities;     /* founders have some */
 	bool founding_chaos; /* faults strike while the cluster is founded; some join when its log is trimmed already */
 	uint32_t checkpoint_entries, trailing_entries, checkpoint_rows, append_entries, pending_requests, held_rows;
@@ -103,10 +85,12 @@ struct plan {
 	sim_usec old_copy_every; /* a data folder is copied, and put back later if the rest of the cluster allows it */
 
 	sim_usec damage_every; /* a data folder is found damaged, and another one takes its place */
+	bool duplicate_nodes;
+	bool minority_stays_down; /* until the majority has granted locks (checkers/majority.h) */
 
 	/* Upgrades: how many of a founder's starts run a program that knows only an earlier state machine version. */
 	uint32_t old_boots[SIM_NODES_MAX];
-	uint32_t old_version; /* 0: version 1 or 8, depending on the seed */
+	uint32_t versions_behind;
 	uint32_t state_hash_interval;
 
 	/* Administration. */
@@ -129,6 +113,7 @@ struct plan {
 	uint32_t readers;
 	uint32_t clients, locks;
 	uint32_t ttl_ms, ttl_spread_ms;
+	uint32_t extra_ttl_ms; /* above the shortest TTL that the nodes accept */
 	sim_usec client_tick, hold_mean;
 	uint32_t client_crash_ppm; /* per tick */
 	uint32_t duplicate_request_ppm;
@@ -151,17 +136,22 @@ struct plan {
 	bool nowait;    /* programs also release holds without waiting */
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
 
-	/* Slow disturbances. */
-	sim_usec disturb_every; /* mean time between two of them, unless the run is covered; 0: there are none */
-	bool stop_drills;       /* the only faults are those of faults/stop_drill.h */
-	bool covered;           /* nothing happens that P17 does not cover, so no running holder may lose a lock */
-	bool slow_leader;       /* a covered run whose only disturbance is that of slow_leader.h */
-	bool only_broken_links; /* a covered run with several groups, and no other kind of disturbance */
-	bool sites;             /* a covered run whose only disturbance is that of site_links.h */
+	/* Timed faults. Each has a file in faults/. */
+	bool disturbances, sites, slow_leader, dead_voters, slow_under_load, stop_drills;
+	bool leader_links;      /* the link between the leaders of two groups breaks (broken_links.h) */
+	sim_usec disturb_every; /* mean time between two disturbances, unless the run is covered */
+	bool covered;           /* LEVEL_COVERED: no running holder may lose a lock */
 	uint32_t site_shift;    /* added to a process ID to find its site */
+	sim_usec site_latency;
 
-	bool settles;         /* the run ends with the check of checkers/checker_settling.h */
-	bool slow_under_load; /* it has the fault of faults/slow_under_load.h */
+	bool stays_settled; /* the run continues after the cluster has settled (checkers/checker_settling.h) */
+};
+
+/* The arrays are indexed like `switches`. */
+struct plan_overrides {
+	uint32_t excluded_levels;
+	bool on[SWITCHES_MAX], off[SWITCHES_MAX];
+	uint64_t values[SWITCHES_MAX]; /* 0: drawn */
 };
 
 static inline uint32_t plan_founders(const struct plan *plan) {
@@ -186,8 +176,11 @@ static inline uint32_t plan_stop_margin_ms(const struct plan *plan) {
 	return plan->ttl_ms / 5;
 }
 
-void plan_draw(struct plan *plan, struct prng *prng);
-/* After plan_draw(): adapts the plan to the range of the seed. */
-void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng);
+void plan_draw(struct plan *plan, uint64_t seed, const struct plan_overrides *overrides);
+/* Selects a fault level or sets a switch. Without a value, the switch is on and the seed draws its value. Returns NULL,
+ * or the reason for a refusal. */
+const char *plan_override(struct plan_overrides *overrides, const char *name, const char *value);
+uint64_t plan_get(const struct plan *plan, const struct plan_switch *s);
+void plan_print(const struct plan *plan, FILE *out);
 
 #endif

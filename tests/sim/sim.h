@@ -23,6 +23,7 @@
 #include "tests/sim/environment/host.h"
 #include "tests/sim/library/library.h"
 #include "tests/sim/checkers/liveness.h"
+#include "tests/sim/checkers/majority.h"
 #include "tests/sim/reference_model/model.h"
 #include "tests/sim/reference_model/model_layout.h"
 #include "tests/sim/reference_model/model_move.h"
@@ -41,7 +42,6 @@
 
 struct sim {
 	uint64_t seed;
-	uint32_t seconds; /* of chaos, 0: as the seed says */
 	struct plan plan;
 	struct prng prng;
 	struct queue queue;
@@ -60,6 +60,7 @@ struct sim {
 	struct dead_voters dead_voters;
 	struct slow_under_load slow_under_load;
 	struct liveness liveness;
+	struct majority majority;
 	struct host hosts[SIM_NODES_MAX];
 	struct disk disks[SIM_NODES_MAX];
 	struct client clients[SIM_PARTS_MAX];
@@ -88,7 +89,7 @@ struct sim {
 	struct groups_part parts[SIM_GROUPS_MAX]; /* … and those of the others */
 };
 
-/* A world in which nothing has happened yet. `plan` NULL: the seed draws one. */
+/* A world in which nothing has happened yet. */
 struct sim *sim_new(uint64_t seed, const struct plan *plan);
 void sim_free(struct sim *sim);
 /* Boots all nodes; the first one founds the cluster when the others are there. */
@@ -97,7 +98,7 @@ void sim_populate(struct sim *sim);
 void sim_step(struct sim *sim);
 
 /* Runs the seed to its end and adds up what happened. Violations do not return (verdict.h). */
-void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals *totals);
+void sim_run(uint64_t seed, const struct plan *plan, char *const *replay, struct totals *totals);
 
 static inline uint32_t sim_parts(const struct sim *sim) {
 	return sim->plan.clients + sim->guests;

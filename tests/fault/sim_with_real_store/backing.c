@@ -73,13 +73,6 @@ void backing_usage(FILE *out) {
 	      out);
 }
 
-void backing_print_options(FILE *out) {
-	if (options.points)
-		(void)fprintf(out, " --points %" PRIu64, options.points);
-	if (options.flips != FLIPS)
-		(void)fprintf(out, " --flips %" PRIu64, options.flips);
-}
-
 const char *backing_find_zero(const struct totals *totals) {
 	if (totals->seeds < SEEDS_FOR_STORE_TOTALS)
 		return NULL;

@@ -135,7 +135,7 @@ static bool is_placed(struct world *world) {
 }
 
 static void use_locks(struct run *run, uint32_t hold_ppm) {
-	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
+	for (uint32_t lock = 0; lock < WORLD_LOCKS; lock++)
 		(void)probe_lock(&run->probe, lock, prng_chance(&run->prng, hold_ppm));
 }
 
@@ -145,7 +145,7 @@ static void prepare(struct run *run) {
 	world_run(world, SECOND);
 	slots_arrange(world, CLIENT__ARRANGE__KIND__COPIES, 3, 0);
 	world_expect(world_run_until(world, is_placed, 60 * SECOND), "placement", "the groups stay on all nodes");
-	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
+	for (uint32_t lock = 0; lock < WORLD_LOCKS; lock++)
 		slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, draw(run, 1, GROUPS), model_slot_of(lock));
 	slots_settle(world);
 	world->sim->unchecked = true;
@@ -174,7 +174,7 @@ static bool has_exported(struct world *world) {
 static void lose_nodes(struct run *run) {
 	static const uint32_t choices[] = {1 << 2 | 1 << 3, 1 << 2 | 1 << 4, 1 << 3 | 1 << 4, 1 << 2 | 1 << 3 | 1 << 4};
 	bool crash = prng_chance(&run->prng, HALF);
-	uint32_t lock = draw(run, 0, SIM_LOCKS_MAX - 1);
+	uint32_t lock = draw(run, 0, WORLD_LOCKS - 1);
 
 	move(run->world, lock, (run->world->sim->moves.places[lock].group + draw(run, 0, 1)) % GROUPS + 1);
 	if (prng_chance(&run->prng, HALF))
@@ -199,7 +199,7 @@ static void recover_under_faults(struct run *run) {
 	struct world *world = run->world;
 
 	for (sim_usec end = world->sim->now + 20 * SECOND; world->sim->now < end; world_run(world, 500 * MS)) {
-		uint32_t lock = draw(run, 0, SIM_LOCKS_MAX - 1), fault = draw(run, 0, 99);
+		uint32_t lock = draw(run, 0, WORLD_LOCKS - 1), fault = draw(run, 0, 99);
 
 		(void)recover(world, draw(run, 2, GROUPS));
 		use_locks(run, HALF / 10);
@@ -227,7 +227,7 @@ static void check_progress(struct run *run) {
 	struct world *world = run->world;
 	sim_usec end = world->sim->now + 120 * SECOND;
 
-	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
+	for (uint32_t lock = 0; lock < WORLD_LOCKS; lock++) {
 		uint32_t target = draw(run, 1, GROUPS);
 
 		while (!probe_lock(&run->probe, lock, false) || !lies_in(world, lock, target)) {

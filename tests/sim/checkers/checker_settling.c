@@ -106,14 +106,23 @@ static sim_usec find_deadline(const struct sim *sim, sim_usec quiet) {
 
 void checker_settling_run(struct sim *sim) {
 	sim_usec quiet = QUIET_ELECTIONS * sim->plan.timing.election_max, deadline = find_deadline(sim, quiet);
+	sim_usec required = sim->plan.stays_settled ? quiet : 0;
 	struct progress seen, changed_at = {sim->now, sim->now};
 
-	if (!sim->plan.settles)
-		return;
+	/* Jitter is a fault too: a voter whose replies are sometimes late does not take over (docs/SITES.md). */
+	sim->network.steady = true;
+	/* An earlier release may not know how to restore the roles. */
+	for (uint32_t node = 1; node <= sim->plan.nodes; node++) {
+		while (host_is_old(sim, node)) {
+			host_crash(sim, node);
+			host_boot(sim, node);
+			checker_swap_back_lose(sim, node_set_of(node));
+		}
+	}
 	seen = read_progress(sim);
 	sim->totals.roles_awaited += !has_chosen_roles(sim);
 	sim->totals.leaders_awaited += !has_chosen_leaders(sim);
-	while (sim->now - changed_at.terms < quiet || sim->now - changed_at.configurations < quiet ||
+	while (sim->now - changed_at.terms < required || sim->now - changed_at.configurations < required ||
 	       !has_chosen_roles(sim) || !has_chosen_leaders(sim)) {
 		struct progress progress;
 

@@ -7,7 +7,7 @@
 
 struct sim;
 
-/* Continues a healed run until it has settled, or fails it. Does nothing unless plan.settles is set. */
+/* Continues a healed run until it has settled, or fails it. With plan.stays_settled, it must also stay so. */
 void checker_settling_run(struct sim *sim);
 
 #endif

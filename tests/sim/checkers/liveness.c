@@ -133,17 +133,22 @@ bool liveness_is_reached(struct sim *sim) {
 		sim->healed = true;
 		liveness->healed_at = sim->now;
 		nemesis_heal(sim);
+		majority_begin(sim);
 	}
 	if (sim->now < liveness->looked_at + LOOK_US)
 		return false;
 	liveness->looked_at = sim->now;
 	nemesis_release(sim);
 	look(sim, &missing);
+	if (!majority_has_served(sim))
+		missing = "a group grants no lock";
 	if (!missing)
 		return true;
 	if (sim->now > liveness->healed_at + sim->plan.liveness) {
 		groups_each(sim, trace_nodes, 0);
-		verdict_fail(VERDICT_LIVENESS, "P12 no-progress", "%.1f s after all faults: %s",
+		verdict_fail(VERDICT_LIVENESS,
+			     sim->majority.minority ? "P12 majority-grants-nothing" : "P12 no-progress",
+			     "%.1f s after all faults: %s",
 			     (double)(sim->now - liveness->healed_at) / 1e6, missing);
 	}
 	return false;

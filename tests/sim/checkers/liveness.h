@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* P12 and P5. After the chaos everything is mended and all nodes run. Within the budget there must be one leader, every
- * request answered, every queue empty, every session closed or expired, every observer up to date, and all replicas at
- * the same index with the same state. */
+/* P12 and P5. A majority is healed first (majority.h), then all nodes. Within the budget there must be one leader,
+ * every request answered, every queue empty, every session closed or expired, every observer up to date, and all
+ * replicas at the same index with the same state. */
 #ifndef TESTS_SIM_LIVENESS_H
 #define TESTS_SIM_LIVENESS_H
 

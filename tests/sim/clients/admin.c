@@ -13,6 +13,7 @@ enum {
 	TICK_US = 60000,
 	AGAIN_US = 200000,
 	REPAIR_US = 300000,
+	FINAL_PATIENCE_US = 12000000, /* longer than a leader takes to refuse a change */
 	WIPE_PPM = 10000,               /* of ticks, for each machine that was removed */
 	REMOVAL_OF_DAMAGED_PPM = 50000, /* of ticks, while a member has lost its store */
 	VOTERS_MIN = 2,                 /* that a wish leaves, where there are so many */
@@ -59,6 +60,8 @@ static void wish(struct sim *sim, uint32_t node, Client__MemberChange__Kind kind
 	struct admin *admin = &sim->admin;
 	if (!node)
 		return;
+	admin->has_changed_voters |=
+		kind != CLIENT__MEMBER_CHANGE__KIND__SAME && kind != CLIENT__MEMBER_CHANGE__KIND__SPARE;
 	admin->changes[admin->n_changes++] = (struct admin_change){
 		.kind = kind,
 		.node = node,
@@ -133,7 +136,7 @@ static void draw_change(struct sim *sim) {
 	struct admin *admin = &sim->admin;
 
 	admin->n_changes = admin->sends = 0;
-	switch (prng_range(prng_of(sim), 0, sim->plan.settles ? 11 : 7)) {
+	switch (prng_range(prng_of(sim), 0, sim->plan.spare_after ? 11 : 7)) {
 	case 0:
 	case 1: wish_addition(sim); break;
 	case 2: wish_removal(sim); break;
@@ -336,17 +339,19 @@ static void refused(struct sim *sim) {
 	admin->wish = ADMIN_NOTHING;
 }
 
-/* The node may have become a voter meanwhile. */
-static bool may_refuse_spare(const struct admin *admin, uint32_t status) {
+/* The node may have become a voter meanwhile, and earlier releases have no spares. */
+static bool may_refuse_spare(const struct sim *sim, uint32_t status) {
+	const struct admin *admin = &sim->admin;
+
 	return admin->wish == ADMIN_CHANGE && admin->changes[0].kind == CLIENT__MEMBER_CHANGE__KIND__SPARE &&
-	       status == LOCKD_INVALID;
+	       (status == LOCKD_INVALID || (status == LOCKD_TOO_OLD && sim->plan.versions_behind > 0));
 }
 
 void admin_answered(struct sim *sim, const Client__Reply *reply) {
 	struct admin *admin = &sim->admin;
 	TRACE("admin < n%u %s %.*s", admin->caller.node, lockd_status_name((int)reply->status), (int)reply->text.len,
 	      (const char *)reply->text.data);
-	if (may_refuse_spare(admin, reply->status)) {
+	if (may_refuse_spare(sim, reply->status)) {
 		refused(sim);
 		return;
 	}
@@ -409,12 +414,11 @@ static void tick(struct sim *sim, void *item) {
 		if (sim->plan.change_every)
 			wipe_some(sim);
 	}
-	/* A group that was added takes no slots until it has heard all of its members, or the lost one is removed. */
-	if (sim->healed && sim->plan.added > 0 && admin->lost && roles_of(sim, admin->lost) &&
-	    admin->wish == ADMIN_NOTHING)
+	/* The cluster cannot settle until a member that has lost its store is removed. */
+	if (sim->healed && admin->lost && roles_of(sim, admin->lost) && admin->wish == ADMIN_NOTHING)
 		draw(sim);
 	if (admin->wish != ADMIN_NOTHING && sim->now >= admin->again_at &&
-	    caller_is_ready(sim, &admin->caller, admin->patience))
+	    caller_is_ready(sim, &admin->caller, sim->healed ? FINAL_PATIENCE_US : admin->patience))
 		ask(sim);
 	queue_push(&sim->queue, sim->now + TICK_US, tick, NULL);
 }

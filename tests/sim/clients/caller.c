@@ -60,6 +60,7 @@ static struct caller *caller_of(struct sim *sim, uint32_t owner) {
 	case CALLER_ARCHIVIST: return &sim->archivist.caller;
 	case CALLER_RULER: return &sim->ruler.caller;
 	case CALLER_MOVER: return &sim->mover.caller;
+	case CALLER_MAJORITY: return &sim->majority.caller;
 	default: return &sim->readers[owner - CALLER_READER].caller;
 	}
 }
@@ -94,6 +95,8 @@ void caller_received(struct sim *sim, uint32_t owner, node_connection connection
 		ruler_answered(sim, reply);
 	else if (owner == CALLER_MOVER)
 		mover_answered(sim, reply);
+	else if (owner == CALLER_MAJORITY)
+		majority_answered(sim, reply);
 	else
 		reader_answered(sim, &sim->readers[owner - CALLER_READER], reply);
 }

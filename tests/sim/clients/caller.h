@@ -17,6 +17,7 @@ enum {
 	CALLER_ARCHIVIST,
 	CALLER_RULER,
 	CALLER_MOVER,
+	CALLER_MAJORITY,
 	CALLER_PROCESS, /* plus the ID of a process that uses the client library */
 	CALLER_PATIENCE_US = 1500000, /* without an answer it goes elsewhere */
 };

@@ -30,7 +30,7 @@ static void ask(struct sim *sim) {
 		arrange.slots = slots;
 		arrange.n_slots = prng_range(prng, 1, SLOTS_MAX);
 		for (size_t i = 0; i < arrange.n_slots; i++)
-			slots[i] = model_slot_of((uint32_t)prng_range(prng, 0, SIM_LOCKS_MAX - 1));
+			slots[i] = model_slot_of((uint32_t)prng_range(prng, 0, sim->plan.locks - 1));
 	}
 	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
 	request.arrange = &arrange;
@@ -89,7 +89,8 @@ void mover_see_save(struct sim *sim, uint32_t node, const struct node_save *save
 	if (sim->plan.moves && save->install)
 		totals->snapshots_with_parcels += has_parcel(arena, save);
 	totals->snapshots_of_bystanders += save->install && checker_copies_stands_by(sim, node);
-	if ((!sim->plan.crash_on_move_ppm && !sim->plan.recover_ppm) || !host_leads(sim_host(sim, node)))
+	if ((!sim->plan.crash_on_move_ppm && !sim->plan.recover_ppm && !sim->plan.outage) ||
+	    !host_leads(sim_host(sim, node)))
 		return;
 	for (size_t i = 0; i < save->n_entries; i++) {
 		const struct node_entry *entry = &save->entries[i];

@@ -84,6 +84,8 @@ void host_suspend(struct sim *sim, uint32_t id, sim_usec until);
 void host_wake(struct sim *sim, uint32_t id);
 /* What its clocks show; not while the machine is suspended. */
 struct raft_clocks host_clocks(const struct host *host, sim_usec at);
+/* Whether its latest start ran an earlier release. */
+bool host_is_old(struct sim *sim, uint32_t id);
 bool host_leads(const struct host *host);
 raft_term host_term(const struct host *host);
 

@@ -21,6 +21,8 @@ static bool is_cut(struct sim *sim, uint32_t from, uint32_t to) {
 }
 
 static sim_usec latency(struct sim *sim) {
+	if (sim->network.steady)
+		return sim->plan.latency_min + sim->plan.latency_mean;
 	return sim->plan.latency_min + prng_exponential(&sim->network.prng, sim->plan.latency_mean);
 }
 

@@ -48,6 +48,7 @@ struct network {
 	sim_usec kib_us; /* that a link takes for 1024 bytes, one frame behind the other; 0: no time */
 	sim_usec distance[SIM_NODES_MAX][SIM_NODES_MAX]; /* added to what frames take from … to, the same both ways */
 	sim_usec snapshots_slow_until[SIM_NODES_MAX];    /* no snapshot reaches the node before then */
+	bool steady;                                     /* every frame takes the mean latency */
 	uint32_t silenced;                               /* a group whose frames are all lost; 0: none */
 	struct connection connections[SIM_CONNECTIONS_MAX];
 	node_connection last_connection;

@@ -126,12 +126,12 @@ static uint32_t draw_voter(struct sim *sim, struct prng *prng, uint32_t except, 
 
 sim_usec broken_links_begin(struct sim *sim, struct prng *prng) {
 	/* A group that loses its cluster lease is reported only after the lease and PATIENCE_US have passed. */
-	sim_usec until = sim->now + prng_range(prng, sim->plan.only_broken_links ? 10 : 4, 12) * SECOND;
+	sim_usec until = sim->now + prng_range(prng, sim->plan.leader_links ? 10 : 4, 12) * SECOND;
 	uint32_t b = nemesis_leader(sim), group = groups_turn_to(sim, SIM_GROUP), a = nemesis_leader(sim), c;
 
 	(void)groups_turn_to(sim, group);
 	/* Such a run waits for the hardest case: the leaders are spread, and that of group 1 votes in this group. */
-	if (sim->plan.only_broken_links && (a == b || !is_voter(sim, a)))
+	if (sim->plan.leader_links && sim->plan.covered && (a == b || !is_voter(sim, a)))
 		return 0;
 	if (prng_chance(prng, 100000))
 		a = draw_voter(sim, prng, 0, 0);
@@ -141,7 +141,9 @@ sim_usec broken_links_begin(struct sim *sim, struct prng *prng) {
 		return 0;
 	break_link(sim, prng, a, b, until);
 	/* Among three nodes, a second broken link isolates a node. */
-	c = (sim->plan.nodes >= 5 || !sim->plan.covered) && prng_chance(prng, 700000) ? draw_voter(sim, prng, a, b) : 0;
+	c = (plan_founders(&sim->plan) >= 5 || !sim->plan.covered) && prng_chance(prng, 700000)
+		    ? draw_voter(sim, prng, a, b)
+		    : 0;
 	if (c)
 		break_link(sim, prng, prng_chance(prng, 800000) ? a : b, c, until);
 	sim->totals.single_links_broken += c == 0;

@@ -10,6 +10,9 @@ enum { MS = 1000, SECOND = 1000 * MS };
 /* The first program is the operator, which holds no locks. */
 sim_usec client_network_outage(struct sim *sim, struct prng *prng) {
 	struct library *library = sim->library;
+
+	if (!library)
+		return 0;
 	struct program *program = library->programs[prng_range(prng, 1, library->n_programs - 1)];
 	sim_usec limit = (sim_usec)sim->plan.ttl_ms * MS / 3;
 	sim_usec until =
@@ -26,6 +29,8 @@ sim_usec client_network_outage(struct sim *sim, struct prng *prng) {
 sim_usec client_network_slow_lookups(struct sim *sim, struct prng *prng) {
 	sim_usec until = sim->now + prng_range(prng, 2, 12) * SECOND, delay = prng_range(prng, 20 * MS, 10 * SECOND);
 
+	if (!sim->library)
+		return 0;
 	sim->totals.slow_lookups++;
 	for (size_t i = 0; i < sim->library->n_programs; i++) {
 		struct process *process = &sim->library->programs[i]->process;

@@ -35,7 +35,7 @@ static bool half_stands(struct sim *sim, const struct raft_configuration *member
 		if (!(member->roles & role))
 			continue;
 		voters++;
-		n += member->node != without && can_vote(sim, member, role);
+		n += !(without >> member->node & 1) && can_vote(sim, member, role);
 	}
 	return voters == 0 || n > voters / 2;
 }
@@ -46,17 +46,27 @@ static bool stands(struct sim *sim, const struct raft_configuration *members, ui
 }
 
 /* Of what is committed, and of everything later that stands in somebody's log. */
-static bool can_be_spared(struct sim *sim, uint32_t node) {
+static bool can_be_spared(struct sim *sim, uint32_t nodes) {
 	const struct checker_raft *checker = &sim->checker_raft;
 
-	if (!stands(sim, &checker->members, node))
+	if (!stands(sim, &checker->members, nodes))
 		return false;
 	for (uint32_t other = 1; other <= sim->plan.nodes; other++) {
 		const struct checker_node *of = &checker->nodes[other - 1];
-		if (of->members_index > checker->members_index && !stands(sim, &of->members, node))
+		if (of->members_index > checker->members_index && !stands(sim, &of->members, nodes))
 			return false;
 	}
 	return true;
+}
+
+bool damage_leaves_quorums(struct sim *sim, uint32_t nodes) {
+	bool left = sim->checker_raft.members.n > 0;
+
+	for (uint32_t group = plan_groups(&sim->plan); group >= SIM_GROUP; group--) {
+		(void)groups_turn_to(sim, group);
+		left = left && can_be_spared(sim, nodes);
+	}
+	return left;
 }
 
 bool damage_is_mended(struct sim *sim) {
@@ -87,7 +97,6 @@ static bool is_another_lost(struct sim *sim, uint32_t node) {
 		const struct raft_configuration *members = &sim->checker_raft.members;
 
 		(void)groups_turn_to(sim, group);
-		lost = lost || !can_be_spared(sim, node);
 		for (const struct raft_member *member = members->members; member < members->members + members->n; member++)
 			lost = lost || (member->node != node && !can_vote(sim, member, RAFT_ROLE_VOTER_OUTGOING));
 	}
@@ -125,7 +134,7 @@ static void strike_at(struct sim *sim, uint32_t node) {
 
 	/* A folder that was not opened since it was set aside holds nothing yet. */
 	if ((!disk->has_identity && host->n_past == 0) || disk->boot_count == 0 || host->repairs == STRIKES_MAX ||
-	    !can_be_spared(sim, node) || (sim->plan.copies && is_another_lost(sim, node)))
+	    !damage_leaves_quorums(sim, 1U << node) || (sim->plan.copies && is_another_lost(sim, node)))
 		return;
 	sim->totals.damages++;
 	sim->totals.damages_leading += host_leads(host);

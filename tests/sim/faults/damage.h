@@ -29,5 +29,7 @@ void damage_start(struct sim *sim, struct prng prng);
 bool damage_is_mended(struct sim *sim);
 /* A member of what is committed has lost its store. */
 bool damage_is_open(struct sim *sim);
+/* Whether every group keeps a majority of intact voters without this set of nodes. */
+bool damage_leaves_quorums(struct sim *sim, uint32_t nodes);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Slow disturbances, in the seeds from SIM_SEEDS_OF_SLOW_FAULTS on. The table in disturbance.c lists their kinds.
+/* Slow disturbances. The table in disturbance.c lists their kinds.
  *
  * In a covered run (plan.covered), they are the only faults. They happen one at a time and stay within the conditions
  * of P17, so no running holder may lose a lock. In other runs, they overlap each other and all other faults, and they

@@ -34,8 +34,7 @@ static void copy(struct sim *sim, void *item) {
 	const struct disk *disk = sim_disk(sim, node);
 	(void)item;
 
-	/* A duplicate is a further fault: it interrupts the messages that are relayed from its original. */
-	if (sim->healed || sim->plan.covered)
+	if (sim->healed || !sim->plan.duplicate_nodes)
 		return;
 	if (!disk->has_identity || !checker_raft_member(sim, node)) {
 		end(sim);

@@ -340,7 +340,7 @@ static bool is_founded(struct sim *sim) {
 static void begin(struct sim *sim, void *item) {
 	const struct plan *plan = &sim->plan;
 	(void)item;
-	if (!plan->founding_chaos && !(is_founded(sim) && (!plan->damage_every || damage_is_mended(sim)))) {
+	if (!plan->founding_chaos && !is_founded(sim)) {
 		queue_push(&sim->queue, sim->now + 100000, begin, NULL);
 		return;
 	}

@@ -25,7 +25,7 @@ static uint32_t nodes_of(const struct sim *sim, uint32_t site) {
 }
 
 static void cut_programs(struct sim *sim, uint32_t site, struct process_cut cut) {
-	for (size_t i = 0; i < sim->library->n_programs; i++) {
+	for (size_t i = 0; sim->library && i < sim->library->n_programs; i++) {
 		struct program *program = sim->library->programs[i];
 
 		if (program->process.site == site && !program->exiting)
@@ -50,7 +50,7 @@ static void break_link(struct sim *sim, struct prng *prng, enum manner manner, u
 
 static void leave_one_node(struct sim *sim, struct prng *prng, sim_usec until) {
 	for (uint32_t site = 0; site < SIM_SITES; site++) {
-		uint32_t node = (uint32_t)prng_range(prng, 1, sim->plan.nodes);
+		uint32_t node = (uint32_t)prng_range(prng, 1, plan_founders(&sim->plan));
 
 		TRACE("the programs of site %u reach only n%u", site, node);
 		cut_programs(sim, site, (struct process_cut){.nodes = ~(1U << node), .until = until});

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The only fault of the seeds from SIM_SEEDS_OF_SLOW_LEADER on: a leader's disk becomes slow and stays so. The node must
+/* A leader's disk becomes slow and stays so. In a covered run, the node must
  * hand over all its groups, and must not lead again. */
 #ifndef TESTS_SIM_SLOW_LEADER_H
 #define TESTS_SIM_SLOW_LEADER_H

@@ -80,7 +80,7 @@ static void follow_leadership(struct sim *sim, uint32_t node, bool leads) {
 	fault->leads_since[node] = leads ? sim->now : 0;
 	disk_slow(sim, node, fault->write_time, leads ? UINT64_MAX : 0);
 	fault->handovers[node] += !leads;
-	if (!leads && sim->plan.calm)
+	if (!leads && sim->plan.level == LEVEL_CALM)
 		check_handovers(sim);
 }
 
@@ -94,7 +94,7 @@ static void watch(struct sim *sim, void *item) {
 		bool leads = leaders & node_set_of(node);
 
 		follow_leadership(sim, node, leads);
-		if (leads && sim->plan.calm)
+		if (leads && sim->plan.level == LEVEL_CALM)
 			check_tenure(sim, node);
 	}
 	queue_push(&sim->queue, sim->now + WATCH_US, watch, item);
@@ -112,6 +112,7 @@ static void begin(struct sim *sim, void *item) {
 	case 1: fault->nodes = founders; break;
 	default: fault->nodes = first | node_set_of(first == node_set_of(2) ? 1 : 2);
 	}
+	fault->nodes &= first | founders;
 	fault->write_time = prng_chance(&fault->prng, 300000) ? prng_range(&fault->prng, stall * 3 / 2, 2 * stall)
 							      : prng_range(&fault->prng, 150 * MS, stall / 3);
 	fault->began = sim->now;
@@ -123,5 +124,5 @@ void slow_under_load_start(struct sim *sim) {
 	if (!sim->plan.slow_under_load)
 		return;
 	sim->slow_under_load.prng = prng_fork(&sim->prng);
-	queue_push(&sim->queue, WARM_UP_US, begin, NULL);
+	queue_push(&sim->queue, sim->plan.level == LEVEL_CALM ? WARM_UP_US : SECOND, begin, NULL);
 }

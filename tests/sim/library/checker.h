@@ -48,4 +48,9 @@ const struct model_grant *checker_model_grant(const struct claim *claim, uint32_
 /* Returns how the cluster differs from what the programs believe, or NULL. No request may be outstanding. */
 const char *checker_compare(struct library *library);
 
+/* The statuses that the access rules allow for a call that began at `since` and needs the right for these locks. */
+uint64_t checker_rule_statuses(const struct program *program, uint32_t right, uint32_t locks, sim_usec since);
+/* The same for an acquire. */
+uint64_t checker_claim_statuses(const struct claim *claim);
+
 #endif

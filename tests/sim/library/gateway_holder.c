@@ -23,6 +23,7 @@ static struct named_lease *acquire(struct program *program) {
 		.size = sizeof request, .label = lease->label, .ttl_ms = sim->plan.ttl_ms, .wait_ms = WAIT_MS};
 
 	lease->busy = true; /* the threads of leases.c leave it alone */
+	lease->flags = lease->permits = lease->of = 0;
 	lease->lock = program->process.site;
 	request.name = name_of(&call);
 	call.status =
@@ -43,7 +44,8 @@ static void renew_like_redis(struct lease_call *call) {
 	call->status = lockd_look(client, name_of(call), NULL, GATEWAY_TIMEOUT_MS, &views);
 	lockd_views_free(views);
 	left_ms = GATEWAY_TIMEOUT_MS - (int)((call->program->library->sim->now - call->begun) / MS);
-	if (call->status == LOCKD_OK)
+	/* The lock can be revoked, or hidden by an access rule. */
+	if (call->status == LOCKD_OK || call->status == LOCKD_NOT_FOUND || call->status == LOCKD_DENIED)
 		call->status = lockd_lease_renew(client, name_of(call), call->lease->token, left_ms > 0 ? left_ms : 1,
 						 &call->result);
 }
@@ -58,7 +60,8 @@ static bool renew(struct program *program, struct named_lease *lease, bool like_
 	else
 		call.status = lockd_lease_keep_alive(program->process.client, name_of(&call), lease->token,
 						     GATEWAY_TIMEOUT_MS, &call.result);
-	if (sim->now + margin >= lease->valid_until)
+	lease->ended = lease_checker_is_revoked(program->library, lease);
+	if (!lease->ended && sim->now + margin >= lease->valid_until)
 		verdict_fail(VERDICT_LIVENESS, "P17 gateway-holder-must-stop",
 			     "gateway p%u has not renewed lease %s for %.3f s", program->process.id, lease->label,
 			     (double)(sim->now - lease->renewed_at) / 1e6);
@@ -71,7 +74,7 @@ static void hold(struct program *program, struct named_lease *lease) {
 	const struct sim *sim = program->library->sim;
 	bool like_redis = program_chance(program, 50);
 
-	while (program_is_working(program)) {
+	while (program_is_working(program) && !lease->ended) {
 		sim_usec due =
 			lease->renewed_at + process_true_us(&program->process, (int64_t)sim->plan.ttl_ms * MS / 5);
 

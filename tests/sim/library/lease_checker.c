@@ -45,6 +45,10 @@ static bool is_revoked(const struct library *library, const struct named_lease *
 	return false;
 }
 
+bool lease_checker_is_revoked(const struct library *library, const struct named_lease *lease) {
+	return is_revoked(library, lease, false);
+}
+
 /* Whether no acquire but the call's own can have taken effect since the call began. */
 static bool is_alone(const struct lease_call *call) {
 	const struct named_lease *lease = call->lease;
@@ -111,6 +115,13 @@ void lease_checker_shorten(const struct lease_call *call, uint32_t ttl_ms) {
 
 /* ---- Results ---------------------------------------------------------------------------------------------------- */
 
+/* The statuses of a call on a lease that has ended. Only the owner of an existing lease needs no permission. */
+static uint64_t statuses_of_ended(const struct lease_call *call) {
+	return STATUS(NOT_HOLDER) |
+	       (checker_rule_statuses(call->program, STATE_MAY_LOCK, 1U << call->lease->lock, call->begun) &
+		STATUS(DENIED));
+}
+
 /* Drift takes a fifth of the TTL, and the wait of a relayed lease at most half of the rest. The callback of an
  * asynchronous call can be late. */
 static void check_usable(const struct lease_call *call) {
@@ -168,6 +179,7 @@ void lease_checker_refused(const struct lease_call *call) {
 	/* The library does not know of the copies that socket.c sends, so it can take NOT_HOLDER for definite. */
 	if (lease->flags & LOCKD_LEASE_ONCE)
 		allowed |= STATUS(STALE) | (sim->plan.calm ? 0 : STATUS(NOT_HOLDER));
+	allowed |= checker_rule_statuses(call->program, STATE_MAY_LOCK, 1U << lease->lock, call->begun);
 	call->lease->refused = call->status == LOCKD_HELD || call->status == LOCKD_RESTING;
 	checker_status(call->program, "lease_acquire", call->status, allowed | (revoked ? STATUS(RECALLED) : 0));
 	if (!is_alone(call) || revoked || lease->releasing)
@@ -186,7 +198,7 @@ static void check_renewal(const struct lease_call *call, const char *name, uint6
 	const struct library *library = library_of(call);
 
 	checker_status(call->program, name, call->status,
-		       others | STATUS_NO_REPLY | (is_believed(library, call->lease) ? 0 : STATUS(NOT_HOLDER)) |
+		       others | STATUS_NO_REPLY | (is_believed(library, call->lease) ? 0 : statuses_of_ended(call)) |
 			       (is_revoked(library, call->lease, false) ? STATUS(RECALLED) : 0));
 	if (call->status != LOCKD_OK)
 		return;
@@ -252,7 +264,7 @@ void lease_checker_released(const struct lease_call *call, bool repeated) {
 		repeated || lease->valid_until <= sim_of(call)->now || is_revoked(library_of(call), lease, true);
 
 	checker_status(call->program, "lease_release", call->status,
-		       STATUS_NO_REPLY | (may_have_ended ? STATUS(NOT_HOLDER) : 0));
+		       STATUS_NO_REPLY | (may_have_ended ? statuses_of_ended(call) : 0));
 	if ((call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER) && still_holds(call))
 		verdict_fail(VERDICT_SAFETY, "P16 released-yet-held", "lease %s is released and still holds lock-%u",
 			     lease->label, lease->lock);
@@ -261,7 +273,8 @@ void lease_checker_released(const struct lease_call *call, bool repeated) {
 void lease_checker_withdrawn(const struct lease_call *call) {
 	const struct named_lease *lease = call->lease;
 
-	checker_status(call->program, "lease_withdraw", call->status, STATUS_NO_REPLY);
+	checker_status(call->program, "lease_withdraw", call->status,
+		       STATUS_NO_REPLY | (still_holds(call) ? 0 : statuses_of_ended(call) & STATUS(DENIED)));
 	if (call->status == LOCKD_OK && (still_holds(call) || (is_alone(call) && holds_or_waits(sim_of(call), lease))))
 		verdict_fail(VERDICT_SAFETY, "P16 withdrawn-yet-there", "lease %s is withdrawn and still has lock-%u",
 			     lease->label, lease->lock);
@@ -310,7 +323,7 @@ void lease_checker_changed_once(const struct lease_call *call, const struct lock
 
 	if (releases)
 		checker_status(call->program, "lease_update", call->status,
-			       STATUS_NO_REPLY | STATUS(MISMATCH) | STATUS(STALE) | STATUS(NOT_HOLDER));
+			       STATUS_NO_REPLY | STATUS(MISMATCH) | STATUS(STALE) | statuses_of_ended(call));
 	else
 		check_renewal(call, "lease_update", STATUS(MISMATCH) | STATUS(STALE));
 	if (call->status == LOCKD_OK && (rival_succeeded || change->ttl_version <= lease->spent_version))

@@ -40,5 +40,6 @@ uint64_t lease_checker_nonce_losses(const struct sim *sim);
 /* If an acquire with LOCKD_LEASE_ONCE has an unknown outcome but holds the lock, makes the call successful, like a
  * caller that reads the lock. The caller then relies on the grant, so the library must not undo it. */
 void lease_checker_resolve_doubt(struct lease_call *call);
+bool lease_checker_is_revoked(const struct library *library, const struct named_lease *lease);
 
 #endif

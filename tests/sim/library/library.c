@@ -79,7 +79,8 @@ static void run_startup(void *argument) {
 		process_start_thread(&program->process, reads_run, program);
 	for (uint32_t n = program->library->sim->plan.leases ? 2 : 0; n > 0; n--)
 		process_start_thread(&program->process, leases_run, program);
-	if (program->library->sim->plan.sites)
+	if (program->library->sim->plan.sites && program->library->sim->plan.covered &&
+	    program->library->sim->plan.leases)
 		process_start_thread(&program->process, gateway_holder_run, program);
 	run_main(program);
 }

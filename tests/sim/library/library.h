@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Random programs that use the real client library, in the seeds from SIM_SEEDS_OF_LIBRARY on. This is their interface
+/* Random programs that use the real client library. This is their interface
  * to the rest of the simulator; program.h describes them. */
 #ifndef TESTS_SIM_LIBRARY_LIBRARY_H
 #define TESTS_SIM_LIBRARY_LIBRARY_H
@@ -28,5 +28,7 @@ void library_closed(struct sim *sim, uint32_t process, node_connection id);
 void library_note_grant(struct sim *sim, uint32_t lock);
 /* From the model: an operator revokes the grant, at once or by blocking the renewal of its session. */
 void library_note_revocation(struct sim *sim, uint32_t lock, const struct model_grant *grant, bool immediate);
+/* A protocol client asks for the immediate revocation of this grant. */
+void library_note_rival_revocation(struct sim *sim, uint32_t lock, uint64_t token);
 
 #endif

@@ -230,7 +230,8 @@ static void check_duration(const struct claim *claim, enum lockd_status status, 
 }
 
 /* An acquire that timed out never holds its lock afterwards. */
-static void resolve(struct program_session *session, uint64_t sequence) {
+static void resolve(const struct claim *claim, uint64_t sequence) {
+	struct program_session *session = claim->session;
 	enum lockd_status status =
 		lockd_resolve(session->handle, sequence, program_draw_timeout_ms(session->program), NULL);
 
@@ -239,7 +240,7 @@ static void resolve(struct program_session *session, uint64_t sequence) {
 			     "s%u: an acquire that timed out resolves to OK", session->number);
 	checker_session_status(session, "resolve", status,
 			       STATUS_NO_REPLY | STATUS(CANCELLED) | STATUS(HELD) | STATUS(WAIT_EXPIRED) |
-				       STATUS(RESTING));
+				       STATUS(RESTING) | checker_claim_statuses(claim));
 }
 
 static void acquire_plain(struct claim *claim, int timeout_ms) {
@@ -261,7 +262,7 @@ static void acquire_plain(struct claim *claim, int timeout_ms) {
 		check_duration(claim, status, timeout_ms, paused);
 	end_acquire(claim, status, grant.token, NULL);
 	if (status == LOCKD_DEADLINE && session->handle && program_chance(session->program, 30))
-		resolve(session, grant.sequence);
+		resolve(claim, grant.sequence);
 }
 
 static void draw_options(struct claim *claim, struct lockd_with *with) {

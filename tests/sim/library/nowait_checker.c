@@ -81,7 +81,9 @@ void nowait_checker_read(const struct claim *claim) {
 		return;
 	status = lockd_show(program->process.client, program->library->names[first_lock(claim)], NULL,
 			    program_draw_timeout_ms(program), &list);
-	checker_status(program, "read", status, STATUS_NO_REPLY | STATUS(NOT_FOUND));
+	checker_status(program, "read", status,
+		       STATUS_NO_REPLY | STATUS(NOT_FOUND) |
+			       checker_rule_statuses(program, STATE_MAY_SEE, claim->locks, claim->begun));
 	program->library->sim->totals.nowait_reads += status == LOCKD_OK || status == LOCKD_NOT_FOUND;
 	/* The end of the lease, or of the session's handle, ends the ordering. */
 	if (list && list->n > 0 && list->locks[0].token == claim->tokens[first_lock(claim)] &&

@@ -29,6 +29,7 @@ struct program_session {
 	uint32_t number;              /* in its label */
 	uint64_t client_hash;         /* identifies its sub-sessions in the model */
 	char id[48];
+	sim_usec begun;       /* before the first attempt to open it */
 	sim_usec valid_until; /* according to the last lockd_session_remaining_ms() */
 	bool told_expired, closed;
 	bool open_at_exit; /* it was open when its program began to exit */
@@ -165,11 +166,12 @@ struct library {
 	uint32_t longest_lease_ms; /* of those granted, so group 1 has recorded it */
 	struct revocation *revocations;
 	size_t n_revocations, revocations_size;
-	uint64_t tokens[SIM_LOCKS_MAX];   /* the greatest that any program has received */
-	uint64_t n_grants[SIM_LOCKS_MAX]; /* in the model */
-	uint64_t n_nowait;                /* releases without waiting */
-	uint32_t breaks_in_doubt;         /* locks for which a revocation has timed out */
-	bool all_acquired;                /* by the operator, in PHASE_RELEASING */
+	uint64_t tokens[SIM_LOCKS_MAX];       /* the greatest that any program has received */
+	uint64_t n_grants[SIM_LOCKS_MAX];     /* in the model */
+	uint64_t rival_tokens[SIM_LOCKS_MAX]; /* the greatest that a protocol client has tried to revoke */
+	uint64_t n_nowait;                    /* releases without waiting */
+	uint32_t breaks_in_doubt;             /* locks for which a revocation has timed out */
+	bool all_acquired;                    /* by the operator, in PHASE_RELEASING */
 	char missing[160];
 };
 

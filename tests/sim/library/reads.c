@@ -2,6 +2,7 @@
 /* The thread of a program that reads, watches and observes, with the checks of what it receives (P6, P11). */
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
+#include "tests/sim/reference_model/model_rule.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
 
@@ -162,7 +163,8 @@ const char *reads_look(const struct program *program) {
 		uint32_t lock = (uint32_t)__builtin_ctz(claim->locks);
 
 		if (claim->plain && claim->tokens[lock] && claim->begun > subscriber->watching_since &&
-		    claim->begun > subscriber->gap_at && !has_seen(subscriber, lock, claim->tokens[lock]))
+		    claim->begun > subscriber->gap_at && !has_seen(subscriber, lock, claim->tokens[lock]) &&
+		    !model_was_denied(sim_of(subscriber), STATE_MAY_SEE, claim->locks, claim->begun))
 			return "a watch misses a grant without reporting a gap";
 	}
 	return NULL;
@@ -221,12 +223,14 @@ static void read_held(struct program *program) {
 	const struct claim *claim = find_plain_claim(program);
 	uint32_t lock = claim ? (uint32_t)__builtin_ctz(claim->locks) : 0;
 	uint32_t confirmed_change = claim ? claim->confirmed_change : 0;
+	sim_usec begun = program->library->sim->now;
 	uint64_t token, value;
 	enum lockd_status status = read_token(program, program->library->names[lock], &token, &value);
+	uint64_t denied = checker_rule_statuses(program, STATE_MAY_SEE, 1U << lock, begun);
 
-	checker_status(program, "read", status, STATUS_NO_REPLY | STATUS(NOT_FOUND));
+	checker_status(program, "read", status, STATUS_NO_REPLY | STATUS(NOT_FOUND) | denied);
 	if ((status != LOCKD_OK && status != LOCKD_NOT_FOUND) || !claim || claim->state != CLAIM_HELD ||
-	    !checker_is_valid(claim->session) || checker_is_revoked(claim))
+	    !checker_is_valid(claim->session) || checker_is_revoked(claim) || (denied && token == 0))
 		return;
 	program->library->sim->totals.library_reads++;
 	if (token != claim->tokens[lock])
@@ -244,6 +248,7 @@ static void read_other(struct program *program) {
 	struct lockd_history *history = NULL;
 	struct lockd_views *views = NULL;
 	enum lockd_status status;
+	sim_usec begun = program->library->sim->now;
 	uint64_t missing;
 	char error[256];
 
@@ -253,7 +258,8 @@ static void read_other(struct program *program) {
 	case 2: status = lockd_look_below_partial(client, "lock-", &read, 200, timeout_ms, &views, &missing); break;
 	default: status = lockd_get_history(client, program->library->names[0], 0, timeout_ms, &history); break;
 	}
-	checker_status(program, "read", status, STATUS_NO_REPLY);
+	checker_status(program, "read", status,
+		       STATUS_NO_REPLY | checker_rule_statuses(program, STATE_MAY_SEE, 1 | MODEL_ALL_NAMES, begun));
 	if (status != LOCKD_OK && !program->exiting)
 		lockd_last_error(client, error, sizeof error);
 	lockd_session_list_free(sessions);

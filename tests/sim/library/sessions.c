@@ -25,6 +25,7 @@ struct program_session *program_session_new(struct program *program) {
 	uint64_t hash;
 
 	*session = (struct program_session){.program = program, .number = ++program->library->n_sessions};
+	session->begun = program->library->sim->now;
 	label_of(session, label);
 	hash = XXH3_64bits_withSeed("owner", strlen("owner"), program->process.id);
 	hash = XXH3_64bits_withSeed("host", strlen("host"), hash);
@@ -58,6 +59,10 @@ static struct lockd_session_options options_of(struct program_session *session, 
 
 /* ---- Opening ---------------------------------------------------------------------------------------------------- */
 
+static uint64_t rule_statuses(const struct program_session *session) {
+	return checker_rule_statuses(session->program, STATE_MAY_LOCK, UINT32_MAX, session->begun);
+}
+
 static void begin(struct program_session *session, struct lockd_session *handle) {
 	struct program *program = session->program;
 
@@ -80,7 +85,8 @@ bool program_session_open(struct program_session *session, int timeout_ms) {
 	enum lockd_status status = lockd_session_open(session->program->process.client, &options, timeout_ms, &handle);
 
 	/* SESSION_EXPIRED: a retry found that the session had ended in the meantime. */
-	checker_status(session->program, "open", status, STATUS_NO_REPLY | STATUS(SESSION_EXPIRED));
+	checker_status(session->program, "open", status,
+		       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | rule_statuses(session));
 	if (status == LOCKD_OK)
 		begin(session, handle);
 	return session->handle != NULL;
@@ -94,7 +100,8 @@ struct opening {
 static void on_opened(void *user, enum lockd_status status, struct lockd_session *handle) {
 	struct opening *opening = user;
 
-	checker_status(opening->session->program, "open", status, STATUS(SESSION_EXPIRED));
+	checker_status(opening->session->program, "open", status,
+		       STATUS(SESSION_EXPIRED) | rule_statuses(opening->session));
 	if (status == LOCKD_OK)
 		begin(opening->session, handle);
 	opening->done = true;
@@ -151,7 +158,7 @@ static void inherit(struct program_session *session, struct handover *handover) 
 		status = lockd_session_inherit(program->process.client, &options, handover->predecessor->id, SECRET,
 					       program_draw_timeout_ms(program), &handle);
 		checker_status(program, "inherit", status,
-			       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(NOT_HOLDER));
+			       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(NOT_HOLDER) | rule_statuses(session));
 		program->library->sim->totals.library_inherits_timed_out += status == LOCKD_DEADLINE;
 		if (status != LOCKD_OK)
 			process_sleep(program_draw(program, 1, 50000));

@@ -46,7 +46,7 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 		.connect_at = process->sim->now + 2 * process->sim->plan.latency_min,
 		.reset_at = NEVER,
 		.syn_retry = SYN_RETRY_US,
-		.resolving = process->sim->plan.disturb_every > 0, /* in other seeds, the names are addresses */
+		.resolving = process->sim->plan.disturbances, /* in other seeds, the names are addresses */
 	};
 	process->sockets = connection->socket = socket;
 	return true;
@@ -76,7 +76,7 @@ static bool refuse_release(struct lockd__socket *socket, const struct frame *fra
 	uint8_t body[32];
 	bool refuses;
 
-	if (!sim->plan.nowait || sim->plan.calm || sim->healed || frame->type != FRAME_REQUEST)
+	if (!sim->plan.nowait || sim->plan.level != LEVEL_UNRESTRICTED || sim->healed || frame->type != FRAME_REQUEST)
 		return false;
 	request = client__request__unpack(NULL, frame->body_bytes, frame->body);
 	refuses = request->body_case == CLIENT__REQUEST__BODY_GIVE && prng_chance(&process->prng, 200000);
@@ -109,7 +109,7 @@ static void delay_copy(const struct lockd__socket *socket, const struct frame *f
 	struct delayed_copy *copy;
 	Client__Request *request;
 
-	if (!sim->plan.once || sim->plan.calm || sim->healed || frame->type != FRAME_REQUEST)
+	if (!sim->plan.once || sim->plan.level != LEVEL_UNRESTRICTED || sim->healed || frame->type != FRAME_REQUEST)
 		return;
 	request = client__request__unpack(NULL, frame->body_bytes, frame->body);
 	if (request->lease_once.len > 0 && request->lease_version == 0 && prng_chance(&process->prng, 300000)) {
@@ -296,6 +296,8 @@ static sim_usec resolve(struct lockd__socket *socket) {
 static void try_connect(struct lockd__socket *socket) {
 	struct process *process = socket->process;
 
+	if (socket->connection->phase != LOCKD__CONNECTING)
+		lockd__connection_advance(socket->connection, LOCKD__CONNECTING);
 	if (is_cut_off(socket) && process->cut.rejects) {
 		lockd__connection_fail(socket->connection, "no route to host");
 		return;
@@ -306,8 +308,6 @@ static void try_connect(struct lockd__socket *socket) {
 		return;
 	}
 	socket->connect_at = NEVER;
-	if (socket->connection->phase != LOCKD__CONNECTING)
-		lockd__connection_advance(socket->connection, LOCKD__CONNECTING);
 	if (is_reachable(process, socket->node))
 		socket->id = network_connect(process->sim, CALLER_PROCESS + process->id,
 					     socket->node ? socket->node : choose_backend(process));

@@ -62,6 +62,7 @@ struct model_rule {
 
 /* All that hold from that revision on. */
 struct model_rules {
+	sim_usec used_at; /* the last time at which they were current, or a lagging node served a client with them */
 	uint64_t revision;
 	uint64_t version; /* as group 1 counts */
 	struct model_rule rules[MODEL_RULES_MAX];
@@ -94,6 +95,7 @@ struct model_session {
 	sim_usec renewal_sent; /* of the latest acknowledged keep-alive */
 	uint64_t expired_by;   /* the revision of its EXPIRE */
 	sim_usec ended_at;
+	bool was_anonymous;
 	bool detached, evicted, ended_by_order;
 	bool was_barred; /* its keep-alives were to be refused once */
 	bool evict_ordered, end_ordered; /* in group 1: for its sub-sessions too */

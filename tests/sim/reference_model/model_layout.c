@@ -65,7 +65,7 @@ void model_layout_commit(struct sim *sim, const struct raft_configuration *membe
 	struct request request = read_request(&sim->admin);
 	bool swapped = sim->layout.voters != old_voters;
 
-	if (!sim->plan.settles)
+	if (!sim->plan.level)
 		return;
 	if (before->n == 0) {
 		sim->layout.voters = (node_set_of(plan_founders(&sim->plan)) - 1) << 1;

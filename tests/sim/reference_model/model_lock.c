@@ -215,7 +215,7 @@ static void let_in(struct sim *sim, uint32_t at) {
 	while (lock->n_queue > 0 && fits(lock, lock->queue[0].wants[lock->queue[0].at].permits,
 					 lock->queue[0].wants[lock->queue[0].at].of)) {
 		struct model_seat seat = lock->queue[0];
-		if (!model_may_lock(model, &seat)) {
+		if (model->version >= STATE_MACHINE_VERSION_TURNS && !model_may_lock(model, &seat)) {
 			sim->totals.turned_away++;
 			fail(sim, at, 0, LOCKD_DENIED);
 			continue;
@@ -646,8 +646,10 @@ void model_overdue(struct sim *sim, const Command__Overdue *overdue) {
 		if (held->terms.timed)
 			check_max_hold(sim, l, held);
 		const struct model_want want = {.lock = l};
-		if (model_hold_ms(&sim->model, session->principal, &want, 1) > 0)
+		if (model_hold_ms(&sim->model, session->principal, &want, 1) > 0) {
 			((struct model_grant *)held)->terms.seized = session->was_barred = true;
+			library_note_revocation(sim, l, held, false);
+		}
 		release_if_reserved(sim, l, held);
 	}
 }

@@ -2,6 +2,7 @@
 #include "tests/sim/reference_model/model_rule.h"
 
 #include "lockd/state/state.h"
+#include "tests/sim/reference_model/model_lease.h"
 #include "tests/sim/reference_model/model_lock.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
@@ -114,7 +115,8 @@ int model_judge_open(const struct model *model, const char *principal, const Com
 		      ((rules->rules[i].rights & STATE_MAY_LOCK) && is_meant(rules->rules[i].principal, principal));
 	for (size_t i = 0; i < model->n_sessions; i++)
 		n += model->sessions[i]->live && strcmp(model->sessions[i]->principal, principal) == 0 &&
-		     (counts_all || (!model->sessions[i]->guest.is && !model->sessions[i]->parent));
+		     (counts_all || model_is_lease(model->sessions[i]) ||
+		      (!model->sessions[i]->guest.is && !model->sessions[i]->parent));
 	if (!may)
 		return LOCKD_DENIED;
 	if (!counts_all && (open->guest || open->parent))
@@ -205,6 +207,48 @@ uint32_t model_hold_ms(const struct model *model, const char *principal, const s
 	return shortest;
 }
 
+void model_use_rules(struct sim *sim, uint64_t first, uint64_t last) {
+	for (size_t i = sim->model.n_rules; i > 0; i--) {
+		struct model_rules *rules = &sim->model.rules[i - 1];
+
+		if (rules->revision >> 16 <= last)
+			rules->used_at = sim->now;
+		if (rules->revision >> 16 <= first)
+			return;
+	}
+}
+
+/* A `right` of 0 asks for quotas. */
+static bool restricts(const struct model_rules *rules, uint32_t right, uint32_t locks) {
+	struct model_rule most = sum(rules, "root", "", 0);
+	char name[16] = {0};
+
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
+		(void)model_name_of(lock, name, sizeof(name));
+		if ((locks >> lock & 1) && !model_may(rules, "root", right, name))
+			return true;
+	}
+	if (locks & MODEL_ALL_NAMES)
+		return !model_may(rules, "root", right, "");
+	return right == 0 && (most.sessions || most.locks || most.waiters);
+}
+
+bool model_was_denied(const struct sim *sim, uint32_t right, uint32_t locks, sim_usec since) {
+	for (uint32_t group = 1; group <= plan_groups(&sim->plan); group++) {
+		const struct model *model = groups_model(sim, group);
+
+		for (size_t i = 0; i < model->n_rules; i++)
+			if ((i + 1 == model->n_rules || model->rules[i].used_at >= since) &&
+			    restricts(&model->rules[i], right, locks))
+				return true;
+	}
+	return false;
+}
+
+bool model_was_limited(const struct sim *sim, sim_usec since) {
+	return model_was_denied(sim, 0, 0, since);
+}
+
 /* ---- Changes ---- */
 
 static void copy_text(char ret[MODEL_PRINCIPAL_BYTES], ProtobufCBinaryData text) {
@@ -251,6 +295,7 @@ void model_set_rule(struct sim *sim, const char *principal, const Command__SetRu
 	if (sim->group == SIM_GROUP && model->version >= STATE_MACHINE_VERSION_SYNC)
 		next.version = next.version ? next.version + 1 : 2;
 	next.revision = model->revision;
+	model_use_rules(sim, UINT64_MAX, UINT64_MAX);
 	model->rules = memory_fit(model->rules, &model->rules_size, model->n_rules + 1, sizeof(*model->rules));
 	model->rules[model->n_rules++] = next;
 	sim->totals.rules++;
@@ -271,6 +316,7 @@ void model_sync_rules(struct sim *sim, const Command__SyncRules *sync) {
 			     sim->group, sync->n_rules, next.n);
 	next.version = sync->version;
 	next.revision = model->revision;
+	model_use_rules(sim, UINT64_MAX, UINT64_MAX);
 	model->rules = memory_fit(model->rules, &model->rules_size, model->n_rules + 1, sizeof(*model->rules));
 	model->rules[model->n_rules++] = next;
 }

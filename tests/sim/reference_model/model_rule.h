@@ -28,6 +28,14 @@ int model_judge_heir(const struct model *model, const char *principal, const str
 /* Returns the shortest max-hold time that the rules impose on any of these locks, or 0 if there is no limit. */
 uint32_t model_hold_ms(const struct model *model, const char *principal, const struct model_want *wants, uint32_t n);
 
+enum { MODEL_ALL_NAMES = 1 << SIM_LOCKS_MAX }; /* in a set of locks: the empty prefix */
+
+/* Records that the rules which hold at these log indexes are in use now. */
+void model_use_rules(struct sim *sim, uint64_t first, uint64_t last);
+/* Both look at the rules for the programs' principal that any node has used since that time. `locks` is a set. */
+bool model_was_denied(const struct sim *sim, uint32_t right, uint32_t locks, sim_usec since);
+bool model_was_limited(const struct sim *sim, sim_usec since);
+
 void model_set_rule(struct sim *sim, const char *principal, const Command__SetRule *set);
 void model_sync_rules(struct sim *sim, const Command__SyncRules *sync);
 

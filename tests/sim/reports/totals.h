@@ -70,6 +70,7 @@
 	X(retries, "requests sent again")                                                                              \
 	X(answers, "requests answered")                                                                                \
 	X(grants, "grants")                                                                                            \
+	X(grants_by_majorities, "grants required while a minority was down")                                           \
 	X(waits, "grants after a wait")                                                                                \
 	X(grants_shared, "grants beside others")                                                                       \
 	X(grants_of_many, "grants of several locks")                                                                   \
@@ -302,28 +303,30 @@
 	X(flips_lagging, "paid for with an older checkpoint or base")                                                  \
 	X(asides, "folders set aside")
 
+/* All counts but those of the store. */
+#define TOTALS_ALL(X, HEADING)                                                                                         \
+	HEADING("of clusters") TOTALS_MAP(X)                                                                           \
+	HEADING("of slots that move") TOTALS_MOVE_MAP(X)                                                               \
+	HEADING("of groups on some of the voters") TOTALS_COPIES_MAP(X)                                                \
+	HEADING("of outages and recoveries") TOTALS_RECOVERY_MAP(X)                                                    \
+	HEADING("of programs that use the client library") TOTALS_LIBRARY_MAP(X)                                       \
+	HEADING("of leases by name") TOTALS_LEASE_MAP(X)                                                               \
+	HEADING("of shared leases and permits") TOTALS_MODE_MAP(X)                                                     \
+	HEADING("of switchovers") TOTALS_SWITCHOVER_MAP(X)                                                             \
+	HEADING("of slow disturbances") TOTALS_SLOW_MAP(X)                                                             \
+	HEADING("of slow leaders") TOTALS_SLOW_LEADER_MAP(X)                                                           \
+	HEADING("of three sites") TOTALS_SITES_MAP(X)                                                                  \
+	HEADING("of releases without waiting") TOTALS_NOWAIT_MAP(X)                                                    \
+	HEADING("of spares") TOTALS_SPARE_MAP(X)                                                                       \
+	HEADING("of settling") TOTALS_SETTLING_MAP(X)
+#define TOTALS_NO_HEADING(text)
+
 struct totals {
 #define TOTALS_FIELD(name, text) uint64_t name;
-	TOTALS_MAP(TOTALS_FIELD)
-	TOTALS_MOVE_MAP(TOTALS_FIELD)
-	TOTALS_COPIES_MAP(TOTALS_FIELD)
-	TOTALS_RECOVERY_MAP(TOTALS_FIELD)
-	TOTALS_LIBRARY_MAP(TOTALS_FIELD)
-	TOTALS_LEASE_MAP(TOTALS_FIELD)
-	TOTALS_MODE_MAP(TOTALS_FIELD)
-	TOTALS_SWITCHOVER_MAP(TOTALS_FIELD)
-	TOTALS_SLOW_MAP(TOTALS_FIELD)
-	TOTALS_SLOW_LEADER_MAP(TOTALS_FIELD)
-	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
-	TOTALS_SPARE_MAP(TOTALS_FIELD)
-	TOTALS_SETTLING_MAP(TOTALS_FIELD)
-	TOTALS_SITES_MAP(TOTALS_FIELD)
+	TOTALS_ALL(TOTALS_FIELD, TOTALS_NO_HEADING)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
-	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
-	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites,
-		seeds_of_modes;
-	uint64_t seeds_of_slow_leaders, seeds_of_switchovers, seeds_of_settling;
+	uint64_t seeds;
 	uint64_t virtual_us;
 };
 

@@ -31,6 +31,8 @@ static bool print_all;
 static char ring[LINES][LINE_BYTES];
 static uint64_t written;
 static bool failing;
+static const char *const *options;
+static char *summary;
 
 bool verdict_is_tracing(void) {
 	return !replay;
@@ -58,6 +60,10 @@ _Noreturn static void finish(enum verdict verdict, const char *name, const char 
 	if (failing)
 		_exit(VERDICT_CRASH);
 	failing = true;
+	if (summary) {
+		(void)snprintf(summary, VERDICT_SUMMARY_BYTES, "%s: %s", name, text);
+		_exit((int)verdict);
+	}
 	if (replay) {
 		execv("/proc/self/exe", replay);
 		_exit(VERDICT_CRASH);
@@ -68,10 +74,12 @@ _Noreturn static void finish(enum verdict verdict, const char *name, const char 
 	if (current) {
 		printf("seed %" PRIu64 ", virtual time %.6f s, %u nodes, %u clients\n", current->seed,
 		       (double)current->now / 1e6, current->plan.nodes, current->plan.clients);
+	}
+	if (current && options) {
+		plan_print(&current->plan, stdout);
 		printf("replay: %s --seed %" PRIu64, backing_program, current->seed);
-		if (current->seconds)
-			printf(" --seconds %u", current->seconds);
-		backing_print_options(stdout);
+		for (const char *const *option = options; *option; option++)
+			printf(" %s", *option);
 		printf("\n");
 	}
 	fflush(stdout);
@@ -111,6 +119,14 @@ void verdict_init(bool all) {
 	signal(SIGSEGV, caught);
 	signal(SIGFPE, caught);
 #endif
+}
+
+void verdict_set_options(const char *const *words) {
+	options = words;
+}
+
+void verdict_summarize_in(char *buffer) {
+	summary = buffer;
 }
 
 void verdict_begin(struct sim *sim, char *const *argv) {

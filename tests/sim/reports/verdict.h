@@ -41,4 +41,11 @@ void verdict_trace_line(const char *format, ...) __attribute__((format(printf, 1
 			verdict_trace_line(__VA_ARGS__);                                                               \
 	} while (0)
 
+enum { VERDICT_SUMMARY_BYTES = 600 };
+
+/* The options that a replay of the seed needs. NULL ends the list. */
+void verdict_set_options(const char *const *words);
+/* A violation is then only stored in the buffer, as "NAME: TEXT", before the process exits. */
+void verdict_summarize_in(char *buffer);
+
 #endif

@@ -56,7 +56,7 @@ static void plan_of(const struct world_setup *setup, struct plan *ret) {
 		.added = setup->added,
 		.moves = setup->groups > 0,
 		.clients = setup->programs,
-		.locks = SIM_LOCKS_MAX,
+		.locks = WORLD_LOCKS,
 		.ttl_ms = setup->ttl_ms ? setup->ttl_ms : 3000,
 		.timing = {.heartbeat = or (setup->heartbeat, 50 * MS),
 			   .election_min = election,

@@ -20,6 +20,8 @@ enum world_tell {
 	WORLD_TELL_REQUESTS, /* what programs ask and hear, too */
 };
 
+enum { WORLD_LOCKS = 6 };
+
 struct world_setup {
 	uint32_t nodes, programs;
 	uint32_t groups, added; /* as in the plan */
