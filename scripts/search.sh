@@ -33,14 +33,16 @@ Runs the given parts, or all of them:
               one busy loop per core; prints the failures of each test
   timing      limits on durations and system calls; needs an idle machine
 
-FROM..TO are the single-group seeds for simulator and faults (default 1..10000).
+The seeded parts start at a random seed, which is printed. The simulator runs
+100,000 seeds, and the other parts fewer. FROM..TO selects the seeds instead.
 SEED_PERCENT=10 runs only the first tenth of each range of seeds.
 END
 }
 
 release=$PWD/build/release
 jobs=$(nproc)
-seeds=1..10000
+first=$((RANDOM * 32768 + RANDOM + 1))
+seeds=$first..$((first + 99999))
 percent=${SEED_PERCENT:-100}
 [[ $percent =~ ^([1-9][0-9]?|100)$ ]] || {
 	echo "$0: SEED_PERCENT is '$percent'; set it to a whole number from 1 to 100" >&2
@@ -64,9 +66,10 @@ prepare() {
 	[ $# -eq 1 ] || build release "${@:2}"
 }
 
-# share FROM..TO: prints the first SEED_PERCENT of a range of seeds.
+# share [COUNT]: prints the first SEED_PERCENT of the seeds, or of the first COUNT of them.
 share() {
-	local from=$((10#${1%..*})) to=$((10#${1#*..}))
+	local from=$((10#${seeds%..*})) to=$((10#${seeds#*..}))
+	[ $# -eq 0 ] || [ $((to - from)) -lt "$1" ] || to=$((from + $1 - 1))
 	echo "$from..$((from + (to - from) * percent / 100))"
 }
 
@@ -106,9 +109,9 @@ part_packages() {
 part_clusters() {
 	prepare search all tests
 	step run_test tests/integration/singleton/singleton_failover.sh build/release . 20
-	step run_test env SEEDS="$(share 1..40)" tests/redis/run.sh build/release linearizability
-	step run_test tests/integration/setup/setup_model.sh build/release files "$(share 1..300)"
-	step run_test tests/integration/setup/setup_model.sh build/release hosts "$(share 1..30)"
+	step run_test env SEEDS="$(share 40)" tests/redis/run.sh build/release linearizability
+	step run_test tests/integration/setup/setup_model.sh build/release files "$(share 300)"
+	step run_test tests/integration/setup/setup_model.sh build/release hosts "$(share 30)"
 	step run_test tests/web/lock_cache.sh build/release 200000
 	step tests/integration/security/tls_connection_storm.sh "$release" 3000
 	step tests/integration/groups/groups_move.sh "$release" 6
@@ -135,23 +138,17 @@ part_models() {
 	step build/release/tests/models/model-moves --long
 }
 
-# docs/internals/DEVELOPING.md lists the kind of cluster that each range of seeds selects.
 part_simulator() {
 	prepare quick lockd-sim
-	for range in "$seeds" 1000000..1001999 2000000..2009999 3000000..3004999 4000000..4049999 5000000..5049999 \
-		6000000..6019999 7000000..7019999 8000000..8019999 9000000..9019999 10000000..10001999 11000000..11001999 \
-		12000000..12001999 13000000..13019999 14000000..14004999 15000000..15001999; do
-		step build/release/tests/sim/lockd-sim --seeds "$(share "$range")" --jobs "$jobs" --progress
-	done
+	step build/release/tests/sim/lockd-sim --seeds "$(share)" --jobs "$jobs" --keep-going --progress
 	step env LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group
 }
 
 part_faults() {
 	prepare all lockd lockctl ledger lockd-fault lockd-sim-store test-store-store_flips
 	step build/release/tests/fault/lockd-fault --all
-	for range in "$seeds" 1000000..1000999; do
-		step build/release/tests/fault/lockd-sim-store --seeds "$(share "$range")" --points 100 --jobs "$jobs" --progress
-	done
+	step build/release/tests/fault/lockd-sim-store --seeds "$(share 5000)" --points 100 --jobs "$jobs" --keep-going \
+		--progress
 	step build/release/tests/unit/store/test-store-store_flips --places 1000
 	step run_test tests/integration/storage/kill_points.sh "$release" all
 }
@@ -223,6 +220,8 @@ done
 
 . scripts/ctest.bash
 trap 'exit 130' INT
+repeat="to repeat this search: ${SEED_PERCENT:+SEED_PERCENT=$percent }scripts/search.sh ${parts[*]} $seeds"
+echo "$repeat"
 failures=$LOCKD_TEST_REPORTS/failures summary='' failed=0
 for part in "${parts[@]}"; do
 	printf '\n==== %s\n' "$part"
@@ -244,5 +243,5 @@ for part in "${parts[@]}"; do
 		sed 's/^ */    /' "$failures"
 	)
 done
-printf '\n== summary%s\n' "$summary"
+printf '\n== summary%s\n\n%s\n' "$summary" "$repeat"
 exit $failed
