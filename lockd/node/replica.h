@@ -118,6 +118,7 @@ struct replica {
 	struct checkpoint checkpoint;
 	struct snapshot snapshot;
 	struct sightings sightings;
+	raft_index loaded_to;   /* the end of the log when the node started */
 	raft_index replayed_to; /* entries up to this one may be older than their sighting: they were replayed or came late */
 	raft_usec catch_up_until; /* boot clock; entries that arrive before this time count as late */
 	struct upgrade upgrade;

@@ -606,9 +606,49 @@ static void test_access__status_names_expiring_clients_only_to_those_that_see_se
 	cluster_deinit(&scene.cluster);
 }
 
+/* The node has no checkpoint, so its state is empty from its election until its first commit. */
+static void test_access__a_restarted_leader_waits_for_its_rules(void **unused) {
+	static const struct node_visitor probe = {.principal = "user:probe", .address = "c"},
+					 holder = {.principal = "user:holder", .address = "b"};
+	const struct cluster_change change = {CLIENT__MEMBER_CHANGE__KIND__SAME, LEADER, 7};
+	struct scene scene;
+	struct cluster *cluster = &scene.cluster;
+	struct cluster_node *node;
+
+	(void)unused;
+	begin(&scene, STATE_MAY_SEE, "");
+	node = cluster_node(cluster, LEADER);
+	cluster_stop(cluster, LEADER);
+	cluster_restart(cluster, LEADER);
+	node->hold_saves = true;
+	while (node->n_saves == 0)
+		cluster_advance(cluster, CLUSTER_MS);
+	cluster_post(cluster, LEADER,
+		     &(struct node_event){.kind = NODE_SAVED, .group = CLUSTER_GROUP, .seq = node->saves[0].save.seq});
+	cluster_write_save(cluster, LEADER);
+	meet(cluster, PROBE, &probe);
+	meet(cluster, HOLDER, &holder);
+	assert_int_equal(cluster_leader(cluster), LEADER);
+	assert_false(state_has_rules(node_state(node->node, CLUSTER_GROUP)));
+
+	for (int ready = 0; ready < 2; ready++) {
+		cluster_send_change(cluster, LEADER, PROBE, 101, &change, 1);
+		cluster_send_release(cluster, LEADER, PROBE, 102, scene.holder, 2, name, scene.token);
+		cluster_send_open(cluster, LEADER, HOLDER, 103, "second", 60000);
+		cluster_settle(cluster);
+		node->hold_saves = false;
+		cluster_advance(cluster, 100 * CLUSTER_MS);
+		assert_int_equal(cluster_take_status(cluster, PROBE, 101), ready ? LOCKD_DENIED : LOCKD_BUSY);
+		assert_int_equal(cluster_take_status(cluster, PROBE, 102), ready ? LOCKD_SESSION_EXPIRED : LOCKD_BUSY);
+		assert_int_equal(cluster_take_status(cluster, HOLDER, 103), ready ? LOCKD_OK : LOCKD_BUSY);
+	}
+	cluster_deinit(cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_access__every_request_takes_its_right),
+		cmocka_unit_test(test_access__a_restarted_leader_waits_for_its_rules),
 		cmocka_unit_test(test_access__an_observation_ends_with_the_right_to_see),
 		cmocka_unit_test(test_access__a_cached_lock_is_recalled_when_its_permission_ends),
 		cmocka_unit_test(test_access__denials_are_logged_at_a_limited_rate),
