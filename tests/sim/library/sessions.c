@@ -155,8 +155,11 @@ static void inherit(struct program_session *session, struct handover *handover) 
 	TRACE("p%u s%u inherits s%u", program->process.id, session->number, handover->predecessor->number);
 	while (!program->exiting &&
 	       (status == LOCKD_DEADLINE || status == LOCKD_UNREACHABLE || status == LOCKD_DISK_FULL)) {
+		/* Each attempt that times out can delay the next one by a TTL. */
+		int timeout_ms = program_is_working(program) ? program_draw_timeout_ms(program) : LOCKD_FOREVER;
+
 		status = lockd_session_inherit(program->process.client, &options, handover->predecessor->id, SECRET,
-					       program_draw_timeout_ms(program), &handle);
+					       timeout_ms, &handle);
 		checker_status(program, "inherit", status,
 			       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(NOT_HOLDER) | rule_statuses(session));
 		program->library->sim->totals.library_inherits_timed_out += status == LOCKD_DEADLINE;
