@@ -104,6 +104,11 @@ void upgrade_advance(struct replica *replica) {
 	if (!replica->ready || current == replica->node->config.machine_version_max)
 		return;
 	common = upgrade_find_common(replica);
+	/* A new group must not wait for a member that has failed, because listings and watches need every group. All
+	 * members support the version of group 1. */
+	if (common == 0 && current < STATE_MACHINE_VERSION_MOVES &&
+	    replica->node->clocks.mono - replica->upgrade.began > replica->node->config.timing.election_max)
+		common = state_get_version(replica->node->replicas[0]->state).current;
 	if (common > current && common > replica->upgrade.proposed)
 		upgrade_propose(replica, common);
 }

@@ -73,8 +73,8 @@ static int controller_grow(struct replica *replica, uint32_t groups, Command__Mo
 	if (!members_are_settled(replica) || membership_is_busy(replica) || raft_configuration_is_joint(&members->core))
 		return CONTROLLER_FAULT(ret_fault, LOCKD_UNSETTLED,
 					"groups cannot be added during a membership change; retry later");
-	/* A group enables the state machine version for moves only after all its members have reported that they
-	 * support it. */
+	/* Under a leader of an earlier release, a new group serves only after all its members have reported their
+	 * versions. */
 	for (uint16_t i = 0; i < members->core.n && groups > node->n_replicas; i++)
 		if (!membership_hears(replica, members->core.members[i].node))
 			return CONTROLLER_FAULT(ret_fault, LOCKD_NOT_READY,

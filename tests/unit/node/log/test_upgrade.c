@@ -403,9 +403,35 @@ static void test_upgrade__shows_in_the_status(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_upgrade__a_new_group_needs_only_a_majority(void **unused) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Arrange arrange = CLIENT__ARRANGE__INIT;
+	struct cluster cluster;
+	uint32_t leader;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster_found(&cluster);
+	cluster_advance(&cluster, SECOND);
+	leader = cluster_leader(&cluster);
+	cluster_hello(&cluster, leader, 5);
+	cluster_node(&cluster, leader % 3 + 1)->cut = true;
+	arrange.kind = CLIENT__ARRANGE__KIND__GROW;
+	arrange.group = 2;
+	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
+	request.arrange = &arrange;
+	cluster_request(&cluster, leader, 5, 1, &request);
+	cluster_advance(&cluster, 5 * SECOND);
+	assert_int_equal(cluster_take_status(&cluster, 5, 1), LOCKD_OK);
+	assert_int_equal(state_get_version(node_state(cluster_node(&cluster, leader)->node, 2)).current,
+			 STATE_MACHINE_VERSION_MAX);
+	cluster_deinit(&cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_upgrade__waits_for_the_last_member),
+		cmocka_unit_test(test_upgrade__a_new_group_needs_only_a_majority),
 		cmocka_unit_test(test_upgrade__parks_a_request_that_already_waits),
 		cmocka_unit_test(test_upgrade__is_busy_until_the_members_can_have_answered),
 		cmocka_unit_test(test_upgrade__is_busy_until_the_leader_has_applied_its_log),
