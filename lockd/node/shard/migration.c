@@ -99,6 +99,7 @@ static bool migration_wait_is_over(struct replica *replica, const struct replica
 
 	if (mover->awaited != number) {
 		mover->awaited = number;
+		mover->awaited_since = node->clocks.mono;
 		mover->decline_at = node->clocks.mono + MIGRATION_PREPARE_ELECTIONS * node->config.timing.election_max;
 	}
 	if (bystander_find_leader(target) > 0 && node->clocks.mono < mover->decline_at + MIGRATION_SLOW_TARGET_US)
@@ -119,12 +120,16 @@ static void migration_prepare(struct replica *replica, const struct state_move *
 
 /* Returns the reason to decline a move whose target is ready. The access rules have no holders to protect. */
 static enum state_hindrance migration_find_blocker(const struct replica *source, const struct replica *target,
-						   uint32_t slot) {
+						   const struct state_move *plan) {
+	const struct mover *mover = &source->mover;
+	raft_usec waited = mover->awaited == plan->number ? source->node->clocks.mono - mover->awaited_since : 0;
+	uint32_t slot = plan->slot;
+
 	if (!state_has_room_for_slot(target->state))
 		return STATE_MOVE_BLOCKED_BY_TARGET;
 	if (slot == STATE_SLOT_OF_RULES || state_get_place(source->node->replicas[0]->state, slot)->forced)
 		return STATE_UNHINDERED;
-	if (transit_importer_lags(source, target) || transit_is_too_long(source, target, slot))
+	if (transit_importer_lags(source, target) || transit_is_too_long(source, target, slot, waited))
 		return STATE_MOVE_BLOCKED_BY_TRANSIT;
 	return STATE_UNHINDERED;
 }
@@ -145,8 +150,7 @@ static void migration_export(struct replica *replica, const struct state_move *p
 		    !migration_wait_is_over(replica, target, plan->number))
 			return;
 		move.step = COMMAND__MOVE__STEP__DEPART;
-		move.hindrance =
-			ready ? migration_find_blocker(replica, target, plan->slot) : STATE_MOVE_BLOCKED_BY_QUORUM;
+		move.hindrance = ready ? migration_find_blocker(replica, target, plan) : STATE_MOVE_BLOCKED_BY_QUORUM;
 	} else if (state_count_move_chunks(replica->state) > 0 &&
 		   state_get_move_chunk(replica->state, 0)->move == plan->number &&
 		   state_get_moves(target->state)->done >= plan->number) {

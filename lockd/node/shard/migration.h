@@ -12,11 +12,12 @@
 struct replica;
 
 struct mover {
-	uint32_t steps;       /* the state's step counter when it was last read */
-	uint64_t ticket;      /* of the last step that was proposed */
-	uint64_t announced;   /* entry of a step whose commit some followers may not know; 0: none */
-	uint32_t reached;     /* number of followers that had this entry at the last heartbeat */
-	uint32_t awaited;     /* source: the move for whose target it is waiting */
+	uint32_t steps;     /* the state's step counter when it was last read */
+	uint64_t ticket;    /* of the last step that was proposed */
+	uint64_t announced; /* entry of a step whose commit some followers may not know; 0: none */
+	uint32_t reached;   /* number of followers that had this entry at the last heartbeat */
+	uint32_t awaited;   /* source: the move for whose target it is waiting */
+	raft_usec awaited_since;
 	raft_usec decline_at; /* mono; when it stops waiting */
 };
 

@@ -70,12 +70,17 @@ bool transit_importer_lags(const struct replica *source, const struct replica *t
 	       TRANSIT_WRITES_PER_COMMIT * transit_write_time(source->node, leader);
 }
 
-bool transit_is_too_long(const struct replica *source, const struct replica *target, uint32_t slot) {
+bool transit_is_too_long(const struct replica *source, const struct replica *target, uint32_t slot, raft_usec waited) {
 	raft_usec write = transit_group_write_time(target), rtt = raft_quorum_rtt(source->raft), time;
 	uint64_t bytes = state_measure_export(source->state, slot);
 
 	if (rtt == UINT64_MAX)
 		rtt = 0;
+	/* The reported times are medians, so only PREPARE shows a slowdown that has just begun. It may also have waited
+	 * for an election, which is no reason to decline a small slot. */
+	if (bytes / LIMIT_PARCEL_BYTES > TRANSIT_CHUNKS_PER_BATCH &&
+	    waited > TRANSIT_WRITES_PER_COMMIT * write + source->node->config.timing.heartbeat)
+		write = waited / TRANSIT_WRITES_PER_COMMIT;
 	/* One commit completes the import, and another renews the lease. */
 	time = 2 * (TRANSIT_WRITES_PER_COMMIT * write + rtt) + bytes / TRANSIT_BYTES_PER_US +
 	       (TRANSIT_WRITES_PER_BATCH * write + rtt) * (bytes / LIMIT_PARCEL_BYTES) / TRANSIT_CHUNKS_PER_BATCH;

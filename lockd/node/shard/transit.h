@@ -14,7 +14,8 @@ enum { TRANSIT_CHUNKS_PER_BATCH = 7 * LIMIT_ENTRY_BYTES_MAX / 2 / LIMIT_PARCEL_B
 
 /* Whether the target's leader, which imports from its own replica of the source, would see the export late. */
 bool transit_importer_lags(const struct replica *source, const struct replica *target);
-/* Whether holders with the default TTL could lose their locks. Costs about as much as the export. */
-bool transit_is_too_long(const struct replica *source, const struct replica *target, uint32_t slot);
+/* Whether holders with the default TTL could lose their locks. Costs about as much as the export.
+ * `waited` is the time that the target has needed for PREPARE. */
+bool transit_is_too_long(const struct replica *source, const struct replica *target, uint32_t slot, raft_usec waited);
 
 #endif

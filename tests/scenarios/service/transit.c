@@ -139,6 +139,15 @@ static void q22i_slow_disks(void) {
 	story_act("The disks recover.");
 	set_sync_time(world, 0);
 	expect_short_move(world, TARGET);
+
+	story_act("Syncs begin to take 625 ms just after the request.");
+	world_free(world);
+	world = prepare(LARGE_WAITERS, 0);
+	request_move(world, TARGET, false);
+	for (uint32_t node = 1; node <= world->sim->plan.nodes; node++)
+		disk_slow(world->sim, node, 625 * MS, UINT64_MAX);
+	world_expect(finish_move(world) == 0, "a declined move", "the slot is exported");
+	story_say("The move is declined.");
 	story_answer("it moves if the estimated transit is short, or if the operator forces it.");
 	world_free(world);
 }
