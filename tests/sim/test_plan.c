@@ -87,6 +87,15 @@ static void test_plan__an_override_gets_what_it_needs(void **unused) {
 	assert_non_null(plan_override(&overrides, "locks", "11"));
 	assert_non_null(plan_override(&overrides, "locks", "2x"));
 	assert_non_null(plan_override(&overrides, "calm", NULL));
+
+	overrides = (struct plan_overrides){0};
+	assert_null(plan_override(&overrides, "groups", "0"));
+	assert_non_null(plan_override(&overrides, "move_every", NULL));
+
+	overrides = (struct plan_overrides){0};
+	assert_null(plan_override(&overrides, "sites", NULL));
+	assert_null(plan_override(&overrides, "slow_leader", NULL));
+	assert_non_null(plan_override(&overrides, "covered", NULL));
 }
 
 int main(void) {

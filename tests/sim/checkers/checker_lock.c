@@ -426,6 +426,10 @@ static void check_reply(struct sim *sim, const struct client *client, const char
 		return;
 	if (request->kind == CLIENT_OPEN && request->wish >= COMMAND__GUEST__WISH__CLOSE && reply->status == LOCKD_OK)
 		return;
+	/* A later request on another connection has overtaken this copy, and has confirmed its result. */
+	if (reply->status == LOCKD_STALE && request->sequence > 0 &&
+	    request->sequence < model_find(&sim->model, request->session)->floor)
+		return;
 	if (reply->status == LOCKD_SESSION_EXPIRED)
 		check_expired(sim, principal, request->session);
 	else if (is_refusal(sim, reply->status) && request->sequence)

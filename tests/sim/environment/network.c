@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 static struct link *link_of(struct sim *sim, uint32_t from, uint32_t to) {
 	return &sim->network.links[from - 1][to - 1];
@@ -562,7 +563,8 @@ static void stall_if_cut(struct sim *sim, struct connection *connection, uint32_
 	if (!a || !b || cut_end(sim, a, b) <= sim->now)
 		return;
 	connection->lost_data = true;
-	delay_until(connection, cut_end(sim, a, b));
+	/* TCP gives up during a long cut. */
+	delay_until(connection, MIN(cut_end(sim, a, b), sim->now + SILENCE_US));
 }
 
 static void message_arrives(struct sim *sim, void *item) {

@@ -33,11 +33,6 @@ static uint32_t find_blocked(const struct sim *sim, uint32_t failed) {
 	/* A new group receives its access rules in a move from group 1. */
 	if (blocked >> SIM_GROUP & 1)
 		blocked |= ~0U << (plan_founded_groups(&sim->plan) + 1);
-	/* A group first raises its version when all members have contacted it. A member that lost its data before then
-	 * must be replaced, and a membership change needs a quorum in every group. */
-	for (uint32_t group = SIM_GROUP + 1; group <= SIM_GROUPS_MAX; group++)
-		if (groups_model(sim, group)->version == 0)
-			blocked |= 1U << group;
 	return blocked;
 }
 

@@ -35,7 +35,8 @@ static void check_handovers(struct sim *sim) {
 		rounds++;
 	for (uint32_t node = 1; node <= sim->plan.nodes; node++)
 		n += fault->handovers[node];
-	if (n > rounds * node_set_count(fault->nodes))
+	/* A new replication factor can remove the leader of a group, which then hands over to any voter. */
+	if (n > rounds * node_set_count(fault->nodes) + sim->totals.copies_set * (plan_groups(&sim->plan) - 1))
 		verdict_fail(VERDICT_LIVENESS, "L4 leadership-circles",
 			     "the %u nodes that are slow as leaders have handed over %u times in %.0f s",
 			     node_set_count(fault->nodes), n, (double)(sim->now - fault->began) / SECOND);

@@ -73,6 +73,9 @@ void model_layout_commit(struct sim *sim, const struct raft_configuration *membe
 	}
 	if (raft_configuration_is_joint(before) || replaces_a_store(before, members))
 		return;
+	/* The entry can be another client's change of the replication factor, which refuses spares. */
+	if (sim->plan.copies)
+		request.spares &= node_set_with_tag(members, CONFIGURATION_SPARE);
 	/* The operator never asks for a promotion and a demotion together. */
 	if (node_set_count(promoted) == 1 && node_set_count(demoted) == 1 && !added && !removed) {
 		sim->totals.substitutes_replaced += (demoted & ~sim->layout.voters) && (promoted & ~sim->layout.voters);
