@@ -79,6 +79,8 @@ lasts $hosts/n1/node/node.crt 90
 
 begin "Bearer tokens"
 ctl setup hosts n1
+ctl setup user admin
+! has_key_on_hosts admin && [ ! -e $users/admin/token ] || fail "the administrator has got a token"
 ctl cert user alice
 for user in admin alice; do
 	ctl cert revoke user:$user
