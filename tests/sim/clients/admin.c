@@ -60,6 +60,7 @@ static void wish(struct sim *sim, uint32_t node, Client__MemberChange__Kind kind
 	struct admin *admin = &sim->admin;
 	if (!node)
 		return;
+	admin->added |= roles_of(sim, node) ? 0 : 1U << node;
 	admin->has_changed_voters |=
 		kind != CLIENT__MEMBER_CHANGE__KIND__SAME && kind != CLIENT__MEMBER_CHANGE__KIND__SPARE;
 	admin->changes[admin->n_changes++] = (struct admin_change){

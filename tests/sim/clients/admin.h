@@ -29,6 +29,7 @@ struct admin {
 	sim_usec spare_at;               /* the next attempt to mark a spare */
 	uint64_t swaps_before;           /* swaps in either direction when the wish was drawn */
 	bool has_changed_voters;         /* it has asked for more than a spare or a priority */
+	uint32_t added;                  /* the set of nodes that it has tried to add */
 	uint32_t lost;                   /* a node whose store is gone: to be removed and added again; 0: none */
 };
 
