@@ -28,6 +28,8 @@ void library_closed(struct sim *sim, uint32_t process, node_connection id);
 void library_note_grant(struct sim *sim, uint32_t lock);
 /* From the model: an operator revokes the grant, at once or by blocking the renewal of its session. */
 void library_note_revocation(struct sim *sim, uint32_t lock, const struct model_grant *grant, bool immediate);
+/* The grant has reached its max-hold period, which an access rule may have set. That ends its reservation (P14). */
+void library_note_overdue(struct sim *sim, uint32_t lock, const struct model_grant *grant);
 /* A protocol client asks for the immediate revocation of this grant. */
 void library_note_rival_revocation(struct sim *sim, uint32_t lock, uint64_t token);
 

@@ -34,11 +34,12 @@ struct program_session {
 	bool told_expired, closed;
 	bool open_at_exit; /* it was open when its program began to exit */
 	bool tracks_recalls;
-	bool disturbed;            /* an operator has acted on it or on one of its locks, so it may expire */
-	bool established;          /* it has had half its TTL left outside a disturbance, so P17 applies to it */
-	bool ended_by_order;       /* it may have lost all its locks at once */
-	uint32_t linger_ms;        /* lockd_session_entrust() has returned OK; otherwise 0 */
-	LIST_HEAD(, claim) nowait; /* its claims that have a `nowait_number` */
+	bool disturbed;                  /* an operator has acted on it or on one of its locks, so it may expire */
+	bool established;                /* it has had half its TTL left outside a disturbance, so P17 applies to it */
+	bool ended_by_order;             /* it may have lost all its locks at once */
+	uint64_t overdue[SIM_LOCKS_MAX]; /* the token of its latest grant that has reached a max-hold period */
+	uint32_t linger_ms;              /* lockd_session_entrust() has returned OK; otherwise 0 */
+	LIST_HEAD(, claim) nowait;       /* its claims that have a `nowait_number` */
 	LIST_ENTRY(program_session) link;
 };
 

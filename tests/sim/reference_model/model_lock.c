@@ -645,6 +645,7 @@ void model_overdue(struct sim *sim, const Command__Overdue *overdue) {
 		/* A command from before the upgrade may follow the version raise. */
 		if (held->terms.timed)
 			check_max_hold(sim, l, held);
+		library_note_overdue(sim, l, held);
 		const struct model_want want = {.lock = l};
 		if (model_hold_ms(&sim->model, session->principal, &want, 1) > 0) {
 			((struct model_grant *)held)->terms.seized = session->was_barred = true;
