@@ -220,7 +220,7 @@ static pid_t start_worker(struct shared *shared, uint32_t job, uint64_t first, c
 	if (pid > 0)
 		return pid;
 	limit_memory();
-	strcpy(shared->violation[job], "crash: the process has ended without a report");
+	snprintf(shared->violation[job], VERDICT_SUMMARY_BYTES, "crash: the process has ended without a report");
 	if (options->keep_going)
 		verdict_summarize_in(shared->violation[job]);
 	for (uint64_t seed = first; seed <= options->last; seed += options->jobs) {
