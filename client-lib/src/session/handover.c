@@ -38,6 +38,9 @@ static enum lockd_status entrust_parts(struct lockd_session *whole, const struct
 		request = lockd__request_new_command(part, LOCKD__NO_SLOT, lockd__command_entrust_copy(command));
 		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0)
 				 : LOCKD_NO_MEMORY;
+		/* A sub-session that could not be opened has no locks to hand over. */
+		if (part->state == LOCKD_EXPIRED && !part->granted && !whole->closing && whole->state != LOCKD_EXPIRED)
+			status = LOCKD_OK;
 	}
 	whole->resolving--;
 	lockd__driver_signal(&whole->client->left);

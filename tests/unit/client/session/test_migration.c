@@ -151,6 +151,34 @@ static void test_migration__that_has_not_come_along_ends_the_session(void **test
 	await_expiry(scene);
 }
 
+static void *entrust(void *user) {
+	struct scene *scene = user;
+
+	return (void *)(intptr_t)lockd_session_entrust(scene->session, "sixteen or more bytes", 5000, FAKE_PATIENCE_MS);
+}
+
+/* The acquire of another thread needs a sub-session, which the access rules deny. */
+static void test_migration__a_denied_open_does_not_fail_an_entrust(void **test) {
+	struct scene *scene = *test;
+	struct fake_request open;
+	pthread_t thread;
+	void *status;
+
+	ask(scene);
+	move_to(scene, 2);
+	open = fake_take_kind(scene->nodes[2], CLIENT__REQUEST__BODY_OPEN);
+	assert_int_equal(pthread_create(&thread, NULL, entrust, scene), 0);
+	(void)expect(scene, 1, CLIENT__REQUEST__BODY_ENTRUST);
+	answer(scene, 1, LOCKD_OK, 0);
+	usleep(100 * 1000); /* The call now waits for the sub-session, which no node can observe. */
+	fake_reply_status(scene->nodes[2], &open, LOCKD_DENIED);
+	fake_request_free(&open);
+	assert_int_equal(pthread_join(thread, &status), 0);
+	fake_await(&scene->result);
+	assert_int_equal(scene->result.status, LOCKD_DENIED);
+	assert_int_equal((intptr_t)status, LOCKD_OK);
+}
+
 static void test_migration__repeats_a_request_and_hears_no_late_answer(void **test) {
 	struct scene *scene = *test;
 	const Client__Request *again;
@@ -359,6 +387,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_migration__is_not_renewed_by_the_group_that_it_has_left, begin,
 						end),
 		cmocka_unit_test_setup_teardown(test_migration__that_has_not_come_along_ends_the_session, begin, end),
+		cmocka_unit_test_setup_teardown(test_migration__a_denied_open_does_not_fail_an_entrust, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__repeats_a_request_and_hears_no_late_answer, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__keeps_its_name_until_it_is_empty, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_closed_behind_a_close_that_has_missed_it, begin,
