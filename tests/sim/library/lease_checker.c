@@ -227,10 +227,16 @@ static void check_retained(const struct library *library, const struct named_lea
 			     lease->lock);
 }
 
+/* The first keep-alive of a shared lease is an ordinary renewal, after which no call can abandon the lease. */
+static bool needs_log_entry(const struct lease_call *call) {
+	return !call->keeps_alive ||
+	       (call->lease->of == UINT32_MAX && grant_of(sim_of(call), call->lease)->session->call > 0);
+}
+
 void lease_checker_renewed(const struct lease_call *call) {
 	struct sim *sim = sim_of(call);
 
-	if (waits_for_disks(call) && call->keeps_alive && !is_revoked(library_of(call), call->lease, false) &&
+	if (waits_for_disks(call) && !needs_log_entry(call) && !is_revoked(library_of(call), call->lease, false) &&
 	    call->begun < call->lease->renewed_at + (sim_usec)sim->plan.ttl_ms * 1000 / 5)
 		verdict_fail(VERDICT_LIVENESS, "P17 keep-alive-stalled",
 			     "the keep-alive of lease %s waits for the disks", call->lease->label);
