@@ -109,9 +109,11 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 										      : default_ms;
 	/* A command can commit long after its caller has given up. A long TTL therefore starts only with a request that
 	 * arrives after the grant, and only such a request makes group 1 record the TTL. A leader that is not
-	 * ready may have yet to apply the request's withdrawal. */
+	 * ready may have yet to apply the request's withdrawal, and the waiter that a copy repeats may be refused before
+	 * the copy is applied. */
 	lease->deferred = lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
-			  (lease->ttl_ms > immediate_ms || !is_declared(replica, lease->ttl_ms) || !replica->ready) &&
+			  (lease->ttl_ms > immediate_ms || !is_declared(replica, lease->ttl_ms) || !replica->ready ||
+			   was_executed(replica, request)) &&
 			  !is_granted(replica, lease);
 }
 

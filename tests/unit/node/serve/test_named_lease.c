@@ -658,6 +658,52 @@ static void test_named_lease__copy_of_a_pending_acquire_has_no_effect(void **unu
 	assert_false(is_held());
 }
 
+/* Sends the session's request with this sequence number. Returns the ID of the request. */
+static uint64_t send_in_session(Client__SessionId *session, uint64_t sequence, Client__Request request) {
+	request.base.descriptor = &client__request__descriptor;
+	request.session = session;
+	request.sequence = sequence;
+	request.floor = 1;
+	cluster_request(&cluster, leader, CONNECTION, ++last_id, &request);
+	cluster_settle(&cluster);
+	return last_id;
+}
+
+/* A try-lock waits for the recall of a cached lock. The holder refuses it, and releases the lock just before the copy. */
+static void test_named_lease__copy_of_a_waiting_acquire_claims_no_grant(void **unused) {
+	Command__Part part = COMMAND__PART__INIT, *parts[] = {&part};
+	Command__Take cache = COMMAND__TAKE__INIT;
+	Command__Use use = COMMAND__USE__INIT;
+	Command__Give give = COMMAND__GIVE__INIT;
+	Client__Reply *opened;
+	uint64_t first, copy;
+
+	(void)unused;
+	start(3);
+	cluster_send_open(&cluster, leader, CONNECTION, ++last_id, "a cached lock 01", LONG_TTL_MS);
+	cluster_settle(&cluster);
+	opened = cluster_take_reply(&cluster, CONNECTION, last_id);
+	part.name = cluster_bytes("lock");
+	cache.parts = parts;
+	cache.n_parts = 1;
+	cache.keep = true;
+	use.target = give.target = 1;
+	send_in_session(opened->session, 1, (Client__Request){.body_case = CLIENT__REQUEST__BODY_TAKE, .take = &cache});
+	first = send_acquire_once(2, LONG_TTL_MS);
+	assert_int_equal(take(first).status, LOCKD_QUEUED);
+
+	hold_commits(true);
+	send_in_session(opened->session, 2, (Client__Request){.body_case = CLIENT__REQUEST__BODY_USE, .use = &use});
+	send_in_session(opened->session, 3, (Client__Request){.body_case = CLIENT__REQUEST__BODY_GIVE, .give = &give});
+	client__reply__free_unpacked(opened, NULL);
+	copy = send_acquire_once(2, LONG_TTL_MS);
+	hold_commits(false);
+	assert_int_equal(take(first).status, LOCKD_HELD);
+	assert_int_equal(take(copy).token, 0);
+	advance_ms(CLAIM_MS + 1);
+	assert_false(is_held());
+}
+
 static void test_named_lease__next_leader_recognizes_copies(void **unused) {
 	struct result lease;
 
@@ -791,6 +837,7 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_does_not_follow_its_release, stop),
 		cmocka_unit_test_teardown(test_named_lease__copy_of_a_refused_acquire_has_no_effect, stop),
 		cmocka_unit_test_teardown(test_named_lease__copy_of_a_pending_acquire_has_no_effect, stop),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_a_waiting_acquire_claims_no_grant, stop),
 		cmocka_unit_test_teardown(test_named_lease__next_leader_recognizes_copies, stop),
 		cmocka_unit_test_teardown(test_named_lease__copy_of_an_update_keeps_a_later_update, stop),
 		cmocka_unit_test_teardown(test_named_lease__only_a_copy_of_a_release_succeeds_again, stop),
