@@ -98,6 +98,15 @@ static void put_group(struct table *table, const struct lockd_layout *layout, ui
 	put_voters(table, layout->voters[group - 1]);
 }
 
+/* Returns the number of slots that still have to leave their group. */
+static size_t slot_table_count_due(const struct lockd_layout *layout) {
+	size_t n = 0;
+
+	for (size_t i = 0; i < LOCKD_SLOTS; i++)
+		n += layout->slots[i]->aim && layout->slots[i]->aim != layout->slots[i]->group;
+	return n;
+}
+
 static json_t *slot_document(const struct lockd_layout *layout, uint32_t number) {
 	const struct lockd_slot *slot = layout->slots[number];
 
@@ -158,14 +167,6 @@ int slot_table_print(const struct lockd_layout *layout, const char *name, const 
 	if (r == 0 && !json && !arguments->output && isatty(STDOUT_FILENO))
 		puts("\nLOCKS counts a lock once per holder, and includes locks in cooldown.");
 	return r;
-}
-
-size_t slot_table_count_due(const struct lockd_layout *layout) {
-	size_t n = 0;
-
-	for (size_t i = 0; i < LOCKD_SLOTS; i++)
-		n += layout->slots[i]->aim && layout->slots[i]->aim != layout->slots[i]->group;
-	return n;
 }
 
 size_t slot_table_report_hindered(const struct lockd_layout *layout, const struct slots *among, const char *verb) {

@@ -8,9 +8,6 @@
 /* Prints one row per group, or only that of the named lock's group. Returns 0 or an exit status. */
 int slot_table_print(const struct lockd_layout *layout, const char *name, const struct arguments *arguments);
 
-/* Returns the number of slots that still have to move. */
-size_t slot_table_count_due(const struct lockd_layout *layout);
-
 /* Reports the slots that could not be moved, with cause and remedy, and returns their number. NULL: all slots. */
 size_t slot_table_report_hindered(const struct lockd_layout *layout, const struct slots *among, const char *verb);
 

@@ -138,10 +138,14 @@ static int arrange(const struct arguments *arguments, const struct slots *named,
 
 	r = slot_table_print(layout, NULL, arguments);
 	if (!r && !is_complete(layout, named)) {
+		size_t pending = 0; /* includes slots in transit, which already belong to their targets */
+
+		for (size_t i = 0; i < LOCKD_SLOTS; i++)
+			pending += layout->slots[i]->aim > 0;
 		(void)slot_table_report_hindered(layout, named, verb);
-		report("%s: timed out without progress (pending moves: %zu); the change will continue once every "
-		       "group has a leader (see 'lockctl status')",
-		       verb, slot_table_count_due(layout));
+		report("%s: timed out without progress (pending moves: %zu); the change continues in the background. "
+		       "A large slot may need a longer --timeout, and every group needs a leader (see 'lockctl status')",
+		       verb, pending);
 		r = EXIT_UNREACHABLE;
 	}
 	if (!r && judge)

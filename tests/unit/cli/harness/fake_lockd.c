@@ -1012,7 +1012,7 @@ enum lockd_status lockd_transfer_leader(struct lockd_client *client, uint32_t no
 static uint32_t copies_set;
 
 /* Two groups; all slots lie in the first. FAKE_UNSETTLED: for so many looks slot 0 shall move, and with FAKE_PROGRESS a move begins
- * at each. FAKE_HINDRANCE: of slots 1 and 2. */
+ * at each. FAKE_IN_TRANSIT: that slot has left its group. FAKE_HINDRANCE: of slots 1 and 2. */
 enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
 	static const uint32_t leaders[] = {3, 0}, ids[] = {1, 2, 3, 4, 0};
 	static const uint32_t *voters[] = {ids, ids};
@@ -1033,6 +1033,7 @@ enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, 
 	layout.settled = !unsettled || looks++ >= strtol(unsettled, NULL, 10);
 	layout.moves += getenv("FAKE_PROGRESS") != NULL;
 	slots[0].aim = layout.settled ? 0 : 2;
+	slots[0].group += getenv("FAKE_IN_TRANSIT") != NULL;
 	if (getenv("FAKE_NO_QUORUM"))
 		slots[0].hindrance = LOCKD_HINDERED_BY_QUORUM;
 	slots[1].hindrance = slots[2].hindrance = (enum lockd_hindrance)(hindrance ? strtol(hindrance, NULL, 10) : 0);

@@ -96,6 +96,9 @@ static void test_verb_raft_groups__waits_as_long_as_slots_move(void **state) {
 	setenv("FAKE_UNSETTLED", "8", 1);
 	expect("cluster balance --timeout 300ms", EXIT_UNREACHABLE, "COMING GOING",
 	       "timed out without progress (pending moves: 1)");
+	setenv("FAKE_IN_TRANSIT", "", 1);
+	expect("cluster balance --timeout 300ms", EXIT_UNREACHABLE, "GROUP", "(pending moves: 1)");
+	unsetenv("FAKE_IN_TRANSIT");
 	setenv("FAKE_PROGRESS", "", 1);
 	expect("cluster balance --timeout 300ms", 0, "LOAD\n", "");
 	setenv("FAKE_LAYOUT", "UNREACHABLE", 1);
