@@ -601,9 +601,9 @@ detection apply per Raft group.
 
 	A group can also lose its quorum after the move was accepted. The command then waits for *--timeout*, reports
 	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move, run *lockctl
-	cluster move* again and specify the original group. If the slot has already left that group, it moves back.
-	Until an interrupted move finishes, its source and target groups may be unable to move other slots. Moves
-	between other groups continue.
+	cluster move* again and specify the original group. If the slot has already left that group, this is a new
+	move, which can be declined. Until an interrupted move finishes, its source and target groups may be unable to
+	move other slots. Moves between other groups continue.
 
 *cluster balance*
 	Moves busy slots so that the groups have similar lock counts and loads. It then moves idle slots so that the
