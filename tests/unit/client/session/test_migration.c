@@ -26,6 +26,7 @@ struct scene {
 	struct lockd_hold *hold;
 	struct fake_result result;
 	struct fake_request last;
+	enum lockd_status entrusted;
 };
 
 /* Starts with a single group. */
@@ -154,7 +155,8 @@ static void test_migration__that_has_not_come_along_ends_the_session(void **test
 static void *entrust(void *user) {
 	struct scene *scene = user;
 
-	return (void *)(intptr_t)lockd_session_entrust(scene->session, "sixteen or more bytes", 5000, FAKE_PATIENCE_MS);
+	scene->entrusted = lockd_session_entrust(scene->session, "sixteen or more bytes", 5000, FAKE_PATIENCE_MS);
+	return NULL;
 }
 
 /* The acquire of another thread needs a sub-session, which the access rules deny. */
@@ -162,7 +164,6 @@ static void test_migration__a_denied_open_does_not_fail_an_entrust(void **test) 
 	struct scene *scene = *test;
 	struct fake_request open;
 	pthread_t thread;
-	void *status;
 
 	ask(scene);
 	move_to(scene, 2);
@@ -173,10 +174,10 @@ static void test_migration__a_denied_open_does_not_fail_an_entrust(void **test) 
 	usleep(100 * 1000); /* The call now waits for the sub-session, which no node can observe. */
 	fake_reply_status(scene->nodes[2], &open, LOCKD_DENIED);
 	fake_request_free(&open);
-	assert_int_equal(pthread_join(thread, &status), 0);
+	assert_int_equal(pthread_join(thread, NULL), 0);
 	fake_await(&scene->result);
 	assert_int_equal(scene->result.status, LOCKD_DENIED);
-	assert_int_equal((intptr_t)status, LOCKD_OK);
+	assert_int_equal(scene->entrusted, LOCKD_OK);
 }
 
 static void test_migration__repeats_a_request_and_hears_no_late_answer(void **test) {

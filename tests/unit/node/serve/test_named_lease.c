@@ -669,7 +669,7 @@ static uint64_t send_in_session(Client__SessionId *session, uint64_t sequence, C
 	return last_id;
 }
 
-/* A try-lock waits for the recall of a cached lock. The holder refuses it, and releases the lock just before the copy. */
+/* A try-lock waits for the recall of a cached lock. The holder refuses it, and releases the lock before the copy. */
 static void test_named_lease__copy_of_a_waiting_acquire_claims_no_grant(void **unused) {
 	Command__Part part = COMMAND__PART__INIT, *parts[] = {&part};
 	Command__Take cache = COMMAND__TAKE__INIT;
