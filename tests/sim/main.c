@@ -23,7 +23,6 @@ enum {
 	MEMORY_BYTES_MAX = 1 << 30,
 	EXTRA_MAX = 32,
 	PROGRESS_SECONDS = 5,
-	SEEDS_FOR_TOTALS = 1000, /* fewer may miss a kind of fault by chance */
 };
 
 struct options {
@@ -305,7 +304,7 @@ static int report(const struct shared *shared, const struct options *options, do
 	totals_print(&totals);
 	printf("%" PRIu64 " seeds, %.2f virtual hours, %.1f s, %.1f seeds/s\n", totals.seeds,
 	       (double)totals.virtual_us / 3.6e9, seconds, (double)totals.seeds / seconds);
-	const char *zero = totals.seeds >= SEEDS_FOR_TOTALS && !options->overridden ? totals_find_zero(&totals) : NULL;
+	const char *zero = options->overridden ? NULL : totals_find_zero(&totals);
 	if (!zero)
 		zero = backing_find_zero(&totals);
 	if (zero) {

@@ -4,6 +4,35 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* Fewer seeds may miss an event by chance. */
+enum { SEEDS_FOR_COMMON_EVENTS = 1000, SEEDS_FOR_RARE_EVENTS = 20000 };
+
+/* The events that occur less than about 15 times in 1,000 seeds. */
+static const struct totals rare = {
+	.declined_by_request = 1,
+	.declined_by_quorum = 1,
+	.deaths_at_grow = 1,
+	.deaths_at_begin = 1,
+	.deaths_at_prepare = 1,
+	.deaths_at_depart = 1,
+	.deaths_at_parcel = 1,
+	.deaths_at_discard = 1,
+	.deaths_at_end = 1,
+	.moves_concurrent = 1,
+	.outages_of_sources = 1,
+	.outages_of_targets = 1,
+	.stalled_renewals = 1,
+	.replaced_voters_promoted = 1,
+	.sites_lost = 1,
+	.roles_awaited = 1,
+	.swap_backs_delayed = 1,
+	.substitutes_replaced = 1,
+	.swaps_adopted = 1,
+	.handovers_repeated = 1,
+	.handovers_after_stalls = 1,
+	.handovers_among_slow_nodes = 1,
+};
+
 void totals_add(struct totals *sum, const struct totals *more) {
 #define TOTALS_ADD(name, text) sum->name += more->name;
 	TOTALS_ALL(TOTALS_ADD, TOTALS_NO_HEADING)
@@ -27,7 +56,7 @@ void totals_print(const struct totals *totals) {
 
 const char *totals_find_zero(const struct totals *totals) {
 #define TOTALS_ZERO(name, text)                                                                                        \
-	if (totals->name == 0)                                                                                         \
+	if (totals->name == 0 && totals->seeds >= (rare.name ? SEEDS_FOR_RARE_EVENTS : SEEDS_FOR_COMMON_EVENTS))       \
 		return text;
 	TOTALS_ALL(TOTALS_ZERO, TOTALS_NO_HEADING)
 #undef TOTALS_ZERO

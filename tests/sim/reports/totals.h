@@ -332,7 +332,7 @@ struct totals {
 
 void totals_add(struct totals *sum, const struct totals *more);
 void totals_print(const struct totals *totals);
-/* Name of a count that is zero, or NULL. */
+/* Name of a count that is zero although there were enough seeds for it, or NULL. */
 const char *totals_find_zero(const struct totals *totals);
 
 #endif
