@@ -141,6 +141,9 @@ part_models() {
 part_simulator() {
 	prepare quick lockd-sim
 	step build/release/tests/sim/lockd-sim --seeds "$(share)" --jobs "$jobs" --keep-going --progress
+	# Only a long run has time to replace a voter and then its substitute.
+	step build/release/tests/sim/lockd-sim --seeds "$(share 2000)" --jobs "$jobs" --keep-going --seconds 30 \
+		--set unrestricted,dead_voters,spare_after,spares=3
 	step env LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group
 }
 
