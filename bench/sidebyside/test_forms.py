@@ -34,7 +34,7 @@ class FormsTest(unittest.TestCase):
                               env={**os.environ, "GOCACHE": str(BUILD / "go-cache")})
 
     def test_each_form_has_a_rate_relative_to_etcd(self) -> None:
-        rows = bench("--forms --https --callers 2 --contended 2 --samples 1 --warmup 0.01")
+        rows = bench("--forms --https --callers 2 --contended 2 --work 1 --samples 1 --warmup 0.01")
         for form in (*forms.LANGUAGES.values(), forms.SESSION):
             self.assertEqual([cell[-2:] for cell in rows[form]], ["×)", "×)", "µs"], form)
         for form in forms.ETCD_CLIENTS.values():

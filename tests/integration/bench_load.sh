@@ -71,10 +71,10 @@ expect_exit 0 "$lockd" client --endpoints "$endpoints" --api nowait --warmup 0 -
 	<<<"$start_ns"$'\n'"$start_ns"
 jq -se 'length == 3 and .[1].done > 0 and .[2].done == 0' "$folder/out" >/dev/null || fail "$(cat "$folder/out")"
 for api in run session; do
-	expect_exit 0 "$bin/bench/load/load-forms" "$endpoints" $api <<<$'1 0\n3 0'
+	expect_exit 0 "$bin/bench/load/load-forms" "$endpoints" $api <<<$'1 0 1 0\n3 0 3 0'
 	jq -se 'map(.done) == [1, 3] and all(.seconds > 0)' "$folder/out" >/dev/null || fail "$api: $(cat "$folder/out")"
 done
-refused CALLERS "$bin/bench/load/load-forms" "$endpoints" run <<<'2000 1'
+refused CALLERS "$bin/bench/load/load-forms" "$endpoints" run <<<'2000 1 1 0'
 run handoff --sessions 8
 expect_line '.done > 0 and .handoff_us.p50 > 0'
 run kept --sessions 3 --handles 2

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The workload `forms`: takes a sample for each line `CALLERS MILLISECONDS [LOCKS]` on stdin.
+// The workload `forms`: takes a sample for each line `CALLERS MILLISECONDS LOCKS WORK_MS` on stdin.
 
 package main
 
@@ -20,21 +20,21 @@ func (l *load) forms() (fields, error) {
 		return nil, err
 	}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
-		var callers, durationMs, locks int
-		if n, _ := fmt.Sscan(input.Text(), &callers, &durationMs, &locks); n == 2 {
-			locks = callers
+		var callers, durationMs, locks, workMs int
+		_, err := fmt.Sscan(input.Text(), &callers, &durationMs, &locks, &workMs)
+		if err != nil || locks < 1 || callers < 1 || callers > len(l.sessions) {
+			return nil, fmt.Errorf("write 'CALLERS MILLISECONDS LOCKS WORK_MS', with 1 to %d callers (--sessions)",
+				len(l.sessions))
 		}
-		if locks < 1 || callers < 1 || callers > len(l.sessions) {
-			return nil, fmt.Errorf("write 'CALLERS MILLISECONDS [LOCKS]', with 1 to %d callers (--sessions)", len(l.sessions))
-		}
-		if err := l.sampleForms(callers, locks, time.Duration(durationMs)*time.Millisecond); err != nil {
+		duration, work := time.Duration(durationMs)*time.Millisecond, time.Duration(workMs)*time.Millisecond
+		if err := l.sampleForms(callers, locks, duration, work); err != nil {
 			return nil, err
 		}
 	}
 	return nil, nil
 }
 
-func (l *load) sampleForms(callers, locks int, duration time.Duration) error {
+func (l *load) sampleForms(callers, locks int, duration, work time.Duration) error {
 	var done int64
 	began, cpuBegan := time.Now(), cpuMs()
 	err := parallel(callers, callers, func(i int) error {
@@ -43,6 +43,7 @@ func (l *load) sampleForms(callers, locks int, duration time.Duration) error {
 			if err := mutex.Lock(ctx); err != nil {
 				return err
 			}
+			time.Sleep(work)
 			if err := mutex.Unlock(ctx); err != nil {
 				return err
 			}

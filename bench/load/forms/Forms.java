@@ -64,24 +64,23 @@ public final class Forms {
         try {
             for (String line = input.readLine(); line != null; line = input.readLine()) {
                 String[] words = line.split(" ");
-                int callers = Integer.parseInt(words[0]);
-                int locks = words.length > 2 ? Integer.parseInt(words[2]) : callers;
-                measure(client, threads, callers, locks, Long.parseLong(words[1]));
+                measure(client, threads, Integer.parseInt(words[0]), Integer.parseInt(words[2]),
+                        Long.parseLong(words[1]), Long.parseLong(words[3]));
             }
         } finally {
             threads.shutdownNow();
         }
     }
 
-    private static void measure(LockdClient client, ExecutorService threads, int callers, int locks, long durationMs)
-            throws Exception {
+    private static void measure(LockdClient client, ExecutorService threads, int callers, int locks, long durationMs,
+            long workMs) throws Exception {
         long jitBeganMs = jitMs();
         long cpuBeganMs = cpuMs();
         long beganNs = System.nanoTime();
         List<Callable<Long>> calls = new ArrayList<>();
         for (int i = 0; i < callers; i++) {
             String name = "bench/java/" + i % locks;
-            calls.add(() -> call(client, name, beganNs + durationMs * 1_000_000));
+            calls.add(() -> call(client, name, beganNs + durationMs * 1_000_000, workMs));
         }
         long done = 0;
         for (Future<Long> call : threads.invokeAll(calls)) {
@@ -91,10 +90,15 @@ public final class Forms {
                 (System.nanoTime() - beganNs) / 1e9, cpuMs() - cpuBeganMs, jitMs() - jitBeganMs);
     }
 
-    private static long call(LockdClient client, String name, long endNs) throws Exception {
+    private static long call(LockdClient client, String name, long endNs, long workMs) throws Exception {
         long done = 0;
         do {
-            client.withLock(name, LockOptions.defaults(), Lease::isCancelled);
+            client.withLock(name, LockOptions.defaults(), lease -> {
+                if (workMs > 0) {
+                    Thread.sleep(workMs);
+                }
+                return lease.isCancelled();
+            });
             done++;
         } while (System.nanoTime() - endNs < 0);
         return done;

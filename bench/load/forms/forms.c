@@ -25,6 +25,7 @@ struct caller {
 static struct lockd_client *client;
 static struct caller callers[CALLERS_MAX];
 static int64_t end_ns;
+static long work_ms;
 static sem_t granted;
 
 static void check(int status) {
@@ -34,8 +35,14 @@ static void check(int status) {
 	_exit(OPTIONS_EXIT_FAILED);
 }
 
+static void spend_work_time(void) {
+	if (work_ms > 0)
+		(void)usleep((useconds_t)work_ms * 1000);
+}
+
 static int work(void *user, struct lockd_hold *hold) {
 	(void)user;
+	spend_work_time();
 	return lockd_hold_signal(hold) ? LOCKD_CANCELLED : 0;
 }
 
@@ -46,6 +53,7 @@ static void *call(void *arg) {
 	for (caller->done = 0; caller->done == 0 || latency_now_ns() < end_ns; caller->done++) {
 		if (caller->session) {
 			check(lockd_acquire(caller->session, caller->name, NULL, LOCKD_FOREVER, LOCKD_FOREVER, &grant));
+			spend_work_time();
 			check(lockd_release(caller->session, caller->name, grant.token, LOCKD_FOREVER));
 		} else {
 			check(lockd_run(client, caller->name, LOCKD_FOREVER, NULL, work, NULL));
@@ -126,17 +134,17 @@ int main(int argc, char **argv) {
 	while (fgets(line, sizeof line, stdin)) {
 		long n = strtol(line, &rest, 10);
 		long duration_ms = strtol(rest, &rest, 10);
-		long locks = strtol(rest, NULL, 10);
+		long locks = strtol(rest, &rest, 10);
 
-		if (n < 1 || n > CALLERS_MAX) {
+		work_ms = strtol(rest, NULL, 10);
+		if (n < 1 || n > CALLERS_MAX || locks < 1) {
 			(void)fprintf(stderr,
-				      "load-forms: write 'CALLERS MILLISECONDS [LOCKS]', with 1 to %d callers\n",
+				      "load-forms: write 'CALLERS MILLISECONDS LOCKS WORK_MS', with 1 to %d callers\n",
 				      CALLERS_MAX);
 			return OPTIONS_EXIT_USAGE;
 		}
 		for (long i = 0; i < n; i++) {
-			(void)snprintf(callers[i].name, sizeof callers[i].name, "bench/%.8s/%ld", argv[2],
-				       locks > 0 ? i % locks : i);
+			(void)snprintf(callers[i].name, sizeof callers[i].name, "bench/%.8s/%ld", argv[2], i % locks);
 			if (!run && !callers[i].session)
 				check(lockd_session_open(client, NULL, LOCKD_FOREVER, &callers[i].session));
 		}

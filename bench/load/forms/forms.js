@@ -4,6 +4,7 @@
 'use strict';
 const {once} = require('node:events');
 const fs = require('node:fs');
+const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require(process.env.LOCKD_BENCH_NODE_PACKAGE || '../../../sdk/node');
 const {serve} = require('./sampling');
 
@@ -21,7 +22,7 @@ async function main(gateway, locks) {
   if (locks)
     await hold(client, Number(locks));
   else
-    await serve((name) => client.withLock(name, ({signal}) => signal.throwIfAborted()));
+    await serve((name, workMs) => client.withLock(name, ({signal}) => workMs ? sleep(workMs) : signal.throwIfAborted()));
   await client.close();
 }
 

@@ -10,10 +10,12 @@ from typing import Any
 from sampling import Sample, report
 
 
-async def call(client: Any, name: str, end: float) -> int:
+async def call(client: Any, name: str, sample: Sample) -> int:
     done = 0
-    while done == 0 or time.monotonic() < end:
+    while done == 0 or time.monotonic() < sample.end:
         async with client.lock(name):
+            if sample.work_s:
+                await asyncio.sleep(sample.work_s)
             done += 1
     return done
 
@@ -22,7 +24,7 @@ async def serve(client: Any) -> None:
     while line := await asyncio.to_thread(sys.stdin.readline):
         sample = Sample(line, "bench/asyncio")
         sample.begin()
-        sample.finish(sum(await asyncio.gather(*(call(client, name, sample.end) for name in sample.names))))
+        sample.finish(sum(await asyncio.gather(*(call(client, name, sample) for name in sample.names))))
 
 
 async def hold_one(client: Any, name: str, granted: asyncio.Future[Any]) -> None:

@@ -15,8 +15,9 @@ class Sample:
     """The measurement that one line of input requests. `names` has the lock of each caller."""
 
     def __init__(self, line: str, prefix: str) -> None:
-        callers, self._duration_ms, *locks = map(int, line.split())
-        self.names = [f"{prefix}/{i % locks[0] if locks else i}" for i in range(callers)]
+        callers, self._duration_ms, locks, work_ms = map(int, line.split())
+        self.names = [f"{prefix}/{i % locks}" for i in range(callers)]
+        self.work_s = work_ms / 1e3
 
     def begin(self) -> None:
         self._began, self._cpu_began = time.monotonic(), time.process_time()
@@ -46,5 +47,7 @@ def _call(lock: Lock, name: str, sample: Sample, ready: threading.Barrier) -> in
     done = 0
     while done == 0 or time.monotonic() < sample.end:
         with lock(name):
+            if sample.work_s:
+                time.sleep(sample.work_s)
             done += 1
     return done

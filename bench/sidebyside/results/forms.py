@@ -20,9 +20,11 @@ ROWS = (*LANGUAGES.values(), ETCD, *ETCD_CLIENTS.values(), SESSION)
 class Load(NamedTuple):
     callers: int
     contended: bool = False  # All callers use the same lock.
+    work_ms: int = 0  # Each caller sleeps for this time while it holds the lock.
 
     def __str__(self) -> str:
-        return f"{self.callers} caller{'s' if self.callers > 1 else ''}{', one lock' if self.contended else ''}"
+        return (f"{self.callers} caller{'s' if self.callers > 1 else ''}{', one lock' if self.contended else ''}"
+                f"{f', {self.work_ms} ms of work' if self.work_ms else ''}")
 
 
 def case(form: str, load: Load) -> str:

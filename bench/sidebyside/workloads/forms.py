@@ -36,7 +36,8 @@ class Contender(NamedTuple):
         return not (load.contended and self.form in forms.ETCD_CLIENTS.values())
 
     def begin(self, load: Load, seconds: float) -> None:
-        self.generator.go(f"{load.callers} {round(seconds * 1e3)} {1 if load.contended else load.callers}")
+        locks = 1 if load.contended else load.callers
+        self.generator.go(f"{load.callers} {round(seconds * 1e3)} {locks} {load.work_ms}")
 
     def sample(self, load: Load, seconds: float) -> dict[str, Any]:
         self.begin(load, seconds)

@@ -21,7 +21,8 @@ class FormsOptions:
     languages: Sequence[str] = tuple(LANGUAGES)
     https: bool = False
     callers: Sequence[int] = CALLERS
-    contended: int = 16  # The callers that share one lock; 0 omits this load.
+    contended: Sequence[int] = (16,)  # The numbers of callers that share one lock; 0 adds no load.
+    work: Sequence[int] = (0,)  # The milliseconds for which they hold it.
     samples: int = 10
     sample_s: float = 0.4
     warmup: float = 120  # The limit in seconds.
@@ -32,7 +33,8 @@ class FormsOptions:
 
     def loads(self) -> list[Load]:
         """The columns of the table of `forms`."""
-        return [*map(Load, self.callers), *([Load(self.contended, contended=True)] if self.contended else [])]
+        shared = [Load(callers, True, work_ms) for work_ms in self.work for callers in self.contended if callers]
+        return [*map(Load, self.callers), *shared]
 
 
 @dataclass(frozen=True)

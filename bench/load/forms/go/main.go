@@ -27,22 +27,19 @@ func main() {
 		return
 	}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
-		var callers, durationMs, locks int
-		if n, err := fmt.Sscan(input.Text(), &callers, &durationMs, &locks); n == 2 {
-			locks = callers
-		} else {
-			check(err)
-		}
-		measure(client, callers, locks, time.Duration(durationMs)*time.Millisecond)
+		var callers, durationMs, locks, workMs int
+		_, err := fmt.Sscan(input.Text(), &callers, &durationMs, &locks, &workMs)
+		check(err)
+		measure(client, callers, locks, time.Duration(durationMs)*time.Millisecond, time.Duration(workMs)*time.Millisecond)
 	}
 	check(client.Close())
 }
 
-func measure(client *lockd.Client, callers, locks int, duration time.Duration) {
+func measure(client *lockd.Client, callers, locks int, duration, pause time.Duration) {
 	began, cpuBegan := time.Now(), cpuMs()
 	counts := make(chan int)
 	for i := 0; i < callers; i++ {
-		go func(name string) { counts <- call(client, name, began.Add(duration)) }(fmt.Sprint("bench/go/", i%locks))
+		go func(name string) { counts <- call(client, name, began.Add(duration), pause) }(fmt.Sprint("bench/go/", i%locks))
 	}
 	done := 0
 	for i := 0; i < callers; i++ {
@@ -51,8 +48,11 @@ func measure(client *lockd.Client, callers, locks int, duration time.Duration) {
 	fmt.Printf(`{"done": %d, "seconds": %f, "cpu_ms": %f}`+"\n", done, time.Since(began).Seconds(), cpuMs()-cpuBegan)
 }
 
-func call(client *lockd.Client, name string, end time.Time) (done int) {
-	work := func(ctx context.Context, _ *lockd.Lease) error { return ctx.Err() }
+func call(client *lockd.Client, name string, end time.Time, pause time.Duration) (done int) {
+	work := func(ctx context.Context, _ *lockd.Lease) error {
+		time.Sleep(pause)
+		return ctx.Err()
+	}
 	for ; done == 0 || time.Now().Before(end); done++ {
 		check(client.WithLock(context.Background(), name, nil, work))
 	}
