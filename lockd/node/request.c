@@ -17,6 +17,7 @@
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/watch.h"
 #include "lockd/node/members/recovery_request.h"
+#include "lockd/node/write/queue_only.h"
 
 #include <lockd/status.h>
 
@@ -205,18 +206,19 @@ static void request_sign(const struct request *request, struct request_command *
 	command->as = as;
 }
 
-/* The lock that an acquire is ready to wait for while another session holds it; empty: anything else. One that is kept is
- * given back as soon as its session hears of the acquire. */
-static struct node_bytes request_waits_for(const struct request *request) {
-	const Client__Acquire *acquire = request->body->acquire;
-	struct state_lock lock;
+/* See PENDING_LEASE. */
+static struct node_bytes request_lease_note(const struct request *request) {
+	const Command__Lease *lease = request->body->lease;
+	struct node_bytes name = queue_only_find_name(request->replica, request->body);
+	uint8_t *note;
 
-	if (request->body->body_case != CLIENT__REQUEST__BODY_ACQUIRE || request->body->park ||
-	    acquire->wait_ms < PENDING_PATIENT_WAIT_MS_MIN ||
-	    !state_get_lock(request->replica->state, acquire->name.data, acquire->name.len, &lock) ||
-	    lock.holder == request->body->session->opened || lock.terms.keep)
-		return (struct node_bytes){0};
-	return (struct node_bytes){.bytes = acquire->name.data, .n = acquire->name.len};
+	if (name.n == 0)
+		return (struct node_bytes){.bytes = lease->nonce.data,
+					   .n = lease->action == COMMAND__LEASE__ACTION__ACQUIRE ? lease->nonce.len : 0};
+	note = turn_alloc(&request->replica->node->turn, LIMIT_NONCE_BYTES + name.n);
+	memcpy(note, lease->nonce.data, LIMIT_NONCE_BYTES);
+	memcpy(note + LIMIT_NONCE_BYTES, name.bytes, name.n);
+	return (struct node_bytes){.bytes = note, .n = LIMIT_NONCE_BYTES + name.n};
 }
 
 /* Whether its answer is a session. */
@@ -276,9 +278,7 @@ static void request_propose(const struct request *request) {
 	    named_lease_restarts_timer(request->replica, request->body, &asker))
 		kind = PENDING_LEASE;
 	asker.park_ignored = request->body->park && !command.command.park;
-	note = request_waits_for(request);
-	if (kind == PENDING_LEASE && request->body->lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
-		note = (struct node_bytes){.bytes = request->body->lease->nonce.data, .n = request->body->lease->nonce.len};
+	note = kind == PENDING_LEASE ? request_lease_note(request) : queue_only_find_name(request->replica, request->body);
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && kind == PENDING_REQUEST &&
 	    request->body->lease->rest_ms > 0) {
 		kind = PENDING_COOLDOWN;

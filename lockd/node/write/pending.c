@@ -7,6 +7,7 @@
 #include "lockd/node/write/grant_reply.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/replica.h"
+#include "lockd/node/write/queue_only.h"
 #include "lockd/node/write/seat.h"
 #include "lockd/node/base/tally.h"
 
@@ -88,7 +89,7 @@ void pending_push_request(struct replica *replica, enum pending_kind kind, const
 	memcpy(pending->batch, batch.bytes, batch.n);
 	if (note.n > 0) {
 		memcpy(pending->batch + batch.n, note.bytes, note.n);
-		if (kind == PENDING_ACQUIRE)
+		if (kind == PENDING_ACQUIRE || (kind == PENDING_LEASE && note.n > LIMIT_NONCE_BYTES))
 			pending->patient_to = replica->node->clocks.mono + PENDING_PATIENCE_US;
 	}
 	backlog_add(&replica->pendings.backlog, pending);
@@ -118,7 +119,7 @@ static void pending_settle_asker(struct replica *replica, struct pending *pendin
 
 /* A withdrawal from another connection can overtake its acquire in the backlog, and would then find nothing to remove. */
 static bool pending_is_withdrawn(const struct replica *replica, const struct pending *pending) {
-	return pending->kind == PENDING_LEASE && pending->note_n == LIMIT_NONCE_BYTES &&
+	return pending->kind == PENDING_LEASE && pending->note_n >= LIMIT_NONCE_BYTES &&
 	       recent_nonces_contain(&replica->node->withdrawals, pending->batch + pending->n, replica->node->clocks.mono);
 }
 
@@ -188,10 +189,12 @@ static void pendings_propose_chosen(struct replica *replica) {
 }
 
 static bool pending_is_patient(const struct replica *replica, const struct pending *pending) {
-	struct state_lock lock;
+	const uint8_t *note = pending->batch + pending->n;
+	size_t nonce_n = pending->kind == PENDING_LEASE ? LIMIT_NONCE_BYTES : 0;
 
 	return pending->patient_to > replica->node->clocks.mono &&
-	       state_get_lock(replica->state, pending->batch + pending->n, pending->note_n, &lock);
+	       queue_only_still_applies(replica, (struct node_bytes){.bytes = note + nonce_n, .n = pending->note_n - nonce_n},
+					nonce_n > 0 ? note : NULL);
 }
 
 static bool pendings_are_patient(const struct replica *replica) {

@@ -7,9 +7,9 @@
  *
  * Commands of the leader's own get a ticket; tickets are applied in order.
  *
- * An acquire that would only queue for a lock that is held is patient: by itself it brings about no entry for a while.
- * Its grant does not come later for that, since whatever frees the lock is a command of this leader, too, and takes
- * along what is queued. Where one session hands a lock to the next and queues again, this saves every second commit.
+ * A command that would only queue for a lock is patient (queue_only.h): for a short time, it starts no entry by itself.
+ * This delays no grant, because only another command of this leader can free the lock, and that command's entry includes
+ * the patient ones. If a holder releases a lock and queues again, this saves one commit for each handover.
  *
  * When leadership ends first, nobody here can know what becomes of a proposed command: it is answered LEADER_CHANGED at
  * once, and the client learns the outcome from the next leader by sending the same sequence again. LOST would need the
@@ -47,7 +47,9 @@ enum pending_kind {
 	PENDING_REQUEST, /* of a client */
 	PENDING_ACQUIRE, /* of a client, and how long it takes is counted */
 	PENDING_OPEN,    /* of a client, and its answer restarts the session's timer */
-	PENDING_LEASE,   /* acquires or renews a lease by name; the note of an acquire is its nonce */
+	/* Acquires, abandons or renews a lease by name. The note of a patient command is its nonce and then the lock's
+	 * name. That of any other acquire is only the nonce. */
+	PENDING_LEASE,
 	PENDING_COOLDOWN, /* releases a lease by name with a cooldown; the note is the lock's name */
 	PENDING_DEED,    /* of a client, and the log says who did it */
 	PENDING_SYNC,    /* like PENDING_DEED, and the reply waits for the other groups (group_sync.h) */

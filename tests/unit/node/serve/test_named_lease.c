@@ -4,12 +4,14 @@
 
 #include "api/command.pb-c.h"
 #include "lockd/node/base/recent_nonces.h"
+#include "lockd/node/write/pending.h"
 
 enum {
 	CONNECTION = 5,
 	TTL_MS = 4000,
 	LONG_TTL_MS = 60000,
 	CLAIM_MS = LIMIT_LEASE_CLAIM_MS,
+	QUEUE_DELAY_MS = PENDING_PATIENCE_US / CLUSTER_MS,
 	RETRY = LOCKD_BUSY, /* MOVED, for a client that knows only one group */
 };
 
@@ -114,6 +116,18 @@ static struct result acquire(uint8_t caller, uint32_t ttl_ms) {
 	return take(send_as(caller, COMMAND__LEASE__ACTION__ACQUIRE, ttl_ms));
 }
 
+/* The leader holds back the commands of a waiter. */
+static int send_as_waiter(uint8_t caller, Command__Lease__Action action, uint32_t ttl_ms) {
+	uint64_t id = send_as(caller, action, ttl_ms);
+
+	advance_ms(QUEUE_DELAY_MS);
+	return take(id).status;
+}
+
+static void enqueue(uint8_t caller) {
+	assert_int_equal(send_as_waiter(caller, COMMAND__LEASE__ACTION__ACQUIRE, TTL_MS), LOCKD_QUEUED);
+}
+
 static struct result acquire_long(uint8_t caller) {
 	assert_int_equal(acquire(caller, LONG_TTL_MS).status, LOCKD_OK);
 	return acquire(caller, LONG_TTL_MS);
@@ -213,7 +227,7 @@ static void test_named_lease__unclaimed_grant_ends_after_the_claim_period(void *
 	(void)unused;
 	start(1);
 	acquire(1, TTL_MS);
-	assert_int_equal(acquire(2, TTL_MS).status, LOCKD_QUEUED);
+	enqueue(2);
 	advance_ms(500);
 	withdraw(1);
 	assert_held_for_ms(CLAIM_MS);
@@ -223,7 +237,7 @@ static void test_named_lease__claim_period_does_not_outlast_the_waiter(void **un
 	(void)unused;
 	start(1);
 	acquire_long(1);
-	assert_int_equal(acquire(2, TTL_MS).status, LOCKD_QUEUED);
+	enqueue(2);
 	advance_ms(TTL_MS - 100);
 	withdraw(1);
 	assert_held_for_ms(100);
@@ -234,12 +248,12 @@ static void test_named_lease__abandoned_waiters_share_one_claim_period(void **un
 	start(1);
 	acquire(1, TTL_MS);
 	for (uint8_t caller = 2; caller <= 4; caller++) {
-		assert_int_equal(acquire(caller, TTL_MS).status, LOCKD_QUEUED);
-		abandon(caller);
+		enqueue(caller);
+		assert_int_equal(send_as_waiter(caller, COMMAND__LEASE__ACTION__ABANDON, 0), LOCKD_OK);
 	}
 	advance_ms(500);
 	withdraw(1);
-	assert_held_for_ms(CLAIM_MS - 500);
+	assert_held_for_ms(CLAIM_MS - QUEUE_DELAY_MS - 500);
 }
 
 static void test_named_lease__abandoned_grant_loses_its_long_ttl(void **unused) {
