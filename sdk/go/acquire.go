@@ -140,22 +140,21 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 
 	o := w.options
 	hedgeDelay := hedgeDelayFor(o.expectedTTL())
-	leaveAdmission := w.client.admission.enter(ctx)
-	if leaveAdmission == nil {
-		return response{}, because(ErrUnavailable, errNotAdmitted)
+	began, poll := now(), w.limitPoll(w.client.recentWaits.takeFirstPoll(w.name))
+	leaveAdmission := func() {}
+	// A long poll would keep its place in the admission for as long as it waits.
+	if poll <= shortPoll {
+		if leaveAdmission = w.client.admission.enter(ctx); leaveAdmission == nil {
+			return response{}, because(ErrUnavailable, errNotAdmitted)
+		}
 	}
 	needsConnection := false
 	var warning error // why the wait may be long
-	// The later polls leave time for a failover before the queue position expires.
-	for poll := shortPoll; ; poll = shorter(o.expectedTTL(), queueTTL) / 3 {
+	for ; ; poll = never {
 		if needsConnection {
 			poll = shortPoll
 		}
-		if o.Wait < 0 {
-			poll = 0
-		} else if o.Wait > 0 {
-			poll = longer(shorter(poll, w.end-now()), time.Millisecond)
-		}
+		poll = w.limitPoll(poll)
 		r, err := w.client.call(ctx, request{path: pathAcquire, fields: o.fields(w.name, w.id),
 			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection})
 		leaveAdmission()
@@ -182,6 +181,9 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		ttl := time.Duration(r.TTLMs) * time.Millisecond
 		needed := o.margin(ttl) + ttl/10
 		if r.leaseEnd()-now() > needed {
+			if poll > shortPoll {
+				w.client.recentWaits.add(w.name, began)
+			}
 			return r, nil
 		}
 		if r.leaseEnd()-r.sent <= needed {
@@ -190,6 +192,20 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		}
 		// The response was delayed for most of the lease. Repeating the request renews it.
 	}
+}
+
+// limitPoll ends a poll with the wait, and leaves time for a failover before the queue position expires.
+func (w *waiter) limitPoll(poll time.Duration) time.Duration {
+	if w.options.Wait < 0 {
+		return 0
+	}
+	if poll > shortPoll {
+		poll = shorter(poll, shorter(w.options.expectedTTL(), queueTTL)/3)
+	}
+	if w.options.Wait > 0 {
+		return longer(shorter(poll, w.end-now()), time.Millisecond)
+	}
+	return poll
 }
 
 // isFinal does not wait for the upgrade of a cluster that lacks the mode.

@@ -52,6 +52,7 @@ type Client struct {
 	transport                    http.RoundTripper
 	acquires, renewals, releases *window
 	admission                    admission
+	recentWaits                  recentWaits
 
 	closing        chan struct{}   // closed when Close begins
 	background     context.Context // of releases, withdrawals and the renewals for Acquire; ends when Close returns

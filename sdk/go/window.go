@@ -54,7 +54,7 @@ func (w *window) stay() time.Duration { return windowTime << (w.overdue.Load() /
 func (c *Client) windowFor(r request) *window {
 	switch {
 	case r.wait > shortPoll:
-		return newWindow(1) // the waiter's previous request has left an idle connection
+		return newWindow(1) // an earlier poll has left an idle connection
 	case r.path == pathRenew:
 		return c.renewals
 	case r.path == pathRelease:

@@ -9,6 +9,7 @@ const {Scope, waitFor} = require('./cancellation');
 const {now} = require('./clock');
 const {LockdError} = require('./error');
 const {Gateway} = require('./gateway');
+const {RecentWaits} = require('./recent_waits');
 const {RenewalTimer} = require('./renewal_timer');
 const {Targets} = require('./targets');
 const {Window} = require('./window');
@@ -55,6 +56,7 @@ class Cluster {
     this.targets = new Targets(createGateways(options));
     this.windows = {acquire: new Window(), renew: new Window(), release: new Window()};
     this.admission = new Admission();
+    this.recentWaits = new RecentWaits();
     this.renewalTimer = new RenewalTimer();
     this.onError = options.onError;
     this.nextLog = {failure: -Infinity, wait: -Infinity};

@@ -70,7 +70,7 @@ class Call {
   next() {
     const {request, window} = this;
     if (this.latest && request.waitMs) request.waitMs = Math.min(request.waitMs, SHORT_POLL_MS);
-    // A waiter's further polls bypass the window, because its previous request has left an idle connection.
+    // A long poll bypasses the window, because an earlier poll has left an idle connection.
     if ((request.waitMs ?? 0) > SHORT_POLL_MS) this.start(true);
     else if (window.hasRoom()) window.admit(() => this.start(true));
     else this.start(false);

@@ -115,13 +115,17 @@ class Waiter {
   async poll(scope) {
     this.id = randomUUID();
     this.mayBeQueued = this.mayArrive = false;
-    const {admission} = this.cluster;
-    const leaveAdmission = admission.tryEnter() ?? await admission.wait(scope);
-    // The later polls leave time for a failover before the queue position expires.
+    const {admission, recentWaits} = this.cluster;
+    const began = now();
+    // A long poll leaves time for a failover before the queue position expires.
     const longPollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3;
+    const firstPollMs = Math.max(SHORT_POLL_MS, Math.min(recentWaits.takeFirstPollMs(this.name), longPollMs));
+    // A long poll would keep its place in the admission for as long as it waits.
+    const leaveAdmission = this.limitPoll(firstPollMs) > SHORT_POLL_MS ? () => {} :
+      admission.tryEnter() ?? await admission.wait(scope);
     let warning = ''; // why the wait may be long
-    for (let pollMs = SHORT_POLL_MS, single = false; ; pollMs = single ? SHORT_POLL_MS : longPollMs) {
-      const waitMs = this.waitMs === 0 ? 0 : Math.ceil(Math.max(Math.min(pollMs, this.end - now()), 1));
+    for (let pollMs = firstPollMs, single = false; ; pollMs = single ? SHORT_POLL_MS : longPollMs) {
+      const waitMs = this.limitPoll(pollMs);
       let response;
       try {
         response = await this.send(waitMs, single, scope);
@@ -148,11 +152,22 @@ class Waiter {
       }
       const marginMs = this.marginMs(body.ttl_ms);
       const neededMs = marginMs + body.ttl_ms / 10;
-      if (sent + body.lease_ms - now() > neededMs) return response;
+      if (sent + body.lease_ms - now() > neededMs) {
+        if (waitMs > SHORT_POLL_MS) recentWaits.add(this.name, began);
+        return response;
+      }
       if (body.lease_ms <= neededMs)
         throw new RangeError(`a margin of ${marginMs} ms is too long for a lease of ${body.lease_ms} ms; shorten it`);
       // The response was delayed for most of the lease. Repeating the request renews it.
     }
+  }
+
+  /**
+   * Ends a poll with the wait.
+   * @param {number} pollMs
+   */
+  limitPoll(pollMs) {
+    return this.waitMs === 0 ? 0 : Math.ceil(Math.max(Math.min(pollMs, this.end - now()), 1));
   }
 
   /**

@@ -63,10 +63,10 @@ async function main(end, ...jobs) {
   const {Client} = require('../../../sdk/node');
   const client = new Client({onError() {}});
   jobs.forEach(async (times, i) => {
-    const [start, finish] = times.split(':');
+    const [start, finish, name = String(i)] = times.split(':');
     await sleep(start - time);
     try {
-      const lease = await client.acquire(String(i));
+      const lease = await client.acquire(name);
       await sleep(finish - time);
       await lease.release();
       ask('done', i, 'ok');

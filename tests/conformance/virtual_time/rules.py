@@ -46,6 +46,63 @@ def lone_requests(simulate):
     assert [x.kind for x in run.requests] == ["single"] * 4, run.requests
 
 
+def first_polls(run, begin):
+    """The first attempt of each acquire that starts from that time on."""
+    firsts = {x.body["request_id"]: x for x in reversed(run.attempts("acquire"))}
+    return sorted((x for x in firsts.values() if x.time >= begin), key=lambda x: x.time)
+
+
+def grant_at(times):
+    """Grants lock 0 to the n-th acquire at the n-th time, and to any further one at once."""
+    turns, due = iter(times), {}
+
+    def answer(attempt):
+        if attempt.action != "acquire" or attempt.lock != 0:
+            return 2, *GRANT
+        if (request_id := attempt.body["request_id"]) not in due:
+            due[request_id] = next(turns, 0)
+        left = max(due[request_id] - attempt.time - 1, 2)
+        wait_ms = attempt.body["wait_ms"]
+        return (left, 200, {**GRANT[1], "lease_ms": 9900 + left}) if left <= wait_ms else (wait_ms, 202, {"held": False})
+
+    return lambda request: request.serve(answer)
+
+
+@rule
+def contended_lock(simulate):
+    def poll_after(wait_ms, *jobs):
+        run = simulate([(0, 0, 0), *jobs], grant_at([wait_ms]), end=9000)
+        assert_results(run, ok=1 + len(jobs))
+        return [x.body["wait_ms"] for x in first_polls(run, 1)]
+
+    # The wait is used once, and only for its lock. The next wait is so short that the one after it polls briefly.
+    assert poll_after(100, (110, 0, 1), (120, 0, 0), (121, 0, 0), (200, 0, 0)) == [20, 400, 20, 20]
+    assert poll_after(10, (50, 0, 0)) == [20]
+    assert poll_after(100, (1110, 0, 0)) == [20]
+    assert poll_after(2000, (2010, 0, 0)) in ([3333], [3334])
+
+    # A gateway that hangs is detected soon after the expected wait.
+    answer = grant_at([100])
+    run = simulate([(0, 0, 0), (120, 0, 0)], lambda x: x.hang() if x.time == 120 else answer(x), end=9000)
+    assert [(x.time, x.body["wait_ms"]) for x in run.attempts("acquire", 120)] == [(120, 400), (1520, 20)]
+
+
+@rule
+def many_contenders(simulate):
+    # A burst opens few connections outside the window.
+    run = simulate([(0, 0, 0)] * 100 + [(1100, 0, 0)] * 100, grant_at([1000] * 100), end=9000)
+    assert_results(run, ok=200)
+    assert sum(x.body["wait_ms"] > 20 for x in first_polls(run, 1100)) == 32
+
+    # Callers that have queued again with a long poll do not delay the admission of another acquire.
+    grants = [2000 + i for i in range(300)]
+    jobs = [(0, 0, 0)] * 300 + [(time + 5, 0, 0) for time in grants] + [(2400, 0, 1)]
+    run = simulate(jobs, grant_at(grants + [5000] * 300), end=9000)
+    assert_results(run, ok=601)
+    assert all(x.body["wait_ms"] > 20 for x in first_polls(run, 2000) if x.lock == 0)
+    assert [x.time for x in run.attempts("acquire") if x.lock == 1] == [2400]
+
+
 @rule
 def slow_batch(simulate):
     """The answers of a batch take many hedge delays, but keep arriving. Those of the second burst stop."""

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs an HTTP package with a virtual clock, and takes the place of its transport. Times are in milliseconds.
 
-A driver gets the arguments `END START:FINISH...`. For each pair, it acquires a lock with the default options at START,
-and releases it at FINISH. The locks are numbered from 0. The driver prints these events, and reads one line after each:
+A driver gets the arguments `END START:FINISH[:LOCK]...`. For each job, it acquires a lock with the default options at
+START, and releases it at FINISH. The jobs are numbered from 0, and LOCK defaults to that number. The driver prints these
+events, and reads one line after each:
 
-    TIME done LOCK ok|lost|error    the line is empty
+    TIME done JOB ok|lost|error     the line is empty
     TIME request PATH BODY          the line is `TIME STATUS`, followed by `TIME TEXT` for each line of the response
 
 Tabs separate the lines of a body. The statuses `reset` and `certificate` are failures of the connection.
@@ -31,6 +32,7 @@ class Attempt:
     number: int
     index: int
     batched: bool
+    body: dict
 
 
 @dataclasses.dataclass
@@ -59,13 +61,13 @@ class Request:
 
 
 class Simulation:
-    """One complete run. `respond` maps each Request to its response, and `jobs` has pairs of start and finish."""
+    """One complete run. `respond` maps each Request to its response, and `jobs` has the fields of each job."""
 
     def __init__(self, command, jobs, respond=Request.serve, end=None):
         self.requests, self.results, self.ends = [], collections.Counter(), {}
         self._numbers = collections.Counter()
-        end = end or max(finish for _, finish in jobs) + 20_000
-        with subprocess.Popen([*command, str(end), *(f"{start}:{finish}" for start, finish in jobs)],
+        end = end or max(job[1] for job in jobs) + 20_000
+        with subprocess.Popen([*command, str(end), *(":".join(map(str, job)) for job in jobs)],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as driver:
             for line in driver.stdout:
                 time, event, subject, rest = line.rstrip("\n").split(" ", 3)
@@ -81,7 +83,8 @@ class Simulation:
         request = Request(time, "single" if action != "batch" else "batch" if lines else "probe", [])
         for index, line in enumerate(lines if action == "batch" else [{"action": action, "body": lines[0]}]):
             key = line["action"], int(line["body"]["name"])
-            request.attempts.append(Attempt(time, *key, self._numbers[key], index, action == "batch"))
+            request.attempts.append(Attempt(time, *key, self._numbers[key], index, action == "batch",
+                                            line["body"]))
             self._numbers[key] += 1
         self.requests.append(request)
         return request

@@ -79,9 +79,10 @@ func (transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: must(strconv.Atoi(status)), Body: reader}, nil
 }
 
-func runJob(client *lockd.Client, name, times string) {
+func runJob(client *lockd.Client, number, job string) {
 	ctx := context.Background()
-	start, finish, _ := strings.Cut(times, ":")
+	fields := append(strings.Split(job, ":"), number)
+	start, finish, name := fields[0], fields[1], fields[2]
 	_ = sleepUntil(ctx, start)
 	lease, err := client.Acquire(ctx, name, nil)
 	if err == nil {
@@ -90,11 +91,11 @@ func runJob(client *lockd.Client, name, times string) {
 	}
 	switch {
 	case err == nil:
-		ask("done", name, "ok")
+		ask("done", number, "ok")
 	case errors.Is(err, lockd.ErrLost):
-		ask("done", name, "lost")
+		ask("done", number, "lost")
 	default:
-		ask("done", name, "error")
+		ask("done", number, "error")
 	}
 }
 
@@ -102,8 +103,8 @@ func main() {
 	output = os.NewFile(uintptr(must(syscall.Dup(1))), "output") // faketime adds headers to what descriptor 1 gets
 	client := must(lockd.New(lockd.Config{OnError: func(error) {},
 		WrapTransport: func(http.RoundTripper) http.RoundTripper { return transport{} }}))
-	for i, times := range os.Args[2:] {
-		go runJob(client, strconv.Itoa(i), times)
+	for i, job := range os.Args[2:] {
+		go runJob(client, strconv.Itoa(i), job)
 	}
 	_ = sleepUntil(context.Background(), os.Args[1])
 	mutex.Lock() // no event is left without its answer

@@ -49,7 +49,7 @@ final class VirtualDriver extends HttpClient {
     private static String runJob(LockdClient client, String name, String[] times) throws InterruptedException {
         sleepUntil(times[0]);
         try {
-            Lease lease = client.acquire(name, LockOptions.defaults());
+            Lease lease = client.acquire(times.length > 2 ? times[2] : name, LockOptions.defaults());
             sleepUntil(times[1]);
             lease.release(Duration.ZERO);
             return "ok";

@@ -29,6 +29,7 @@ final class Acquisition {
     private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
     private boolean needsConnection; // the latest answer has left none idle for a long poll
+    private boolean isLongPoll; // of the latest request
     private LockdException warning; // why the wait may be long, or null
 
     Acquisition(Gateways gateways, Releases releases, CompletableFuture<?> stop, String name, LockOptions options,
@@ -56,7 +57,11 @@ final class Acquisition {
     }
 
     private Grant poll() throws LockdException, InterruptedException {
-        long pollMs = Request.SHORT_POLL_MS;
+        long beganMs = Time.now();
+        // This leaves time for a failover before the queue position expires.
+        long longPollMs = Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
+        long firstPollMs = gateways.recentWaits.takeFirstPollMs(name);
+        long pollMs = Math.max(Request.SHORT_POLL_MS, Math.min(firstPollMs, longPollMs));
         while (true) {
             Reply reply = send(pollMs);
             if (reply.isConflict("CANCELLED", "RECALLED")) {
@@ -77,12 +82,14 @@ final class Acquisition {
                     throw timeout(warning);
                 }
                 Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), stop);
-                // This leaves time for a failover before the queue position expires.
-                pollMs = needsConnection ? Request.SHORT_POLL_MS : Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
+                pollMs = needsConnection ? Request.SHORT_POLL_MS : longPollMs;
             } else if (!options.isExclusive() && !options.mode().equals(reply.body().get("mode"))) {
                 throw new LockdException("PROTOCOL", "cannot acquire " + name + ": it was not granted in "
                         + options.mode() + " mode; upgrade lockd-web", null);
             } else if (isUsable(reply)) {
+                if (isLongPoll) {
+                    gateways.recentWaits.add(name, beganMs);
+                }
                 return Grant.of(reply);
             }
         }
@@ -99,7 +106,9 @@ final class Acquisition {
         boolean wasQueued = mayBeQueued;
         Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
                 Request.hedgeMsFor(options.expectedTtlMs()), needsConnection);
-        Call call = wasQueued ? Call.start(gateways, request, callEndMs - Time.now())
+        isLongPoll = request.isLongPoll();
+        // A long poll would keep its place in the admission for as long as it waits.
+        Call call = wasQueued || isLongPoll ? Call.start(gateways, request, callEndMs - Time.now())
                 : Call.startWhenAdmitted(gateways, request, callEndMs - Time.now());
         Reply reply;
         try {

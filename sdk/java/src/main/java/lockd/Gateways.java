@@ -12,6 +12,7 @@ final class Gateways {
     final List<Gateway> all;
     final ErrorLog errors;
     final Admission admission = new Admission();
+    final RecentWaits recentWaits = new RecentWaits();
 
     private final Window acquires = new Window(SINGLE_REQUESTS_MAX);
     private final Window renewals = new Window(SINGLE_REQUESTS_MAX);
@@ -86,7 +87,7 @@ final class Gateways {
 
     Window windowFor(Request request) {
         if (request.isLongPoll()) {
-            return new Window(1); // the waiter's previous request has left an idle connection
+            return new Window(1); // an earlier poll has left an idle connection
         }
         return switch (request.kind()) {
             case RENEW, CHANGE -> renewals;
