@@ -212,6 +212,18 @@ enum lockd_status lockd_poll_fd(struct lockd_client *client, int *ret_fd) {
 	return status;
 }
 
+enum lockd_status lockd_set_batching(struct lockd_client *client, int enabled) {
+	enum lockd_status status = client ? lockd__client_enter(client) : LOCKD_MISUSE;
+
+	if (status != LOCKD_OK)
+		return status;
+	client->batching = enabled != 0;
+	if (!enabled)
+		client->batch_delay_us = 0;
+	lockd__client_leave(client);
+	return LOCKD_OK;
+}
+
 enum lockd_status lockd_dispatch(struct lockd_client *client) {
 	enum lockd_status status = client ? lockd__client_enter_blocking(client) : LOCKD_MISUSE;
 

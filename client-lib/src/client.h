@@ -36,6 +36,7 @@ struct lockd_client {
 	bool kicked;         /* call lockd__client_tick() */
 	bool output_pending; /* write the output of the connections */
 	bool output_delayable; /* that output may wait up to LOCKD__NOWAIT_DELAY_US for more */
+	int64_t batch_delay_us; /* it may wait for this time, even if a thread waits for the replies */
 	bool callbacks_due;  /* call lockd__callbacks_run() or, if `polled`, make the descriptor readable */
 
 	bool closing;
@@ -47,6 +48,7 @@ struct lockd_client {
 	int caller_cancel_state;      /* its own setting; callbacks run with thread cancellation disabled */
 	const void *running;          /* the session, hold, observation or watch whose callback is running */
 	bool polled;                  /* callbacks run only in lockd_dispatch() */
+	bool batching;                /* see lockd_set_batching() */
 
 	uint64_t seed;          /* of jitter */
 	uint64_t next_frame_id; /* unique in the handle, so that no connection's answer is taken for another's */

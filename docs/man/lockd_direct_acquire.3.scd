@@ -57,8 +57,12 @@ Call the functions with the interpreter lock held. They release it with _call->u
 close the session or the client, and reacquire it with _call->relock_. Both may be NULL. The state and the pointer to
 the released hold change only under the interpreter lock.
 
-If 32 threads of the process are in _relock_, a further one first sleeps until one of them has returned, a signal
-arrives or 100 ms have passed. A thread may end in _relock_ or never return from it.
+If more than 16 threads of the process need _relock_, they sleep in a queue and call it one at a time. Up to 32 call it at
+once while another thread appears to compute. A thread leaves the queue early if it gets a signal, or if no thread has
+returned from _relock_ for 100 to 200 ms. A thread may therefore end in _relock_ or never return from it.
+
+While at least 8 threads need _relock_, the request of a direct call waits for theirs, so that they share a write and a
+commit. The delay is 80 microseconds for each such thread, and at most 8 ms.
 
 # SEE ALSO
 

@@ -2,7 +2,7 @@ lockd_dispatch(3)
 
 # NAME
 
-lockd_dispatch, lockd_poll_fd - run callbacks in an application's event loop
+lockd_dispatch, lockd_poll_fd, lockd_set_batching - use the library in an application's event loop
 
 # SYNOPSIS
 
@@ -11,11 +11,12 @@ lockd_dispatch, lockd_poll_fd - run callbacks in an application's event loop
 ```
 enum lockd_status lockd_poll_fd(struct lockd_client *client, int *ret_fd);
 enum lockd_status lockd_dispatch(struct lockd_client *client);
+enum lockd_status lockd_set_batching(struct lockd_client *client, int enabled);
 ```
 
 # DESCRIPTION
 
-By default, callbacks run on a library thread. These functions run them on an application thread instead.
+By default, callbacks run on a library thread. The first two functions run them on an application thread instead.
 
 *lockd_poll_fd*() stores in _ret_fd_ a file descriptor for *poll*(2) or *epoll*(7). It is readable while callbacks are
 pending. Call this function before opening any session, observation or watch.
@@ -29,9 +30,15 @@ notifications but does not cause a lease to expire. *lockd_session_remaining_ms*
 Callbacks run outside *lockd_dispatch*() in one case: *lockd_session_close*(3) and *lockd_close*(3) directly run the
 callbacks of the requests that they end.
 
+The requests that one batch of callbacks makes are sent together. Any other asynchronous call sends its request at once.
+If a loop is about to make dozens of such calls, it can enable *lockd_set_batching*() before them and disable it
+afterwards, which saves writes and commits. While batching is enabled, the requests of sessions wait for up to 2 ms.
+Disabling it sends them at once. The setting applies to all threads of the client, and calls do not nest. Reads, leases
+by name and keep-alives are never delayed.
+
 # RETURN VALUE
 
-Both functions return *OK* on success.
+The functions return *OK* on success.
 
 # ERRORS
 

@@ -99,7 +99,8 @@ _ttl_ms_
 	above the default, the acquire takes a second commit.
 
 _wait_ms_
-	The maximum time in the queue, *LOCKD_TRY* or *LOCKD_FOREVER*. Make _timeout_ms_ longer than this.
+	The maximum time in the queue, *LOCKD_TRY* or *LOCKD_FOREVER*. Make _timeout_ms_ longer than this. A wait
+	of less than 10 ms for a held lock can last 10 ms, because the leader may delay queueing by that time.
 
 _value_, _flags_, _delay_ms_, _hold_ms_
 	As in *lockd_acquire_with*(3). The flags are *LOCKD_SHARED*, *LOCKD_UNLESS_COOLDOWN*, *LOCKD_LEASE_SEMAPHORE*

@@ -7,11 +7,13 @@ import functools
 import sys
 import time
 import unittest
+from unittest import mock
 
 import lockd
 import lockd.aio
 from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd import StopReason
+from lockd.library import atomic
 from processes import PATIENCE, TIMING, eventually, eventually_async
 
 
@@ -50,6 +52,28 @@ class Lock(Cluster):
 
         await asyncio.gather(*(work() for _ in range(50)))
         self.assertEqual(tokens, sorted(set(tokens)))
+
+    @with_client
+    async def test_requests_are_batched_only_during_a_burst(self, client):
+        async def work(number):
+            for _ in range(3):
+                async with client.lock(f"{self.name}/{number}", ttl=LONG_TTL):
+                    pass
+
+        async def stall_until_batched():
+            """Results accumulate while the loop is blocked."""
+            while not any(call.args[1] for call in batching.mock_calls):
+                tasks = asyncio.gather(*map(work, range(100)))
+                while not tasks.done():
+                    await asyncio.sleep(0)
+                    time.sleep(0.01)
+                await tasks
+
+        with mock.patch.object(atomic, "lockd_set_batching", wraps=atomic.lockd_set_batching) as batching:
+            await asyncio.gather(*map(work, range(8)))
+            self.assertFalse(any(call.args[1] for call in batching.mock_calls))
+            await asyncio.wait_for(stall_until_batched(), PATIENCE)
+            self.assertFalse(batching.call_args.args[1])
 
     @with_client
     async def test_interrupted_block_raises_the_reason(self, client):

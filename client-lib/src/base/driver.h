@@ -43,7 +43,7 @@ void lockd__driver_lock(struct lockd_client *client);
 
 /* Releases the mutex. The driver then serves and clears the core's requests: `output_pending`, `kicked` and
  * `callbacks_due` in struct lockd_client. It may hold output back while the calling thread runs callbacks, and briefly
- * if `output_delayable` is set. */
+ * if `output_delayable` or `batch_delay_us` is set. */
 void lockd__driver_unlock(struct lockd_client *client);
 
 /* Releases the mutex in the same way until the condition is signalled or the deadline passes. May return early. */
@@ -59,6 +59,8 @@ void lockd__driver_restore_cancellation(int state);
 
 /* Calls relock(state) for a direct call, possibly after waiting for other threads to do so. Needs no client. */
 void lockd__driver_relock(void (*relock)(void *state), void *state);
+/* How long the request of a direct call may wait for those of the threads that are queued there; 0 if they are few. */
+int64_t lockd__driver_relock_send_delay_us(void);
 
 /* Wakes every thread that waits for the condition. */
 void lockd__driver_signal(struct lockd__condition *condition);

@@ -5,6 +5,7 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/canceller.h"
 #include "client-lib/src/driver/process_exit.h"
+#include "client-lib/src/driver/relock.h"
 #include "client-lib/src/driver/socket.h"
 #include "client-lib/src/driver/system_clock.h"
 
@@ -41,6 +42,7 @@ static void count_fork(void) {
 	atomic_fetch_add(&forks, 1);
 	lockd__canceller_forget_fd();
 	lockd__exit_forget_all();
+	lockd__relock_forget_all();
 }
 
 static void register_fork_handler(void) {
@@ -114,9 +116,9 @@ static void serve_requests(struct lockd_client *client) {
 
 	if (client->output_pending && !lockd__client_is_caller(client)) {
 		int state = lockd__driver_defer_cancellation();
+		int64_t delay_us = client->output_delayable ? LOCKD__NOWAIT_DELAY_US : client->batch_delay_us;
 
-		if (!client->output_delayable ||
-		    !lockd__output_timer_start(&driver->output_timer, &driver->poller, LOCKD__NOWAIT_DELAY_US))
+		if (delay_us == 0 || !lockd__output_timer_start(&driver->output_timer, &driver->poller, delay_us))
 			lockd__sockets_write(client);
 		lockd__driver_restore_cancellation(state);
 	}

@@ -19,11 +19,18 @@ void lockd__direct_wait_hold_done(void *user, enum lockd_status status, struct l
 	free(wait);
 }
 
+bool lockd__direct_wait_is_active(const struct lockd__request *request) {
+	const struct lockd__direct_wait *wait = request->user;
+
+	return (request->done == lockd__direct_wait_done || request->hold_done == lockd__direct_wait_hold_done) &&
+	       !wait->has_left;
+}
+
 bool lockd__direct_wait_deliver(const struct lockd__request *request) {
 	struct lockd__direct_wait *wait = request->user;
 	bool is_hold = request->hold_done == lockd__direct_wait_hold_done;
 
-	if ((!is_hold && request->done != lockd__direct_wait_done) || wait->has_left)
+	if (!lockd__direct_wait_is_active(request))
 		return false;
 	wait->waiter.hold = is_hold ? request->as.acquire.hold : NULL;
 	wait->waiter.status = request->status;

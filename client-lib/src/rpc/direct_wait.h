@@ -20,6 +20,9 @@ struct lockd__direct_wait {
 lockd_grant_fn lockd__direct_wait_done;
 lockd_hold_fn lockd__direct_wait_hold_done;
 
+/* Whether a direct call is waiting for the request. Requires the mutex. */
+bool lockd__direct_wait_is_active(const struct lockd__request *request);
+
 /* If a direct call is waiting for this finished request, passes it the result and returns true. Requires the mutex. */
 bool lockd__direct_wait_deliver(const struct lockd__request *request);
 

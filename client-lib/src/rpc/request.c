@@ -331,11 +331,22 @@ void lockd__requests_resume(struct lockd_session *session) {
 
 /* ---- Sending ---------------------------------------------------------------------------------------------------- */
 
+/* A request waits only if the program is about to make further ones, which then share its write and its commit. */
+static int64_t find_batch_delay_us(const struct lockd_client *client, const struct lockd__request *request) {
+	enum { BATCHING_DELAY_US = 2000 };
+
+	if (client->batching)
+		return BATCHING_DELAY_US;
+	if (request->kind == LOCKD__RELEASE && request->as.release.completion)
+		request = request->as.release.completion;
+	return lockd__direct_wait_is_active(request) ? lockd__driver_relock_send_delay_us() : 0;
+}
+
 static void transmit(struct lockd_client *client, struct lockd__request *request, struct lockd__connection *connection,
 		     int64_t now_us) {
 	const struct lockd__request_type *type = lockd__request_type(request);
 	struct lockd_session *session = request->session;
-	bool alone = !client->output_pending;
+	bool alone = !client->output_pending, may_wait = alone || client->batch_delay_us > 0;
 
 	RB_REMOVE(lockd__waiting, &request->home->waiting, request);
 	request->state = LOCKD__SENT;
@@ -359,6 +370,8 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 		lockd__window_add(&session->window, request);
 	lockd__message_send(client, request);
 	lockd__nowait_note_sent(request, alone);
+	if (may_wait && session)
+		client->batch_delay_us = find_batch_delay_us(client, request);
 }
 
 /* What the connection or a busy leader has no room for waits. */

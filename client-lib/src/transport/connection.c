@@ -62,6 +62,7 @@ void lockd__connection_send(struct lockd__connection *connection, uint8_t type, 
 	output->n += frame_bytes(FRAME_CLIENT, body_bytes);
 	connection->client->output_pending = true;
 	connection->client->output_delayable = false;
+	connection->client->batch_delay_us = 0;
 }
 
 bool lockd__connection_has_room(const struct lockd__connection *connection) {

@@ -297,6 +297,10 @@ void lockd__driver_relock(void (*relock)(void *state), void *state) {
 	relock(state);
 }
 
+int64_t lockd__driver_relock_send_delay_us(void) {
+	return 0;
+}
+
 int lockd__driver_event_open(void) {
 	return -1;
 }

@@ -16,7 +16,9 @@ from lockd.core.engine import Engine, Notifier, Operation, open_engines
 from lockd.core.green_threads import start_thread
 from lockd.core.program_callbacks import Callback, call_on_loop, check_callable
 from lockd.errors import Forked, Misuse, check
-from lockd.library import library
+from lockd.library import atomic, library
+
+_BURST_MIN = 32  # results of one dispatch; after fewer, a delay would leave the loop idle
 
 
 class LoopEngine(Engine):
@@ -47,6 +49,7 @@ class LoopEngine(Engine):
         if self.handle:
             loop.add_reader(self._descriptor, self._run_jobs, True)
         self._loop = loop
+        self._set_batching(False)  # the previous loop may have ended during a burst
         loop.call_soon(self._run_jobs)
 
     def post(self, job: Job) -> None:
@@ -101,6 +104,9 @@ class LoopEngine(Engine):
         if self._loop is not None:
             self._loop.call_soon(call_on_loop, self._loop, callback, argument)
 
+    def _set_batching(self, enabled: bool) -> None:
+        atomic.lockd_set_batching(self.handle, enabled)
+
     def _run_jobs(self, readable: bool = False) -> None:
         if self._busy or self.is_forked():
             return
@@ -108,8 +114,13 @@ class LoopEngine(Engine):
             self._busy = True
             if readable:
                 dispatch(self.handle)
+            is_burst = readable and self.jobs.qsize() >= _BURST_MIN
             while not self.jobs.empty():
                 self.jobs.get()()
+            if is_burst and self._loop is not None:
+                # The tasks that the jobs have woken run before this callback, and their requests are sent together.
+                self._loop.call_soon(self._set_batching, False)
+                self._set_batching(True)
         finally:
             self._busy = False
             if self._loop is not None and not self.jobs.empty():  # a signal handler has raised an exception

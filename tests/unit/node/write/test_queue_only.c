@@ -303,6 +303,19 @@ static void hold_with_a_waiting_lease(void) {
 	assert_int_equal(take_reply(&callers[1]), LOCKD_QUEUED);
 }
 
+static void test_queue_only__next_poll_starts_no_entry(void **unused) {
+	raft_index before;
+
+	(void)unused;
+	hold_with_a_waiting_lease();
+	before = last_entry();
+	send_lease(&callers[1], (Command__Lease){.action = COMMAND__LEASE__ACTION__ABANDON});
+	callers[1].call++;
+	send_acquire(&callers[1], LEASE);
+	assert_int_equal(settle(&callers[1]), NO_REPLY);
+	assert_int_equal(last_entry(), before);
+}
+
 /* The waiter polls again while the release is on its way to the disks. */
 static void test_queue_only__poll_that_becomes_the_claim_is_not_delayed(void **unused) {
 	(void)unused;
@@ -339,6 +352,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_queue_only__recall_of_a_cached_lock_is_not_delayed, start, stop),
 		cmocka_unit_test_setup_teardown(test_queue_only__poll_that_becomes_the_claim_is_not_delayed, start,
 						stop),
+		cmocka_unit_test_setup_teardown(test_queue_only__next_poll_starts_no_entry, start, stop),
 		cmocka_unit_test_setup_teardown(test_queue_only__withdrawal_follows_a_delayed_acquire, start, stop),
 	};
 
