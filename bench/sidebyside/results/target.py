@@ -108,24 +108,25 @@ def _leases(case: str, metric: str, bound: float | None, at_least: bool) -> Targ
     return Target(f"{case}: {text}", bound, at_least, lambda samples: samples.median(key, "lockd"))
 
 
-def _form(form: str, other: str, callers: int, bound: float) -> Target:
-    load = forms.Load(callers)
+def _form(form: str, other: str, load: forms.Load, bound: float) -> Target:
     text = f"{forms.case(form, load)}: pairs/s relative to {other}".replace("`", "")
     return Target(text, bound, True, lambda samples: forms.ratio(samples, form, other, load))
 
 
+CONTENDED = forms.Load(16, contended=True)
+
 FORMS_TARGETS = [
-    _form(form, other, callers, bound)
+    _form(form, other, load, bound)
     for form, other, bounds in (
         (forms.C, forms.SESSION, (0.9, 0.9, 0.9)),
-        (forms.PYTHON, forms.ETCD, (1.4, 1.5, 1.0)),
-        (forms.ASYNCIO, forms.ETCD, (1.4, 1.5, 1.1)),
-        (forms.GO, forms.ETCD, (1.1, 1.5, 2.0)),
-        (forms.JAVA, forms.ETCD, (1.0, 1.2, 1.5)),
-        (forms.NODE, forms.ETCD, (1.0, 1.4, 1.5)),
+        (forms.PYTHON, forms.ETCD, (1.4, 1.5, 1.0, 5.5)),
+        (forms.ASYNCIO, forms.ETCD, (1.4, 1.5, 1.1, 5.5)),
+        (forms.GO, forms.ETCD, (1.1, 1.5, 2.0, 3.5)),
+        (forms.JAVA, forms.ETCD, (1.0, 1.2, 1.5, 3)),
+        (forms.NODE, forms.ETCD, (1.0, 1.4, 1.5, 3)),
     )
-    for callers, bound in zip(forms.CALLERS, bounds)
-]
+    for load, bound in zip((*map(forms.Load, forms.CALLERS), CONTENDED), bounds)
+] + [_form(forms.C, forms.ETCD, CONTENDED, 7)]
 
 CLIENT_CASES = ("1 client", "16 clients", "256 clients")
 

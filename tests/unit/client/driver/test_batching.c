@@ -153,6 +153,7 @@ static void test_batching__backlog_delays_the_calls_for_a_hold(void **unused) {
 		(void)usleep(1000);
 	expect_requests(1, CLIENT__REQUEST__BODY_ATTEND);
 
+	own_writes = 0; /* the reply was one */
 	call = (struct lockd_direct){.size = sizeof call, .done = ignore_grant};
 	assert_int_equal(lockd_direct_hold_release(&hold, &call), 1);
 	assert_int_equal(own_writes, 0);
