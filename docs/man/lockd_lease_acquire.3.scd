@@ -137,6 +137,8 @@ and the default TTL. If it is granted the lock, a call must claim the grant with
 of the cluster's minimum TTL if that is longer. The period counts from the end of the last call, or from the grant if
 that call's process has failed. An unclaimed grant ends without a lock-delay, and a later call joins the end of the queue.
 
+If the lock passes from one lease to another, the release can take up to 1 ms longer, so that the claim shares its commit.
+
 ## Holding
 
 On success, _lease_ms_ says how long the caller may use the lock, *counted from the start of the call*. It includes the

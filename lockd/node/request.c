@@ -17,6 +17,7 @@
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/watch.h"
 #include "lockd/node/members/recovery_request.h"
+#include "lockd/node/write/early_claim.h"
 #include "lockd/node/write/queue_only.h"
 
 #include <lockd/status.h>
@@ -232,6 +233,7 @@ static void request_propose(const struct request *request) {
 	enum pending_kind kind = request_opens(request->body) ? PENDING_OPEN : PENDING_REQUEST;
 	struct request_command command;
 	uint8_t batch[PENDING_REQUEST_BYTES_MAX];
+	state_session_id claimant;
 	struct node_bytes note;
 	struct asker asker;
 	struct deed deed;
@@ -283,6 +285,11 @@ static void request_propose(const struct request *request) {
 	    request->body->lease->rest_ms > 0) {
 		kind = PENDING_COOLDOWN;
 		note = (struct node_bytes){.bytes = request->body->lease->name.data, .n = request->body->lease->name.len};
+	}
+	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && kind == PENDING_REQUEST &&
+	    (claimant = early_claim_request(request->replica, request->body->lease)) != 0) {
+		kind = PENDING_HANDOVER;
+		note = (struct node_bytes){.bytes = (const uint8_t *)&claimant, .n = sizeof claimant};
 	}
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ORDER ||
 	    request->body->body_case == CLIENT__REQUEST__BODY_SET_RULE) {

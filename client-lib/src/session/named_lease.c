@@ -269,7 +269,7 @@ static void handle_granted(struct lockd__lease_call *call, const Client__Reply *
 	int64_t drift_us =
 		call->relayed ? ((request->sent_us - call->started_us) / 1000 + 1) * 2 * drift_ppm / 1000 : 0;
 
-	/* An unclaimed grant has no TTL. Repeating the acquire claims it. */
+	/* An unclaimed grant has no TTL, nor has one that is about to be made. Repeating the acquire claims it. */
 	if (reply->ttl_ms == 0 || reply->n_held == 0 || end_us <= lockd__clock_us()) {
 		send_next(call);
 		return;

@@ -292,6 +292,7 @@ bool named_lease_restarts_timer(struct replica *replica, const Client__Request *
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE || lease->action == COMMAND__LEASE__ACTION__DECLARE)
 		return false;
 	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;
+	asker->may_claim = !asker->promises_nothing && !asker->once && lease->action == COMMAND__LEASE__ACTION__ACQUIRE;
 	asker->clears_marks = supports_updates(replica);
 	if (is_plain_renewal(lease) && session > 0 && access_owns(replica, asker->connection, session))
 		lease_hear_renewal(replica, session);

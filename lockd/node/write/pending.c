@@ -4,6 +4,7 @@
 #include "api/limits.h"
 #include "api/wire.h"
 #include "lockd/node/write/backlog.h"
+#include "lockd/node/write/early_claim.h"
 #include "lockd/node/write/grant_reply.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/replica.h"
@@ -91,6 +92,8 @@ void pending_push_request(struct replica *replica, enum pending_kind kind, const
 		memcpy(pending->batch + batch.n, note.bytes, note.n);
 		if (kind == PENDING_ACQUIRE || (kind == PENDING_LEASE && note.n > LIMIT_NONCE_BYTES))
 			pending->patient_to = replica->node->clocks.mono + PENDING_PATIENCE_US;
+		if (kind == PENDING_HANDOVER)
+			pending->patient_to = replica->node->clocks.mono + PENDING_HANDOVER_US;
 	}
 	backlog_add(&replica->pendings.backlog, pending);
 }
@@ -192,21 +195,27 @@ static bool pending_is_patient(const struct replica *replica, const struct pendi
 	const uint8_t *note = pending->batch + pending->n;
 	size_t nonce_n = pending->kind == PENDING_LEASE ? LIMIT_NONCE_BYTES : 0;
 
+	if (pending->kind == PENDING_HANDOVER)
+		return pending->patient_to > replica->node->clocks.mono && early_claim_is_awaited(replica, note);
 	return pending->patient_to > replica->node->clocks.mono &&
 	       queue_only_still_applies(replica, (struct node_bytes){.bytes = note + nonce_n, .n = pending->note_n - nonce_n},
 					nonce_n > 0 ? note : NULL);
 }
 
-static bool pendings_are_patient(const struct replica *replica) {
+/* Returns until when the chosen commands can wait, or 0. */
+static raft_usec pendings_patient_to(const struct replica *replica) {
 	const struct pending *pending;
+	raft_usec earliest = UINT64_MAX;
 
 	if (replica->pendings.n_chosen > PENDING_PATIENT_MAX)
-		return false;
+		return 0;
 	STAILQ_FOREACH (pending, &replica->pendings.chosen, link) {
 		if (!pending_is_patient(replica, pending))
-			return false;
+			return 0;
+		if (pending->patient_to < earliest)
+			earliest = pending->patient_to;
 	}
-	return true;
+	return earliest;
 }
 
 void pendings_get_deadline(const struct replica *replica, raft_usec *deadline) {
@@ -239,9 +248,8 @@ void pendings_propose(struct replica *replica) {
 	pendings_choose(replica, state_get_version(replica->state).current);
 	if (pendings->n_chosen == 0)
 		return;
-	if (pendings_are_patient(replica))
-		pendings->patient_to = STAILQ_FIRST(&pendings->chosen)->patient_to;
-	else
+	pendings->patient_to = pendings_patient_to(replica);
+	if (pendings->patient_to == 0)
 		pendings_propose_chosen(replica);
 	while (pendings_burst_continues(pendings)) {
 		pendings_choose(replica, state_get_version(replica->state).current);

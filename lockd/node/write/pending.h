@@ -9,7 +9,8 @@
  *
  * A command that would only queue for a lock is patient (queue_only.h): for a short time, it starts no entry by itself.
  * This delays no grant, because only another command of this leader can free the lock, and that command's entry includes
- * the patient ones. If a holder releases a lock and queues again, this saves one commit for each handover.
+ * the patient ones. If a holder releases a lock and queues again, this saves one commit for each handover. A release is
+ * patient too while it waits for an early claim (early_claim.h).
  *
  * When leadership ends first, nobody here can know what becomes of a proposed command: it is answered LEADER_CHANGED at
  * once, and the client learns the outcome from the next leader by sending the same sequence again. LOST would need the
@@ -30,6 +31,7 @@ enum {
 	/* A Take has the longest texts; the rest is room for numbers, tags and lengths. */
 	PENDING_REQUEST_BYTES_MAX = LIMIT_NAMES_BYTES_MAX + LIMIT_VALUE_BYTES_MAX + LIMIT_NAMES_MAX * 24 + 256,
 	PENDING_PATIENCE_US = 10 * 1000,
+	PENDING_HANDOVER_US = 1000,
 	PENDING_PATIENT_MAX = 16, /* more of them are an entry by themselves: they are looked at in every turn */
 	/* A wait that is short against the patience begins at once. */
 	PENDING_PATIENT_WAIT_MS_MIN = 100,
@@ -50,6 +52,7 @@ enum pending_kind {
 	/* Acquires, abandons or renews a lease by name. The note of a patient command is its nonce and then the lock's
 	 * name. That of any other acquire is only the nonce. */
 	PENDING_LEASE,
+	PENDING_HANDOVER, /* releases a lease by name, and waits for an early claim; the note is the claimant's session */
 	PENDING_COOLDOWN, /* releases a lease by name with a cooldown; the note is the lock's name */
 	PENDING_DEED,    /* of a client, and the log says who did it */
 	PENDING_SYNC,    /* like PENDING_DEED, and the reply waits for the other groups (group_sync.h) */

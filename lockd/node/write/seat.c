@@ -146,6 +146,7 @@ void seat_wait(struct replica *replica, const struct asker *asker, const struct 
 	LIST_INSERT_HEAD(&client->seats, seat, of_client);
 	seats->asked++;
 	seat->park_ignored = asker->park_ignored;
+	seat->may_claim = asker->may_claim;
 	seat_retry_parking(replica, seat);
 	if (outcome->parked) {
 		Client__Reply reply = CLIENT__REPLY__INIT;
@@ -154,6 +155,18 @@ void seat_wait(struct replica *replica, const struct asker *asker, const struct 
 		reply.parking = true;
 		client_reply(replica->node, asker->connection, asker->id, &reply);
 	}
+}
+
+bool seat_request_claim(struct replica *replica, const struct state_seat *waiter) {
+	struct seat *seat = seat_find(&replica->seats, waiter->session, waiter->sequence);
+	Client__Reply reply = CLIENT__REPLY__INIT;
+
+	if (!seat || !seat->client || !seat->may_claim)
+		return false;
+	reply.revision = replica_revision(replica);
+	client_reply(replica->node, seat->client->connection, seat->id, &reply);
+	seat_leave_client(seat);
+	return true;
 }
 
 void seat_resolve(struct replica *replica, const struct state_outcome *outcome) {

@@ -30,6 +30,7 @@ struct seat {
 	LIST_ENTRY(seat) of_client;
 	uint64_t id; /* of the requester's frame */
 	bool park_ignored; /* as in struct asker */
+	bool may_claim;    /* likewise */
 };
 
 RB_HEAD(seats_by_key, seat);
@@ -54,6 +55,8 @@ void seat_wait(struct replica *replica, const struct asker *asker, const struct 
 void seats_upgrade(struct replica *replica);
 /* It has come with its slot, and begins its wait again. */
 void seat_arrive(struct replica *replica, const struct state_outcome *outcome);
+/* Makes the requester of a lease by name repeat its acquire. Returns false if there is none, or that could not claim. */
+bool seat_request_claim(struct replica *replica, const struct state_seat *waiter);
 /* The seat has its result. */
 void seat_resolve(struct replica *replica, const struct state_outcome *outcome);
 /* The session has ended, and its seats with it. */

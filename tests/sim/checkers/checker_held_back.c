@@ -4,12 +4,13 @@
 #include "lockd/node/replica.h"
 #include "tests/sim/environment/groups.h"
 #include "tests/sim/reference_model/model_lease.h"
+#include "tests/sim/reports/totals.h"
 #include "tests/sim/reports/verdict.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { DELAY_US_MAX = 10 * 1000 };
+enum { DELAY_US_MAX = 10 * 1000, RELEASE_DELAY_US_MAX = 1000 };
 
 /* `nonce` is NULL unless the command is for a lease by name. */
 static const char *check_lock(const struct model *model, ProtobufCBinaryData name, const uint8_t *nonce) {
@@ -36,6 +37,24 @@ static const char *check_lease(const struct model *model, const Command__Lease *
 	return check_lock(model, lease->name, lease->nonce.data);
 }
 
+/* Returns the command's lease if it is a release, or NULL. */
+static const Command__Lease *find_release(const Command__Command *command) {
+	const Command__Lease *lease = NULL;
+
+	if (command->body_case == COMMAND__COMMAND__BODY_LEASE)
+		lease = command->lease;
+	if (command->body_case == COMMAND__COMMAND__BODY_AS && command->as->body_case == COMMAND__AS__BODY_LEASE)
+		lease = command->as->lease;
+	return lease && lease->action == COMMAND__LEASE__ACTION__RELEASE ? lease : NULL;
+}
+
+/* The leader may wait for an early claim. The claimant may have left the queue since it was asked. */
+static const char *check_release(const Command__Lease *release, raft_usec delay_us) {
+	if (release->nonce.len > 0 || release->rest_ms > 0)
+		return "it is a withdrawal or starts a cooldown";
+	return delay_us > RELEASE_DELAY_US_MAX ? "it is a release, which may wait only 1 ms" : NULL;
+}
+
 /* Returns why the command must not be held back, or NULL. */
 static const char *check_command(const struct model *model, const Command__Command *command) {
 	const Command__Take *take = command->take;
@@ -60,22 +79,23 @@ static const char *check_command(const struct model *model, const Command__Comma
 static void check_pending(const struct replica *replica, const struct model *model, const struct pending *pending) {
 	Command__Batch *batch = command__batch__unpack(NULL, pending->n, pending->batch);
 	raft_usec now = replica->node->clocks.mono;
+	const Command__Lease *release;
 	const char *fault;
 
 	if (!batch)
 		abort();
-	fault = check_command(model, batch->commands[0]);
+	release = find_release(batch->commands[0]);
+	fault = release ? check_release(release, pending->patient_to - now) : check_command(model, batch->commands[0]);
 	command__batch__free_unpacked(batch, NULL);
-	if (pending->patient_to <= now || pending->patient_to > now + DELAY_US_MAX)
+	if (pending->patient_to < replica->pendings.patient_to || pending->patient_to <= now ||
+	    pending->patient_to > now + DELAY_US_MAX)
 		fault = "it has no deadline within the next 10 ms";
 	if (fault)
 		verdict_fail(VERDICT_LIVENESS, "P12 request-held-back",
 			     "the leader of group %u holds a command back, but %s", replica->group, fault);
 }
 
-unsigned checker_held_back_step(const struct sim *sim, const struct node *node) {
-	unsigned leases = 0;
-
+void checker_held_back_step(const struct sim *sim, const struct node *node, struct totals *totals) {
 	for (size_t i = 0; i < node->n_replicas; i++) {
 		const struct replica *replica = node->replicas[i];
 		const struct pending *pending;
@@ -85,8 +105,8 @@ unsigned checker_held_back_step(const struct sim *sim, const struct node *node) 
 			continue;
 		STAILQ_FOREACH (pending, &replica->pendings.chosen, link) {
 			check_pending(replica, groups_model(sim, replica->group), pending);
-			leases += pending->kind == PENDING_LEASE;
+			totals->named_leases_held_back += pending->kind == PENDING_LEASE;
+			totals->named_leases_claimed_early += pending->kind == PENDING_HANDOVER;
 		}
 	}
-	return leases;
 }

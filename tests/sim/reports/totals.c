@@ -26,6 +26,7 @@ static const struct totals seeds_needed = {
 	.roles_awaited = RARE,
 	.swap_backs_delayed = RARE,
 	.substitutes_replaced = UINT64_MAX, /* needs long runs, at which scripts/search.sh aims separately */
+	.named_leases_claimed_early = RARE,
 	.swaps_adopted = RARE,
 	.handovers_repeated = RARE,
 	.handovers_after_stalls = RARE,

@@ -191,6 +191,7 @@
 	X(named_leases_granted, "leases granted")                                                                      \
 	X(named_leases_polled, "of them after a poll that ended in the queue")                                         \
 	X(named_leases_held_back, "steps in which a leader held back the command of a waiter")                         \
+	X(named_leases_claimed_early, "steps in which a release waited for an early claim")                            \
 	X(named_leases_withdrawn, "waits withdrawn")                                                                   \
 	X(named_leases_withdrawn_by_id, "requests withdrawn by their callers")                                         \
 	X(named_leases_left, "requests neither repeated nor withdrawn")                                                \

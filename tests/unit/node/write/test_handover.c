@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commits that a handover costs, and the requests that must not wait for another command. */
+/* The commits that a handover costs, early claims, and the requests that must not wait for another command. */
 #include "tests/unit/node/harness/lock_request_senders.h"
 
 #include "lockd/node/write/pending.h"
@@ -18,7 +18,7 @@ enum {
 enum form { ACQUIRE, TAKE, LEASE };
 
 struct caller {
-	enum { IDLE, ACQUIRING, HOLDING, RELEASING } state;
+	enum { IDLE, ACQUIRING, CLAIMING, HOLDING, RELEASING } state;
 	raft_usec due; /* of the next request, or the end of a poll */
 	uint64_t session, sequence, request, token;
 	uint64_t nonce[2], call;
@@ -29,6 +29,7 @@ static struct cluster cluster;
 static uint32_t leader;
 static uint64_t last_id;
 static struct caller callers[CALLERS];
+static raft_usec claim_delay_us;
 
 static int start(void **unused) {
 	(void)unused;
@@ -41,6 +42,7 @@ static int start(void **unused) {
 					     .nonce = {i + 1}};
 	}
 	last_id = 1000;
+	claim_delay_us = STEP_US;
 	return 0;
 }
 
@@ -144,8 +146,8 @@ static void continue_acquire(struct caller *caller, enum form form) {
 	int status = take_reply(caller);
 
 	if (status == LOCKD_OK && form == LEASE && !caller->has_claimed) {
-		send_acquire(caller, form); /* the claim */
-		caller->due = cluster.now + POLL_US;
+		caller->state = CLAIMING;
+		caller->due = cluster.now + claim_delay_us;
 	} else if (status == LOCKD_OK) {
 		caller->state = HOLDING;
 		caller->due = cluster.now + 3 * (raft_usec)STEP_US; /* later than the previous holder's next acquire */
@@ -171,6 +173,13 @@ static bool advance_caller(struct caller *caller, enum form form) {
 		caller->due = cluster.now + POLL_US;
 		return false;
 	case ACQUIRING: continue_acquire(caller, form); return false;
+	case CLAIMING:
+		if (cluster.now >= caller->due) {
+			send_acquire(caller, form);
+			caller->state = ACQUIRING;
+			caller->due = cluster.now + POLL_US;
+		}
+		return false;
 	case HOLDING:
 		if (cluster.now >= caller->due) {
 			send_release(caller, form, 0);
@@ -222,24 +231,31 @@ static uint64_t count_commits_per_100_handovers(enum form form) {
 			sync_disks();
 		}
 		/* A handover that had to wait for the end of a patient command's delay would take much longer. */
-		assert_in_range(cluster.now - begin, 0, (raft_usec)HANDOVERS * 3 * SYNC_US);
+		assert_in_range(cluster.now - begin, 0, (raft_usec)HANDOVERS * 4 * SYNC_US);
 	}
 	return (last_entry() - before) * 100 / HANDOVERS;
 }
 
-static void test_queue_only__handover_of_an_acquire_takes_one_commit(void **unused) {
+static void test_handover__handover_of_an_acquire_takes_one_commit(void **unused) {
 	(void)unused;
 	assert_in_range(count_commits_per_100_handovers(ACQUIRE), 100, 120);
 }
 
 /* lockd_run() and Python's Client.lock() send these requests. */
-static void test_queue_only__handover_of_a_take_takes_one_commit(void **unused) {
+static void test_handover__handover_of_a_take_takes_one_commit(void **unused) {
 	(void)unused;
 	assert_in_range(count_commits_per_100_handovers(TAKE), 100, 120);
 }
 
-static void test_queue_only__handover_of_a_lease_takes_two_commits(void **unused) {
+static void test_handover__handover_of_a_lease_takes_one_commit(void **unused) {
 	(void)unused;
+	assert_in_range(count_commits_per_100_handovers(LEASE), 100, 120);
+}
+
+/* The leader does not wait for the claim of a distant caller. */
+static void test_handover__handover_to_a_distant_lease_takes_two_commits(void **unused) {
+	(void)unused;
+	claim_delay_us = PENDING_HANDOVER_US + 3 * STEP_US;
 	assert_in_range(count_commits_per_100_handovers(LEASE), 190, 220);
 }
 
@@ -252,17 +268,17 @@ static void assert_granted_at_once_beside_a_holder(uint32_t of) {
 	assert_int_equal(settle(&callers[2]), LOCKD_OK);
 }
 
-static void test_queue_only__shared_request_is_not_delayed(void **unused) {
+static void test_handover__shared_request_is_not_delayed(void **unused) {
 	(void)unused;
 	assert_granted_at_once_beside_a_holder(STATE_OF_MANY);
 }
 
-static void test_queue_only__permit_is_not_delayed(void **unused) {
+static void test_handover__permit_is_not_delayed(void **unused) {
 	(void)unused;
 	assert_granted_at_once_beside_a_holder(3);
 }
 
-static void test_queue_only__refusal_is_not_delayed(void **unused) {
+static void test_handover__refusal_is_not_delayed(void **unused) {
 	(void)unused;
 	send_acquire(&callers[0], TAKE);
 	assert_int_equal(settle(&callers[0]), LOCKD_OK);
@@ -279,7 +295,7 @@ static void test_queue_only__refusal_is_not_delayed(void **unused) {
 	assert_int_equal(settle(&callers[4]), LOCKD_RESTING);
 }
 
-static void test_queue_only__recall_of_a_cached_lock_is_not_delayed(void **unused) {
+static void test_handover__recall_of_a_cached_lock_is_not_delayed(void **unused) {
 	raft_index before;
 
 	(void)unused;
@@ -303,7 +319,7 @@ static void hold_with_a_waiting_lease(void) {
 	assert_int_equal(take_reply(&callers[1]), LOCKD_QUEUED);
 }
 
-static void test_queue_only__next_poll_starts_no_entry(void **unused) {
+static void test_handover__next_poll_starts_no_entry(void **unused) {
 	raft_index before;
 
 	(void)unused;
@@ -317,7 +333,7 @@ static void test_queue_only__next_poll_starts_no_entry(void **unused) {
 }
 
 /* The waiter polls again while the release is on its way to the disks. */
-static void test_queue_only__poll_that_becomes_the_claim_is_not_delayed(void **unused) {
+static void test_handover__poll_that_becomes_the_claim_is_not_delayed(void **unused) {
 	(void)unused;
 	hold_with_a_waiting_lease();
 	hold_saves(true);
@@ -330,7 +346,7 @@ static void test_queue_only__poll_that_becomes_the_claim_is_not_delayed(void **u
 	assert_true(callers[1].has_claimed);
 }
 
-static void test_queue_only__withdrawal_follows_a_delayed_acquire(void **unused) {
+static void test_handover__withdrawal_follows_a_delayed_acquire(void **unused) {
 	(void)unused;
 	hold_with_a_waiting_lease();
 	send_acquire(&callers[2], LEASE);
@@ -341,19 +357,107 @@ static void test_queue_only__withdrawal_follows_a_delayed_acquire(void **unused)
 	assert_int_equal(state_get_counts(node_state(cluster_node(&cluster, leader)->node, CLUSTER_GROUP)).seats, 1);
 }
 
+/* ---- Early claims ------------------------------------------------------------------------------------------------ */
+
+/* Caller 0 holds a lease, and caller 1 has queued with this request. */
+static void queue_behind_a_lease(enum form form, uint32_t ttl_ms) {
+	send_acquire(&callers[0], LEASE);
+	assert_int_equal(settle(&callers[0]), LOCKD_OK);
+	if (form == LEASE)
+		send_lease(&callers[1], (Command__Lease){.wait = true, .ttl_ms = ttl_ms});
+	else
+		send_acquire(&callers[1], form);
+	cluster_advance(&cluster, PENDING_PATIENCE_US);
+	assert_int_equal(take_reply(&callers[1]), form == LEASE ? LOCKD_QUEUED : NO_REPLY);
+}
+
+static bool is_held(void) {
+	struct state_lock lock;
+
+	return state_get_lock(node_state(cluster_node(&cluster, leader)->node, CLUSTER_GROUP), "lock", 4, &lock);
+}
+
+static void test_handover__frozen_caller_blocks_the_lock_only_for_the_claim_period(void **unused) {
+	(void)unused;
+	queue_behind_a_lease(LEASE, 0);
+	send_release(&callers[0], LEASE, 0);
+	assert_int_equal(settle(&callers[0]), NO_REPLY);
+	cluster_advance(&cluster, PENDING_HANDOVER_US);
+	assert_int_equal(take_reply(&callers[0]), LOCKD_OK);
+	cluster_advance(&cluster, (LIMIT_LEASE_CLAIM_MS - 1) * (raft_usec)CLUSTER_MS);
+	assert_true(is_held());
+	cluster_advance(&cluster, 2 * (raft_usec)CLUSTER_MS);
+	assert_false(is_held());
+}
+
+static void test_handover__other_command_ends_the_wait_for_a_claim(void **unused) {
+	(void)unused;
+	queue_behind_a_lease(LEASE, 0);
+	send_release(&callers[0], LEASE, 0);
+	assert_int_equal(settle(&callers[0]), NO_REPLY);
+	cluster_send_acquire(&cluster, leader, CONNECTION, callers[2].request = ++last_id, callers[2].session, 1,
+			     "other", 0);
+	assert_int_equal(settle(&callers[2]), LOCKD_OK);
+	assert_int_equal(take_reply(&callers[0]), LOCKD_OK);
+
+	assert_int_equal(take_reply(&callers[1]), LOCKD_OK);
+	assert_false(callers[1].has_claimed);
+	send_acquire(&callers[1], LEASE);
+	assert_int_equal(settle(&callers[1]), LOCKD_OK);
+	assert_true(callers[1].has_claimed);
+}
+
+/* The first reply to the waiter is its grant, which has a token. */
+static void assert_not_asked_early(void) {
+	send_release(&callers[0], LEASE, 0);
+	assert_int_equal(settle(&callers[0]), LOCKD_OK);
+	assert_int_equal(take_reply(&callers[1]), LOCKD_OK);
+	assert_int_not_equal(callers[1].token, 0);
+}
+
+static void test_handover__session_is_not_asked_for_a_claim(void **unused) {
+	(void)unused;
+	queue_behind_a_lease(TAKE, 0);
+	assert_not_asked_early();
+}
+
+/* A long TTL starts only with a request that arrives after the grant. */
+static void test_handover__long_lease_is_not_asked_early(void **unused) {
+	(void)unused;
+	queue_behind_a_lease(LEASE, WAIT_MS);
+	assert_not_asked_early();
+}
+
+static void test_handover__release_with_another_token_asks_for_no_claim(void **unused) {
+	(void)unused;
+	queue_behind_a_lease(LEASE, 0);
+	callers[0].token++;
+	send_release(&callers[0], LEASE, 0);
+	assert_int_equal(settle(&callers[0]), LOCKD_NOT_HOLDER);
+	assert_int_equal(take_reply(&callers[1]), NO_REPLY);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_queue_only__handover_of_an_acquire_takes_one_commit, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__handover_of_a_take_takes_one_commit, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__handover_of_a_lease_takes_two_commits, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__shared_request_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__permit_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__refusal_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__recall_of_a_cached_lock_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__poll_that_becomes_the_claim_is_not_delayed, start,
+		cmocka_unit_test_setup_teardown(test_handover__handover_of_an_acquire_takes_one_commit, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__handover_of_a_take_takes_one_commit, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__handover_of_a_lease_takes_one_commit, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__shared_request_is_not_delayed, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__permit_is_not_delayed, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__refusal_is_not_delayed, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__recall_of_a_cached_lock_is_not_delayed, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__poll_that_becomes_the_claim_is_not_delayed, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__next_poll_starts_no_entry, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__withdrawal_follows_a_delayed_acquire, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__handover_to_a_distant_lease_takes_two_commits, start,
 						stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__next_poll_starts_no_entry, start, stop),
-		cmocka_unit_test_setup_teardown(test_queue_only__withdrawal_follows_a_delayed_acquire, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__frozen_caller_blocks_the_lock_only_for_the_claim_period,
+						start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__other_command_ends_the_wait_for_a_claim, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__session_is_not_asked_for_a_claim, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__long_lease_is_not_asked_early, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__release_with_another_token_asks_for_no_claim, start,
+						stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
