@@ -32,9 +32,12 @@ callbacks of the requests that they end.
 
 The requests that one batch of callbacks makes are sent together. Any other asynchronous call sends its request at once.
 If a loop is about to make dozens of such calls, it can enable *lockd_set_batching*() before them and disable it
-afterwards, which saves writes and commits. While batching is enabled, the requests of sessions wait for up to 2 ms.
-Disabling it sends them at once. The setting applies to all threads of the client, and calls do not nest. Reads, leases
-by name and keep-alives are never delayed.
+afterwards, which saves writes and commits. While batching is enabled, a session's acquires, releases and value changes
+wait for up to 2 ms if they have a callback. Disabling it sends them at once, and so does any other request, such as a
+blocking call or a keep-alive.
+
+The setting applies to all threads of the client, and calls do not nest. The function never blocks. It may be called
+from a callback, and without *lockd_poll_fd*().
 
 # RETURN VALUE
 
@@ -44,7 +47,7 @@ The functions return *OK* on success.
 
 *MISUSE*
 	*lockd_poll_fd*() was first called after a session, observation or watch had been opened. *lockd_dispatch*() was
-	called from a callback or before *lockd_poll_fd*().
+	called from a callback or before *lockd_poll_fd*(). An argument is NULL.
 
 *NO_MEMORY*
 	The file descriptor could not be created.

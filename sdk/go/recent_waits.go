@@ -10,8 +10,9 @@ import (
 const (
 	recentWaitsMax = 32
 	recentWaitTime = time.Second
-	// A first poll is only a few times as long as the expected wait, because it delays the detection of a hung gateway.
+	// A first poll is a few times as long as the previous wait. It stays short, because it delays a failover.
 	firstPollFactor = 4
+	firstPollMax    = 200 * time.Millisecond
 )
 
 // recentWaits records the acquires that were granted during a long poll. Each has left an idle connection, and shows
@@ -45,7 +46,7 @@ func (r *recentWaits) takeFirstPoll(name string) time.Duration {
 	for i, wait := range r.waits {
 		if wait.name == name {
 			r.waits = append(r.waits[:i], r.waits[i+1:]...)
-			return longer(firstPollFactor*wait.length, shortPoll)
+			return longer(shorter(firstPollFactor*wait.length, firstPollMax), shortPoll)
 		}
 	}
 	return shortPoll

@@ -335,11 +335,11 @@ void lockd__requests_resume(struct lockd_session *session) {
 static int64_t find_batch_delay_us(const struct lockd_client *client, const struct lockd__request *request) {
 	enum { BATCHING_DELAY_US = 2000 };
 
-	if (client->batching)
-		return BATCHING_DELAY_US;
 	if (request->kind == LOCKD__RELEASE && request->as.release.completion)
 		request = request->as.release.completion;
-	return lockd__direct_wait_is_active(request) ? lockd__driver_relock_send_delay_us() : 0;
+	if (lockd__direct_wait_is_active(request))
+		return lockd__driver_relock_send_delay_us();
+	return client->batching && (request->done || request->hold_done) ? BATCHING_DELAY_US : 0;
 }
 
 static void transmit(struct lockd_client *client, struct lockd__request *request, struct lockd__connection *connection,

@@ -6,8 +6,9 @@ const {SHORT_POLL_MS} = require('./gateway');
 
 const COUNT_MAX = 32;
 const AGE_MS_MAX = 1000;
-// A first poll is only a few times as long as the expected wait, because it delays the detection of a hung gateway.
+// A first poll is a few times as long as the previous wait. It stays short, because it delays a failover.
 const FIRST_POLL_FACTOR = 4;
+const FIRST_POLL_MS_MAX = 200;
 
 /**
  * The acquires that were granted during a long poll. Each has left an idle connection, and shows that its lock is
@@ -37,7 +38,8 @@ class RecentWaits {
     while (waits.length > 0 && now() - waits[0].ended > AGE_MS_MAX) waits.shift();
     const index = waits.findIndex(wait => wait.name === name);
     if (index < 0) return SHORT_POLL_MS;
-    return Math.max(FIRST_POLL_FACTOR * waits.splice(index, 1)[0].lengthMs, SHORT_POLL_MS);
+    const [{lengthMs}] = waits.splice(index, 1);
+    return Math.max(Math.min(FIRST_POLL_FACTOR * lengthMs, FIRST_POLL_MS_MAX), SHORT_POLL_MS);
   }
 }
 

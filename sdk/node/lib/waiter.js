@@ -117,9 +117,9 @@ class Waiter {
     this.mayBeQueued = this.mayArrive = false;
     const {admission, recentWaits} = this.cluster;
     const began = now();
-    // A long poll leaves time for a failover before the queue position expires.
+    // The later polls leave time for a failover before the queue position expires.
     const longPollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3;
-    const firstPollMs = Math.max(SHORT_POLL_MS, Math.min(recentWaits.takeFirstPollMs(this.name), longPollMs));
+    const firstPollMs = recentWaits.takeFirstPollMs(this.name);
     // A long poll would keep its place in the admission for as long as it waits.
     const leaveAdmission = this.limitPoll(firstPollMs) > SHORT_POLL_MS ? () => {} :
       admission.tryEnter() ?? await admission.wait(scope);

@@ -76,15 +76,14 @@ def contended_lock(simulate):
         return [x.body["wait_ms"] for x in first_polls(run, 1)]
 
     # The wait is used once, and only for its lock. The next wait is so short that the one after it polls briefly.
-    assert poll_after(100, (110, 0, 1), (120, 0, 0), (121, 0, 0), (200, 0, 0)) == [20, 400, 20, 20]
+    assert poll_after(40, (110, 0, 1), (120, 0, 0), (121, 0, 0), (200, 0, 0)) == [20, 160, 20, 20]
     assert poll_after(10, (50, 0, 0)) == [20]
     assert poll_after(100, (1110, 0, 0)) == [20]
-    assert poll_after(2000, (2010, 0, 0)) in ([3333], [3334])
 
-    # A gateway that hangs is detected soon after the expected wait.
-    answer = grant_at([100])
-    run = simulate([(0, 0, 0), (120, 0, 0)], lambda x: x.hang() if x.time == 120 else answer(x), end=9000)
-    assert [(x.time, x.body["wait_ms"]) for x in run.attempts("acquire", 120)] == [(120, 400), (1520, 20)]
+    # Even after a long wait, the failover from a hung gateway takes little more than the hedge delay.
+    answer = grant_at([2000])
+    run = simulate([(0, 0, 0), (2100, 0, 0)], lambda x: x.hang() if x.time == 2100 else answer(x), end=9000)
+    assert [(x.time, x.body["wait_ms"]) for x in run.attempts("acquire", 2100)] == [(2100, 200), (3300, 20)]
 
 
 @rule
@@ -95,12 +94,12 @@ def many_contenders(simulate):
     assert sum(x.body["wait_ms"] > 20 for x in first_polls(run, 1100)) == 32
 
     # Callers that have queued again with a long poll do not delay the admission of another acquire.
-    grants = [2000 + i for i in range(300)]
-    jobs = [(0, 0, 0)] * 300 + [(time + 5, 0, 0) for time in grants] + [(2400, 0, 1)]
+    grants = [2000 + i // 2 for i in range(300)]
+    jobs = [(0, 0, 0)] * 300 + [(time + 5, 0, 0) for time in grants] + [(2170, 0, 1)]
     run = simulate(jobs, grant_at(grants + [5000] * 300), end=9000)
     assert_results(run, ok=601)
     assert all(x.body["wait_ms"] > 20 for x in first_polls(run, 2000) if x.lock == 0)
-    assert [x.time for x in run.attempts("acquire") if x.lock == 1] == [2400]
+    assert [x.time for x in run.attempts("acquire") if x.lock == 1] == [2170]
 
 
 @rule

@@ -101,6 +101,13 @@ static void test_batching__batch_is_sent_without_a_further_call(void **unused) {
 	assert_int_equal(own_writes, 0);
 }
 
+static void test_batching__blocking_call_is_not_delayed(void **unused) {
+	(void)unused;
+	assert_int_equal(lockd_set_batching(client, 1), LOCKD_OK);
+	assert_int_equal(lockd_release(session, "a", TOKEN, 1), LOCKD_DEADLINE);
+	assert_int_equal(own_writes, 1);
+}
+
 /* The request's delay is so long that only the call can have sent it. */
 static void test_batching__disabling_sends_the_batch(void **unused) {
 	(void)unused;
@@ -164,6 +171,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_batching__request_is_sent_at_once_by_default, start, stop),
 		cmocka_unit_test_setup_teardown(test_batching__batch_is_sent_without_a_further_call, start, stop),
+		cmocka_unit_test_setup_teardown(test_batching__blocking_call_is_not_delayed, start, stop),
 		cmocka_unit_test_setup_teardown(test_batching__disabling_sends_the_batch, start, stop),
 		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_only_direct_calls, start, stop),
 		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_the_calls_for_a_hold, start, stop),

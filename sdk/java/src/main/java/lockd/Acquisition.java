@@ -58,10 +58,7 @@ final class Acquisition {
 
     private Grant poll() throws LockdException, InterruptedException {
         long beganMs = Time.now();
-        // This leaves time for a failover before the queue position expires.
-        long longPollMs = Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
-        long firstPollMs = gateways.recentWaits.takeFirstPollMs(name);
-        long pollMs = Math.max(Request.SHORT_POLL_MS, Math.min(firstPollMs, longPollMs));
+        long pollMs = gateways.recentWaits.takeFirstPollMs(name);
         while (true) {
             Reply reply = send(pollMs);
             if (reply.isConflict("CANCELLED", "RECALLED")) {
@@ -82,7 +79,8 @@ final class Acquisition {
                     throw timeout(warning);
                 }
                 Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), stop);
-                pollMs = needsConnection ? Request.SHORT_POLL_MS : longPollMs;
+                // This leaves time for a failover before the queue position expires.
+                pollMs = needsConnection ? Request.SHORT_POLL_MS : Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
             } else if (!options.isExclusive() && !options.mode().equals(reply.body().get("mode"))) {
                 throw new LockdException("PROTOCOL", "cannot acquire " + name + ": it was not granted in "
                         + options.mode() + " mode; upgrade lockd-web", null);

@@ -12,8 +12,9 @@ import java.util.Iterator;
 final class RecentWaits {
     private static final int COUNT_MAX = 32;
     private static final long AGE_MS_MAX = 1000;
-    /** A first poll is only a few times as long as the expected wait: it delays the detection of a hung gateway. */
+    /** A first poll is a few times as long as the previous wait. It stays short, because it delays a failover. */
     private static final int FIRST_POLL_FACTOR = 4;
+    private static final long FIRST_POLL_MS_MAX = 200;
 
     private final Deque<Wait> waits = new ArrayDeque<>(); // oldest first
 
@@ -34,7 +35,8 @@ final class RecentWaits {
                 each.remove();
             } else if (wait.name().equals(name)) {
                 each.remove();
-                return Math.max(FIRST_POLL_FACTOR * wait.lengthMs(), Request.SHORT_POLL_MS);
+                long pollMs = Math.min(FIRST_POLL_FACTOR * wait.lengthMs(), FIRST_POLL_MS_MAX);
+                return Math.max(pollMs, Request.SHORT_POLL_MS);
             }
         }
         return Request.SHORT_POLL_MS;
