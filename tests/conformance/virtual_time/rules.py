@@ -63,7 +63,9 @@ def grant_at(times):
             due[request_id] = next(turns, 0)
         left = max(due[request_id] - attempt.time - 1, 2)
         wait_ms = attempt.body["wait_ms"]
-        return (left, 200, {**GRANT[1], "lease_ms": 9900 + left}) if left <= wait_ms else (wait_ms, 202, {"held": False})
+        if left > wait_ms:
+            return wait_ms, 202, {"held": False}
+        return left, 200, {**GRANT[1], "lease_ms": 9900 + left}
 
     return lambda request: request.serve(answer)
 

@@ -2,8 +2,8 @@
 """Runs an HTTP package with a virtual clock, and takes the place of its transport. Times are in milliseconds.
 
 A driver gets the arguments `END START:FINISH[:LOCK]...`. For each job, it acquires a lock with the default options at
-START, and releases it at FINISH. The jobs are numbered from 0, and LOCK defaults to that number. The driver prints these
-events, and reads one line after each:
+START, and releases it at FINISH. The jobs are numbered from 0, and LOCK defaults to that number. The driver prints
+these events, and reads one line after each:
 
     TIME done JOB ok|lost|error     the line is empty
     TIME request PATH BODY          the line is `TIME STATUS`, followed by `TIME TEXT` for each line of the response

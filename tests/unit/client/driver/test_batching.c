@@ -22,7 +22,7 @@ static struct lockd_session *session;
 static _Thread_local unsigned own_writes;
 static _Atomic int64_t send_delay_us;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker requires these names. */
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker requires these names. */
 ssize_t __real_send(int fd, const void *bytes, size_t n, int flags);
 ssize_t __wrap_send(int fd, const void *bytes, size_t n, int flags);
 int64_t __wrap_lockd__driver_relock_send_delay_us(void);
@@ -35,7 +35,7 @@ ssize_t __wrap_send(int fd, const void *bytes, size_t n, int flags) {
 int64_t __wrap_lockd__driver_relock_send_delay_us(void) {
 	return send_delay_us;
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+/* NOLINTEND(*-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 static int start(void **unused) {
 	(void)unused;
