@@ -50,7 +50,7 @@ lockd_test(fault.medium full COMPUTES COMMAND test-fault-medium)
 if(LOCKD_SANITIZE)
   set(cluster_seeds 111..130)
 else()
-  set(cluster_seeds 141..180)
+  set(cluster_seeds 121..160)
 endif()
 lockd_test(fault.cluster full COMPUTES TIMEOUT 1500 PROCESSORS 2
            COMMAND lockd-sim-store --seeds ${cluster_seeds} --points 50 --jobs 2)
