@@ -130,6 +130,13 @@ static void take_turns(unsigned n, int64_t turn_us) {
 		lockd__driver_relock(return_at_once, &turn_us);
 }
 
+/* A turn has just ended, so the queue sees no stall while the virtual clock stands still. */
+static int begin(void **unused) {
+	(void)unused;
+	take_turns(1, 0);
+	return 0;
+}
+
 /* Starts all threads without letting time pass, and leaves those that were queued. */
 static void assert_limit(unsigned limit) {
 	start_until(THREADS);
@@ -244,16 +251,18 @@ static void test_relock__child_of_a_fork_does_not_wait(void **unused) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_teardown(test_relock__few_threads_are_all_admitted_and_send_at_once, reset),
-		cmocka_unit_test_teardown(test_relock__many_threads_are_admitted_singly_and_in_order, reset),
-		cmocka_unit_test_teardown(test_relock__slow_turns_raise_the_limit, reset),
-		cmocka_unit_test_teardown(test_relock__preemptions_do_not_raise_the_limit, reset),
-		cmocka_unit_test_teardown(test_relock__limit_stays_raised_while_a_thread_computes, reset),
-		cmocka_unit_test_teardown(test_relock__repeated_raise_lasts_longer, reset),
-		cmocka_unit_test_teardown(test_relock__limit_falls_again, reset),
-		cmocka_unit_test_teardown(test_relock__only_a_stall_ends_a_long_wait, reset),
-		cmocka_unit_test_teardown(test_relock__signal_ends_the_wait, reset),
-		cmocka_unit_test_teardown(test_relock__child_of_a_fork_does_not_wait, reset),
+		cmocka_unit_test_setup_teardown(test_relock__few_threads_are_all_admitted_and_send_at_once, begin,
+						reset),
+		cmocka_unit_test_setup_teardown(test_relock__many_threads_are_admitted_singly_and_in_order, begin,
+						reset),
+		cmocka_unit_test_setup_teardown(test_relock__slow_turns_raise_the_limit, begin, reset),
+		cmocka_unit_test_setup_teardown(test_relock__preemptions_do_not_raise_the_limit, begin, reset),
+		cmocka_unit_test_setup_teardown(test_relock__limit_stays_raised_while_a_thread_computes, begin, reset),
+		cmocka_unit_test_setup_teardown(test_relock__repeated_raise_lasts_longer, begin, reset),
+		cmocka_unit_test_setup_teardown(test_relock__limit_falls_again, begin, reset),
+		cmocka_unit_test_setup_teardown(test_relock__only_a_stall_ends_a_long_wait, begin, reset),
+		cmocka_unit_test_setup_teardown(test_relock__signal_ends_the_wait, begin, reset),
+		cmocka_unit_test_setup_teardown(test_relock__child_of_a_fork_does_not_wait, begin, reset),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
