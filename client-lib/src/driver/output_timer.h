@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Limits the delay of output that may wait for the next request (`output_delayable` in struct lockd_client). The timer
- * is a timerfd, so starting and stopping it does not wake the I/O thread. All functions require the client's mutex. */
+/* Limits the delay of output that may wait for the next request (`output_delayable` and `batch_delay_us` in
+ * struct lockd_client). The timer is a timerfd, so starting and stopping it does not wake the I/O thread. All functions
+ * require the client's mutex. */
 #ifndef CLIENT_LIB_DRIVER_OUTPUT_TIMER_H
 #define CLIENT_LIB_DRIVER_OUTPUT_TIMER_H
 

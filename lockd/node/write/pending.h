@@ -31,7 +31,7 @@ enum {
 	/* A Take has the longest texts; the rest is room for numbers, tags and lengths. */
 	PENDING_REQUEST_BYTES_MAX = LIMIT_NAMES_BYTES_MAX + LIMIT_VALUE_BYTES_MAX + LIMIT_NAMES_MAX * 24 + 256,
 	PENDING_PATIENCE_US = 10 * 1000,
-	PENDING_HANDOVER_US = 1000,
+	PENDING_HANDOVER_US = 1000, /* how long a release waits for an early claim */
 	PENDING_PATIENT_MAX = 16, /* more of them are an entry by themselves: they are looked at in every turn */
 	/* A wait that is short against the patience begins at once. */
 	PENDING_PATIENT_WAIT_MS_MIN = 100,
@@ -71,8 +71,8 @@ struct pending {
 	uint32_t position;
 	raft_usec patient_to; /* on the monotonic clock; 0: impatient */
 	size_t n, note_n;
-	/* A packed command.Batch of this one command: batches are joined by joining their bytes. Behind it the name of the
-	 * lock if it is patient, and of a deed what the log says of it. */
+	/* A packed command.Batch of this one command: batches are joined by joining their bytes. The note follows it: the
+	 * lock's name for a patient PENDING_ACQUIRE, the audit text for a deed, and otherwise see enum pending_kind. */
 	uint8_t batch[];
 };
 
@@ -107,8 +107,7 @@ void pendings_deinit(struct replica *replica);
 /* Packs a client's command in its log format. Returns the length, or 0 if the command does not fit. */
 size_t pending_pack(const Command__Command *command, uint8_t out[PENDING_REQUEST_BYTES_MAX]);
 
-/* Queues a packed command of a client. `note`: the name of the lock that it is ready to wait for, or what the log says of a
- * deed; empty: neither. */
+/* Queues a packed command of a client. `note` may be empty; see struct pending. */
 void pending_push_request(struct replica *replica, enum pending_kind kind, const struct asker *asker,
 			  struct node_bytes batch, struct node_bytes note);
 /* Queues one that nobody waits for; the ticket. */
