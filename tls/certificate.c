@@ -22,8 +22,10 @@ bool certificate_is_for(X509 *certificate, enum certificate_use use) {
 }
 
 bool certificate_is_current(const X509 *certificate) {
-	return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
-	       X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+	time_t now = time(NULL);
+	int begin = ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), now); /* -2 if it is unreadable */
+
+	return (begin == -1 || begin == 0) && ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), now) > 0;
 }
 
 int64_t certificate_time(const ASN1_TIME *time) {
@@ -70,13 +72,28 @@ static bool host_parse(const char *address, struct host *ret) {
 }
 
 static bool is_host(const GENERAL_NAME *name, const struct host *host) {
-	const ASN1_STRING *text = name->d.ia5;
+	const unsigned char *text;
+	int n;
 
+	if (name->type != (host->n_octets > 0 ? GEN_IPADD : GEN_DNS))
+		return false;
+	text = ASN1_STRING_get0_data(name->d.ia5);
+	n = ASN1_STRING_length(name->d.ia5);
 	if (name->type == GEN_IPADD)
-		return host->n_octets > 0 && text->length == host->n_octets &&
-		       memcmp(text->data, host->octets, (size_t)host->n_octets) == 0;
-	return name->type == GEN_DNS && host->n_octets == 0 && (size_t)text->length == strlen(host->name) &&
-	       strncasecmp((const char *)text->data, host->name, (size_t)text->length) == 0;
+		return n == host->n_octets && memcmp(text, host->octets, (size_t)n) == 0;
+	return (size_t)n == strlen(host->name) && strncasecmp((const char *)text, host->name, (size_t)n) == 0;
+}
+
+static bool take(const void *text, int n, char *ret, size_t max) {
+	if (n <= 0 || (size_t)n >= max || !text_is_valid(text, (size_t)n))
+		return false;
+	memcpy(ret, text, (size_t)n);
+	ret[n] = 0;
+	return true;
+}
+
+static bool take_string(const ASN1_STRING *text, char *ret, size_t max) {
+	return take(ASN1_STRING_get0_data(text), ASN1_STRING_length(text), ret, max);
 }
 
 bool certificate_is_at(const X509 *certificate, const char *address) {
@@ -94,13 +111,12 @@ bool certificate_is_at(const X509 *certificate, const char *address) {
 
 /* Returns false if the name is not a host, or cannot be printed. */
 static bool host_text(const GENERAL_NAME *name, char *ret, size_t max) {
-	const ASN1_STRING *text = name->d.ia5;
+	int n = name->type == GEN_IPADD ? ASN1_STRING_length(name->d.iPAddress) : 0;
 
-	if (name->type == GEN_IPADD && (text->length == 4 || text->length == 16))
-		return inet_ntop(text->length == 4 ? AF_INET : AF_INET6, text->data, ret, (socklen_t)max) != NULL;
-	if (name->type != GEN_DNS || text->length <= 0 || !text_is_valid(text->data, (size_t)text->length))
-		return false;
-	return snprintf(ret, max, "%.*s", text->length, text->data) < (int)max;
+	if (n == 4 || n == 16)
+		return inet_ntop(n == 4 ? AF_INET : AF_INET6, ASN1_STRING_get0_data(name->d.iPAddress), ret,
+				 (socklen_t)max) != NULL;
+	return name->type == GEN_DNS && take_string(name->d.dNSName, ret, max);
 }
 
 void certificate_list_hosts(const X509 *certificate, char *ret, size_t max) {
@@ -130,14 +146,6 @@ bool certificate_shares_host(const X509 *a, const X509 *b) {
 	return found;
 }
 
-static bool take(const void *text, int n, char *ret, size_t max) {
-	if (n <= 0 || (size_t)n >= max || !text_is_valid(text, (size_t)n))
-		return false;
-	memcpy(ret, text, (size_t)n);
-	ret[n] = 0;
-	return true;
-}
-
 uint64_t certificate_replaced_ca(const X509 *certificate) {
 	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 	uint64_t digest = 0;
@@ -146,7 +154,7 @@ uint64_t certificate_replaced_ca(const X509 *certificate) {
 	for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
 		const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
 
-		if (name->type == GEN_URI && take(name->d.ia5->data, name->d.ia5->length, uri, sizeof uri) &&
+		if (name->type == GEN_URI && take_string(name->d.ia5, uri, sizeof uri) &&
 		    strncmp(uri, REPLACED_CA_URI, strlen(REPLACED_CA_URI)) == 0)
 			digest = strtoull(uri + strlen(REPLACED_CA_URI), NULL, 16);
 	}
@@ -183,7 +191,7 @@ bool certificate_principal(const X509 *certificate, char *ret, size_t max) {
 		if (name->type == GEN_URI)
 			uri = name->d.uniformResourceIdentifier;
 	}
-	taken = uri ? take(uri->data, uri->length, ret, max) : take_common_name(certificate, ret, max);
+	taken = uri ? take_string(uri, ret, max) : take_common_name(certificate, ret, max);
 	GENERAL_NAMES_free(names);
 	return taken;
 }

@@ -16,11 +16,13 @@
 static pthread_rwlock_t gate = GATE_INITIALIZER;
 static bool shut; /* protected by `gate` */
 
+#if OPENSSL_VERSION_MAJOR < 4
 static void shut_gate(void) {
 	pthread_rwlock_wrlock(&gate);
 	shut = true;
 	pthread_rwlock_unlock(&gate);
 }
+#endif
 
 static void before_fork(void) {
 	pthread_rwlock_wrlock(&gate);
@@ -35,8 +37,13 @@ static void in_child(void) {
 }
 
 static void build(void) {
+#if OPENSSL_VERSION_MAJOR < 4
 	OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
-	shut = !OPENSSL_atexit(shut_gate) || pthread_atfork(before_fork, after_fork, in_child) != 0;
+	shut = !OPENSSL_atexit(shut_gate);
+#else
+	shut = !OPENSSL_init_ssl(0, NULL);
+#endif
+	shut = shut || pthread_atfork(before_fork, after_fork, in_child) != 0;
 }
 
 /* ERR_clear_error() resets every slot of the queue, even if the queue is empty. */

@@ -136,11 +136,12 @@ int ca_replace_certificate(struct ca *ca, X509 *cert) {
 
 /* Returns what the CA certificate lacks, or NULL. */
 static const char *find_missing_extension(X509 *cert) {
-	const uint32_t flags = X509_get_extension_flags(cert);
+	/* OpenSSL 4 does not set EXFLAG_BCONS_CRITICAL. */
+	const int constraints = X509_get_ext_by_NID(cert, NID_basic_constraints, -1);
 
-	if (!(flags & EXFLAG_BCONS_CRITICAL))
+	if (constraints < 0 || !X509_EXTENSION_get_critical(X509_get_ext(cert, constraints)))
 		return "critical basic constraints";
-	if (!(flags & EXFLAG_KUSAGE))
+	if (!(X509_get_extension_flags(cert) & EXFLAG_KUSAGE))
 		return "key usage";
 	if (!X509_get0_subject_key_id(cert))
 		return "subject key identifier";

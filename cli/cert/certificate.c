@@ -101,8 +101,12 @@ static void set_names(X509 *cert, const char *who, const struct hosts *hosts, co
 }
 
 static void set_common_name(X509 *cert, const char *name) {
-	must(X509_NAME_add_entry_by_NID(X509_get_subject_name(cert), NID_commonName, MBSTRING_UTF8,
-					(const unsigned char *)name, -1, -1, 0) == 1);
+	const unsigned char *text = (const unsigned char *)name;
+	X509_NAME *subject = X509_NAME_new();
+
+	must(subject && X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, text, -1, -1, 0) == 1 &&
+	     X509_set_subject_name(cert, subject) == 1);
+	X509_NAME_free(subject);
 }
 
 /* ---- Making ----------------------------------------------------------------------------------------------------- */

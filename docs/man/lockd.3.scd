@@ -441,7 +441,7 @@ A process may exit at any time, even while other threads are inside the library.
 its locks stay held until their leases expire. This also applies if the function of *lockd_run*() calls *exit*(3).
 
 To release locks at once, close the session and then the client. This also works in an *atexit*(3) handler or the
-destructor of a static C++ object, with or without TLS. If the program itself initialises the system's shared OpenSSL
+destructor of a static C++ object, with or without TLS. If the program itself initialises the system's shared OpenSSL 3
 before liblockd does, it must register the handler after that, or pass *OPENSSL_INIT_NO_ATEXIT*. Otherwise OpenSSL has
 shut down before the handler runs.
 

@@ -81,9 +81,13 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	(void)ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)prng_range(prng, 0, 1ull << 33));
 	(void)snprintf(common, sizeof common, "%.*s", (int)prng_range(prng, 0, 60),
 		       "alice, whose common name is as long as one can be: sixty-four.");
-	if (*common)
-		(void)X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
-						 (const uint8_t *)common, -1, -1, 0);
+	if (*common) {
+		X509_NAME *subject = X509_NAME_new();
+
+		(void)X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const uint8_t *)common, -1, -1, 0);
+		(void)X509_set_subject_name(certificate, subject);
+		X509_NAME_free(subject);
+	}
 	if (prng_chance(prng, 800000))
 		add(certificate, NID_subject_alt_name, names[prng_range(prng, 0, sizeof names / sizeof *names - 1)]);
 	if (prng_chance(prng, 800000))

@@ -104,10 +104,14 @@ const struct certificate *certificate_make(const struct certificate_spec *spec, 
 	ASN1_INTEGER_set(X509_get_serialNumber(x509), n_certificates);
 	X509_gmtime_adj(X509_getm_notBefore(x509), is_current ? -DAY : spec->from);
 	X509_gmtime_adj(X509_getm_notAfter(x509), is_current ? DAY : spec->to);
-	if (spec->name)
-		assert_int_equal(X509_NAME_add_entry_by_txt(X509_get_subject_name(x509), "CN", MBSTRING_UTF8,
-							    (const unsigned char *)spec->name, -1, -1, 0),
-				 1);
+	if (spec->name) {
+		const unsigned char *text = (const unsigned char *)spec->name;
+		X509_NAME *subject = X509_NAME_new();
+
+		assert_int_equal(X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, text, -1, -1, 0), 1);
+		X509_set_subject_name(x509, subject);
+		X509_NAME_free(subject);
+	}
 	X509_set_pubkey(x509, result->key);
 	X509_set_issuer_name(x509, X509_get_subject_name(signer));
 	add_extension(x509, signer, NID_basic_constraints, is_ca ? "critical,CA:TRUE" : "critical,CA:FALSE");
