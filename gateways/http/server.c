@@ -47,6 +47,18 @@ static void add_https(const struct tls_files *https, struct MHD_OptionItem *item
 	*items = (struct MHD_OptionItem){MHD_OPTION_END, 0, NULL};
 }
 
+/* Decodes a path or a part of a query. %00 becomes a byte that no route or name can contain. Otherwise, old releases of
+ * libmicrohttpd would truncate the path there, and new ones would answer with their own error page. */
+static size_t unescape(void *user, struct MHD_Connection *connection, char *text) {
+	size_t n = MHD_http_unescape(text);
+
+	(void)user, (void)connection;
+	for (size_t i = 0; i < n; i++)
+		if (text[i] == '\0')
+			text[i] = '\xff';
+	return n;
+}
+
 static struct MHD_Daemon *start_daemon(struct listener *listener, int fd) {
 	const unsigned flags =
 		MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | (listener->https.cert ? MHD_USE_TLS : 0);
@@ -60,7 +72,7 @@ static struct MHD_Daemon *start_daemon(struct listener *listener, int fd) {
 				(size_t)WEB_HEAD_BYTES_MAX, MHD_OPTION_THREAD_STACK_SIZE, (size_t)WEB_STACK_BYTES,
 				MHD_OPTION_NOTIFY_COMPLETED, exchange_end, &listener->source,
 				MHD_OPTION_NOTIFY_CONNECTION, connections_notify, connections, MHD_OPTION_ARRAY, items,
-				MHD_OPTION_END);
+				MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_END);
 }
 
 /* No connection of the listener may be suspended. */

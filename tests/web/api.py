@@ -153,7 +153,8 @@ def test_guards() -> None:
         assert raw("POST", "/v1/open", body, json_type)[0] == 400, body
     for query in ("name=%ff", "name=a%00b", "name=a&name=b", "name=", "name=" + "a" * 513):
         assert raw("GET", f"/v1/lock?{query}")[0] == 400, query
-    assert raw("GET", "/%ff%00<b>")[0] == 404
+    for path in ("/%ff%00<b>", "/v1/nodes%00.css"):
+        assert raw("GET", path)[0] == 404, path
     assert raw("GET", "/", headers={"X": "a" * 40000})[0] in (413, 431)
     policy = raw("GET", "/")[2]["Content-Security-Policy"]
     assert "default-src 'none'" in policy and "unsafe" not in policy and "http" not in policy

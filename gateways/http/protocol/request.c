@@ -385,34 +385,29 @@ static json_t *typed(const struct field *field, const char *text) {
 	return json_string(text);
 }
 
-static enum MHD_Result take_argument(void *user, enum MHD_ValueKind kind, const char *name, size_t n_name,
-				     const char *text, size_t n_text) {
+static enum MHD_Result take_argument(void *user, enum MHD_ValueKind kind, const char *name, const char *text) {
 	struct request *request = user;
 	json_t *value;
 
 	(void)kind;
 	if (!text)
 		text = "";
-	if (strlen(name) != n_name || strlen(text) != n_text) {
-		request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL, "the query must not contain a zero byte");
-		return MHD_NO;
-	}
 	value = typed(find_field(request->route, name), text);
 	if (json_object_get(request->arguments, name)) {
 		json_decref(value);
 		(void)wrong(request, name, "is given twice");
 		return MHD_NO;
 	}
-	/* jansson rejects invalid UTF-8. */
+	/* jansson rejects invalid UTF-8, into which server.c turns a zero byte. */
 	if (json_object_set_new(request->arguments, name, value) == 0)
 		return MHD_YES;
-	request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL, "the query is not valid UTF-8");
+	request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL, "the query is not valid UTF-8, or contains a zero byte");
 	return MHD_NO;
 }
 
 bool request_take_query(struct request *request) {
 	request->arguments = json_object();
-	(void)MHD_get_connection_values_n(request->connection, MHD_GET_ARGUMENT_KIND, take_argument, request);
+	(void)MHD_get_connection_values(request->connection, MHD_GET_ARGUMENT_KIND, take_argument, request);
 	return !request->response && check_arguments(request);
 }
 
