@@ -46,7 +46,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	lockd_close(client);
 	fake_free(fake);
@@ -169,12 +169,12 @@ static void test_batching__backlog_delays_the_calls_for_a_hold(void **unused) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_batching__request_is_sent_at_once_by_default, start, stop),
-		cmocka_unit_test_setup_teardown(test_batching__batch_is_sent_without_a_further_call, start, stop),
-		cmocka_unit_test_setup_teardown(test_batching__blocking_call_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_batching__disabling_sends_the_batch, start, stop),
-		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_only_direct_calls, start, stop),
-		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_the_calls_for_a_hold, start, stop),
+		cmocka_unit_test_setup_teardown(test_batching__request_is_sent_at_once_by_default, start, halt),
+		cmocka_unit_test_setup_teardown(test_batching__batch_is_sent_without_a_further_call, start, halt),
+		cmocka_unit_test_setup_teardown(test_batching__blocking_call_is_not_delayed, start, halt),
+		cmocka_unit_test_setup_teardown(test_batching__disabling_sends_the_batch, start, halt),
+		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_only_direct_calls, start, halt),
+		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_the_calls_for_a_hold, start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

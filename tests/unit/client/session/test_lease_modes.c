@@ -46,7 +46,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	lockd_close(client);
 	return 0;
@@ -132,13 +132,13 @@ static void test_lease_modes__change_keeps_alive_and_releases(void **unused) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_arguments, start, stop),
+		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_arguments, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__ignore_the_bytes_after_an_older_structure, start,
-						stop),
+						halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__semaphore_of_size_1_works_on_older_clusters, start,
-						stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_keeps_the_value, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__change_keeps_alive_and_releases, start, stop),
+						halt),
+		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_keeps_the_value, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_modes__change_keeps_alive_and_releases, start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -70,7 +70,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	lockd_close(client);
 	return 0;
@@ -216,15 +216,15 @@ static void test_lease_once__acquire_is_not_undone_when_its_thread_is_cancelled(
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_lease_once__rejects_invalid_arguments, start, stop),
+		cmocka_unit_test_setup_teardown(test_lease_once__rejects_invalid_arguments, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__ignores_the_bytes_after_an_older_structure, start,
-						stop),
-		cmocka_unit_test_setup_teardown(test_lease_once__nonce_identifies_the_call, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_once__refusal_is_definite_only_without_a_doubt, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_timeout, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_revocation, start, stop),
+						halt),
+		cmocka_unit_test_setup_teardown(test_lease_once__nonce_identifies_the_call, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_once__refusal_is_definite_only_without_a_doubt, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_timeout, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_revocation, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_when_its_thread_is_cancelled,
-						start, stop),
+						start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

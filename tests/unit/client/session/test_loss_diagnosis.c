@@ -38,7 +38,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	lockd_close(client);
 	return 0;
@@ -107,13 +107,13 @@ static void test_loss__blocked_renewal(void **unused) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_loss__no_quorum_despite_short_and_earlier_pauses, start, stop),
-		cmocka_unit_test_setup_teardown(test_loss__dropped_packets_are_no_connection, start, stop),
-		cmocka_unit_test_setup_teardown(test_loss__late_renewal_keeps_the_cause, start, stop),
-		cmocka_unit_test_setup_teardown(test_loss__paused_process_does_not_blame_the_cluster, start, stop),
-		cmocka_unit_test_setup_teardown(test_loss__pause_during_an_outage_reports_both, start, stop),
-		cmocka_unit_test_setup_teardown(test_loss__ended_session, start, stop),
-		cmocka_unit_test_setup_teardown(test_loss__blocked_renewal, start, stop),
+		cmocka_unit_test_setup_teardown(test_loss__no_quorum_despite_short_and_earlier_pauses, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__dropped_packets_are_no_connection, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__late_renewal_keeps_the_cause, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__paused_process_does_not_blame_the_cluster, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__pause_during_an_outage_reports_both, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__ended_session, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__blocked_renewal, start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

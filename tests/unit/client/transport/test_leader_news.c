@@ -44,7 +44,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	lockd_close(client);
 	return 0;
@@ -80,10 +80,10 @@ static void test_leader_news__of_an_earlier_term_is_followed_without_a_leader(vo
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_leader_news__of_an_earlier_term_is_ignored, start, stop),
-		cmocka_unit_test_setup_teardown(test_leader_news__without_a_term_is_followed, start, stop),
+		cmocka_unit_test_setup_teardown(test_leader_news__of_an_earlier_term_is_ignored, start, halt),
+		cmocka_unit_test_setup_teardown(test_leader_news__without_a_term_is_followed, start, halt),
 		cmocka_unit_test_setup_teardown(test_leader_news__of_an_earlier_term_is_followed_without_a_leader,
-						start, stop),
+						start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

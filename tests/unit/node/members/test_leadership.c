@@ -23,7 +23,7 @@ static void prefer(struct cluster *cluster, uint32_t leader, uint32_t node, int 
 	assert_int_equal(cluster_take_status(cluster, leader, 777), LOCKD_OK);
 }
 
-static void stop(struct cluster *cluster, uint32_t node) {
+static void stop_node(struct cluster *cluster, uint32_t node) {
 	cluster_post(cluster, node, &(struct node_event){.kind = NODE_STOP});
 }
 
@@ -192,7 +192,7 @@ static void test_leadership__is_handed_over_before_a_stop(void **unused) {
 	(void)unused;
 	leader = begin(&cluster, 3);
 	before = term(&cluster, leader);
-	stop(&cluster, leader);
+	stop_node(&cluster, leader);
 	cluster_settle(&cluster);
 	next = cluster_leader(&cluster);
 	assert_int_not_equal(next, 0);
@@ -207,7 +207,7 @@ static void test_leadership__of_a_sole_voter_ends_at_once(void **unused) {
 
 	(void)unused;
 	begin(&cluster, 1);
-	stop(&cluster, 1);
+	stop_node(&cluster, 1);
 	cluster_settle(&cluster);
 	assert_true(cluster_node(&cluster, 1)->stopped);
 	cluster_deinit(&cluster);
@@ -221,7 +221,7 @@ static void test_leadership__ends_when_nobody_takes_it_over(void **unused) {
 	leader = begin(&cluster, 3);
 	for (uint32_t id = 1; id <= 3; id++)
 		cluster_node(&cluster, id)->paused = id != leader;
-	stop(&cluster, leader);
+	stop_node(&cluster, leader);
 	cluster_settle(&cluster);
 	assert_false(cluster_node(&cluster, leader)->stopped);
 	cluster_advance(&cluster, SECOND);

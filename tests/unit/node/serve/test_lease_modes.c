@@ -68,7 +68,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	two_groups_end();
 	return 0;
@@ -162,17 +162,17 @@ static void test_lease_modes__delayed_call_cannot_abandon_a_lease_that_was_kept_
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_teardown(test_lease_modes__need_an_upgraded_cluster, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__group_that_lags_does_not_report_a_loss, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_fields, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_needs_the_same_mode, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__token_and_nonce_must_both_match, start, stop),
+		cmocka_unit_test_teardown(test_lease_modes__need_an_upgraded_cluster, halt),
+		cmocka_unit_test_setup_teardown(test_lease_modes__group_that_lags_does_not_report_a_loss, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_fields, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_needs_the_same_mode, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_modes__token_and_nonce_must_both_match, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__nonce_of_a_released_shared_lease_is_refused, start,
-						stop),
+						halt),
 		cmocka_unit_test_setup_teardown(
-			test_lease_modes__delayed_update_misses_a_later_lease_with_the_same_token, start, stop),
+			test_lease_modes__delayed_update_misses_a_later_lease_with_the_same_token, start, halt),
 		cmocka_unit_test_setup_teardown(
-			test_lease_modes__delayed_call_cannot_abandon_a_lease_that_was_kept_alive, start, stop),
+			test_lease_modes__delayed_call_cannot_abandon_a_lease_that_was_kept_alive, start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

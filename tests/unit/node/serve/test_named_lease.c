@@ -51,7 +51,7 @@ static void start(size_t nodes) {
 	start_groups(nodes, 1);
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	cluster_deinit(&cluster);
 	return 0;
@@ -826,38 +826,38 @@ static void test_named_lease__once_waits_until_the_leader_is_ready(void **unused
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_teardown(test_named_lease__unclaimed_grant_ends_after_the_claim_period, stop),
-		cmocka_unit_test_teardown(test_named_lease__claim_period_does_not_outlast_the_waiter, stop),
-		cmocka_unit_test_teardown(test_named_lease__abandoned_waiters_share_one_claim_period, stop),
-		cmocka_unit_test_teardown(test_named_lease__abandoned_grant_loses_its_long_ttl, stop),
-		cmocka_unit_test_teardown(test_named_lease__long_ttl_needs_a_request_after_the_grant, stop),
-		cmocka_unit_test_teardown(test_named_lease__grant_does_not_expire_while_its_claim_commits, stop),
-		cmocka_unit_test_teardown(test_named_lease__refused_claim_keeps_the_claim_period, stop),
-		cmocka_unit_test_teardown(test_named_lease__claim_of_a_revoked_grant_keeps_the_claim_period, stop),
-		cmocka_unit_test_teardown(test_named_lease__timely_renewal_costs_one_command, stop),
-		cmocka_unit_test_teardown(test_named_lease__late_renewal_costs_one_more_command, stop),
-		cmocka_unit_test_teardown(test_named_lease__renewal_outlasts_a_mark_in_flight, stop),
-		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_of_its_renewal, stop),
-		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_ahead_of_its_renewal, stop),
-		cmocka_unit_test_teardown(test_named_lease__renewal_is_not_confirmed_before_an_expiry_in_flight, stop),
-		cmocka_unit_test_teardown(test_named_lease__timer_follows_an_update, stop),
-		cmocka_unit_test_teardown(test_named_lease__no_old_mark_follows_a_shorter_ttl, stop),
-		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl, stop),
-		cmocka_unit_test_teardown(test_named_lease__next_leader_refuses_a_withdrawn_request, stop),
-		cmocka_unit_test_teardown(test_named_lease__withdrawal_overtakes_an_acquire_in_the_backlog, stop),
+		cmocka_unit_test_teardown(test_named_lease__unclaimed_grant_ends_after_the_claim_period, halt),
+		cmocka_unit_test_teardown(test_named_lease__claim_period_does_not_outlast_the_waiter, halt),
+		cmocka_unit_test_teardown(test_named_lease__abandoned_waiters_share_one_claim_period, halt),
+		cmocka_unit_test_teardown(test_named_lease__abandoned_grant_loses_its_long_ttl, halt),
+		cmocka_unit_test_teardown(test_named_lease__long_ttl_needs_a_request_after_the_grant, halt),
+		cmocka_unit_test_teardown(test_named_lease__grant_does_not_expire_while_its_claim_commits, halt),
+		cmocka_unit_test_teardown(test_named_lease__refused_claim_keeps_the_claim_period, halt),
+		cmocka_unit_test_teardown(test_named_lease__claim_of_a_revoked_grant_keeps_the_claim_period, halt),
+		cmocka_unit_test_teardown(test_named_lease__timely_renewal_costs_one_command, halt),
+		cmocka_unit_test_teardown(test_named_lease__late_renewal_costs_one_more_command, halt),
+		cmocka_unit_test_teardown(test_named_lease__renewal_outlasts_a_mark_in_flight, halt),
+		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_of_its_renewal, halt),
+		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_ahead_of_its_renewal, halt),
+		cmocka_unit_test_teardown(test_named_lease__renewal_is_not_confirmed_before_an_expiry_in_flight, halt),
+		cmocka_unit_test_teardown(test_named_lease__timer_follows_an_update, halt),
+		cmocka_unit_test_teardown(test_named_lease__no_old_mark_follows_a_shorter_ttl, halt),
+		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl, halt),
+		cmocka_unit_test_teardown(test_named_lease__next_leader_refuses_a_withdrawn_request, halt),
+		cmocka_unit_test_teardown(test_named_lease__withdrawal_overtakes_an_acquire_in_the_backlog, halt),
 		cmocka_unit_test(test_named_lease__withdrawals_are_bounded_by_number_and_time),
-		cmocka_unit_test_teardown(test_named_lease__once_takes_one_commit_up_to_a_limit, stop),
-		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_renews_with_the_current_ttl, stop),
-		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_does_not_follow_its_release, stop),
-		cmocka_unit_test_teardown(test_named_lease__copy_of_a_refused_acquire_has_no_effect, stop),
-		cmocka_unit_test_teardown(test_named_lease__copy_of_a_pending_acquire_has_no_effect, stop),
-		cmocka_unit_test_teardown(test_named_lease__copy_of_a_waiting_acquire_claims_no_grant, stop),
-		cmocka_unit_test_teardown(test_named_lease__next_leader_recognizes_copies, stop),
-		cmocka_unit_test_teardown(test_named_lease__copy_of_an_update_keeps_a_later_update, stop),
-		cmocka_unit_test_teardown(test_named_lease__only_a_copy_of_a_release_succeeds_again, stop),
-		cmocka_unit_test_teardown(test_named_lease__change_needs_the_current_version, stop),
-		cmocka_unit_test_teardown(test_named_lease__change_fails_behind_a_pending_command, stop),
-		cmocka_unit_test_teardown(test_named_lease__once_waits_until_the_leader_is_ready, stop),
+		cmocka_unit_test_teardown(test_named_lease__once_takes_one_commit_up_to_a_limit, halt),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_renews_with_the_current_ttl, halt),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_does_not_follow_its_release, halt),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_a_refused_acquire_has_no_effect, halt),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_a_pending_acquire_has_no_effect, halt),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_a_waiting_acquire_claims_no_grant, halt),
+		cmocka_unit_test_teardown(test_named_lease__next_leader_recognizes_copies, halt),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_an_update_keeps_a_later_update, halt),
+		cmocka_unit_test_teardown(test_named_lease__only_a_copy_of_a_release_succeeds_again, halt),
+		cmocka_unit_test_teardown(test_named_lease__change_needs_the_current_version, halt),
+		cmocka_unit_test_teardown(test_named_lease__change_fails_behind_a_pending_command, halt),
+		cmocka_unit_test_teardown(test_named_lease__once_waits_until_the_leader_is_ready, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

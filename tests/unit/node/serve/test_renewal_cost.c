@@ -33,7 +33,7 @@ static int acquire_in_each_group(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	two_groups_end();
 	return 0;
@@ -82,9 +82,9 @@ static void test_renewal_cost__keep_alive_costs_no_command(void **unused) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_renewal_cost__renewal_costs_one_command, acquire_in_each_group,
-						stop),
+						halt),
 		cmocka_unit_test_setup_teardown(test_renewal_cost__keep_alive_costs_no_command, acquire_in_each_group,
-						stop),
+						halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

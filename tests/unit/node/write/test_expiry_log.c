@@ -44,7 +44,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	two_groups_end();
 	return 0;
@@ -217,18 +217,18 @@ static void test_expiry_log__redis_keys_hide_no_other_lease(void **unused) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_expiry_log__counts_the_opening_as_a_renewal, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__ignores_a_session_without_locks, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_silent_connection_once, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_closed_connection, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__does_not_count_a_blocked_renewal, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_pause_of_the_node, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__new_leader_knows_no_renewal, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__new_group_knows_no_renewal, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__reports_max_hold, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_handover_without_successor, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__escapes_and_shortens_texts, start, stop),
-		cmocka_unit_test_setup_teardown(test_expiry_log__redis_keys_hide_no_other_lease, start, stop),
+		cmocka_unit_test_setup_teardown(test_expiry_log__counts_the_opening_as_a_renewal, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__ignores_a_session_without_locks, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_silent_connection_once, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_closed_connection, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__does_not_count_a_blocked_renewal, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_pause_of_the_node, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__new_leader_knows_no_renewal, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__new_group_knows_no_renewal, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_max_hold, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_handover_without_successor, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__escapes_and_shortens_texts, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__redis_keys_hide_no_other_lease, start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,7 +46,7 @@ static int start(void **unused) {
 	return 0;
 }
 
-static int stop(void **unused) {
+static int halt(void **unused) {
 	(void)unused;
 	cluster_deinit(&cluster);
 	return 0;
@@ -439,25 +439,25 @@ static void test_handover__release_with_another_token_asks_for_no_claim(void **u
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_handover__handover_of_an_acquire_takes_one_commit, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__handover_of_a_take_takes_one_commit, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__handover_of_a_lease_takes_one_commit, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__shared_request_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__permit_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__refusal_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__recall_of_a_cached_lock_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__poll_that_becomes_the_claim_is_not_delayed, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__next_poll_starts_no_entry, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__withdrawal_follows_a_delayed_acquire, start, stop),
+		cmocka_unit_test_setup_teardown(test_handover__handover_of_an_acquire_takes_one_commit, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__handover_of_a_take_takes_one_commit, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__handover_of_a_lease_takes_one_commit, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__shared_request_is_not_delayed, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__permit_is_not_delayed, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__refusal_is_not_delayed, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__recall_of_a_cached_lock_is_not_delayed, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__poll_that_becomes_the_claim_is_not_delayed, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__next_poll_starts_no_entry, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__withdrawal_follows_a_delayed_acquire, start, halt),
 		cmocka_unit_test_setup_teardown(test_handover__handover_to_a_distant_lease_takes_two_commits, start,
-						stop),
+						halt),
 		cmocka_unit_test_setup_teardown(test_handover__frozen_caller_blocks_the_lock_only_for_the_claim_period,
-						start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__other_command_ends_the_wait_for_a_claim, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__session_is_not_asked_for_a_claim, start, stop),
-		cmocka_unit_test_setup_teardown(test_handover__long_lease_is_not_asked_early, start, stop),
+						start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__other_command_ends_the_wait_for_a_claim, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__session_is_not_asked_for_a_claim, start, halt),
+		cmocka_unit_test_setup_teardown(test_handover__long_lease_is_not_asked_early, start, halt),
 		cmocka_unit_test_setup_teardown(test_handover__release_with_another_token_asks_for_no_claim, start,
-						stop),
+						halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
