@@ -76,6 +76,26 @@ ours=$(cmake --build "$folder/fetched/build" --target help | grep -oP '^[\w.-]+(
 expect_exit 0 cmake --install "$folder/fetched/build" --prefix "$folder/theirs"
 [ "$(cd "$folder/theirs" && find . -type f)" = ./bin/lock ] || fail "these files came along: $(find "$folder/theirs")"
 
+# A project with a unity build and link-time optimization exports a library that links lockd. Another one imports it.
+project exporting "add_subdirectory($source lockd)
+	add_library(wrapper STATIC wrapper.c)
+	target_link_libraries(wrapper PUBLIC lockd::lockd)
+	install(TARGETS wrapper EXPORT wrapper-config)
+	install(EXPORT wrapper-config DESTINATION lib/cmake/wrapper)
+	export(EXPORT wrapper-config)"
+echo 'int wrapper;' >"$folder/exporting/wrapper.c"
+[ -z "$san" ] || export LD_LIBRARY_PATH=$folder/exporting/build/lockd
+serves exporting -DCMAKE_UNITY_BUILD=ON -DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON
+for component in Unspecified lockd; do
+	expect_exit 0 cmake --install "$folder/exporting/build" --prefix "$folder/exported" --component $component
+done
+rm -r "$folder/exporting"
+project importing 'find_package(lockd REQUIRED)
+	find_package(wrapper REQUIRED)
+	link_libraries(wrapper)'
+[ -z "$san" ] || export LD_LIBRARY_PATH=$folder/exported/lib
+serves importing "-DCMAKE_PREFIX_PATH=$folder/exported"
+
 # Without cmocka, lockd can be configured only with LOCKD_TESTS=OFF.
 mkdir "$folder/pc"
 for path in $(pkg-config --variable pc_path pkg-config | tr : ' '); do
