@@ -4,11 +4,13 @@
 from __future__ import annotations
 
 import os
+import platform
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import NoReturn
 
 from setuptools import Distribution, setup  # type: ignore
 from setuptools.command.build_ext import build_ext  # type: ignore
@@ -23,18 +25,36 @@ except ImportError:  # before setuptools 70.1
         bdist_wheel = object
 
 SOURCE = Path(__file__).resolve().parent
-REMEDY = 'install the packages listed under "Python package" in docs/INSTALL.md'
+ALTERNATIVES = """
+These clients need no C library, and connect to a gateway of the cluster:
+  - redis-py (pip install redis) takes locks through lockd-redis;
+  - any HTTP client takes locks through lockd-web.
+See "macOS, Windows and Alpine" in INSTALL.md."""
 
 
-def cmake(*arguments: str | Path) -> None:
-    if subprocess.run(["cmake", *arguments], check=False).returncode != 0:
-        sys.exit(f"cannot build the lockd C library; if the messages above name a missing dependency, {REMEDY}")
+def refuse(reason: str) -> NoReturn:
+    if sys.platform != "linux":
+        remedy = "Run your program in a Linux container, a virtual machine or WSL 2."
+    elif platform.libc_ver()[0] != "glibc":
+        remedy = "The wheels need glibc 2.34 or later, which Alpine lacks. Use an image such as python:3-slim."
+    else:
+        remedy = 'Install a wheel of a release, or the packages listed under "Python package" in INSTALL.md.'
+    sys.exit(f"cannot build the lockd C library: {reason}.\n{remedy}{ALTERNATIVES}")
+
+
+def cmake(*arguments: str | Path, stdout: int | None = None) -> str:
+    result = subprocess.run(["cmake", *arguments], stdout=stdout, text=True, check=False)
+    if result.returncode != 0:
+        refuse("the messages above name the error or the missing dependency")
+    return result.stdout or ""
 
 
 def read_version() -> str:
+    if sys.platform != "linux":
+        refuse("it runs only on Linux")
     if shutil.which("cmake") is None:
-        sys.exit(f"cannot build the lockd C library: cmake was not found; {REMEDY}")
-    return subprocess.check_output(["cmake", "-P", SOURCE / "cmake/BuildVersion.cmake"], text=True).strip()
+        refuse("cmake was not found")
+    return cmake("-P", SOURCE / "cmake/BuildVersion.cmake", stdout=subprocess.PIPE).strip()
 
 
 class BinaryDistribution(Distribution):

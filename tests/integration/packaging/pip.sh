@@ -29,9 +29,23 @@ expect_exit 0 git/bin/pip install --find-links $wheels "git+file://$folder/repos
 
 # Missing build dependencies are reported with the remedy.
 expect_exit 1 env PATH=/nonexistent git/bin/pip wheel --find-links $wheels ./repository
-expect_text err 'cmake was not found; install the packages'
+expect_text err 'cmake was not found'
+expect_text err 'Install a wheel of a release, or the packages'
 expect_exit 1 env PKG_CONFIG_LIBDIR=/nonexistent git/bin/pip wheel --find-links $wheels ./repository
-expect_text err 'missing dependency, install the packages'
+expect_text err 'Install a wheel of a release, or the packages'
+
+# Other systems get advice. refused_on PYTHON ADVICE: the Python code makes setup.py see such a system.
+refused_on() {
+	expect_exit 1 env -C repository PKG_CONFIG_LIBDIR=/nonexistent /usr/bin/python3 -c \
+		"import platform, runpy, setuptools.command.sdist, setuptools.command.build_ext, sys, wheel.bdist_wheel
+$1; runpy.run_path('setup.py')" build_ext
+	expect_text err "$2"
+	expect_text err 'redis-py .* through lockd-redis'
+	! grep Traceback err || fail "setup.py has crashed"
+}
+refused_on 'sys.platform = "darwin"' 'runs only on Linux'
+refused_on 'sys.platform = "win32"' 'WSL 2'
+refused_on 'platform.libc_ver = lambda: ("", "")' 'which Alpine lacks'
 
 expect_exit 0 env -C repository /usr/bin/python3 -c \
 	"from setuptools import build_meta; build_meta.build_sdist('$folder/dist')"
