@@ -18,11 +18,21 @@ pkg_check_modules(LIBMD REQUIRED IMPORTED_TARGET libmd>=1.0)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3)
 pkg_check_modules(SYSTEMD IMPORTED_TARGET libsystemd>=239)
 
+if(LOCKD_SELF_CONTAINED)
+  foreach(module PROTOBUF_C XXHASH LIBMD)
+    list(TRANSFORM ${module}_LINK_LIBRARIES REPLACE "\\.so$" .a)
+    set_property(TARGET PkgConfig::${module} PROPERTY INTERFACE_LINK_LIBRARIES ${${module}_LINK_LIBRARIES})
+  endforeach()
+endif()
+
 if(LOCKD_TESTS)
   pkg_check_modules(CMOCKA IMPORTED_TARGET cmocka>=1.1)
   if(NOT CMOCKA_FOUND)
     message(FATAL_ERROR "The tests need cmocka (Debian: libcmocka-dev). Without tests: -DLOCKD_TESTS=OFF")
   endif()
+  # cmocka 2 deprecates assertions whose replacements cmocka 1 lacks. The misspelling is that of cmocka 2.0.
+  target_compile_definitions(PkgConfig::CMOCKA INTERFACE
+    CMOCKA_DISABLE_DEPRECATION_WARNINGS CMOCKA_DISABLE_DEPRECTATION_WARNINGS)
 endif()
 
 # protobuf-c 1.5 deprecates protoc-c in favour of protoc with the plug-in protoc-gen-c.

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# current.sh gcc|clang|runtimes [CTEST_ARGUMENT...]: tests with the newest versions that conda-forge and npm have, and
+# current.sh gcc|clang|libraries|runtimes [CTEST_ARGUMENT...]: tests with the newest versions that conda-forge and npm have, and
 # prints them. Everything is installed and built in build/current. The arguments replace the selection of tests.
 #   gcc, clang   builds every target with warnings as errors, and runs the quick tier
+#   libraries    builds with the newest CMake and libraries, and runs the quick tier and the tests of TLS and the gateways
 #   runtimes     runs the tests of the packages, the conformance suite and the Redis clients; then Java's on virtual threads
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-usage='usage: current.sh gcc|clang|runtimes [CTEST_ARGUMENT...]'
+usage='usage: current.sh gcc|clang|libraries|runtimes [CTEST_ARGUMENT...]'
 subject=${1:-}
-[[ $subject =~ ^(gcc|clang|runtimes)$ ]] || { echo "$usage" >&2; exit 64; }
+[[ $subject =~ ^(gcc|clang|libraries|runtimes)$ ]] || { echo "$usage" >&2; exit 64; }
 shift
 command -v micromamba >/dev/null && [ "$(uname -m)" = x86_64 ] || { echo "skipped: needs micromamba on x86-64"; exit 77; }
 . scripts/ctest.bash
@@ -39,6 +40,19 @@ test_compiler() {
 		-DCMAKE_C_COMPILER="$work/cc" -DCMAKE_CXX_COMPILER="$work/c++"
 	[ $# -gt 0 ] || set -- -L quick
 	run_tests "$@"
+}
+
+# CMake has its own directory, because it depends on an older OpenSSL.
+install_libraries() {
+	local libraries=(openssl gnutls libmicrohttpd nng libsqlite protobuf-c jansson xxhash libmd ncurses cmocka)
+	install_tools "${libraries[@]}"
+	micromamba list -p "$tools" | awk -v names=" ${libraries[*]} " 'NF && index(names, " " $1 " ") {print $1, $2}'
+	tools=$work/cmake install_tools cmake
+	mkdir "$work/bin"
+	ln -s -t "$work/bin" "$work"/cmake/bin/{cmake,ctest}
+	export PATH=$work/bin:$PATH CMAKE_PREFIX_PATH=$tools PKG_CONFIG_PATH=$tools/lib/pkgconfig
+	export LDFLAGS="-Wl,-rpath,$tools/lib"
+	cmake --version | sed -n 1p
 }
 
 # Only the runtimes enter PATH, and not the programs of their dependencies, such as openssl.
@@ -75,6 +89,20 @@ clang)
 	wrap cc "$tools/bin/clang" "${options[@]}"
 	wrap c++ "$tools/bin/clang++" "${options[@]}"
 	test_compiler "$@"
+	;;
+libraries)
+	install_libraries
+	build_all -DLOCKD_WERROR=ON
+	if [ $# -gt 0 ]; then
+		run_tests "$@"
+		exit
+	fi
+	tls='tls|cert|process_rules|lockctl_setup|setup_merge|redis\.security'
+	gateways='^gateways\.|^web\.(http_manual|authentication|reload|overload|leases|batches|stream|unpolled)'
+	failed=0
+	run_tests -L quick || failed=1
+	run_tests -L full -R "$tls|$gateways" || failed=1
+	exit $failed
 	;;
 runtimes)
 	install_runtimes
