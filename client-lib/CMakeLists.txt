@@ -30,6 +30,10 @@ set_target_properties(lockd-shared PROPERTIES
 # nodelete: a thread that is blocked in a DNS lookup cannot be interrupted, and keeps running after dlclose().
 target_link_options(lockd-shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map -Wl,-z,nodelete)
 add_library(lockd-client ALIAS lockd-shared)
+if(LOCKD_SELF_CONTAINED)
+  target_sources(lockd-shared PRIVATE optional_unwinder.c)
+  target_compile_definitions(lockd-shared PRIVATE _GNU_SOURCE)
+endif()
 
 # Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide with
 # those of the program. Section groups are dissolved, because the linker would keep only one of the program's and the

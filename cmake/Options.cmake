@@ -9,6 +9,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(LOCKD_TESTS "Enable the test and benchmark targets (requires cmocka and a C++ compiler)" ON)
 set(LOCKD_WERROR OFF CACHE STRING "Treat warnings as errors: ON, OFF, or TESTED for the GCC of Debian 12 and 13")
+option(LOCKD_SELF_CONTAINED "Make the shared library depend only on the C library, for scripts/archive.sh" OFF)
 option(LOCKD_FUZZ "Enable the libFuzzer targets in tests/fuzz (requires clang)" OFF)
 option(LOCKD_COVERAGE "Record line coverage for gcov" OFF)
 set(LOCKD_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")

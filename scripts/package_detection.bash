@@ -32,6 +32,7 @@ probe_of() {
 	libmaven-*-java | libsurefire-java) echo optional "$1" ;; # Only Debian has an offline repository for Maven.
 	debhelper) echo program dh ;;
 	dh-python) echo program dh_python3 ;;
+	busybox-static) echo program busybox ;;
 	musl-tools) echo program musl-gcc ;;
 	*-aarch64-linux-gnu) echo program "aarch64-linux-gnu-${1%%-*}" ;;
 	qemu-user) echo program qemu-aarch64 ;;

@@ -41,7 +41,7 @@ if [[ ${1:-} =~ ^(variants|search)$ ]]; then
 fi
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
-[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian musl-tools)
+[ "${1:-}" != search ] || packages+=(busybox-static debhelper debootstrap dh-python lintian musl-tools)
 [ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user)
 [ "${1:-}" != coverage ] || packages+=(gcovr)
 [ "${1:-}" != services ] || packages+=(celery python3-redis redis-server postgresql keepalived ctdb supervisor)

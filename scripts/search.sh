@@ -14,10 +14,12 @@ usage: scripts/search.sh [PART...] [FROM..TO]
 Runs the given parts, or all of them:
   variants    the search tier: variants of tests, and the benchmark runner
   release     the unit tests in the release build
-  current     the newest compilers, runtimes and Redis clients; needs micromamba
+  current     the newest compilers, libraries, runtimes and Redis clients; needs
+              micromamba
   platforms   ARM64 in an emulator, other C libraries, free-threaded Python, and
               bare Debian 12 and 13
-  packages    the Debian packages, the container image, pip and FetchContent
+  packages    the files of a release, the container image, pip and FetchContent;
+              needs root, Debian 12 and micromamba
   clusters    long runs of real clusters, and the upgrade from older releases
   gitea       Gitea from conda-forge, with its global lock on lockd-redis
   services    the recipes for Redis, Celery, PostgreSQL, a virtual IP and CTDB;
@@ -85,7 +87,7 @@ part_release() {
 
 part_current() {
 	prepare all
-	for subject in gcc clang runtimes; do step run_test tests/platforms/current.sh $subject; done
+	for subject in gcc clang libraries runtimes; do step run_test tests/platforms/current.sh $subject; done
 }
 
 part_platforms() {
@@ -98,7 +100,11 @@ part_platforms() {
 
 part_packages() {
 	prepare search all tests
-	step run_test tests/integration/packaging/packages.sh .
+	step scripts/release.sh
+	for test in archive_bare archive_debian language_packages; do
+		step run_test "tests/integration/packaging/$test.sh" build/dist
+	done
+	step run_test env DEBS=build/dist tests/integration/packaging/packages.sh .
 	step run_test tests/containers/run.sh .
 	step run_test tests/integration/packaging/pip.sh build/release .
 	for debian in bookworm trixie; do

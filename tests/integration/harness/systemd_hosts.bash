@@ -5,7 +5,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/test.bash"
 
 # hosts_begin BUILD ARGUMENT...: runs the calling script again with these arguments in namespaces of its own, and
-# returns only there.
+# returns only there. If the test sets $host_image to a root directory, the containers show that instead of this machine
+# and the build.
 hosts_begin() {
 	local hierarchy
 	work=${HOSTS_WORK:-}
@@ -30,6 +31,7 @@ hosts_begin() {
 		echo "skipped: cannot create a network bridge"
 		exit 77
 	fi
+	[ -z "${host_image:-}" ] || return 0
 	DESTDIR=$work/installed cmake --install "$1" --prefix /usr >"$work/log" 2>&1 || fail "$(cat "$work/log")"
 }
 
@@ -37,7 +39,7 @@ hosts_begin() {
 host_create() {
 	local root=$work/$1/root
 	mkdir -p "$work/$1"/{upper,work,root}
-	if ! mount -t overlay -o "lowerdir=$work/installed:/,upperdir=$work/$1/upper,workdir=$work/$1/work" overlay "$root" ||
+	if ! mount -t overlay -o "lowerdir=${host_image:-$work/installed:/},upperdir=$work/$1/upper,workdir=$work/$1/work" overlay "$root" ||
 		! ip netns add "host$1" || ! ip link add "port$1" type veth peer name eth0 netns "host$1"; then
 		echo "skipped: cannot create an overlay mount or a network namespace"
 		exit 77
@@ -66,7 +68,7 @@ host_boot() {
 # here I COMMAND...: runs the command on that host.
 here() {
 	nsenter --target "$(pgrep -P "${nspawn[$1]}" | tail -n 1)" --mount --uts --ipc --net --pid --cgroup -- \
-		env -C / -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 "${@:2}"
+		env -C / -i PATH="${host_image:+/usr/local/sbin:/usr/local/bin:}/usr/sbin:/usr/bin:/sbin:/bin" HOME=/root LC_ALL=C.UTF-8 "${@:2}"
 }
 
 host_runs() { kill -0 "${nspawn[$1]}" 2>/dev/null; }
@@ -75,4 +77,20 @@ host_has_booted() { ! host_runs "$1" || here "$1" systemctl is-active basic.targ
 host_await() {
 	eventually host_has_booted "$1" || fail "host $1 does not boot: $(tail -n 5 "$work/$1.log")"
 	host_runs "$1" || { echo "skipped: cannot boot a container: $(tail -n 1 "$work/$1.log")"; exit 77; }
+}
+
+# ssh_prepare: creates $work/ssh. Hosts that have it as /root/.ssh can log in to each other.
+ssh_prepare() {
+	mkdir -m 700 "$work/ssh"
+	ssh-keygen -q -t ed25519 -N '' -f "$work/ssh/id_ed25519" || exit 1
+	cp "$work/ssh/id_ed25519.pub" "$work/ssh/authorized_keys"
+	echo "* $(cat "$work/ssh/id_ed25519.pub")" >"$work/ssh/known_hosts"
+	echo 'KexAlgorithms curve25519-sha256' >"$work/ssh/config" # The default takes ten times as long.
+	printf '%s\n' 'HostKey /root/.ssh/id_ed25519' 'Subsystem sftp internal-sftp' 'UsePAM yes' >"$work/ssh/sshd_config"
+}
+
+ssh_start() {
+	here "$1" sh -ec 'rm -f /run/nologin; mkdir -p /run/sshd; systemd-run -q /usr/sbin/sshd -D -f /root/.ssh/sshd_config' ||
+		fail "cannot start sshd on host $1"
+	eventually here "$1" bash -c ": </dev/tcp/10.0.0.$1/22" || fail "sshd does not listen on host $1"
 }

@@ -85,12 +85,7 @@ prepare_host() {
 
 touch "$out"
 "$procedures" extract "$work/shared/blocks" "$page" || exit 1
-mkdir -m 700 "$work/ssh"
-ssh-keygen -q -t ed25519 -N '' -f "$work/ssh/id_ed25519" || exit 1
-cp "$work/ssh/id_ed25519.pub" "$work/ssh/authorized_keys"
-echo "* $(cat "$work/ssh/id_ed25519.pub")" >"$work/ssh/known_hosts"
-echo 'KexAlgorithms curve25519-sha256' >"$work/ssh/config" # The default takes ten times as long.
-printf '%s\n' 'HostKey /root/.ssh/id_ed25519' 'Subsystem sftp internal-sftp' 'UsePAM yes' >"$work/ssh/sshd_config"
+ssh_prepare
 for i in 1 2 3 4 5 6; do prepare_host $i; done
 DESTDIR=$work/4/root cmake --install "$build" --prefix /usr/local >"$out" 2>&1 || fail "cannot install"
 rm "$work"/4/root/{usr/lib/systemd/system/lockd*.service,usr/lib/sysusers.d/lockd*,etc/lockd/lockd.conf}
@@ -99,10 +94,7 @@ for i in 1 2 3 4 5 6; do host_boot $i; done
 javac -J-XX:TieredStopAtLevel=1 -d "$work/classes" "$source"/sdk/java/src/main/java/lockd/*.java &&
 	jar -cf "$work/lockd-0.jar" -C "$work/classes" . || exit 1
 for i in 1 2 3 4 5 6; do host_await $i; done
-for i in 1 2 3 4 6; do
-	on $i sh -ec 'rm -f /run/nologin; mkdir -p /run/sshd; systemd-run /usr/sbin/sshd -D -f /root/.ssh/sshd_config'
-	await here 5 bash -c ": </dev/tcp/10.0.0.$i/22"
-done
+for i in 1 2 3 4 6; do ssh_start $i; done
 
 section "Create the cluster"
 commands=$(sed -E 's/^\s+//; /^(for|done)\b/d; s/^(lockctl \w+ \w+|\w+).*/\1/' "$blocks/Create the cluster.1" | sort -u)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # packages.sh SOURCE [TREE]: builds the Debian packages and tests them in a clean Debian 12 container: install, start,
 # edit the configuration, upgrade, purge. TREE is the root directory of such a system and is not modified; without it,
-# debootstrap creates one.
+# debootstrap creates one. DEBS may name a directory with packages that are already built.
 set -u
 source=$(realpath "$1") tree=${2:-} work=${3:-}
 if [ -z "$work" ]; then
@@ -12,11 +12,11 @@ if [ -z "$work" ]; then
 	}
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
-	"$source/scripts/debian.sh" >/dev/null || exit 1
+	[ -n "${DEBS:-}" ] || "$source/scripts/debian.sh" >/dev/null || exit 1
 	unshare --mount --pid --fork --kill-child --mount-proc "$0" "$source" "$tree" "$work"
 	exit
 fi
-root=$work/system/root debs=$source/build/debian
+root=$work/system/root debs=${DEBS:-$source/build/debian}
 fail() {
 	echo "FAILED: $*" >&2
 	tail -n 30 "$work/log" "$root/story.log" >&2 2>/dev/null

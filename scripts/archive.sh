@@ -1,0 +1,127 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Builds the binary archive from the working tree and prints its name. Installs the build dependencies. Run it on
+# Debian 12: the libraries of later releases need a glibc that is too new. docs/adr/0069-binary-archive.md has the design.
+#   scripts/archive.sh [DIRECTORY]   output directory; default build/archive
+set -euo pipefail
+[ $# -le 1 ] && [[ ${1:-} != -* ]] || {
+	echo "usage: scripts/archive.sh [DIRECTORY]" >&2
+	exit 64
+}
+output=$(realpath -m "${1:-$(dirname "$0")/../build/archive}")
+cd "$(dirname "$0")/.."
+umask 022
+export LC_ALL=C
+unset LD_LIBRARY_PATH
+glibc=2.34
+
+grep -qx VERSION_CODENAME=bookworm /etc/os-release || {
+	echo "$0: this system is not Debian 12; run the script there, for example in a container" >&2
+	exit 69
+}
+scripts/packages.sh build
+# shellcheck source=scripts/apt.bash
+. scripts/apt.bash
+install_packages dpkg-dev patchelf
+
+version=$(cmake -P cmake/BuildVersion.cmake)
+name=lockd-${version%+*} build=$PWD/build/archive/build
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+prefix=$stage/$name
+private=$prefix/lib/lockd
+
+# The systemd units get the paths of /usr/local. Everything else finds its files relative to itself.
+install_lockd() {
+	eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_MAINT_APPEND=-g0 dpkg-buildflags --export=sh)"
+	mkdir -p "$build"
+	{
+		CFLAGS="$CFLAGS $CPPFLAGS" cmake -S . -B "$build" -G Ninja --fresh -DLOCKD_TESTS=OFF -DLOCKD_SELF_CONTAINED=ON \
+			-DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib &&
+			cmake --build "$build" && DESTDIR=$stage cmake --install "$build"
+	} >"$build.log" 2>&1 || {
+		tail -n 40 "$build.log" >&2
+		echo "$0: the build failed; the full log is in $build.log" >&2
+		exit 1
+	}
+	mv "$stage/usr/local" "$prefix"
+	cp LICENSE "$prefix/share/doc/lockd"
+	# Unpacking must not replace a configuration. The static library would need the development files of other libraries.
+	rm -r "${prefix:?}/etc" "$prefix/lib/liblockd.a"
+	# shellcheck disable=SC2016 # pkg-config expands the variable.
+	sed -i '/\.private:/d; s/^Libs:/& -Wl,-rpath,${libdir}/' "$prefix/lib/pkgconfig/lockd.pc"
+}
+
+# Prints the files that the dynamic loader can load, except for the static lockctl-gate.
+dynamic_files() {
+	local file
+	find "$prefix"/{bin,sbin,lib,libexec} -type f | sort | while read -r file; do
+		[[ $(readelf --dynamic "$file" 2>/dev/null) != *'(NEEDED)'* ]] || echo "$file"
+	done
+}
+
+# Copies the libraries that are not part of glibc, under new sonames such as libssl-lockd.so.3. Sets `renamed`, and
+# adds their packages to `packages`.
+bundle_libraries() {
+	local soname path package
+	mkdir "$private"
+	while read -r soname path; do
+		package=$(dpkg-query -S "*/$(gcc -print-multiarch)/$soname" | sed -n '1s/: .*//p')
+		[[ $package != libc6:* ]] || continue
+		renamed[$soname]=${soname/.so/-lockd.so}
+		packages+=("$package")
+		install -m 644 "$path" "$private/${renamed[$soname]}"
+		patchelf --set-soname "${renamed[$soname]}" "$private/${renamed[$soname]}"
+	done < <(dynamic_files | xargs -d '\n' ldd | awk '$2 == "=>" && $1 !~ /^liblockd/ {print $1, $3}' | sort -u)
+}
+
+# link_privately FILE: makes the file load the bundled libraries.
+link_privately() {
+	local soname paths=() directory
+	for soname in $(patchelf --print-needed "$1"); do
+		if [ -n "${renamed[$soname]:-}" ]; then
+			patchelf --replace-needed "$soname" "${renamed[$soname]}" "$1"
+			directory=$private
+		elif [[ $soname == liblockd.* ]]; then
+			directory=$prefix/lib
+		else
+			continue
+		fi
+		paths+=("\$ORIGIN/$(realpath --relative-to "${1%/*}" "$directory")")
+	done
+	[ ${#paths[@]} -eq 0 ] || patchelf --set-rpath "$(printf '%s\n' "${paths[@]}" | sort -u | paste -s -d :)" "$1"
+}
+
+# check_glibc FILE
+check_glibc() {
+	local newest
+	newest=$({ readelf --version-info "$1" && echo GLIBC_$glibc; } | grep -oE 'GLIBC_\w[0-9A-Z_.]*' | sort -V | tail -n 1)
+	[ "$newest" = GLIBC_$glibc ] || {
+		echo "$0: ${1#"$prefix"/} needs $newest, but the archive must run on glibc $glibc" >&2
+		exit 1
+	}
+}
+
+install_lockd
+declare -A renamed
+# These packages are linked statically (libc6 into lockctl-gate), or their headers contain code.
+packages=(libc6 libprotobuf-c-dev libxxhash-dev libmd-dev libbsd-dev uthash-dev)
+bundle_libraries
+mapfile -t files < <(dynamic_files)
+for file in "${files[@]}"; do
+	link_privately "$file"
+	check_glibc "$file"
+done
+mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
+scripts/notices.sh "${packages[@]}" >"$private/NOTICE"
+outdated=$(apt-get --simulate install --only-upgrade "${packages[@]}" | awk '$1 == "Inst" {print $2}' | paste -s -d ' ')
+[ -z "$outdated" ] ||
+	echo "$0: warning: the archive may lack security fixes; upgrade these packages and repeat: $outdated" >&2
+
+# The standard directories have no entries of their own. tar would reset their modes in /usr/local, and replace those
+# that are symbolic links.
+archive=$output/$name-linux-$(uname -m).tar.gz
+mkdir -p "$output"
+(cd "$stage" && find "$name" -mindepth 2 ! -path "$name/share/man" | sort |
+	tar -c -z -f "$archive" --no-recursion --numeric-owner --owner 0 --group 0 -T -)
+echo "$archive"
