@@ -327,8 +327,8 @@ OPTIONS="--listen *:7379 --users /etc/lockd/redis-users --server-cert /etc/lockd
 LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 ```
 
-The service runs under the account _lockd-redis_, which the Debian package creates. After *cmake --install*, create it
-with *systemd-sysusers*. Give it access to private files with *chgrp lockd-redis* and *chmod 640*.
+The service runs under the account _lockd-redis_, which the Debian package creates. After any other installation, create
+it with *systemd-sysusers*. Give it access to private files with *chgrp lockd-redis* and *chmod 640*.
 
 # METRICS
 

@@ -326,8 +326,8 @@ OPTIONS="--users /etc/lockd/users --listen *:7680 --https-cert /etc/lockd/web.cr
 LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 ```
 
-The service runs under the account _lockd-web_, which the Debian package creates. After *cmake --install*, create it
-with *systemd-sysusers*. Give it access to private files with *chgrp lockd-web* and *chmod 640*.
+The service runs under the account _lockd-web_, which the Debian package creates. After any other installation, create
+it with *systemd-sysusers*. Give it access to private files with *chgrp lockd-web* and *chmod 640*.
 
 # METRICS
 
