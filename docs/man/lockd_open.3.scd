@@ -125,9 +125,9 @@ The client checks the files for changes every two seconds, so renewing a certifi
 connections to nodes that the new files no longer trust, and keeps the previous files while the new ones are invalid.
 The thread that renews leases makes this check, so keep the files on a local file system.
 
-TLS support uses OpenSSL and is loaded on demand from _liblockd-tls.so.0_. With the static liblockd, that file must be
-on the search path of *ld.so*(8). The application may use its own allocator and contain a different OpenSSL version.
-With musl, it must not export the symbols of that OpenSSL.
+TLS support uses OpenSSL and is loaded on demand from _liblockd-tls.so.0_. The shared liblockd uses the file in its own
+directory. With the static liblockd, that file must be on the search path of *ld.so*(8). The application may use its own
+allocator and contain a different OpenSSL version. With musl, it must not export the symbols of that OpenSSL.
 
 # RETURN VALUE
 

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #ifndef LOCKD__PLUGIN_FOLDER /* not defined when the library is built inside another project */
 #define LOCKD__PLUGIN_FOLDER "/usr/local/lib"
@@ -24,29 +25,31 @@ enum tls_failure lockd__plugin_get_failure(const struct lockd__plugin *plugin, c
 	return strcmp(plugin->reason(tls), untrusted) == 0 ? TLS_FAILURE_UNTRUSTED : TLS_FAILURE_OTHER;
 }
 
-/* A sanitizer intercepts dlopen(), which then ignores the run path of liblockd.so. */
-static void *open_beside_library(int flags) {
+/* Returns false for the static library, and if the plug-in is not in the directory of the shared one. */
+static bool find_beside_library(char ret[PATH_MAX]) {
 	static const char library[] = "/liblockd.so";
-	char path[PATH_MAX];
 	const char *name;
 	Dl_info self;
 
 	if (!dladdr(library, &self) || self.dli_fname[0] != '/')
-		return NULL;
+		return false;
 	name = strrchr(self.dli_fname, '/');
 	if (strncmp(name, library, strlen(library)) != 0)
-		return NULL;
-	(void)snprintf(path, sizeof path, "%.*s/%s", (int)(name - self.dli_fname), self.dli_fname, LOCKD__PLUGIN_FILE);
-	return dlopen(path, flags);
+		return false;
+	(void)snprintf(ret, PATH_MAX, "%.*s/%s", (int)(name - self.dli_fname), self.dli_fname, LOCKD__PLUGIN_FILE);
+	return access(ret, F_OK) == 0;
 }
 
-/* Tries the dynamic loader's search path, then the library's directory, then the installation directory: a statically
- * linked program has no run path that leads to the plug-in. */
+/* The plug-in beside the library belongs to the same installation, so LD_LIBRARY_PATH must not replace it. Without one,
+ * this tries the dynamic loader's search path and then the installation directory: a statically linked program has no
+ * run path that leads to the plug-in. */
 static void *open_any(int flags) {
-	void *handle = dlopen(LOCKD__PLUGIN_FILE, flags);
+	char path[PATH_MAX];
+	void *handle;
 
-	if (!handle)
-		handle = open_beside_library(flags);
+	if (find_beside_library(path))
+		return dlopen(path, flags);
+	handle = dlopen(LOCKD__PLUGIN_FILE, flags);
 	return handle ? handle : dlopen(LOCKD__PLUGIN_FOLDER "/" LOCKD__PLUGIN_FILE, flags);
 }
 
