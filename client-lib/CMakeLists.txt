@@ -23,7 +23,7 @@ target_link_libraries(lockd-parts PUBLIC lockd-core lockd-driver)
 
 set(objects $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:lockd-driver> $<TARGET_OBJECTS:api> $<TARGET_OBJECTS:lookup>)
 
-add_library(lockd-shared SHARED ${objects} symbol_versions.c)
+add_library(lockd-shared SHARED ${objects} symbol_versions.c unwinder.c)
 set_target_properties(lockd-shared PROPERTIES
   OUTPUT_NAME lockd VERSION ${PROJECT_VERSION} SOVERSION 0 LINKER_LANGUAGE C
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map)
@@ -31,8 +31,7 @@ set_target_properties(lockd-shared PROPERTIES
 target_link_options(lockd-shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map -Wl,-z,nodelete)
 add_library(lockd-client ALIAS lockd-shared)
 if(LOCKD_SELF_CONTAINED)
-  target_sources(lockd-shared PRIVATE optional_unwinder.c)
-  target_compile_definitions(lockd-shared PRIVATE _GNU_SOURCE)
+  target_compile_definitions(lockd-shared PRIVATE _GNU_SOURCE LOCKD__SELF_CONTAINED)
 endif()
 
 # Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide with

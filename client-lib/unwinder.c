@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lets the shared library of the binary archive load on a system without libgcc_s.
- *
- * The files that clean up during an exception or a thread's cancellation refer to two functions of the unwinder. A
- * process must have only one unwinder, so the archive cannot bring its own. These definitions forward the calls to that
- * of the process. Without one, nothing can unwind the stack, and they are never called. */
+/* Connects the shared library to the unwinder, which runs its cleanups during a C++ exception or a thread's
+ * cancellation. */
 #include <assert.h>
 #include <dlfcn.h>
+#include <stddef.h>
 #include <unwind.h>
 
+#ifdef LOCKD__SELF_CONTAINED
+
+/* The library of the binary archive must load on a system without libgcc_s. It cannot bring its own copy, because it
+ * must use the same one as glibc and the program. These definitions therefore forward the compiler's calls to the
+ * system's. Where there is none, glibc cannot cancel a thread, and the shared C++ runtime cannot load. */
 static _Unwind_Personality_Fn personality;
 static __typeof__(_Unwind_Resume) *resume;
+static __typeof__(_Unwind_Backtrace) *walk_stack;
 
 static void *find(void *library, const char *name) {
 	void *function = dlsym(RTLD_DEFAULT, name);
@@ -18,11 +22,12 @@ static void *find(void *library, const char *name) {
 }
 
 /* A lookup during the unwinding could wait forever for the dynamic loader's lock. */
-__attribute__((constructor)) static void find_unwinder(void) {
+__attribute__((constructor(101))) static void find_unwinder(void) {
 	void *library = dlopen("libgcc_s.so.1", RTLD_LAZY);
 
 	personality = (_Unwind_Personality_Fn)find(library, "__gcc_personality_v0");
 	resume = (__typeof__(resume))find(library, "_Unwind_Resume");
+	walk_stack = (__typeof__(walk_stack))find(library, "_Unwind_Backtrace");
 	(void)dlerror();
 }
 
@@ -43,3 +48,19 @@ void _Unwind_Resume(struct _Unwind_Exception *exception) {
 }
 
 /* NOLINTEND(*-reserved-identifier) */
+
+#else
+static __typeof__(_Unwind_Backtrace) *walk_stack = _Unwind_Backtrace;
+#endif
+
+static _Unwind_Reason_Code stop_walking(struct _Unwind_Context *context, void *user) {
+	(void)context, (void)user;
+	return _URC_END_OF_STACK;
+}
+
+/* libgcc_s initialises a table when it first walks a stack. A program that is linked with -static-libgcc throws with
+ * its own unwinder, and libgcc_s would then abort in the library's cleanups, because that table is still empty. */
+__attribute__((constructor)) static void initialise_unwinder(void) {
+	if (walk_stack)
+		(void)walk_stack(stop_walking, NULL);
+}
