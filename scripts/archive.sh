@@ -114,14 +114,15 @@ for file in "${files[@]}"; do
 done
 mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
 scripts/notices.sh "${packages[@]}" >"$private/NOTICE"
-outdated=$(apt-get --simulate install --only-upgrade "${packages[@]}" | awk '$1 == "Inst" {print $2}' | paste -s -d ' ')
+outdated=$(apt-get --simulate install --only-upgrade "${packages[@]}" |
+	awk -v bundled=" ${packages[*]%:*} " '$1 == "Inst" && index(bundled, " " $2 " ") {print $2}' | paste -s -d ' ')
 [ -z "$outdated" ] ||
 	echo "$0: warning: the archive may lack security fixes; upgrade these packages and repeat: $outdated" >&2
 
-# The standard directories have no entries of their own. tar would reset their modes in /usr/local, and replace those
-# that are symbolic links.
+# The directories that lockd shares with other software in /usr/local have no entries. tar would reset their modes, and
+# replace those that are symbolic links.
 archive=$output/$name-linux-$(uname -m).tar.gz
 mkdir -p "$output"
-(cd "$stage" && find "$name" -mindepth 2 ! -path "$name/share/man" | sort |
+(cd "$stage" && find "$name" ! -type d -o -path '*/lockd' -o -path '*/lockd/*' | sort |
 	tar -c -z -f "$archive" --no-recursion --numeric-owner --owner 0 --group 0 -T -)
 echo "$archive"

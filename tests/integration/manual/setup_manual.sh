@@ -145,6 +145,7 @@ cp "$blocks/Hold a lock.1" "$work/6/root/root/app/Main.java"
 # redis-py does not renew its lease, and this test can take longer than the page's on a busy machine.
 sed 's/timeout=300/timeout=3000/' "$blocks/Hold a lock.2" >"$work/6/root/root/app/main.py"
 cp "$work/lockd-0.jar" "$work/6/root/root/app"
+touch "$work"/6/root/root/app/lockd-0-{javadoc,sources}.jar
 mkfifo "$work/keyboard"
 exec {keyboard}<>"$work/keyboard"
 here 6 bash -e "/shared/blocks/SETUP/Hold a lock.3" <&$keyboard >"$work/programs" 2>&1 &

@@ -84,9 +84,11 @@ on 1 runuser --login ann --command 'bash -e /shared/blocks/INSTALL/Installation.
 printed '^my turn$'
 
 echo "The archive in /usr/local"
-on 3 sh -ec 'rmdir /usr/local/sbin; ln -s bin /usr/local/sbin' # as on Fedora
+on 3 sh -ec 'cd /usr/local; rmdir sbin; ln -s bin sbin; ln -s /srv share/doc; install -d -m 2775 lib/pkgconfig'
+on 2 sh -ec 'rm -rf /usr/local/*; echo "Defaults umask=077" >/etc/sudoers.d/umask'
 for i in 1 2 3 4; do follow $i "INSTALL/The binary archive.1"; done
-on 3 test -L /usr/local/sbin
+on 3 sh -ec 'cd /usr/local; test -L sbin -a -L share/doc -a -g lib/pkgconfig'
+on 2 sh -c '! find /usr/local ! -perm -o=r | grep .'
 follow 4 "INSTALL/Start the service.1"
 on 4 lockctl lock single --wait "$patience" -- true
 on 4 systemctl disable --now lockd
@@ -97,7 +99,7 @@ on 1 systemctl start lockd-backup
 echo "The wheel"
 cluster=LOCKD_ENDPOINTS=n1.example:7600,n2.example:7600,n3.example:7600
 follow 1 "INSTALL/Python package.1"
-on 1 $cluster venv/bin/python -c 'import lockd
+on 1 $cluster LD_LIBRARY_PATH=/usr/local/lib venv/bin/python -c 'import lockd
 with lockd.Client() as client, client.lock("wheel", wait=60):
     print(open("/proc/self/maps").read())'
 printed ' /root/venv/.*/liblockd-tls\.so'
@@ -109,14 +111,15 @@ build_programs() {
 	on 4 sh -ec 'rm -rf project; mkdir project; cp /shared/lock.c project'
 	on 4 env -C project PKG_CONFIG_PATH="$1/lib/pkgconfig" bash -e "/shared/blocks/INSTALL/Link with the C library.1"
 	{
-		printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(lock C)' 'add_executable(lock lock.c)'
+		printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(lock C)' 'add_executable(lock lock.c)' 'install(TARGETS lock)'
 		cat "$work/shared/blocks/INSTALL/Link with the C library.2"
 	} >"$work/4/root/root/project/CMakeLists.txt"
-	on 4 sh -ec "cd project; cmake -B build -DCMAKE_PREFIX_PATH=$1; cmake --build build"
-	for program in project/lock project/build/lock; do
-		on 4 $cluster $program
+	on 4 sh -ec "cd project; cmake -B build -DCMAKE_PREFIX_PATH=$1 -DCMAKE_INSTALL_RPATH_USE_LINK_PATH=ON
+		cmake --build build; cmake --install build --prefix ."
+	for program in project/{.,build,bin}/lock; do
+		on 4 $cluster "$program"
 		printed '^token [1-9]'
-		on 4 ldd $program
+		on 4 ldd "$program"
 		printed "=> $1/lib/.*liblockd"
 	done
 }
@@ -124,9 +127,10 @@ follow 4 INSTALL/Installation.1
 build_programs /root/lockd
 build_programs /usr/local
 on 4 sh -ec 'cc /shared/own_openssl.c -o own_openssl $(pkg-config --cflags --libs lockd openssl)
-	c++ /shared/exceptions.cpp -o exceptions $(pkg-config --cflags --libs lockd)'
+	c++ /shared/exceptions.cpp -o exceptions $(pkg-config --cflags --libs lockd)
+	c++ /shared/exceptions.cpp -o own_unwinder -static-libgcc -static-libstdc++ $(pkg-config --cflags --libs lockd)'
 on 4 $cluster ./own_openssl
-on 4 lockctl dev -- ./exceptions
+for program in exceptions own_unwinder; do on 4 lockctl dev -- ./$program; done
 
 echo "An upgrade and a failover"
 # gateways_hold HOST: both gateways of the host serve the locks.
@@ -173,4 +177,10 @@ printf '[Service]\nExecStart=/bin/sleep infinity\n' >"$work/2/root/etc/systemd/s
 follow 2 "INSTALL/Run a service on one host at a time.1"
 eventually here 2 systemctl is-active worker || fail "the singleton does not start"
 exits 75 4 lockctl lock services/worker --try -- true
+
+echo "Uninstalling"
+on 1 systemctl disable --now lockd lockd-web lockd-redis lockd-backup.timer
+follow 1 "INSTALL/The binary archive.2"
+on 1 sh -c '! find /usr/local -path /usr/local/etc -prune -o -path "*lock*" ! -type d -print | grep .'
+on 1 ls /usr/local/etc/lockd/lockd.conf /var/lib/lockd/raft.db
 echo ok
