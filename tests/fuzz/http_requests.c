@@ -26,15 +26,15 @@ const char *MHD_lookup_connection_value(struct MHD_Connection *connection, enum 
 	return *value ? value : NULL;
 }
 
-int MHD_get_connection_values_n(struct MHD_Connection *connection, enum MHD_ValueKind kind,
-				MHD_KeyValueIteratorN iterator, void *iterator_cls) {
+int MHD_get_connection_values(struct MHD_Connection *connection, enum MHD_ValueKind kind, MHD_KeyValueIterator iterator,
+			      void *iterator_cls) {
 	int n = 0;
 
 	for (int i = WORD_FIELDS; i < connection->words.n; i += 2) {
 		const char *name = connection->words.at[i], *value = connection->words.at[i + 1];
 
 		n++;
-		if (iterator(iterator_cls, kind, name, strlen(name), value, value ? strlen(value) : 0) == MHD_NO)
+		if (iterator(iterator_cls, kind, name, value) == MHD_NO)
 			break;
 	}
 	return n;

@@ -89,7 +89,7 @@ on 2 sh -ec 'rm -rf /usr/local/*; echo "Defaults umask=077" >/etc/sudoers.d/umas
 for i in 1 2 3 4; do follow $i "INSTALL/The binary archive.1"; done
 on 3 sh -ec 'cd /usr/local; test -L sbin -a -L share/doc -a -g lib/pkgconfig'
 on 2 sh -c '! find /usr/local ! -perm -o=r | grep .'
-follow 4 "INSTALL/Start the service.1"
+on 4 SUDO_EDITOR=true bash -e "/shared/blocks/INSTALL/Start the service.1"
 on 4 lockctl lock single --wait "$patience" -- true
 on 4 systemctl disable --now lockd
 follow 4 "SETUP/Create the cluster.1"
