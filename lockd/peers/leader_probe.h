@@ -41,7 +41,9 @@ struct leader_probe_config {
 
 /* Asks all targets at once, and fills in their results. Returns before the time limit if no connection remains, or if
  * a majority of the voters in `cluster` names a leader that has answered. If the mode requires TLS files that cannot be
- * loaded, it asks in plaintext and explains why in `ret_tls_fault`, which is otherwise empty. */
+ * loaded, it asks in plaintext and explains why in `ret_tls_fault`, which is otherwise empty.
+ *
+ * Call it at most once per process: it shuts nng down, and nng 1.10 and later hang if that happens twice. */
 void leader_probe_run(const struct leader_probe_config *config, const struct node_uuid *cluster,
 		      struct leader_probe_target *targets, size_t n, char ret_tls_fault[TLS_REASON_BYTES_MAX]);
 

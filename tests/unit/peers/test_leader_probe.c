@@ -4,7 +4,6 @@
 
 #include "api/client.pb-c.h"
 #include "api/frame.h"
-#include "tests/unit/net/fake_resolver.h"
 
 #include <arpa/inet.h>
 #include <lockd/status.h>
@@ -12,7 +11,10 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -20,7 +22,7 @@
 enum { LONG_LIMIT_US = 600000000, SHORT_LIMIT_US = 100000 };
 
 static const struct node_uuid cluster = {{7}};
-static struct leader_probe_target targets[2];
+static struct leader_probe_target *targets; /* two, shared with the probe's process */
 static int listener;
 /* Node 1 sends `first` and then `last`, unless that has no node ID. It answers a proxy request with `proxied`. */
 static Client__HelloReply first, last, proxied;
@@ -71,6 +73,8 @@ static int set_up(void **state) {
 	socklen_t n = sizeof address;
 
 	(void)state;
+	targets = mmap(NULL, 2 * sizeof *targets, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	assert_true(targets != MAP_FAILED);
 	listener = socket(AF_INET, SOCK_STREAM, 0);
 	assert_int_equal(bind(listener, (struct sockaddr *)&address, n), 0);
 	assert_int_equal(listen(listener, 8), 0);
@@ -84,22 +88,37 @@ static int set_up(void **state) {
 
 static int tear_down(void **state) {
 	(void)state;
-	return close(listener);
+	return close(listener) || munmap(targets, 2 * sizeof *targets);
 }
 
-static void probe(raft_usec time_limit) {
+/* A process can run only one probe. */
+static pid_t start_probe(raft_usec time_limit) {
 	char fault[TLS_REASON_BYTES_MAX];
+	pid_t pid;
 
+	(void)fflush(NULL);
+	pid = fork();
+	assert_true(pid >= 0);
+	if (pid > 0)
+		return pid;
 	leader_probe_run(&(struct leader_probe_config){.time_limit = time_limit}, &cluster, targets, 2, fault);
-	assert_string_equal(fault, "");
+	exit(*fault ? EXIT_FAILURE : EXIT_SUCCESS);
+}
+
+static void await_probe(pid_t pid) {
+	int status;
+
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_int_equal(status, 0);
 	assert_int_equal(targets[1].outcome, LEADER_PROBE_SILENT);
 }
 
 static void assert_leader(uint32_t leader, uint32_t group) {
+	pid_t probe = start_probe(LONG_LIMIT_US);
 	pthread_t thread;
 
 	assert_int_equal(pthread_create(&thread, NULL, serve, NULL), 0);
-	probe(LONG_LIMIT_US);
+	await_probe(probe);
 	assert_int_equal(shutdown(listener, SHUT_RDWR), 0);
 	assert_int_equal(pthread_join(thread, NULL), 0);
 	assert_int_equal(targets[0].outcome, LEADER_PROBE_ANSWERED);
@@ -111,11 +130,10 @@ static void assert_leader(uint32_t leader, uint32_t group) {
 static void test_leader_probe__ends_despite_a_frozen_node_and_a_stalled_lookup(void **state) {
 	(void)state;
 	(void)snprintf(targets[1].address, sizeof targets[1].address, "stuck:1");
-	probe(SHORT_LIMIT_US);
+	await_probe(start_probe(SHORT_LIMIT_US));
 	assert_int_equal(targets[0].outcome, LEADER_PROBE_SILENT);
 	assert_string_equal(targets[0].reason, "timed out");
 	assert_string_equal(targets[1].reason, "timed out");
-	fake_resolver_release();
 }
 
 static void test_leader_probe__ignores_a_leader_that_steps_down(void **state) {
