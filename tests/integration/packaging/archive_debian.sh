@@ -85,7 +85,7 @@ printed '^my turn$'
 
 echo "The archive in /usr/local"
 on 3 sh -ec 'cd /usr/local; rmdir sbin; ln -s bin sbin; ln -s /srv share/doc; install -d -m 2775 lib/pkgconfig'
-on 2 sh -ec 'rm -rf /usr/local/*; echo "Defaults umask=077" >/etc/sudoers.d/umask'
+on 2 sh -ec 'rm -rf /usr/local/lib* /usr/local/share; echo "Defaults umask=077" >/etc/sudoers.d/umask'
 for i in 1 2 3 4; do follow $i "INSTALL/The binary archive.1"; done
 on 3 sh -ec 'cd /usr/local; test -L sbin -a -L share/doc -a -g lib/pkgconfig'
 on 2 sh -c '! find /usr/local ! -perm -o=r | grep .'
