@@ -467,7 +467,7 @@ static void check_omitted_option(struct review *review) {
 }
 
 static bool is_permission_list(const char *word) {
-	static const char *const names[] = {"see", "lock", "break", "admin"};
+	static const char *const names[] = {"see", "lock", "revoke", "break", "admin"};
 	const char *at = word;
 
 	do {

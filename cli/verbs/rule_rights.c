@@ -12,8 +12,10 @@ static const struct {
 } rights[] = {
 	{"see", LOCKD_MAY_SEE},          {"lock", LOCKD_MAY_LOCK}, {"break", LOCKD_MAY_BREAK},
 	{"admin", LOCKD_MAY_ADMINISTER}, {"all", RULE_RIGHTS_ALL}, {"none", 0},
+	{"revoke", LOCKD_MAY_REVOKE},
 };
 
+/* The first entries are the names in the output. */
 enum { RIGHTS_SINGLE = 4 };
 
 static bool find_right(const char *name, size_t n, unsigned *ret) {
@@ -33,7 +35,7 @@ bool rule_rights_parse(const struct arguments *arguments, const char *text, unsi
 
 		if (!find_right(at, n, ret)) {
 			report("%s: '%.*s': unknown permission; expected all, none, or a comma-separated list of see, "
-			       "lock, break and admin",
+			       "lock, revoke (or break) and admin",
 			       arguments->verb->name, (int)n, at);
 			return false;
 		}

@@ -450,7 +450,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
 
-	The older name of this subcommand is *break*, which is also the name of the permission that it needs.
+	It needs the permission "revoke". The older name of both the subcommand and the permission is *break*.
 
 	For a shared lock, *revoke* and *recall* affect all holders. For a semaphore, they affect only the first holder
 	that *show* lists. To remove another holder, use *session end*.
@@ -659,7 +659,8 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	connection. A trailing _\*_ matches any suffix. The special principal "anybody" matches every client, including
 	anonymous ones.
 
-	_RIGHTS_ is "all", "none", or a comma-separated list of the permissions "see", "lock", "break" and "admin". The
+	_RIGHTS_ is "all", "none", or a comma-separated list of the permissions "see", "lock", "revoke" and "admin".
+	The output and the audit log show "revoke" by its older name "break", which is also accepted. The
 	admin permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without a
 	prefix, it also allows changing membership, making backups and ending other clients' sessions.
 

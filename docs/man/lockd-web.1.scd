@@ -137,8 +137,8 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 :  changes the value of exclusive locks
 |  /v1/recall
 :  asks a holder to release a lock
-|  /v1/break
-:  revokes a lock
+|  /v1/revoke
+:  revokes a lock; its older name is /v1/break
 |  /v1/wake
 :  ends a cooldown
 |  /v1/end-session

@@ -139,6 +139,7 @@ static const struct route routes[] = {
 	POST("/v1/value", post_value, value_fields, ROUTE_BLOCKING),
 
 	POST("/v1/recall", post_recall, recall_fields, ROUTE_BLOCKING),
+	POST("/v1/revoke", post_break, break_fields, ROUTE_BLOCKING),
 	POST("/v1/break", post_break, break_fields, ROUTE_BLOCKING),
 	POST("/v1/wake", post_wake, name_fields, ROUTE_BLOCKING),
 	POST("/v1/end-session", post_end_session, end_session_fields, ROUTE_BLOCKING),

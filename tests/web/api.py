@@ -209,18 +209,22 @@ def test_locks() -> None:
     ask("/v1/recall", name=name, token=lock["token"])
     eventually(lambda: ask("/v1/renew", session=session)["holds"][0]["recall"] == "wanted", "no recall")
     refused("/v1/recall", 409, "NOT_HOLDER", "token", "no current holder", name=name, token="1")
-    refused("/v1/break", 409, "NOT_HOLDER", "token", "no current holder", name=name, token="1")
-    refused("/v1/break", 400, "MISUSE", "token", "must not be 0", name=name, token="0")
+    for revoke in "/v1/revoke", "/v1/break":
+        refused(revoke, 409, "NOT_HOLDER", "token", "no current holder", name=name, token="1")
+        refused(revoke, 400, "MISUSE", "token", "must not be 0", name=name, token="0")
     refused("/v1/wake", 404, "NOT_FOUND", "name", "not in cooldown", name=name)
     refused("/v1/end-session", 400, "MISUSE", "id", "not a session ID", id="alice")
     ask("/v1/release", session=session, hold="mine")
     refused("/v1/release", 409, "NOT_HOLDER", "hold", "no hold with this key", session=session, hold="mine")
     mine = ask("/v1/acquire", session=other, name=name, hold=queued["hold"])
     assert int(mine["locks"][0]["token"]) > int(held["locks"][0]["token"])
-    ask("/v1/break", name=name, token=mine["locks"][0]["token"], now=True)
+    ask("/v1/revoke", name=name, token=mine["locks"][0]["token"], now=True)
     eventually(lambda: ask("/v1/lock", 404, name=name), "it was not broken")
     assert [each["event"] for each in ask("/v1/history", name=name)["events"]][:2] == ["broken", "granted"]
     assert ask("/v1/history", name=name)["events"][0]["age_is_minimum"] is False
+    again = ask("/v1/acquire", session=other, name=f"{name}/again")["locks"][0]
+    ask("/v1/break", name=again["name"], token=again["token"], now=True)
+    eventually(lambda: ask("/v1/lock", 404, name=again["name"]), "the older route did not revoke the lock")
     ask("/v1/close", session=other)
 
     # Shared locks, multi-lock requests, semaphores and cooldowns.

@@ -67,6 +67,9 @@ enum lockd_order_kind {
 	LOCKD_ORDER_EVICT,  /* a session is renewed no more, and ends when its lease is over */
 	LOCKD_ORDER_END,    /* ends a session at once; for one whose program is gone */
 	LOCKD_ORDER_SWITCHOVER, /* moves the waiter with `value` to the front of the queue, and recalls the holder */
+
+	LOCKD_ORDER_REVOKE = LOCKD_ORDER_SEIZE,     /* lockctl revoke */
+	LOCKD_ORDER_REVOKE_NOW = LOCKD_ORDER_BREAK, /* lockctl revoke --now */
 };
 
 /* A connected client whose certificate expires soon. Later versions may append members. */
@@ -152,6 +155,8 @@ enum lockd_right {
 	LOCKD_MAY_BREAK = 4,      /* recall them, take them back, end their rest */
 	LOCKD_MAY_ADMINISTER = 8, /* change rules of that prefix and longer ones; where it is empty also members, backups and the
 				     sessions of others */
+
+	LOCKD_MAY_REVOKE = LOCKD_MAY_BREAK,
 };
 
 /* The longest prefix that has any rule decides about a name; of its rules those add up that are meant for a principal, and

@@ -37,8 +37,10 @@ static enum lockd_status try_run(const char *name, const struct lockd_run_option
 #define OPTIONS(...) (&(const struct lockd_run_options){.size = sizeof(struct lockd_run_options), __VA_ARGS__})
 
 static void revoke_lock(struct lockd_hold *hold, const char *name) {
-	const struct lockd_order order = {
-		.size = sizeof order, .kind = LOCKD_ORDER_BREAK, .name = name, .token = lockd_hold_token(hold, name)};
+	const struct lockd_order order = {.size = sizeof order,
+					  .kind = LOCKD_ORDER_REVOKE_NOW,
+					  .name = name,
+					  .token = lockd_hold_token(hold, name)};
 
 	OK(lockd_give_order(client, &order, PATIENCE_MS));
 }

@@ -147,4 +147,11 @@ expect_exit 1 ctl recall killed --to a
 expect_exit 0 ctl rule set anybody all
 expect_exit 0 ctl rule set anybody see,lock web
 expect_exit 77 ctl recall web --to b
+expect_exit 1 ctl rule test me revoke web
+for permission in revoke break; do
+	expect_exit 0 ctl rule set anybody "see,$permission" web
+	expect_exit 0 ctl rule test me revoke,break web
+	[ "$(ctl rule ls --json | jq -r '.. | objects | select(.prefix == "web") | .rights')" = see,break ] ||
+		fail "the permission $permission is not shown as break"
+done
 echo ok

@@ -118,6 +118,7 @@ static void test_mistakes__corrects_refused_commands(void **state) {
 		{"-wjson health", "--json health"},
 		{"status --endpoints a b", "status --endpoints a,b"},
 		{"rule set u see lock break pay/", "rule set u see,lock,break pay/"},
+		{"rule set u see revoke pay/", "rule set u see,revoke pay/"},
 		{"cert nodes --also a b f", "cert nodes --also a,b f"},
 	};
 
