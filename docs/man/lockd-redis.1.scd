@@ -87,9 +87,10 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 The key _KEY_ in database _N_ is the lock _redis/N/KEY_. It is held as a lease by name (*lockd_lease_acquire*(3)), whose
 value is the key's value. In both, control characters, invalid UTF-8 and the percent sign are written as _%XX_.
 
-A lease lasts longer than the requested TTL, to allow for clock drift: by *--drift-allowance* and 2 ms, or by the
-cluster's allowance if that is larger and _drift-ppm_ is above its default. The allowance is at most half of the
-distance from the TTL to 24 hours. *TTL* and *PTTL* subtract it. A lease lasts at least 3 seconds.
+A lease lasts at least 3 seconds. It also lasts longer than the requested TTL, to allow for clock drift. This allowance
+is *--drift-allowance* plus 2 ms, so a TTL of 30 s gives a lease of 30.302 s by default. If _drift-ppm_ is above its
+default and the cluster's own allowance is larger, that one applies. The allowance is at most half of the difference
+between the TTL and 24 hours. *TTL* and *PTTL* subtract it.
 
 A lock that a session holds, that is held in shared mode or as a semaphore, or that is in cooldown, exists as a key, but
 Redis clients cannot change it. A lock that a session has only cached is recalled by an attempt to acquire it.
@@ -217,12 +218,38 @@ closes each connection whose command gets no answer, so that clients move to ano
 clients again as soon as the cluster answers. The reason is logged once a minute. A user whose own certificate does not
 work does not cut the instance off for the others.
 
-A client that has closed its connection, or only its sending side, may have continued on another instance. Its remaining
-commands therefore change only a lock that was last acquired or extended on the same connection, or clearly before the
-command was sent. A connection remembers 1024 of its locks. The commands acquire a lock only within half a second. A
-lock that was granted stays held for its TTL, even if its client never got the reply.
+A client that has closed its connection, or only its sending side, may have continued on another instance. The commands
+that it has left unanswered must not undo its later work, so they are restricted:
+
+- They change a lock only if it was last acquired or extended on the same connection, or clearly before the command was
+  sent. A connection remembers 1024 of its locks for this purpose.
+- They acquire a lock only within half a second.
+
+A lock that was granted stays held for its TTL, even if its client never got the reply.
 
 A client that waits for Sentinel to announce a new master, such as Jedis, needs a TCP load balancer instead.
+
+# UNKNOWN OUTCOMES
+
+A command that gets no reply, or the error _UNCERTAIN_, takes effect at most once, but can do so after later commands.
+It never affects a lock that was acquired or extended after one of these events:
+
+- The command has returned _UNCERTAIN_.
+- The instance's host has learned that the command's connection is closed. A network or a proxy can delay this.
+
+"At most once" has one exception. The leader recognizes a second copy of a request from its memory of recent changes,
+which covers a minute or 32,768 changes, and which a node can lose in a restart. If that memory lacks an acquire, a
+delayed copy of the acquire can take the lock again if the lock is free.
+
+If the cluster does not confirm a release, the instance repeats it. It does so only for the same fencing token, so a
+repetition never frees a later holder's lock. The release thus takes effect if the cluster returns within *--timeout*
+and the client waits for the reply. The exception is this sequence, if all of it happens within 100 ms:
+
+. A connection acquires or extends a key.
+. Through another instance, the key is released and acquired again with the same value.
+. The first connection releases the key. Its instance still assumes the fencing token of step 1.
+
+If the cluster does not confirm that release, the key can stay held, and the reply is _UNCERTAIN_.
 
 # USERS
 
@@ -246,7 +273,7 @@ An error reply begins with one of these codes, and names the cause and the remed
 
 *UNCERTAIN*
 	The cluster did not confirm a change, which may or may not have taken effect. Do not rely on the lock. An unknown
-	outcome is never reported as nil.
+	outcome is never reported as nil. See *UNKNOWN OUTCOMES*.
 
 *ERR*
 	Redis would reject the command too, or the command, subcommand or option is unknown to *lockd-redis*. The error

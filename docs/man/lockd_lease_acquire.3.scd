@@ -118,8 +118,9 @@ _host_
 
 _request_id_
 	A string of 1 to 256 bytes that identifies this attempt. A later call with the same name and ID, on any handle,
-	finds the grant or the queue position of the earlier call. Until the first *lockd_lease_update*(), it also gives
-	an exclusive grant its _value_ unless that is NULL, and any grant its _ttl_ms_ if that is longer.
+	continues the attempt: it returns the earlier call's grant, or waits at its position in the queue. The later
+	call also raises the TTL to its own _ttl_ms_, and gives an exclusive grant its _value_ unless that is NULL.
+	After the first *lockd_lease_update*(), it changes neither.
 	Use a new random string for each attempt. Two callers with the same ID are both told that they hold the lock.
 
 If _wait_ms_ passes, a request without an ID leaves the queue and returns *LOCKD_WAIT_EXPIRED*. A request with an ID
@@ -135,7 +136,8 @@ the ID sooner if it restarts or sees more than 32,768 further withdrawals.
 A request that is neither repeated nor withdrawn keeps its position for the *queue TTL*, which is the shorter of _ttl_ms_
 and the default TTL. If it is granted the lock, a call must claim the grant within the *claim period*: 2 s, or two thirds
 of the cluster's minimum TTL if that is longer. The period counts from the end of the last call, or from the grant if
-that call's process has failed. An unclaimed grant ends without a lock-delay, and a later call joins the end of the queue.
+that call's process has failed. An unclaimed grant ends without a lock-delay, and a later call joins the end of the
+queue.
 
 If the lock passes from one lease to another, the release can take up to 1 ms longer, so that the claim shares its commit.
 
@@ -156,8 +158,8 @@ is safe with any drift bound. The _lease_ms_ of the next successful renewal or u
 
 *lockd_lease_keep_alive*() is a renewal that the leader answers from memory, unless the lease has been silent for a
 quarter of its TTL. Called every fifth of the TTL, it costs no disk write and keeps the lease while the cluster's storage
-stalls. It does not increment the lease's version, so an update that has failed can still take effect after it. After a
-failed update that shortens the TTL, do not use it until a renewal or update has succeeded.
+stalls. Unlike a renewal, it does not prevent an earlier update whose call has failed from taking effect later. After a
+failed update that shortens the TTL, therefore send no keep-alive until a renewal or update has succeeded.
 
 *lockd_lease_release*() ends the lease. A nonzero _cooldown_ms_ starts a cooldown. If the library had to send the
 request again, it also returns *LOCKD_OK* for a lease that had already ended, unless the requested cooldown is missing.
@@ -199,11 +201,11 @@ another gateway. Other programs do not need the following.
 more than half of the lease, an acquire with an ID returns *LOCKD_QUEUED* early, and its repetition claims the grant.
 An acquire without an ID gets a TTL that is longer by the drift.
 
-Every successful acquire, renewal and update increments the lease's version; a keep-alive usually does not.
-*lockd_lease_ttl_version*() returns the version
-for the pointer that a running _done_ callback has received, and *lockd_look*(3) reports it with an exclusive holder. An update
-with a nonzero _ttl_version_ fails with *LOCKD_MISMATCH* if it would change a lease that has another version, so a
-delayed request cannot undo a later one. With 0, the library reads the version first.
+Every successful acquire, renewal and update increments the lease's version; a keep-alive usually does not. Inside a
+_done_ callback, *lockd_lease_ttl_version*() returns the version of the callback's _lease_. *lockd_look*(3) reports the
+version of an exclusive holder. An update with a nonzero _ttl_version_ fails with *LOCKD_MISMATCH* if it would change a
+lease that has another version, so a delayed request cannot undo a later one. With 0, the library reads the version
+first.
 
 *LOCKD_LEASE_ONCE* is for a gateway whose callers can see each other's changes. The call takes effect at most once,
 however often the library has to send it, and the library never undoes it. *LOCKD_STALE* means that the outcome is
@@ -222,8 +224,25 @@ and returns a TTL that gives a _lease_ms_ of at least _valid_ms_. The result is 
 but can exceed its maximum. *lockd_lease_valid_for*() is the inverse, rounded down. Neither function blocks, and both
 return -1 until a node has answered.
 
-If the caller has left when an acquire with an ID reports its grant, call *lockd_lease_abandon*() with the number from
-_ret_call_. The grant becomes unclaimed again, unless another call has found it too.
+The gateway's caller may have left by the time an acquire with an ID reports its grant. In that case, call
+*lockd_lease_abandon*() with the number from _ret_call_. The grant becomes unclaimed again, and ends after the claim
+period. The call has no effect if a second acquire with the same ID has also been given the grant, because the caller
+may have received it through another gateway.
+
+# FAILED ACQUIRES
+
+An acquire that has failed or timed out may still be granted. Such a grant blocks the lock for at most the queue TTL,
+except in the following cases. In these, it can last for the requested TTL unless the request is withdrawn:
+
+- The cluster becomes unreachable after the grant.
+- Two calls with the same ID have been given the grant, for example through two gateways. Neither call can then abandon
+  it, because the other may have delivered it to the caller.
+- A gateway fails after it has claimed the grant and before it has answered. The lease then expires like that of a
+  crashed holder, with its lock-delay. The caller avoids this by repeating or withdrawing the request through another
+  gateway, as the Go, Java and Node.js packages do.
+
+A copy of the acquire that is delayed by more than a minute can arrive after the nodes have forgotten its withdrawal,
+and acquire the lock again. For an acquire with *LOCKD_LEASE_ONCE*, see *Gateways*.
 
 # RETURN VALUE
 
