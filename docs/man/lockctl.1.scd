@@ -1287,36 +1287,69 @@ protects the resource. After *revoke --now* and *session end --now*, the command
 
 ## Stopping the command
 
-After a recall, a revocation, *--max-hold* or failed health checks, and when the lease is running out, *lockctl* sends
-SIGTERM, or the signal of *--signal*. The time limit is *--kill-after*, or *--stop-timeout* in a planned stop.
-*--kill-mode* selects the recipients, also of forwarded signals:
+*lockctl* stops the command in three steps. The _stop signal_ is SIGTERM, or the signal of *--signal*. *--kill-mode*
+selects its recipients:
 
-_group_
-	The signal goes to the command's process group. When the main process has exited, or at the time limit, all
-	processes of the command receive SIGKILL. With *--stop-timeout*, *lockctl* waits for the whole group instead of
-	the main process.
-
-_mixed_
-	The signal goes only to the main process, so that it can stop its helpers in order. When it has exited, the
-	other processes receive the same signal. At the time limit, all receive SIGKILL. Unlike *KillMode=mixed* in
-	systemd, the other processes thus get the rest of that time.
-
-	If the main process is a shell, as with a start script, the programs that it is running count as main processes
-	and receive the stop signal with it. Jobs that it has started with *&* are left to the script if they still
-	ignore SIGQUIT and *lockctl* does not. Otherwise, a script that forwards the signal sends a second one, so prefer
-	*exec*. A program that reads the output of another, such as *tee*, receives the signal only after that one has ended.
+[[ *Step*
+:< *Mode group*
+:< *Mode mixed*
+|  1. The stop begins
+:  The process group receives the stop signal.
+:  The main process receives the stop signal.
+|  2. The main process has exited
+:  All processes receive SIGKILL.
+:  All processes receive the stop signal.
+|  3. The time limit is reached
+:  All processes receive SIGKILL.
+:  All processes receive SIGKILL.
 
 "All processes" are the command's descendants, including daemons and others that have left its process group or session.
 *lockctl* releases the lock only after all of them have ended. This needs _/proc_, with or without *hidepid*, but no
 privileges.
 
+The time limit counts from step 1, and depends on the cause of the stop. Step 3 comes earlier if the lease expires
+first; see *Lease expiry*.
+
+[[ *Cause*
+:< *Time limit*
+|  Recall, *--max-hold*
+:  *--stop-timeout* if given, otherwise *--kill-after*
+|  Revocation, failed health checks
+:  *--kill-after*
+|  The lease is running out
+:  *--kill-after*
+|  SIGTERM, SIGINT, SIGQUIT to *lockctl*
+:  *--stop-timeout* if given, otherwise *--kill-after* with *--forever*, otherwise none
+
+For example, a server runs under *campaign --forever --stop-timeout 1m*, and thus in mixed mode. After a recall, its
+main process receives SIGTERM. If that process exits 20s later, its remaining workers receive SIGTERM. Any worker that
+still runs after another 40s receives SIGKILL.
+
+In group mode with *--stop-timeout*, step 2 waits until the whole process group has exited. Mixed mode lets the main
+process stop its helpers in order. Unlike *KillMode=mixed* in systemd, it gives the others the rest of the time limit.
+
+If the main process is a shell, as with a start script, mixed mode treats the programs that the shell is running as main
+processes too. They receive the stop signal in step 1, so a script that forwards the signal sends a second one; prefer
+*exec*. Two kinds of programs are left out of step 1:
+
+- A job that the script has started with *&* is left to the script, provided that the job still ignores SIGQUIT and
+  *lockctl* does not.
+- A program that reads the output of another, such as *tee*, receives the signal only after the other has ended.
+
+A signal that *lockctl* forwards goes to the recipients of step 1. A forwarded SIGINT or SIGQUIT takes the place of the
+stop signal in steps 1 and 2.
+
+If the main process exits while no time limit is running, steps 2 and 3 follow only in these cases, and *--kill-after*
+counts from the exit:
+
+- *--forever* or *--cleanup* is given.
+- The mode is mixed, and *lockctl* has forwarded SIGTERM, SIGINT or SIGQUIT.
+
+Otherwise, processes that outlive the command keep running without the lock.
+
 A process can survive SIGKILL if it runs as another user (*sudo*(8)) or is blocked in the kernel. After 5s, *lockctl*
 reports it and lets the lease expire instead of releasing the lock. With *--forever*, it campaigns again when that
 process has ended.
-
-Without *--forever* or *--stop-timeout*, a forwarded signal sets no time limit for the main process. In mixed mode, if
-that process exits after SIGTERM, SIGINT or SIGQUIT, the others receive the same signal, and SIGKILL after
-*--kill-after*. In all other cases without *--cleanup*, processes that outlive the command keep running without the lock.
 
 ## Health checks
 
