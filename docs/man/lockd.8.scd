@@ -98,6 +98,26 @@ If a member does not respond at its recorded address for 3 seconds, nodes also t
 allows a cluster to restart after all its addresses have changed. Update the list on every node before you start them.
 Each node then logs the address change that you need to record.
 
+# SPARES
+
+When no majority of the voters has reached a voter for *spare-after-ms* (see *lockd.conf*(5)), the leader makes a ready
+spare a voter, and the dead voter a spare. This is one membership change, so the number of voters stays the same. Each
+node logs _event=voter-replaced_ and counts the swap in *lockd_voters_replaced_total*.
+
+- The cluster must have a quorum. Several dead voters are replaced one after the other, as long as spares are ready.
+- One broken link causes no swap, and neither does a voter that responds but has a stalled or full disk.
+- The leader chooses the ready spare with the highest priority, then the lowest ID. It does not consider sites or zones.
+  Both nodes keep their priorities.
+- Like any member that is down, the old voter delays a new state machine version and the addition of Raft groups.
+- Spares work with several Raft groups, but not with a reduced replication factor.
+
+The leader swaps the two nodes back when the old voter has been healthy for *spare-after-ms*, and all other voters are
+healthy and connected to it. Each node then logs _event=voter-restored_. The delay doubles with each further swap of the
+same node, up to 64 times the setting: by default 5 minutes, then 10, and at most 320. It returns to *spare-after-ms*
+when the node has been a voter for the longest delay.
+
+A manual change of roles or members cancels the swap back; see *lockctl*(1).
+
 # RESETTING A NODE
 
 *lockd reset* sets a node's data aside. The node then has an empty data directory and belongs to no cluster:
@@ -381,6 +401,27 @@ _disconnected_
 
 _ineligible_
 	It runs an older release, and reports that it cannot lead.
+
+# FAILOVER TIMES
+
+## After a crash of the leader
+
+With *promise-ms = 100* (see *lockd.conf*(5)), requests pause for 0.1 s instead of 0.2 s after the leader's process has
+crashed. The setting is as safe as the default, because the leader lease shrinks with it. Its costs and limits are:
+
+- The leader answers reads and keep-alives by itself only while its leader lease is valid, and otherwise needs a round
+  trip to a majority. The lease lapses when a heartbeat is 32 ms late, instead of 114 ms.
+- Failover is no faster if the leader's host freezes or loses its network.
+- If you later change to *profile = wan*, the cluster keeps this value, and so still sends heartbeats every 50 ms.
+
+## After a client's link to the leader breaks
+
+The client reconnects through a node that still reaches the leader. If the link drops packets silently, this takes about
+3 s: 1.6 s to give up the old connection, 1 s for a direct attempt, and a round trip for each node that refuses to
+proxy. After the link is repaired, the client keeps using the proxy until that connection ends.
+
+A load balancer can delay the switch until a lease ends, because it may keep picking nodes that are also cut off. A port
+forwarder that accepts connections for the unreachable leader delays the switch by 4 s.
 
 # UPGRADING
 
