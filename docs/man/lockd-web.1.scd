@@ -147,16 +147,31 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 The request fields *cooldown_ms*, *unless_cooldown* and *unless_deadlock* have the older names *rest_ms*,
 *unless_resting* and *unless_circle*.
 
+With *waits=true*, _/v1/lock_ adds the fields *waits*, *possible_deadlock* and *waits_incomplete*. The gateway
+attributes leases and sessions to one process only if they have the same user, client address and *label*, and the label
+has the form _PROGRAM (pid PID on HOST)_.
+
+After a restart or a slot move, for example, a node may not know when an earlier event happened. The reported duration
+is then a lower bound, and *held_is_minimum*, *waited_is_minimum* or *age_is_minimum* is true. In a history that may
+lack older events, *incomplete* is true.
+
+_/v1/watch_ delays its response headers for up to 2 seconds while the watch starts.
+
 # LEASES
 
 The paths under _/v1/lease/_ address a lease by lock name and fencing token, and any instance serves them. They have the
 semantics of *lockd_lease_acquire*(3). Count *lease_ms* from when the request was *sent*.
 
 An acquire with *shared* requires a *request_id*, which each renewal and release must give beside the *token*. An acquire
-with *permits* and *of* uses the lock as a semaphore. The response names the *mode*.
+with *permits* and *of* uses the lock as a semaphore. The response names the *mode*: _exclusive_, _shared_ or
+_semaphore_.
 
 Each line of a batch has an *action* (_acquire_, _renew_ or _release_) and a *body*. The response acknowledges the batch,
 and then streams each request's *index*, *status* and *body*. Access rules, limits and metrics apply to each line.
+The gateway sends a space after every 200 ms without a line.
+
+To test whether a proxy buffers responses, send an empty batch with _?probe=true_. The gateway keeps that response open
+for 10 seconds, so its first line arrives earlier only if nothing buffers it.
 
 An acquire waits for *wait_ms*, by default 10 seconds. It then responds with status 202 if it has a *request_id*, and
 with _WAIT_EXPIRED_ otherwise. If the cluster does not confirm the result, the response is status 504. It comes half a
@@ -174,6 +189,9 @@ An acquire with a *wait_ms* of 0 is cancelled in this way only once it has taken
 A renewal with *ttl_ms* or *value* changes the lease. It requires the *ttl_version* of the latest response, and fails
 with _MISMATCH_ if that version is outdated. A renewal with *keep_alive* usually needs no disk write; see
 *lockd_lease_keep_alive*(3).
+
+Repeating an acquire with the same *request_id* can also set the value and raise the TTL, but only until a renewal has
+changed the lease.
 
 With access rules, only the principal that acquired a lease can renew or release it. Give each user a certificate for
 the same principal on all instances. Anonymous clients have the principal of the instance.
@@ -215,6 +233,26 @@ The check accepts GET and HEAD, without authentication and with any Host header 
 the request metrics omit it. While checks arrive, at any rate, the instance polls the nodes four times per second.
 
 Do not use it as a liveness probe, or as the readiness probe of a pod that also contains a node.
+
+# LOAD BALANCERS
+
+The packages for Go, Java and Node.js handle the failures of a load balancer as follows:
+
+Some requests go to a gateway that hangs or is cut off from the cluster
+	A renewal gets about 20 attempts before its lease ends, so holders keep their locks. Other calls are slower and
+	can time out, a waiter can lose its position, and an observer on a gateway that is cut off sees no changes.
+
+Status 404 or another certificate, as during a restart of the load balancer
+	If the URL has worked for this client before, calls continue as in an outage. Otherwise they fail at once.
+
+Status 429
+	The client pauses and combines its requests into batches. It ignores _Retry-After_, which could outlast a lease.
+
+Status 408 or 5xx
+	The client repeats the request.
+
+Any other error, such as status 403
+	Calls, campaigns and observations fail, but renewals continue.
 
 # ERRORS
 
@@ -307,6 +345,9 @@ All users share one cached list of locks, of which each sees the part that the a
 to it within five seconds when the user's rules change or the nodes reject the user's certificate. A rule for another
 principal that hides a longer prefix applies at the latest with the next refresh, after 1 to 15 seconds.
 
+A user with a certificate gets the cached list only while some node accepts that certificate. With 64 users and 200,000
+locks, *lockd-web* needs 130 MB at its peak, as measured by _tests/web/lock_cache.sh build/release 200000_.
+
 # RESTORE AND FORCED RECOVERY
 
 *lockd-web* needs no restart after *lockd restore* or *lockd recover*. It switches to the new cluster and logs a warning
@@ -332,7 +373,7 @@ it with *systemd-sysusers*. Give it access to private files with *chgrp lockd-we
 # METRICS
 
 *--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain the names of users, but not of
-locks. _/usr/local/share/doc/lockd/examples/monitoring_ has alert rules for Prometheus.
+locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 *lockd_gateway_requests_total*{_request_, _code_}
 	Answered requests, by API path and HTTP status. Static files and unknown paths count as _other_.
