@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # node_types.sh SOURCE: checks the declarations and the source of the Node.js package, and that they agree.
+# It also checks the JSDoc types of the status page.
 set -euo pipefail
 cd "${1:?usage: node_types.sh SOURCE}"
 types=/usr/share/nodejs/@types
@@ -15,6 +16,9 @@ check() { tsc --strict --noEmit --target es2022 --module commonjs --typeRoots "$
 check sdk/node/none --lib es2022,dom --exactOptionalPropertyTypes tests/sdk/node/usage.ts
 check $types --types node --lib es2022,dom --skipLibCheck --allowJs --checkJs --noUnusedLocals --noImplicitReturns \
 	sdk/node/index.js tests/sdk/node/implementation.ts
+
+tsc --noEmit --target es2022 --module es2022 --lib es2022,dom,dom.iterable --typeRoots sdk/node/none --allowJs --checkJs \
+	gateways/http/page/*.js
 
 # `await using` needs a newer compiler than Debian's.
 if modules=$(tests/sdk/npm/install.sh --find); then

@@ -30,10 +30,12 @@ async function answer(response) {
 	return document;
 }
 
-/** @param {string} path @param {Record<string, string|number>} [fields] @returns {Promise<any>} */
+/** @param {string} path @param {Record<string, string|number|boolean>} [fields] @returns {Promise<any>} */
 export async function look(path, fields = {}) {
 	const query = new URLSearchParams(Object.entries(fields).map(([name, value]) => [name, String(value)]));
-	return answer(await fetch(`v1/${path}?${query}`, { headers: headers(), signal: AbortSignal.timeout(10000) }));
+	// @ts-ignore: The declarations of TypeScript 4.8 lack this function.
+	const signal = AbortSignal.timeout(10000);
+	return answer(await fetch(`v1/${path}?${query}`, { headers: headers(), signal }));
 }
 
 /** @param {string} path @param {object} fields */

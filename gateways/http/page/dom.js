@@ -14,7 +14,8 @@ export function visible(text) {
 	});
 }
 
-/** @param {string} tag @param {string} [classes] @param {...(Node|string)} children */
+/** @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag @param {string} [classes] @param {...(Node|string)} children */
 export function element(tag, classes = "", ...children) {
 	const made = document.createElement(tag);
 	if (classes) made.className = classes;

@@ -56,7 +56,7 @@ function newHolder(first, palette, newButtons) {
 		if (one.waits_for.length > 0) more.push(`waiting for ${one.waits_for.join(", ")}`);
 		write(notes, more.map((note) => ` · ${note}`).join(""));
 		if (!separate || !visitor.may_act) actions.remove();
-		else if (!actions.parentNode) item.lastChild.append(actions);
+		else if (!actions.parentNode) item.lastElementChild.append(actions);
 	}
 	return { item, update };
 }
@@ -217,7 +217,7 @@ export function showLock(leave) {
 	let details = null, stopWaiting = () => {};
 	// A slow request for the previous lock must not delay the first one for the next.
 	const refresh = repeat(LOOK_MS, () => new Promise((resolve) => {
-		stopWaiting = resolve;
+		stopWaiting = () => resolve();
 		Promise.resolve(details?.load()).then(resolve);
 	}));
 
