@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# go_lint.sh BUILD SOURCE: checks the modules in go.work with gofmt, go vet and staticcheck.
+# go_lint.sh BUILD SOURCE: checks the modules in go.work and the load generator for etcd with gofmt, go vet and
+# staticcheck.
 set -euo pipefail
 if ! command -v go >/dev/null || ! staticcheck=$(command -v go-staticcheck || command -v staticcheck); then
 	echo "skipped: go or staticcheck is not installed"
@@ -16,3 +17,19 @@ gofmt -d "${modules[@]}" | diff /dev/null -
 go vet "${modules[@]}"
 "$staticcheck" -checks all "${modules[@]}"
 GOOS=windows go vet ./sdk/go # compiles the files for other systems
+
+# Debian provides etcd's client in GOPATH, so its load generator is no module. etcd 3.5 has other import paths.
+export GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS=
+if [ ! -d $GOPATH/src/go.etcd.io/etcd ]; then
+	echo "skipped: bench/load/etcd, because golang-etcd-server-dev is not installed"
+	exit 0
+fi
+gofmt -d bench/load/etcd | diff /dev/null -
+copy=$(mktemp -d)
+trap 'rm -rf "$copy"' EXIT
+cp bench/load/etcd/*.go "$copy"
+cd "$copy"
+[ ! -d $GOPATH/src/go.etcd.io/etcd/client/v3 ] ||
+	sed -i 's,etcd/clientv3,etcd/client/v3,; s,etcd/etcdserver/,etcd/api/,' ./*.go
+go vet ./*.go
+"$staticcheck" -checks all,-ST1000 ./*.go
