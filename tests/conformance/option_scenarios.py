@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each pair of options has the same result in every library and in lockctl. README.md lists the exceptions."""
+"""Each pair of options has the same result in every library and in lockctl. docs/LANGUAGES.md has the exceptions."""
 import itertools
 import json
 import signal
