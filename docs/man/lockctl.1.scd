@@ -660,8 +660,8 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	anonymous ones.
 
 	_RIGHTS_ is "all", "none", or a comma-separated list of the permissions "see", "lock", "revoke" and "admin".
-	The output and the audit log show "revoke" by its older name "break", which is also accepted. The
-	admin permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without a
+	The output and the audit log show "revoke" by its older name "break", which is also accepted. The admin
+	permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without a
 	prefix, it also allows changing membership, making backups and ending other clients' sessions.
 
 	_PREFIX_ is matched literally and has no wildcards. A new rule whose prefix ends in an asterisk is therefore
@@ -1312,9 +1312,9 @@ first; see *Lease expiry*.
 
 [[ *Cause*
 :< *Time limit*
-|  Recall, *--max-hold*
+|  *recall*, *revoke*, *--max-hold*
 :  *--stop-timeout* if given, otherwise *--kill-after*
-|  Revocation, failed health checks
+|  *revoke --now*, failed health checks
 :  *--kill-after*
 |  The lease is running out
 :  *--kill-after*

@@ -320,9 +320,13 @@ drill. _GUARANTEES.md_ in _share/doc/lockd_ lists the other cases, and what can 
 ## Protection of a running cluster
 
 Before they change anything, *lockd recover* and *lockd restore* connect to the client addresses of the old members and
-of the *peer* lines, and print each answer. A drill does not ask, and neither does a restore at a peer address that no
-member has. A recovery does not ask if you specify its peer address, and neither its addresses nor any *peer* line
-are those of a member. The time limit is 3 seconds, or twice *election-ms-max* if that is longer.
+of the *peer* lines, and print each answer. The time limit is 3 seconds, or twice *election-ms-max* if that is longer.
+They skip this check when they create a separate copy:
+
+- with *--drill*;
+- in a restore at a peer address that no old member has;
+- in a recovery for which you specify a peer address, if no old member has one of the node's addresses or an address in
+  its *peer* lines.
 
 The command changes nothing and exits with status 69 in two cases, which a dry run reports with status 64:
 
@@ -332,7 +336,7 @@ The command changes nothing and exits with status 69 in two cases, which a dry r
   *tls = dial* or *require*, the command uses the node's certificate, so run it as root with the node's *--config*. TLS
   files without a setting are taken from _/etc/credstore_.
 
-*--supersede* skips the question. The old cluster then stops when it finds the new one, even if it is healthy.
+*--supersede* also skips the check. The old cluster then stops when it finds the new one, even if it is healthy.
 
 *A missing answer does not prove that the old cluster has stopped.* It may be running beyond a failed link, or a
 firewall may block its client ports. Members that joined after the backup or copy was made are asked only if they have
@@ -360,10 +364,12 @@ Then start the old nodes:
 systemctl start lockd
 ```
 
-A node that you have forgotten stays superseded until you do the same there. It does not stop the others again, because
-each node lists its earlier stops in the file _successors_, and passes them on to nodes that join. *lockctl health*
-names the forgotten node. A later recovery or restore still stops the cluster. The forgotten node can stop a node that
-was down for the whole stop. You must then repeat the steps on both.
+If you forget a node, it stays superseded until you repeat these steps there, and *lockctl health* names it. The other
+nodes ignore its report of the old successor, because each lists the successors that have stopped it in the file
+_successors_, and passes that list on to nodes that join. They still stop after a later recovery or restore.
+
+A node that was down for the whole time has no such entry, so the forgotten node can stop it. You must then repeat the
+steps on both.
 
 A member whose data directory was recovered or reset must follow *Rejoining with the same ID*. If too few members remain
 for a quorum, follow *FORCED RECOVERY*, which refuses a directory that contains the file _superseded_.
