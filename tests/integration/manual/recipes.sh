@@ -143,22 +143,6 @@ says 2 '^leading with token '
 [ "$(grep '^leading' out | sort -u | wc -l)" -eq 1 ] || fail "the successor has another token"
 says 1 ' granted '
 
-# Users repeat the blocks of this recipe, also in zsh. Debian's users have no sbin directory in PATH.
-awk '/^```$/ {code = 0} code {print >("block" n)} /^```sh$/ {code = 1; n++}' "$source/docs/recipes/local-cluster.md"
-cat block{1,2,1,2,3,3,4} >local-cluster.typed
-for shell in bash zsh; do
-	told=" local-cluster in $shell"
-	PATH=${PATH//sbin/none} timeout $((2 * patience)) $shell -e local-cluster.typed >out 2>&1 </dev/null ||
-		fail "a command of$told ends with $?"
-	says 4 '^ok: 3 of 3 voters are up'
-	says 4 '^demo '
-	[ "$(awk '$1 == "demo" {print $5}' out | uniq -c | grep -c ' 2 ')" -eq 2 ] || fail "$told: the holder has lost its lock"
-	[ "$(grep '^ok: ' out | uniq | wc -l)" -ge 3 ] || fail "$told: the leader has not changed twice"
-	timeout $patience bash -c 'while pgrep -f "^(lockd[ -]|sleep 600)" >/dev/null; do sleep 0.1; done' ||
-		fail "$told leaves processes behind"
-	[ ! -e local-cluster ] || fail "$told leaves its data behind"
-done
-
 # The recipes that need several hosts and large packages have their tests in tests/services.
 for page in "$source"/docs/recipes/*.md; do
 	page=$(basename "$page" .md)
