@@ -2,6 +2,7 @@
 """Runs each generator of the workloads `forms` and `held` through bench/bench. LOCKD_BUILD is the build directory."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -17,11 +18,14 @@ BUILD = Path(os.environ["LOCKD_BUILD"]).resolve()
 
 
 def bench(arguments: str) -> dict[str, list[str]]:
-    """Returns the rows of the Markdown table by their first cell."""
+    """Returns the rows of the Markdown table by their first cell, and the chart's labels as the row `chart`."""
     with tempfile.TemporaryDirectory() as out:
         command = [ROOT / "bench/bench", "--no-build", "--build", BUILD, "--out", out, "--seconds", "0.01"]
         text = subprocess.check_output([*command, *arguments.split()], text=True)
-    rows = [line[2:-2].split(" | ") for line in text.splitlines() if line.startswith("| ")]
+        rows = [line[2:-2].split(" | ") for line in text.splitlines() if line.startswith("| ")]
+        if "--forms" in arguments and shutil.which("gnuplot"):
+            subprocess.check_call([ROOT / "bench/chart", f"{out}/results.json", f"{out}/chart.svg"])
+            rows.append(["chart", *re.findall(r">([\d.]+×)<", Path(out, "chart.svg").read_text(encoding="utf-8"))])
     return {row[0]: row[1:] for row in rows[2:]}
 
 
@@ -39,6 +43,12 @@ class FormsTest(unittest.TestCase):
             self.assertEqual([cell[-2:] for cell in rows[form]], ["×)", "×)", "µs"], form)
         for form in forms.ETCD_CLIENTS.values():
             self.assertEqual([cell[-2:] for cell in rows[form]], ["×)", "", "µs"], form)
+        if "chart" in rows:
+            ratios = [cell.partition("(")[2][:-1] for form in forms.LANGUAGES.values() for cell in rows[form][:2]]
+            self.assertEqual(rows["chart"][:6], ratios[::2])
+            self.assertIn(min(ratios, key=lambda ratio: float(ratio[:-1])), rows["chart"])
+        else:
+            print("skipped: bench/chart, because gnuplot is not installed")
 
     def test_each_language_holds_its_locks(self) -> None:
         rows = bench("--held --locks 3 --share 0")
