@@ -63,6 +63,7 @@ probe_of() {
 	libinih1) echo library libinih.so.1 ;;
 	libjemalloc2) echo library libjemalloc.so.2 ;;
 	libtcmalloc-minimal4) echo library libtcmalloc_minimal.so.4 ;;
+	mkdocs-material) echo program mkdocs ;;
 	python3-venv) echo python ensurepip ;;
 	python3-*-whl) echo optional "$1" ;; # Other distributions keep these wheels elsewhere.
 	python3-*) tr - _ <<<"python ${1#python3-}" ;;

@@ -8,6 +8,7 @@
 #   scripts/packages.sh variants for the tests of the search tier
 #   scripts/packages.sh search   for scripts/search.sh
 # The sets `services` and `coverage` add to `quick` only what `scripts/search.sh services` and scripts/coverage.sh need.
+# The set `site` adds to `build` what scripts/site.sh needs.
 set -euo pipefail
 
 packages=(
@@ -15,28 +16,31 @@ packages=(
 	libnng-dev libsqlite3-dev libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libxxhash-dev libbsd-dev libmd-dev uthash-dev
 	libsmartcols-dev libncurses-dev libjansson-dev libmicrohttpd-dev liblua5.1-0-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
 )
+site=(mkdocs-material python3-markdown-it python3-pygments python3-yaml mandoc golang-go default-jdk-headless)
 case ${1:-} in
 '' | all | variants | search)
+	packages+=("${site[@]}" golang-etcd-server-dev)
 	packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
 	packages+=(openssh-client openssh-server)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
-	packages+=(golang-go golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)
+	packages+=(golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron supervisor iputils-arping)
-	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
+	packages+=(checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
 quick | services | coverage) packages+=(python3 python3-jsonschema curl xz-utils) ;;
+site) packages+=("${site[@]}") ;;
 build) ;;
-*) echo "usage: scripts/packages.sh [build|quick|all|variants|search|services|coverage]" >&2; exit 64 ;;
+*) echo "usage: scripts/packages.sh [build|quick|all|variants|search|services|coverage|site]" >&2; exit 64 ;;
 esac
 npm_directories=(tests/redis/clients/npm tests/sdk/npm)
 if [[ ${1:-} =~ ^(variants|search)$ ]]; then
-	packages+=(etcd-server etcd-client golang-etcd-server-dev python3-etcd3)
+	packages+=(etcd-server etcd-client python3-etcd3 gnuplot-nox)
 	npm_directories+=(bench/load/forms/npm)
 fi
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)

@@ -75,6 +75,11 @@ echo "building the packages for Python, Java and Node.js"
 build_python
 build_java
 quietly npm pack --offline --pack-destination "$dist" ./sdk/node
+echo "building the manual"
+quietly scripts/site.sh
+scripts/notices.sh mkdocs-material >build/site/NOTICE.txt
+tar -c -z -f "$dist/lockd-${version%+*}-manual.tar.gz" --sort=name --owner=0 --group=0 -C build \
+	--transform "s,^site,lockd-${version%+*}-manual," site
 
 (cd "$dist" && sha256sum -- * >"$work/SHA256SUMS")
 mv "$work/SHA256SUMS" "$dist"

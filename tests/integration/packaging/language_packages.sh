@@ -18,6 +18,9 @@ expect_exit 0 tar -x -f "$dist"/lockd-*-linux-*.tar.gz
 lockctl=$(echo "$folder"/lockd-*/bin/lockctl)
 version=$("$lockctl" --version | awk 'NR == 1 {print $2}')
 release=${version%+*}
+expect_exit 0 tar -x -f "$dist/lockd-$release-manual.tar.gz"
+expect_text "lockd-$release-manual/index.html" "lockd $release"
+expect_text "lockd-$release-manual/NOTICE.txt" '^mkdocs-material '
 
 takes_lock() {
 	expect_exit 0 timeout "$patience" "$lockctl" dev -- "$@"
