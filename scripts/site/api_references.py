@@ -85,10 +85,17 @@ def node(root: Path) -> Page:
     source = (root / "sdk/node/index.d.ts").read_text(encoding="utf-8")
     page = Page()
     page.heading(1, "Node.js API")
-    for entry in re.split(r"\n\n(?=/\*\*|export )", source):
-        if name := re.search(r"(?m)^export \w+ (\w+)", entry):
-            page.heading(2, name[1])
-            page.block(code_block(entry, "typescript"))
+    owner = ""
+    for indent, comment, code in re.findall(r"(?ms)^( *)/\*\*(.*?)\*/\n(.*?)(?=^ */\*\*|\Z)", source):
+        if name := re.match(r"export \w+ (\w+)", code):
+            owner = name[1]
+            page.heading(2, owner)
+        elif name := re.match(r" +(?:readonly )?(\w+)", code):
+            page.heading(3, f"{owner}.{name[1]}")
+        # The members of a class or interface are separate entries, so its braces are omitted.
+        declaration = re.sub(r"(?m)^}\s*\Z", "", code) if indent else re.sub(r" {\s*\Z", "", code)
+        text = re.sub(r"{@link\s+(.*?)}", r"`\1`", re.sub(r"(?m)^ *\* ?", "", comment).strip())
+        page.block(code_block(textwrap.dedent(declaration).strip(), "typescript") + _comment(text))
     return page
 
 

@@ -31,6 +31,10 @@ INDEX = ROOT / "docs/README.md"
 IMAGES = (".png", ".svg")
 # These would displace the manual's own sections in the search results.
 NOT_SEARCHED = ("docs/adr/", "CHANGELOG.")
+# The guide of each package, and its API reference, which exists only on the site.
+API_REFERENCES = {"docs/PYTHON.md": "sdk/python/api.html", "sdk/go/README.md": "sdk/go/api.html",
+                  "sdk/node/README.md": "sdk/node/api.html",
+                  "sdk/java/README.md": "sdk/java/api/lockd/lockd/package-summary.html"}
 
 
 def staged_name(source: Path) -> Path:
@@ -86,7 +90,10 @@ class Staging:
 
     def convert(self, source: Path) -> Page:
         if source.suffix == ".md":
-            return guides.convert(source.read_text(encoding="utf-8"), lambda link: self.resolve(source, link),
+            preface = ""
+            if reference := API_REFERENCES.get(str(source.relative_to(ROOT))):
+                preface = f'<p><a href="{os.path.relpath(ROOT / reference, source.parent)}">API reference</a></p>\n'
+            return guides.convert(source.read_text(encoding="utf-8"), preface, lambda link: self.resolve(source, link),
                                   lambda markup: self.link_references(source, markup))
         if source.suffix == ".scd":
             return self.man_pages.convert(source, lambda markup: self.link_references(source, markup))
@@ -150,7 +157,7 @@ def add_api_references(staging: Staging, work: Path) -> list[dict[str, str]]:
         staging.write(Path(f"sdk/{directory}/api.md"), page.markdown().encode())
         entries.append({page.title: f"sdk/{directory}/api.md"})
     api_references.java(ROOT, staging.directory / "sdk/java/api")
-    return [*entries, {"Java API": "sdk/java/api/lockd/lockd/package-summary.html"}]
+    return [*entries, {"Java API": API_REFERENCES["sdk/java/README.md"]}]
 
 
 def finish_search(site: Path, searched: set[str]) -> None:
@@ -159,9 +166,9 @@ def finish_search(site: Path, searched: set[str]) -> None:
     index["docs"] = [entry for entry in index["docs"] if entry["location"].partition("#")[0] in searched]
     file.write_text(json.dumps(index), encoding="utf-8")
     (worker,) = site.glob("assets/javascripts/workers/search.*.js")
-    (site / "search/from_files.js").write_text(
-        f"var __index = {json.dumps(index)};\nvar __worker = {json.dumps(worker.read_text(encoding='utf-8'))};\n"
-        + (HERE / "search_from_files.js").read_text(encoding="utf-8"), encoding="utf-8")
+    (site / "search/for_files.js").write_text(
+        f"var __index = {json.dumps(index)};\nvar __worker = {json.dumps(worker.read_text(encoding='utf-8'))};\n",
+        encoding="utf-8")
 
 
 def build(work: Path) -> Path:

@@ -24,8 +24,9 @@ def _text(tokens: list[Token]) -> str:
     return "".join(token.content for token in tokens)
 
 
-def convert(source: str, resolve: Callable[[str], str], link_references: Callable[[str], str]) -> Page:
-    """`resolve` maps the target of each link and image. `link_references` receives each block as HTML."""
+def convert(source: str, preface: str, resolve: Callable[[str], str], link_references: Callable[[str], str]) -> Page:
+    """`preface` is HTML that follows the title. `resolve` maps the target of each link and image, and
+    `link_references` the HTML of each section."""
     parser, page = _parser(), Page()
     tokens = parser.parse(source)
     for child in (child for token in tokens for child in token.children or ()):
@@ -35,6 +36,7 @@ def convert(source: str, resolve: Callable[[str], str], link_references: Callabl
     headings = [index for index, token in enumerate(tokens) if token.type == "heading_open" and token.level == 0]
     for begin, end in zip(headings, [*headings[1:], len(tokens)]):
         page.heading(int(tokens[begin].tag[1]), _text(tokens[begin + 1].children))
+        page.block(preface if begin == headings[0] else "")
         page.block(link_references(parser.renderer.render(tokens[begin + 3:end], parser.options, {})))
     return page
 

@@ -20,4 +20,5 @@ markdown_extensions:
   - attr_list
   - toc: {permalink: true}
 plugins:
-  - search
+  - search:
+      separator: '[^\w-]+' # A flag such as --once-per stays one word.

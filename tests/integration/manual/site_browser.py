@@ -18,7 +18,11 @@ SEARCHES = {
     "lockctl revoke": "docs/man/lockctl.1.html#revoke",
     "lockd_run_cancel": "docs/man/lockd_run.3.html",
     "ReleaseWithCooldown": "sdk/go/api.html#leasereleasewithcooldown",
-    "decline_cooldown": "sdk/python/api.html",
+    "Guard.decline_cooldown()": "sdk/python/api.html#guarddecline_cooldown",
+    "--allow-writes": "docs/man/lockd-web.1.html",
+    "--once-per": "docs/recipes/nightly.html",
+    "/v1/revoke": "docs/HTTP.html#recall-or-revoke-a-lock",
+    "cannot connect: Connection refused": "docs/TROUBLESHOOTING.html",
 }
 
 
