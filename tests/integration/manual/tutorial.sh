@@ -11,7 +11,7 @@ awk '/^```$/ {file = ""} file {print >file}
 	/^```sh$/ {file = "block" ++n; printf "" >("expected" n)} /^```text$/ {file = "expected" n}' "$source/docs/TUTORIAL.md"
 blocks=$(grep -c '^```sh$' "$source/docs/TUTORIAL.md")
 block_with() { grep -lF -- "$1" block* | sed 's/block//' | sort -n | head -n 1; }
-kill_leader=$(block_with 'pkill -KILL') gateways=$(block_with 'lockd-web --listen')
+kill_leader=$(block_with 'signal_leader KILL') gateways=$(block_with 'lockd-web --listen')
 [ "$blocks" -ge 10 ] && [ "$kill_leader" ] && [ "$gateways" ] || fail "the tutorial lacks a step"
 
 # Tokens are numbered in the order of their values, so the comparison covers their order and their equality.
@@ -24,13 +24,19 @@ normalize() {
 number_tokens() { grep -ohE '\b[0-9]{18,}\b' "$@" | sort -nu | awk '{print "s/" $1 "/TOKEN_" NR "/g"}'; }
 number_tokens expected* >expected.sed
 
+expect_no_remains() {
+	timeout $patience bash -c 'while pgrep -f "^(lockd[ -]|lockctl |sleep 3600|sh -c )" >/dev/null; do sleep 0.1; done' ||
+		fail "the tutorial in $shell leaves processes behind"
+	[ ! -e lockd-tutorial ] || fail "the tutorial in $shell leaves its data behind"
+}
+
 for shell in bash zsh; do
 	# Users repeat some blocks. The tutorial tells them to kill the leader again.
 	for i in 1 $(seq "$gateways") "$gateways" "$kill_leader" $((kill_leader + 1)) $(seq $((gateways + 1)) "$blocks"); do
 		echo "exec >'$work/actual$i' 2>&1"
 		cat "block$i"
 		[ "$i" != "$gateways" ] ||
-			echo "curl -fs --retry 60 --retry-delay 1 --retry-all-errors -o ~/page \"\$LOCKD_GATEWAYS/v1/lock?name=report\""
+			echo "curl -fs --retry 60 --retry-delay 1 --retry-all-errors -o ~/page \"\$LOCKD_GATEWAYS/v1/lock?name=tutorial\""
 	done >typed
 	# Debian's users have no sbin directory in PATH.
 	PATH=${PATH//sbin/none} timeout $((3 * patience)) $shell typed >out 2>&1 </dev/null ||
@@ -41,8 +47,13 @@ for shell in bash zsh; do
 			fail "block $i in $shell prints: $(cat "actual$i")"
 	done
 	grep -q '"label": *"D"' page || fail "the gateway does not show the holder"
-	timeout $patience bash -c 'while pgrep -f "^(lockd[ -]|lockctl |sleep 3600)" >/dev/null; do sleep 0.1; done' ||
-		fail "the tutorial in $shell leaves processes behind"
-	[ ! -e lockd-tutorial ] || fail "the tutorial in $shell leaves its data behind"
+	expect_no_remains
 done
+
+# A user who has started workers twice gives up while C is paused.
+workers=$(block_with 'worker A') pause=$(block_with 'kill -STOP')
+{ cat block1 block2; head -n 2 "block$pause"; echo 'lockctl revoke --now tutorial'; cat "block$workers"{,} "block$blocks"; } >typed
+shell=bash
+timeout $((3 * patience)) bash typed >out 2>&1 </dev/null || fail "the abandoned tutorial ends with $?"
+expect_no_remains
 echo ok
