@@ -94,7 +94,8 @@ static void test_crl_union__converges_after_any_order_of_arrival(void **state) {
 
 			assert_int_equal(add(base, &got, expected.pem).missing_revocations, __builtin_popcount(all));
 			(void)add(base, &expected, got.pem);
-			if (got.pem.n != expected.pem.n || memcmp(got.pem.bytes, expected.pem.bytes, got.pem.n) != 0)
+			if (got.pem.n != expected.pem.n ||
+			    (got.pem.n > 0 && memcmp(got.pem.bytes, expected.pem.bytes, got.pem.n) != 0))
 				fail_msg("seed %d", (int)first);
 			free(got.pem.bytes);
 		}
