@@ -166,7 +166,9 @@ def finish_search(site: Path, searched: set[str]) -> None:
     index["docs"] = [entry for entry in index["docs"] if entry["location"].partition("#")[0] in searched]
     file.write_text(json.dumps(index), encoding="utf-8")
     (worker,) = site.glob("assets/javascripts/workers/search.*.js")
-    (site / "search/for_files.js").write_text(
+    with worker.open("a", encoding="utf-8") as script:
+        script.write("\nlunr.QueryLexer.termSeparator = /\\s/; // A query is not split at hyphens.\n")
+    (site / "search/search_index.js").write_text(
         f"var __index = {json.dumps(index)};\nvar __worker = {json.dumps(worker.read_text(encoding='utf-8'))};\n",
         encoding="utf-8")
 

@@ -21,4 +21,4 @@ markdown_extensions:
   - toc: {permalink: true}
 plugins:
   - search:
-      separator: '[^\w-]+' # A flag such as --once-per stays one word.
+      separator: '[^\w-]+|--' # A flag such as --once-per stays one word.

@@ -22,7 +22,7 @@ SEARCHES = {
     "--allow-writes": "docs/man/lockd-web.1.html",
     "--once-per": "docs/recipes/nightly.html",
     "/v1/revoke": "docs/HTTP.html#recall-or-revoke-a-lock",
-    "cannot connect: Connection refused": "docs/TROUBLESHOOTING.html",
+    "degraded: 2 of 3 voters are up": "docs/OPERATIONS.html",
 }
 
 
@@ -38,8 +38,9 @@ def save(browser, name):
 
 def test_search(browser, root, searches):
     def results():
-        return browser.run("""return [...document.querySelectorAll('.md-search-result__link')]
-            .filter(link => !link.closest('details')).slice(0, 5).map(link => link.href.replace(/\\?h=[^#]*/, ''))""")
+        """The links of the first five pages. The theme's versions rank them differently."""
+        return browser.run("""return [...document.querySelectorAll('.md-search-result__item:nth-child(-n+5) a')]
+            .map(link => link.href.replace(/\\?h=[^#]*/, ''))""")
 
     for query, expected in searches.items():
         browser.open(f"{root}/docs/TUTORIAL.html")
