@@ -7,8 +7,10 @@ cluster_begin "$1" 3
 
 # with_metrics I: starts node I with metrics on a port that the kernel chooses
 with_metrics() {
+	local log=$folder/node$1.log earlier
+	earlier=$(grep -cs 'listening metrics=' "$log")
 	node_start "$1" --listen-metrics 127.0.0.1:0
-	eventually grep -q 'listening metrics=' "$folder/node$1.log" || fail "node $1 serves no metrics"
+	eventually eval "[ \$(grep -c 'listening metrics=' '$log') -gt ${earlier:-0} ]" || fail "node $1 serves no metrics"
 	metrics[$1]=$(grep -o 'listening metrics=.*' "$folder/node$1.log" | tail -n 1 | cut -d: -f2)
 }
 declare -a metrics
