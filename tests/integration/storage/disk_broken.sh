@@ -32,6 +32,21 @@ ends() {
 	echo "$2: $(sed 's/.*reason=//' "$folder/words" | cut -c1-160)"
 }
 
+# If ext4 aborts its journal during an fdatasync(), the call can succeed although the appended data is lost. The peers
+# then refuse the node as rolled back, and it must rejoin as lockd(8) describes.
+is_rolled_back() { [ -e "$folder/node$1/old-copy" ]; }
+rejoins() {
+	local status=0
+	wait "${node_shell[$1]}" || status=$?
+	[ $status -eq 70 ] || fail "exit $status instead of 70 after a rollback"
+	expect_exit 0 "$lockctl" cluster remove "$1" --timeout "${patience}s"
+	expect_exit 0 "$bin/lockd/lockd" reset --data "$folder/node$1" --yes
+	node_start "$1" "${flags[@]}" || fail "no start after the reset"
+	eventually "$lockctl" cluster add "$1" || fail "node $1 cannot be added"
+	echo "the file system has lost a synced write, and node $1 has rejoined"
+}
+
+# comes_back NODE FAULT [may-roll-back]
 # e2fsck ends with 1 when it has repaired something.
 comes_back() {
 	local status=0
@@ -40,7 +55,9 @@ comes_back() {
 	[ $status -le 2 ] || fail "e2fsck ended with $status: $(tail -n 3 "$folder/fsck")"
 	mount -o loop "$folder/node$1.img" "$folder/node$1" || fail "mount failed"
 	mounts+=("$folder/node$1")
-	node_start "$1" "${flags[@]}" || fail "no start behind: $2"
+	node_start "$1" "${flags[@]}" || is_rolled_back "$1" || fail "no start behind: $2"
+	eventually eval "is_rolled_back $1 || caught_up $1"
+	if [ "${3:-}" = may-roll-back ] && is_rolled_back "$1"; then rejoins "$1"; fi
 	eventually caught_up "$1" || fail "node $1 neither follows nor is repaired behind: $2: $($lockctl status)"
 	echo "$2: $([ -d "$folder/node$1/damaged-1" ] && echo repaired by the others || echo started soundly)"
 }
@@ -66,7 +83,7 @@ device=$(findmnt -n -o SOURCE "$folder/node1")
 if [ -w "/sys/fs/ext4/${device##*/}/trigger_fs_error" ] && mount -o remount,errors=remount-ro "$folder/node1"; then
 	echo 'planned by a test of lockd' >"/sys/fs/ext4/${device##*/}/trigger_fs_error"
 	ends 1 'the file system has become read-only'
-	comes_back 1 'the file system has become read-only'
+	comes_back 1 'the file system has become read-only' may-roll-back
 else
 	echo "skipped: the read-only file system, because this kernel cannot inject an ext4 error"
 fi
