@@ -15,10 +15,11 @@ kill_leader=$(block_with 'signal_leader KILL') gateways=$(block_with 'lockd-web 
 [ "$blocks" -ge 10 ] && [ "$kill_leader" ] && [ "$gateways" ] || fail "the tutorial lacks a step"
 
 # Tokens are numbered in the order of their values, so the comparison covers their order and their equality.
-# normalize TOKENS FILE: also removes the shell's reports of killed jobs.
+# normalize TOKENS FILE: keeps the counts of nodes, masks other numbers, and removes the shell's reports of killed jobs.
 normalize() {
 	sed -E -f "$1" "$2" | sed -E "/^typed: line [0-9]+: +[0-9]+ Killed /d
 		s/\b$(hostname)\b|\blaptop\b/HOST/g; s/\b($(id -un)|me)\b/USER/g
+		s/([0-9]) of ([0-9])/\1_of_\2/; s/([0-9]) more/\1_more/
 		s/\b[0-9][0-9.]*(ms|s|m[0-9]+s)?\b/N/g; s/ +/ /g"
 }
 number_tokens() { grep -ohE '\b[0-9]{18,}\b' "$@" | sort -nu | awk '{print "s/" $1 "/TOKEN_" NR "/g"}'; }
@@ -31,6 +32,7 @@ expect_no_remains() {
 }
 
 for shell in bash zsh; do
+	rm -f page
 	# Users repeat some blocks. The tutorial tells them to kill the leader again.
 	for i in 1 $(seq "$gateways") "$gateways" "$kill_leader" $((kill_leader + 1)) $(seq $((gateways + 1)) "$blocks"); do
 		echo "exec >'$work/actual$i' 2>&1"
