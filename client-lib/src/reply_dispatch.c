@@ -14,6 +14,8 @@ enum {
 	RETRY_US_MAX = 1000 * 1000,
 	/* Growth of the request window per round trip. */
 	WINDOW_GROWTH = 16,
+	/* The window is unlimited again after this time without a refusal. */
+	WINDOW_US = 1000 * 1000,
 	/* A slot move usually completes within one commit. */
 	MOVED_US = 1000,
 	MOVED_DOUBLINGS_MAX = 6,
@@ -31,13 +33,15 @@ static int64_t retry_delay_us(struct lockd_client *client, struct lockd__request
 
 /* The leader is overloaded. Shrink the window to the number of requests it accepted, and grow it by one every few
  * replies (congestion avoidance; Jacobson 1988). Otherwise both sides would spend their time on refusals. The
- * refused request is resent when another one completes. */
+ * refused request is resent when another one completes. Requests that wait for a lock or a stalled disk can fill the
+ * window, so the limit also ends with time. */
 static void shrink_window(struct lockd_client *client, struct lockd__request *request) {
 	struct lockd__group *group = request->home; /* the request may follow its slot to another group */
 
 	lockd__request_send_again(client, request, 0);
 	if (group->prompt < group->prompt_max)
 		group->prompt_max = group->prompt;
+	group->limited_until_us = lockd__clock_us() + WINDOW_US;
 	group->answers = 0;
 }
 
@@ -264,7 +268,6 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 	Client__Reply refusal = CLIENT__REPLY__INIT;
 
 	lockd__note_error(client, reply);
-	grow_window(request->home);
 	if (type->closes && lockd__cooldown_releases_answered(client, request, reply))
 		return;
 	if (is_unsupported(request, reply)) {
@@ -307,6 +310,8 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 
 	if (!request || request->connection != connection)
 		return false;
+	if (reply->status != LOCKD_BUSY)
+		grow_window(request->home);
 	opens = lockd__request_type(request)->opens;
 	if (request->session && (!opens || request->session->granted)) {
 		/* Never return a grant whose lease has expired. Expiry ends all of the session's requests except
@@ -328,7 +333,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 	if (request->kind == LOCKD__LEASE && lockd__lease_answered(client, request, reply))
 		return true;
 	switch (reply->status) {
-	case LOCKD_QUEUED: break;                            /* the grant follows in a second reply */
+	case LOCKD_QUEUED: request->retries = 0; break;      /* the grant follows in a second reply */
 	case LOCKD_LEADER_CHANGED: request->in_doubt = true; /* fall through */
 	case LOCKD_NOT_LEADER:
 		/* A follower cannot serve reads without a leader. Retry, possibly on another node. */
@@ -353,7 +358,9 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		/* fall through */
 	case LOCKD_BUSY:
 		lockd__note_error(client, reply);
-		if (reply->status == LOCKD_BUSY && lockd__request_is_prompt(request) && request->home->prompt > 1)
+		/* With a TTL, BUSY only asks the client to declare that TTL in group 1. */
+		if (reply->status == LOCKD_BUSY && reply->ttl_ms == 0 && lockd__request_is_prompt(request) &&
+		    request->home->prompt > 1)
 			shrink_window(client, request);
 		else
 			lockd__request_send_again(client, request, retry_delay_us(client, request));

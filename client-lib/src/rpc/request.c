@@ -448,6 +448,10 @@ static int64_t flush(struct lockd__group *group, int64_t now_us) {
 	if ((!leader && group->client->leaderless == 0) || group->client->map.changing)
 		return LOCKD__NEVER;
 	next_us = take_due(group, now_us);
+	if (group->limited_until_us <= now_us)
+		group->prompt_max = UINT_MAX;
+	else if (group->limited_until_us < next_us)
+		next_us = group->limited_until_us;
 	while (flush_once(group, leader, now_us))
 		;
 	return next_us;

@@ -197,6 +197,7 @@ void lockd__leases_close(struct lockd_client *client) {
 
 static void handle_queued(struct lockd__lease_call *call, const Client__Reply *reply) {
 	call->request->in_doubt = call->request->queued = true;
+	call->request->retries = 0;
 	/* A reply without a TTL says that another handle has repeated this request. */
 	if (reply->ttl_ms > 0)
 		call->poll_us = call->request->sent_us + lockd__keepalive_interval_us(reply->ttl_ms);
