@@ -39,6 +39,12 @@ static void client_release_reads(struct node *node, node_connection connection) 
 static void client_gone(struct node *node, node_connection connection) {
 	struct client *client = client_find(node, connection);
 
+	/* A closing client does not wait for its last withdrawals, and they need its principal. */
+	if (client && client->postponed > 0) {
+		client->closing = true;
+		LIST_INSERT_HEAD(&node->disconnected, client, disconnected);
+		return;
+	}
 	for (size_t i = 0; i < node->n_replicas; i++) {
 		watches_forget_connection(node->replicas[i], connection);
 		attentions_forget_connection(node->replicas[i], connection);
@@ -48,6 +54,17 @@ static void client_gone(struct node *node, node_connection connection) {
 	if (client)
 		client_remove(node, client);
 	client_release_reads(node, connection);
+}
+
+static void client_remove_disconnected(struct node *node) {
+	struct client *client, *next;
+
+	LIST_FOREACH_SAFE (client, &node->disconnected, disconnected, next) {
+		if (client->postponed > 0)
+			continue;
+		LIST_REMOVE(client, disconnected);
+		client_gone(node, client->connection);
+	}
 }
 
 static void client_stall(struct node *node, node_connection connection, bool stalled) {
@@ -365,6 +382,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	leadership_watch_disk(node);
 	for (size_t i = 0; i < node->n_replicas; i++)
 		replica_flush(node->replicas[i]);
+	client_remove_disconnected(node);
 	relay_advance(node);
 	health_advance(node);
 	spares_watch(node);

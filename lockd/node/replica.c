@@ -7,6 +7,7 @@
 #include "lockd/node/base/memory.h"
 #include "lockd/node/members/spare.h"
 #include "lockd/node/base/tally.h"
+#include "lockd/node/request.h"
 #include "lockd/node/shard/group_rebuild.h"
 #include "lockd/state/shard/recovery.h"
 #include "lockd/node/serve/keepalive.h"
@@ -579,6 +580,7 @@ void replica_flush(struct replica *replica) {
 	} else if (replica->node->n_replicas > 1) {
 		cluster_lease_advance(replica);
 	}
+	request_resume(replica);
 	/* What the lease proves is answered in the same turn. */
 	queries_prove(replica);
 	/* But for those that a pause has outlived: what they sent meanwhile came too late. */

@@ -118,7 +118,6 @@ struct replica {
 	struct checkpoint checkpoint;
 	struct snapshot snapshot;
 	struct sightings sightings;
-	raft_index loaded_to;   /* the end of the log when the node started */
 	raft_index replayed_to; /* entries up to this one may be older than their sighting: they were replayed or came late */
 	raft_usec catch_up_until; /* boot clock; entries that arrive before this time count as late */
 	struct upgrade upgrade;
@@ -146,6 +145,7 @@ struct node {
 	bool stirred;    /* one of them has made a step of a move in this turn, for which the others need another */
 
 	struct client *clients; /* hash by connection */
+	LIST_HEAD(, client) disconnected; /* those that remain only for their postponed commands */
 	struct hello_news news;
 	size_t pending_requests, pending_bytes;
 	struct backups backups;

@@ -464,6 +464,33 @@ static bool request_is_for_us(const struct request *request) {
 	return request->body->body_case == CLIENT__REQUEST__BODY_STATUS || members_have_us(request->replica);
 }
 
+static bool request_is_read(const Client__Request *body) {
+	switch (body->body_case) {
+	case CLIENT__REQUEST__BODY_LIST:
+	case CLIENT__REQUEST__BODY_SHOW:
+	case CLIENT__REQUEST__BODY_SESSIONS:
+	case CLIENT__REQUEST__BODY_OBSERVE:
+	case CLIENT__REQUEST__BODY_ATTEND:
+	case CLIENT__REQUEST__BODY_WATCH:
+	case CLIENT__REQUEST__BODY_HISTORY:
+	case CLIENT__REQUEST__BODY_GROUPS:
+	case CLIENT__REQUEST__BODY_RULES:
+	case CLIENT__REQUEST__BODY_ACCESS: return true;
+	default: return false;
+	}
+}
+
+/* Whether the request can change the replicated state, the members or the leader. */
+static bool request_is_command(const Client__Request *body) {
+	switch (body->body_case) {
+	case CLIENT__REQUEST__BODY_KEEP_ALIVE:
+	case CLIENT__REQUEST__BODY_UNOBSERVE:
+	case CLIENT__REQUEST__BODY_BACKUP:
+	case CLIENT__REQUEST__BODY_STATUS: return false;
+	default: return !request_is_read(body);
+	}
+}
+
 static void request_dispatch(const struct request *request) {
 	switch (request->body->body_case) {
 	case CLIENT__REQUEST__BODY_OPEN:
@@ -490,16 +517,6 @@ static void request_dispatch(const struct request *request) {
 			request_propose(request);
 		break;
 	case CLIENT__REQUEST__BODY_KEEP_ALIVE: request_keep_alive(request); break;
-	case CLIENT__REQUEST__BODY_LIST:
-	case CLIENT__REQUEST__BODY_SHOW:
-	case CLIENT__REQUEST__BODY_SESSIONS:
-	case CLIENT__REQUEST__BODY_OBSERVE:
-	case CLIENT__REQUEST__BODY_ATTEND:
-	case CLIENT__REQUEST__BODY_WATCH:
-	case CLIENT__REQUEST__BODY_HISTORY:
-	case CLIENT__REQUEST__BODY_GROUPS:
-	case CLIENT__REQUEST__BODY_RULES:
-	case CLIENT__REQUEST__BODY_ACCESS: request_query(request); break;
 	case CLIENT__REQUEST__BODY_UNOBSERVE: request_unobserve(request); break;
 	case CLIENT__REQUEST__BODY_BACKUP: request_backup(request); break;
 	case CLIENT__REQUEST__BODY_STATUS:
@@ -514,20 +531,74 @@ static void request_dispatch(const struct request *request) {
 		break;
 	case CLIENT__REQUEST__BODY_RECOVER: request_arrange(request); break;
 	case CLIENT__REQUEST__BODY_TRANSFER_LEADER: request_transfer_leader(request); break;
-	default: request_reply(request, LOCKD_INVALID, "body: the request type is missing or unknown"); break;
+	default:
+		if (request_is_read(request->body))
+			request_query(request);
+		else
+			request_reply(request, LOCKD_INVALID, "body: the request type is missing or unknown");
+		break;
 	}
 }
 
 /* Which version the log has come to, a new leader knows once it has applied all of it. */
-static int request_status_ahead(struct replica *replica) {
+static int request_status_ahead(struct replica *replica, const Client__Request *body) {
 	const struct state *first = replica->node->replicas[0]->state;
 
 	if (!replica->leading)
 		return LOCKD_NOT_LEADER;
 	/* All members support the version of group 1, so another group is about to reach it. */
 	if (first && state_get_version(replica->state).current < state_get_version(first).current)
-		return LOCKD_BUSY;
-	return replica->ready && groups_serves(replica) && !upgrade_is_expected(replica) ? LOCKD_TOO_OLD : LOCKD_BUSY;
+		return admission_retry_status(body);
+	return replica->ready && groups_serves(replica) && !upgrade_is_expected(replica) ? LOCKD_TOO_OLD
+											 : admission_retry_status(body);
+}
+
+/* Until it has applied its first entry, a leader may lack access rules, the owners of sessions and the results of
+ * earlier requests. Its commands wait here, because BUSY would make the clients slow down. */
+static void request_postpone(const struct request *request) {
+	int status = admission_check_command(request->replica, request->client, request->body, request->n);
+	struct asker asker;
+
+	if (status != LOCKD_OK) {
+		request_reply(request, status, NULL);
+		return;
+	}
+	asker = asker_admit(request->replica->node, request->client, request->id, request->n);
+	query_push_command(request->replica, &asker, (struct node_bytes){.bytes = request->bytes, .n = request->n});
+}
+
+static void request_serve(const struct request *request) {
+	if (!request_is_for_us(request))
+		request_reply(request, LOCKD_NOT_LEADER, "the node is not a member of the cluster");
+	else if (!request->replica->ready && request->replica->leading && request_is_command(request->body))
+		request_postpone(request);
+	else if (request_is_ahead(request))
+		request_reply(request, request_status_ahead(request->replica, request->body), NULL);
+	else
+		request_dispatch(request);
+}
+
+void request_resume(struct replica *replica) {
+	struct node *node = replica->node;
+	struct query *query;
+
+	while (replica->ready && (query = TAILQ_FIRST(&replica->queries.commands))) {
+		const struct request request = {
+			.replica = replica,
+			.client = client_find(node, query->asker.connection),
+			.id = query->asker.id,
+			.body = node_unpack_request(node, query->body, query->n),
+			.bytes = query->body,
+			.n = query->n,
+		};
+
+		/* The command must not count twice against the limits of admission. */
+		TAILQ_REMOVE(&replica->queries.commands, query, link);
+		asker_settle(node, &query->asker);
+		request.client->postponed--;
+		request_serve(&request);
+		free(query);
+	}
 }
 
 static void request_handle(struct node *node, struct client *client, const struct node_event *event) {
@@ -552,12 +623,7 @@ static void request_handle(struct node *node, struct client *client, const struc
 		client_reply_status(node, client->connection, event->id, status, fault.text);
 		return;
 	}
-	if (!request_is_for_us(&request))
-		request_reply(&request, LOCKD_NOT_LEADER, "the node is not a member of the cluster");
-	else if (request_is_ahead(&request))
-		request_reply(&request, request_status_ahead(request.replica), NULL);
-	else
-		request_dispatch(&request);
+	request_serve(&request);
 }
 
 void request_recv(struct node *node, const struct node_event *event) {

@@ -6,6 +6,10 @@
 
 #include "lockd/node/node.h"
 
+struct replica;
+
 void request_recv(struct node *node, const struct node_event *event);
+/* Handles the commands that arrived before the leader was ready. Must precede any later request. */
+void request_resume(struct replica *replica);
 
 #endif

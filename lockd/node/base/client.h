@@ -37,10 +37,12 @@ struct client {
 	bool stalled;                        /* it does not take what it is sent: its reads are held */
 	uint32_t held;                       /* such reads */
 	uint32_t requests;                   /* admitted and not yet answered */
+	uint32_t postponed;                  /* of them, commands that wait for a new leader */
 	uint32_t keep_alives;                /* waiting for a proof of leadership */
 	raft_usec received_at;               /* boot clock: its latest frame */
 	struct denial_budget denials;
 	LIST_HEAD(client_seats, seat) seats; /* whose requester it is */
+	LIST_ENTRY(client) disconnected;
 	UT_hash_handle hh;
 };
 

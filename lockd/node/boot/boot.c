@@ -286,7 +286,6 @@ int boot_start(struct replica *replica) {
 	}
 	raft_start(replica->raft, &replica->node->clocks);
 	raft_get_status(replica->raft, &replica->status);
-	replica->loaded_to = replica->status.last;
 	members_refresh(replica);
 	group_clock_start(replica);
 	replica->boot = boot_free(replica->boot);

@@ -52,7 +52,7 @@ static void leadership_answer(struct replica *replica, int status, const char *t
 static void leadership_begin_asked(struct replica *replica) {
 	struct leadership *leadership = &replica->leadership;
 
-	if (leadership->ask != LEADERSHIP_ASK_WAITING || !replica->ready)
+	if (leadership->ask != LEADERSHIP_ASK_WAITING)
 		return;
 	if (leadership->target == replica->node->id) {
 		leadership_answer(replica, LOCKD_OK, NULL);

@@ -92,8 +92,6 @@ int recovery_request_prepare(struct replica *first, const Client__Recover *reque
 	Command__Recover *step = turn_alloc(&node->turn, sizeof *step);
 	uint32_t group = request->group, generation = state_get_recovery(first->state, group)->generation;
 
-	if (!first->ready)
-		return REFUSE(LOCKD_BUSY, text, n, "the leader was just elected and is not ready; retry shortly");
 	if (group > node->n_replicas || (group == 0 && !request->resume))
 		return REFUSE(LOCKD_INVALID, text, n, "group %u does not exist", group);
 	command__recover__init(step);

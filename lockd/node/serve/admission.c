@@ -76,13 +76,8 @@ int admission_check_read(const struct replica *replica, const struct client *cli
 	return admission_check_bounds(replica, client, bytes);
 }
 
-/* Permissions and the owners of sessions are checked against the applied state. After a restart, that is only the
- * checkpoint until the first commit, and can lack all access rules. */
-static bool admission_may_lack_permissions(const struct replica *replica) {
-	raft_index applied = state_applied(replica->state);
-
-	return applied + 1 < replica->status.term_start &&
-	       (applied < replica->loaded_to || state_has_rules(replica->state));
+int admission_retry_status(const Client__Request *request) {
+	return request->body_case == CLIENT__REQUEST__BODY_LEASE ? LOCKD_MOVED : LOCKD_BUSY;
 }
 
 int admission_check_command(const struct replica *replica, const struct client *client, const Client__Request *request,
@@ -93,9 +88,6 @@ int admission_check_command(const struct replica *replica, const struct client *
 		return LOCKD_DISK_FULL;
 	if (!replica->leading)
 		return LOCKD_NOT_LEADER;
-	/* A new leader must know and log the current access rules before any request. */
-	if (!replica->ready && (admission_may_lack_permissions(replica) || group_sync_rules_are_stale(replica)))
-		return LOCKD_BUSY;
 	/* The log is held in memory: until a checkpoint makes room, nothing is added. */
 	if (replica->cache.bytes >= LIMIT_RETAINED_LOG_BYTES_MAX)
 		return LOCKD_BUSY;

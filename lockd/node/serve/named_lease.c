@@ -4,6 +4,7 @@
 #include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/access.h"
+#include "lockd/node/serve/admission.h"
 #include "lockd/node/serve/field.h"
 #include "lockd/node/write/grant_reply.h"
 #include "lockd/node/write/seat.h"
@@ -108,11 +109,10 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 	immediate_ms = is_once(request) && default_ms < LIMIT_LEASE_ONE_COMMIT_TTL_MS ? LIMIT_LEASE_ONE_COMMIT_TTL_MS
 										      : default_ms;
 	/* A command can commit long after its caller has given up. A long TTL therefore starts only with a request that
-	 * arrives after the grant, and only such a request makes group 1 record the TTL. A leader that is not
-	 * ready may have yet to apply the request's withdrawal, and the waiter that a copy repeats may be refused before
-	 * the copy is applied. */
+	 * arrives after the grant, and only such a request makes group 1 record the TTL. The waiter that a copy
+	 * repeats may be refused before the copy is applied. */
 	lease->deferred = lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
-			  (lease->ttl_ms > immediate_ms || !is_declared(replica, lease->ttl_ms) || !replica->ready ||
+			  (lease->ttl_ms > immediate_ms || !is_declared(replica, lease->ttl_ms) ||
 			   was_executed(replica, request)) &&
 			  !is_granted(replica, lease);
 }
@@ -189,11 +189,6 @@ static bool answers_once(const struct replica *replica, const Client__Request *r
 	const struct lease *timer = lease_find(&replica->leases, id);
 	struct state_session session;
 
-	/* The leader may have yet to apply an earlier copy. */
-	if (!replica->ready) {
-		*ret_status = LOCKD_BUSY;
-		return true;
-	}
 	if (was_executed(replica, request)) {
 		bool releases = request->lease->action == COMMAND__LEASE__ACTION__RELEASE;
 
@@ -206,7 +201,7 @@ static bool answers_once(const struct replica *replica, const Client__Request *r
 	}
 	/* If the pending copy is refused, this one could take the lock after the caller has been told HELD. */
 	if (was_admitted(replica, request)) {
-		*ret_status = LOCKD_BUSY;
+		*ret_status = admission_retry_status(request);
 		return true;
 	}
 	/* The state machine ignores the version of a release, and of an update to the current TTL. Any command for the
@@ -223,10 +218,10 @@ static int check_mode(const struct replica *replica, const Client__Request *requ
 
 	if (!is_by_token(lease))
 		return LOCKD_OK;
-	/* The log may have a later version than the state, or a slot may have brought the lease from a group that was
-	 * upgraded first. Without its nonce, the command would report a shared lease as lost. */
+	/* A slot may have brought the lease from a group that was upgraded first. Without its nonce, the command would
+	 * report a shared lease as lost. */
 	if (lease->holder.len == 0 && request->lease_holder.len > 0)
-		return replica->ready && !state_lease_token_is_shared(replica->state, lease) ? LOCKD_OK : LOCKD_BUSY;
+		return state_lease_token_is_shared(replica->state, lease) ? admission_retry_status(request) : LOCKD_OK;
 	if (lease->holder.len == 0 && state_lease_token_is_shared(replica->state, lease)) {
 		*ret_text =
 			"the shared holders of this lock have the same token; also give the request ID of the acquire";
@@ -265,8 +260,7 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 		return true;
 	reply.status = LOCKD_BUSY;
 	reply.ttl_ms = is_declared(replica, lease->ttl_ms) ? 0 : lease->ttl_ms;
-	/* A leader that is not ready has no timers yet, and an update needs one. */
-	if (reply.ttl_ms > 0 || (sets_ttl && !replica->ready)) {
+	if (reply.ttl_ms > 0) {
 		client_reply(replica->node, connection, id, &reply);
 		return false;
 	}

@@ -26,6 +26,7 @@ void queries_init(struct queries *queries) {
 	TAILQ_INIT(&queries->due);
 	TAILQ_INIT(&queries->held);
 	TAILQ_INIT(&queries->renewing);
+	TAILQ_INIT(&queries->commands);
 	RB_INIT(&queries->by_revision);
 }
 
@@ -45,6 +46,7 @@ void queries_deinit(struct replica *replica) {
 	query_list_free(&replica->queries.due);
 	query_list_free(&replica->queries.held);
 	query_list_free(&replica->queries.renewing);
+	query_list_free(&replica->queries.commands);
 }
 
 void query_free(struct replica *replica, struct query_list *list, struct query *query) {
@@ -55,7 +57,10 @@ void query_free(struct replica *replica, struct query_list *list, struct query *
 		RB_REMOVE(queries_by_revision, &replica->queries.by_revision, query);
 	if (list == &replica->queries.held && client)
 		client->held--;
-	if (query->kind == QUERY_READ || query->kind == QUERY_OBSERVE || query->kind == QUERY_LEASE_KEEP_ALIVE)
+	if (list == &replica->queries.commands && client)
+		client->postponed--;
+	if (query->kind == QUERY_READ || query->kind == QUERY_OBSERVE || query->kind == QUERY_LEASE_KEEP_ALIVE ||
+	    query->kind == QUERY_COMMAND)
 		asker_settle(replica->node, &query->asker);
 	if (query->kind == QUERY_KEEP_ALIVE) {
 		replica->queries.sessions -= query->sessions;
@@ -164,6 +169,13 @@ void query_push_lease_keep_alive(struct replica *replica, const struct asker *as
 
 	query->session = session;
 	TAILQ_INSERT_TAIL(&replica->queries.keep_alives, query, link);
+}
+
+void query_push_command(struct replica *replica, const struct asker *asker, struct node_bytes body) {
+	struct query *query = query_new(replica, QUERY_COMMAND, asker, body);
+
+	client_find(replica->node, asker->connection)->postponed++;
+	TAILQ_INSERT_TAIL(&replica->queries.commands, query, link);
 }
 
 /* An Observe is never among those that wait for a revision. */
@@ -516,4 +528,5 @@ void queries_resign(struct replica *replica) {
 	query_list_resign(replica, &replica->queries.held);
 	query_list_resign(replica, &replica->queries.keep_alives);
 	query_list_resign(replica, &replica->queries.renewing);
+	query_list_resign(replica, &replica->queries.commands);
 }

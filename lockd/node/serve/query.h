@@ -31,6 +31,7 @@ enum query_kind {
 	QUERY_OPENED, /* an Open that found its session again, waiting for a RENEWED */
 	QUERY_LEASE,  /* the same for a lease by name */
 	QUERY_LEASE_KEEP_ALIVE,
+	QUERY_COMMAND, /* any request for the log, waiting until a new leader is ready */
 };
 
 struct query {
@@ -77,6 +78,7 @@ struct queries {
 	struct query_list due;                  /* reads that may be answered, whatever happens */
 	struct query_list held;                 /* the same, of clients that do not take what they have been sent */
 	struct query_list renewing;             /* in order of ticket */
+	struct query_list commands;             /* in order of arrival; request_resume() takes them out */
 	uint64_t round;                         /* the last one begun in this role; 0: none */
 	uint64_t proved;                        /* the last one that has brought its proof */
 	raft_usec asked;                        /* when a follower began it */
@@ -94,6 +96,8 @@ void query_push_keep_alive(struct replica *replica, const struct asker *asker, u
 			   struct node_bytes body);
 /* The same for the keep-alive of a lease by name, whose asker has been admitted. */
 void query_push_lease_keep_alive(struct replica *replica, const struct asker *asker, state_session_id session);
+/* The same for a command, whose asker has been admitted. */
+void query_push_command(struct replica *replica, const struct asker *asker, struct node_bytes body);
 /* Makes a waiting Observe of that connection and id go away; false: there is none. */
 bool query_cancel(struct replica *replica, node_connection connection, uint64_t id);
 /* Takes the query out of `list` and frees it. */

@@ -100,9 +100,6 @@ int controller_arrange(struct replica *replica, const Client__Arrange *arrange, 
 	struct node *node = replica->node;
 	uint32_t *groups = slot_stats_column(node), *weights;
 
-	if (!replica->ready)
-		return CONTROLLER_FAULT(ret_fault, LOCKD_BUSY,
-					"the leader of group 1 was just elected and is not ready; retry shortly");
 	switch (arrange->kind) {
 	case CLIENT__ARRANGE__KIND__GROW: return controller_grow(replica, arrange->group, ret, ret_fault);
 	case CLIENT__ARRANGE__KIND__MOVE:

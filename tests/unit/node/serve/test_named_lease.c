@@ -818,10 +818,10 @@ static void test_named_lease__once_waits_until_the_leader_is_ready(void **unused
 	}
 	leader = cluster_leader(&cluster);
 	cluster_hello(&cluster, leader, CONNECTION);
-	assert_int_equal(release_once(2, lease), LOCKD_BUSY);
+	assert_int_equal(release_once(2, lease), -1);
 	hold_commits(false);
 	assert_false(is_held());
-	assert_int_equal(release_once(2, lease), LOCKD_OK);
+	assert_int_equal(take(last_id).status, LOCKD_OK);
 }
 
 int main(void) {
