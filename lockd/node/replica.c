@@ -158,6 +158,12 @@ static void replica_fill_trim(struct replica *replica, struct node_save *out) {
 	replica->trim_to = 0;
 }
 
+/* The rest of the log can have an earlier change of the rules. */
+static void replica_note_truncation(struct replica *replica) {
+	if (replica->rules_index > cache_last(&replica->cache))
+		replica->rules_index = cache_last(&replica->cache);
+}
+
 static void replica_save(struct replica *replica, const struct raft_event *event, const struct node_entry *incoming) {
 	const struct raft_save *save = &replica->effects.save;
 	struct node *node = replica->node;
@@ -170,6 +176,7 @@ static void replica_save(struct replica *replica, const struct raft_event *event
 	if (save->truncate_from > 0) {
 		cache_truncate(&replica->cache, &node->turn, save->truncate_from);
 		members_truncate(&replica->members, save->truncate_from);
+		replica_note_truncation(replica);
 	}
 	replica_append(replica, event, incoming);
 
@@ -293,6 +300,7 @@ int replica_raft(struct replica *replica, const struct raft_event *event, const 
 		outbox_push(replica, &effects->messages[i]);
 	if (effects->installed) {
 		snapshot_install(replica);
+		replica_note_truncation(replica);
 		replica_mark_late(replica, state_applied(replica->state));
 		group_clock_received(replica);
 		group_clock_applied(replica, 0);
@@ -419,6 +427,8 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 		break;
 	case STATE_BARRED: lease_bar(replica, outcome->session); break;
 	case STATE_RULED:
+		/* With the rules in its checkpoint, a restarted node can serve stale reads without a quorum. */
+		replica->checkpoint.wanted = true;
 		replica_publish(replica, entry->index);
 		watches_judge(replica);
 		attentions_review(replica);

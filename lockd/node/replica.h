@@ -118,6 +118,7 @@ struct replica {
 	struct checkpoint checkpoint;
 	struct snapshot snapshot;
 	struct sightings sightings;
+	raft_index rules_index; /* the last change of the access rules in the log that the node loaded; 0: none */
 	raft_index replayed_to; /* entries up to this one may be older than their sighting: they were replayed or came late */
 	raft_usec catch_up_until; /* boot clock; entries that arrive before this time count as late */
 	struct upgrade upgrade;
@@ -142,7 +143,7 @@ struct node {
 	struct replica *replicas[LIMIT_GROUPS_MAX];
 	size_t n_replicas;
 	bool incomplete; /* some of them are blank although the node is not: the first step founds them */
-	bool stirred;    /* one of them has made a step of a move in this turn, for which the others need another */
+	bool stirred;    /* this turn has left work for an immediate next one, such as a step of a move */
 
 	struct client *clients; /* hash by connection */
 	LIST_HEAD(, client) disconnected; /* those that remain only for their postponed commands */

@@ -33,6 +33,8 @@ struct request {
 };
 
 static void request_reply(const struct request *request, int status, const char *text) {
+	if (status == LOCKD_NOT_READY && membership_leader_is_new(request->replica->node->replicas[0]))
+		status = LOCKD_BUSY;
 	if (status == LOCKD_NOT_LEADER)
 		client_redirect(request->replica, request->client->connection, request->id, text);
 	else
@@ -259,8 +261,7 @@ static void request_propose(const struct request *request) {
 	if (status == LOCKD_OK)
 		status = access_check_command(request->replica, request->client, &command.command);
 	if (status == LOCKD_DENIED) {
-		denial_log_request(request->replica, request->client->connection, request->body);
-		access_refuse(request->replica, request->client->connection, request->id);
+		access_deny(request->replica, request->client->connection, request->id, request->body);
 		return;
 	}
 	if (status != LOCKD_OK) {
@@ -366,8 +367,7 @@ static bool request_is_admitted(const struct request *request, bool busy) {
 
 	if (status == LOCKD_OK &&
 	    access_check_read(request->replica, request->client->connection, request->body) != LOCKD_OK) {
-		denial_log_request(request->replica, request->client->connection, request->body);
-		access_refuse(request->replica, request->client->connection, request->id);
+		access_deny(request->replica, request->client->connection, request->id, request->body);
 		return false;
 	}
 	if (status == LOCKD_OK && (busy || !groups_serves(request->replica)))

@@ -354,6 +354,8 @@ bool state_may(const struct state *state, struct state_text principal, enum stat
 /* Whether it may change the rules of the prefix: that takes MAY_ADMINISTER there, or of any shorter one. */
 bool state_may_rule(const struct state *state, struct state_text principal, struct state_text prefix);
 bool state_has_rules(const struct state *state);
+/* Whether a log entry has a command for the access rules. Like state_apply(), it invalidates the last outcomes. */
+bool state_may_change_rules(struct state *state, const void *bytes, size_t n);
 /* Whether the state has a rule that equals this one in every field. */
 bool state_has_rule(const struct state *state, const struct state_rule *rule);
 /* In order of prefix; the first one behind `after`, which may be NULL. Texts are borrowed until the next apply. false: no

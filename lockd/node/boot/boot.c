@@ -264,6 +264,16 @@ static int boot_restore_entry(struct replica *replica, const struct node_entry *
 	return 0;
 }
 
+static raft_index boot_find_rule_change(struct replica *replica) {
+	for (raft_index index = cache_last(&replica->cache); index > state_applied(replica->state); index--) {
+		const struct node_entry *entry = cache_get(&replica->cache, index);
+
+		if (entry->type == RAFT_ENTRY_COMMANDS && state_may_change_rules(replica->state, entry->data, entry->n))
+			return index;
+	}
+	return 0;
+}
+
 int boot_start(struct replica *replica) {
 	const struct boot *boot = replica->boot;
 	raft_index index;
@@ -286,6 +296,7 @@ int boot_start(struct replica *replica) {
 	}
 	raft_start(replica->raft, &replica->node->clocks);
 	raft_get_status(replica->raft, &replica->status);
+	replica->rules_index = boot_find_rule_change(replica);
 	members_refresh(replica);
 	group_clock_start(replica);
 	replica->boot = boot_free(replica->boot);

@@ -28,7 +28,7 @@ enum checkpoint_phase {
 
 struct checkpoint {
 	enum checkpoint_phase phase;
-	bool wanted; /* a peer needs a snapshot and there is no checkpoint yet */
+	bool wanted; /* for a snapshot, a backup or changed access rules */
 	struct state_cut cut;
 	raft_index durable; /* index of the last durable one; 0: none */
 	raft_term durable_term;

@@ -82,6 +82,11 @@ bool membership_hears(const struct replica *replica, uint32_t node) {
 	       replica->node->clocks.mono - peer.contact <= replica->node->config.timing.election_max;
 }
 
+bool membership_leader_is_new(const struct replica *replica) {
+	return replica->leading &&
+	       replica->node->clocks.mono - replica->upgrade.began < replica->node->config.timing.election_max;
+}
+
 /* A candidate that carries a member's id, has another data folder, and called after the member fell silent: the member
  * itself is gone. While the member is heard, somebody else goes by its number. */
 static bool membership_is_replaced(const struct replica *replica, const struct raft_member *member) {
@@ -100,6 +105,8 @@ static bool membership_admit(const struct replica *replica, uint32_t node, struc
 	const struct candidate *candidate = candidate_find(&replica->node->candidates, node);
 	struct raft_member member = {.node = node};
 
+	if (!candidate && membership_leader_is_new(replica))
+		return false;
 	if (!candidate)
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_NOT_READY,

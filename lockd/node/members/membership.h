@@ -51,6 +51,8 @@ void membership_begin(struct replica *replica, const struct asker *asker, struct
 bool membership_is_busy(const struct replica *replica);
 /* Leader: the member has answered within the longest election time-out; or is this node. */
 bool membership_hears(const struct replica *replica, uint32_t node);
+/* Whether this node has led for too short a time to know which nodes are down. */
+bool membership_leader_is_new(const struct replica *replica);
 /* Leader: proposes the configuration. 0, or the outcome of RAFT_PROPOSE; all but RAFT_E_MISFIT are worth another try.
  */
 int membership_propose(struct replica *replica, const struct configuration *to);

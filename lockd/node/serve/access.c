@@ -2,6 +2,7 @@
 #include "lockd/node/serve/access.h"
 
 #include "lockd/node/replica.h"
+#include "lockd/node/serve/admission.h"
 #include "lockd/node/serve/read.h"
 #include "lockd/state/access/authorize.h"
 
@@ -18,6 +19,10 @@ static struct state_text access_name_of(const struct client *client) {
 	struct node_bytes principal = client ? client_principal(client) : (struct node_bytes){0};
 
 	return (struct state_text){.bytes = principal.bytes, .n = (uint32_t)principal.n};
+}
+
+bool access_rules_are_outdated(const struct replica *replica) {
+	return state_applied(replica->state) < replica->rules_index;
 }
 
 struct state_text access_principal(const struct replica *replica, node_connection connection) {
@@ -118,6 +123,15 @@ int access_check_read(const struct replica *replica, node_connection connection,
 
 void access_refuse(const struct replica *replica, node_connection connection, uint64_t id) {
 	reply_denied(replica->node, connection, id);
+}
+
+void access_deny(struct replica *replica, node_connection connection, uint64_t id, const Client__Request *request) {
+	if (group_sync_rules_are_stale(replica)) {
+		client_reply_status(replica->node, connection, id, admission_retry_status(request), NULL);
+		return;
+	}
+	denial_log_request(replica, connection, request);
+	access_refuse(replica, connection, id);
 }
 
 /* ---- Queries about the rules ---- */

@@ -12,6 +12,9 @@
 struct client;
 struct replica;
 
+/* After a restart, the state has the rules of the checkpoint until the node learns how much of its log is committed. */
+bool access_rules_are_outdated(const struct replica *replica);
+
 /* Returns the connection's principal. A closed connection is anonymous. */
 struct state_text access_principal(const struct replica *replica, node_connection connection);
 bool access_may_see(const struct replica *replica, node_connection connection, ProtobufCBinaryData name);
@@ -27,6 +30,9 @@ int access_check_command(struct replica *replica, const struct client *client, c
 int access_check_read(const struct replica *replica, node_connection connection, const Client__Request *request);
 /* Replies with DENIED and the principal as which the node has identified the client. */
 void access_refuse(const struct replica *replica, node_connection connection, uint64_t id);
+/* Logs and refuses a request that has failed its check. If the group has yet to copy newer rules from group 1, the client
+ * is told to repeat the request instead. */
+void access_deny(struct replica *replica, node_connection connection, uint64_t id, const Client__Request *request);
 
 /* Reply to the Rules and Access requests. */
 struct query;

@@ -412,11 +412,15 @@ static void queries_answer(struct replica *replica) {
 			continue;
 		}
 		/* Nobody reads the answer of a connection that is gone, and others wait for their turn. */
-		if (client) {
-			read_serve(replica, query);
-			n++;
+		n += client != NULL;
+		if (!client || read_serve(replica, query)) {
+			query_free(replica, &queries->due, query);
+			continue;
 		}
-		query_free(replica, &queries->due, query);
+		TAILQ_REMOVE(&queries->due, query, link);
+		TAILQ_INSERT_TAIL(&queries->reads, query, link);
+		query->arrived = leases_clock(replica);
+		replica->node->stirred = true; /* the next iteration begins the proof */
 	}
 }
 

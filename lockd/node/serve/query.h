@@ -7,7 +7,7 @@
  * round or question serves all that came before it was begun.
  *
  * Session reads wait until the revision is applied that their client has seen, stale reads for nothing. At a bystander
- * both wait until it has caught up.
+ * both wait until it has caught up. One that the access rules deny waits for a proof too, while the group has a leader.
  *
  * A page may be a megabyte and costs its client nothing to ask for. So a turn answers a bounded part of the reads that
  * are due, and none of a client that has too much output unsent: its reads are held until it takes some of it.

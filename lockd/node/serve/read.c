@@ -99,6 +99,15 @@ Client__Reply read_begin_reply(const struct replica *replica, Client__ReadLevel 
 	return reply;
 }
 
+/* Tells the client to try again if the read would use older rules than the node may have used before its restart. */
+static bool read_lacks_rules(const struct replica *replica, const struct query *query) {
+	if (query->proved || !access_rules_are_outdated(replica))
+		return false;
+	client_reply_status(replica->node, query->asker.connection, query->asker.id, LOCKD_BUSY,
+			    "the node has restarted, and needs a quorum to confirm a change of the access rules");
+	return true;
+}
+
 /* ---- Locks --------------------------------------------------------------------------------------------------------
  */
 
@@ -451,24 +460,20 @@ static void read_everywhere(struct replica *replica, struct client *client, cons
 			return;
 		}
 	}
+	for (size_t i = 0; i < node->n_replicas && !shows; i++)
+		if (read_lacks_rules(node->replicas[i], query))
+			return;
 	if (shows)
 		read_show(node->replicas[0], node_find_replica(node, map_find(node, first)), query, request->show);
 	else
 		read_list(node->replicas, node->n_replicas, query, request->list);
 }
 
-void read_serve(struct replica *replica, const struct query *query) {
+static void read_answer(struct replica *replica, const struct query *query, const Client__Request *request) {
 	struct client *client = client_find(replica->node, query->asker.connection);
-	const Client__Request *request = node_unpack_request(replica->node, query->body, query->n);
 	uint32_t stay;
 	int status;
 
-	assert(request);
-	if (access_check_read(replica, query->asker.connection, request) != LOCKD_OK) {
-		denial_log_request(replica, query->asker.connection, request);
-		access_refuse(replica, query->asker.connection, query->asker.id);
-		return;
-	}
 	if (destination_is_everywhere(replica->node, client, request)) {
 		read_everywhere(replica, client, query, request);
 		return;
@@ -497,6 +502,21 @@ void read_serve(struct replica *replica, const struct query *query) {
 	case CLIENT__REQUEST__BODY_ACCESS: access_decide(replica, query, request->access); break;
 	default: assert(!"a request that is no read waits to be served");
 	}
+}
+
+bool read_serve(struct replica *replica, const struct query *query) {
+	const Client__Request *request = node_unpack_request(replica->node, query->body, query->n);
+
+	assert(request);
+	if (read_lacks_rules(replica, query))
+		return true;
+	if (access_check_read(replica, query->asker.connection, request) == LOCKD_OK)
+		read_answer(replica, query, request);
+	else if (query->proved || !group_sync_is_available(replica))
+		access_deny(replica, query->asker.connection, query->asker.id, request);
+	else
+		return false;
+	return true;
 }
 
 /* ---- The node itself ----------------------------------------------------------------------------------------------
@@ -707,7 +727,8 @@ void read_status(struct replica *replica, node_connection connection, uint64_t i
 		read_fill_groups(node, &status);
 	read_fill_storage(replica, &status);
 	recovery_request_fill_status(node, &status);
-	cover_fill(node, access_may_see(replica, connection, (ProtobufCBinaryData){0}), &status);
+	cover_fill(node, !access_rules_are_outdated(replica) && access_may_see(replica, connection, (ProtobufCBinaryData){0}),
+		   &status);
 	assessment_fill_status(node, &status);
 	status.machine_version = state_get_version(replica->state).current;
 	status.machine_version_max = node->config.machine_version_max;

@@ -22,8 +22,9 @@ Client__Session *read_fill_session(struct replica *replica, state_session_id id,
 
 /* What every answer to a read says about itself. */
 Client__Reply read_begin_reply(const struct replica *replica, Client__ReadLevel level);
-/* A read that may be answered; the answer says at what level, by whom and how old it may be. */
-void read_serve(struct replica *replica, const struct query *query);
+/* A read that may be answered; the answer says at what level, by whom and how old it may be. Returns false, and does
+ * not answer, if the read needs a proof first: a denial is final, and this node may be catching up with the rules. */
+bool read_serve(struct replica *replica, const struct query *query);
 /* Needs no proof: what this node knows, whether or not it leads. */
 void read_status(struct replica *replica, node_connection connection, uint64_t id);
 

@@ -143,7 +143,7 @@ void group_sync_session_opened(struct replica *replica, state_session_id id) {
 
 /* ---- Replies ---- */
 
-static bool sync_is_available(const struct replica *replica) {
+bool group_sync_is_available(const struct replica *replica) {
 	const struct node *node = replica->node;
 	raft_usec patience = SYNC_ELECTIONS_MAX * node->config.timing.election_max;
 	raft_usec contact = replica->bystander.is ? replica->bystander.latest.at : replica->contact;
@@ -182,7 +182,7 @@ static bool sync_try_reply(struct replica *replica, const struct sync_reply *wai
 			continue;
 		if (!sync_is_supported(other->state))
 			reply.propagated = false;
-		else if (sync_is_available(other) && node->clocks.mono < waiting->deadline)
+		else if (group_sync_is_available(other) && node->clocks.mono < waiting->deadline)
 			return false;
 		else
 			missing[n_missing++] = other->group;

@@ -83,7 +83,7 @@ static bool command_is_beyond_us(const struct state *state, const Command__Comma
 	       command->version->version > state->config.machine_version_max;
 }
 
-int command_decode(struct state *state, const void *bytes, size_t n, Command__Batch **ret_batch) {
+static Command__Batch *command_unpack(struct state *state, const void *bytes, size_t n) {
 	size_t budget = n + LIMIT_COMMANDS_PER_ENTRY_MAX * COMMAND_BYTES_DECODED / LIMIT_ARENA_FACTOR;
 	Command__Batch *batch;
 
@@ -95,6 +95,25 @@ int command_decode(struct state *state, const void *bytes, size_t n, Command__Ba
 		batch = batch_unpack(&state->arena.allocator, bytes, n);
 		budget *= 2;
 	} while (!batch && state->arena.exhausted);
+	return batch;
+}
+
+bool state_may_change_rules(struct state *state, const void *bytes, size_t n) {
+	const Command__Batch *batch = command_unpack(state, bytes, n);
+
+	for (size_t i = 0; batch && i < batch->n_commands; i++) {
+		const Command__Command *command = batch->commands[i];
+
+		if (command->body_case == COMMAND__COMMAND__BODY_SYNC_RULES ||
+		    (command->body_case == COMMAND__COMMAND__BODY_AS && command->as->body_case == COMMAND__AS__BODY_SET_RULE))
+			return true;
+	}
+	return false;
+}
+
+int command_decode(struct state *state, const void *bytes, size_t n, Command__Batch **ret_batch) {
+	Command__Batch *batch = command_unpack(state, bytes, n);
+
 	if (!batch)
 		return -EBADMSG;
 

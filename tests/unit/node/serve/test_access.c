@@ -71,6 +71,7 @@ static void begin(struct scene *scene, uint32_t rights, const char *prefix) {
 
 	*scene = (struct scene){0};
 	cluster_init(cluster, 1);
+	cluster_node(cluster, LEADER)->full = true; /* without a checkpoint, only the log has the rules */
 	cluster_found(cluster);
 	while (state_get_version(node_state(cluster_node(cluster, LEADER)->node, CLUSTER_GROUP)).current <
 	       STATE_MACHINE_VERSION_RULES)

@@ -58,6 +58,29 @@ static void test_group_sync__the_reply_waits_for_an_election(void **unused) {
 	two_groups_end();
 }
 
+/* The disk of group 2's leader stores the new rule for group 1, but not yet the copy. */
+static void test_group_sync__an_outdated_copy_denies_nothing(void **unused) {
+	struct test_session session;
+	struct cluster_node *node;
+
+	(void)unused;
+	two_groups_begin(0);
+	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ADMINISTER}), LOCKD_OK);
+	node = cluster_node(&cluster, leader_of(2));
+	node->hold_saves = true;
+	assert_int_equal(set_rule(1, "", all), -1);
+	cluster_post(&cluster, node->id,
+		     &(struct node_event){.kind = NODE_SAVED, .group = 1, .seq = node->saves[0].save.seq});
+	cluster_write_save(&cluster, node->id);
+	cluster_advance(&cluster, 100 * CLUSTER_MS);
+	assert_int_equal(open_session(2, TTL_MS, 0, &session), LOCKD_BUSY);
+
+	node->hold_saves = false;
+	cluster_advance(&cluster, 100 * CLUSTER_MS);
+	assert_int_equal(open_session(2, TTL_MS, 0, &session), LOCKD_OK);
+	two_groups_end();
+}
+
 static void expect_incomplete(int status) {
 	static const char text[] = "not confirmed by group 2";
 
@@ -321,6 +344,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_group_sync__only_the_first_group_changes_rules),
 		cmocka_unit_test(test_group_sync__the_reply_waits_for_an_election),
+		cmocka_unit_test(test_group_sync__an_outdated_copy_denies_nothing),
 		cmocka_unit_test(test_group_sync__the_reply_names_a_group_that_lacks_the_change),
 		cmocka_unit_test(test_group_sync__the_upgrade_reconciles_and_logs_differences),
 		cmocka_unit_test(test_group_sync__copies_more_rules_than_fit_into_an_entry),
