@@ -33,8 +33,8 @@ static int64_t retry_delay_us(struct lockd_client *client, struct lockd__request
 
 /* The leader is overloaded. Shrink the window to the number of requests it accepted, and grow it by one every few
  * replies (congestion avoidance; Jacobson 1988). Otherwise both sides would spend their time on refusals. The
- * refused request is resent when another one completes. Requests that wait for a lock or a stalled disk can fill the
- * window, so the limit also ends with time. */
+ * refused request is resent when another one completes. Requests that wait for a stalled disk can fill the window,
+ * so the limit also ends with time. */
 static void shrink_window(struct lockd_client *client, struct lockd__request *request) {
 	struct lockd__group *group = request->home; /* the request may follow its slot to another group */
 
@@ -254,6 +254,18 @@ static bool is_closed_already(const struct lockd__request *request, const Client
 	       lockd__clock_us() < request->as.close.lease_us;
 }
 
+/* An earlier transmission may have taken effect before the permission ended. The cluster stores no result for these
+ * requests, and it denies a request for a lease that has ended like one for the lease of another principal. */
+static bool may_precede_denial(const struct lockd__request *request, const Client__Reply *reply) {
+	const Command__Lease *lease = (const Command__Lease *)request->command.body;
+
+	if (reply->status != LOCKD_DENIED || !request->in_doubt)
+		return false;
+	if (request->kind == LOCKD__LEASE)
+		return lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len == 0;
+	return request->kind == LOCKD__ORDER || request->kind == LOCKD__CHANGE_MEMBERS;
+}
+
 /* For the kinds whose final reply does more than end the request. */
 static void (*const handlers[LOCKD__REQUEST_KINDS])(struct lockd_client *, struct lockd__request *,
 						    const Client__Reply *) = {
@@ -272,6 +284,9 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 		return;
 	if (is_unsupported(request, reply)) {
 		refusal.status = LOCKD_TOO_OLD;
+		reply = &refusal;
+	} else if (may_precede_denial(request, reply)) {
+		refusal.status = LOCKD_DEADLINE;
 		reply = &refusal;
 	} else if (is_removed_already(request, reply) || is_ordered_already(request, reply) ||
 		   is_closed_already(request, reply)) {

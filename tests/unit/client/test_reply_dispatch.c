@@ -43,9 +43,34 @@ static void test_reply_dispatch__busy_after_a_move_leaves_the_new_group_usable(v
 	lockd_close(client);
 }
 
+static bool deny(const Client__Request *request, Client__Reply *reply) {
+	(void)request;
+	reply->status = LOCKD_DENIED;
+	return true;
+}
+
+static bool lose_result_then_deny(const Client__Request *request, Client__Reply *reply) {
+	(void)request;
+	reply->status = LOCKD_LEADER_CHANGED;
+	virtual_cluster.answer_lease = deny;
+	return true;
+}
+
+/* An owner without the permission can release its lease, but only once. DENIED would claim that the call had no effect. */
+static void test_reply_dispatch__a_denied_retransmission_has_an_unknown_outcome(void **unused) {
+	struct lockd_client *client = virtual_begin(0);
+
+	(void)unused;
+	virtual_cluster.answer_lease = lose_result_then_deny;
+	assert_int_equal(lockd_lease_release(client, "lock", TOKEN, 0, TIMEOUT_MS), LOCKD_DEADLINE);
+	assert_int_equal(lockd_lease_release(client, "lock", TOKEN, 0, TIMEOUT_MS), LOCKD_DENIED);
+	lockd_close(client);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reply_dispatch__busy_after_a_move_leaves_the_new_group_usable),
+		cmocka_unit_test(test_reply_dispatch__a_denied_retransmission_has_an_unknown_outcome),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
