@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/rpc/link_probe.h"
 #include "client-lib/src/session/drain.h"
 
 #include "api/frame.h"
@@ -73,6 +74,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__idle_sessions_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
+	next_us = earlier(next_us, lockd__link_probe_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
 	next_us = earlier(next_us, lockd__leases_tick(client, now_us));
 	next_us = earlier(next_us, lockd__looks_tick(client, now_us));
@@ -97,7 +99,9 @@ static bool take_hello_reply(struct lockd_client *client, struct lockd__connecti
 
 	if (!hello || id != 0)
 		return false;
-	if (connection->endpoint->greeted)
+	if (connection->endpoint == &client->probe)
+		lockd__link_probe_answered(client, hello);
+	else if (connection->endpoint->greeted)
 		lockd__endpoint_news(client, connection->endpoint, hello);
 	else
 		lockd__endpoint_greet(client, connection->endpoint, hello);
@@ -114,6 +118,15 @@ static struct lockd__group *find_answering(struct lockd_client *client, uint64_t
 	return request ? request->home : NULL;
 }
 
+/* The reply to a keep-alive or a subscription has no `answering` group, and counts for all groups that the node leads. */
+static void reset_hops(struct lockd_client *client, struct lockd__group *answering, uint32_t node) {
+	struct lockd__group *end = answering ? answering + 1 : client->groups + client->n_groups;
+
+	for (struct lockd__group *group = answering ? answering : client->groups; group < end; group++)
+		if (group->leader.node == node)
+			group->leader.hops = 0;
+}
+
 static void take_reply(struct lockd_client *client, struct lockd__connection *connection, uint64_t id,
 		       const Client__Reply *reply, const uint8_t *body, size_t body_bytes) {
 	struct lockd__group *group = find_answering(client, id);
@@ -121,9 +134,8 @@ static void take_reply(struct lockd_client *client, struct lockd__connection *co
 	lockd__drain_note_reply(connection, id);
 	if (group && reply->revision > group->seen)
 		group->seen = reply->revision;
-	if (group && reply->status != LOCKD_NOT_LEADER && reply->status != LOCKD_LEADER_CHANGED &&
-	    connection->endpoint->node == group->leader.node)
-		group->leader.hops = 0;
+	if (reply->status != LOCKD_NOT_LEADER && reply->status != LOCKD_LEADER_CHANGED)
+		reset_hops(client, group, connection->endpoint->node);
 	/* What nobody waits for is the answer to an earlier transmission, or to a request that was given up. */
 	(void)(lockd__keepalive_answered(client, connection, id, reply) ||
 	       lockd__leader_answered(client, connection, id, reply) ||

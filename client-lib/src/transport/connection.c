@@ -175,6 +175,11 @@ void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd_
 	connection->endpoint = NULL;
 	TAILQ_REMOVE(&client->connections, connection, link);
 	lockd__driver_disconnect(connection);
+	if (endpoint == &client->probe) {
+		endpoint->connection = NULL;
+		lockd__client_kick(client);
+		return;
+	}
 
 	lockd__endpoint_failed(client, endpoint, failure, reason);
 	lockd__client_requeue(client, NULL, connection);

@@ -59,6 +59,7 @@ struct lockd__endpoint {
 	int64_t dial_us;                      /* not before, while there is no connection … */
 	int64_t wanted_us;                    /* … or then, if a call needs the cluster and no node is connected */
 	int64_t backoff_us;                   /* the longest pause before the next dial */
+	int64_t probed_us;                    /* while it is proxied: when its own address was last tried */
 	unsigned failures;                    /* in a row … */
 	int64_t failing_us;                   /* … since then */
 	unsigned proxied_attempts;            /* since the last direct attempt */

@@ -74,7 +74,7 @@ static enum rank rank_follower(const struct lockd_client *client, const struct l
 	if (!proxy->greeted || !proxy->passes || proxy->node == target->node || !follows(client, proxy, target->node) ||
 	    target->proxies_tried & lockd__proxy_bit(client, proxy))
 		return UNUSABLE;
-	/* A connection stays proxied after its link is repaired, so the node's own address may work again. */
+	/* A connection stays proxied until the next probe of its link, so the node's own address may work again. */
 	if (proxy->through[0])
 		return target->reached ? LAST_RESORT : UNUSABLE;
 	return USABLE;
