@@ -8,6 +8,7 @@
 #include "tests/sim/clients/client_move.h"
 #include "tests/sim/reference_model/model_lease.h"
 #include "tests/sim/reference_model/model_rule.h"
+#include "tests/sim/checkers/checker_rules.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
@@ -213,6 +214,7 @@ void checker_lock_step(struct sim *sim, uint32_t node) {
 		return;
 	sim->compared[node - 1] = applied;
 	feed(sim, node, applied);
+	checker_rules_applied(sim, node);
 	if (applied == sim->model.applied)
 		compare(sim, node, state);
 	if (applied % 16 == 0)
@@ -221,6 +223,7 @@ void checker_lock_step(struct sim *sim, uint32_t node) {
 
 void checker_lock_boot(struct sim *sim, uint32_t node) {
 	sim->compared[node - 1] = 0;
+	checker_rules_boot(sim, node);
 }
 
 /* ---- Answers to requests -------------------------------------------------------------------------------------------
@@ -467,7 +470,10 @@ void checker_lock_frame(struct sim *sim, uint32_t node, const struct node_client
 	if (!reply)
 		verdict_fail(VERDICT_SAFETY, "P8 no-reply", "node %u sends %zu bytes that are no Reply", node,
 			     frame->body_bytes);
-	uint32_t before = groups_turn_to(sim, reads ? sim->readers[connection->client - CALLER_READER].group : asked->group);
+	const struct reader *reader = reads ? &sim->readers[connection->client - CALLER_READER] : NULL;
+	uint32_t before = groups_turn_to(sim, reads ? reader->group : asked->group);
+	if (reads && reader->caller.connection == frame->connection && reader->caller.frame == frame->id)
+		checker_rules_reply(sim, reader, reply);
 	if (reads)
 		reader_frame(sim, node, reply);
 	else

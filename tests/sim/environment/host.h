@@ -69,6 +69,10 @@ struct host {
 	size_t n_events; /* of the latest step */
 	size_t events_size;
 	struct host_progress checked[SIM_GROUPS_MAX];
+	struct host_entry {
+		raft_index index;
+		raft_term term;
+	} applied_max[SIM_GROUPS_MAX]; /* the latest that it has applied, also before a restart */
 };
 
 void host_init(struct sim *sim, uint32_t id, struct prng prng);

@@ -192,6 +192,8 @@ static const char *look_at_program(const struct program *program, enum phase pha
 		return NULL;
 	if (program->n_calling > 0 || (phase == PHASE_PROBING && program->n_sessions > 0 && !program->probed))
 		return "a blocking call does not return";
+	if (phase == PHASE_RELEASING)
+		return slowdown_look(program);
 	if (phase != PHASE_COMPARING)
 		return NULL;
 	TAILQ_FOREACH (claim, &program->library->live, live)

@@ -30,6 +30,8 @@ struct process {
 		bool rejects; /* connections are reset and refused; otherwise packets are dropped */
 	} cut;
 	struct resolver resolver;
+	uint32_t refusals;     /* its sockets answer this many further lease requests and reads with BUSY */
+	uint32_t busy_replies; /* after the faults have ended, including those */
 
 	struct lockd_client *client; /* NULL unless it is open */
 	bool locked;                 /* the client's mutex */

@@ -235,6 +235,13 @@ void values_change(struct claim *claim);
 /* Fails unless `value`, as from model_value(), is that of the claim's change number `at_least` or a later one. */
 void values_check(const struct claim *claim, uint32_t at_least, uint64_t value, const char *source);
 
+/* slowdown.c */
+
+/* Lets the leader refuse a burst of requests of one kind, and checks that their retries widen the window again. */
+void slowdown_overload(struct program *program);
+/* Returns what still slows the program's client down, or NULL. */
+const char *slowdown_look(const struct program *program);
+
 /* reads.c */
 
 /* Returns what the program's watch or observation has not received yet, or NULL. */

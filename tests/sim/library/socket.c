@@ -67,23 +67,31 @@ static void trace_request(const struct lockd__socket *socket, const struct frame
 	client__request__free_unpacked(request, NULL);
 }
 
-/* A node rarely refuses a release and accepts the request behind it, so the socket imitates that fault. */
-static bool refuse_release(struct lockd__socket *socket, const struct frame *frame) {
+static Client__Request__BodyCase kind_of(const struct frame *frame) {
+	Client__Request *request = client__request__unpack(NULL, frame->body_bytes, frame->body);
+	Client__Request__BodyCase kind = request->body_case;
+
+	client__request__free_unpacked(request, NULL);
+	return kind;
+}
+
+/* Imitates an overload. A node also rarely refuses a release and accepts the request behind it, so the socket does. */
+static bool refuse(struct lockd__socket *socket, const struct frame *frame) {
 	struct process *process = socket->process;
 	struct sim *sim = process->sim;
 	Client__Reply reply = CLIENT__REPLY__INIT;
-	Client__Request *request;
 	uint8_t body[32];
-	bool refuses;
 
-	if (!sim->plan.nowait || sim->plan.level != LEVEL_UNRESTRICTED || sim->healed || frame->type != FRAME_REQUEST)
+	if (frame->type != FRAME_REQUEST)
 		return false;
-	request = client__request__unpack(NULL, frame->body_bytes, frame->body);
-	refuses = request->body_case == CLIENT__REQUEST__BODY_GIVE && prng_chance(&process->prng, 200000);
-	client__request__free_unpacked(request, NULL);
-	if (!refuses)
+	if (process->refusals > 0 &&
+	    (kind_of(frame) == CLIENT__REQUEST__BODY_LEASE || kind_of(frame) == CLIENT__REQUEST__BODY_SHOW))
+		process->refusals--;
+	else if (sim->plan.nowait && sim->plan.level == LEVEL_UNRESTRICTED && !sim->healed &&
+		 kind_of(frame) == CLIENT__REQUEST__BODY_GIVE && prng_chance(&process->prng, 200000))
+		sim->totals.nowait_refusals++;
+	else
 		return false;
-	sim->totals.nowait_refusals++;
 	reply.status = LOCKD_BUSY;
 	socket_received(process, socket->id, FRAME_REPLY, frame->id, body, client__reply__pack(&reply, body));
 	return true;
@@ -132,7 +140,7 @@ static void write_output(struct lockd__socket *socket) {
 		assert(r == 0);
 		if (verdict_is_tracing() && frame.type == FRAME_REQUEST)
 			trace_request(socket, &frame);
-		if (refuse_release(socket, &frame))
+		if (refuse(socket, &frame))
 			continue;
 		delay_copy(socket, &frame);
 		network_client_to_node(socket->process->sim, socket->id, frame.type, frame.id, frame.body,
@@ -193,6 +201,12 @@ void socket_received(struct process *process, node_connection id, uint8_t type, 
 		return;
 	if (verdict_is_tracing())
 		trace_input(process, type, frame, body, n);
+	if (process->sim->healed && type == FRAME_REPLY) {
+		Client__Reply *reply = client__reply__unpack(NULL, n, body);
+
+		process->busy_replies += reply->status == LOCKD_BUSY;
+		client__reply__free_unpacked(reply, NULL);
+	}
 	socket->input = memory_fit(socket->input, &socket->input_size, socket->n_input + bytes, 1);
 	memcpy(socket->input + socket->n_input + FRAME_HEADER_BYTES, body, n);
 	frame_seal(FRAME_CLIENT, type, frame, n, socket->input + socket->n_input);

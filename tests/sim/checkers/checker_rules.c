@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/checkers/checker_rules.h"
+
+#include "tests/sim/reference_model/model_rule.h"
+#include "tests/sim/sim.h"
+
+#include <inttypes.h>
+#include <lockd/status.h>
+
+void checker_rules_applied(struct sim *sim, uint32_t node) {
+	struct host *host = sim_host(sim, node);
+	raft_index applied = state_applied(node_state(host->node, sim->group));
+
+	if (applied > host->applied_max[sim->group - 1].index)
+		host->applied_max[sim->group - 1] =
+			(struct host_entry){applied, raft_term_at(node_raft(host->node, sim->group), applied)};
+}
+
+/* A data directory that was wiped or rolled back no longer has the entry. */
+void checker_rules_boot(struct sim *sim, uint32_t node) {
+	struct host *host = sim_host(sim, node);
+	const struct raft *raft = node_raft(host->node, sim->group);
+	struct host_entry *entry = &host->applied_max[sim->group - 1];
+
+	if (!raft || raft_term_at(raft, entry->index) != entry->term)
+		*entry = (struct host_entry){0};
+}
+
+static bool follows_leader(const struct sim *sim, const struct host *host) {
+	struct raft_status status;
+
+	raft_get_status(node_raft(host->node, sim->group), &status);
+	return status.role == RAFT_FOLLOWER && status.leader != 0 &&
+	       sim->now - host->heard_leader_at[sim->group - 1] < sim->plan.timing.heartbeat;
+}
+
+static bool was_denied(struct sim *sim, const struct reader *reader) {
+	const char *principal = network_get(sim, reader->caller.connection)->principal;
+	char name[16];
+
+	(void)model_name_of(reader->lock, name, sizeof name);
+	for (uint64_t index = reader->caller.floor; index <= sim->model.applied; index++)
+		if (!model_may(model_rules_at(&sim->model, index), principal, STATE_MAY_SEE, name))
+			return true;
+	return false;
+}
+
+void checker_rules_reply(struct sim *sim, const struct reader *reader, const Client__Reply *reply) {
+	const struct host *host = sim_host(sim, reader->caller.node);
+	uint64_t known = model_rules_at(&sim->model, host->applied_max[sim->group - 1].index)->revision;
+
+	if ((reply->status == LOCKD_OK || reply->status == LOCKD_NOT_FOUND) && reply->revision < known)
+		verdict_fail(VERDICT_SAFETY, "P15 rules-went-back",
+			     "n%u reads at %" PRIx64 ", but had applied the rules of %" PRIx64, host->id,
+			     reply->revision, known);
+	if (reply->status == LOCKD_DENIED && follows_leader(sim, host) && !was_denied(sim, reader))
+		verdict_fail(VERDICT_SAFETY, "P16 denied-by-old-rules",
+			     "n%u denies a read of lock-%u that the rules have allowed since index %" PRIu64, host->id,
+			     reader->lock, reader->caller.floor);
+}
