@@ -311,6 +311,8 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 		return leader->ask_us;
 	}
 	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group)) {
+		/* check() no longer runs, and a doubt would keep the client dialling the nodes that have left. */
+		leader->doubted = leader->doubted && owes_answer(lockd__leader_connection(group));
 		/* A client with sessions ticks regularly. Any other stays watched until check_us, so that consecutive
 		 * calls do not each wake the I/O thread. */
 		if (!RB_EMPTY(&group->client->sessions))

@@ -215,6 +215,18 @@ static void test_slowdown__a_leader_ends_the_slow_search_for_one(void **unused) 
 	lockd_close(client);
 }
 
+static void test_slowdown__an_idle_client_trusts_a_slow_leader_again(void **unused) {
+	(void)unused;
+	client = virtual_begin_direct(0);
+	virtual_cluster.answer_lease = stall_lease;
+	assert_int_equal(lockd_lease_release_async(client, "lock", TOKEN, 0, 1000, on_lease, NULL), LOCKD_OK);
+	virtual_run(client, 900);
+	assert_true(client->groups[0].leader.doubted);
+	virtual_run(client, 500);
+	assert_false(client->groups[0].leader.doubted);
+	lockd_close(client);
+}
+
 /* ---- Proxies ---------------------------------------------------------------------------------------------------- */
 
 static bool is_proxied(void) {
@@ -267,6 +279,7 @@ int main(void) {
 		cmocka_unit_test(test_slowdown__keep_alives_alone_end_the_distrust_of_redirects),
 		cmocka_unit_test(test_slowdown__a_long_outage_does_not_slow_the_next_reconnection),
 		cmocka_unit_test(test_slowdown__a_leader_ends_the_slow_search_for_one),
+		cmocka_unit_test(test_slowdown__an_idle_client_trusts_a_slow_leader_again),
 		cmocka_unit_test(test_slowdown__a_repaired_link_replaces_the_proxy),
 		cmocka_unit_test(test_slowdown__the_proxy_stays_for_a_request_that_must_not_be_repeated),
 	};
