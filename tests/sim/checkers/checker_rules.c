@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/checkers/checker_rules.h"
 
+#include "lockd/state/shard/move.h"
 #include "tests/sim/reference_model/model_rule.h"
 #include "tests/sim/sim.h"
 
@@ -26,6 +27,12 @@ void checker_rules_boot(struct sim *sim, uint32_t node) {
 		*entry = (struct host_entry){0};
 }
 
+/* An added group gets its first rules by a move, and has no lock to list before that. */
+static bool is_empty_new_group(const struct sim *sim, const struct host *host) {
+	return sim->group > plan_founded_groups(&sim->plan) &&
+	       state_get_moves(node_state(host->node, sim->group))->done == 0;
+}
+
 static bool follows_leader(const struct sim *sim, const struct host *host) {
 	struct raft_status status;
 
@@ -49,7 +56,8 @@ void checker_rules_reply(struct sim *sim, const struct reader *reader, const Cli
 	const struct host *host = sim_host(sim, reader->caller.node);
 	uint64_t known = model_rules_at(&sim->model, host->applied_max[sim->group - 1].index)->revision;
 
-	if ((reply->status == LOCKD_OK || reply->status == LOCKD_NOT_FOUND) && reply->revision < known)
+	if ((reply->status == LOCKD_OK || reply->status == LOCKD_NOT_FOUND) && reply->revision < known &&
+	    !is_empty_new_group(sim, host))
 		verdict_fail(VERDICT_SAFETY, "P15 rules-went-back",
 			     "n%u reads at %" PRIx64 ", but had applied the rules of %" PRIx64, host->id,
 			     reply->revision, known);
