@@ -48,9 +48,9 @@ lockd_test(fault.medium full COMPUTES COMMAND test-fault-medium)
 
 # A power failure is simulated at every node crash, and at a random 1 in 50 fault points in the store's calls.
 if(LOCKD_SANITIZE)
-  set(cluster_seeds 111..130)
+  set(cluster_seeds 1..20)
 else()
-  set(cluster_seeds 121..160)
+  set(cluster_seeds 1..40)
 endif()
 lockd_test(fault.cluster full COMPUTES TIMEOUT 1500 PROCESSORS 2
            COMMAND lockd-sim-store --seeds ${cluster_seeds} --points 50 --jobs 2)

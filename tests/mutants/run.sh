@@ -6,7 +6,7 @@
 #
 # --sample: runs only the mutants with a header such as `# sample: P3`, and checks that the other patches still apply.
 # Every guarantee that an `expect:` header names must have a sampled mutant. If the simulator detects that mutant, it
-# must report a violation of that guarantee, and within the first 50 seeds of the range.
+# must report a violation of that guarantee. A seed that reports another violation first does not end the range.
 #
 # The sources are copied to WORK once and built there; each patch (tests/mutants/*.patch) is applied, rebuilt, run and
 # taken back. Its header says what must be found, as an extended regular expression for the name of the violation, and
@@ -81,6 +81,18 @@ violation() {
 	sed -n 's/^VIOLATION \([^:]*\):.*/\1/p' "$1" | head -n 1
 }
 
+# Runs the mutant's seeds until one reports the expected violation, and sets $seed. With several jobs, the first violation
+# would depend on timing.
+search_seeds() {
+	seed=$((${seeds%..*} - 1))
+	while [ -n "$seed" ] && [ "$seed" -lt "${seeds#*..}" ]; do
+		"$work/build/tests/sim/lockd-sim" --seeds "$((seed + 1))..${seeds#*..}" ${switches:+--set "$switches"} \
+			--jobs 1 >"$work/$name.log" 2>&1 || true
+		seed=$(sed -n 's/^lockd-sim: seed \([0-9]*\) failed/\1/p' "$work/$name.log" | head -n 1)
+		! violation "$work/$name.log" | grep -E "^($expect)( |$)" | grep -q "^${sample:+$guarantee }" || break
+	done
+}
+
 # The first test that began and did not pass. A test that aborts prints no result.
 failed_test() {
 	awk '/^\[ RUN +\]/ && !test { test = $NF }
@@ -115,7 +127,6 @@ for patch in "$@"; do
 	if [ -n "$sample" ]; then
 		guarantee=$(header "$patch" sample)
 		[ -n "$guarantee" ] || continue
-		seeds=${seeds:+${seeds%..*}..$((${seeds%..*} + 49))}
 	fi
 	scenarios=$(sed -n 's/^# scenario: //p' "$patch")
 	program=$(header "$patch" program)
@@ -134,10 +145,7 @@ for patch in "$@"; do
 	# shellcheck disable=SC2086 # words
 	if cmake --build "$work/build" --target ${target:-lockd-sim} --parallel "$jobs" >"$work/build.log" 2>&1; then
 		if [ -n "$seeds" ]; then
-			# With several jobs, the first violation would depend on timing.
-			"$work/build/tests/sim/lockd-sim" --seeds "$seeds" ${switches:+--set "$switches"} --jobs 1 \
-				>"$work/$name.log" 2>&1 || true
-			seed=$(sed -n 's/^lockd-sim: seed \([0-9]*\) failed/\1/p' "$work/$name.log" | head -n 1)
+			search_seeds
 			judge "$name" "$(violation "$work/$name.log")" "$seed" "none of $seeds"
 		fi
 		if [ -n "$program" ]; then

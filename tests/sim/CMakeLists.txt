@@ -29,6 +29,7 @@ seeds_test(seeds quick 1..200)
 # Sanitizers make a step ten times slower: fewer seeds there, and no mutants.
 if(NOT LOCKD_SANITIZE)
   seeds_test(more_seeds full 201..1200)
+  lockd_test(sim.rare_events full COMPUTES TIMEOUT 1500 COMMAND lockd-sim --rare-events --seeds 1..5000)
   lockd_test(sim.mutants full COMPUTES TIMEOUT 3000 PROCESSORS 2
              COMMAND ${PROJECT_SOURCE_DIR}/tests/mutants/run.sh --sample ${PROJECT_SOURCE_DIR}
                      ${CMAKE_CURRENT_BINARY_DIR}/mutants)

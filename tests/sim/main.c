@@ -3,6 +3,7 @@
 #include "tests/scenarios/runner/scenario.h"
 #include "tests/sim/disk/backing.h"
 #include "tests/sim/reports/failures.h"
+#include "tests/sim/reports/rare_events.h"
 #include "tests/sim/sim.h"
 
 #include <errno.h>
@@ -28,7 +29,7 @@ enum {
 struct options {
 	uint64_t first, last;
 	uint32_t jobs, seconds;
-	bool single, trace, progress, keep_going, overridden;
+	bool single, trace, progress, keep_going, overridden, rare_events;
 	struct plan_overrides overrides;
 	const char *extra[EXTRA_MAX + 1]; /* the options that a replay needs */
 	size_t n_extra;
@@ -55,6 +56,7 @@ static void usage(FILE *out) {
 	      "  --set LIST        override what the seed draws, as in covered,leases,groups=3,rules_every=0\n"
 	      "  --switches        list the fault levels and the switches for --set\n"
 	      "  --keep-going      continue after a failure, and group the failures by kind\n"
+	      "  --rare-events     aim the switches at each rare event, and run the seeds until it occurs\n"
 	      "  --trace           with --seed: print every line as it happens\n"
 	      "  --progress        every few seconds: seeds done, rate and time left, on standard error\n"
 	      "  --scenario NAME   tell the scenarios whose names begin so; list: name them all; all: one line each\n",
@@ -152,6 +154,8 @@ static bool parse(int argc, char **argv, struct options *options) {
 			options->progress = true;
 		} else if (strcmp(argv[i], "--keep-going") == 0) {
 			options->keep_going = true;
+		} else if (strcmp(argv[i], "--rare-events") == 0) {
+			options->rare_events = true;
 		} else if (i + 1 == argc || !parse_option(argv[i], argv[i + 1], options)) {
 			fprintf(stderr, "%s: %s: unknown option, or its value is missing or wrong\n", backing_program,
 				argv[i]);
@@ -199,6 +203,29 @@ static int run_single(const struct options *options) {
 	totals_print(&totals);
 	plan_print(&plan, stdout);
 	printf("seed %" PRIu64 " passes, %.1f virtual seconds\n", options->first, (double)totals.virtual_us / 1e6);
+	return VERDICT_OK;
+}
+
+/* All events share the range of seeds, so that none repeats the runs of another. */
+static int run_rare_events(const struct options *options) {
+	struct totals totals = {0};
+	uint64_t seed = options->first;
+
+	for (const struct rare_event *event = rare_events; event->name; event++) {
+		struct options aimed = *options;
+		uint64_t first = seed;
+
+		if (!parse_option("--set", event->switches, &aimed) ||
+		    (event->seconds && !parse_option("--seconds", event->seconds, &aimed)))
+			return VERDICT_USAGE;
+		for (; !rare_event_has_occurred(event, &totals) && seed <= options->last; seed++)
+			run_replayable(seed, &aimed, &totals);
+		if (!rare_event_has_occurred(event, &totals)) {
+			printf("void: no %s in %" PRIu64 " seeds\n", event->name, seed - first);
+			return VERDICT_VOID;
+		}
+		printf("%-28s after %" PRIu64 " more seeds\n", event->name, seed - first);
+	}
 	return VERDICT_OK;
 }
 
@@ -351,5 +378,7 @@ int main(int argc, char **argv) {
 	}
 	verdict_init(options.single && options.trace);
 	verdict_set_options(options.extra);
+	if (options.rare_events)
+		return run_rare_events(&options);
 	return options.single ? run_single(&options) : run_many(&options);
 }

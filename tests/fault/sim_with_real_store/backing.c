@@ -25,7 +25,8 @@
 
 enum {
 	FLIPS_TO_DAMAGE_MAX = 2000,
-	SEEDS_FOR_STORE_TOTALS = 30,
+	SEEDS_FOR_STORE_TOTALS = 40,
+	SEEDS_FOR_RARE_TOTALS = 5000,
 	RARER = 16, /* than at other calls are the cuts at those that a node makes all the time */
 };
 
@@ -74,10 +75,21 @@ void backing_usage(FILE *out) {
 }
 
 const char *backing_find_zero(const struct totals *totals) {
+	/* These occur in less than a quarter of the seeds. The workloads of lockd-fault reach them directly. */
+	static const struct totals rare = {
+		.points_closing = 1,
+		.points_truncating = 1,
+		.points_keeping = 1,
+		.points_sending = 1,
+		.points_aside = 1,
+		.asides = 1,
+	};
+
 	if (totals->seeds < SEEDS_FOR_STORE_TOTALS)
 		return NULL;
 #define STORE_ZERO(name, text)                                                                                         \
 	if (totals->name == 0 && (strncmp(#name, "points", 6) != 0 || options.points > 0) &&                           \
+	    (!rare.name || totals->seeds >= SEEDS_FOR_RARE_TOTALS) &&                                                  \
 	    (strncmp(#name, "flips", 5) != 0 || options.flips > 0) && strcmp(#name, "flips_lagging") != 0)             \
 		return text;
 	TOTALS_STORE_MAP(STORE_ZERO)

@@ -1,37 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/reports/totals.h"
 
+#include "tests/sim/reports/rare_events.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Fewer seeds may miss an event by chance. A rare one occurs less than about 15 times in 1,000 seeds. */
-enum { COMMON = 1000, RARE = 20000 };
-
-static const struct totals seeds_needed = {
-	.declined_by_request = RARE,
-	.declined_by_quorum = RARE,
-	.deaths_at_grow = RARE,
-	.deaths_at_begin = RARE,
-	.deaths_at_prepare = RARE,
-	.deaths_at_depart = RARE,
-	.deaths_at_parcel = RARE,
-	.deaths_at_discard = RARE,
-	.deaths_at_end = RARE,
-	.moves_concurrent = RARE,
-	.outages_of_sources = RARE,
-	.outages_of_targets = RARE,
-	.stalled_renewals = RARE,
-	.replaced_voters_promoted = RARE,
-	.sites_lost = RARE,
-	.roles_awaited = RARE,
-	.swap_backs_delayed = RARE,
-	.substitutes_replaced = UINT64_MAX, /* needs long runs, at which scripts/search.sh aims separately */
-	.named_leases_claimed_early = RARE,
-	.swaps_adopted = RARE,
-	.handovers_repeated = RARE,
-	.handovers_after_stalls = RARE,
-	.handovers_among_slow_nodes = RARE,
-};
+/* Fewer seeds may miss even a common event by chance. */
+enum { SEEDS_FOR_TOTALS = 1000 };
 
 void totals_add(struct totals *sum, const struct totals *more) {
 #define TOTALS_ADD(name, text) sum->name += more->name;
@@ -55,8 +31,10 @@ void totals_print(const struct totals *totals) {
 }
 
 const char *totals_find_zero(const struct totals *totals) {
+	if (totals->seeds < SEEDS_FOR_TOTALS)
+		return NULL;
 #define TOTALS_ZERO(name, text)                                                                                        \
-	if (totals->name == 0 && totals->seeds >= (seeds_needed.name ? seeds_needed.name : COMMON))                    \
+	if (totals->name == 0 && !rare_events_include(offsetof(struct totals, name)))                                  \
 		return text;
 	TOTALS_ALL(TOTALS_ZERO, TOTALS_NO_HEADING)
 #undef TOTALS_ZERO
