@@ -236,7 +236,8 @@ of three outcomes:
 
 *unknown*
 	The request may have taken effect, or may do so later. A timeout (*DEADLINE*) has this outcome. The library
-	then cancels an acquire, or completes a release, in the background.
+	then cancels an acquire, or completes a release, in the background. The release of a lease and an admin
+	operation also return *DEADLINE* if the library had to send them again and the access rules denied that copy.
 
 *lockd_status_name*() and *lockd_status_text*() return the name and meaning listed below. These pages omit the _LOCKD\__
 prefix from status names.

@@ -194,7 +194,8 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 	The node writes a checkpoint when the Raft log has grown by this many bytes.
 
 *checkpoint-log-entries* (16 to 1048576, default 65536)
-	The node also writes a checkpoint when the Raft log has grown by this many entries.
+	The node also writes a checkpoint when the Raft log has grown by this many entries, and after a change of the
+	access rules.
 
 *trailing-log-bytes* (1 to 33554432, default 8388608)
 	The maximum size of the log that is retained after a checkpoint, for lagging followers. A follower that lags

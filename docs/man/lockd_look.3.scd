@@ -102,6 +102,8 @@ If _read_ is NULL or zeroed, the leader serves a linearizable read. Otherwise _l
 
 *LOCKD_READ_STALE*
 	The node returns its local state immediately, even without a quorum. The state can be arbitrarily old.
+	A node that has a leader catches up before it returns *DENIED*. A node that stopped just after a change of the
+	access rules serves no read until it has reached a leader.
 
 A nonzero _node_ sends the read to that node, at any level. With 0, linearizable reads go to the leader, and other reads
 go to any connected member, preferably a follower.
