@@ -227,6 +227,11 @@ that it has left unanswered must not undo its later work, so they are restricted
 
 A lock that was granted stays held for its TTL, even if its client never got the reply.
 
+An acquire takes two steps if its TTL with the drift allowance exceeds 75 seconds. With several Raft groups, it can also
+do so if its TTL is the longest so far. Between the steps, *lockctl ls* lists the lock, but no Redis client sees the key.
+If an outage delays the second step beyond the claim period (2 seconds by default), the lock becomes free, and the reply
+is _UNCERTAIN_.
+
 A client that waits for Sentinel to announce a new master, such as Jedis, needs a TCP load balancer instead.
 
 # UNKNOWN OUTCOMES

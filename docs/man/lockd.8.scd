@@ -819,8 +819,9 @@ _node_paused_ms_
 _renewal=blocked_
 	A revocation, *lockctl session end*, the max-hold of an access rule or a recovery has blocked renewals.
 
-_grant=unclaimed_
-	No caller has collected the grant of the lease, which can therefore end before its TTL.
+_grant=unclaimed_, _claim_period_ms_
+	No caller has collected the grant of the lease, so no caller relies on it. If the line has _claim_period_ms_, that
+	limit applied instead of the TTL.
 
 _handover=enabled_, _handover=expired_
 	The locks may stay reserved for a successor; or no successor has taken them within _linger_ms_.

@@ -107,6 +107,8 @@ static void write_line(struct replica *replica, const struct state_expiry *expir
 		audit_log_add(&line, " handover=expired linger_ms=%u", session->linger_ms);
 	} else {
 		audit_log_add(&line, " ttl_ms=%u", session->ttl_ms);
+		if (session->unclaimed && lease && lease->ttl_us / 1000 < session->ttl_ms)
+			audit_log_add(&line, " claim_period_ms=%" PRIu64, lease->ttl_us / 1000);
 		add_observations(&line, replica->node, lease);
 		audit_log_add(&line, "%s%s%s", session->renewable ? "" : " renewal=blocked",
 			      session->unclaimed ? " grant=unclaimed" : "",

@@ -215,6 +215,52 @@ static void test_expiry_log__redis_keys_hide_no_other_lease(void **unused) {
 	expect_lines(1, "*label=\"later\"*");
 }
 
+/* Sends what lockd-redis sends for SET with PX 10000, or the declaration of that TTL. */
+static int send_for_key(uint32_t group, Command__Lease__Action action) {
+	Command__Lease lease = COMMAND__LEASE__INIT;
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {1};
+
+	lease.action = action;
+	lease.name = cluster_bytes(name_in(2, 0));
+	lease.ttl_ms = 10102;
+	if (action == COMMAND__LEASE__ACTION__ACQUIRE)
+		lease.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	return send_request(group, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_LEASE,
+						      .lease = &lease,
+						      .lease_once = lease.nonce});
+}
+
+/* Group 2 lists the lock as held, but promises no TTL before the caller has declared that TTL in group 1. */
+static void grant_key_unclaimed(void) {
+	assert_int_equal(send_for_key(2, COMMAND__LEASE__ACTION__ACQUIRE), LOCKD_OK);
+	assert_int_equal(reply->ttl_ms, 0);
+	assert_int_equal(send_for_key(2, COMMAND__LEASE__ACTION__ACQUIRE), LOCKD_BUSY);
+	assert_int_not_equal(lock_of(name_in(2, 0)).token, 0);
+}
+
+static void test_expiry_log__reports_the_claim_period_of_an_unclaimed_grant(void **unused) {
+	(void)unused;
+	grant_key_unclaimed();
+	wait_s(3);
+	assert_int_equal(send_for_key(2, COMMAND__LEASE__ACTION__ACQUIRE), LOCKD_STALE);
+	expect_lines(1, "* ttl_ms=10000 claim_period_ms=2000 renewed_ms_ago=20?? * grant=unclaimed *");
+}
+
+/* A claim near the end of the claim period either fails or gets the whole TTL. */
+static void test_expiry_log__claimed_grant_lasts_for_its_ttl(void **unused) {
+	for (raft_usec delay_ms = 1900; delay_ms <= 2100; delay_ms += 20) {
+		start(unused);
+		grant_key_unclaimed();
+		assert_int_equal(send_for_key(1, COMMAND__LEASE__ACTION__DECLARE), LOCKD_OK);
+		cluster_advance(&cluster, delay_ms * CLUSTER_MS);
+		assert_int_equal(send_for_key(2, COMMAND__LEASE__ACTION__ACQUIRE),
+				 delay_ms < LIMIT_LEASE_CLAIM_MS ? LOCKD_OK : LOCKD_STALE);
+		wait_s(11);
+		expect_lines(delay_ms < LIMIT_LEASE_CLAIM_MS, "* ttl_ms=10102 renewed_ms_ago=101?? *");
+		halt(unused);
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_expiry_log__counts_the_opening_as_a_renewal, start, halt),
@@ -229,6 +275,9 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_handover_without_successor, start, halt),
 		cmocka_unit_test_setup_teardown(test_expiry_log__escapes_and_shortens_texts, start, halt),
 		cmocka_unit_test_setup_teardown(test_expiry_log__redis_keys_hide_no_other_lease, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__reports_the_claim_period_of_an_unclaimed_grant, start,
+						halt),
+		cmocka_unit_test(test_expiry_log__claimed_grant_lasts_for_its_ttl),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
