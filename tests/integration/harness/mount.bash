@@ -6,6 +6,12 @@
 #   unmount I
 #   mount_clean                 cluster_end, once everything is unmounted: the trap of such a test
 
+# A mount namespace that another process creates would copy the test's mounts, and keep their file systems active after
+# umount. The test therefore runs in a private namespace.
+if [ -z "${LOCKD_OWN_MOUNTS:-}" ] && unshare --mount true 2>/dev/null; then
+	LOCKD_OWN_MOUNTS=1 exec unshare --mount "$0" "$@"
+fi
+
 mounts=()
 
 mount_or_skip() {
