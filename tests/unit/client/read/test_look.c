@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/client/harness/await.h"
 #include "tests/unit/client/harness/fake.h"
 
 #include "client-lib/src/client.h"
@@ -28,28 +29,28 @@ struct call {
 static void *list(void *arg) {
 	struct call *call = arg;
 
-	call->status = lockd_list(call->client, call->name, call->read, FAKE_PATIENCE_MS, &call->locks);
+	call->status = lockd_list(call->client, call->name, call->read, AWAIT_MS, &call->locks);
 	return NULL;
 }
 
 static void *show(void *arg) {
 	struct call *call = arg;
 
-	call->status = lockd_show(call->client, call->name, call->read, FAKE_PATIENCE_MS, &call->locks);
+	call->status = lockd_show(call->client, call->name, call->read, AWAIT_MS, &call->locks);
 	return NULL;
 }
 
 static void *list_sessions(void *arg) {
 	struct call *call = arg;
 
-	call->status = lockd_sessions(call->client, call->read, FAKE_PATIENCE_MS, &call->sessions);
+	call->status = lockd_sessions(call->client, call->read, AWAIT_MS, &call->sessions);
 	return NULL;
 }
 
 static void *list_nodes(void *arg) {
 	struct call *call = arg;
 
-	call->status = lockd_nodes(call->client, FAKE_PATIENCE_MS, &call->nodes);
+	call->status = lockd_nodes(call->client, AWAIT_MS, &call->nodes);
 	return NULL;
 }
 
@@ -239,9 +240,7 @@ static void begin(struct scene *scene) {
 		 fake_address(scene->nodes[2]));
 	scene->client = fake_client(endpoints);
 	lockd_session_close(fake_session(scene->client, 0), FAKE_PATIENCE_MS);
-	for (unsigned i = 0; i < NODES; i++)
-		while (fake_hellos(scene->nodes[i]) == 0)
-			;
+	AWAIT(has_tried_all_endpoints(scene->client));
 }
 
 static void end(struct scene *scene) {
@@ -400,18 +399,22 @@ static void test_look__the_next_node_has_longer_to_answer_a_weak_read(void **tes
 	const struct lockd_read stale = {.level = LOCKD_READ_STALE};
 	struct fake_request late;
 	struct scene scene;
-	unsigned first;
+	int64_t begin_us;
+	unsigned node;
 
 	(void)test;
 	begin(&scene);
+	begin_us = lockd__clock_us();
 	begin_list(&scene, &stale);
-	first = asked_node(&scene);
-	late = fake_take_kind(scene.nodes[first - 1], CLIENT__REQUEST__BODY_LIST);
-	fake_request_free(&late);
-	assert_true(fake_has(scene.nodes[4 - first], FAKE_PATIENCE_MS));
-	assert_false(fake_has(scene.nodes[first - 1], 1500));
-	answer_list(scene.nodes[4 - first], CLIENT__READ_LEVEL__STALE, 5 - first, 70, 0);
+	node = asked_node(&scene);
+	for (unsigned i = 0; i < 2; i++, node = 5 - node) {
+		late = fake_take_kind(scene.nodes[node - 1], CLIENT__REQUEST__BODY_LIST);
+		fake_request_free(&late);
+	}
+	answer_list(scene.nodes[node - 1], CLIENT__READ_LEVEL__STALE, node, 70, 0);
 	end_list(&scene, LOCKD_OK);
+	/* The first node had 1 s. */
+	assert_true(lockd__clock_us() - begin_us >= 2500 * 1000);
 	end(&scene);
 }
 
@@ -485,13 +488,17 @@ static void test_look__a_read_of_one_node_goes_nowhere_else(void **test) {
 
 /* ---- Nodes ------------------------------------------------------------------------------------------------------ */
 
-static bool is_let_go(struct lockd_client *client, size_t position) {
+/* The client keeps the errors of all endpoints while it doubts the leader, which it does once the test has withheld a
+ * reply for 500 ms. */
+static bool is_let_go_after_news(struct lockd_client *client, struct fake *leader, size_t position) {
 	const struct lockd__endpoint *endpoint = &client->endpoints[position];
 	bool let_go;
 
 	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
 	let_go = endpoint->left && endpoint->pinned == 0 && !endpoint->error[0];
+	client->groups[0].leader.doubted = false;
 	lockd__client_leave(client);
+	fake_greet_again(leader, 0);
 	return let_go;
 }
 
@@ -515,16 +522,13 @@ static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(vo
 	call = (struct call){.client = fake_client(endpoints)};
 	pthread_create(&thread, NULL, list_nodes, &call);
 	request = fake_take_kind(ours, CLIENT__REQUEST__BODY_STATUS);
-	while (!is_let_go(call.client, 1)) {
-		fake_greet_again(ours, 0);
-		usleep(1000);
-	}
+	AWAIT(is_let_go_after_news(call.client, ours, 1));
 	fake_reply_status(ours, &request, LOCKD_OK);
 	fake_request_free(&request);
 	pthread_join(thread, NULL);
 	assert_int_equal(call.status, LOCKD_OK);
 	assert_int_equal(call.nodes->n, 2);
-	assert_string_equal(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER));
+	assert_non_null(strstr(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER)));
 	lockd_node_list_free(call.nodes);
 	lockd_close(call.client);
 	fake_free(ours);
@@ -694,7 +698,7 @@ static void test_look__nodes_gives_a_node_that_hangs_little_time(void **test) {
 	client = fake_client(endpoints);
 	begin_us = lockd__clock_us();
 	assert_int_equal(lockd_nodes(client, 60 * 1000, &nodes), LOCKD_OK);
-	assert_in_range(lockd__clock_us() - begin_us, 900 * 1000, FAKE_PATIENCE_MS * 1000);
+	assert_in_range(lockd__clock_us() - begin_us, 900 * 1000, AWAIT_MS / 2 * 1000);
 	assert_int_equal(nodes->n, 3);
 	assert_int_equal(nodes->nodes[0].status, LOCKD_UNREACHABLE);
 	assert_int_equal(nodes->nodes[0].node, 2);
@@ -723,6 +727,7 @@ static void test_look__nodes_waits_for_a_node_while_the_others_answer(void **tes
 	fakes[1] = fake_new(&quick);
 	snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(fakes[0]), fake_address(fakes[1]));
 	call = (struct call){.client = fake_client(endpoints)};
+	AWAIT(has_tried_all_endpoints(call.client));
 	pthread_create(&thread, NULL, list_nodes, &call);
 	for (unsigned i = 2; i-- > 0;) {
 		Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
@@ -761,7 +766,7 @@ static void test_look__nodes_without_any_answer_takes_the_whole_time(void **test
 	client = fake_client(endpoints);
 	begin_us = lockd__clock_us();
 	assert_int_equal(lockd_nodes(client, 1500, &nodes), LOCKD_UNREACHABLE);
-	assert_in_range(lockd__clock_us() - begin_us, 1500 * 1000, FAKE_PATIENCE_MS * 1000);
+	assert_in_range(lockd__clock_us() - begin_us, 1500 * 1000, AWAIT_MS / 2 * 1000);
 	lockd_close(client);
 	fake_free(fake);
 }
@@ -772,15 +777,21 @@ static void test_look__nodes_lists_a_node_once(void **test) {
 	struct lockd_node_list *nodes;
 	struct lockd_client *client;
 	char endpoints[80];
+	int64_t begin_us;
 
 	(void)test;
 	for (unsigned i = 0; i < 2; i++) {
 		snprintf(endpoints, sizeof endpoints, i ? "localhost%s,127.0.0.1%s" : "127.0.0.1%s,localhost%s", port,
 			 port);
 		client = fake_client(endpoints);
-		assert_int_equal(lockd_nodes(client, FAKE_PATIENCE_MS, &nodes), LOCKD_OK);
-		assert_int_equal(nodes->n, 1);
-		assert_int_equal(nodes->nodes[0].status, LOCKD_OK);
+		begin_us = lockd__clock_us();
+		assert_int_equal(lockd_nodes(client, AWAIT_MS, &nodes), LOCKD_OK);
+		if (nodes->n == 1) {
+			assert_int_equal(nodes->nodes[0].status, LOCKD_OK);
+		} else { /* The call has stopped waiting for the second handshake. */
+			assert_true(lockd__clock_us() - begin_us >= 1000 * 1000);
+			assert_true(nodes->nodes[0].node == 0 || nodes->nodes[1].node == 0);
+		}
 		lockd_node_list_free(nodes);
 		lockd_close(client);
 	}

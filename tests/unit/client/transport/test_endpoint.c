@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/client/harness/await.h"
 #include "tests/unit/client/harness/fake.h"
 
 #include "client-lib/src/client.h"
@@ -95,6 +96,7 @@ static const char *refusal(const struct fake_manner *manner) {
 	struct lockd_client *client = fake_client(fake_address(fake));
 	struct lockd_session *session;
 
+	AWAIT(has_tried_all_endpoints(client));
 	assert_int_equal(lockd_session_open(client, NULL, 300, &session), LOCKD_UNREACHABLE);
 	lockd_last_error(client, text, sizeof text);
 	assert_int_equal(fake_opens(fake), 0);
@@ -130,7 +132,6 @@ static void test_endpoint__refuses_a_second_cluster(void **test) {
 	struct fake_manner manner = fake_leader;
 	char endpoints[80], text[512] = "";
 	struct lockd_client *client;
-	struct lockd_node_list *list;
 
 	(void)test;
 	manner.node = 2;
@@ -144,11 +145,7 @@ static void test_endpoint__refuses_a_second_cluster(void **test) {
 	manner.mute = false;
 	fake_set(foreign, &manner);
 	fake_cut(foreign);
-	while (!strstr(text, "belongs to another cluster")) {
-		if (lockd_nodes(client, FAKE_PATIENCE_MS, &list) == LOCKD_OK)
-			lockd_node_list_free(list);
-		lockd_last_error(client, text, sizeof text);
-	}
+	AWAIT((lockd_last_error(client, text, sizeof text), strstr(text, "belongs to another cluster")));
 	lockd_close(client);
 	fake_free(ours);
 	fake_free(foreign);
@@ -198,6 +195,9 @@ static size_t count_answers(uint64_t first, uint64_t second) {
 	fakes[1] = fake_new(&manner);
 	snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(fakes[0]), fake_address(fakes[1]));
 	client = fake_client(endpoints);
+	/* lockd_nodes() waits for only 1 s after the first answer. */
+	if (first != second)
+		AWAIT(has_tried_all_endpoints(client));
 	assert_int_equal(lockd_nodes(client, FAKE_PATIENCE_MS, &list), LOCKD_OK);
 	for (size_t i = 0; i < list->n; i++)
 		n += list->nodes[i].status == LOCKD_OK;
@@ -224,6 +224,7 @@ static void test_endpoint__says_which_address_refuses_connections(void **test) {
 	(void)test;
 	fake_stop(fake);
 	client = fake_client(fake_address(fake));
+	AWAIT(has_tried_all_endpoints(client));
 	assert_int_equal(lockd_session_open(client, NULL, 100, &session), LOCKD_UNREACHABLE);
 	lockd_last_error(client, text, sizeof text);
 	assert_ptr_equal(strstr(text, fake_address(fake)), text);
@@ -252,11 +253,7 @@ static void test_endpoint__is_dialled_until_it_answers(void **test) {
 }
 
 static void await(unsigned (*count)(struct fake *), struct fake *fake, unsigned want) {
-	int64_t deadline_us = lockd__clock_us() + FAKE_PATIENCE_MS * 1000;
-
-	while (count(fake) != want)
-		if (lockd__clock_us() > deadline_us)
-			fail_msg("%s: %u instead of %u", fake_address(fake), count(fake), want);
+	AWAIT(count(fake) == want);
 }
 
 /* As if that many attempts had failed; with the client's mutex held. */
@@ -323,10 +320,9 @@ static void test_endpoint__drops_a_node_that_speaks_nonsense(void **test) {
 	(void)test;
 	for (unsigned i = 0; i < 2; i++) {
 		unsigned hellos = fake_hellos(fake);
-		int64_t deadline_us = lockd__clock_us() + FAKE_PATIENCE_MS * 1000;
+
 		fake_write(fake, i ? no_reply : too_long, i ? sizeof no_reply : sizeof too_long);
-		while (fake_hellos(fake) == hellos)
-			assert_true(lockd__clock_us() < deadline_us);
+		AWAIT(fake_hellos(fake) > hellos);
 	}
 	assert_int_equal(lockd_session_get_state(session), LOCKD_SAFE);
 	lockd_close(client);
@@ -377,8 +373,7 @@ static void begin(struct pair *pair, bool both_given) {
 	snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(pair->first), fake_address(pair->second));
 	pair->client = fake_client(both_given ? endpoints : fake_address(pair->first));
 	pair->session = fake_session(pair->client, 0);
-	if (both_given)
-		await(fake_hellos, pair->second, 1);
+	AWAIT(has_tried_all_endpoints(pair->client));
 	assert_int_equal(fake_hellos(pair->second), both_given);
 }
 
@@ -591,8 +586,9 @@ static void test_endpoint__ignores_another_cluster_at_a_learned_address(void **t
 
 /* Returns when the client has processed a handshake with the node's current manner. */
 static void await_handshake(struct fake *fake) {
-	for (unsigned before = fake_hellos(fake); fake_hellos(fake) < before + 2;)
-		usleep(1000);
+	unsigned before = fake_hellos(fake);
+
+	AWAIT(fake_hellos(fake) >= before + 2);
 }
 
 /* Calls lockd_is_replaced() as if a minute had passed. */
@@ -622,8 +618,7 @@ static void test_endpoint__reports_a_replaced_cluster(void **test) {
 	fake_stop(ours);
 	await_handshake(foreign);
 	assert_true(!lockd_is_replaced(client) || lockd__clock_us() - stopped_us >= 5 * 1000 * 1000);
-	while (!is_replaced_later(client))
-		usleep(1000);
+	AWAIT(is_replaced_later(client));
 
 	manner.leader = 0; /* like a node that is left over from an earlier cluster */
 	fake_set(foreign, &manner);
@@ -632,8 +627,7 @@ static void test_endpoint__reports_a_replaced_cluster(void **test) {
 
 	manner.leader = 2;
 	fake_set(foreign, &manner);
-	while (!is_replaced_later(client))
-		usleep(1000);
+	AWAIT(is_replaced_later(client));
 	fake_start(ours);
 	lockd_session_close(fake_session(client, 0), FAKE_PATIENCE_MS);
 	assert_false(is_replaced_later(client));
