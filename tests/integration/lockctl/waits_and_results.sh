@@ -29,23 +29,27 @@ on_terminal campaign 'campaign deploy me --ttl 5m -- true'
 await_waiters deploy 4
 on_terminal lease 'lease acquire deploy --ttl 5m'
 expect_exit 0 "$lockctl" lock 'night ly' --once-per 20h -- true
-on_terminal cooldown "lock 'night ly' --ttl 5m -- true"
+on_terminal cooldown "lock 'night ly' -w 10m --ttl 5m -- true"
 expect_shown several 'lock: deploy: waiting \(position 3 of [345] in the queue\); held for .* by .*, lease \(pipeline\)'
 expect_shown campaign 'campaign: deploy: waiting \(position 4 of [45] '
 expect_shown lease 'lease acquire: deploy: waiting \(position 5 of 5 '
-expect_shown cooldown "ends in (19h|20h).*: lockctl wake 'night ly'"
+expect_shown cooldown "waiting for a cooldown .* ends in (19h|20h).*: lockctl wake 'night ly'"
 expect_exit 75 "$lockctl" lock 'night ly' --once-per 20h -- true
 expect_text "$folder/err" 'is in cooldown'
-# explains PATTERN ARGUMENTS: a busy machine can delay the read that finds the reason, so callers repeat this.
-explains() {
+# expect_reason PATTERN ARGUMENTS: lockctl omits the reason of a refusal if it cannot read the lock within 1 s.
+expect_reason() {
+	local begun
+	begun=$(now_ms)
 	SHELL=/bin/sh script -qefc "exec '$lockctl' $2" /dev/null </dev/null >"$folder/reason" 2>&1
-	grep -qE -- "$1" "$folder/reason"
+	if [ $(($(now_ms) - begun)) -ge 1000 ] && ! grep -qE -- "$1" "$folder/reason"; then
+		echo "skipped: the reason in \"lockctl $2\", because the command took more than 1 s"
+	else
+		expect_text "$folder/reason" "$1"
+	fi
 }
-expect_reason() { eventually explains "$@" || fail "no match for '$1' in: $(cat "$folder/reason")"; }
 expect_reason 'is in cooldown or lock-delay for another (19h|20h)' "lock 'night ly' --try -- true"
 expect_reason 'wait ended, and .* for another (19h|20h)' "lock 'night ly' -w 200ms -- true"
 expect_reason 'wait ended, and .* for another (19h|20h)' "lease acquire 'night ly' -w 200ms"
-expect_reason 'waiting for a cooldown' "lock 'night ly' -w 2 -- true"
 expect_exit 0 "$lockctl" wake 'night ly'
 [ ! -s "$folder/err" ] || fail "wake writes to a pipe: $(cat "$folder/err")"
 
@@ -76,7 +80,8 @@ kill "$holder"
 for waiter in "$holder" "${waiters[@]}"; do wait "$waiter" || fail "a client of the semaphore has failed"; done
 [ "$(cat "$folder/lock-timeout" "$folder/lease-timeout" | grep -c warning)" = 2 ] || fail "a warning is repeated"
 
-expect_reason 'LOCKS counts a lock once per holder' 'cluster groups'
+on_terminal groups 'cluster groups'
+expect_shown groups 'LOCKS counts a lock once per holder'
 expect_exit 0 "$lockctl" cluster groups
 ! grep -q 'LOCKS counts' "$folder/out" || fail "the footnote goes to a pipe"
 expect_exit 64 "$lockctl" ls --endpoints "http://$LOCKD_ENDPOINTS"

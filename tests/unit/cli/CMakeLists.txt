@@ -23,6 +23,7 @@ lockd_test(unit.cli-manual-conf quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual
 
 cli_test(help)
 cli_test(switchover)
+cli_test(wait_notice)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
 target_compile_definitions(test-cli-top PRIVATE _GNU_SOURCE)
