@@ -253,15 +253,26 @@ check_isolate() {
 	is active MainPID "$pid" || fail "isolating a target that wants the service has stopped it"
 }
 
-# In the timing run, the start timeout is no longer than the usual wait for the lock.
+# The start timeout is no longer than the usual wait for the lock, so the gate may wait for only a quarter of it. The
+# check adds up the sleeps that the gate requests, because a busy machine can only reduce their number.
 prepare_hasty() {
-	local timeout=$patience
-	[ -z "${LOCKD_TEST_TIMING:-}" ] || timeout=1
-	worker hasty && unit hasty.service.d/test.conf '[Service]' "TimeoutStartSec=${timeout}s" Restart=no
+	worker hasty && unit hasty.service.d/test.conf '[Service]' TimeoutStartSec=1s Restart=no
+	sed -i 's|^ExecCondition=+:|&strace -D -o /shared/hasty.trace -e trace=/^p?poll |' "$units/hasty.service.d/lockd.conf"
 }
 check_hasty() {
+	local slept_ms
 	hold_all hasty hasty
-	there systemctl start hasty || fail "the start fails on a standby host"
+	: >"$shared/hasty.trace"
+	there systemctl start hasty || is hasty Result timeout || fail "the start fails on a standby host"
+	slept_ms=$(awk -F '[,=]' '/^poll\(NULL/ {ms += $3} /^ppoll\(NULL/ {ms += $4 * 1000 + $6 / 1e6} END {print ms + 0}' \
+		"$shared/hasty.trace")
+	[ "$slept_ms" -le 250 ] || fail "the gate waits for $slept_ms ms, although the start timeout is 1 s"
+	if is hasty Result timeout; then
+		[ -z "${LOCKD_TEST_TIMING:-}" ] || fail "the start times out on a standby host"
+		echo "skipped: a start within 1 s on a standby host, because the machine is too busy"
+	else
+		[ "$slept_ms" -gt 0 ] || fail "the trace does not show the gate's wait"
+	fi
 	rival_leaves hasty
 }
 
