@@ -39,6 +39,8 @@ add_dependencies(test-client-tls_stream lockd-tls)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 
+target_link_options(test-client-look PRIVATE -Wl,--wrap=lockd__request_tick)
+
 # Runs the tests above again over TLS.
 foreach(noun client session request lock observe endpoint keepalive lock_options look backup threads)
   lockd_test(unit.client-${noun}-secured quick WAITS TIMEOUT 120 NEEDS lockctl lockctl-cert lockd-tls

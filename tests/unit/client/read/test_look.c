@@ -219,6 +219,17 @@ static void test_look__sessions_reads_all_pages(void **test) {
 
 enum { NODES = 3 };
 
+/* How often a weak read may time out and go to another node. Without this limit, a test that stalls for 1 s would answer
+ * an outdated request. */
+static _Atomic unsigned read_retries_max;
+
+__typeof__(lockd__request_tick) __real_lockd__request_tick, __wrap_lockd__request_tick;
+int64_t __wrap_lockd__request_tick(struct lockd_client *client, int64_t now_us) {
+	const struct lockd__request *read = TAILQ_FIRST(&client->sent_anywhere);
+
+	return read && read->retries >= read_retries_max ? LOCKD__NEVER : __real_lockd__request_tick(client, now_us);
+}
+
 /* Node 1 leads. */
 struct scene {
 	struct fake *nodes[NODES];
@@ -231,6 +242,7 @@ static void begin(struct scene *scene) {
 	char endpoints[120];
 
 	*scene = (struct scene){0};
+	read_retries_max = 0;
 	for (uint32_t i = 0; i < NODES; i++) {
 		struct fake_manner manner = fake_leader;
 		manner.node = i + 1;
@@ -258,6 +270,13 @@ static void end_list(struct scene *scene, enum lockd_status status) {
 	pthread_join(scene->thread, NULL);
 	assert_int_equal(scene->call.status, status);
 	lockd_lock_list_free(scene->call.locks);
+}
+
+static void allow_read_retries(struct scene *scene, unsigned n) {
+	assert_int_equal(lockd__client_enter(scene->client), LOCKD_OK);
+	read_retries_max = n;
+	lockd__client_kick(scene->client);
+	lockd__client_leave(scene->client);
 }
 
 /* Which node got the read that is under way. */
@@ -384,6 +403,7 @@ static void test_look__a_node_that_keeps_a_weak_read_waiting_is_passed_over(void
 	begin(&scene);
 	begin_list(&scene, &stale);
 	first = asked_node(&scene);
+	allow_read_retries(&scene, 1);
 	late = fake_take_kind(scene.nodes[first - 1], CLIENT__REQUEST__BODY_LIST);
 	answer_list(scene.nodes[first == 2 ? 2 : 1], CLIENT__READ_LEVEL__STALE, 5 - first, 70, 0);
 	pthread_join(scene.thread, NULL);
@@ -407,6 +427,7 @@ static void test_look__the_next_node_has_longer_to_answer_a_weak_read(void **tes
 	begin_us = lockd__clock_us();
 	begin_list(&scene, &stale);
 	node = asked_node(&scene);
+	allow_read_retries(&scene, 2);
 	for (unsigned i = 0; i < 2; i++, node = 5 - node) {
 		late = fake_take_kind(scene.nodes[node - 1], CLIENT__REQUEST__BODY_LIST);
 		fake_request_free(&late);
