@@ -39,7 +39,7 @@ add_dependencies(test-client-tls_stream lockd-tls)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 
-target_link_options(test-client-look PRIVATE -Wl,--wrap=lockd__request_tick)
+target_link_options(test-client-look PRIVATE -Wl,--wrap=lockd__request_tick,--wrap=lockd__leader_tick)
 
 # Runs the tests above again over TLS.
 foreach(noun client session request lock observe endpoint keepalive lock_options look backup threads)

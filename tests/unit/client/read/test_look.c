@@ -238,6 +238,15 @@ struct scene {
 	pthread_t thread;
 };
 
+static bool is_connected(struct lockd_client *client, size_t position) {
+	bool connected;
+
+	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
+	connected = client->endpoints[position].greeted;
+	lockd__client_leave(client);
+	return connected;
+}
+
 static void begin(struct scene *scene) {
 	char endpoints[120];
 
@@ -251,8 +260,9 @@ static void begin(struct scene *scene) {
 	snprintf(endpoints, sizeof endpoints, "%s,%s,%s", fake_address(scene->nodes[0]), fake_address(scene->nodes[1]),
 		 fake_address(scene->nodes[2]));
 	scene->client = fake_client(endpoints);
+	for (size_t i = 0; i < NODES; i++)
+		AWAIT(is_connected(scene->client, i));
 	lockd_session_close(fake_session(scene->client, 0), FAKE_PATIENCE_MS);
-	AWAIT(has_tried_all_endpoints(scene->client));
 }
 
 static void end(struct scene *scene) {
@@ -509,15 +519,21 @@ static void test_look__a_read_of_one_node_goes_nowhere_else(void **test) {
 
 /* ---- Nodes ------------------------------------------------------------------------------------------------------ */
 
-/* The client keeps the errors of all endpoints while it doubts the leader, which it does once the test has withheld a
- * reply for 500 ms. */
+/* A client doubts a leader that withholds a reply for 500 ms. It then keeps the errors of all endpoints, and later
+ * reconnects. This flag suspends that check. */
+static _Atomic bool trusts_leader;
+
+__typeof__(lockd__leader_tick) __real_lockd__leader_tick, __wrap_lockd__leader_tick;
+int64_t __wrap_lockd__leader_tick(struct lockd_client *client, int64_t now_us) {
+	return trusts_leader ? LOCKD__NEVER : __real_lockd__leader_tick(client, now_us);
+}
+
 static bool is_let_go_after_news(struct lockd_client *client, struct fake *leader, size_t position) {
 	const struct lockd__endpoint *endpoint = &client->endpoints[position];
 	bool let_go;
 
 	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
 	let_go = endpoint->left && endpoint->pinned == 0 && !endpoint->error[0];
-	client->groups[0].leader.doubted = false;
 	lockd__client_leave(client);
 	fake_greet_again(leader, 0);
 	return let_go;
@@ -539,6 +555,7 @@ static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(vo
 	manner.nodes[0] = 1;
 	manner.addresses[0] = fake_address(ours);
 	fake_set(ours, &manner);
+	trusts_leader = true;
 	snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(ours), fake_address(other));
 	call = (struct call){.client = fake_client(endpoints)};
 	pthread_create(&thread, NULL, list_nodes, &call);
@@ -549,11 +566,12 @@ static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(vo
 	pthread_join(thread, NULL);
 	assert_int_equal(call.status, LOCKD_OK);
 	assert_int_equal(call.nodes->n, 2);
-	assert_non_null(strstr(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER)));
+	assert_string_equal(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER));
 	lockd_node_list_free(call.nodes);
 	lockd_close(call.client);
 	fake_free(ours);
 	fake_free(other);
+	trusts_leader = false;
 }
 
 static void test_look__nodes_says_all_that_a_node_knows(void **test) {
@@ -717,6 +735,7 @@ static void test_look__nodes_gives_a_node_that_hangs_little_time(void **test) {
 	snprintf(endpoints, sizeof endpoints, "%s,%s,%s", fake_address(fakes[0]), fake_address(fakes[1]),
 		 fake_address(fakes[2]));
 	client = fake_client(endpoints);
+	AWAIT(is_connected(client, 0) && is_connected(client, 1));
 	begin_us = lockd__clock_us();
 	assert_int_equal(lockd_nodes(client, 60 * 1000, &nodes), LOCKD_OK);
 	assert_in_range(lockd__clock_us() - begin_us, 900 * 1000, AWAIT_MS / 2 * 1000);
