@@ -27,6 +27,8 @@ type admission struct {
 // noteLateRenewal is only for successful renewals. Fewer acquires would not help those that fail in an outage.
 func (a *admission) noteLateRenewal() { a.behindUntil.Store(int64(now() + behindTime)) }
 
+func (a *admission) isBehind() bool { return int64(now()) < a.behindUntil.Load() }
+
 // enter returns the function to call when the acquire has its first answer, or nil if ctx has ended.
 func (a *admission) enter(ctx context.Context) (leave func()) {
 	select {
@@ -34,7 +36,7 @@ func (a *admission) enter(ctx context.Context) (leave func()) {
 	case <-ctx.Done():
 		return nil
 	}
-	if int64(now()) >= a.behindUntil.Load() {
+	if !a.isBehind() {
 		return a.always.leaveAfter(admissionTime)
 	}
 	select {
@@ -42,6 +44,10 @@ func (a *admission) enter(ctx context.Context) (leave func()) {
 	case <-ctx.Done():
 		<-a.always.slots
 		return nil
+	}
+	if !a.isBehind() { // the renewals have caught up during the wait
+		<-a.ifBehind.slots
+		return a.always.leaveAfter(admissionTime)
 	}
 	leaveFirst, leaveSecond := a.always.leaveAfter(admissionTime), a.ifBehind.leaveAfter(admissionTime)
 	return func() {

@@ -114,6 +114,8 @@ func (o *observer) follow(parent context.Context, t target) (err error) {
 			data += value
 		case key == "" && strings.HasPrefix(value, "unavailable") && len(o.client.gateways.targets()) > 1:
 			return errIsolated
+		case lines.Text() == ":": // a heartbeat; a resumed stream may have no event for days
+			o.failures = failures{client: o.client, request: o.request}
 		case lines.Text() == "":
 			if err := o.dispatch(id, data); err != nil {
 				return err

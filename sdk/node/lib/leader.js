@@ -54,7 +54,7 @@ async function readLeader(cluster, name, scope) {
 async function* readEvents({gateway, address}, request, startTimeoutMs, parent) {
   const scope = new Scope([parent]);
   let cancelWatchdog = onTimeout(startTimeoutMs, () => scope.abort());
-  let [rest, id, data, isolated] = ['', '', '', false];
+  let [rest, id, data, comment] = ['', '', '', ''];
   try {
     for await (const chunk of await gateway.open(request, address, scope)) {
       cancelWatchdog(); // the consumer may be slow
@@ -63,10 +63,10 @@ async function* readEvents({gateway, address}, request, startTimeoutMs, parent) 
       for (const line of lines) {
         if (line.startsWith('id:')) id = line.slice(3).trim();
         if (line.startsWith('data:')) data += line.slice(5);
-        if (line.startsWith(': unavailable')) isolated = true;
+        if (line.startsWith(':')) comment = line;
         if (line !== '') continue;
-        yield {id, data, isolated};
-        [id, data, isolated] = ['', '', false];
+        yield {id, data, comment};
+        [id, data, comment] = ['', '', ''];
       }
       cancelWatchdog = onTimeout(STREAM_IDLE_TIMEOUT_MS, () => scope.abort());
     }
@@ -94,10 +94,13 @@ async function* observeLeader(cluster, name, scope) {
   for (let target = targets.first(); ; target = targets.after(target)) {
     const startTimeoutMs = STREAM_START_TIMEOUT_MS + 1000 * Math.min(failures.count, 10);
     try {
-      for await (const {id, data, isolated} of readEvents(target, request, startTimeoutMs, scope)) {
+      for await (const {id, data, comment} of readEvents(target, request, startTimeoutMs, scope)) {
         scope.throwIfAborted();
         if (id) target.gateway.hasAnswered = true;
-        if (isolated && targets.all().length > 1) throw new Error('the gateway cannot reach the cluster');
+        if (comment.startsWith(': unavailable') && targets.all().length > 1)
+          throw new Error('the gateway cannot reach the cluster');
+        // A resumed stream may have only heartbeats for days.
+        if (comment === ':') failures = new Failures(cluster, request);
         const change = data ? parse(data) : {};
         if (!change || change.event === 'leader' && !isHolder(change)) throw malformed();
         // The current state follows a gap, and must not be skipped after a reconnect.

@@ -42,7 +42,7 @@ http.request = ({path}) => {
   const outgoing = new EventEmitter();
   const response = new PassThrough().on('error', () => {});
   outgoing.destroy = () => response.destroy(new Error('aborted'));
-  outgoing.end = async body => {
+  outgoing.end = async (body = '') => {
     const [[at, status], ...lines] =
       ask('request', path.split('?')[0], body.replaceAll('\n', '\t')).split('\t').map(step => step.split(/ (.*)/));
     await sleep(at - time);
@@ -66,6 +66,7 @@ async function main(end, ...jobs) {
     const [start, finish, name = String(i)] = times.split(':');
     await sleep(start - time);
     try {
+      if (name === 'observe') for await (const leader of client.observe(name)) void leader;
       const lease = await client.acquire(name);
       await sleep(finish - time);
       await lease.release();

@@ -3,6 +3,7 @@
 """rules.py BUILD go|java|node [RULE...]: the rules of batching, admission and retries, in virtual time."""
 import collections
 import functools
+import itertools
 import os
 import random
 import subprocess
@@ -15,6 +16,7 @@ from simulation import GRANT, HANG_MS, Simulation, failure
 
 HERE = Path(__file__).resolve().parent
 SEED = int(os.environ.get("SEED", 1))
+ACTIONS = "acquire", "renew", "release"
 RULES = {}
 
 
@@ -151,11 +153,11 @@ def late_renewals_slow_acquires(simulate):
             return HANG_MS if attempt.lock else renewal_ms if 1000 < attempt.time < 3500 else 2, *GRANT
 
         jobs = together(1, 9000) + together(100, 1) + together(600, 9000, start=3600)
-        run = simulate(jobs, during(1000, 9000, lambda request: request.serve(answer)), end=5500)
-        return [sum(x.number == 0 for x in run.attempts("acquire", begin, begin + 1000)) for begin in (3550, 4550)]
+        run = simulate(jobs, during(1000, 9000, lambda request: request.serve(answer)), end=6500)
+        return [sum(x.number == 0 for x in run.attempts("acquire", at, at + 1000)) for at in (3550, 4550, 5550)]
 
-    assert (counts := admitted_each_second(2)) == [256, 256], counts
-    assert (counts := admitted_each_second(1500)) == [8, 8], counts
+    assert (counts := admitted_each_second(2)) == [256, 256, 88], counts
+    assert (counts := admitted_each_second(1500)) == [8, 8, 256], counts
 
 
 @rule
@@ -249,6 +251,78 @@ def loss_before_release(simulate):
             return request.serve(lambda _: (2, *failure(409, "NOT_HOLDER")))
 
         assert_results(simulate(together(100, 1000), during(1000, 9000, respond)), **{result: 100})
+
+
+def run_alone(simulate, action, times, respond):
+    """Makes one request with this action at each time, and no other request from the first time on. Returns the run
+    and the first attempt of each request. The times are multiples of 40, and below twice the first."""
+    def grant(attempt):
+        ttl_ms = 5 * (times[attempt.lock] if action == "renew" else 2 * end)  # a renewal is due after a fifth
+        return 2, 200, {**GRANT[1], "ttl_ms": ttl_ms, "lease_ms": ttl_ms}
+
+    end = times[-1] + 2000
+    jobs = [(time if action == "acquire" else 0, time if action == "release" else 2 * end) for time in times]
+    run = simulate(jobs, lambda request: respond(request, functools.partial(request.serve, grant)), end=end)
+    assert {x.action for request in run.requests for x in request.attempts if x.time >= times[0]} == {action}
+    return run, sorted((x for x in run.attempts(action) if x.number == 0), key=lambda x: x.lock)
+
+
+@rule
+def windows_recover(simulate):
+    """A gateway without batches hangs twice. The window is as large and as fast at the second time as at the first."""
+    def respond(request, serve):
+        if request.kind != "single":
+            return request.reject(404)
+        return request.hang() if any(0 <= request.time - begin < 2000 for begin in stalls) else serve()
+
+    stalls = 20_000, 36_000
+    for action in ACTIONS:
+        _, firsts = run_alone(simulate, action, sorted(stalls * 128), respond)
+        for begin in stalls:
+            sent = [sum(0 <= x.time - begin < ms for x in firsts) for ms in (200, 300, 800)]
+            assert sent[:2] == [32, 64] and sent[2] < 128, (action, begin, sent)
+
+
+@rule
+def batches_recover(simulate):
+    """Each period begins with a fault of 2.5 s. At its end, the client sends its requests as it did without one."""
+    def respond(request, serve):
+        fault, ms = faults.get(request.time // period * period), request.time % period
+        if fault and ms < 2500 and (fault != 413 or request.kind == "batch"):
+            return request.hang() if fault == "hang" else request.reject(fault)
+        return serve(100 if ms >= slow_burst else 1)
+
+    # The follower finds the slow burst unacknowledged. The two bursts before it cause a probe and a batch.
+    period, lone, slow_burst, follower = 14_000, 13_000, 13_600, 13_640
+    bursts, refused_bursts = [0, 13_200, 13_400, slow_burst], [400, 800, 1200]
+    faults = {(7 + i) * period: fault for i, fault in enumerate([None, 413, "hang", 503, 429, 413])}
+    for action, size in zip(ACTIONS, (33, 3, 3)):  # the smallest burst that causes a batch
+        times = sorted(begin + ms for begin, fault in faults.items()
+                       for ms in [lone, follower] + size * (bursts + refused_bursts if fault == 413 else bursts))
+        run, firsts = run_alone(simulate, action, times, respond)
+        for begin, fault in faults.items():
+            for ms, is_batched in (lone, False), (follower, True):
+                attempt = firsts[times.index(begin + ms)]
+                assert attempt.batched == is_batched and attempt.time <= begin + ms + 5, (action, fault, attempt)
+            assert not run.times("probe", begin + slow_burst, begin + period), (action, fault)
+            assert fault != 413 or len(run.times("probe", begin, begin + 1300)) >= 2, (action, run.times("probe"))
+
+
+@rule
+def observers_recover(simulate):
+    """After an outage, one stream works for 5 s, and the next one hangs. A resumed stream may have no event."""
+    def respond(request):
+        if (step := next(steps)) == "hang":
+            return request.hang()
+        return request.reject(503) if step == "fail" else request.stream((1, "retry: 500"), (5000, step))
+
+    recovers = {":": True, 'data: {"event":"vacant"}': True, ": unavailable": False}
+    script = [step for line in recovers for step in ["fail"] * 6 + [line, "hang"]]
+    steps = itertools.chain(script, itertools.repeat("fail"))
+    times = simulate([(0, 0, "observe")], respond, end=80_000).times()
+    for line, expected in recovers.items():
+        working, hung, following = times[script.index(line):][:3]
+        assert (hung - working < 5060, following - hung < 3110) == (expected, expected), (line, times)
 
 
 def main(build, language, *names):

@@ -2,8 +2,8 @@
 """Runs an HTTP package with a virtual clock, and takes the place of its transport. Times are in milliseconds.
 
 A driver gets the arguments `END START:FINISH[:LOCK]...`. For each job, it acquires a lock with the default options at
-START, and releases it at FINISH. The jobs are numbered from 0, and LOCK defaults to that number. The driver prints
-these events, and reads one line after each:
+START, and releases it at FINISH. The jobs are numbered from 0, and LOCK defaults to that number. If LOCK is
+`observe`, the job observes an election instead. The driver prints these events, and reads one line after each:
 
     TIME done JOB ok|lost|error     the line is empty
     TIME request PATH BODY          the line is `TIME STATUS`, followed by `TIME TEXT` for each line of the response
@@ -37,7 +37,7 @@ class Attempt:
 
 @dataclasses.dataclass
 class Request:
-    """Its methods return responses. The kind is `single`, `batch` or `probe`."""
+    """Its methods return responses. The kind is `single`, `batch` or `probe`. An observation has no attempts."""
     time: int
     kind: str
     attempts: list[Attempt]
@@ -52,6 +52,10 @@ class Request:
         return [(begin, 200), (begin, json.dumps({"accepted": len(answers)})),
                 *((begin + ms, json.dumps({"index": i, "status": status, "body": body}))
                   for ms, status, body, i in answers)]
+
+    def stream(self, *events):
+        """Each event of an observation is a delay and a line. The response ends after the last."""
+        return [(self.time + 1, 200), *((self.time + ms, text) for ms, line in events for text in (line, ""))]
 
     def reject(self, status):
         return [(self.time + 1, status)]
@@ -81,7 +85,7 @@ class Simulation:
     def _record(self, time, path, body):
         action, lines = path.rpartition("/")[2], [json.loads(text) for text in body.split("\t") if text]
         request = Request(time, "single" if action != "batch" else "batch" if lines else "probe", [])
-        for index, line in enumerate(lines if action == "batch" else [{"action": action, "body": lines[0]}]):
+        for index, line in enumerate(lines if action == "batch" else [{"action": action, "body": x} for x in lines]):
             key = line["action"], int(line["body"]["name"])
             request.attempts.append(Attempt(time, *key, self._numbers[key], index, action == "batch",
                                             line["body"]))

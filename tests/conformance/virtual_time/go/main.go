@@ -84,6 +84,9 @@ func runJob(client *lockd.Client, number, job string) {
 	fields := append(strings.Split(job, ":"), number)
 	start, finish, name := fields[0], fields[1], fields[2]
 	_ = sleepUntil(ctx, start)
+	if name == "observe" {
+		panic(client.Observe(ctx, name, func(*lockd.Leader) {}))
+	}
 	lease, err := client.Acquire(ctx, name, nil)
 	if err == nil {
 		_ = sleepUntil(ctx, finish)

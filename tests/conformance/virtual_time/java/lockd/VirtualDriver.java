@@ -49,6 +49,9 @@ final class VirtualDriver extends HttpClient {
     private static String runJob(LockdClient client, String name, String[] times) throws InterruptedException {
         sleepUntil(times[0]);
         try {
+            if (times[times.length - 1].equals("observe")) {
+                client.observe("observe", leader -> { });
+            }
             Lease lease = client.acquire(times.length > 2 ? times[2] : name, LockOptions.defaults());
             sleepUntil(times[1]);
             lease.release(Duration.ZERO);
@@ -77,7 +80,8 @@ final class VirtualDriver extends HttpClient {
     @Override
     public <T> HttpResponse<T> send(HttpRequest request, HttpResponse.BodyHandler<T> handler) throws IOException {
         StringBuilder event = new StringBuilder("request " + request.uri().getPath() + " ");
-        request.bodyPublisher().orElseThrow().subscribe(implement(Flow.Subscriber.class, (method, arguments) -> {
+        HttpRequest.BodyPublisher content = request.bodyPublisher().orElse(HttpRequest.BodyPublishers.noBody());
+        content.subscribe(implement(Flow.Subscriber.class, (method, arguments) -> {
             if (method.equals("onSubscribe")) {
                 ((Flow.Subscription) arguments[0]).request(Long.MAX_VALUE);
             }

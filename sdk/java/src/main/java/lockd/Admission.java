@@ -28,7 +28,8 @@ final class Admission {
             }
             second.enter(() -> {
                 first.expireAfter(STAY_MS);
-                second.expireAfter(STAY_MS);
+                // The renewals may have caught up during the wait.
+                second.expireAfter(Time.now() < behindUntilMs ? STAY_MS : 0);
                 action.run();
             });
         });

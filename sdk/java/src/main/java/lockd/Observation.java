@@ -84,6 +84,8 @@ final class Observation {
             } else if (line.startsWith(": unavailable") && gateways.targets().size() > 1) {
                 return Reply.failure("UNREACHABLE", target + ": the gateway cannot reach the cluster", null,
                         Reply.Fault.NONE);
+            } else if (line.equals(":")) { // a heartbeat; a resumed stream may have no event for days
+                failures = new Failures(gateways);
             } else if (line.isEmpty()) {
                 if (!dispatch(id, data)) {
                     return Reply.failure("PROTOCOL", target + ": invalid event", null, Reply.Fault.NONE);
