@@ -693,6 +693,7 @@ static int run_in_session(struct hold *hold) {
 	hold->ttl_ms = (int)lockd_session_ttl_ms(hold->session);
 	if (arguments_given(hold->arguments, OPTION_NOTIFY))
 		notice_begin(&hold->notice, hold->client);
+	hold->plain = false; /* the cluster may have been upgraded */
 	r = acquire(hold);
 	notice_end(&hold->notice);
 	if (!hold->acquired) {
@@ -760,7 +761,10 @@ static int campaign_again(struct hold *hold) {
 }
 
 /* Pauses between the attempts of an unlimited wait. Returns QUEUE_AGAIN, or an exit status after a signal. */
-static int back_off(struct hold *hold) {
+static int back_off(struct hold *hold, int64_t attempt_ms) {
+	/* A standby can wait for days between two outages. */
+	if (attempt_ms > BACKOFF_MS_MAX)
+		hold->backoff_ms = 0;
 	hold->signal = signals_pause(&hold->signals, hold->backoff_ms);
 	if (hold->backoff_ms < BACKOFF_MS_MAX)
 		hold->backoff_ms = hold->backoff_ms > 0 ? 2 * hold->backoff_ms : BACKOFF_MS_MIN;
@@ -784,6 +788,8 @@ static int run_with_signals(struct hold *hold) {
 	if (hold->call.wake_fd < 0)
 		return report_resource_error("create a file descriptor to wait for the lock", errno);
 	do {
+		const int64_t began_ms = clock_ms();
+
 		/* open_session() closes the client of a cluster that was replaced. */
 		r = hold->client ? 0 : open_client(hold);
 		if (r == 0)
@@ -793,7 +799,7 @@ static int run_with_signals(struct hold *hold) {
 		if (hold->interrupted && !hold->signal && arguments_given(hold->arguments, OPTION_FOREVER))
 			r = campaign_again(hold);
 		if (r == QUEUE_AGAIN && hold->arguments->outlasts_outages)
-			r = back_off(hold);
+			r = back_off(hold, clock_ms() - began_ms);
 	} while (r == QUEUE_AGAIN);
 	if (hold->signal && hold->may_be_queued)
 		say_still_queued(hold);

@@ -24,6 +24,9 @@ lockd_test(unit.cli-manual-conf quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual
 cli_test(help)
 cli_test(switchover)
 cli_test(wait_notice)
+cli_test(hold)
+target_link_options(test-cli-hold PRIVATE
+  -Wl,--wrap=clock_gettime,--wrap=lockd_acquire_with_async,--wrap=lockd_acquire_async,--wrap=signals_pause)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
 target_compile_definitions(test-cli-top PRIVATE _GNU_SOURCE)

@@ -84,11 +84,14 @@ class LockRequest:
     def steps(self, *, may_block: bool = False) -> Iterator[Wait]:
         """`may_block` permits direct calls."""
         backoff = 0.0  # the usual cause of a first failure is an idle session that has expired
+        started = now()
         while not (yield from self._try_once(may_block)):
+            if now() - started > _BACKOFF_MAX:  # a standby can wait for days between two outages
+                backoff = 0.0
             self.attempt.engine.post(self.attempt.abandon)
             yield Wait(self.attempt, lambda: False, self._limit(backoff * random.uniform(0.5, 1)))
             backoff = min(max(2 * backoff, _BACKOFF_MIN), _BACKOFF_MAX)
-            self.attempt = self._new_attempt()
+            self.attempt, started = self._new_attempt(), now()
         if self._options.shared or self._options.permits:
             nesting.remember(self.attempt.claim)
 

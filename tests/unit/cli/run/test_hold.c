@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The attempts of a candidate that is never elected, in virtual time. The cluster supports only plain locks. */
+#include "cli/args/arguments.h"
+#include "cli/base/report.h"
+#include "cli/base/signals.h"
+#include "cli/run/hold.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+#include <lockd/hold.h>
+#include <time.h>
+
+/* How long each attempt waits in the queue before it fails, and the pause that must follow. */
+static const struct { int queued_s, pause_ms; } attempts[] = {{0, 0}, {0, 50}, {1, 100}, {0, 200}, {60, 0}, {0, 50}};
+
+static size_t n_attempts, n_requests_with_options;
+static _Atomic time_t now_s = 1;
+
+__attribute__((visibility("default"))) int fake_clock_gettime(clockid_t clock,
+							      struct timespec *ret) __asm__("__wrap_clock_gettime");
+__typeof__(lockd_acquire_with_async) fake_acquire_with __asm__("__wrap_lockd_acquire_with_async");
+__typeof__(lockd_acquire_async) fake_acquire __asm__("__wrap_lockd_acquire_async");
+__typeof__(signals_pause) fake_pause __asm__("__wrap_signals_pause");
+
+int fake_clock_gettime(clockid_t clock, struct timespec *ret) {
+	(void)clock;
+	*ret = (struct timespec){.tv_sec = now_s};
+	return 0;
+}
+
+enum lockd_status fake_acquire_with(struct lockd_session *session, const struct lockd_with *with, lockd_hold_fn *done,
+				    void *user, uint64_t *ret_sequence) {
+	(void)session, (void)with, (void)ret_sequence;
+	n_requests_with_options++;
+	done(user, LOCKD_TOO_OLD, NULL);
+	return LOCKD_OK;
+}
+
+enum lockd_status fake_acquire(struct lockd_session *session, const char *name, const char *value, int wait_ms,
+			       lockd_grant_fn *done, void *user, uint64_t *ret_sequence) {
+	(void)session, (void)name, (void)value, (void)wait_ms, (void)ret_sequence;
+	if (n_attempts == sizeof attempts / sizeof *attempts)
+		return LOCKD_DENIED;
+	now_s += attempts[n_attempts].queued_s;
+	done(user, LOCKD_UNREACHABLE, &(struct lockd_grant){0});
+	return LOCKD_OK;
+}
+
+int fake_pause(struct signals *signals, int64_t pause_ms) {
+	(void)signals;
+	assert_int_equal(pause_ms, attempts[n_attempts].pause_ms);
+	n_attempts++;
+	return 0;
+}
+
+static void test_hold__forgets_its_back_off_and_its_fallback(void **state) {
+	const char *argv[] = {"lockctl", "campaign", "a", "b", "--forever", "--quiet", NULL};
+	struct arguments arguments;
+
+	(void)state;
+	assert_int_equal(arguments_parse(6, (char **)argv, &arguments), 0);
+	assert_int_equal(hold_run(&arguments, "b"), exit_status_of(LOCKD_DENIED));
+	assert_int_equal(n_requests_with_options, n_attempts + 1);
+}
+
+int main(void) {
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_hold__forgets_its_back_off_and_its_fallback)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
