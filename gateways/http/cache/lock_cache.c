@@ -19,6 +19,7 @@ enum {
 	ELECTION_MS = 5000,   /* how long the rules are assumed unchanged while they cannot be read */
 	RULES_MS = 2000,      /* timeout for reading the rules */
 	RULES_RETRY_MS = 300, /* the timeout after a failed read */
+	RETRYING_MS = 15000,  /* how long that timeout applies; it can be too short for a distant cluster */
 	PRIVATE_BYTES_MAX = 48 << 20,
 };
 
@@ -42,7 +43,7 @@ struct lock_viewer {
 
 	pthread_mutex_t check_mutex; /* serializes check_access(), and protects the next three members */
 	int64_t checked_ms;
-	bool rules_failed;
+	int64_t retrying_until_ms;
 	enum lockd_status refusal;
 
 	/* Protected by the cache's mutex. */
@@ -139,8 +140,13 @@ static enum lockd_status check_access(struct lock_viewer *viewer) {
 
 	(void)pthread_mutex_lock(&viewer->check_mutex);
 	if (clock_ms() - viewer->checked_ms >= CHECK_MS) {
-		status = visibility_read(viewer->client, viewer->rules_failed ? RULES_RETRY_MS : RULES_MS, &visibility);
-		viewer->rules_failed = status != LOCKD_OK;
+		const bool is_retry = clock_ms() < viewer->retrying_until_ms;
+
+		status = visibility_read(viewer->client, is_retry ? RULES_RETRY_MS : RULES_MS, &visibility);
+		if (!status)
+			viewer->retrying_until_ms = 0;
+		else if (!is_retry)
+			viewer->retrying_until_ms = clock_ms() + RETRYING_MS;
 		viewer->refusal = status ? check_connection(viewer) : LOCKD_OK;
 		viewer->checked_ms = clock_ms();
 		if (!status) {
