@@ -3,5 +3,6 @@
 foreach(name tls_files metrics capacity)
   integration_test(run full NAME gateways.${name} ARGS ${name})
 endforeach()
+integration_test(run full WAITS NAME gateways.recovery ARGS recovery)
 integration_test(alerts full WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(other_hosts full WAITS)

@@ -322,14 +322,20 @@ void events_watch(struct request *request) {
 	begin(request, stream, status, options.resume ? "resume" : NULL);
 }
 
-static bool is_hidden(struct request *request, const char *name) {
-	const struct lockd_read read = {.level = LOCKD_READ_STALE}; /* needs no leader */
+static bool is_denied(struct request *request, const char *name, enum lockd_read_level level) {
+	const struct lockd_read read = {.level = level};
 	struct lockd_lock_list *list;
 	enum lockd_status status = lockd_show(request->user->client, name, &read, RULES_MS, &list);
 
 	if (!status)
 		lockd_lock_list_free(list);
 	return status == LOCKD_DENIED;
+}
+
+/* A stale read needs no leader, but its node may not know of a recent permission. If the denial cannot be confirmed,
+ * the stream starts, and the leader decides on the observation. */
+static bool is_hidden(struct request *request, const char *name) {
+	return is_denied(request, name, LOCKD_READ_STALE) && is_denied(request, name, LOCKD_READ_LINEARIZABLE);
 }
 
 void events_observe(struct request *request) {

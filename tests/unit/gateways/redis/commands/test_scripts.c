@@ -99,6 +99,32 @@ static void test_scripts__replace_only_idle_ones_in_the_cache(void **state) {
 	check(fixture, FREE, "EVALSHA " HASH " 0", INT(1), NONE);
 }
 
+/* A script that was slow once is deferred only until it has been quick. */
+static void test_scripts__leave_the_slow_queue(void **state) {
+	static const struct {
+		enum lock lock;
+		const char *arguments, *reply, *change;
+	} rows[] = {
+		{FREE, "'set', 'k', 'v', 'nx', 'px', 100", OK, "acquire 0/k v 100"},
+		{HELD, "'set', 'k', 'v', 'nx', 'px', 200", NIL, NONE},
+		{HELD, "'pexpire', 'k', 100", INT(1), "update 0/k 100"},
+		{HELD, "'del', 'k'", INT(1), "release 0/k"},
+		{HELD, "'get', 'k'", VALUE, NONE},
+	};
+	struct fixture *fixture = *state;
+
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		for (int run = 0; run < 3; run++) {
+			fixture->n_deferrals = 0;
+			check(fixture, rows[i].lock,
+			      format_line("EVAL `for i = 1, ARGV[1] do end return redis.call(%s)` 0 %d",
+					  rows[i].arguments, run == 0 ? 5000 : 0),
+			      rows[i].reply, rows[i].change);
+			assert_int_equal(fixture->n_deferrals > 0, run < 2);
+		}
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		COMMAND_TEST(test_scripts__cannot_catch_a_refusal),
@@ -107,6 +133,7 @@ int main(void) {
 		COMMAND_TEST(test_scripts__do_not_see_the_read_of_the_key),
 		COMMAND_TEST(test_scripts__select_a_database_until_they_end),
 		COMMAND_TEST(test_scripts__replace_only_idle_ones_in_the_cache),
+		COMMAND_TEST(test_scripts__leave_the_slow_queue),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
