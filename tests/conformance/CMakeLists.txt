@@ -15,8 +15,10 @@ foreach(part intermediaries balancers signals requests renewals)
   integration_test(run full NAME conformance.${part} TIMED ${options} ${part})
 endforeach()
 integration_test(run full NAME conformance.burst TIMED PROCESSORS 2 ARGS ${languages} burst)
+integration_test(run full NAME conformance.open ${options} --open exclusion)
 integration_test(run search NAME conformance.variants PROCESSORS 2 ARGS ${languages} variants)
-foreach(part waits faults outage kinds options batches intermediaries balancers signals requests renewals burst variants)
+foreach(part waits faults outage kinds options batches intermediaries balancers signals requests renewals burst open
+             variants)
   set_tests_properties(conformance.${part} PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
 endforeach()
 

@@ -81,7 +81,7 @@ class Calls(contextlib.ExitStack):
                 self._start_lockctl(call)
 
     def _start_lockctl(self, call: Call) -> None:
-        command = self.run.cluster.command(*call.lockctl_arguments())
+        command = self.run.cluster.command(*call.lockctl_arguments(), user="app")
         last = {"fail": ["false"], "decline": ["false"], "nest": [*command, "--", "true"]}.get(call.ending, ["true"])
         self.errors[call] = self.run.transcript.path.with_name(f"lockctl{len(self.jobs)}.err")
         with self.run.transcript.path.open("a") as output, self.errors[call].open("w") as errors:

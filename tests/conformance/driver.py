@@ -5,7 +5,6 @@ import subprocess
 from pathlib import Path
 
 from processes import eventually
-from servers import BEARER_TOKEN
 
 DRIVERS = Path(__file__).resolve().parent / "drivers"
 SDK = DRIVERS.parents[2] / "sdk"
@@ -58,12 +57,12 @@ class Transcript:
 
 
 class Driver:
-    def __init__(self, identifier, command, transcript, ca, token=BEARER_TOKEN, **settings):
+    def __init__(self, identifier, command, transcript, token, **settings):
         """Each setting becomes a CONFORMANCE_ variable, unless it is false."""
         self.id, self.transcript, self.consumed = identifier, transcript, 0
         self.errors = transcript.path.with_name(f"{identifier}.err")
         environment = {**os.environ, "LC_ALL": "C.UTF-8", "NO_PROXY": "*", "CONFORMANCE_TOKEN": token}
-        for key, value in {"ca": ca, **settings}.items():
+        for key, value in settings.items():
             if value:
                 environment[f"CONFORMANCE_{key.upper()}"] = str(value)
         with transcript.path.open("a") as output, self.errors.open("w") as errors:

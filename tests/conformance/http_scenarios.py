@@ -63,8 +63,8 @@ def gateways_behind_one_name(run):
     if not (wrapper := run.cluster.resolver_wrapper()):
         print("skipped: gateways_behind_one_name, because it needs mount namespaces")
         return
-    with run.cluster.gateways_with_one_name() as (url, ca, gateways):
-        holders, waiters = run.pairs(functools.partial(run.lock, urls=[url], ca=ca, wrapper=wrapper))
+    with run.cluster.gateways_with_one_name() as (url, gateways):
+        holders, waiters = run.pairs(functools.partial(run.lock, urls=[url], wrapper=wrapper))
         for fault in frozen(gateways[0]), frozen(gateways[1]), killed(gateways[0]):
             with fault:
                 outlast_ttl()

@@ -2,6 +2,7 @@
 """The rules for all libraries."""
 import re
 import socket
+import subprocess
 import time
 
 from driver import OVER_HTTP
@@ -141,6 +142,28 @@ def refusals(run):
     for message in complete(run.lead(languages=over_http, token="unknown-0123456789abcdef"), "error"):
         assert "0123456789abcdef" not in message, "an error message contains the bearer token"
     complete(run.lock(wait_ms=2000, languages=over_http, urls=run.cluster.urls[1:], ca=None), "error", "timeout")
+
+
+@scenario("waits")
+def access_rules(run):
+    """Shows that the secured configuration is in force for the whole suite."""
+    cluster = run.cluster
+    for holder in run.acquire(LONG_TTL_MS):
+        principal = cluster.show(holder.name)["holders"][0]["principal"]
+        assert principal == "user:app", f"{holder.id} holds its lock as {principal}"
+
+    # Only the longest prefix applies, so the rule of user:app no longer covers these names.
+    cluster.lockctl("rule", "set", "user:admin", "all", f"{run.name}/")
+    for message in complete(run.lock(suffix="/reserved"), "error"):
+        assert "permission denied" in message, message
+    cluster.lockctl("rule", "remove", "user:admin", f"{run.name}/")
+
+    anonymous = cluster.command("ls", "--timeout=300ms", user="anonymous")  # lockctl retries until its timeout
+    eventually(lambda: b"requires TLS" in subprocess.run(anonymous, capture_output=True).stderr,
+               "no node refuses a client without a certificate")
+    over_http = [language for language in run.languages if language in OVER_HTTP]
+    for message in complete(run.lock(languages=over_http, suffix="/anonymous", token=""), "error"):
+        assert "authentication required" in message, message
 
 
 @scenario("faults")

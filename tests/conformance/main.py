@@ -13,7 +13,7 @@ import lock_scenarios  # noqa: F401
 import option_scenarios  # noqa: F401
 from driver import LANGUAGES, build_driver
 from scenario import PARTS, SCENARIOS, Run
-from servers import ClusterWithGateways
+from servers import ClusterWithGateways, OpenCluster
 
 
 def main():
@@ -22,6 +22,7 @@ def main():
     parser.add_argument("directory", type=Path)
     parser.add_argument("ports")
     parser.add_argument("--languages", default=",".join(LANGUAGES))
+    parser.add_argument("--open", dest="cluster", action="store_const", const=OpenCluster, default=ClusterWithGateways)
     parser.add_argument("scenarios", nargs="*")
     options = parser.parse_intermixed_args()
     languages = options.languages.split(",")
@@ -33,7 +34,7 @@ def main():
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16384), files_max))  # for bursts
     commands = {language: build_driver(language, options.build) for language in languages}
-    cluster = ClusterWithGateways(options.build, options.directory, [int(port) for port in options.ports.split()])
+    cluster = options.cluster(options.build, options.directory, [int(port) for port in options.ports.split()])
     try:
         for name in names:
             selected = {key: command for key, command in commands.items() if key in SCENARIOS[name].languages}
@@ -49,7 +50,8 @@ def main():
             print(f"{name}: {time.monotonic() - began:.1f} s", flush=True)
             cluster.await_health()
     finally:
-        cluster.stop()
+        for server in cluster.gateways + cluster.nodes:
+            server.kill()
 
 
 if __name__ == "__main__":

@@ -37,8 +37,10 @@ class Run(contextlib.ExitStack):
     def start(self, language, form, name, *arguments, urls=None, wrapper=(), **settings):
         addresses = ",".join(urls or self.cluster.urls) if language in OVER_HTTP else self.cluster.endpoints
         identifier = f"{language}{len(self.drivers)}"
-        command = [*wrapper, *self.commands[language], identifier, addresses, form, name, *map(str, arguments)]
-        driver = Driver(identifier, command, self.transcript, **{"ca": self.cluster.ca, **settings})
+        command = [*wrapper, *self.cluster.as_user("app"), *self.commands[language], identifier, addresses, form, name,
+                   *map(str, arguments)]
+        settings = {"ca": self.cluster.ca, "token": self.cluster.token, **settings}
+        driver = Driver(identifier, command, self.transcript, **settings)
         self.callback(driver.kill)
         driver.name = name
         self.drivers.append(driver)

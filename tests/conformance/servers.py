@@ -11,53 +11,53 @@ from pathlib import Path
 from urllib.parse import urlencode
 
 from processes import PATIENCE, Cluster, Server, eventually
+from secured import SecuredCluster
 
 ROOT = Path(__file__).resolve().parents[2]
-BEARER_TOKEN = "conformance-0123456789abcdef"
 SHARED_NAME, SHARED_ADDRESSES = "gateways.test", ("127.0.0.1", "127.0.0.2")
 
 
-class ClusterWithGateways(Cluster):
+class OpenCluster(Cluster):
+    """Has no TLS, rules or users, and one gateway. Scenarios that need more cannot run on it."""
+    ca, token = None, ""
+
+    def __init__(self, build, directory, ports):
+        super().__init__(build, directory, ports, 3, "--groups=3")
+        command = [build / "web/lockd-web", "--act", f"--listen=127.0.0.1:{ports[0]}"]
+        self.gateways = [Server(command, ports[0], directory / "http.log")]
+        self.urls = [f"http://127.0.0.1:{ports[0]}"]
+
+
+class ClusterWithGateways(SecuredCluster):
+    """The first gateway serves plain HTTP, so that proxies can inject faults. The second serves HTTPS."""
+
     def __init__(self, build, directory, ports):
         super().__init__(build, directory, ports, 3, "--groups=3")
         http, https, *self._spare_ports = ports
-        self._directory = directory
+        self._directory, self.token = directory, self.bearer_token()
 
-        users = directory / "users"
-        users.touch(0o600)
-        users.write_text(f"visitor = tester {BEARER_TOKEN}\n")
-        self.ca, https_options = self._certify("IP:127.0.0.1")
-        gateway = self._gateway_command = [build / "web/lockd-web", f"--visitors={users}"]
+        program = build / "web/lockd-web"
+        self._gateway_command = [program, *self.gateway_options("web", serves_tls=False)]
         self.gateways = [
-            Server([*gateway, f"--listen=127.0.0.1:{http}"], http, directory / "http.log"),
-            Server([*gateway, f"--listen=127.0.0.1:{https}", *https_options], https, directory / "https.log")]
+            Server([*self._gateway_command, f"--listen=127.0.0.1:{http}"], http, directory / "http.log"),
+            Server([program, *self.gateway_options("web"), f"--listen=127.0.0.1:{https}"], https,
+                   directory / "https.log")]
         self.urls = [f"http://127.0.0.1:{http}", f"https://127.0.0.1:{https}"]
 
-    def _certify(self, name):
-        """Returns a self-signed certificate, and the options that make a gateway use it."""
-        certificate, key = (self._directory / f"{name.partition(':')[2]}.{suffix}" for suffix in ("crt", "key"))
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc",
-                        "-subj", "/CN=gateway", "-addext", f"subjectAltName={name}", "-keyout", key,
-                        "-out", certificate], check=True, capture_output=True)
-        return certificate, [f"--https-cert={certificate}", f"--https-key={key}"]
-
     def http(self, route, body=None, **query):
-        """Returns the response of the first gateway. This is much faster than lockctl."""
+        """Returns the response of the first gateway to user:operator. This is much faster than lockctl."""
+        headers = {"Authorization": f"Bearer {self.bearer_token('operator')}", "Content-Type": "application/json"}
+
         def attempt():
             with contextlib.closing(HTTPConnection("127.0.0.1", self.gateways[0].port, PATIENCE)) as connection:
                 connection.request("POST" if body else "GET", f"/v1/{route}?{urlencode(query)}".rstrip("?"),
-                                   body and json.dumps(body),
-                                   {"Authorization": f"Bearer {BEARER_TOKEN}", "Content-Type": "application/json"})
+                                   body and json.dumps(body), headers)
                 response = connection.getresponse()
                 return response.status < 500 and (response.status, json.load(response))
 
         status, document = eventually(attempt, f"/v1/{route} is unavailable")
         assert status == 200 or status == 404 and not body, (route, body, query, document)
         return document
-
-    def stop(self):
-        for server in self.gateways + self.nodes:
-            server.kill()
 
     @contextlib.contextmanager
     def isolated_gateway(self):
@@ -74,10 +74,10 @@ class ClusterWithGateways(Cluster):
 
     @contextlib.contextmanager
     def gateway_without_users(self, writable=False):
-        """Yields the URL of another gateway, which knows no bearer token."""
+        """Yields the URL of another gateway, which knows no bearer token and connects as user:app."""
         port = self._spare_ports[writable]
         command = [self._gateway_command[0], f"--listen=127.0.0.1:{port}", *(["--act"] if writable else [])]
-        gateway = Server(command, port, self._directory / f"gateway{port}.log")
+        gateway = Server([*self.as_user("app"), *command], port, self._directory / f"gateway{port}.log")
         try:
             yield f"http://127.0.0.1:{port}"
         finally:
@@ -119,7 +119,7 @@ class ClusterWithGateways(Cluster):
         else:
             file.write_text(re.sub("listen service.*(?=listen gateways)", "", text, flags=re.S))
             command = ["haproxy", "-f", file]
-        settings = [f"PATH={os.environ['PATH']}:/usr/sbin", f"LOCKD_BEARER_TOKEN={BEARER_TOKEN}"]
+        settings = [f"PATH={os.environ['PATH']}:/usr/sbin", f"LOCKD_BEARER_TOKEN={self.token}"]
         return self._running(["env", *settings, *command], port, file.stem)
 
     def resolver_wrapper(self):
@@ -132,13 +132,15 @@ class ClusterWithGateways(Cluster):
 
     @contextlib.contextmanager
     def gateways_with_one_name(self):
-        """Yields the URL, the CA file and the processes of an HTTPS gateway at each address of SHARED_NAME."""
+        """Yields the URL and the processes of an HTTPS gateway at each address of SHARED_NAME."""
         port = self._spare_ports[0]
-        ca, options = self._certify(f"DNS:{SHARED_NAME}")
+        self.write_files("cert", "gateway", SHARED_NAME)
+        files = self.files / "gateways" / SHARED_NAME
+        options = f"--https-cert={files}/gateway.crt", f"--https-key={files}/gateway.key"
         with contextlib.ExitStack() as stack:
             gateways = []
             for address in SHARED_ADDRESSES:
                 command = [*self._gateway_command, f"--listen={address}:{port}", f"--host={SHARED_NAME}", *options]
                 gateways.append(Server(command, port, self._directory / f"{address}.log", address))
                 stack.callback(gateways[-1].kill)
-            yield f"https://{SHARED_NAME}:{port}", ca, gateways
+            yield f"https://{SHARED_NAME}:{port}", gateways

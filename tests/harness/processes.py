@@ -150,7 +150,7 @@ class GatewayProcess:
 
 class Cluster:
     """Starts nodes on ports that it removes from `ports`, and sets LOCKD_ENDPOINTS for gateways and lockctl. All
-    clients can be made to pass through a proxy."""
+    clients can be made to pass through a proxy. It has no TLS and no access rules; secured.py adds both."""
 
     def __init__(self, build, directory, ports, size=1, *options, proxy=None):
         self.build = build
@@ -160,13 +160,22 @@ class Cluster:
         members = [f"--peer={i + 1} 127.0.0.1:{peers[i]} 127.0.0.1:{public[i]}" for i in range(size)]
         self.nodes = [
             Server([build / "lockd/lockd", f"--node={i + 1}", f"--data={directory}/node{port}", *members, *options,
-                    f"--listen-peer=127.0.0.1:{peers[i]}", f"--listen-client=127.0.0.1:{port}"],
+                    f"--listen-peer=127.0.0.1:{peers[i]}", f"--listen-client=127.0.0.1:{port}",
+                    *self.node_options(i + 1)],
                    port, directory / f"node{port}.log")
             for i, port in enumerate(clients)]
         self.await_health()
 
-    def command(self, *arguments):
-        return [self.build / "cli/lockctl", f"--endpoints={self.endpoints}", f"--timeout={PATIENCE}s", *arguments]
+    def node_options(self, node):
+        return []
+
+    def as_user(self, user):
+        """Returns the prefix of a command that connects to the nodes as this user."""
+        return []
+
+    def command(self, *arguments, user="admin"):
+        return [*self.as_user(user), self.build / "cli/lockctl", f"--endpoints={self.endpoints}",
+                f"--timeout={PATIENCE}s", *arguments]
 
     def attempt(self, *arguments):
         return subprocess.run(self.command(*arguments), capture_output=True, encoding="utf-8")
