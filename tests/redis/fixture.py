@@ -2,12 +2,14 @@
 """Starts nodes, gateways and a Redis server for the tests that run.sh runs. run.sh ends the remaining processes."""
 import re
 import signal
+import ssl
 import sys
 import time
 from pathlib import Path
 
 from processes import Cluster, GatewayProcess, Server, eventually
 from resp import Connection
+from secured import SecuredCluster
 
 BUILD, FOLDER = Path(sys.argv[1]), Path(sys.argv[2])
 SELECTED = sys.argv[4:]  # the tests to run; empty for all
@@ -26,6 +28,11 @@ def take_port():
 
 def start_cluster(size=1, *options, proxy=None):
     return Cluster(BUILD, FOLDER, _ports, size, *options, proxy=proxy)
+
+
+def start_secured_cluster(*options, proxy=None):
+    """Starts three nodes, for a test of failover. Its gateways are of the class SecuredGateway."""
+    return SecuredCluster(BUILD, FOLDER, _ports, 3, *options, proxy=proxy)
 
 
 class Gateway(GatewayProcess):
@@ -56,7 +63,23 @@ class Gateway(GatewayProcess):
         return Connection(self.port, tls)
 
 
+class SecuredGateway(Gateway):
+    """Has the options that `lockctl setup` writes. Its connections log in as user:app."""
+
+    def __init__(self, cluster, *options, serves_tls=True):
+        super().__init__(*cluster.gateway_options("redis", serves_tls), *options)
+        self.password = cluster.bearer_token()
+        self._tls = ssl.create_default_context(cafile=cluster.ca) if serves_tls else None
+
+    def connect(self):
+        connection = super().connect(self._tls)
+        assert connection("AUTH", self.password) == "OK"
+        return connection
+
+
 class RedisServer(Server):
+    password = ""
+
     def __init__(self):
         port = _ports.pop()
         super().__init__(["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "", "--dir", FOLDER],

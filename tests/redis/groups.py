@@ -4,7 +4,7 @@ import itertools
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from fixture import EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
+from fixture import EXTEND, HOUR_MS, RELEASE, SELECTED, SecuredGateway, start_secured_cluster
 from processes import eventually, killed, run_tests
 from resp import Error
 
@@ -13,7 +13,7 @@ LOCK = ("NX", "PX", HOUR_MS)
 
 def test_keys_in_several_groups():
     keys = [b"key%d" % i for i in range(30)]
-    with Gateway() as gateway, gateway.connect() as redis:
+    with SecuredGateway(cluster) as gateway, gateway.connect() as redis:
         assert redis.pipeline(*(("SET", key, key, *LOCK) for key in keys[::2])) == ["OK"] * 15
         assert redis("MGET", *keys) == [None if i % 2 else key for i, key in enumerate(keys)]
 
@@ -39,7 +39,7 @@ def test_exclusion():
         eventually(lambda: [worker.result() for worker in workers if worker.done()] or len(tokens) >= wanted,
                    "the lock is not granted")
 
-    with Gateway() as first, Gateway() as second, ThreadPoolExecutor(4) as pool:
+    with SecuredGateway(cluster) as first, SecuredGateway(cluster) as second, ThreadPoolExecutor(4) as pool:
         workers = [pool.submit(work, gateway, i) for i, gateway in enumerate([first, second] * 2)]
         try:
             for group, node in zip((2, 3, 1), cluster.nodes):
@@ -55,5 +55,5 @@ def test_exclusion():
     assert all(a < b for a, b in itertools.pairwise(tokens)), tokens
 
 
-cluster = start_cluster(3, "--groups=3")
+cluster = start_secured_cluster("--groups=3")
 run_tests(globals(), SELECTED)

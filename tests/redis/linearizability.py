@@ -6,11 +6,12 @@ import collections
 import itertools
 import os
 import random
+import ssl
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from fixture import EXTEND, RELEASE, SELECTED, Gateway, RedisServer, start_cluster
+from fixture import EXTEND, RELEASE, SELECTED, RedisServer, SecuredGateway, start_secured_cluster
 from links import Links
 from model import NO_REPLY, Operation, find_violation, without_deadline_for_unanswered
 from processes import PATIENCE, eventually, frozen, killed, run_tests
@@ -118,7 +119,7 @@ class Workload:
         began = now_ms()
         try:
             reply = send(connection, database, kind, key, value, ttl)
-        except (TimeoutError, EOFError, ConnectionError) as error:
+        except (TimeoutError, EOFError, ConnectionError, ssl.SSLEOFError) as error:
             assert timeout < PATIENCE or not isinstance(error, TimeoutError), f"{kind} gets no reply"
             connection.close()
             reply, answered = NO_REPLY, False
@@ -208,6 +209,8 @@ class Faults:
 
     def pause_gateway(self, choose, workload):
         gateway = choose.choice(self._gateways)
+        # A frozen gateway completes no handshake. Each client can use up two connections during the pause.
+        workload.pools[gateway, 0].extend([gateway.connect() for _ in range(4 + 2 * CLIENTS)])
         with frozen(gateway):
             for _ in range(4):
                 workload.perform(choose, "delete", gateway, 0.01)
@@ -258,8 +261,8 @@ class Faults:
 
 def test_gateways_fit_the_model():
     links = Links()
-    cluster = start_cluster(3, "--groups=2", proxy=links)
-    with Gateway() as first, Gateway() as second:
+    cluster = start_secured_cluster("--groups=2", proxy=links)
+    with SecuredGateway(cluster) as first, SecuredGateway(cluster) as second:
         faults = Faults(cluster, links, [first, second])
         for seed in seeds():
             choose = random.Random(seed)

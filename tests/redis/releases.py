@@ -3,7 +3,7 @@
 import os
 import time
 
-from fixture import HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
+from fixture import HOUR_MS, RELEASE, SELECTED, Gateway, SecuredGateway, start_cluster, start_secured_cluster
 from processes import eventually, frozen, run_tests
 from proxy import Proxy
 from resp import refused
@@ -28,7 +28,7 @@ def release_in_failover(connection, words, leader):
 def each_pool():
     """Yields two connections, through one gateway and then through two, a form of the release, and the leader."""
     os.environ["LOCKD_ENDPOINTS"] = cluster.endpoints
-    with Gateway() as gateway, Gateway() as other:
+    with SecuredGateway(cluster) as gateway, SecuredGateway(cluster) as other:
         for second in gateway, other:
             for release in delete, compare_and_delete:
                 with gateway.connect() as one, second.connect() as two:
@@ -57,7 +57,8 @@ def test_lock_that_another_connection_has_extended():
 
 
 def test_later_holder_keeps_its_lock():
-    """The release succeeds, but its reply is lost, and the node loses its record of it in a restart."""
+    """The release succeeds, but its reply is lost, and the node loses its record of it in a restart. The proxy
+    reads the requests, so this node has no TLS."""
     def count_checkpoints():
         single.lockctl("lock", "filler", "--", "true")
         return node.log.read_text().count("event=checkpoint")
@@ -86,5 +87,5 @@ def test_later_holder_keeps_its_lock():
             assert single.show(name)["token"] == token
 
 
-cluster = start_cluster(3)
+cluster = start_secured_cluster()
 run_tests(globals(), SELECTED)

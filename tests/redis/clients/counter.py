@@ -7,7 +7,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from driver import COMMANDS, all_drivers
-from fixture import SELECTED, Gateway, RedisServer, start_cluster, take_port
+from fixture import SELECTED, RedisServer, SecuredGateway, start_secured_cluster, take_port
 from processes import PATIENCE, eventually, killed, run_tests
 
 TTL = 3  # seconds; a kill can leave the lock without a living holder for this long
@@ -79,8 +79,8 @@ def test_on_redis():
 
 def test_on_lockd():
     """The clients use the first living gateway, so each kill hits the one in use."""
-    cluster = start_cluster(3)
-    gateways = [Gateway(f"--listen=127.0.0.1:{take_port()}") for _ in range(3)]
+    cluster = start_secured_cluster()
+    gateways = [SecuredGateway(cluster, f"--listen=127.0.0.1:{take_port()}", serves_tls=False) for _ in range(3)]
     with gateways[2], counting(gateways) as (counter, await_progress):
         await_progress()
         gateways[0].process.kill()

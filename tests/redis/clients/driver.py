@@ -54,9 +54,9 @@ class Driver:
 
 
 @contextlib.contextmanager
-def all_drivers(servers, password=""):
+def all_drivers(servers):
     """Yields a driver for each library. The library without Sentinel support uses the last server."""
-    drivers = [Driver(library, [server.port for server in servers], password) for library in COMMANDS]
+    drivers = [Driver(library, [server.port for server in servers], servers[0].password) for library in COMMANDS]
     try:
         yield drivers
     finally:

@@ -8,7 +8,7 @@ import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor, wait
 
-from fixture import FOLDER, SELECTED, Gateway, start_cluster, take_port
+from fixture import FOLDER, SELECTED, SecuredGateway, start_secured_cluster, take_port
 from processes import Server, run_tests
 
 USER, PASSWORD = "tester", "gitea-0123456789"
@@ -64,10 +64,12 @@ ENABLED = false
 def test_wiki():
     """Each page is a Git commit and push, so concurrent pages would conflict without the lock."""
     os.chdir("/")  # Gitea's user may have no access to the current directory.
-    cluster = start_cluster(3)
-    first = Gateway(f"--listen=127.0.0.1:{take_port()}")
-    with Gateway() as second, second.connect() as observer, ThreadPoolExecutor(3) as pool:
-        gitea = Gitea(f"redis+sentinel://127.0.0.1:{first.port},127.0.0.1:{second.port}/0?mastername=mymaster")
+    cluster = start_secured_cluster()
+    first = SecuredGateway(cluster, f"--listen=127.0.0.1:{take_port()}", serves_tls=False)
+    second = SecuredGateway(cluster, serves_tls=False)
+    with second, second.connect() as observer, ThreadPoolExecutor(3) as pool:
+        sentinels = f"127.0.0.1:{first.port},127.0.0.1:{second.port}"
+        gitea = Gitea(f"redis+sentinel://:{first.password}@{sentinels}/0?mastername=mymaster")
         gitea.request("user/repos", name="project")
 
         assert observer("SET", WIKI_LOCK, "other", "NX", "EX", 600) == "OK"

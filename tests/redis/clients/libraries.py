@@ -5,13 +5,16 @@ import re
 import subprocess
 
 from driver import PYTHON, WITHOUT_SENTINEL, all_drivers, key_of, run_each
-from fixture import FOLDER, SELECTED, Gateway, RedisServer, start_cluster, take_port
+from fixture import FOLDER, SELECTED, RedisServer, SecuredGateway, start_secured_cluster, take_port
 from processes import PATIENCE, eventually, run_tests
 
 TTL = 900  # seconds; no lock expires unless the test shortens it
-PASSWORD = "clients-0123456789abcdef"
 
-cluster, redis = start_cluster(3), RedisServer()
+cluster, redis = start_secured_cluster(), RedisServer()
+
+
+def start_gateway(*options):
+    return SecuredGateway(cluster, *options, serves_tls=False)  # the drivers have no settings for TLS
 
 
 def expect(driver, answer, *allowed):
@@ -59,9 +62,10 @@ def check_libraries(server):
 def run_tooz_tests(server):
     """Returns the names of the tests that passed and of those that failed. With every Redis server, tooz skips the
     tests of shared locks, and one test fails on Python 3.13."""
+    url = f"redis://:{server.password}@127.0.0.1:{server.port}?timeout={TTL}"
     result = subprocess.run([*PYTHON, "-m", "unittest", "-v", "-k", "*TestAPI.*lock*",
                              "tooz.tests.test_coordination"], capture_output=True, text=True, cwd=FOLDER,
-                            env={**os.environ, "TOOZ_TEST_URL": f"redis://127.0.0.1:{server.port}?timeout={TTL}"})
+                            env={**os.environ, "TOOZ_TEST_URL": url})
     failed = re.findall(r"^(?:ERROR|FAIL): (\w+)", result.stderr, re.MULTILINE)
     assert failed in ([], ["test_lock_context_manager_acquire_argument"]), result.stderr
     assert result.returncode == len(failed), result.stderr
@@ -73,13 +77,13 @@ def test_on_redis():
 
 
 def test_on_lockd():
-    with Gateway() as gateway:
+    with start_gateway() as gateway:
         check_libraries(gateway)
 
 
 def test_laravel_gets_the_lock_or_an_exception():
     """Laravel's scheduler locks for 24 hours, and its unique jobs set no TTL."""
-    with Gateway() as gateway, all_drivers([gateway]) as drivers:
+    with start_gateway() as gateway, all_drivers([gateway]) as drivers:
         for driver in drivers:
             if driver.library.startswith("laravel"):
                 expect(driver, driver.acquire("first", f"day-{driver.library}", 24 * 3600), "yes")
@@ -88,7 +92,7 @@ def test_laravel_gets_the_lock_or_an_exception():
 
 
 def test_tooz_own_tests():
-    with Gateway() as gateway:
+    with start_gateway() as gateway:
         passed, failed = run_tooz_tests(gateway)
     assert len(passed) >= 15 and (passed, failed) == run_tooz_tests(redis), (passed, failed)
     print(f"{len(passed)} tests of tooz pass on both servers")
@@ -114,15 +118,11 @@ def test_sentinel_failover():
         expect(driver, driver("release", "first"), "yes")
         expect(driver, driver.acquire("second", name, TTL), "yes")
 
-    users = FOLDER / "users"
-    users.touch(0o600)
-    users.write_text(f"visitor = tester {PASSWORD}\n")
-    isolated = Gateway(f"--visitors={users}", f"--endpoints=127.0.0.1:{take_port()}", "--timeout=200ms")
-    second = Gateway(f"--visitors={users}", f"--listen=127.0.0.1:{take_port()}")
-    with isolated, Gateway(f"--visitors={users}") as third, all_drivers([isolated, second, third], PASSWORD) as drivers:
+    isolated = start_gateway(f"--endpoints=127.0.0.1:{take_port()}", "--timeout=200ms")
+    second = start_gateway(f"--listen=127.0.0.1:{take_port()}")
+    with isolated, start_gateway() as third, all_drivers([isolated, second, third]) as drivers:
         run_each(acquire, drivers)
         with second.connect() as observer:
-            assert observer("AUTH", PASSWORD) == "OK"
             connections = int(re.search(rb"connected_clients:(\d+)", observer("INFO"))[1])
         assert connections > sum(driver.library != WITHOUT_SENTINEL for driver in drivers), connections
         second.process.kill()
