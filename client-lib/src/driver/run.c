@@ -215,11 +215,17 @@ static enum lockd_status campaign(struct run *run) {
 	for (bool is_first = true; !is_cancelled(run); is_first = false) {
 		/* If an idle session fails, the others may have ended too. */
 		enum lockd_status status = is_first && reuse_session(run) ? LOCKD_OK : open_session(run);
+		int64_t queued_us = is_first ? LOCKD__NEVER : lockd__clock_us();
 
 		if (status == LOCKD_OK)
 			status = acquire(run);
 		if (status == LOCKD_OK && !is_cancelled(run))
 			return LOCKD_OK;
+		/* A standby can wait for days between two outages. */
+		if (lockd__clock_us() - (int64_t)BACKOFF_MS_MAX * 1000 > queued_us) {
+			backoff_ms = BACKOFF_MS_MIN;
+			run->open_ms = ATTEMPT_MS_MIN;
+		}
 		(void)end_attempt(run, is_outage(status) && !is_cancelled(run) ? 0 : CLOSE_MS);
 		if (is_cancelled(run))
 			break;

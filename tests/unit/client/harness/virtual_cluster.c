@@ -145,6 +145,8 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 		reply.n_keep_alives = 1;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_LEASE && virtual_cluster.answer_lease) {
 		replies = virtual_cluster.answer_lease(request, &reply);
+	} else if (request->body_case == CLIENT__REQUEST__BODY_TAKE && virtual_cluster.answer_take) {
+		reply.status = virtual_cluster.answer_take();
 	} else {
 		reply.token = 1;
 	}

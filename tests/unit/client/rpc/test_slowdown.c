@@ -5,6 +5,7 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/driver/threads.h"
 
 #include <limits.h>
 #include <setjmp.h>
@@ -13,6 +14,7 @@
 
 #include <cmocka.h>
 #include <lockd/lease.h>
+#include <lockd/run.h>
 #include <lockd/watch.h>
 
 enum { TOKEN = 1, TTL_MS = 10000, TIMEOUT_MS = 60000, SMALL_BURST = 4, BURST = 24, PROBE_MS = 5000 };
@@ -227,6 +229,43 @@ static void test_slowdown__an_idle_client_trusts_a_slow_leader_again(void **unus
 	lockd_close(client);
 }
 
+/* Ends eight sessions at once, and the next after a long wait in the queue. */
+static enum lockd_status expire_standby(void) {
+	static int64_t ended_us;
+	static unsigned attempt;
+	int64_t pause_ms = (lockd__clock_us() - ended_us) / 1000;
+
+	if (++attempt == 9) {
+		assert_true(pause_ms >= 1600);
+		virtual_pause(4000);
+	} else if (attempt == 10) {
+		assert_in_range(pause_ms, 0, 100);
+		return LOCKD_DENIED;
+	}
+	ended_us = lockd__clock_us();
+	return LOCKD_SESSION_EXPIRED;
+}
+
+/* lockd_lead() calls this part of the real driver only with a canceller. */
+bool lockd__driver_watch_cancellers(struct lockd_client *unused) {
+	(void)unused;
+	return false;
+}
+
+static int never_elected(void *user, struct lockd_hold *hold) {
+	(void)user, (void)hold;
+	return -1;
+}
+
+static void test_slowdown__a_standby_forgets_earlier_outages(void **unused) {
+	(void)unused;
+	client = virtual_begin_direct(0);
+	client->driver = &(struct lockd__driver){0};
+	virtual_cluster.answer_take = expire_standby;
+	assert_int_equal(lockd_lead(client, "lock", NULL, never_elected, NULL), LOCKD_DENIED);
+	lockd_close(client);
+}
+
 /* ---- Proxies ---------------------------------------------------------------------------------------------------- */
 
 static bool is_proxied(void) {
@@ -280,6 +319,7 @@ int main(void) {
 		cmocka_unit_test(test_slowdown__a_long_outage_does_not_slow_the_next_reconnection),
 		cmocka_unit_test(test_slowdown__a_leader_ends_the_slow_search_for_one),
 		cmocka_unit_test(test_slowdown__an_idle_client_trusts_a_slow_leader_again),
+		cmocka_unit_test(test_slowdown__a_standby_forgets_earlier_outages),
 		cmocka_unit_test(test_slowdown__a_repaired_link_replaces_the_proxy),
 		cmocka_unit_test(test_slowdown__the_proxy_stays_for_a_request_that_must_not_be_repeated),
 	};
