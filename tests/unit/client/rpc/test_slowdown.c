@@ -192,13 +192,13 @@ static void test_slowdown__keep_alives_alone_end_the_distrust_of_redirects(void 
 static void test_slowdown__a_long_outage_does_not_slow_the_next_reconnection(void **unused) {
 	(void)unused;
 	begin(1);
-	for (int up = 0; up < 2; up++) {
-		for (uint32_t node = 1; node <= VIRTUAL_NODES; node++)
-			virtual_cluster.states[node] = up ? VIRTUAL_UP : VIRTUAL_STOPPED;
-		virtual_run(client, up ? 10000 : 120000);
-	}
-	virtual_cut(client);
-	assert_in_range(keep_alive_ms(), 0, 60);
+	virtual_cluster.states[3] = VIRTUAL_STOPPED;
+	virtual_run(client, 120000);
+	virtual_cluster.states[3] = VIRTUAL_UP;
+	virtual_run(client, 10000);
+	lockd__connection_fail(lockd__endpoint_of_node(client, 3)->connection, "closed");
+	virtual_run(client, 50);
+	assert_true(lockd__endpoint_of_node(client, 3)->greeted);
 	lockd_close(client);
 }
 
