@@ -8,7 +8,7 @@ packages=(
 	etcd-server etcd-client golang-go golang-etcd-server-dev
 	zookeeper libzookeeper-mt-dev
 	redis-server libhiredis-dev python3-redis
-	gnuplot-nox python3 iproute2 nftables
+	gnuplot-nox python3 iproute2 nftables nodejs
 )
 
 # shellcheck source=scripts/apt.bash

@@ -72,7 +72,7 @@ def source_tree(folder: Path) -> Path:
 
 def build_disturbances(folder: Path, services: Sequence[str], log: Path) -> None:
     """The programs of bench/disturbances."""
-    _build_targets(folder, ["lockd", "lockctl", "load-lockd", "sync-delay"], log)
+    _build_targets(folder, ["lockd", "lockctl", "lockctl-cert", "lockd-web", "load-lockd", "sync-delay"], log)
     if "etcd" in services:
         run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
 
