@@ -13,6 +13,7 @@ declare -A node_pid node_shell
 nodes=0
 patience=60 # the seconds allowed for anything that must happen eventually, even on a busy machine
 node_under=() # a command under which nodes are started
+node_config=() # the configuration file of each node, if it has one
 
 port_is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
@@ -91,7 +92,8 @@ node_start() {
 	rm -f "$folder/node$i.pid"
 	(
 		"${node_under[@]}" "$bin/lockd/lockd" --node "$i" --data "$folder/node$i" --listen-peer "127.0.0.1:${peer_port[i]}" \
-			--listen-client "127.0.0.1:${client_port[i]}" "${peer_flags[@]}" "$@" &
+			--listen-client "127.0.0.1:${client_port[i]}" "${peer_flags[@]}" \
+			${node_config[i]:+--config "${node_config[i]}"} "$@" &
 		echo $! >"$folder/node$i.pid"
 		wait $!
 	) >>"$folder/node$i.log" 2>&1 &

@@ -47,7 +47,7 @@ sample)
 		name=${source##*/test_}
 		units+=("client-${name%.c}")
 	done
-	build asan-quick lockd lockctl lockd-tls lock_modes library_stress "${units[@]/#/test-}"
+	build asan-quick lockd lockctl lockctl-cert lockd-tls lock_modes library_stress "${units[@]/#/test-}"
 	check asan-quick -j 4 -R "^unit\.($(IFS='|' && echo "${units[*]}"))$|^integration\.(single|lock_modes|groups|library_stress)$" "${@:2}"
 	;;
 '')

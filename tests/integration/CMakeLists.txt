@@ -236,7 +236,7 @@ integration_test(packaging/cmake_consumer full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/version full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/debian_metadata full ARGS ${PROJECT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with sanitizers.
-  integration_test(failover/every_interface quick WAITS NEEDS lockd-web ARGS ${PROJECT_SOURCE_DIR})
+  integration_test(failover/every_interface quick WAITS NEEDS lockctl-cert lockd-web ARGS ${PROJECT_SOURCE_DIR})
   integration_test(library/python full WAITS TIMED ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_failover full ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stock_units full)

@@ -6,11 +6,14 @@ source=$2
 . "$source/tests/web/web.bash"
 cluster_begin "$1" 3
 interfaces=(lockctl python http)
-for i in 1 2 3; do node_start $i || fail "node $i does not start"; done
+secured_start
 eventually "$lockctl" lease acquire first --ttl 10m --request-id first || fail "the cluster does not serve"
-web_start --act
+secured_web_start
 
-post() { curl -sS --fail-with-body "$url/v1/$1" -H 'Content-Type: application/json' -d "$2"; }
+post() {
+	curl -sS --fail-with-body --cacert "$ca_directory/ca.crt" --oauth2-bearer "$LOCKD_BEARER_TOKEN" "$url/v1/$1" \
+		-H 'Content-Type: application/json' -d "$2"
+}
 lock_is() { "$lockctl" show "$1" --json | jq -e "$2"; }
 
 # Each holder writes its token to a file. The two programs hold their locks until the file `release` exists.

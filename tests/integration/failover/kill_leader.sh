@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 rounds=${2:-20} workers=4
-for i in 1 2 3; do node_start $i; done
+secured_start
 leader=$(cluster_wait_leader) || fail "no leader"
 
 echo "0 0" >"$folder/counter"

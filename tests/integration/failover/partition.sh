@@ -30,17 +30,18 @@ cut() { ip netns exec "$net-sw" bridge link set dev "p-$1" state 0 || fail "cann
 heal() { ip netns exec "$net-sw" bridge link set dev "p-$1" state 3 || fail "cannot heal node $1"; }
 
 plug c 10.77.0.9
-peer_flags=() endpoints=''
+endpoints=''
 for i in 1 2 3; do
 	plug $i 10.77.0.$i
-	peer_flags+=(--peer "$i 10.77.0.$i:7601 10.77.0.$i:7600")
 	endpoints+="${endpoints:+,}10.77.0.$i:7600"
 done
 export LOCKD_ENDPOINTS=$endpoints
+secured_write_files 10.77.0.{1..3}
 for i in 1 2 3; do
-	ip netns exec "$net-$i" "$bin/lockd/lockd" --node $i --data "$folder/node$i" "${peer_flags[@]}" >"$folder/node$i.log" 2>&1 &
+	ip netns exec "$net-$i" "$bin/lockd/lockd" --config "${node_config[i]}" --data "$folder/node$i" >"$folder/node$i.log" 2>&1 &
 	node_pid[$i]=$!
 done
+secured_set_rules ip netns exec "$net-c"
 
 # at NAME ARGUMENTS…: lockctl in that namespace
 at() {

@@ -7,7 +7,7 @@
 setup_begin "$1" 3
 workers=4 lockctl=$bin/cli/lockctl
 pause_s=$(survivor_ttl 3)
-for i in 1 2 3; do node_start $i; done
+secured_start
 leader=$(cluster_wait_leader) || fail "no leader"
 
 declare -A token

@@ -7,9 +7,11 @@ rounds=${2:-5} lockctl=$bin/cli/lockctl
 # After the first election, all nodes have a long election timeout. A shorter gap shows that no client waited for it.
 election_ms=9000
 slow_elections=(--election-ms-min "$election_ms" --election-ms-max $((election_ms + 500)) --check-quorum-ms 8000)
+secured_write_files 127.0.0.{1..3}
 node_start 1
 for i in 2 3; do node_start $i "${slow_elections[@]}"; done
-eventually members_are "1:voter 2:voter 3:voter" && eventually $lockctl cluster transfer 2 || fail "no leader"
+secured_set_rules env
+eventually members_are "1:voter 2:voter 3:voter" && eventually as_admin $lockctl cluster transfer 2 || fail "no leader"
 node_kill 1 TERM
 node_start 1 "${slow_elections[@]}"
 leader_is() { [ "$(cluster_leader)" = "$1" ]; }
@@ -36,10 +38,10 @@ hand_over() {
 	for ((round = 1; round <= rounds; round++)); do
 		before=$(cluster_wait_leader) || fail "no leader in round $round"
 		if [ $((round % 2)) -eq 0 ]; then
-			expect_exit 0 $lockctl cluster transfer
+			expect_exit 0 as_admin $lockctl cluster transfer
 			! leader_is "$before" || fail "round $round: node $before still leads"
 		else
-			expect_exit 0 $lockctl cluster transfer $((before % 3 + 1))
+			expect_exit 0 as_admin $lockctl cluster transfer $((before % 3 + 1))
 			eventually leader_is $((before % 3 + 1)) || fail "round $round: leadership did not go to node $((before % 3 + 1))"
 		fi
 	done

@@ -3,6 +3,7 @@
 set -u
 . "$(dirname "${BASH_SOURCE[0]}")/../../harness/unknown_commands.bash"
 . "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/cluster.bash"
+. "$(dirname "${BASH_SOURCE[0]}")/secured.bash"
 
 if [ -z "${LOCKD_TEST_JQ:-}" ] && LOCKD_TEST_JQ=$(command -v jq); then
 	export LOCKD_TEST_JQ

@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 lockctl=$bin/cli/lockctl seconds=${STRESS_SECONDS:-5} seed=$RANDOM
-for i in 1 2 3; do node_start "$i"; done
+secured_start
 # A new group accepts lock options only after its first upgrade. These names cover all groups.
 eventually "$lockctl" lock ready{1..20} --shared -- true || fail "the cluster does not start"
 
@@ -20,7 +20,7 @@ while sleep 1 && [ "$SECONDS" -lt "$end" ] && kill -0 "$stress" 2>/dev/null; do
 		node_kill "$leader"
 		node_start "$leader"
 	else
-		"$lockctl" cluster transfer --timeout 2s >/dev/null 2>&1 # may fail under load
+		as_admin "$lockctl" cluster transfer --timeout 2s >/dev/null 2>&1 # may fail under load
 	fi
 done
 wait "$stress" || fail "seed $seed: $(head -n 80 "$folder/stress")

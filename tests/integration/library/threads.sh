@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 seconds=${2:-15}
-for i in 1 2 3; do node_start $i; done
+secured_start
 cluster_wait_leader >/dev/null || fail "no leader"
 
 "$bin/tests/integration/threads" 8 "$seconds" 256 >"$folder/out" 2>"$folder/err" &

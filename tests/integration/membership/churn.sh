@@ -8,8 +8,9 @@ cluster_begin "$1" 5
 changes=${2:-2} lockctl=$bin/cli/lockctl kills=0 again=0
 endpoints_are 3
 peers_are 1 2 3
+secured_write_files 127.0.0.{1..5}
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader >/dev/null || fail "no leader"
+secured_set_rules env
 peers_are 1 2 3 4 5
 
 touch "$folder/go-on"
@@ -30,7 +31,7 @@ kill_leader() {
 change_members() {
 	local change attempt
 	for attempt in 1 2 3 4 5; do
-		$lockctl cluster change "$@" >"$folder/change.out" 2>&1 &
+		as_admin $lockctl cluster change "$@" >"$folder/change.out" 2>&1 &
 		change=$!
 		sleep "0.$(printf %03d $((RANDOM % 250)))" # a change takes about a tenth of a second
 		kill_leader

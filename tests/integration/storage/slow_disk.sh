@@ -12,7 +12,7 @@ leader_delays=(100 1000) follower_delays=(1000)
 [ "${2:-}" != all ] || leader_delays=(100 300 1000 3000 10000) follower_delays=(100 1000 5000)
 stall_ms=500
 trap trace_clean EXIT
-for i in 1 2 3; do node_start $i --stall-ms $stall_ms --reserve-mib 1; done
+secured_start --stall-ms $stall_ms --reserve-mib 1
 leader=$(cluster_wait_leader) || fail "no leader"
 # Sessions that nothing but a lost keep-alive or a judgement of silence would end.
 holders=()
@@ -99,7 +99,7 @@ slow_follower() {
 # A disk that never reaches stall-ms also costs its node the leadership, even the preferred one, until it has recovered.
 slow_preferred_leader() {
 	leader=$(cluster_wait_leader) || fail "no leader"
-	expect_exit 0 $lockctl cluster prefer "$leader" 9
+	expect_exit 0 as_admin $lockctl cluster prefer "$leader" 9
 	slow "$leader" 300
 	is_named() { $lockctl health | grep "^node $leader is slow: its disk takes"; }
 	eventually is_named || fail "health does not name node $leader: $($lockctl health)"
