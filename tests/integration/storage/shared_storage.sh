@@ -1,38 +1,32 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # shared_storage.sh BUILD: the disks of all nodes misbehave together, in a cluster of three Raft groups. Sessions
-# and leases by name keep their locks while every sync stalls for longer than their TTL. With 500 ms per sync, the
-# cluster replaces a failed leader, and the log names the slow disk.
+# and leases by name keep their locks through a leader change, and then while every sync stalls for longer than their
+# TTL. With 500 ms per sync, the cluster replaces a failed leader, and the log names the slow disk.
 . "$(dirname "$0")/../../web/web.bash"
-. "$(dirname "$0")/../harness/strace.bash"
-strace_or_skip
 cluster_begin "$1" 3
-trap trace_clean EXIT
-for i in 1 2 3; do node_start $i --groups 3 --reserve-mib 1; done
-cluster_wait_leader >/dev/null || fail "no leader"
+node_under=("$bin/bench/load/sync-delay" "$folder/delay-ms")
+delay_syncs() { echo "$1" >"$folder/delay-ms.new" && mv "$folder/delay-ms"{.new,}; }
+delay_syncs 0
+flags=(--groups 3 --reserve-mib 1)
+# By default, a leader steps down if a busy machine delays it for 400 ms, and no election can succeed during the stall.
+[ -n "${LOCKD_TEST_TIMING:-}" ] || flags+=(--check-quorum-ms 2000 --election-ms-min 2000 --election-ms-max 2500)
+secured_start "${flags[@]}"
 
 holders=()
 for i in 1 2 3 4 5 6; do
 	$lockctl lock "kept-$i" --ttl 10s >/dev/null 2>"$folder/kept-$i.err" &
 	holders+=($!)
 done
-web_start --act
-for i in 7 8 9; do
-	LOCKD_GATEWAYS=$url node "$(dirname "$0")/../../../examples/election/election.js" "kept-$i" value sleep 600 \
-		>"$folder/kept-$i.err" 2>&1 &
-	holders+=($!)
-done
+secured_web_start
+node "$(dirname "$0")/../../../bench/load/node/holders.js" "$url" 60 10000 >"$folder/service.out" 2>"$folder/service.err" \
+	< <(until [ -e "$folder/report" ] || has_ended $$; do sleep 0.2; done) &
+service=$!
 tokens() { $lockctl ls kept --json | jq -r '[.locks[] | "\(.name) \(.token)"] | sort | join(" ")'; }
-all_are_held() { [ "$(tokens | wc -w)" -eq 18 ]; }
+all_are_held() { [ "$(tokens | wc -w)" -eq $((2 * (6 + 60))) ]; }
 eventually all_are_held || fail "the locks were not acquired"
 kept=$(tokens)
 
-delay_syncs() {
-	local i
-	trace_begin "${node_pid[1]}" "$folder/trace" -p "${node_pid[2]}" -p "${node_pid[3]}" -e trace=fdatasync,fsync \
-		-e "inject=fdatasync,fsync:delay_enter=$(($1 * 1000))"
-	for i in 2 3; do eventually is_traced "${node_pid[$i]}" || fail "strace did not attach to node $i"; done
-}
 # Enough names to reach every group.
 use_locks() {
 	local i pids=() status=0
@@ -44,12 +38,31 @@ use_locks() {
 	return $status
 }
 
+# The writes and the slow syncs make the gateway's keep-alives reach the new leader before it has applied its log. If that
+# leaves the gateway with a smaller request window, the service's jobs fill it in the stall and block the keep-alives.
+leader=$(cluster_wait_leader) || fail "no leader"
+delay_syncs 100
+touch "$folder/go-on"
+"$bin/tests/integration/pairs" 0 4 --while "$folder/go-on" --timeout-ms $((patience * 1000)) >"$folder/pairs.out" 2>&1 &
+writer=$!
+use_locks before "$patience" || fail "no lock is granted before the leader change"
+node_kill "$leader"
+rm "$folder/go-on"
+wait "$writer" || fail "the writes have failed: $(cat "$folder/pairs.out")"
+delay_syncs 0
+node_start "$leader" "${flags[@]}"
+sleep 5 # P17 covers disturbances that are TTL/2 apart.
+
 delay_syncs 600000
 ! use_locks stalled 13s || fail "void: locks were granted during the stall"
 grep -q 'event=disk-stalled' "$folder"/node*.log || fail "void: no node has noticed the stall"
-trace_end
+delay_syncs 0
 eventually use_locks after 5s || fail "no lock is granted after the stall"
-[ "$(tokens)" = "$kept" ] || fail "after the stall, $(tokens) is held instead of $kept"
+held=$(tokens)
+touch "$folder/report"
+wait "$service" || fail "the service behind the gateway has failed: $(tail "$folder/service.err")"
+expect_text "$folder/service.out" '"lost":0'
+[ "$held" = "$kept" ] || fail "after the stall, $held is held instead of $kept"
 for pid in "${holders[@]}"; do
 	kill -0 "$pid" 2>/dev/null || fail "a holder has given up: $(cat "$folder"/kept-*.err)"
 done
@@ -70,4 +83,3 @@ has_new_leader() {
 eventually has_new_leader || fail "no leader is elected with slow syncs"
 expect_fast "an election with slow syncs" $(($(now_ms) - began)) 8000
 use_locks slow 40s || fail "no lock is granted with slow syncs"
-trace_end
