@@ -5,13 +5,15 @@
 /* eslint-env node */
 'use strict';
 const {once} = require('node:events');
+const fs = require('node:fs');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('../../../sdk/node');
 
 const JOB_INTERVAL_MS = 500;
 
 async function main(gateway, count, ttlMs) {
-  const client = new Client({gateways: [gateway], bearerToken: process.env.LOCKD_BEARER_TOKEN});
+  const tls = gateway.startsWith('https:') ? {ca: fs.readFileSync(process.env.GATEWAY_CA_FILE)} : undefined;
+  const client = new Client({gateways: [gateway], bearerToken: process.env.LOCKD_BEARER_TOKEN, tls});
   const leases = await Promise.all(Array.from({length: count}, async (_, i) => {
     await sleep(ttlMs / 5 * i / count); // spreads the keep-alives over their period
     return client.acquire(`kept/${i}`, {ttlMs});

@@ -41,7 +41,7 @@ class LockdWeb(Lockd):
         return {
             **{f"LOCKD_TLS_{kind.upper()}": file for kind, file in self._tls_files("app").items()},
             "LOCKD_BEARER_TOKEN": (self.folder / "certs/users/app/token").read_text().strip(),
-            "NODE_EXTRA_CA_CERTS": f"{self.folder}/certs/ca.crt",
+            "GATEWAY_CA_FILE": f"{self.folder}/certs/ca.crt",
         }
 
     def gateway_url(self) -> str:

@@ -44,12 +44,12 @@ secured_requires_tls() { XDG_CONFIG_HOME=$folder/anonymous "$@" "$lockctl" --tim
 
 as_admin() { XDG_CONFIG_HOME=$folder/admin "$@"; }
 
-# Calls web_start of web.bash with the first host's options, and exports the settings of user:app for Node.js.
+# Calls web_start of web.bash with the first host's options, and exports the settings of user:app for its clients.
 secured_web_start() {
 	local web_files=$ca_directory/hosts/127.0.0.1/web web_options
 	# shellcheck disable=SC1091,SC2153 # The generated file sets OPTIONS.
 	read -ra web_options < <(. "$web_files/options" && echo "${OPTIONS#'--listen *:7680'}")
 	web_start "${web_options[@]/#\/etc\/lockd\/web/$web_files}"
 	LOCKD_BEARER_TOKEN=$(<"$ca_directory/users/app/token")
-	export LOCKD_BEARER_TOKEN NODE_EXTRA_CA_CERTS=$ca_directory/ca.crt
+	export LOCKD_BEARER_TOKEN GATEWAY_CA_FILE=$ca_directory/ca.crt
 }
