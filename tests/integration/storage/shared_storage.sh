@@ -10,7 +10,7 @@ delay_syncs() { echo "$1" >"$folder/delay-ms.new" && mv "$folder/delay-ms"{.new,
 delay_syncs 0
 flags=(--groups 3 --reserve-mib 1)
 # By default, a leader steps down if a busy machine delays it for 400 ms, and no election can succeed during the stall.
-[ -n "${LOCKD_TEST_TIMING:-}" ] || flags+=(--check-quorum-ms 2000 --election-ms-min 2000 --election-ms-max 2500)
+[ -n "${LOCKD_TEST_TIMING:-}" ] || flags+=(--check-quorum-ms 1000 --election-ms-min 1000 --election-ms-max 1300)
 secured_start "${flags[@]}"
 
 holders=()
@@ -19,11 +19,11 @@ for i in 1 2 3 4 5 6; do
 	holders+=($!)
 done
 secured_web_start
-node "$(dirname "$0")/../../../bench/load/node/holders.js" "$url" 60 10000 >"$folder/service.out" 2>"$folder/service.err" \
+node "$(dirname "$0")/../../../bench/load/node/holders.js" "$url" 24 10000 >"$folder/service.out" 2>"$folder/service.err" \
 	< <(until [ -e "$folder/report" ] || has_ended $$; do sleep 0.2; done) &
 service=$!
 tokens() { $lockctl ls kept --json | jq -r '[.locks[] | "\(.name) \(.token)"] | sort | join(" ")'; }
-all_are_held() { [ "$(tokens | wc -w)" -eq $((2 * (6 + 60))) ]; }
+all_are_held() { [ "$(tokens | wc -w)" -eq $((2 * (6 + 24))) ]; }
 eventually all_are_held || fail "the locks were not acquired"
 kept=$(tokens)
 
@@ -46,6 +46,8 @@ touch "$folder/go-on"
 "$bin/tests/integration/pairs" 0 4 --while "$folder/go-on" --timeout-ms $((patience * 1000)) >"$folder/pairs.out" 2>&1 &
 writer=$!
 use_locks before "$patience" || fail "no lock is granted before the leader change"
+freeze "$(<"$folder/node$leader/lock")"
+sleep 0.5 # Several keep-alives become due, and are then sent to the new leader together.
 node_kill "$leader"
 rm "$folder/go-on"
 wait "$writer" || fail "the writes have failed: $(cat "$folder/pairs.out")"
