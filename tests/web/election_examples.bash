@@ -12,16 +12,23 @@ require() {
 	for program; do command -v "$program" >/dev/null || { echo "skipped: $program is not installed"; exit 77; }; done
 }
 
-# election_begin BUILD NODES: starts a cluster and the gateways 1 and 2, and changes to the temporary directory.
+# election_begin BUILD NODES [secured]: starts a cluster and the gateways 1 and 2, and changes to the temporary directory.
+# The gateways of a secured cluster also serve plain HTTP, as the examples for load balancers expect.
 election_begin() {
 	local i
 	cluster_begin "$(realpath "$1")" "$2"
 	lockctl=$bin/cli/lockctl
 	cd "$folder" || exit 1
-	for ((i = 1; i <= $2; i++)); do node_start $i || fail "node $i does not start"; done
-	eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 	export LOCKD_BEARER_TOKEN=0123456789abcdef
-	(umask 077 && echo "visitor = service $LOCKD_BEARER_TOKEN" >users)
+	if [ -n "${3:-}" ]; then
+		secured_start
+		gateway_users=$ca_directory/hosts/127.0.0.1/web/users
+		LOCKD_BEARER_TOKEN=$(<"$ca_directory/users/app/token")
+	else
+		for ((i = 1; i <= $2; i++)); do node_start $i || fail "node $i does not start"; done
+		(umask 077 && echo "visitor = service $LOCKD_BEARER_TOKEN" >users)
+	fi
+	eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 	for i in 1 2; do
 		free_ports 1
 		gateway_port[$i]=${ports[-1]}
@@ -33,7 +40,7 @@ election_begin() {
 is_listening() { ! port_is_free "$1"; }
 
 gateway_start() {
-	"$bin/web/lockd-web" --listen "127.0.0.1:${gateway_port[$1]}" --visitors users 2>>"gateway$1.log" &
+	"$bin/web/lockd-web" --listen "127.0.0.1:${gateway_port[$1]}" --visitors "${gateway_users:-users}" 2>>"gateway$1.log" &
 	# shellcheck disable=SC2034 # The caller reads it.
 	gateway_pid[$1]=$!
 	eventually is_listening "${gateway_port[$1]}" || fail "gateway $1 does not listen: $(cat "gateway$1.log")"

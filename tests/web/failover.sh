@@ -5,7 +5,7 @@
 examples=$(realpath "$2")/examples
 . "$(dirname "$0")/election_examples.bash"
 require node nginx
-election_begin "$1" 3
+election_begin "$1" 3 secured
 trap candidates_end EXIT
 
 nginx_start
