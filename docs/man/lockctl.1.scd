@@ -1083,7 +1083,8 @@ JSON output always includes this information, in the field "answer".
 *--read* _LEVEL_
 	The consistency level. A "linearizable" read, the default, reflects every acknowledged write. A "session" read
 	reflects at least the revision given by *--at-least*, which allows monotonic reads. A "stale" read returns a
-	node's local state immediately, however old it is, and works without a quorum.
+	node's local state immediately, however old it is, and works without a quorum. A node that stopped just after a
+	change of the access rules must first reach a leader.
 
 *--at-least* _REVISION_
 	Wait until the node has applied this revision. Requires *--read session*. Each Raft group has its own revisions,

@@ -424,7 +424,7 @@ crashed. The setting is as safe as the default, because the leader lease shrinks
 
 The client reconnects through a node that still reaches the leader. If the link drops packets silently, this takes about
 3 s: 1.6 s to give up the old connection, 1 s for a direct attempt, and a round trip for each node that refuses to
-proxy. After the link is repaired, the client keeps using the proxy until that connection ends.
+proxy. After the link is repaired, the client returns to it; see PROXYING in *lockd_open*(3).
 
 A load balancer can delay the switch until a lease ends, because it may keep picking nodes that are also cut off. A port
 forwarder that accepts connections for the unreachable leader delays the switch by 4 s.

@@ -67,10 +67,30 @@ static void test_reply_dispatch__a_denied_retransmission_has_an_unknown_outcome(
 	lockd_close(client);
 }
 
+static bool refuse_with_cause(const Client__Request *request, Client__Reply *reply) {
+	(void)request;
+	reply->status = LOCKD_BUSY;
+	reply->text = (ProtobufCBinaryData){sizeof "restarted" - 1, (uint8_t *)"restarted"};
+	return true;
+}
+
+static void test_reply_dispatch__busy_with_a_cause_is_not_called_an_overload(void **unused) {
+	struct lockd_client *client = virtual_begin_direct(0);
+	char error[200];
+
+	(void)unused;
+	virtual_cluster.answer_lease = refuse_with_cause;
+	assert_int_not_equal(lockd_lease_release(client, "lock", TOKEN, 0, TIMEOUT_MS), LOCKD_OK);
+	lockd_last_error(client, error, sizeof error);
+	assert_string_equal(error, "restarted");
+	lockd_close(client);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reply_dispatch__busy_after_a_move_leaves_the_new_group_usable),
 		cmocka_unit_test(test_reply_dispatch__a_denied_retransmission_has_an_unknown_outcome),
+		cmocka_unit_test(test_reply_dispatch__busy_with_a_cause_is_not_called_an_overload),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
