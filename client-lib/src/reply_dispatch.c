@@ -66,7 +66,8 @@ void lockd__note_error(struct lockd_client *client, const Client__Reply *reply) 
 	client->error_order = client->next_order;
 	/* BUSY has a text only if its cause is not an overload. */
 	if (reply->status == LOCKD_BUSY && reply->text.len > 0) {
-		(void)snprintf(client->error, sizeof client->error, "%.*s", (int)reply->text.len, (const char *)reply->text.data);
+		(void)snprintf(client->error, sizeof client->error, "%.*s", (int)reply->text.len,
+			       (const char *)reply->text.data);
 		return;
 	}
 	(void)snprintf(client->error, sizeof client->error, "%s%s%.*s", lockd_status_text((int)reply->status),

@@ -14,10 +14,13 @@ const JOB_INTERVAL_MS = 500;
 async function main(gateway, count, ttlMs) {
   const tls = gateway.startsWith('https:') ? {ca: fs.readFileSync(process.env.GATEWAY_CA_FILE)} : undefined;
   const client = new Client({gateways: [gateway], bearerToken: process.env.LOCKD_BEARER_TOKEN, tls});
-  const leases = await Promise.all(Array.from({length: count}, async (_, i) => {
-    await sleep(ttlMs / 5 * i / count); // spreads the keep-alives over their period
-    return client.acquire(`kept/${i}`, {ttlMs});
-  }));
+  // Concurrent acquires would open dozens of TLS connections, which blocks a starved process for longer than the TTL.
+  const leases = [];
+  for (let i = 0; i < count; i++) {
+    const pause = sleep(ttlMs / 5 / count); // spreads the keep-alives over their period
+    leases.push(await client.acquire(`kept/${i}`, {ttlMs}));
+    await pause;
+  }
   let jobs = 0;
   setInterval(() => client.withLock(`job/${jobs++}`, {ttlMs}, () => {}).catch(console.error), JOB_INTERVAL_MS);
   console.log(JSON.stringify({ready: true}));
