@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include <cmocka.h>
+#include <lockd/admin.h>
 #include <lockd/groups.h>
 #include <lockd/lease.h>
 
@@ -67,6 +68,27 @@ static void test_reply_dispatch__a_denied_retransmission_has_an_unknown_outcome(
 	lockd_close(client);
 }
 
+static enum lockd_status lose_one_result_then_deny_twice(void) {
+	static unsigned replies;
+
+	return replies++ % 3 == 0 ? LOCKD_LEADER_CHANGED : LOCKD_DENIED;
+}
+
+static void test_reply_dispatch__a_resent_admin_operation_has_an_unknown_outcome(void **unused) {
+	const struct lockd_order revocation = {
+		.size = sizeof revocation, .kind = LOCKD_ORDER_REVOKE, .name = "lock", .token = TOKEN};
+	const struct lockd_member_change change = {.kind = LOCKD_MEMBER_SAME, .node = 1, .set_priority = 1};
+	struct lockd_client *client = virtual_begin(0);
+
+	(void)unused;
+	virtual_cluster.answer_command = lose_one_result_then_deny_twice;
+	assert_int_equal(lockd_give_order(client, &revocation, TIMEOUT_MS), LOCKD_DEADLINE);
+	assert_int_equal(lockd_give_order(client, &revocation, TIMEOUT_MS), LOCKD_DENIED);
+	assert_int_equal(lockd_change_members(client, &change, 1, TIMEOUT_MS), LOCKD_DEADLINE);
+	assert_int_equal(lockd_change_members(client, &change, 1, TIMEOUT_MS), LOCKD_DENIED);
+	lockd_close(client);
+}
+
 static bool refuse_with_cause(const Client__Request *request, Client__Reply *reply) {
 	(void)request;
 	reply->status = LOCKD_BUSY;
@@ -90,6 +112,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reply_dispatch__busy_after_a_move_leaves_the_new_group_usable),
 		cmocka_unit_test(test_reply_dispatch__a_denied_retransmission_has_an_unknown_outcome),
+		cmocka_unit_test(test_reply_dispatch__a_resent_admin_operation_has_an_unknown_outcome),
 		cmocka_unit_test(test_reply_dispatch__busy_with_a_cause_is_not_called_an_overload),
 	};
 

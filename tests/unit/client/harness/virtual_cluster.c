@@ -145,8 +145,10 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 		reply.n_keep_alives = 1;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_LEASE && virtual_cluster.answer_lease) {
 		replies = virtual_cluster.answer_lease(request, &reply);
-	} else if (request->body_case == CLIENT__REQUEST__BODY_TAKE && virtual_cluster.answer_take) {
-		reply.status = virtual_cluster.answer_take();
+	} else if (virtual_cluster.answer_command && (request->body_case == CLIENT__REQUEST__BODY_TAKE ||
+						      request->body_case == CLIENT__REQUEST__BODY_ORDER ||
+						      request->body_case == CLIENT__REQUEST__BODY_CHANGE_MEMBERS)) {
+		reply.status = virtual_cluster.answer_command();
 	} else {
 		reply.token = 1;
 	}

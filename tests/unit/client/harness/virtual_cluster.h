@@ -43,8 +43,8 @@ struct virtual_cluster {
 	unsigned redirects;                           /* NOT_LEADER replies so far */
 	/* If set, fills a leader's reply to a Lease request. It returns false to send no reply. */
 	bool (*answer_lease)(const Client__Request *request, Client__Reply *reply);
-	/* If set, returns the status of a leader's reply to a Take request. */
-	enum lockd_status (*answer_take)(void);
+	/* If set, returns the status of a leader's reply to a Take, Order or ChangeMembers request. */
+	enum lockd_status (*answer_command)(void);
 	/* If set, the thread is cancelled in its next cancellable wait that ends, and continues here. */
 	jmp_buf *cancelled;
 };

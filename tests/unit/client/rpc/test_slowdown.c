@@ -261,7 +261,7 @@ static void test_slowdown__a_standby_forgets_earlier_outages(void **unused) {
 	(void)unused;
 	client = virtual_begin_direct(0);
 	client->driver = &(struct lockd__driver){0};
-	virtual_cluster.answer_take = expire_standby;
+	virtual_cluster.answer_command = expire_standby;
 	assert_int_equal(lockd_lead(client, "lock", NULL, never_elected, NULL), LOCKD_DENIED);
 	lockd_close(client);
 }
