@@ -127,7 +127,7 @@ part_clusters() {
 }
 
 part_gitea() {
-	prepare all lockd lockctl lockd-redis
+	prepare all lockd lockctl lockctl-cert lockd-redis
 	step run_test tests/redis/clients/gitea.sh build/release
 }
 
