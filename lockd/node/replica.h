@@ -50,6 +50,7 @@
 #include "lockd/node/base/recent_nonces.h"
 #include "lockd/node/members/testimony.h"
 #include "lockd/node/base/turn.h"
+#include "lockd/node/base/usage.h"
 #include "lockd/node/log/upgrade.h"
 #include "lockd/node/serve/watch.h"
 
@@ -147,6 +148,7 @@ struct node {
 
 	struct client *clients; /* hash by connection */
 	LIST_HEAD(, client) disconnected; /* those that remain only for their postponed commands */
+	struct usages usages;
 	struct hello_news news;
 	size_t pending_requests, pending_bytes;
 	struct backups backups;

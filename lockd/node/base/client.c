@@ -26,6 +26,7 @@ struct client *client_open(struct node *node, node_connection connection) {
 		return client;
 	client = memory_new(sizeof *client);
 	client->connection = connection;
+	client->usage = usage_open(node, "");
 	LIST_INIT(&client->seats);
 	HASH_ADD(hh, node->clients, connection, sizeof client->connection, client);
 	return client;
@@ -43,8 +44,11 @@ void client_meet(struct node *node, node_connection connection, const struct nod
 	client->certificate_warning = visitor->certificate_warning;
 	client->certificate_issuer = visitor->certificate_issuer;
 	client->proxied = visitor->proxied;
-	if (n > 0 && n <= LIMIT_PRINCIPAL_BYTES_MAX && text_is_valid(visitor->principal, n))
-		client->principal = memory_copy(visitor->principal, n + 1);
+	if (n == 0 || n > LIMIT_PRINCIPAL_BYTES_MAX || !text_is_valid(visitor->principal, n))
+		return;
+	usage_unref(node, client->usage);
+	client->usage = usage_open(node, visitor->principal);
+	client->principal = client->usage->principal;
 }
 
 struct node_bytes client_principal(const struct client *client) {
@@ -54,7 +58,7 @@ struct node_bytes client_principal(const struct client *client) {
 
 void client_free(struct node *node, struct client *client) {
 	HASH_DELETE(hh, node->clients, client);
-	free(client->principal);
+	usage_unref(node, client->usage);
 	free(client->address);
 	free(client);
 }

@@ -18,10 +18,12 @@ struct node;
 struct replica;
 struct seat;
 struct state_outcome;
+struct usage;
 
 struct client {
 	node_connection connection;
 	char *principal, *address; /* as the driver says; NULL: anybody, from anywhere */
+	struct usage *usage;       /* of its principal; never NULL */
 	int64_t certificate_end;   /* as in struct node_visitor */
 	int64_t certificate_warning;   /* as in struct node_visitor */
 	uint64_t certificate_issuer;
