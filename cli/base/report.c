@@ -98,6 +98,8 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 		report("%s: %s; each group applies it when it has caught up: see 'lockctl health', and repeat the "
 		       "command to confirm",
 		       what, *reason ? reason : lockd_status_text(status));
+	else if (status == LOCKD_LIMIT && (!strcmp(what, "watch") || !strcmp(what, "observe")))
+		report("%s: the cluster has too many watches or observers; stop those that you no longer need", what);
 	else if (status == LOCKD_LIMIT)
 		report("%s: %s; check the session, lock and waiter limits in 'lockctl rule ls'", what,
 		       lockd_status_text(status));

@@ -81,6 +81,8 @@ int line_queue_print(struct line_queue *lines, struct lockd_client *client, stru
 			       verb, lines->cursor);
 			return EXIT_OTHER;
 		}
+		if (lines->failure)
+			return report_status(client, verb, lines->failure);
 		if (is_shut_out(client))
 			return report_status(client, verb, LOCKD_UNREACHABLE);
 		signals_wait(signals, lines->wake_fd, REJECTION_CHECK_MS);

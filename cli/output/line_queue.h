@@ -20,6 +20,7 @@ struct line_queue {
 	char *lines[LINE_QUEUE_CAPACITY]; /* ring buffer */
 	size_t first, n;
 	bool overrun;                         /* a line was dropped, so all later lines are dropped too */
+	_Atomic enum lockd_status failure;    /* printing ends with this error, unless it is OK */
 	char cursor[LINE_QUEUE_CURSOR_BYTES]; /* of the last line that was queued */
 };
 

@@ -56,13 +56,18 @@ static void on_news(void *user, const struct lockd_news *news) {
 	line_queue_add(&watch->lines, watch->json ? make_document(news) : make_line(news), news->resume);
 }
 
+static void on_refused(void *user, enum lockd_status status) {
+	((struct watch *)user)->lines.failure = status;
+}
+
 static int follow(const struct arguments *arguments, struct watch *watch, struct signals *signals) {
 	const struct lockd_watch_options options = {.size = sizeof options,
 						    .prefix = arguments->operands[0],
 						    .resume = arguments->resume,
 						    .late_ms = LATE_MS,
 						    .on_news = on_news,
-						    .user = watch};
+						    .user = watch,
+						    .on_refused = on_refused};
 	struct lockd_client *client;
 	struct lockd_watcher *watcher;
 	struct lockd_views *views;
@@ -75,7 +80,7 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 	status = lockd_look(client, "-", NULL, arguments->timeout_ms, &views);
 	if (!status)
 		lockd_views_free(views);
-	if (!status || status == LOCKD_NOT_FOUND)
+	if (!status || status == LOCKD_NOT_FOUND || status == LOCKD_DENIED)
 		status = lockd_watch_with(client, &options, &watcher);
 	if (status == LOCKD_MISUSE && arguments->resume) {
 		report("watch: --resume '%s': invalid cursor; use a cursor that 'lockctl watch' printed",

@@ -134,18 +134,22 @@ static bool call_on_grant_recall(struct lockd_client *client) {
 static bool call_on_news(struct lockd_client *client) {
 	struct lockd_watcher *watch;
 	struct lockd__watch_event *news = lockd__watch_take(client, &watch);
+	void (*on_refused)(void *user, enum lockd_status status);
 	lockd_start_fn *on_start;
 	lockd_news_fn *on_news;
 	void *user;
 
 	if (!news)
 		return false;
+	on_refused = watch->on_refused;
 	on_start = watch->on_start;
 	on_news = watch->on_news;
 	user = watch->user;
 	client->running = watch;
 	lockd__driver_unlock(client);
-	if (news->start)
+	if (news->refusal)
+		on_refused(user, LOCKD_LIMIT);
+	else if (news->start)
 		on_start(user, news->news.resume);
 	else
 		on_news(user, &news->news);

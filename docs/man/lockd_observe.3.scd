@@ -65,6 +65,9 @@ hide the election, at the start or later, the library calls _on_refused_ with *D
 does not reveal whether the election exists. *lockd_last_error*(3) names the client's principal. Without _on_refused_,
 the library silently retries until access is allowed.
 
+A Raft group serves 65,536 observers, and up to 8,192 more for principals that have few. If there is no room for a new
+observation, _on_refused_ receives *LIMIT*. An observation that has started retries every 1 to 2 seconds instead.
+
 *lockd_observe_stop*() ends an observation. No callback runs after it returns.
 
 # RETURN VALUE

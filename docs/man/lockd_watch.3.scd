@@ -75,6 +75,14 @@ _late_ms_
 	If a watch without a cursor takes at least this long to start, it reports a gap before _on_start_ is called. A
 	program that waits for the start sets this to its time limit. 0 disables the gap.
 
+_on_refused_
+	Called with *LIMIT* instead of _on_start_ if the cluster has too many watches. No callback follows, and the
+	program must still stop the watch.
+
+A cluster serves 1,024 watches, and up to 128 more for principals that have few. If the library can neither return
+*LIMIT* nor call _on_refused_, the watch retries every 1 to 2 seconds. So does a watch that has started, if it finds no
+room after a reconnect or a leader change. *lockd_last_error*(3) then names the limit.
+
 A watch that resumes from the cursor *LOCKD_RESUME_UNKNOWN* begins with a gap for each group. Use that cursor to record
 a watch that was stopped before it started.
 
@@ -88,10 +96,13 @@ may lack older events.
 
 # RETURN VALUE
 
-On *OK*, the result is stored in _ret_. On error, _ret_ is unchanged. For a watch, an unreachable cluster is not
-an error: the watch starts when the client connects.
+On *OK*, the result is stored in _ret_. On any error but *LIMIT*, _ret_ is unchanged. For a watch, an unreachable
+cluster is not an error: the watch starts when the client connects.
 
 # ERRORS
+
+*LIMIT*
+	The cluster has too many watches. _ret_ is set to NULL.
 
 *TOO_OLD*
 	The cluster does not support this yet.

@@ -48,7 +48,7 @@ typedef void lockd_news_fn(void *user, const struct lockd_news *news);
  *
  * If `resume` is NULL, every event after the call returns is delivered or reported as a gap. The call waits up to 2 s
  * for the watch to start, except in a callback or after lockd_poll_fd(). If it returns earlier than the start, a gap is
- * reported at the start. */
+ * reported at the start. A call that waits returns LIMIT if the cluster has too many watches. */
 LOCKD_PUBLIC enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume,
 					   lockd_news_fn *on_news, void *user, struct lockd_watcher **ret);
 
@@ -65,6 +65,9 @@ struct lockd_watch_options {
 	 * gap. Events of the groups that confirmed first can arrive before this call. */
 	lockd_start_fn *on_start;
 	void *user;
+	/* Called with LIMIT instead of on_start if the cluster has too many watches. No callback follows, and the
+	 * program must still stop the watch. NULL: the watch retries until there is room. */
+	void (*on_refused)(void *user, enum lockd_status status);
 };
 
 /* Like lockd_watch(), but never waits. */

@@ -202,12 +202,14 @@ bool lockd__observe_answered(struct lockd_client *client, struct lockd__connecti
 		observation->moved = true;
 		lockd__client_kick(client);
 	}
+	observation->accepted |= reply->status == LOCKD_OK;
 	if (reply->status == LOCKD_OK)
 		return true;
 	retry_at(client, observation, 0);
-	if (reply->status == LOCKD_DENIED && refuse(client, observation, reply))
+	if ((reply->status == LOCKD_DENIED || (reply->status == LOCKD_LIMIT && !observation->accepted)) &&
+	    refuse(client, observation, reply))
 		return true;
-	retry_us = reply->status == LOCKD_DENIED ? DENIED_US : RETRY_US;
+	retry_us = reply->status == LOCKD_DENIED || reply->status == LOCKD_LIMIT ? DENIED_US : RETRY_US;
 	if (reply->status == LOCKD_NOT_LEADER || reply->status == LOCKD_LEADER_CHANGED)
 		lockd__leader_refused(observation->group, connection, reply);
 	else

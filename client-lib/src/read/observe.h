@@ -48,6 +48,7 @@ struct lockd_observation {
 	uint32_t stay;  /* of its slot, to which the revisions belong */
 	bool moved;     /* since then: the state of affairs is asked for, and follows a gap if it is news */
 	bool begun;     /* some event was taken */
+	bool accepted;  /* by some leader; it then retries at the limit, to which its lost connection may still count */
 	bool after_gap; /* the next event is the state of affairs, whatever its revision */
 	STAILQ_HEAD(, lockd__event) events;
 	unsigned n_events;

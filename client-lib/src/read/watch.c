@@ -122,7 +122,8 @@ static bool all_confirmed(const struct lockd_watcher *watch) {
 	return true;
 }
 
-static bool queue_start(struct lockd_watcher *watch);
+static bool queue_notice(struct lockd_watcher *watch, bool refusal);
+static void drop_deferred(struct lockd__stream *stream);
 static void suspend(struct lockd_watcher *watch, struct lockd__stream *stream);
 
 /* The watch starts with the last confirmation. If its gap or start notice cannot be queued, the stream is suspended,
@@ -148,11 +149,25 @@ static void confirm(struct lockd_watcher *watch, struct lockd__stream *stream, u
 	if (!starts || stream->lost)
 		return;
 
-	if (watch->on_start && !queue_start(watch)) {
+	if (watch->on_start && !queue_notice(watch, false)) {
 		suspend(watch, stream);
 		return;
 	}
 	watch->started = true;
+	lockd__driver_signal(&watch->client->left);
+}
+
+/* A watch that has started keeps retrying, because its own lost connection may still count towards the limit. So does
+ * one whose program cannot be told. */
+static void refuse(struct lockd_watcher *watch, const Client__Reply *reply) {
+	lockd__note_error(watch->client, reply);
+	if (watch->started || !(watch->on_refused ? queue_notice(watch, true) : watch->awaited))
+		return;
+	watch->refused = true;
+	for (size_t i = 0; i < watch->client->n_groups; i++) {
+		unsubscribe(watch, &watch->streams[i]);
+		drop_deferred(&watch->streams[i]);
+	}
 	lockd__driver_signal(&watch->client->left);
 }
 
@@ -168,6 +183,8 @@ bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection
 		return true;
 	}
 	forget_subscription(stream);
+	if (reply->status == LOCKD_LIMIT)
+		refuse(watch, reply);
 	if (reply->status == LOCKD_NOT_LEADER || reply->status == LOCKD_LEADER_CHANGED) {
 		stream->retry_us = 0;
 		lockd__leader_refused(group_of(watch, stream), connection, reply);
@@ -239,13 +256,14 @@ static void enqueue(struct lockd_watcher *watch, struct lockd__watch_event *news
 }
 
 /* The notice shares the queue with the events, so its cursor follows those of all earlier events. */
-static bool queue_start(struct lockd_watcher *watch) {
+static bool queue_notice(struct lockd_watcher *watch, bool refusal) {
 	const Client__Event empty = CLIENT__EVENT__INIT;
 	struct lockd__watch_event *news = news_new(watch, &empty);
 
 	if (!news)
 		return false;
-	news->start = true;
+	news->start = !refusal;
+	news->refusal = refusal;
 	enqueue(watch, news);
 	return true;
 }
@@ -443,7 +461,7 @@ static int64_t flush_stream(struct lockd_watcher *watch, struct lockd__stream *s
 		expire_pause(watch, stream, now_us);
 	if (stream->n_deferred > 0)
 		return stream->pause.until_us;
-	if (stream->connection || watch->stopping || watch->n_news > LOCKD__WATCH_EVENTS_MAX / 2)
+	if (stream->connection || watch->stopping || watch->refused || watch->n_news > LOCKD__WATCH_EVENTS_MAX / 2)
 		return LOCKD__NEVER;
 	if (stream->retry_us > now_us)
 		return stream->retry_us;
@@ -558,6 +576,7 @@ static enum lockd_status begin(struct lockd_client *client, const struct lockd_w
 	watch->client = client;
 	watch->on_news = options->on_news;
 	watch->on_start = options->on_start;
+	watch->on_refused = options->size >= sizeof *options ? options->on_refused : NULL;
 	watch->user = options->user;
 	watch->reported = options->resume && *options->resume;
 	watch->late_us = LOCKD__NEVER;
@@ -591,10 +610,23 @@ static void await_start(struct lockd_watcher *watch) {
 	const int64_t deadline_us = watch->late_us;
 
 	watch->awaited = true;
-	while (!watch->started && !watch->stopping && !client->closing && lockd__clock_us() < deadline_us)
+	while (!watch->started && !watch->refused && !watch->stopping && !client->closing &&
+	       lockd__clock_us() < deadline_us)
 		lockd__driver_wait(client, &client->left, deadline_us);
 	watch->awaited = false;
 	lockd__driver_signal(&client->left);
+}
+
+static void stop(struct lockd_watcher *watch) {
+	struct lockd_client *client = watch->client;
+
+	watch->stopping = true;
+	lockd__driver_signal(&client->left);
+	for (size_t i = 0; i < client->n_groups; i++)
+		unsubscribe(watch, &watch->streams[i]);
+	while (watch->awaited || (client->running == watch && !lockd__client_is_caller(client)))
+		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+	lockd__watch_free(watch);
 }
 
 enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume,
@@ -602,18 +634,25 @@ enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, c
 	const struct lockd_watch_options options = {
 		.prefix = prefix, .resume = resume, .late_ms = START_MS, .on_news = on_news, .user = user};
 	enum lockd_status status = begin(client, &options, ret);
+	struct lockd_watcher *watch;
 
 	if (status != LOCKD_OK)
 		return status;
+	watch = *ret;
 	client->callers++;
 	if (!resume || !*resume) {
 		if (client->polled || lockd__client_is_caller(client))
-			(*ret)->late_us = 0;
+			watch->late_us = 0;
 		else
-			await_start(*ret);
+			await_start(watch);
+	}
+	if (watch->refused && !watch->stopping) {
+		*ret = NULL;
+		stop(watch);
+		status = LOCKD_LIMIT;
 	}
 	lockd__client_leave_blocking(client);
-	return LOCKD_OK;
+	return status;
 }
 
 void lockd_watch_stop(struct lockd_watcher *watch) {
@@ -622,12 +661,6 @@ void lockd_watch_stop(struct lockd_watcher *watch) {
 	if (!watch || lockd__client_enter(client) != LOCKD_OK)
 		return;
 	client->callers++;
-	watch->stopping = true;
-	lockd__driver_signal(&client->left);
-	for (size_t i = 0; i < client->n_groups; i++)
-		unsubscribe(watch, &watch->streams[i]);
-	while (watch->awaited || (client->running == watch && !lockd__client_is_caller(client)))
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
-	lockd__watch_free(watch);
+	stop(watch);
 	lockd__client_leave_blocking(client);
 }

@@ -31,7 +31,8 @@ enum {
 
 struct lockd__watch_event {
 	STAILQ_ENTRY(lockd__watch_event) link;
-	bool start; /* a notice for on_start; only news.resume is used */
+	bool start;   /* a notice for on_start; only news.resume is used */
+	bool refusal; /* a notice for on_refused */
 	struct lockd_news news;
 	struct lockd__pool pool;
 };
@@ -75,9 +76,10 @@ struct lockd_watcher {
 	struct lockd_client *client;
 	char *prefix;
 	lockd_news_fn *on_news;
-	lockd_start_fn *on_start; /* may be NULL */
+	lockd_start_fn *on_start;                                 /* may be NULL */
+	void (*on_refused)(void *user, enum lockd_status status); /* may be NULL */
 	void *user;
-	bool started;
+	bool started, refused;
 	int64_t late_us; /* a start at or after this time is reported as a gap */
 	bool awaited;    /* lockd_watch() is waiting for the start */
 	bool stopping;   /* lockd_watch_stop() is waiting, so no stream may subscribe again */

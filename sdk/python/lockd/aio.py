@@ -523,3 +523,4 @@ class Watch(Stream[News]):
 
     async def _await_start(self) -> None:
         await wait_for(self._subscription, self._subscription.is_started, self._subscription.start_timeout)
+        self._subscription.raise_if_refused()

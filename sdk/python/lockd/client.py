@@ -207,7 +207,8 @@ class Client(Scope):
         """Return a stream of events for all locks whose names start with `prefix`.
 
         Every event after the call returns is delivered or reported as a gap. The call waits up to `timeout` seconds
-        for the watch to start. If it starts later, the stream reports a gap.
+        for the watch to start. If it starts later, the stream reports a gap. If the cluster has too many watches, the
+        call or the stream raises Limit.
 
         To continue an earlier watch instead, pass the `resume` cursor of that watch or of its last event.
         """

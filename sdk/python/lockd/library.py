@@ -169,6 +169,7 @@ class WatchOptions(Structure):
         ("on_news", NewsFunction),
         ("on_start", StartFunction),
         ("user", c_void_p),
+        ("on_refused", RefusedFunction),
     ]
 
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from lockd.core.callbacks import callback
 from lockd.core.engine import Engine
-from lockd.core.subscription import Subscription
-from lockd.library import NAME_RULE, EventFunction, EventRecord, Observer, RefusedFunction, atomic, library, to_bytes
+from lockd.core.subscription import Subscription, on_refused
+from lockd.library import NAME_RULE, EventFunction, EventRecord, Observer, atomic, library, to_bytes
 from lockd.stream import Stream
 
 if TYPE_CHECKING:
@@ -51,7 +51,6 @@ def _to_event(event: EventRecord) -> Event:
 
 
 _on_event = callback(EventFunction, lambda stream, record: partial(stream.received, _to_event(record[0])))
-_on_refused = callback(RefusedFunction, lambda stream, status: partial(stream.refused, status))
 
 
 class ElectionSubscription(Subscription[Event]):
@@ -60,7 +59,7 @@ class ElectionSubscription(Subscription[Event]):
         encoded = to_bytes(election, "the name of an election")
         if not 0 <= after < 2**64:
             raise ValueError(f"after must be the revision of an event, not {after!r}")
-        self._options = Observer(ctypes.sizeof(Observer), encoded, after, _on_event, _on_refused, self.number)
+        self._options = Observer(ctypes.sizeof(Observer), encoded, after, _on_event, on_refused, self.number)
 
     def send(self) -> int:
         status: int = atomic.lockd_observe_with(self.engine.handle, self._options, self.handle)

@@ -11,8 +11,18 @@ from typing import TYPE_CHECKING
 
 from lockd.core.callbacks import callback
 from lockd.core.engine import Engine
-from lockd.core.subscription import Subscription
-from lockd.library import NewsFunction, NewsRecord, StartFunction, WatchOptions, atomic, library, to_bytes, to_ms
+from lockd.core.subscription import Subscription, on_refused
+from lockd.library import (
+    NewsFunction,
+    NewsRecord,
+    RefusedFunction,
+    StartFunction,
+    WatchOptions,
+    atomic,
+    library,
+    to_bytes,
+    to_ms,
+)
 from lockd.stream import Stream
 
 if TYPE_CHECKING:
@@ -87,6 +97,7 @@ class PrefixSubscription(Subscription[News]):
             on_news=_on_news,
             on_start=_on_start,
             user=self.number,
+            on_refused=on_refused,
         )
         self.resume = resume or _RESUME_UNKNOWN
         self._started = self._has_cursor = bool(resume)
@@ -102,6 +113,9 @@ class PrefixSubscription(Subscription[News]):
 
     def send(self) -> int:
         status: int = atomic.lockd_watch_with(self.engine.handle, self._options, self.handle)
+        if status != 0 and self._options.on_refused:  # liblockd 0.6.1 and earlier reject this member
+            self._options.on_refused = RefusedFunction()
+            return self.send()
         return status
 
     def received(self, event: News) -> None:
@@ -130,3 +144,4 @@ class Watch(Stream[News]):
 
     def _await_start(self) -> None:
         self._subscription.wait_for(self._subscription.is_started, self._subscription.start_timeout)
+        self._subscription.raise_if_refused()

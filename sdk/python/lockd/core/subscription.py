@@ -6,16 +6,19 @@ from __future__ import annotations
 import collections
 import ctypes
 from collections.abc import Callable
+from functools import partial
 from typing import Generic, TypeVar
 
-from lockd.core.callbacks import receivers
+from lockd.core.callbacks import callback, receivers
 from lockd.core.engine import Engine, Operation, Part
 from lockd.errors import Closed, Forked, Unreachable, WrongCluster, error_of
-from lockd.library import queries, take
+from lockd.library import RefusedFunction, queries, take
 
 Item = TypeVar("Item")
 
 _CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate or a replaced cluster, so readers poll
+
+on_refused = callback(RefusedFunction, lambda stream, status: partial(stream.refused, status))
 
 
 def until_next_check(left: float | None) -> float:
@@ -40,6 +43,10 @@ class Subscription(Operation, Part, Generic[Item]):
     def has_ended(self) -> bool:
         return self._refusal is not None or self.closed.is_done() or self.engine.has_ended()
 
+    def raise_if_refused(self) -> None:
+        if self._refusal:
+            raise error_of(self._refusal[0], self.doing, self._refusal[1])
+
     def pop(self) -> Item | None:
         """Return the next buffered event, if any. After the last one, raise the error that has ended the stream.
 
@@ -53,7 +60,7 @@ class Subscription(Operation, Part, Generic[Item]):
         except IndexError:
             pass
         if refusal:
-            raise error_of(refusal[0], self.doing, refusal[1])
+            self.raise_if_refused()
         if not self.has_ended() and queries.lockd_is_rejected(self.engine.handle):
             raise error_of(Unreachable.number, self.doing, self.engine.last_error())
         if not self.has_ended() and queries.lockd_is_replaced(self.engine.handle):

@@ -312,6 +312,31 @@ static void test_observe__says_that_it_is_refused(void **test) {
 	end(&scene);
 }
 
+static void test_observe__reports_the_limit_only_before_its_start(void **test) {
+	struct scene scene = begin(0);
+	const struct lockd_observer observer = {
+		.size = sizeof observer, .election = "f", .on_event = on_event, .on_refused = on_refused, .user = &scene.client};
+	struct lockd_observation *observations[2];
+	struct fake_request request;
+	char wanted[64];
+
+	(void)test;
+	for (int started = 0; started < 2; started++) {
+		assert_int_equal(lockd_observe_with(scene.client, &observer, &observations[started]), LOCKD_OK);
+		request = fake_take_kind(scene.fake, CLIENT__REQUEST__BODY_OBSERVE);
+		if (started)
+			fake_reply_status(scene.fake, &request, LOCKD_OK);
+		fake_reply_status(scene.fake, &request, LOCKD_LIMIT);
+		fake_request_free(&request);
+		await_events(1, NULL);
+	}
+	request = fake_take_kind(scene.fake, CLIENT__REQUEST__BODY_OBSERVE);
+	(void)snprintf(wanted, sizeof wanted, "refused %d", LOCKD_LIMIT);
+	await_events(1, wanted);
+	fake_request_free(&request);
+	end(&scene);
+}
+
 static struct fake_request take_observe(struct fake *fake, const char *name) {
 	struct fake_request observe = fake_take_kind(fake, CLIENT__REQUEST__BODY_OBSERVE);
 
@@ -390,6 +415,7 @@ int main(void) {
 		cmocka_unit_test(test_observe__loses_nothing_when_the_callback_is_slow),
 		cmocka_unit_test(test_observe__is_quiet_when_stopped),
 		cmocka_unit_test(test_observe__says_that_it_is_refused),
+		cmocka_unit_test(test_observe__reports_the_limit_only_before_its_start),
 		cmocka_unit_test(test_observe__may_be_stopped_by_another_ones_callback),
 		cmocka_unit_test(test_observe__keeps_many_observations_apart),
 		cmocka_unit_test(test_observe__subscribes_past_a_refused_observation),

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { GAP = 0, START = 1 << 20, EVENTS_MAX = 2 * LOCKD__WATCH_EVENTS_MAX };
+enum { GAP = 0, START = 1 << 20, REFUSED, EVENTS_MAX = 2 * LOCKD__WATCH_EVENTS_MAX };
 
 static struct fake *node;
 static struct lockd_client *client;
@@ -336,8 +336,80 @@ static void test_watch__ignores_the_events_of_a_stopped_watch(void **test) {
 	assert_string_equal(resumes[1], "11-10");
 }
 
+static void on_refused(void *user, enum lockd_status status) {
+	assert_int_equal(status, LOCKD_LIMIT);
+	on_event(user, &(struct lockd_news){.kind = LOCKD_NEWS_GRANTED, .token = REFUSED, .resume = ""});
+}
+
+static void watch_with_size(size_t size) {
+	const struct lockd_watch_options options = {.size = size, .on_news = on_event, .on_refused = on_refused};
+	struct lockd_watcher *watcher;
+
+	assert_int_equal(lockd_watch_with(client, &options, &watcher), LOCKD_OK);
+	take_subscriptions();
+	confirm(1);
+}
+
+static void refuse_and_expect_retry(void) {
+	fake_reply_status(node, &streams[2], LOCKD_LIMIT);
+	fake_request_free(&streams[2]);
+	streams[2] = fake_take_kind(node, CLIENT__REQUEST__BODY_WATCH);
+}
+
+static void test_watch__reports_the_limit_and_leaves_the_other_groups(void **test) {
+	(void)test;
+	watch_with_size(sizeof(struct lockd_watch_options));
+	fake_reply_status(node, &streams[2], LOCKD_LIMIT);
+	expect(REFUSED);
+	SEND(1, GRANTED, 1);
+	assert_false(fake_has(node, 2100));
+	assert_int_equal(n_received, 1);
+}
+
+static void test_watch__of_an_older_program_retries_at_the_limit(void **test) {
+	(void)test;
+	watch_with_size(offsetof(struct lockd_watch_options, on_refused));
+	refuse_and_expect_retry();
+	assert_int_equal(n_received, 0);
+}
+
+static void test_watch__that_has_started_retries_at_the_limit(void **test) {
+	(void)test;
+	watch_with_size(sizeof(struct lockd_watch_options));
+	confirm(2);
+	refuse_and_expect_retry();
+	assert_int_equal(n_received, 0);
+}
+
+static void *watch_beyond_the_limit(void *status) {
+	struct lockd_watcher *watcher;
+
+	*(enum lockd_status *)status = lockd_watch(client, "", NULL, on_event, NULL, &watcher);
+	return watcher;
+}
+
+static void test_watch__returns_the_limit(void **test) {
+	enum lockd_status status;
+	pthread_t thread;
+	void *watcher;
+
+	(void)test;
+	assert_int_equal(pthread_create(&thread, NULL, watch_beyond_the_limit, &status), 0);
+	take_subscriptions();
+	fake_reply_status(node, &streams[2], LOCKD_LIMIT);
+	assert_int_equal(pthread_join(thread, &watcher), 0);
+	assert_int_equal(status, LOCKD_LIMIT);
+	assert_null(watcher);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(test_watch__reports_the_limit_and_leaves_the_other_groups, connect_only,
+						end),
+		cmocka_unit_test_setup_teardown(test_watch__of_an_older_program_retries_at_the_limit, connect_only,
+						end),
+		cmocka_unit_test_setup_teardown(test_watch__that_has_started_retries_at_the_limit, connect_only, end),
+		cmocka_unit_test_setup_teardown(test_watch__returns_the_limit, connect_only, end),
 		cmocka_unit_test(test_watch__requests_no_markers_from_an_older_node),
 		cmocka_unit_test_setup_teardown(test_watch__waits_for_all_groups, connect_only, end),
 		cmocka_unit_test_setup_teardown(test_watch__reports_a_gap_after_waiting_in_vain, connect_only, end),
