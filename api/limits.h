@@ -97,10 +97,9 @@ enum {
 	/* Rows that one list page carries; the next page starts behind the last name. */
 	LIMIT_LIST_ROWS_MAX = 1000,
 
-	/* Answers to reads that one turn makes, so that proposals and heartbeats pass between: once one of the marks is
-	 * met, the reads that are left wait for the next turn. */
-	LIMIT_READ_BYTES_PER_TURN = 256 << 10,
-	LIMIT_READS_PER_TURN = 1024,
+	/* The work for reads and watches in one event loop iteration, about 4 ms (lockd/node/base/read_queue.h). The rest
+	 * continues in the next iteration. */
+	LIMIT_READ_WORK_PER_TURN = 400000,
 
 	/* History of holder changes kept for observers. An observer that resumes from before it gets an explicit gap. */
 	LIMIT_HISTORY_CHANGES_MAX = 1 << 16,
@@ -115,6 +114,8 @@ enum {
 	LIMIT_REQUESTS_PER_CONNECTION_MAX = 1 << 16,
 	/* Who has fewer under way finds room although others have filled it. */
 	LIMIT_REQUESTS_PER_CONNECTION_MODEST = 16,
+
+	/* Per Raft group, and shared by the rule of api/share.h. Beyond them: LIMIT. */
 	LIMIT_OBSERVERS_MAX = 1 << 16,
 	LIMIT_STREAMS_MAX = 1 << 10, /* of all locks below a prefix */
 

@@ -26,14 +26,14 @@
 /* ---- Client connections ------------------------------------------------------------------------------------------ */
 
 static void client_remove(struct node *node, struct client *client) {
+	for (size_t i = 0; i < node->n_replicas; i++) {
+		watches_forget_connection(node->replicas[i], client->connection);
+		attentions_forget_connection(node->replicas[i], client->connection);
+	}
+	queries_forget_client(client);
 	expiry_log_note_closed(node, client);
 	seats_forget_client(client);
 	client_free(node, client);
-}
-
-static void client_release_reads(struct node *node, node_connection connection) {
-	for (size_t i = 0; i < node->n_replicas; i++)
-		queries_release(node->replicas[i], connection);
 }
 
 static void client_gone(struct node *node, node_connection connection) {
@@ -45,15 +45,9 @@ static void client_gone(struct node *node, node_connection connection) {
 		LIST_INSERT_HEAD(&node->disconnected, client, disconnected);
 		return;
 	}
-	for (size_t i = 0; i < node->n_replicas; i++) {
-		watches_forget_connection(node->replicas[i], connection);
-		attentions_forget_connection(node->replicas[i], connection);
-		streams_forget_connection(node->replicas[i], connection);
-	}
 	backups_forget_connection(node, connection);
 	if (client)
 		client_remove(node, client);
-	client_release_reads(node, connection);
 }
 
 static void client_remove_disconnected(struct node *node) {
@@ -73,8 +67,7 @@ static void client_stall(struct node *node, node_connection connection, bool sta
 	if (!client)
 		return;
 	client->stalled = stalled;
-	if (!stalled)
-		client_release_reads(node, connection);
+	read_queue_update(node, client);
 }
 
 static void clients_deinit(struct node *node) {
@@ -121,6 +114,7 @@ static void node_fill_limits(struct node_config *config) {
 	node_choose(&config->trailing_log_bytes, LIMIT_TRAILING_LOG_BYTES);
 	node_choose(&config->trailing_log_entries, LIMIT_TRAILING_LOG_ENTRIES);
 	node_choose(&config->append_entries_max, LIMIT_APPEND_ENTRIES_MAX);
+	node_choose(&config->read_work_per_turn, LIMIT_READ_WORK_PER_TURN);
 	node_choose(&config->held_rows_per_page, LIMIT_LIST_ROWS_MAX);
 	node_choose(&config->checkpoint_rows_per_turn, LIMIT_CHECKPOINT_ROWS_PER_TURN);
 	node_choose(&config->pending_requests_max, LIMIT_PENDING_REQUESTS_MAX);
@@ -141,6 +135,7 @@ int node_new(const struct node_config *config, struct node **ret) {
 	node->config.damage = node_copy_text(config->damage);
 	node_fill_limits(&node->config);
 	node->map.dealt = 1;
+	TAILQ_INIT(&node->reads.principals);
 	node->spares = spares_new();
 	node->process = checksum_chain(config->seed, 0) | 1;
 	node_copy_addresses(node, config);
@@ -383,6 +378,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	for (size_t i = 0; i < node->n_replicas; i++)
 		replica_flush(node->replicas[i]);
 	client_remove_disconnected(node);
+	read_queue_run(node);
 	relay_advance(node);
 	health_advance(node);
 	spares_watch(node);

@@ -49,7 +49,7 @@ struct node_config {
 	size_t checkpoint_log_bytes, checkpoint_log_entries;
 	size_t trailing_log_bytes, trailing_log_entries;
 	size_t pending_requests_max;
-	size_t checkpoint_rows_per_turn;
+	size_t checkpoint_rows_per_turn, read_work_per_turn;
 	size_t append_entries_max; /* that one append carries */
 	size_t held_rows_per_page; /* a page of a session's grants ends with the request that reaches this number */
 	bool leader_lease;         /* serve reads and keep-alives by the leader's lease while it is valid */

@@ -21,7 +21,8 @@
 struct state *replica_new_state(const struct replica *replica) {
 	struct state_config config = {.group = replica->group,
 				      .epoch = replica->node->epoch,
-				      .machine_version_max = replica->node->config.machine_version_max};
+				      .machine_version_max = replica->node->config.machine_version_max,
+				      .work = &replica->node->reads.examined};
 
 	return memory_have(state_new(&config));
 }
@@ -36,7 +37,6 @@ struct replica *replica_new(struct node *node, uint32_t group) {
 	outbox_init(&replica->outbox);
 	pendings_init(&replica->pendings);
 	queries_init(&replica->queries);
-	streams_init(&replica->streams);
 	group_sync_init(&replica->sync);
 	return replica;
 }
@@ -52,7 +52,6 @@ struct replica *replica_free(struct replica *replica) {
 	watches_clear(&replica->watches);
 	spans_clear(&replica->spans);
 	attentions_clear(&replica->attentions);
-	streams_clear(&replica->streams);
 	group_sync_deinit(&replica->sync);
 	snapshot_deinit(&replica->snapshot);
 	checkpoint_deinit(&replica->checkpoint);
@@ -210,7 +209,6 @@ static void replica_resign(struct replica *replica) {
 	seats_resign(replica);
 	watches_resign(replica);
 	attentions_resign(replica);
-	streams_resign(replica);
 	group_sync_resign(replica);
 	spans_clear(&replica->spans);
 	leases_clear(&replica->leases);
@@ -601,9 +599,6 @@ void replica_flush(struct replica *replica) {
 	}
 	/* Sessions that have just been heard are not given up as silent. */
 	queries_serve(replica);
-	replica->streaming = streams_push(replica);
-	if (!LIST_EMPTY(&replica->attentions.replays))
-		replica->streaming |= attentions_push(replica);
 	if (replica->ready) {
 		/* The waits of an expired session end with it, not by time-outs of their own. */
 		leases_mark(replica);
@@ -640,6 +635,8 @@ void replica_flush(struct replica *replica) {
 	checkpoint_advance(replica);
 	/* The core has said by now which followers need entries that are trimmed. */
 	snapshots_send(replica);
+	if (!LIST_EMPTY(&replica->watches.prefixes))
+		streams_wake(replica);
 }
 
 void replica_get_deadline(const struct replica *replica, raft_usec *deadline) {
@@ -657,8 +654,6 @@ void replica_get_deadline(const struct replica *replica, raft_usec *deadline) {
 		lock_timers_get_deadline(replica, deadline);
 		group_clock_get_deadline(replica, deadline);
 	}
-	if (replica->streaming)
-		*deadline = replica->node->clocks.mono;
 	if (queries_due(replica, &due) && due < *deadline)
 		*deadline = due;
 	pendings_get_deadline(replica, deadline);

@@ -114,8 +114,6 @@ struct replica {
 	struct group_clock clock;
 	struct group_sync sync;
 	struct attentions attentions;
-	struct streams streams;
-	bool streaming; /* they have more to tell in the next turn */
 	struct checkpoint checkpoint;
 	struct snapshot snapshot;
 	struct sightings sightings;
@@ -152,6 +150,7 @@ struct node {
 	struct hello_news news;
 	size_t pending_requests, pending_bytes;
 	struct backups backups;
+	struct read_queue reads;
 
 	struct node_cover cover;
 	struct denial_log denials;

@@ -320,6 +320,20 @@ static void request_query(const struct request *request) {
 			(struct node_bytes){.bytes = request->bytes, .n = request->n});
 }
 
+/* The status examines every connection. A node that serves no reads always reports it at once. */
+static void request_status(const struct request *request) {
+	struct node *node = request->replica->node;
+	const char *text;
+
+	if (!read_queue_begin_step(node, request->client) &&
+	    admission_check_read(request->replica, request->client, request->body, request->n, &text) != LOCKD_NOT_LEADER) {
+		request_query(request);
+		return;
+	}
+	read_status(request->replica, request->client->connection, request->id);
+	(void)read_queue_end_step(node);
+}
+
 /* One that begins waits like a read for the proof that it will hold all that was answered. */
 static void request_backup(const struct request *request) {
 	struct node *node = request->replica->node;
@@ -341,8 +355,7 @@ static void request_unobserve(const struct request *request) {
 	node_connection connection = request->client->connection;
 	uint64_t observation = request->body->unobserve->observation;
 
-	if (!watch_unobserve(request->replica, connection, observation) &&
-	    !stream_end(request->replica, connection, observation))
+	if (!watch_unobserve(request->replica, connection, observation))
 		(void)query_cancel(request->replica, connection, observation);
 	request_reply(request, LOCKD_OK, NULL);
 }
@@ -519,9 +532,7 @@ static void request_dispatch(const struct request *request) {
 	case CLIENT__REQUEST__BODY_KEEP_ALIVE: request_keep_alive(request); break;
 	case CLIENT__REQUEST__BODY_UNOBSERVE: request_unobserve(request); break;
 	case CLIENT__REQUEST__BODY_BACKUP: request_backup(request); break;
-	case CLIENT__REQUEST__BODY_STATUS:
-		read_status(request->replica, request->client->connection, request->id);
-		break;
+	case CLIENT__REQUEST__BODY_STATUS: request_status(request); break;
 	case CLIENT__REQUEST__BODY_CHANGE_MEMBERS: request_change_members(request); break;
 	case CLIENT__REQUEST__BODY_ARRANGE:
 		if (request_sets_copies(request->body))

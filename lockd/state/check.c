@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The audit: everything that README.md says always holds between two entries, recounted from the rows. */
+#include "lockd/state/locks/lock_rank.h"
 #include "machine.h"
 
 #include "api/slot.h"
@@ -114,6 +115,7 @@ static void check_crowd(const struct state *state, const struct lock *lock) {
 		n++;
 	}
 	assert(n == crowd->n);
+	assert(crowd->subtree_rank == lock_rank_compute(lock));
 	assert(taken == crowd->taken);
 	assert(crowd->of > 0 ? taken <= crowd->of : n <= 1);
 	assert(n > 0 || crowd->rest || (state->grants_suspended && lock->n_waiting > 0));

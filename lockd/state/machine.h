@@ -220,6 +220,7 @@ struct crowd {
 	uint32_t of, n;    /* `of` is that of every share */
 	/* There is room for the first waiter, but the command had let in enough. */
 	bool unsettled;
+	uint8_t subtree_rank; /* lock_rank.h */
 	TAILQ_ENTRY(lock) in_unsettled;
 };
 
@@ -445,6 +446,11 @@ struct state {
 	struct arena arena;
 	struct recovery_row recoveries[LIMIT_GROUPS_MAX + 1]; /* by group */
 };
+
+static inline void state_count_work(const struct state *state, size_t work) {
+	if (state->config.work)
+		*state->config.work += work;
+}
 
 /* row.c */
 void row_add(struct state *state, enum state_row_kind kind, struct row *row);

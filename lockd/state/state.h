@@ -95,7 +95,11 @@ struct state_config {
 	/* The latest machine version that this replica applies; 0: STATE_MACHINE_VERSION_MAX. The one thing here that
 	 * may differ between replicas: one that knows less stops where the others go on. */
 	uint32_t machine_version_max;
+	size_t *work; /* queries add what they examine to this counter; may be NULL */
 };
+
+/* One unit takes about 10 ns. */
+enum state_work { STATE_WORK_HASH = 1, STATE_WORK_ENTRY = 2, STATE_WORK_SEARCH = 30 };
 
 /* NULL when out of memory. */
 struct state *state_new(const struct state_config *config);
@@ -362,9 +366,10 @@ bool state_has_rule(const struct state *state, const struct state_rule *rule);
  * more. */
 bool state_next_rule(const struct state *state, const struct state_rule *after, struct state_rule *ret);
 bool state_rule_is_meant_for(const struct state_rule *rule, struct state_text principal);
-/* The first lock with a greater name that the principal may see, like state_next_lock(). */
-bool state_next_seen_lock(const struct state *state, struct state_text principal, const void *after, size_t after_n,
-			  struct state_lock *ret);
+/* The first lock with a greater name that the principal may see, and that is held or, with `cooldowns`, in a cooldown.
+ * The cost does not depend on the number of locks in between. */
+bool state_next_seen_lock(const struct state *state, struct state_text principal, bool cooldowns, const void *after,
+			  size_t after_n, struct state_lock *ret);
 
 /* ---- History ---- */
 /* Local, bounded (LIMIT_HISTORY_*), begins empty after a restore. An observer of one lock sees who leads it; what
@@ -422,6 +427,9 @@ state_event_number state_end_event(const struct state *state);
 /* The event with that number or, if it is forgotten, the first that is not; *at is that of the one behind it. false: none
  * yet. Text is borrowed until the next apply. */
 bool state_next_event(const struct state *state, state_event_number *at, struct state_event *ret);
+/* The last event before *at that concerns the lock or a slot move. *at becomes its number. */
+bool state_previous_event(const struct state *state, struct state_text name, state_event_number *at,
+			  struct state_event *ret);
 
 /* ---- Checkpoints ---- */
 

@@ -28,6 +28,8 @@ struct client *client_open(struct node *node, node_connection connection) {
 	client->connection = connection;
 	client->usage = usage_open(node, "");
 	LIST_INIT(&client->seats);
+	TAILQ_INIT(&client->reads.tasks[0]);
+	TAILQ_INIT(&client->reads.tasks[1]);
 	HASH_ADD(hh, node->clients, connection, sizeof client->connection, client);
 	return client;
 }

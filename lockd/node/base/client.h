@@ -5,6 +5,7 @@
 
 #include "api/client.pb-c.h"
 #include "lockd/node/base/denial_log.h"
+#include "lockd/node/base/read_queue.h"
 #include "lockd/node/node.h"
 #include "lockd/state/alloc/oom.h"
 
@@ -37,7 +38,7 @@ struct client {
 	uint64_t news;                       /* the latest that it was told (node.news) */
 	bool closing;                        /* it broke the protocol, or is passed on: nothing it sends is looked at any more */
 	bool stalled;                        /* it does not take what it is sent: its reads are held */
-	uint32_t held;                       /* such reads */
+	struct connection_reads reads;
 	uint32_t requests;                   /* admitted and not yet answered */
 	uint32_t postponed;                  /* of them, commands that wait for a new leader */
 	uint32_t keep_alives;                /* waiting for a proof of leadership */

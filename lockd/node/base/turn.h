@@ -22,6 +22,7 @@ struct turn {
 	uint8_t *scratch;
 	size_t scratch_bytes;
 	size_t client_bytes; /* in the frames to clients */
+	size_t read_work;
 	size_t n_saves, saves_max;
 	size_t n_peer_frames, peer_frames_max;
 	size_t n_client_frames, client_frames_max;

@@ -9,6 +9,7 @@ enum usage_resource { USAGE_OBSERVERS, USAGE_WATCHES, USAGE_RESOURCES };
 
 struct usage {
 	UT_hash_handle hh;
+	struct principal_reads reads;
 	size_t references;
 	size_t used[USAGE_RESOURCES];
 	char principal[]; /* empty: anonymous */

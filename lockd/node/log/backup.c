@@ -102,6 +102,7 @@ void backup_begin(struct replica *replica, const struct query *query) {
 		.id = query->asker.id,
 		.index = state_applied(replica->state),
 	};
+	node->stirred = true; /* the next iteration begins the checkpoint */
 }
 
 /* ---- The driver's work --------------------------------------------------------------------------------------------

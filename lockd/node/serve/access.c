@@ -141,7 +141,8 @@ static void access_fill_rule(const struct state_rule *from, Client__Reply *reply
 }
 
 static Record__Rule *access_make_room(struct replica *replica, Client__Reply *reply) {
-	Record__Rule *rows = turn_alloc(&replica->node->turn, LIMIT_RULES_MAX * (sizeof *rows + sizeof *reply->rules));
+	Record__Rule *rows =
+		turn_scratch(&replica->node->turn, LIMIT_RULES_MAX * (sizeof *rows + sizeof *reply->rules));
 
 	reply->rules = (Record__Rule **)(rows + LIMIT_RULES_MAX);
 	return rows;

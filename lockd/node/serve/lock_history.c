@@ -6,26 +6,20 @@
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/read.h"
 
-#include <string.h>
-
 struct history_cursor {
 	struct replica *replica;
+	struct state_text name;
 	uint64_t visited[LIMIT_GROUPS_MAX + 1]; /* per group: event numbers passed, counted from the newest */
 };
 
 static bool previous_in_group(struct history_cursor *cursor, struct state_event *ret) {
 	const struct state *state = cursor->replica->state;
 	uint64_t *visited = &cursor->visited[cursor->replica->group];
-	state_event_number first = state_first_event(state), end = state_end_event(state);
+	state_event_number at = state_end_event(state) - *visited;
+	const bool found = state_previous_event(state, cursor->name, &at, ret);
 
-	while (*visited < end - first) {
-		state_event_number number = end - ++*visited, next = number;
-
-		/* An unused number yields a later event. */
-		if (state_next_event(state, &next, ret) && next == number + 1)
-			return true;
-	}
-	return false;
+	*visited = state_end_event(state) - at;
+	return found;
 }
 
 static bool seek_export(struct history_cursor *cursor, struct state_event_move import) {
@@ -38,11 +32,11 @@ static bool seek_export(struct history_cursor *cursor, struct state_event_move i
 	return false;
 }
 
-static bool previous_of_lock(struct history_cursor *cursor, ProtobufCBinaryData name, struct state_event *ret) {
-	uint32_t slot = slot_of_name(name.data, name.len);
+static bool previous_of_lock(struct history_cursor *cursor, struct state_event *ret) {
+	uint32_t slot = slot_of_name(cursor->name.bytes, cursor->name.n);
 
 	while (previous_in_group(cursor, ret)) {
-		if (ret->name.n == name.len && memcmp(ret->name.bytes, name.data, name.len) == 0)
+		if (ret->name.n > 0)
 			return true;
 		if (ret->kind == STATE_IMPORTED && ret->move.slot == slot && !seek_export(cursor, ret->move))
 			return false;
@@ -52,15 +46,16 @@ static bool previous_of_lock(struct history_cursor *cursor, ProtobufCBinaryData 
 
 void lock_history_fill(struct replica *owner, ProtobufCBinaryData name, size_t max, Client__Reply *reply) {
 	struct turn *turn = &owner->node->turn;
-	struct read_session *holders = turn_alloc(turn, max * sizeof *holders);
-	Client__Event *rows = turn_alloc(turn, max * sizeof *rows);
-	struct history_cursor cursor = {.replica = owner};
+	struct read_session *holders =
+		turn_scratch(turn, max * (sizeof *holders + sizeof(Client__Event) + sizeof(Client__Event *)));
+	Client__Event *rows = (Client__Event *)(holders + max);
+	struct history_cursor cursor = {.replica = owner, .name = {name.data, (uint32_t)name.len}};
 	raft_usec now = owner->node->clocks.mono;
 	struct state_event event;
 	size_t bytes = 0;
 
-	reply->events = turn_alloc(turn, max * sizeof(Client__Event *));
-	while (previous_of_lock(&cursor, name, &event)) {
+	reply->events = (Client__Event **)(rows + max);
+	while (previous_of_lock(&cursor, &event)) {
 		Client__Event *row = &rows[reply->n_events];
 
 		if (reply->n_events == max || bytes > READ_PAGE_BYTES_MAX) {

@@ -17,6 +17,15 @@ static int query_compare_revision(const struct query *a, const struct query *b) 
 	return a->number < b->number ? -1 : a->number > b->number;
 }
 
+static int query_compare_id(const struct query *a, const struct query *b) {
+	if (a->asker.connection != b->asker.connection)
+		return a->asker.connection < b->asker.connection ? -1 : 1;
+	if (a->asker.id != b->asker.id)
+		return a->asker.id < b->asker.id ? -1 : 1;
+	return a->number < b->number ? -1 : a->number > b->number;
+}
+
+RB_GENERATE_INTERNAL(queries_by_id, query, by_id, query_compare_id, __attribute__((unused)) static)
 RB_GENERATE_INTERNAL(queries_by_revision, query, by_revision, query_compare_revision, __attribute__((unused)) static)
 
 void queries_init(struct queries *queries) {
@@ -24,7 +33,6 @@ void queries_init(struct queries *queries) {
 	TAILQ_INIT(&queries->keep_alives);
 	TAILQ_INIT(&queries->behind);
 	TAILQ_INIT(&queries->due);
-	TAILQ_INIT(&queries->held);
 	TAILQ_INIT(&queries->renewing);
 	TAILQ_INIT(&queries->commands);
 	RB_INIT(&queries->by_revision);
@@ -35,6 +43,7 @@ static void query_list_free(struct query_list *list) {
 
 	while ((query = TAILQ_FIRST(list))) {
 		TAILQ_REMOVE(list, query, link);
+		read_queue_remove(&query->task);
 		free(query);
 	}
 }
@@ -44,19 +53,23 @@ void queries_deinit(struct replica *replica) {
 	query_list_free(&replica->queries.keep_alives);
 	query_list_free(&replica->queries.behind);
 	query_list_free(&replica->queries.due);
-	query_list_free(&replica->queries.held);
 	query_list_free(&replica->queries.renewing);
 	query_list_free(&replica->queries.commands);
+}
+
+static void query_unlink(struct replica *replica, struct query_list *list, struct query *query) {
+	TAILQ_REMOVE(list, query, link);
+	if (list == &replica->queries.behind)
+		RB_REMOVE(queries_by_revision, &replica->queries.by_revision, query);
 }
 
 void query_free(struct replica *replica, struct query_list *list, struct query *query) {
 	struct client *client = client_find(replica->node, query->asker.connection);
 
-	TAILQ_REMOVE(list, query, link);
-	if (list == &replica->queries.behind)
-		RB_REMOVE(queries_by_revision, &replica->queries.by_revision, query);
-	if (list == &replica->queries.held && client)
-		client->held--;
+	query_unlink(replica, list, query);
+	read_queue_remove(&query->task);
+	if (query->kind == QUERY_OBSERVE)
+		RB_REMOVE(queries_by_id, &replica->queries.observes, query);
 	if (list == &replica->queries.commands && client)
 		client->postponed--;
 	if (query->kind == QUERY_READ || query->kind == QUERY_OBSERVE || query->kind == QUERY_LEASE_KEEP_ALIVE ||
@@ -68,6 +81,41 @@ void query_free(struct replica *replica, struct query_list *list, struct query *
 			client->keep_alives--;
 	}
 	free(query);
+}
+
+static void query_redirect(struct replica *replica, struct query_list *list, struct query *query) {
+	client_redirect(replica, query->asker.connection, query->asker.id, NULL);
+	query_free(replica, list, query);
+}
+
+static void query_step(struct read_task *task) {
+	struct query *query = (struct query *)task;
+	struct replica *replica = task->replica;
+	struct queries *queries = &replica->queries;
+
+	if (query->redirected) {
+		query_redirect(replica, &queries->due, query);
+	} else if (read_serve(replica, query)) {
+		query_free(replica, &queries->due, query);
+	} else {
+		TAILQ_REMOVE(&queries->due, query, link);
+		TAILQ_INSERT_TAIL(&queries->reads, query, link);
+		query->arrived = leases_clock(replica);
+		replica->node->stirred = true; /* the next iteration begins the proof */
+	}
+}
+
+/* `list` is the one that contains the read, or NULL. */
+static void query_make_due(struct replica *replica, struct query_list *list, struct query *query) {
+	if (list)
+		query_unlink(replica, list, query);
+	TAILQ_INSERT_TAIL(&replica->queries.due, query, link);
+	query->task = (struct read_task){
+		.step = query_step, .replica = replica, .client = client_find(replica->node, query->asker.connection)};
+	if (query->task.client)
+		read_queue_add(&query->task);
+	else
+		query_free(replica, &replica->queries.due, query);
 }
 
 /* ---- In -----------------------------------------------------------------------------------------------------------
@@ -131,6 +179,9 @@ void query_push_read(struct replica *replica, const struct asker *asker, const C
 	struct queries *queries = &replica->queries;
 	Client__ReadLevel waits_as = query->level = request->read_level;
 
+	query->number = ++queries->number;
+	if (observes)
+		RB_INSERT(queries_by_id, &queries->observes, query);
 	if (waits_as == CLIENT__READ_LEVEL__SESSION)
 		query->at_least = request->at_least;
 	/* A bystander's state may be hours old. While there is a leader it catches up first, for a stale read, too. */
@@ -140,13 +191,14 @@ void query_push_read(struct replica *replica, const struct asker *asker, const C
 		if (query->at_least < replica->bystander.latest.applied << 16)
 			query->at_least = replica->bystander.latest.applied << 16;
 	}
+	if (request->body_case == CLIENT__REQUEST__BODY_STATUS)
+		waits_as = CLIENT__READ_LEVEL__STALE;
 	switch (waits_as) {
 	case CLIENT__READ_LEVEL__SESSION:
-		query->number = ++queries->number;
 		TAILQ_INSERT_TAIL(&queries->behind, query, link);
 		RB_INSERT(queries_by_revision, &queries->by_revision, query);
 		break;
-	case CLIENT__READ_LEVEL__STALE: TAILQ_INSERT_TAIL(&queries->due, query, link); break;
+	case CLIENT__READ_LEVEL__STALE: query_make_due(replica, NULL, query); break;
 	default: TAILQ_INSERT_TAIL(&queries->reads, query, link); break;
 	}
 }
@@ -180,20 +232,15 @@ void query_push_command(struct replica *replica, const struct asker *asker, stru
 
 /* An Observe is never among those that wait for a revision. */
 bool query_cancel(struct replica *replica, node_connection connection, uint64_t id) {
-	struct query_list *lists[] = {&replica->queries.held, &replica->queries.due, &replica->queries.reads};
-	struct query *query;
+	struct queries *queries = &replica->queries;
+	struct query key = {.asker = {.connection = connection, .id = id}};
+	struct query *query = RB_NFIND(queries_by_id, &queries->observes, &key);
 
-	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-		TAILQ_FOREACH (query, lists[i], link) {
-			if (query->kind != QUERY_OBSERVE || query->asker.connection != connection ||
-			    query->asker.id != id)
-				continue;
-			client_reply_status(replica->node, connection, id, LOCKD_CANCELLED, NULL);
-			query_free(replica, lists[i], query);
-			return true;
-		}
-	}
-	return false;
+	if (!query || query->asker.connection != connection || query->asker.id != id)
+		return false;
+	client_reply_status(replica->node, connection, id, LOCKD_CANCELLED, NULL);
+	query_free(replica, query->task.queued ? &queries->due : &queries->reads, query);
+	return true;
 }
 
 /* ---- Proof --------------------------------------------------------------------------------------------------------
@@ -336,32 +383,24 @@ static void queries_gather(struct replica *replica) {
 	struct queries *queries = &replica->queries;
 	struct query *query;
 
-	while ((query = TAILQ_FIRST(&queries->reads)) && query_is_due(replica, query)) {
-		TAILQ_REMOVE(&queries->reads, query, link);
-		TAILQ_INSERT_TAIL(&queries->due, query, link);
-	}
+	while ((query = TAILQ_FIRST(&queries->reads)) && query_is_due(replica, query))
+		query_make_due(replica, &queries->reads, query);
 	while ((query = RB_MIN(queries_by_revision, &queries->by_revision)) &&
-	       query->at_least <= replica_revision(replica)) {
-		RB_REMOVE(queries_by_revision, &queries->by_revision, query);
-		TAILQ_REMOVE(&queries->behind, query, link);
-		TAILQ_INSERT_TAIL(&queries->due, query, link);
-	}
+	       query->at_least <= replica_revision(replica))
+		query_make_due(replica, &queries->behind, query);
 }
 
 static raft_usec query_expires(const struct replica *replica, const struct query *query) {
 	return query->arrived + QUERY_ELECTIONS_MAX * replica->node->config.timing.election_max;
 }
 
-static void query_redirect(struct replica *replica, struct query_list *list, struct query *query) {
-	client_redirect(replica, query->asker.connection, query->asker.id, NULL);
-	query_free(replica, list, query);
-}
-
 static void query_list_expire(struct replica *replica, struct query_list *list) {
 	struct query *query;
 
-	while ((query = TAILQ_FIRST(list)) && query_expires(replica, query) <= leases_clock(replica))
-		query_redirect(replica, list, query);
+	while ((query = TAILQ_FIRST(list)) && query_expires(replica, query) <= leases_clock(replica)) {
+		query->redirected = true;
+		query_make_due(replica, list, query);
+	}
 }
 
 /* A node that stops waits neither for a leader nor for its clients. */
@@ -370,7 +409,7 @@ static bool queries_is_stopping(const struct replica *replica) {
 }
 
 static void queries_stop(struct replica *replica) {
-	struct query_list *lists[] = {&replica->queries.reads, &replica->queries.behind, &replica->queries.held};
+	struct query_list *lists[] = {&replica->queries.reads, &replica->queries.behind, &replica->queries.due};
 	struct query *query;
 
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
@@ -379,65 +418,12 @@ static void queries_stop(struct replica *replica) {
 	}
 }
 
-/* It is due. */
-static void query_hold(struct replica *replica, struct client *client, struct query *query) {
-	struct queries *queries = &replica->queries;
+void queries_forget_client(struct client *client) {
+	struct read_task *task;
 
-	if (client->held >= QUERY_HELD_PER_CONNECTION_MAX) {
-		client_reply_status(replica->node, query->asker.connection, query->asker.id, LOCKD_BUSY, NULL);
-		query_free(replica, &queries->due, query);
-		return;
-	}
-	TAILQ_REMOVE(&queries->due, query, link);
-	TAILQ_INSERT_TAIL(&queries->held, query, link);
-	client->held++;
-}
-
-static bool queries_may_answer(const struct replica *replica, size_t n, size_t bytes) {
-	size_t answered = replica->node->turn.client_bytes - bytes;
-
-	return n < LIMIT_READS_PER_TURN && answered < LIMIT_READ_BYTES_PER_TURN;
-}
-
-static void queries_answer(struct replica *replica) {
-	struct queries *queries = &replica->queries;
-	size_t n = 0, bytes = replica->node->turn.client_bytes;
-	struct query *query;
-
-	while ((query = TAILQ_FIRST(&queries->due)) && queries_may_answer(replica, n, bytes)) {
-		struct client *client = client_find(replica->node, query->asker.connection);
-
-		if (client && client->stalled) {
-			query_hold(replica, client, query);
-			continue;
-		}
-		/* Nobody reads the answer of a connection that is gone, and others wait for their turn. */
-		n += client != NULL;
-		if (!client || read_serve(replica, query)) {
-			query_free(replica, &queries->due, query);
-			continue;
-		}
-		TAILQ_REMOVE(&queries->due, query, link);
-		TAILQ_INSERT_TAIL(&queries->reads, query, link);
-		query->arrived = leases_clock(replica);
-		replica->node->stirred = true; /* the next iteration begins the proof */
-	}
-}
-
-/* They came before those of the same client that are due. */
-void queries_release(struct replica *replica, node_connection connection) {
-	struct queries *queries = &replica->queries;
-	struct query *query = TAILQ_LAST(&queries->held, query_list), *before;
-	struct client *client = client_find(replica->node, connection);
-
-	for (; query; query = before) {
-		before = TAILQ_PREV(query, query_list, link);
-		if (query->asker.connection != connection)
-			continue;
-		TAILQ_REMOVE(&queries->held, query, link);
-		TAILQ_INSERT_HEAD(&queries->due, query, link);
-		if (client)
-			client->held--;
+	while ((task = TAILQ_FIRST(&client->reads.tasks[0]))) {
+		assert(task->step == query_step);
+		query_free(task->replica, &task->replica->queries.due, (struct query *)task);
 	}
 }
 
@@ -459,7 +445,6 @@ void queries_serve(struct replica *replica) {
 		keepalive_answer(replica, query);
 
 	queries_gather(replica);
-	queries_answer(replica);
 	query_list_expire(replica, &queries->reads);
 	query_list_expire(replica, &queries->behind);
 	if (queries_is_stopping(replica))
@@ -484,7 +469,7 @@ bool queries_due(const struct replica *replica, raft_usec *ret) {
 	if (!replica->leading && queries->round > queries->proved && query_list_wants_proof(&queries->reads) &&
 	    again < due)
 		due = again;
-	if (!TAILQ_EMPTY(&queries->due) || (queries_is_stopping(replica) && !TAILQ_EMPTY(&queries->held)))
+	if (!TAILQ_EMPTY(&queries->due) && queries_is_stopping(replica))
 		due = replica->node->clocks.mono;
 	*ret = due;
 	return due < UINT64_MAX;
@@ -515,21 +500,20 @@ static void query_resign(struct replica *replica, struct query_list *list, struc
 	query_free(replica, list, query);
 }
 
-/* Reads stay: any node answers them. */
 static void query_list_resign(struct replica *replica, struct query_list *list) {
-	struct query *query = TAILQ_FIRST(list), *next;
-
-	for (; query; query = next) {
-		next = TAILQ_NEXT(query, link);
-		if (query->kind != QUERY_READ)
-			query_resign(replica, list, query);
-	}
+	while (!TAILQ_EMPTY(list))
+		query_resign(replica, list, TAILQ_FIRST(list));
 }
 
+/* Reads stay: any node answers them. */
 void queries_resign(struct replica *replica) {
-	query_list_resign(replica, &replica->queries.reads);
-	query_list_resign(replica, &replica->queries.due);
-	query_list_resign(replica, &replica->queries.held);
+	struct query *query, *next;
+
+	RB_FOREACH_SAFE (query, queries_by_id, &replica->queries.observes, next) {
+		query->redirected = true;
+		if (!query->task.queued)
+			query_make_due(replica, &replica->queries.reads, query);
+	}
 	query_list_resign(replica, &replica->queries.keep_alives);
 	query_list_resign(replica, &replica->queries.renewing);
 	query_list_resign(replica, &replica->queries.commands);

@@ -9,8 +9,7 @@
  * Session reads wait until the revision is applied that their client has seen, stale reads for nothing. At a bystander
  * both wait until it has caught up. One that the access rules deny waits for a proof too, while the group has a leader.
  *
- * A page may be a megabyte and costs its client nothing to ask for. So a turn answers a bounded part of the reads that
- * are due, and none of a client that has too much output unsent: its reads are held until it takes some of it.
+ * Reads that are due wait in the read queue (base/read_queue.h). Keep-alives do not.
  *
  * Keep-alives and Observes are answered by leaders only. Reads stay when the role changes and are proved anew, but no
  * read waits for longer than two election time-outs for its proof or revision: then its client is sent elsewhere. */
@@ -35,8 +34,10 @@ enum query_kind {
 };
 
 struct query {
+	struct read_task task; /* queued while the read is due */
 	TAILQ_ENTRY(query) link;
-	RB_ENTRY(query) by_revision;
+	RB_ENTRY(query) by_revision, by_id;
+	bool redirected; /* its answer is NOT_LEADER */
 	enum query_kind kind;
 	Client__ReadLevel level;
 	struct asker asker;
@@ -45,7 +46,7 @@ struct query {
 	bool proved;              /* the proof has come, the answer may go once `index` is applied */
 	raft_index index;         /* committed when the proof was begun by a leader, or given to a follower */
 	state_revision at_least;  /* session read: applied must have reached it */
-	uint64_t number;          /* session read: among those that wait for the same revision */
+	uint64_t number;          /* orders reads that have the same key */
 	uint64_t ticket;          /* of the RENEWED that it waits for, once it does */
 	state_session_id session; /* QUERY_OPENED, QUERY_LEASE, QUERY_LEASE_KEEP_ALIVE */
 	uint32_t ttl_ms;          /* QUERY_LEASE: when its command was applied */
@@ -58,15 +59,13 @@ struct query {
 
 TAILQ_HEAD(query_list, query);
 RB_HEAD(queries_by_revision, query);
+RB_HEAD(queries_by_id, query);
 
 enum {
 	/* Keep-alives of one connection that wait for a proof. They never get BUSY: the oldest gives way without an
 	 * answer, since the answer to a newer one says more. Beyond LIMIT_SESSIONS_MAX sessions named in a group
 	 * likewise. */
 	QUERY_KEEP_ALIVES_PER_CONNECTION_MAX = 64,
-	/* Reads that are held for one connection. Beyond it: BUSY, or a few that read nothing would take the room for
-	 * the requests of all. */
-	QUERY_HELD_PER_CONNECTION_MAX = 64,
 	/* Election time-outs that a read waits for. */
 	QUERY_ELECTIONS_MAX = 2,
 };
@@ -76,13 +75,13 @@ struct queries {
 	struct query_list behind;               /* session reads that wait for a revision, in order of arrival */
 	struct queries_by_revision by_revision; /* the same */
 	struct query_list due;                  /* reads that may be answered, whatever happens */
-	struct query_list held;                 /* the same, of clients that do not take what they have been sent */
+	struct queries_by_id observes;          /* each QUERY_OBSERVE in `reads` and `due` */
 	struct query_list renewing;             /* in order of ticket */
 	struct query_list commands;             /* in order of arrival; request_resume() takes them out */
 	uint64_t round;                         /* the last one begun in this role; 0: none */
 	uint64_t proved;                        /* the last one that has brought its proof */
 	raft_usec asked;                        /* when a follower began it */
-	uint64_t number;                        /* of the last session read */
+	uint64_t number;                        /* of the last read */
 	uint64_t sessions;                      /* named in keep_alives and renewing */
 };
 
@@ -112,14 +111,14 @@ raft_usec queries_lease_left(const struct replica *replica);
 void queries_prove(struct replica *replica);
 /* The leader has answered a question of this follower (effects.read_round). */
 void queries_hear(struct replica *replica);
-/* Answers all that may be answered, and sends those elsewhere that have waited for too long. */
+/* Answers keep-alives, and queues the reads that are due or have waited for too long. */
 void queries_serve(struct replica *replica);
 /* By when queries_prove() and queries_serve() want to be called again; false: nobody waits. */
 bool queries_due(const struct replica *replica, raft_usec *ret);
 /* Role, term or leader have changed: proofs under way are lost. */
 void queries_restart(struct replica *replica);
-/* The client takes what it is sent again, or is gone: its reads are held no longer. */
-void queries_release(struct replica *replica, node_connection connection);
+/* Frees the client's reads that are due. Its other tasks must have been removed. */
+void queries_forget_client(struct client *client);
 /* Leadership has ended: keep-alives and Observes cannot be answered here. */
 void queries_resign(struct replica *replica);
 

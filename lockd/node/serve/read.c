@@ -18,6 +18,7 @@
 #include <assert.h>
 #include <lockd/status.h>
 
+enum { READ_WORK_PER_REQUEST = 200, READ_WORK_PER_CONNECTION = 10 };
 enum { READ_WAITS_MAX = 16 }; /* names that a holder waits for */
 enum { READ_WAIT_ROWS_MAX = 4096 }; /* waiting requests that one List examines */
 /* The holders of a lock share one frame with a page of waiters and the lock itself. */
@@ -172,11 +173,11 @@ static bool read_first_lock(const struct state *state, struct state_text reader,
 	const struct state_text prefix = {.bytes = list->prefix.data, .n = (uint32_t)list->prefix.len};
 
 	if (!read_is_before(list->after, list->prefix))
-		return state_next_seen_lock(state, reader, list->after.len > 0 ? list->after.data : NULL,
+		return state_next_seen_lock(state, reader, list->resting, list->after.len > 0 ? list->after.data : NULL,
 					    list->after.len, ret);
 	return (state_may(state, reader, STATE_MAY_SEE, prefix) &&
 		state_get_lock(state, list->prefix.data, list->prefix.len, ret)) ||
-	       state_next_seen_lock(state, reader, list->prefix.data, list->prefix.len, ret);
+	       state_next_seen_lock(state, reader, list->resting, list->prefix.data, list->prefix.len, ret);
 }
 
 /* The locks of one group, or of all on this node, in order of name. */
@@ -204,7 +205,8 @@ static struct replica *read_walk_on(struct read_walk *walk, struct state_lock *r
 			return NULL;
 		replica = walk->replicas[least - walk->heads];
 		*ret = least->lock;
-		least->found = state_next_seen_lock(replica->state, walk->reader, ret->name.bytes, ret->name.n, &least->lock);
+		least->found = state_next_seen_lock(replica->state, walk->reader, walk->list->resting, ret->name.bytes,
+						    ret->name.n, &least->lock);
 		/* Programs that know nothing of rests see no lock that has no holder. A group that lags has what has left it. */
 		if ((ret->holder > 0 || (walk->list->resting && ret->rest.rest_ms > 0)) &&
 		    (walk->n == 1 || node_group_of(replica->node, ret->name.bytes, ret->name.n) == replica->group))
@@ -452,6 +454,7 @@ static void read_everywhere(struct replica *replica, struct client *client, cons
 		if (query->level != CLIENT__READ_LEVEL__STALE)
 			proved.read_level = CLIENT__READ_LEVEL__LINEARIZABLE;
 		query_push_read(next, &asker, &proved, (struct node_bytes){.bytes = query->body, .n = query->n});
+		node->stirred = true; /* the next iteration begins the proof */
 		return;
 	}
 	for (uint32_t slot = first; slot < (shows ? first + 1 : LIMIT_SLOTS); slot++) {
@@ -508,6 +511,11 @@ bool read_serve(struct replica *replica, const struct query *query) {
 	const Client__Request *request = node_unpack_request(replica->node, query->body, query->n);
 
 	assert(request);
+	replica->node->reads.examined += READ_WORK_PER_REQUEST;
+	if (request->body_case == CLIENT__REQUEST__BODY_STATUS) {
+		read_status(replica, query->asker.connection, query->asker.id);
+		return true;
+	}
 	if (read_lacks_rules(replica, query))
 		return true;
 	if (access_check_read(replica, query->asker.connection, request) == LOCKD_OK)
@@ -706,6 +714,7 @@ void read_status(struct replica *replica, node_connection connection, uint64_t i
 	Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
 	uint8_t hash[16];
 
+	node->reads.examined += READ_WORK_PER_CONNECTION * HASH_COUNT(node->clients);
 	replica_pack_hash(state_get_hash(replica->state), hash);
 	status.node = node->id;
 	status.group = replica->group;

@@ -11,26 +11,14 @@
 /* The last grant that was examined for a new subscriber. A session can have more outstanding recalls than its connection
  * can buffer, so they are sent in portions. */
 struct recall_replay {
-	LIST_ENTRY(recall_replay) link;
+	struct read_task task;
 	struct subscription *subscription;
 	bool forbidden_only; /* the other recalls have been sent */
+	bool reviews_next;   /* afterwards, the next subscription of the connection is reviewed */
 	uint64_t sequence;
 	uint32_t name_n;
 	uint8_t name[LIMIT_NAME_BYTES_MAX];
 };
-
-static void replay_free(struct recall_replay *replay) {
-	replay->subscription->replay = NULL;
-	LIST_REMOVE(replay, link);
-	free(replay);
-}
-
-static void replay_start(struct attentions *attentions, struct subscription *subscription, bool forbidden_only) {
-	subscription->replay = memory_new(sizeof *subscription->replay);
-	subscription->replay->subscription = subscription;
-	subscription->replay->forbidden_only = forbidden_only;
-	LIST_INSERT_HEAD(&attentions->replays, subscription->replay, link);
-}
 
 static int subscription_compare_session(const struct subscription *a, const struct subscription *b) {
 	return a->session < b->session ? -1 : a->session > b->session;
@@ -46,6 +34,36 @@ RB_GENERATE_INTERNAL(subscriptions_by_session, subscription, by_session, subscri
 		     __attribute__((unused)) static)
 RB_GENERATE_INTERNAL(subscriptions_by_connection, subscription, by_connection, subscription_compare_connection,
 		     __attribute__((unused)) static)
+
+static void replay_step(struct read_task *task);
+
+static void replay_start(struct replica *replica, struct subscription *subscription) {
+	subscription->replay = memory_new(sizeof *subscription->replay);
+	subscription->replay->task = (struct read_task){.step = replay_step,
+							.replica = replica,
+							.client = client_find(replica->node, subscription->connection)};
+	subscription->replay->subscription = subscription;
+	read_queue_add(&subscription->replay->task);
+}
+
+static void subscription_review(struct replica *replica, struct subscription *subscription) {
+	if (!subscription->replay) {
+		replay_start(replica, subscription);
+		subscription->replay->forbidden_only = true;
+	}
+	subscription->replay->sequence = subscription->replay->name_n = 0;
+	subscription->replay->reviews_next = true;
+}
+
+static void replay_free(struct recall_replay *replay) {
+	struct subscription *next = RB_NEXT(subscriptions_by_connection, NULL, replay->subscription);
+
+	if (replay->reviews_next && next && next->connection == replay->subscription->connection)
+		subscription_review(replay->task.replica, next);
+	replay->subscription->replay = NULL;
+	read_queue_remove(&replay->task);
+	free(replay);
+}
 
 static struct subscription *subscription_find(struct attentions *attentions, state_session_id session) {
 	struct subscription key = {.session = session};
@@ -71,7 +89,7 @@ static void subscription_new(struct replica *replica, const struct asker *asker,
 	subscription->session = session;
 	subscription->connection = asker->connection;
 	subscription->id = asker->id;
-	replay_start(attentions, subscription, false);
+	replay_start(replica, subscription);
 	RB_INSERT(subscriptions_by_session, &attentions->by_session, subscription);
 	RB_INSERT(subscriptions_by_connection, &attentions->by_connection, subscription);
 }
@@ -102,8 +120,6 @@ void attend_begin(struct replica *replica, const struct asker *asker, const Clie
 		client_reply_status(replica->node, asker->connection, asker->id, LOCKD_SESSION_EXPIRED, NULL);
 		return;
 	}
-	if (!client_find(replica->node, asker->connection))
-		return;
 	reply.revision = replica_revision(replica);
 	reply.listed = page != NULL;
 	if (page)
@@ -129,8 +145,9 @@ static bool replay_includes(const struct replica *replica, const struct recall_r
 	return grant_is_forbidden(replica, replay->subscription->session, grant);
 }
 
-/* Returns false if it stopped because the output of this event loop iteration has reached `bytes_max`. */
-static bool replay_continue(struct replica *replica, struct recall_replay *replay, size_t bytes_max) {
+static void replay_step(struct read_task *task) {
+	struct recall_replay *replay = (struct recall_replay *)task;
+	struct replica *replica = task->replica;
 	const struct subscription *subscription = replay->subscription;
 	const struct asker asker = {.connection = subscription->connection, .id = subscription->id};
 	struct state_grant grant = {.sequence = replay->sequence, .name = {replay->name, replay->name_n}};
@@ -138,39 +155,25 @@ static bool replay_continue(struct replica *replica, struct recall_replay *repla
 	while (state_next_held(replica->state, subscription->session, grant.sequence, grant.name, &grant)) {
 		if (replay_includes(replica, replay, &grant))
 			subscription_notify(replica, &asker, CLIENT__EVENT__KIND__RECALLED, &grant);
-		if (replica->node->turn.client_bytes >= bytes_max) {
+		replica->node->reads.examined += STATE_WORK_SEARCH;
+		if (!read_queue_may_continue(replica->node)) {
 			replay->sequence = grant.sequence;
 			replay->name_n = grant.name.n;
 			memcpy(replay->name, grant.name.bytes, grant.name.n);
-			return false;
+			read_queue_add(task);
+			return;
 		}
 	}
-	return true;
+	replay_free(replay);
 }
 
-bool attentions_push(struct replica *replica) {
-	size_t bytes_max = replica->node->turn.client_bytes + LIMIT_READ_BYTES_PER_TURN;
-	struct recall_replay *replay, *next;
-
-	LIST_FOREACH_SAFE(replay, &replica->attentions.replays, link, next) {
-		if (client_find(replica->node, replay->subscription->connection)->stalled)
-			continue;
-		if (!replay_continue(replica, replay, bytes_max))
-			return true;
-		replay_free(replay);
-	}
-	return false;
-}
-
+/* Begins with the first subscription of each connection, because there can be one for every session. */
 void attentions_review(struct replica *replica) {
-	struct subscription *subscription;
+	struct subscription key = {0}, *first;
 
-	RB_FOREACH (subscription, subscriptions_by_session, &replica->attentions.by_session) {
-		bool forbidden_only = !subscription->replay || subscription->replay->forbidden_only;
-
-		if (subscription->replay)
-			replay_free(subscription->replay);
-		replay_start(&replica->attentions, subscription, forbidden_only);
+	while ((first = RB_NFIND(subscriptions_by_connection, &replica->attentions.by_connection, &key))) {
+		subscription_review(replica, first);
+		key.connection = first->connection + 1;
 	}
 }
 

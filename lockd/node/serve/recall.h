@@ -27,13 +27,10 @@ RB_HEAD(subscriptions_by_connection, subscription);
 struct attentions {
 	struct subscriptions_by_session by_session;
 	struct subscriptions_by_connection by_connection;
-	LIST_HEAD(, recall_replay) replays;
 };
 
 /* Replies to the request, with a page of grants if it asks for one, and subscribes the session. */
 void attend_begin(struct replica *replica, const struct asker *asker, const Client__Request *request);
-/* Sends outstanding recalls to new subscribers. Returns true if more remain for the next event loop iteration. */
-bool attentions_push(struct replica *replica);
 /* After a rule change: recalls the cached locks whose sessions may no longer acquire them. */
 void attentions_review(struct replica *replica);
 /* Sends the event for a WANTED or TAKEN outcome. */

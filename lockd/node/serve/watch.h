@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Observers of locks. An observation begins with the state of affairs or with the changes behind a revision that the
  * client has seen, from the history; afterwards every change of the lock is pushed in order. What the history has lost
- * shows as one explicit gap. */
+ * shows as one explicit gap.
+ *
+ * An observer that is up to date receives a change when it is applied. If the read budget does not allow that, the
+ * observer catches up from the history, through the read queue. This module also starts and ends prefix watches. */
 #ifndef LOCKD_NODE_WATCH_H
 #define LOCKD_NODE_WATCH_H
 
@@ -13,7 +16,12 @@
 struct replica;
 
 struct watch {
+	struct read_task task;
 	RB_ENTRY(watch) by_name, by_id;
+	LIST_ENTRY(watch) in_prefixes;
+	bool is_prefix;
+	bool current;         /* an observer that is in by_name */
+	state_revision after; /* an observer has received all changes up to this one */
 	node_connection connection;
 	uint64_t id; /* frame id of the Observe */
 	size_t n;
@@ -26,9 +34,14 @@ RB_HEAD(watches_by_id, watch);
 struct watches {
 	struct watches_by_name by_name;
 	struct watches_by_id by_id;
-	size_t n;
+	LIST_HEAD(, watch) prefixes;
+	state_event_number seen; /* the end of the history when the prefix watches were last queued */
 };
 
+/* Replies to the request. Returns a zeroed object of `size` bytes that begins with the watch, or NULL after a refusal.
+ * The caller sets task.step. */
+struct watch *watch_start(struct replica *replica, const struct asker *asker, ProtobufCBinaryData name, bool is_prefix,
+			  size_t size);
 /* In memory of the turn. */
 struct node_bytes watch_pack(struct replica *replica, const Client__Event *event);
 /* Its proof has come: answers it and begins to push. */

@@ -112,7 +112,9 @@ static struct state_rule rule_sum(const struct state *state, const struct rule *
 	struct state_rule sum = {.prefix = first->rule.prefix, .principal = principal};
 	const struct rule *rule = first;
 
+	state_count_work(state, STATE_WORK_SEARCH);
 	while (rule && !rule->exact && text_is(rule->rule.prefix, sum.prefix)) {
+		state_count_work(state, STATE_WORK_ENTRY);
 		if (state_rule_is_meant_for(&rule->rule, principal))
 			rule_add_up(&rule->rule, &sum);
 		rule = RB_NEXT(rules, NULL, (struct rule *)rule);
@@ -329,6 +331,7 @@ bool state_next_rule(const struct state *state, const struct state_rule *after, 
 	const struct rule *rule = RB_MIN(rules, (struct rules *)&state->rules);
 	struct rule key;
 
+	state_count_work(state, STATE_WORK_SEARCH);
 	if (after) {
 		key.rule = *after;
 		key.exact = principal_is_exact(after->principal);

@@ -2,6 +2,7 @@
 /* Rows come back in the order of their kinds, so that whatever a row names is there already. A record is the world's:
  * what it says is checked before it is believed, and whatever the hash cannot show (rows that contradict each other,
  * made by somebody who can compute it) must not make an assertion fail later. */
+#include "lockd/state/locks/lock_rank.h"
 #include "lockd/state/machine.h"
 #include "lockd/state/alloc/memory.h"
 
@@ -175,6 +176,7 @@ static int restore_lock(struct state *state, state_row_id id, const Record__Lock
 	lock = lock_have(state, text_of(r->name));
 	lock->sole = (struct grant){0};
 	lock->crowded = false;
+	lock_rank_update(lock);
 	restore_grant(state, r, &lock->sole);
 	if (!grant_join(lock->sole.holder, &lock->sole))
 		return -EBADMSG;

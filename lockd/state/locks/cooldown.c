@@ -3,6 +3,7 @@
  * granted for a period. Before state machine version 9 a cooldown has no timer, and the leader records each elapsed
  * sixteenth in the log instead. */
 #include "lockd/state/alloc/memory.h"
+#include "lockd/state/locks/lock_rank.h"
 #include "lockd/state/machine.h"
 
 #include <lockd/status.h>
@@ -10,6 +11,7 @@
 void rest_insert(struct state *state, struct lock *lock, struct rest *cooldown) {
 	cooldown->lock = lock;
 	lock->crowd.rest = cooldown;
+	lock_rank_update(lock);
 	TAILQ_INSERT_TAIL(&state->rests, cooldown, in_state);
 }
 
@@ -20,6 +22,7 @@ void rest_remove(struct state *state, struct lock *lock) {
 	timer_stop(state, &cooldown->timer);
 	row_remove(state, &cooldown->row);
 	lock->crowd.rest = NULL;
+	lock_rank_update(lock);
 	free(cooldown);
 }
 

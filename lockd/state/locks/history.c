@@ -163,8 +163,10 @@ int state_next_change(const struct state *state, const void *name, size_t n, sta
 			*ret_complete_from = history->complete_from;
 		return 2;
 	}
+	state_count_work(state, STATE_WORK_SEARCH);
 	for (size_t i = history_after(history, after); i < history->n; i++) {
 		const struct change *change = history_at(history, i);
+		state_count_work(state, STATE_WORK_HASH);
 		if (!change->leads || change->name_hash != hash || change->name_n != n ||
 		    memcmp(change->text, name, n) != 0)
 			continue;
@@ -228,7 +230,26 @@ bool state_next_event(const struct state *state, state_event_number *at, struct 
 		bool ended = *at % HISTORY_EVENTS_PER_CHANGE == 0;
 
 		++*at;
+		state_count_work(state, STATE_WORK_HASH);
 		if (history_tell(history_at(history, (size_t)i), ended, ret))
+			return true;
+	}
+	return false;
+}
+
+bool state_previous_event(const struct state *state, struct state_text name, state_event_number *at,
+			  struct state_event *ret) {
+	const struct history *history = &state->history;
+	const uint64_t hash = XXH3_64bits(name.bytes, name.n);
+
+	while (*at > state_first_event(state)) {
+		const struct change *change = history_at(history, (size_t)(--*at / HISTORY_EVENTS_PER_CHANGE - history->dropped));
+
+		state_count_work(state, STATE_WORK_HASH);
+		if (change->name_n > 0 &&
+		    (change->name_hash != hash || change->name_n != name.n || memcmp(change->text, name.bytes, name.n) != 0))
+			*at -= *at % HISTORY_EVENTS_PER_CHANGE;
+		else if (history_tell(change, *at % HISTORY_EVENTS_PER_CHANGE == 0, ret))
 			return true;
 	}
 	return false;

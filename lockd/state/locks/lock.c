@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Locks by name, and those that one session holds alone. A lock exists while it is held or rests; a release and the grant
  * that follows are one command, so nobody can slip in between, and a free lock never has a queue. */
+#include "lockd/state/locks/lock_rank.h"
 #include "lockd/state/machine.h"
 #include "lockd/state/alloc/memory.h"
 
@@ -19,6 +20,9 @@ static int lock_compare_name(const struct lock *a, const struct lock *b) {
 	return lock_order(lock_name(a), b);
 }
 
+/* The tree calls this for each lock whose children it has changed. */
+#undef RB_AUGMENT
+#define RB_AUGMENT(lock) ((lock)->crowded ? lock_rank_update(lock) : (void)0)
 RB_GENERATE(lock_names, lock, by_name, lock_compare_name)
 
 /* Where a search by name ended without success: a lock of that name belongs below `parent`. A walk down the tree misses
@@ -57,6 +61,8 @@ static void lock_enter_at(struct state *state, struct lock *lock, const struct l
 		RB_LEFT(place->parent, by_name) = lock;
 	else
 		RB_RIGHT(place->parent, by_name) = lock;
+	if (place->parent)
+		RB_AUGMENT(place->parent);
 	lock_names_RB_INSERT_COLOR(&state->locks, lock);
 }
 
@@ -378,13 +384,14 @@ bool state_get_lock(const struct state *state, const void *name, size_t n, struc
 	return true;
 }
 
-bool state_next_seen_lock(const struct state *state, struct state_text principal, const void *after, size_t after_n,
-			  struct state_lock *ret) {
+bool state_next_seen_lock(const struct state *state, struct state_text principal, bool cooldowns, const void *after,
+			  size_t after_n, struct state_lock *ret) {
 	struct lock *lock = after ? lock_find_after(state, (struct state_text){after, (uint32_t)after_n})
 				  : RB_MIN(lock_names, (struct lock_names *)&state->locks);
 	struct state_access access;
 
-	while (lock) {
+	while ((lock = lock_rank_find(lock, cooldowns ? LOCK_RANK_COOLDOWN : LOCK_RANK_HELD))) {
+		state_count_work(state, 3 * STATE_WORK_SEARCH);
 		state_get_access(state, principal, lock_name(lock), &access);
 		if (access.rights & STATE_MAY_SEE)
 			break;

@@ -9,6 +9,7 @@
  * multi-lock request advances to its next name, or fails and releases its locks. The affected locks are therefore put
  * on a work list, which the outermost call processes. */
 #include "lockd/state/alloc/memory.h"
+#include "lockd/state/locks/lock_rank.h"
 #include "lockd/state/machine.h"
 
 #include "api/slot.h"
@@ -152,6 +153,7 @@ void lock_review(struct state *state) {
 void crowd_begin(struct lock *lock) {
 	lock->crowd = (struct crowd){.shares = RB_INITIALIZER(&lock->crowd.shares)};
 	lock->crowded = true;
+	lock_rank_update(lock);
 }
 
 /* The share's holder and sequence must be set. Returns false if that request already holds the lock. */
@@ -170,6 +172,7 @@ bool crowd_insert(struct state *state, struct lock *lock, struct share *share) {
 	crowd->of = share->terms.of;
 	crowd->taken += share->terms.permits;
 	crowd->n++;
+	lock_rank_update(lock);
 	if (share->terms.seized)
 		session_seize(state, share->grant.holder, 1);
 	if (share->terms.hold_ms > 0)
@@ -187,6 +190,7 @@ static void shared_remove(struct state *state, struct share *share) {
 		session_seize(state, share->grant.holder, -1);
 	crowd->taken -= share->terms.permits;
 	crowd->n--;
+	lock_rank_update(share->lock);
 	grant_part(share->grant.holder, &share->grant);
 	RB_REMOVE(share_tree, &crowd->shares, share);
 }
@@ -238,6 +242,7 @@ static void lock_make_plain(struct state *state, struct lock *lock) {
 		TAILQ_REMOVE(&state->unsettled_locks, lock, crowd.in_unsettled);
 	lock->sole = (struct grant){0};
 	lock->crowded = false;
+	lock_rank_update(lock);
 }
 
 static bool options_are_default(const struct state_terms *terms) {

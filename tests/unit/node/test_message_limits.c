@@ -310,7 +310,7 @@ static void test_message_limits__outstanding_recalls_are_sent_in_portions(void *
 	assert_int_equal(count_events(CLIENT__EVENT__KIND__RECALLED), MANY_LOCKS);
 }
 
-static void test_message_limits__long_observer_replay_ends_with_a_gap(void **unused) {
+static void test_message_limits__long_observer_replay_is_complete(void **unused) {
 	Command__Take take = COMMAND__TAKE__INIT;
 	Client__Acquire acquire = CLIENT__ACQUIRE__INIT;
 
@@ -325,8 +325,8 @@ static void test_message_limits__long_observer_replay_ends_with_a_gap(void **unu
 	reset_output_peak();
 	cluster_send_observe(&cluster, 1, READER, ASKED, "0", session);
 	expect_output_within_limit();
-	assert_true(count_events(CLIENT__EVENT__KIND__LEADER) > 500);
-	assert_int_equal(count_events(CLIENT__EVENT__KIND__GAP), 1);
+	assert_int_equal(count_events(CLIENT__EVENT__KIND__LEADER), 2001);
+	assert_int_equal(count_events(CLIENT__EVENT__KIND__GAP), 0);
 }
 
 int main(void) {
@@ -342,7 +342,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_message_limits__watch_splits_a_large_revision, begin, end),
 		cmocka_unit_test_setup_teardown(test_message_limits__outstanding_recalls_are_sent_in_portions, begin,
 						end),
-		cmocka_unit_test_setup_teardown(test_message_limits__long_observer_replay_ends_with_a_gap, begin, end),
+		cmocka_unit_test_setup_teardown(test_message_limits__long_observer_replay_is_complete, begin, end),
 		cmocka_unit_test_setup_teardown(test_message_limits__drops_a_long_unused_field, begin, end),
 	};
 

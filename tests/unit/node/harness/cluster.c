@@ -650,6 +650,9 @@ static void measure_turn(struct cluster_node *at, const struct node_effects *eff
 
 	for (size_t i = 0; i < effects->n_client_frames; i++)
 		bytes += effects->client_frames[i].body_bytes;
+	at->read_work += effects->read_work;
+	if (effects->read_work > at->read_work_max)
+		at->read_work_max = effects->read_work;
 	if (bytes > at->turn_bytes_max)
 		at->turn_bytes_max = bytes;
 	if (effects->n_client_frames > at->turn_frames_max)

@@ -97,6 +97,7 @@ struct cluster_node {
 	const struct node_checkpoint *checkpoint; /* held */
 	unsigned checkpoints, snapshots;
 	size_t turn_frames_max, turn_bytes_max; /* most that a turn has sent to clients; a test may reset them */
+	size_t read_work, read_work_max;        /* in all iterations, and in one; likewise */
 	struct cluster_backup backups[CLUSTER_BACKUPS_MAX];   /* cut, by number */
 	struct node_backup held_backups[CLUSTER_BACKUPS_MAX]; /* what the driver was asked to do, while … */
 	size_t n_held_backups;

@@ -859,14 +859,14 @@ static void test_query__answers_a_bounded_part_in_a_turn(void **unused) {
 	cluster_settle(&cluster);
 	assert_int_equal(take_in_order(&cluster, 5, 1000), 1);
 	page = node->turn_bytes_max;
-	assert_in_range(page, LIMIT_READ_BYTES_PER_TURN / 4, LIMIT_READ_BYTES_PER_TURN - 1);
+	assert_in_range(page, LIMIT_READ_WORK_PER_TURN / 8, LIMIT_READ_WORK_PER_TURN - 1);
 
 	send_lists(&cluster, 5, 2000, LISTS);
 	send_lists(&cluster, 6, 3000, LISTS);
 	cluster_settle(&cluster);
 	assert_int_equal(take_in_order(&cluster, 5, 2000), LISTS);
 	assert_int_equal(take_in_order(&cluster, 6, 3000), LISTS);
-	assert_in_range(node->turn_bytes_max, LIMIT_READ_BYTES_PER_TURN, LIMIT_READ_BYTES_PER_TURN + page - 1);
+	assert_in_range(node->turn_bytes_max, 2 * page, LIMIT_READ_WORK_PER_TURN + page - 1);
 	cluster_deinit(&cluster);
 }
 
@@ -879,11 +879,11 @@ static void test_query__answers_a_bounded_number_in_a_turn(void **unused) {
 	cluster_found(&cluster);
 	cluster_hello(&cluster, 1, 5);
 	drop_replies(&cluster);
-	for (uint64_t id = 0; id < LIMIT_READS_PER_TURN + 1; id++)
+	for (uint64_t id = 0; id < 4096; id++)
 		cluster_send_show(&cluster, 1, 5, id, "lock");
 	cluster_settle(&cluster);
-	assert_int_equal(take_in_order(&cluster, 5, 0), LIMIT_READS_PER_TURN + 1);
-	assert_int_equal(node->turn_frames_max, LIMIT_READS_PER_TURN);
+	assert_int_equal(take_in_order(&cluster, 5, 0), 4096);
+	assert_in_range(node->turn_frames_max, 1024, 2048);
 	cluster_deinit(&cluster);
 }
 
@@ -933,26 +933,6 @@ static void test_query__forgets_what_is_held_for_who_has_gone(void **unused) {
 	cluster_deinit(&cluster);
 }
 
-/* Again and again: those that have been answered leave their room to others. */
-static void test_query__is_held_in_a_bounded_number(void **unused) {
-	struct cluster cluster;
-
-	(void)unused;
-	begin_large(&cluster);
-	for (int round = 0; round < 2; round++) {
-		drop_replies(&cluster);
-		tell(&cluster, NODE_CLIENT_STALLED, 5);
-		send_lists(&cluster, 5, 1000, QUERY_HELD_PER_CONNECTION_MAX + 1);
-		cluster_settle(&cluster);
-		assert_int_equal(cluster_take_status(&cluster, 5, 1000 + QUERY_HELD_PER_CONNECTION_MAX), LOCKD_BUSY);
-		assert_int_equal(count_pending(&cluster), QUERY_HELD_PER_CONNECTION_MAX);
-		tell(&cluster, NODE_CLIENT_DRAINED, 5);
-		cluster_settle(&cluster);
-		assert_int_equal(take_in_order(&cluster, 5, 1000), QUERY_HELD_PER_CONNECTION_MAX);
-	}
-	cluster_deinit(&cluster);
-}
-
 static void test_query__that_is_held_keeps_no_node_from_stopping(void **unused) {
 	struct cluster cluster;
 
@@ -998,7 +978,6 @@ int main(void) {
 		cmocka_unit_test(test_query__answers_a_bounded_number_in_a_turn),
 		cmocka_unit_test(test_query__holds_the_reads_of_who_takes_nothing),
 		cmocka_unit_test(test_query__forgets_what_is_held_for_who_has_gone),
-		cmocka_unit_test(test_query__is_held_in_a_bounded_number),
 		cmocka_unit_test(test_query__that_is_held_keeps_no_node_from_stopping),
 		cmocka_unit_test(test_query__that_is_held_can_be_cancelled),
 		cmocka_unit_test(test_query__lets_the_newest_keep_alives_win),

@@ -182,7 +182,7 @@ static void compare_list(const struct replica *replica, const struct oracle *ora
 	struct state_lock every = {0}, seen = {0};
 	bool more = state_next_lock(replica->state, NULL, 0, &every);
 
-	while (state_next_seen_lock(replica->state, text(principal), seen.name.bytes, seen.name.n, &seen)) {
+	while (state_next_seen_lock(replica->state, text(principal), true, seen.name.bytes, seen.name.n, &seen)) {
 		char name[8] = "";
 
 		for (; more; more = state_next_lock(replica->state, every.name.bytes, every.name.n, &every)) {
