@@ -201,8 +201,8 @@ A script that uses anything else, or that causes any other refusal, ends with _R
 catch that error. As in Redis, a script that fails by its own error keeps the changes that it has made.
 
 A script is slow if it needs more than 2000 instructions or about 2 ms; those of lock libraries are not. Slow scripts run
-one at a time and use at most half of the instance's time, so other clients wait for at most one of them. A command that
-has waited for its turn for four fifths of *--timeout* gets _TRYAGAIN_.
+one at a time and use at most half of the instance's time, so other clients wait for at most one of them. Users get
+turns in rotation. A command that has waited for its turn for four fifths of *--timeout* gets _TRYAGAIN_.
 
 Each instance has its own script cache, which is empty after a restart. Libraries send the script again when they get
 _NOSCRIPT_.
@@ -339,16 +339,23 @@ command got that far. The log has at most one line in 10 seconds for each kind o
 |  Result of a script or transaction
 :  256 KiB and 16 levels
 |  Script cache
-:  1024 scripts; a new one replaces a script that has been unused for a minute
+:  1024 scripts
 |  Users
 :  64
 |  Connections
 :  8192
 
-If the script cache is full, *SCRIPT LOAD* fails and *EVAL* still works.
+A full script cache evicts the least recently used script of the user who has the most. It prefers scripts that came
+from *EVAL* and not from *SCRIPT LOAD*, and then those of the calling connection, if they are more than an eighth of that
+user's scripts.
 
-At the limit on connections, a new one replaces the oldest that is not authorized, and is refused if there is none. The
-limit needs 9216 open files; with less, it shrinks and a warning is logged. A TLS handshake may take 10 seconds.
+With *--users*, a reserve of 1024 connections lies above the limit. It admits a user who has less than twice what is
+left of it. Other users get _ERR max number of clients reached_ for their login or first command. Clients that have not
+logged in count as one user; at their limit, a new connection replaces their oldest one. A user's connection is never
+replaced. Without *--users*, a connection beyond the limit replaces one that is not authorized, or is refused.
+
+The limit needs 9216 open files; with less, it shrinks and a warning is logged. The full reserve needs 12288. A TLS
+handshake may take 10 seconds.
 
 # SERVICE
 
@@ -373,14 +380,15 @@ _code_
 	_OK_, or the code of the error; see *ERRORS*. Other codes that a script returns count as _ERR_.
 
 _limit_
-	_connections_, _script_cache_ or _slow_scripts_. Reaching one is also logged, at most every 10 seconds. The other
-	limits cause _REFUSED_ or _ERR_.
+	_connections_, _script_cache_ or _slow_scripts_. Reaching one is also logged, at most every 10 seconds, with
+	the affected user and the largest one. The other limits cause _REFUSED_ or _ERR_.
 
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-redis*
 	Reloads the user file and all certificates. Certificates are also reloaded within two seconds of a change. If a
-	file is invalid, the error is logged and its previous contents stay in effect.
+	file is invalid, the error is logged and its previous contents stay in effect. The connections of a removed user
+	are closed. Its locks last until they expire.
 
 *SIGTERM*, *SIGINT*
 	Finishes the running commands and exits. Locks stay held.

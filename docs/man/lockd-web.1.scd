@@ -221,7 +221,8 @@ If the client stops renewing, each lock with a lock-delay (*delay_ms*) is releas
 
 If such a session holds locks, the gateway logs _event=expired_ with _kind=http-session_ and the fields that *lockd*(8)
 describes. _gateway_lease=lost_ means that the gateway's own session in the cluster was no longer valid, so the client
-may have been unable to renew. Lines beyond 100 in a minute are counted in _event=expiries-omitted_.
+may have been unable to renew. Lines beyond 100 in a minute, and a reserve for other users (see *LIMITS*), are counted in
+_event=expiries-omitted_, where _largest_ names the user with the most expiries.
 
 # HEALTH CHECK
 
@@ -407,8 +408,11 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 *SIGHUP*, *systemctl reload lockd-web*
 	Reloads the user file, the users' certificates and the HTTPS files, and checks the files for the cluster. Users
-	keep their sessions if their name and file paths are unchanged. Removed users are rejected from then on. Event
-	streams may end, and clients can resume them. An invalid file is logged and not applied.
+	keep their sessions if their name and file paths are unchanged. Event streams may end, and clients can resume
+	them. An invalid file is logged and not applied.
+
+	A removed user is rejected from then on, and the gateway ends its waits, streams, idle connections and sessions.
+	Its locks, and the sessions that hold them, last until their TTL has passed.
 
 *SIGTERM*, *SIGINT*
 	Responds to pending requests and exits.
@@ -434,16 +438,21 @@ The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Statu
 
 Each instance supports 64 users. A request body can be up to 128 KiB, and a batch can have 1000 requests. When one of
 the following limits is reached, requests get status 503 and do not renew their session, and a warning is logged at most
-every 10 seconds. Single requests to renew, release or close are always admitted.
+every 10 seconds. The warning names the affected user and the largest one. Single requests to renew, release or close
+are always admitted.
+
+One user can fill a limit, but cannot shut out the others. Above each limit that users share lies a reserve of one
+eighth, which admits a user who has less than twice what is left of it. *lockd_gateway_limit_used* can therefore exceed
+*lockd_gateway_limit_max*. All anonymous clients count as one user.
 
 [[ *Name*
 :< *Limit*
 |  connections
-:  16384; a new one replaces the one that has been idle for the longest time
+:  16384; a new one replaces the one that has been idle for the longest time, but the reserve spares users with few idle ones
 |  waiters
 :  6144 requests that may wait for locks
 |  waiters_per_lock
-:  twice the free places for waiters, so one lock has at most 4096 and leaves a third to the others
+:  twice the free places for waiters, so one lock has at most 4096, and a reserve for users with few waiters
 |  streams
 :  6144 event streams
 |  watches
@@ -455,14 +464,15 @@ every 10 seconds. Single requests to renew, release or close are always admitted
 |  batched_requests
 :  65536 unanswered requests in all batches
 |  workers
-:  a request waits at most *--timeout* for a thread
+:  256 threads; a request waits at most *--timeout* for one
 |  sessions
 :  8192
 |  holds_per_session
 :  1024
 
-These numbers need a limit of 17408 open files; with less, they shrink and a warning is logged. Idle connections are
-closed after 45 seconds. The observers of an election share one subscription to the cluster for each user.
+These numbers need a limit of 17408 open files; with less, they shrink and a warning is logged. The full reserve of
+connections needs 24576. Idle connections are closed after 45 seconds. The observers of an election share one
+subscription to the cluster for each user.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
 

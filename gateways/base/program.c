@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/program.h"
+#include "api/share.h"
 #include "cli/base/report.h"
 #include "gateways/base/config_check.h"
+#include "gateways/base/limit.h"
 #include "gateways/base/log.h"
 
 #include <lockd_version.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 
 enum { FILES_RESERVED = 1024 }; /* mainly for the users' connections to the nodes */
@@ -53,21 +56,25 @@ int program_run(int argc, char **argv, struct options *options,
 	return fflush(stdout) == 0 ? 0 : EXIT_OTHER;
 }
 
-unsigned program_connections_max(unsigned wanted) {
+void program_limit_connections(struct limit *limit, unsigned wanted) {
 	struct rlimit files;
-	unsigned max;
+	rlim_t reserve, spare;
 
+	limit->max = wanted;
 	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
-		return wanted;
+		return;
 	files.rlim_cur = files.rlim_max;
 	if (setrlimit(RLIMIT_NOFILE, &files) < 0)
 		(void)getrlimit(RLIMIT_NOFILE, &files);
-	if (files.rlim_cur >= wanted + FILES_RESERVED)
-		return wanted;
-	max = (unsigned)(files.rlim_cur / 2 > FILES_RESERVED ? files.rlim_cur - FILES_RESERVED : files.rlim_cur / 2);
-	gateway_log(LOG_LEVEL_WARNING,
-		    "the open file limit (%u) allows only %u connections instead of %u; raise the limit to %u "
-		    "(ulimit -n)",
-		    (unsigned)files.rlim_cur, max, wanted, wanted + FILES_RESERVED);
-	return max;
+	if (files.rlim_cur < wanted + FILES_RESERVED) {
+		limit->max = (unsigned)(files.rlim_cur / 2 > FILES_RESERVED ? files.rlim_cur - FILES_RESERVED
+									    : files.rlim_cur / 2);
+		gateway_log(LOG_LEVEL_WARNING,
+			    "the open file limit (%u) allows only %u connections instead of %u; raise the limit to %u "
+			    "(ulimit -n)",
+			    (unsigned)files.rlim_cur, limit->max, wanted, wanted + FILES_RESERVED);
+	}
+	reserve = share_capacity(limit->max) - limit->max;
+	spare = (files.rlim_cur - limit->max) / 4;
+	limit->unavailable = (unsigned)(reserve - MIN(reserve, spare));
 }

@@ -7,6 +7,8 @@
 
 #include <signal.h>
 
+struct limit;
+
 struct program {
 	const char *name;
 	const char *summary, *epilogue; /* of --help */
@@ -26,7 +28,8 @@ extern const char gateway_version[];
 int program_run(int argc, char **argv, struct options *options,
 		int (*serve)(const struct options *options, const sigset_t *signals));
 
-/* Raises the limit on open files, and returns how many connections it allows, at most `wanted`. */
-unsigned program_connections_max(unsigned wanted);
+/* Raises the limit on open files, and sets `limit` to the connections that it allows, at most `wanted`. The reserve
+ * gets at most a quarter of the remaining files. */
+void program_limit_connections(struct limit *limit, unsigned wanted);
 
 #endif

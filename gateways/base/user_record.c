@@ -3,6 +3,7 @@
 #include "api/settings.h"
 #include "cli/base/report.h"
 #include "gateways/base/cluster_files.h"
+#include "gateways/base/limit.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 #include "net/ipv6_hint.h"
@@ -27,6 +28,8 @@ int user_credentials_make(const struct user_file_entry *entry, struct user_crede
 }
 
 void user_record_free(struct user_record *record) {
+	if (record->hooks)
+		limits_remove_user(&record->user);
 	if (record->hooks && record->hooks->detach)
 		record->hooks->detach(&record->user);
 	lockd_close(record->user.client);
@@ -95,6 +98,7 @@ static int open_handle(const struct users *users, struct user_record *record) {
 	record->files = has_files ? cluster_files_new(&access, entry->name) : NULL;
 	if ((record->files || !has_files) && users->hooks.attach(users->hooks.arg, &record->user)) {
 		record->hooks = &users->hooks;
+		limits_add_user(&record->user);
 		return 0;
 	}
 	report("cannot add a user: out of memory");

@@ -56,10 +56,10 @@ static int prepare(const struct users *users, struct user_file *file, struct cha
 	return r;
 }
 
-/* Removes users that are no longer in the file. Their pending requests complete, and their streams end immediately. */
+/* Removes users that are no longer in the file. Their waits and streams end, and their other requests complete. */
 static void apply_change(struct users *users, struct change *change) {
 	struct user_record_list stay = TAILQ_HEAD_INITIALIZER(stay);
-	const struct user_record *gone;
+	struct user_record *gone;
 
 	(void)pthread_mutex_lock(&users->mutex);
 	for (size_t i = 0; i < change->n_known; i++) {
@@ -70,8 +70,10 @@ static void apply_change(struct users *users, struct change *change) {
 		TAILQ_REMOVE(&users->active, change->known[i], next);
 		TAILQ_INSERT_TAIL(&stay, change->known[i], next);
 	}
-	TAILQ_FOREACH (gone, &users->active, next)
+	TAILQ_FOREACH (gone, &users->active, next) {
 		tls_status_forget_user(gone->entry.name);
+		gone->user.removed = true;
+	}
 	TAILQ_CONCAT(&users->removed, &users->active, next);
 	TAILQ_CONCAT(&users->active, &stay, next);
 	TAILQ_CONCAT(&users->active, &change->added, next);
@@ -199,6 +201,7 @@ static void follow_cluster(struct users *users, struct user_record *old) {
 	}
 	TAILQ_INSERT_TAIL(&users->removed, old, next);
 	old->user.replaced = true;
+	old->user.removed = true;
 	(void)pthread_mutex_unlock(&users->mutex);
 	gateway_log(
 		LOG_LEVEL_WARNING,
@@ -294,13 +297,4 @@ bool users_configured(struct users *users) {
 	known = !TAILQ_EMPTY(&users->active);
 	(void)pthread_mutex_unlock(&users->mutex);
 	return known;
-}
-
-struct user *user_ref(struct user *user) {
-	user->refs++;
-	return user;
-}
-
-void user_unref(struct user *user) {
-	user->refs--;
 }

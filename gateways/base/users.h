@@ -5,6 +5,7 @@
 #ifndef GATEWAYS_BASE_USERS_H
 #define GATEWAYS_BASE_USERS_H
 
+#include <bsd/sys/queue.h>
 #include <gnutls/gnutls.h>
 #include <lockd/lockd.h>
 #include <stdatomic.h>
@@ -13,14 +14,20 @@
 struct options;
 struct users;
 
+enum { USER_LIMITS_MAX = 12 };
+
 struct user {
 	const char *name; /* NULL: the anonymous user */
 	struct lockd_client *client;
 	bool has_two_principals; /* `client` has one principal on a Unix socket and another on TCP */
 	void *data;              /* belongs to the hooks */
-	atomic_uint refs;        /* held by requests, streams and sessions */
+	atomic_uint refs;        /* held by connections, requests, streams and sessions */
 	atomic_bool lacks_files; /* the TLS files of `client` have never been usable, so it cannot connect */
 	atomic_bool replaced;    /* the cluster of `client` was replaced, and new requests get another struct user */
+	atomic_bool removed;     /* from the user file, or replaced; whatever has a reference should give it up */
+	atomic_uint used[USER_LIMITS_MAX]; /* of each row of gateway_limits[] */
+	LIST_ENTRY(user) in_limits;
+	uint64_t slow_turn; /* lockd-redis: the number of the user's last turn in the slow queue */
 };
 
 struct user_hooks {
@@ -68,8 +75,14 @@ bool users_configured(struct users *users);
 bool user_is_shut_out(const struct user *user);
 
 /* Adds a reference. The user must be protected from users_sweep() already, normally by another reference. */
-struct user *user_ref(struct user *user);
-void user_unref(struct user *user);
+static inline struct user *user_ref(struct user *user) {
+	user->refs++;
+	return user;
+}
+
+static inline void user_unref(struct user *user) {
+	user->refs--;
+}
 
 /* Finds the user by bearer token or, if `token` is NULL, by the client certificate of `session`, which may be NULL too.
  * Returns a new reference or NULL. */

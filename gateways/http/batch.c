@@ -94,8 +94,8 @@ static void end_lines(struct lines *lines, size_t n_taken) {
 		scheduler_end(&line->task);
 		if (line->offset >= n_taken && line->request->on_unsent)
 			line->request->on_unsent(line->request);
+		limit_release(&gateway_limits[USAGE_BATCHED], line->request->user);
 		request_unref(line->request);
-		limit_release(&gateway_limits[USAGE_BATCHED]);
 	}
 	TAILQ_INIT(lines);
 }
@@ -107,7 +107,7 @@ static void resume_lines(struct batch *batch) {
 	bool interrupted;
 
 	request->disconnected = request_is_disconnected(request);
-	interrupted = request->disconnected || request->web->stopping || request->user->replaced;
+	interrupted = request->disconnected || request->web->stopping || request->user->removed;
 	for (struct line *line = TAILQ_FIRST(&batch->pending); line; line = next) {
 		const bool woken = line->request->woken && atomic_exchange(&line->request->woken, false);
 
@@ -158,7 +158,7 @@ static void batch_free(void *user) {
 	end_lines(&batch->unsent, batch->n_taken);
 	end_lines(&batch->pending, 0);
 	if (batch->probe_end_ms)
-		limit_release(&gateway_limits[USAGE_REQUESTS]);
+		limit_release(&gateway_limits[USAGE_REQUESTS], batch->request->user);
 	request_unref(batch->request);
 	free(batch->output);
 	free(batch);
@@ -219,12 +219,12 @@ static bool admit(struct request *request, size_t n_lines) {
 			       WEB_BATCH_LINES_MAX);
 	} else if (request_flag(request, "probe") && n_lines > 0) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, "probe", "a probe must have an empty body");
-	} else if (batched->used + n_lines > batched->max) {
-		limit_note_reached(batched, NULL);
+	} else if (n_lines > 0 && !limit_admits(batched, request->user, batched->used, (unsigned)n_lines)) {
+		limit_note_reached(batched, request->user, NULL);
 		request_fail_with(
 			request, LOCKD_BUSY, NULL,
 			"lockd-web is overloaded: too many batched requests are pending; send single requests");
-	} else if (request_flag(request, "probe") && !limit_take(&gateway_limits[USAGE_REQUESTS])) {
+	} else if (request_flag(request, "probe") && !limit_take(&gateway_limits[USAGE_REQUESTS], request->user)) {
 		request_fail_with(request, LOCKD_BUSY, NULL,
 				  "lockd-web is overloaded: too many requests are pending; retry later");
 	} else {
@@ -283,7 +283,7 @@ void batch_start(struct request *request, const struct route *(*find_action)(con
 			batch->out_of_memory = true;
 			return;
 		}
-		gateway_limits[USAGE_BATCHED].used++;
+		limit_add(&gateway_limits[USAGE_BATCHED], request->user);
 		if (parse_line(line->request, text, n, find_action) && !scheduler_run(&line->task, line->request))
 			TAILQ_INSERT_TAIL(&batch->pending, line, next);
 		else

@@ -205,10 +205,10 @@ static enum MHD_Result begin(const struct exchange_source *source, struct MHD_Co
 	exchange->request = request;
 	exchange->began_us = request_metrics_now_us();
 	request->head = !strcmp(method, MHD_HTTP_METHOD_HEAD);
-	connections_set_busy(source->web->connections, connection, false); /* marks it as recently used */
 	exchange->unread = announces_large_body(request);
 	if (admit(exchange, path, method) && exchange->unread)
 		refuse_body(request);
+	connections_set_idle(source->web->connections, connection, request->user); /* marks it as recently used */
 	return exchange->unread ? respond(source, exchange) : MHD_YES;
 }
 
@@ -238,7 +238,7 @@ void exchange_end(void *user, struct MHD_Connection *connection, void **state, e
 	scheduler_end(&exchange->task);
 	if (code != MHD_REQUEST_TERMINATED_COMPLETED_OK && exchange->request->on_unsent)
 		exchange->request->on_unsent(exchange->request);
-	connections_set_busy(source->web->connections, connection, false);
+	connections_set_idle(source->web->connections, connection, exchange->request->user);
 	if (exchange->unread)
 		connections_linger(source->web->connections, connection);
 	if (exchange->request->response)

@@ -60,7 +60,7 @@ static void refuse_overload(struct request *request, const char *cause) {
 }
 
 static void refuse_for_workers(struct request *request, const char *cause) {
-	limit_note_reached(&gateway_limits[USAGE_WORKERS], NULL);
+	limit_note_reached(&gateway_limits[USAGE_WORKERS], request->user, NULL);
 	refuse_overload(request, cause);
 }
 
@@ -78,7 +78,7 @@ static bool admit(struct scheduler *scheduler, struct task *task) {
 	if (class == ROUTE_PRIORITY || class == ROUTE_PRIORITY_BLOCKING)
 		return true;
 	limit = &gateway_limits[waits ? USAGE_WAITERS : class == ROUTE_STREAM ? USAGE_STREAMS : USAGE_REQUESTS];
-	if (waits ? waiters_add(scheduler->waiters, request) : limit_take(limit))
+	if (waits ? waiters_add(scheduler->waiters, request) : limit_take(limit, request->user))
 		task->counted = limit;
 	else if (class == ROUTE_STREAM)
 		events_refuse(request, limit->max);
@@ -116,17 +116,17 @@ static bool start(struct scheduler *scheduler, struct task *task) {
 	task->pending = true;
 	if (!admit(scheduler, task))
 		return true;
-	connections_set_busy(web->connections, request->connection, true);
+	connections_set_idle(web->connections, request->connection, NULL);
 	if (class == ROUTE_LONG_POLL || class == ROUTE_PRIORITY) {
-		request->suspension.interrupt = &request->user->replaced;
+		request->suspension.interrupt = &request->user->removed;
 		request->route->answer(request);
 		return !request->resume || !suspend(request, class == ROUTE_LONG_POLL);
 	}
 	/* libmicrohttpd does not close a suspended connection, so the worker can use it. */
 	(void)suspension_begin(web->suspensions, &request->suspension, request->connection, INT64_MAX, false);
 	task->queued_ms = clock_ms();
-	if (!workers_submit(class == ROUTE_PRIORITY_BLOCKING ? scheduler->priority_workers : scheduler->workers, work,
-			    task)) {
+	if (!workers_submit(class == ROUTE_PRIORITY_BLOCKING ? scheduler->priority_workers : scheduler->workers,
+			    request->user, work, task)) {
 		refuse_for_workers(request, "a worker thread cannot be started");
 		request_wake(request);
 	}
@@ -173,7 +173,7 @@ void scheduler_end(struct task *task) {
 	if (task->counted == &gateway_limits[USAGE_WAITERS])
 		waiters_remove(scheduler->waiters, request);
 	else if (task->counted)
-		limit_release(task->counted);
+		limit_release(task->counted, request->user);
 	if (task->pending)
 		scheduler->n_pending--;
 	scheduler->n_tasks--;

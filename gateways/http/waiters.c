@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/waiters.h"
+#include "api/share.h"
 #include "gateways/http/base/usage.h"
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct waiters {
 	pthread_mutex_t mutex;
@@ -54,24 +56,27 @@ static void remove_locked(struct waiters *waiters, const struct request *request
 		else
 			(void)json_object_del(waiters->counts, name);
 	}
-	limit_release(&gateway_limits[USAGE_WAITERS]);
+	limit_release(&gateway_limits[USAGE_WAITERS], request->user);
+	limit_release(&gateway_limits[USAGE_WAITERS_PER_LOCK], request->user);
 }
 
 static bool add_locked(struct waiters *waiters, struct request *request) {
 	struct limit *limit = &gateway_limits[USAGE_WAITERS];
-	const json_int_t places = limit->max - limit->used;
+	const json_int_t places = (json_int_t)limit->max - limit->used;
+	const size_t own = limit_used_by(limit, request->user), lock_max = (2 * limit->max + 2) / 3;
 	const char *name;
 
-	if (!limit_take(limit)) {
+	if (!limit_take(limit, request->user)) {
 		request_fail_with(request, LOCKD_BUSY, NULL,
 				  "lockd-web is overloaded: too many requests are waiting for locks; retry later");
 		return false;
 	}
+	limit_add(&gateway_limits[USAGE_WAITERS_PER_LOCK], request->user);
 	for (size_t i = 0; (name = name_at(request, i)); i++) {
 		const json_int_t count = count_of(waiters, name);
 
-		if (count >= 2 * places) {
-			limit_note_reached(&gateway_limits[USAGE_WAITERS_PER_LOCK], name);
+		if (count > 0 && count >= 2 * places && !share_admits(lock_max, MAX((size_t)count, lock_max), own, 1)) {
+			limit_note_reached(&gateway_limits[USAGE_WAITERS_PER_LOCK], request->user, name);
 			request_fail_with(request, LOCKD_BUSY, NULL,
 					  "too many requests are waiting for the lock %s; retry later", name);
 		} else if (json_object_set_new(waiters->counts, name, json_integer(count + 1)) < 0) {

@@ -36,7 +36,6 @@ struct connection {
 	size_t consumed;     /* of `input` */
 	int64_t deadline_ms; /* of the handshake or of closing; 0: none */
 	bool ready;
-	bool unauthorized; /* it has never been authorized, so a new connection can replace it */
 	bool input_ended, output_ended;
 	bool reset;  /* replies are discarded; as in Redis, the requests that have arrived still run */
 	bool broken; /* it is freed when no call of the library refers to it */
@@ -48,22 +47,12 @@ static void make_ready(struct connection *connection) {
 	connection->ready = true;
 }
 
-static void set_unauthorized(struct connection *connection, bool unauthorized) {
-	connection->connections->n_unauthorized += (unsigned)unauthorized - (unsigned)connection->unauthorized;
-	connection->unauthorized = unauthorized;
-}
-
-static void check_authorization(struct connection *connection) {
-	struct user *user = origin_find_user(&connection->origin);
-
-	set_unauthorized(connection, !user);
-	if (user)
-		user_unref(user);
+static void set_user(struct connection *connection, struct user *user) {
+	limit_assign(&gateway_limits[USAGE_CONNECTIONS], &connection->origin.client.user, user);
 }
 
 static void fail(struct connection *connection) {
 	(void)watcher_set(connection->connections->epoll_fd, connection->origin.stream.fd, &connection->watcher, 0);
-	set_unauthorized(connection, false);
 	connection->broken = true;
 	make_ready(connection);
 }
@@ -72,6 +61,7 @@ static void connection_free(struct connection *connection) {
 	TAILQ_REMOVE(&connection->connections->all, connection, in_all);
 	connection->connections->gateway->n_connections--;
 	gateway_limits[USAGE_CONNECTIONS].used--;
+	set_user(connection, NULL);
 	pipeline_deinit(&connection->pipeline);
 	prediction_deinit(&connection->origin.prediction);
 	multi_deinit(&connection->origin.client.multi);
@@ -158,8 +148,6 @@ static bool start_request(struct connection *connection) {
 	if (request.n > 0 && !pipeline_add(pipeline, &connection->origin, &request, input.bytes))
 		fail(connection);
 	connection->consumed += request.bytes;
-	if (connection->unauthorized)
-		check_authorization(connection);
 	return true;
 }
 
@@ -259,28 +247,43 @@ bool connections_run_ready(struct connections *connections) {
 
 void connections_init(struct connections *connections, struct gateway *gateway, int epoll_fd) {
 	*connections = (struct connections){.gateway = gateway, .epoll_fd = epoll_fd};
-	gateway_limits[USAGE_CONNECTIONS].max = program_connections_max(REDIS_CONNECTIONS_MAX);
+	program_limit_connections(&gateway_limits[USAGE_CONNECTIONS], REDIS_CONNECTIONS_MAX);
 	TAILQ_INIT(&connections->all);
 	TAILQ_INIT(&connections->ready);
 }
 
-/* Clients without credentials must not be able to lock out the users. */
-static bool make_room(struct connections *connections) {
-	struct connection *connection = TAILQ_FIRST(&connections->all);
+/* Counts the connection for its present user, without a check of the limit. Returns false if it has none. */
+static bool identify(struct connection *connection) {
+	struct user *user = origin_find_user(&connection->origin);
 
-	if (connections->gateway->n_connections < gateway_limits[USAGE_CONNECTIONS].max)
+	set_user(connection, user ? user : &limit_no_user);
+	if (user)
+		user_unref(user);
+	return user != NULL;
+}
+
+/* Clients without credentials must not be able to lock out the users. The reserve gives a client time to log in. */
+static bool make_room(struct connections *connections) {
+	struct limit *limit = &gateway_limits[USAGE_CONNECTIONS];
+	struct connection *connection;
+
+	if (limit->used < limit->max ||
+	    (connections->gateway->options->common.user_file && limit_admits(limit, &limit_no_user, limit->used, 1)))
 		return true;
-	limit_note_reached(&gateway_limits[USAGE_CONNECTIONS], NULL);
-	if (connections->n_unauthorized == 0)
+	limit_note_reached(limit, &limit_no_user, NULL);
+	if (limit_used_by(limit, &limit_no_user) == 0)
 		return false;
-	while (!connection->unauthorized)
-		connection = TAILQ_NEXT(connection, in_all);
-	fail(connection);
-	return true;
+	TAILQ_FOREACH (connection, &connections->all, in_all) {
+		if (connection->origin.client.user == &limit_no_user && !connection->broken) {
+			fail(connection);
+			return true;
+		}
+	}
+	return false;
 }
 
 static void refuse(int fd, bool has_tls) {
-	static const char error[] = "-ERR max number of clients reached\r\n"; /* libraries recognize this text */
+	static const char error[] = "-" CLIENT_LIMIT_ERROR "\r\n";
 	char request[READ_BYTES];
 
 	if (!has_tls) {
@@ -324,7 +327,9 @@ void connections_add(struct connections *connections, int fd, const struct socka
 	connections->gateway->n_connections++;
 	gateway_limits[USAGE_CONNECTIONS].used++;
 	set_up_socket(connection, fd, address);
-	check_authorization(connection);
+	set_user(connection, &limit_no_user);
+	if (gateway_limits[USAGE_CONNECTIONS].used <= gateway_limits[USAGE_CONNECTIONS].max)
+		(void)identify(connection);
 	if (!stream_init(&connection->origin.stream, fd, credentials))
 		fail(connection);
 	advance(connection);
@@ -334,9 +339,15 @@ void connections_expire(struct connections *connections) {
 	const int64_t now_ms = clock_ms();
 	struct connection *connection;
 
-	TAILQ_FOREACH (connection, &connections->all, in_all)
+	TAILQ_FOREACH (connection, &connections->all, in_all) {
+		if (connection->origin.client.user->removed && !identify(connection)) {
+			connection->origin.client.closing = true;
+			connection->deadline_ms = now_ms + LINGER_MS;
+			make_ready(connection);
+		}
 		if (connection->deadline_ms && connection->deadline_ms <= now_ms)
 			fail(connection);
+	}
 }
 
 void connections_report_cut_off(struct connections *connections) {

@@ -16,8 +16,7 @@ struct connections {
 	uint64_t last_id;
 	struct connection_list all;   /* oldest first */
 	struct connection_list ready; /* have work that needs no event, or can be freed */
-	unsigned n_unauthorized;
-	int64_t down_event_ms; /* the earliest time for the next one */
+	int64_t down_event_ms;        /* the earliest time for the next one */
 };
 
 void connections_init(struct connections *connections, struct gateway *gateway, int epoll_fd);
@@ -26,7 +25,7 @@ void connections_add(struct connections *connections, int fd, const struct socka
 		     struct credentials *credentials);
 /* Call it after each batch of events. Only this function frees connections. Returns whether any is still ready. */
 bool connections_run_ready(struct connections *connections);
-/* Closes the connections that have exceeded a time limit. Call it periodically. */
+/* Closes the connections that have exceeded a time limit, or whose user was removed. Call it periodically. */
 void connections_expire(struct connections *connections);
 /* While the gateway is cut off, tells Sentinel's subscribers so. The event is repeated, because a client stays if it
  * finds no other gateway at first. Call it periodically. */

@@ -6,27 +6,29 @@
 
 #include <stdio.h>
 
-enum { KINDS_MAX = 48, INTERVAL_MS = 10 * 1000 };
+enum { KINDS_MAX = 1024, INTERVAL_MS = 10 * 1000 };
 
 struct kind {
 	const char *format;
+	uintptr_t user;  /* the address, which can outlast the user */
 	int64_t next_ms; /* when the next line may be written */
 	unsigned omitted;
 };
 
 /* Any kinds beyond KINDS_MAX share the last entry. */
-static struct kind *find_kind(const char *format) {
+static struct kind *find_kind(const char *format, uintptr_t user) {
 	static struct kind kinds[KINDS_MAX];
 	struct kind *kind = kinds;
 
-	while (kind < kinds + KINDS_MAX - 1 && kind->format && kind->format != format)
+	while (kind < kinds + KINDS_MAX - 1 && kind->format && (kind->format != format || kind->user != user))
 		kind++;
 	kind->format = format;
+	kind->user = user;
 	return kind;
 }
 
 void error_log_write(const struct client *client, const struct transaction *transaction) {
-	struct kind *kind = find_kind(transaction->refusal);
+	struct kind *kind = find_kind(transaction->refusal, (uintptr_t)client->user);
 	const int64_t now_ms = clock_ms();
 	char address[INET6_ADDRSTRLEN], omitted[64] = "";
 

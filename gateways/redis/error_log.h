@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs the commands that the gateway refuses or fails, because some lock libraries report any error as a held lock.
- * Each kind of error has its own rate limit, so that a frequent one does not hide a rare one. */
+ * Each kind of error has its own rate limit for each user, so that a frequent one does not hide a rare one. */
 #ifndef GATEWAYS_REDIS_ERROR_LOG_H
 #define GATEWAYS_REDIS_ERROR_LOG_H
 

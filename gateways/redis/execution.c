@@ -439,6 +439,11 @@ struct user *origin_find_user(const struct origin *origin) {
 	return NULL;
 }
 
+/* A login is admitted for the user that it names. */
+static bool is_login(const struct request *request) {
+	return slice_is(request->words[0], "auth") || (slice_is(request->words[0], "hello") && request->n >= 5);
+}
+
 void execution_init(struct execution *execution, struct origin *origin, struct slice request) {
 	struct request parsed;
 
@@ -452,7 +457,9 @@ void execution_init(struct execution *execution, struct origin *origin, struct s
 		.transaction = {.prefix = origin->gateway->options->prefix, .database = origin->client.database},
 	};
 	(void)request_parse(request, &parsed);
-	(void)run_command(execution, &parsed);
+	if (!execution->user || execution->user == origin->client.user || is_login(&parsed) ||
+	    client_admit(&origin->client, execution->user, &execution->reply))
+		(void)run_command(execution, &parsed);
 	if (!execution->transaction.incomplete || execution->transaction.refusal)
 		finish(execution, &parsed);
 }

@@ -147,6 +147,7 @@ static void tick(struct server *server) {
 		file_watch_report(reload_credentials(server), "certificate");
 	users_poll_certificates(users);
 	users_follow_cluster(users);
+	scripts_sweep(server->gateway.scripts);
 	users_sweep(users);
 	reachability_probe(&server->gateway);
 	connections_report_cut_off(&server->connections);
@@ -228,9 +229,9 @@ int server_run(const struct options *options, const sigset_t *signals) {
 	}
 	metrics_server_stop(server.metrics);
 	server.gateway.probe.user = NULL; /* closing the users' handles can still deliver the result of a probe */
+	scripts_free(server.gateway.scripts);
 	users_close(server.gateway.users);
 	credentials_unref(server.credentials);
-	scripts_free(server.gateway.scripts);
 	(void)close(server.signal_fd);
 	(void)close(server.epoll_fd);
 	return r;

@@ -5,12 +5,14 @@
 
 void slow_queue_add(struct execution *execution) {
 	execution->pending++;
+	limit_add(&gateway_limits[USAGE_SLOW_SCRIPTS], execution->user);
 	TAILQ_INSERT_TAIL(&execution->origin->gateway->slow.waiting, execution, in_paused);
 }
 
 static void resume(struct execution *execution) {
 	TAILQ_REMOVE(&execution->origin->gateway->slow.waiting, execution, in_paused);
 	execution->pending--;
+	limit_release(&gateway_limits[USAGE_SLOW_SCRIPTS], execution->user);
 	execution->origin->resume(execution->origin);
 }
 
@@ -20,13 +22,17 @@ void slow_queue_advance(struct gateway *gateway, int64_t now_ms) {
 	struct execution *execution;
 
 	while ((execution = TAILQ_FIRST(&gateway->slow.waiting)) && now_ms - execution->started_ms > wait_ms_max) {
-		limit_note_reached(&gateway_limits[USAGE_SLOW_SCRIPTS], NULL);
+		limit_note_reached(&gateway_limits[USAGE_SLOW_SCRIPTS], execution->user, NULL);
 		transaction_refuse(&execution->transaction,
 				   "TRYAGAIN too many slow scripts are waiting, so this one has changed nothing; "
 				   "repeat it, or shorten the script");
 		resume(execution);
 	}
 	if (execution && now_ms >= gateway->slow.due_ms) {
+		for (struct execution *other = execution; other; other = TAILQ_NEXT(other, in_paused))
+			if (other->user->slow_turn < execution->user->slow_turn)
+				execution = other;
+		execution->user->slow_turn = ++gateway->slow.n_turns;
 		execution->has_slow_turn = true;
 		resume(execution);
 	}

@@ -3,7 +3,7 @@
  *
  * A script first runs with limits that suffice for lock libraries. If it exceeds them, the run is discarded, and its
  * execution waits here for a turn with the full limits. There is one turn at a time, and each is followed by an equally
- * long pause, however many connections send slow scripts. */
+ * long pause, however many connections send slow scripts. The users get turns in rotation. */
 #ifndef GATEWAYS_REDIS_SLOW_QUEUE_H
 #define GATEWAYS_REDIS_SLOW_QUEUE_H
 

@@ -4,7 +4,7 @@
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
-#include "gateways/base/users.h"
+#include "gateways/base/limit.h"
 #include "gateways/redis/commands/command.h"
 #include "gateways/redis/commands/multi.h"
 #include "gateways/redis/commands/scripts.h"
@@ -138,7 +138,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 	static const struct redis_options options = {.prefix = "redis/", .master_name = "mymaster"};
 	struct gateway gateway = {.options = &options, .scripts = scripts_new()};
 	struct slice input = {(const char *)bytes, n};
-	struct client client = {0};
+	struct client client = {.user = &limit_no_user};
 	struct request request, partial;
 
 	while (!client.closing && request_parse(input, &request) == REQUEST_COMPLETE) {

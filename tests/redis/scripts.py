@@ -43,8 +43,8 @@ def test_cache_limit():
     with Gateway() as other, other.connect() as connection:
         hashes = connection.pipeline(*(("SCRIPT", "LOAD", f"return {i}") for i in range(1024)))
         assert connection.pipeline(*(("EVALSHA", sha, 0) for sha in hashes)) == list(range(1024))
-        refused(connection("SCRIPT", "LOAD", "return 1024"), "cache is full")
-        assert connection("EVAL", "return 1024", 0) == 1024
+        assert connection("EVALSHA", connection("SCRIPT", "LOAD", "return 1024"), 0) == 1024
+        assert connection("SCRIPT", "EXISTS", *hashes[:2]) == [0, 1]
         assert connection("SCRIPT", "LOAD", "return 0") == hashes[0]
 
 

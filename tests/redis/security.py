@@ -88,7 +88,7 @@ def test_reload():
         assert bob("GET", "k") is None
         write_users("ann", "eve")
         assert gateway.reload()
-        refused(bob("GET", "k"), "NOAUTH")
+        assert bob.has_ended()
         with log_in(gateway, "eve") as eve:
             assert ann("GET", "k") is None and eve("GET", "k") is None
 

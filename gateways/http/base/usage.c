@@ -6,6 +6,8 @@
 
 #define REJECTING "rejecting requests with status 503; "
 
+_Static_assert((int)USAGE_COUNT <= USER_LIMITS_MAX, "each user needs a counter for each limit");
+
 struct limit gateway_limits[USAGE_COUNT + 1] = {
 	[USAGE_CONNECTIONS] = {.name = "connections", .effect = "closing the idle ones; add an instance"},
 	[USAGE_WAITERS] = {.name = "waiters", .effect = REJECTING "run 'lockctl top', or add an instance"},
@@ -30,7 +32,6 @@ void usage_divide(unsigned connections) {
 	const unsigned requests = MIN(connections / 4, WEB_REQUESTS_MAX);
 	const unsigned streams = connections - connections / 8 - waiters - requests;
 
-	gateway_limits[USAGE_CONNECTIONS].max = connections;
 	gateway_limits[USAGE_WAITERS].max = waiters;
 	gateway_limits[USAGE_REQUESTS].max = requests;
 	gateway_limits[USAGE_STREAMS].max = streams;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/base/workers.h"
+#include "api/share.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/base/usage.h"
 
 #include <bsd/sys/queue.h>
 #include <pthread.h>
@@ -8,8 +10,9 @@
 
 struct job {
 	STAILQ_ENTRY(job) next;
-	void (*work)(void *user);
-	void *user;
+	struct user *user; /* counted reference */
+	void (*work)(void *arg);
+	void *arg;
 };
 
 struct workers {
@@ -18,34 +21,52 @@ struct workers {
 	STAILQ_HEAD(, job) queue;
 	unsigned n_jobs; /* queued or running */
 	bool stopping;
-	unsigned n_threads, threads_max;
+	unsigned n_running, n_threads, threads_max;
 	pthread_t threads[];
 };
+
+/* Returns the first job that may start, or NULL. */
+static struct job *next_job(const struct workers *workers) {
+	struct job *job;
+
+	STAILQ_FOREACH (job, &workers->queue, next)
+		if (share_admits(workers->threads_max, workers->n_running, job->user->used[USAGE_WORKERS], 1))
+			break;
+	return job;
+}
 
 static void *run(void *user) {
 	struct workers *workers = user;
 
 	(void)pthread_mutex_lock(&workers->mutex);
 	while (!workers->stopping || !STAILQ_EMPTY(&workers->queue)) {
-		struct job *job = STAILQ_FIRST(&workers->queue);
+		struct job *job = next_job(workers);
 
 		if (!job) {
 			(void)pthread_cond_wait(&workers->changed, &workers->mutex);
 			continue;
 		}
-		STAILQ_REMOVE_HEAD(&workers->queue, next);
+		STAILQ_REMOVE(&workers->queue, job, job, next);
+		workers->n_running++;
+		limit_add(&gateway_limits[USAGE_WORKERS], job->user);
+		if (next_job(workers))
+			(void)pthread_cond_signal(&workers->changed);
 		(void)pthread_mutex_unlock(&workers->mutex);
-		job->work(job->user);
-		free(job);
+		job->work(job->arg);
 		(void)pthread_mutex_lock(&workers->mutex);
+		limit_release(&gateway_limits[USAGE_WORKERS], job->user);
+		user_unref(job->user);
+		free(job);
+		workers->n_running--;
 		workers->n_jobs--;
 	}
+	(void)pthread_cond_broadcast(&workers->changed); /* other threads may wait for the queue to become empty */
 	(void)pthread_mutex_unlock(&workers->mutex);
 	return NULL;
 }
 
 struct workers *workers_new(unsigned threads_max) {
-	struct workers *workers = calloc(1, sizeof *workers + threads_max * sizeof *workers->threads);
+	struct workers *workers = calloc(1, sizeof *workers + share_capacity(threads_max) * sizeof *workers->threads);
 
 	if (!workers)
 		return NULL;
@@ -80,18 +101,19 @@ static void add_thread(struct workers *workers) {
 	(void)pthread_attr_destroy(&attributes);
 }
 
-bool workers_submit(struct workers *workers, void (*work)(void *user), void *user) {
+bool workers_submit(struct workers *workers, struct user *user, void (*work)(void *arg), void *arg) {
 	struct job *job = malloc(sizeof *job);
 	bool queued;
 
 	if (!job)
 		return false;
-	*job = (struct job){.work = work, .user = user};
+	*job = (struct job){.work = work, .arg = arg};
 	(void)pthread_mutex_lock(&workers->mutex);
-	if (workers->n_jobs >= workers->n_threads && workers->n_threads < workers->threads_max)
+	if (workers->n_jobs >= workers->n_threads && workers->n_threads < share_capacity(workers->threads_max))
 		add_thread(workers);
 	queued = workers->n_threads > 0;
 	if (queued) {
+		job->user = user_ref(user);
 		STAILQ_INSERT_TAIL(&workers->queue, job, next);
 		workers->n_jobs++;
 		(void)pthread_cond_signal(&workers->changed);

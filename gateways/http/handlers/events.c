@@ -75,7 +75,7 @@ static void add_locked(struct stream *stream, struct event_text *text) {
 		stream->n++;
 	} else {
 		if (!stream->overrun && stream->n == WEB_STREAM_EVENTS_MAX)
-			limit_note_reached(&gateway_limits[USAGE_STREAM_EVENTS], NULL);
+			limit_note_reached(&gateway_limits[USAGE_STREAM_EVENTS], stream->request->user, NULL);
 		stream->overrun = true;
 		event_text_unref(text);
 	}
@@ -223,7 +223,7 @@ static void stream_free(void *user) {
 	while (stream->n > 0)
 		remove_first(stream);
 	if (stream->counts_as_watch)
-		limit_release(&gateway_limits[USAGE_WATCHES]);
+		limit_release(&gateway_limits[USAGE_WATCHES], stream->request->user);
 	(void)pthread_cond_destroy(&stream->changed);
 	(void)pthread_mutex_destroy(&stream->mutex);
 	request_unref(stream->request);
@@ -310,7 +310,7 @@ void events_watch(struct request *request) {
 
 	if (!stream)
 		return;
-	stream->counts_as_watch = limit_take(&gateway_limits[USAGE_WATCHES]);
+	stream->counts_as_watch = limit_take(&gateway_limits[USAGE_WATCHES], request->user);
 	if (!stream->counts_as_watch) {
 		stream_free(stream);
 		events_refuse(request, gateway_limits[USAGE_WATCHES].max);

@@ -163,7 +163,7 @@ static enum lockd_status hold_new(struct http_session *session, char *key, const
 	struct hold *hold;
 
 	if (session->n_holds >= WEB_HOLDS_MAX) {
-		limit_note_reached(&gateway_limits[USAGE_HOLDS], NULL);
+		limit_note_reached(&gateway_limits[USAGE_HOLDS], session->user, NULL);
 		return LOCKD_LIMIT;
 	}
 	hold = calloc(1, sizeof *hold);
@@ -439,7 +439,7 @@ enum lockd_status http_session_add(struct http_sessions *sessions, struct user *
 	TAILQ_INIT(&session->holds);
 
 	(void)pthread_mutex_lock(&sessions->mutex);
-	if (!limit_take(&gateway_limits[USAGE_SESSIONS])) {
+	if (!limit_take(&gateway_limits[USAGE_SESSIONS], user)) {
 		(void)pthread_mutex_unlock(&sessions->mutex);
 		free(session);
 		return LOCKD_LIMIT;
@@ -509,7 +509,7 @@ enum lockd_status http_session_close(struct http_session *session, int timeout_m
 	}
 	session->closing = true;
 	HASH_DEL(sessions->table, session);
-	limit_release(&gateway_limits[USAGE_SESSIONS]);
+	limit_release(&gateway_limits[USAGE_SESSIONS], session->user);
 	TAILQ_FOREACH (hold, &session->holds, next)
 		hold_wake(hold);
 	while (session->pins > 1)
@@ -522,13 +522,14 @@ enum lockd_status http_session_close(struct http_session *session, int timeout_m
 
 /* Ends the acquires that the client has not polled for one TTL, unless they are granted. The client can learn of a
  * grant from a renewal, or from any read or event stream of any instance, so a grant that overtakes the cancellation is
- * kept as well. */
+ * kept as well. The acquires of a removed user end at once. */
 static void end_abandoned(struct http_session *session, int64_t now_ms) {
 	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
 
 	for (; hold; hold = next) {
 		next = TAILQ_NEXT(hold, next);
-		if (!LIST_EMPTY(&hold->polls) || now_ms - hold->polled_ms <= session->ttl_ms)
+		if (!session->user->removed &&
+		    (!LIST_EMPTY(&hold->polls) || now_ms - hold->polled_ms <= session->ttl_ms))
 			continue;
 		if (hold->state == HOLD_REFUSED) {
 			hold_drop(hold);
@@ -578,7 +579,7 @@ static void expire(struct http_session *session, int64_t now_ms) {
 
 	log_expiry(session, now_ms);
 	HASH_DEL(session->sessions->table, session);
-	limit_release(&gateway_limits[USAGE_SESSIONS]);
+	limit_release(&gateway_limits[USAGE_SESSIONS], session->user);
 	LIST_INSERT_HEAD(&session->sessions->expired, session, next_expired);
 	for (; hold; hold = next) {
 		next = TAILQ_NEXT(hold, next);
@@ -617,7 +618,10 @@ static void *run(void *user) {
 		int64_t now_ms = clock_ms();
 
 		HASH_ITER (hh, sessions->table, session, next) {
-			if (session->pins == 0 && now_ms - session->last_request_ms > session->ttl_ms)
+			/* A removed user can still rely on the last lease that was reported for its locks. */
+			const bool is_unused = session->user->removed && session->n_holds == 0;
+
+			if (session->pins == 0 && (is_unused || now_ms - session->last_request_ms > session->ttl_ms))
 				expire(session, now_ms);
 			else
 				end_abandoned(session, now_ms);

@@ -2,6 +2,7 @@
 #include "gateways/http/handlers/session_log.h"
 #include "api/limits.h"
 #include "api/log_quote.h"
+#include "api/share.h"
 #include "gateways/base/log.h"
 
 #include <inttypes.h>
@@ -23,12 +24,18 @@ static void add_text(char texts[TEXTS_BYTES_MAX], const char *key, const char *t
 
 void session_log_write(struct session_log *log, const struct session_expiry *expiry, int64_t now_ms) {
 	static const char *const keys[SESSION_LOG_NAMES_MAX] = {"lock", "lock2", "lock3", "lock4", "lock5"};
+	const char *owner = expiry->owner ? expiry->owner : "";
+	const json_int_t own = json_integer_value(json_object_get(log->counts, owner));
 	char texts[TEXTS_BYTES_MAX] = "";
 
-	if (log->count++ == 0)
-		log->period_end_ms = now_ms + PERIOD_MS;
-	if (log->count > LINES_PER_PERIOD)
+	if (log->n_logged == 0)
+		*log = (struct session_log){.period_end_ms = now_ms + PERIOD_MS, .counts = json_object()};
+	(void)json_object_set_new_nocheck(log->counts, owner, json_integer(own + 1));
+	if (!share_admits(LINES_PER_PERIOD, log->n_logged, (size_t)own, 1)) {
+		log->n_omitted++;
 		return;
+	}
+	log->n_logged++;
 	add_text(texts, keys[0], expiry->names[0]);
 	add_text(texts, "owner", expiry->owner);
 	add_text(texts, "host", expiry->host);
@@ -44,10 +51,19 @@ void session_log_write(struct session_log *log, const struct session_expiry *exp
 }
 
 void session_log_advance(struct session_log *log, int64_t now_ms) {
+	char texts[TEXTS_BYTES_MAX] = "";
+	const char *owner, *largest = "";
+	json_t *count;
+
 	if (now_ms < log->period_end_ms)
 		return;
-	if (log->count > LINES_PER_PERIOD)
-		gateway_log(LOG_LEVEL_INFO, "event=expiries-omitted class=http-session unreported=%u",
-			    log->count - LINES_PER_PERIOD);
-	log->count = 0;
+	json_object_foreach(log->counts, owner, count) if (json_integer_value(count) >
+							   json_integer_value(json_object_get(log->counts, largest)))
+		largest = owner;
+	add_text(texts, "largest", largest);
+	if (log->n_omitted > 0)
+		gateway_log(LOG_LEVEL_INFO, "event=expiries-omitted class=http-session unreported=%u%s", log->n_omitted,
+			    texts);
+	json_decref(log->counts);
+	*log = (struct session_log){0};
 }

@@ -3,6 +3,7 @@
 #ifndef GATEWAYS_HTTP_HANDLERS_SESSION_LOG_H
 #define GATEWAYS_HTTP_HANDLERS_SESSION_LOG_H
 
+#include <jansson.h>
 #include <lockd/lockd.h>
 
 enum { SESSION_LOG_NAMES_MAX = 5 };
@@ -10,7 +11,8 @@ enum { SESSION_LOG_NAMES_MAX = 5 };
 /* Starts zeroed. */
 struct session_log {
 	int64_t period_end_ms;
-	unsigned count; /* in this period, logged or not */
+	unsigned n_logged, n_omitted; /* in this period */
+	json_t *counts;               /* of both, by owner */
 };
 
 struct session_expiry {

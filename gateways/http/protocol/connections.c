@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/connections.h"
+#include "api/share.h"
 #include "gateways/base/clock.h"
 #include "gateways/base/program.h"
 #include "gateways/http/base/limits.h"
@@ -23,12 +24,13 @@ enum {
 struct connection {
 	TAILQ_ENTRY(connection) next;
 	int fd;
-	enum { CONNECTION_IDLE, CONNECTION_BUSY, CONNECTION_REPLACED } state;
+	struct user *idle_user; /* counted reference; NULL: the connection is not in the idle list */
+	bool replaced;
 	struct tls_transport transport;
 };
 
 struct connections {
-	struct limit *limit; /* counts the idle and the busy connections; changed under the mutex */
+	struct limit *limit; /* counts all connections, and the idle ones of each user; changed under the mutex */
 	struct workers *drainers;
 	atomic_uint n_lingering;
 
@@ -46,8 +48,9 @@ struct connections *connections_new(void) {
 		free(connections);
 		return NULL;
 	}
-	usage_divide(program_connections_max(WEB_CONNECTIONS_MAX));
 	connections->limit = &gateway_limits[USAGE_CONNECTIONS];
+	program_limit_connections(connections->limit, WEB_CONNECTIONS_MAX);
+	usage_divide(connections->limit->max);
 	(void)pthread_mutex_init(&connections->mutex, NULL);
 	TAILQ_INIT(&connections->idle);
 	return connections;
@@ -62,27 +65,43 @@ void connections_free(struct connections *connections) {
 }
 
 unsigned connections_max(const struct connections *connections) {
-	return connections->limit->max;
+	return (unsigned)share_capacity(connections->limit->max) - connections->limit->unavailable;
 }
 
 static int socket_of(struct MHD_Connection *handle) {
 	return MHD_get_connection_info(handle, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 }
 
+static void set_idle(struct connections *connections, struct connection *connection, struct user *user) {
+	if (connection->idle_user)
+		TAILQ_REMOVE(&connections->idle, connection, next);
+	limit_assign(connections->limit, &connection->idle_user, user);
+	if (user)
+		TAILQ_INSERT_TAIL(&connections->idle, connection, next);
+}
+
+static void close_idle(struct connections *connections, struct connection *connection) {
+	set_idle(connections, connection, NULL);
+	connection->replaced = true;
+	connections->limit->used--;
+	(void)shutdown(connection->fd, SHUT_RDWR); /* libmicrohttpd then closes it */
+}
+
 static struct connection *add(struct connections *connections, int fd) {
-	struct connection *connection = malloc(sizeof *connection), *oldest = TAILQ_FIRST(&connections->idle);
+	struct limit *limit = connections->limit;
+	struct connection *connection = malloc(sizeof *connection);
+	struct connection *oldest = limit->used >= limit->max ? TAILQ_FIRST(&connections->idle) : NULL;
 
 	if (!connection)
 		return NULL;
-	if (connections->limit->used >= connections->limit->max && oldest) {
-		limit_note_reached(connections->limit, NULL);
-		TAILQ_REMOVE(&connections->idle, oldest, next);
-		oldest->state = CONNECTION_REPLACED;
-		connections->limit->used--;
-		(void)shutdown(oldest->fd, SHUT_RDWR); /* libmicrohttpd then closes it */
+	while (oldest && limit_admits(limit, oldest->idle_user, limit->used, 1))
+		oldest = TAILQ_NEXT(oldest, next);
+	if (oldest) {
+		limit_note_reached(limit, oldest->idle_user, NULL);
+		close_idle(connections, oldest);
 	}
-	*connection = (struct connection){.fd = fd, .state = CONNECTION_IDLE};
-	TAILQ_INSERT_TAIL(&connections->idle, connection, next);
+	*connection = (struct connection){.fd = fd};
+	set_idle(connections, connection, &limit_no_user);
 	connections->limit->used++;
 	return connection;
 }
@@ -99,9 +118,8 @@ void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 		if (connection)
 			tls_transport_attach(&connection->transport, handle);
 	} else if (connection) {
-		if (connection->state == CONNECTION_IDLE)
-			TAILQ_REMOVE(&connections->idle, connection, next);
-		if (connection->state != CONNECTION_REPLACED)
+		set_idle(connections, connection, NULL);
+		if (!connection->replaced)
 			connections->limit->used--;
 		free(connection);
 		*state = NULL;
@@ -109,18 +127,25 @@ void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 	(void)pthread_mutex_unlock(&connections->mutex);
 }
 
-void connections_set_busy(struct connections *connections, struct MHD_Connection *handle, bool busy) {
+void connections_set_idle(struct connections *connections, struct MHD_Connection *handle, struct user *user) {
 	struct connection *connection =
 		MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 
 	(void)pthread_mutex_lock(&connections->mutex);
-	if (connection && connection->state != CONNECTION_REPLACED) {
-		if (connection->state == CONNECTION_IDLE)
-			TAILQ_REMOVE(&connections->idle, connection, next);
-		connection->state = busy ? CONNECTION_BUSY : CONNECTION_IDLE;
-		if (!busy)
-			TAILQ_INSERT_TAIL(&connections->idle, connection, next);
-	}
+	if (connection && !connection->replaced)
+		set_idle(connections, connection, user);
+	(void)pthread_mutex_unlock(&connections->mutex);
+}
+
+void connections_sweep(struct connections *connections) {
+	struct connection *connection, *following;
+
+	(void)pthread_mutex_lock(&connections->mutex);
+	TAILQ_FOREACH_SAFE (connection, &connections->idle, next, following)
+		if (connection->idle_user->replaced)
+			limit_assign(connections->limit, &connection->idle_user, &limit_no_user);
+		else if (connection->idle_user->removed)
+			close_idle(connections, connection);
 	(void)pthread_mutex_unlock(&connections->mutex);
 }
 
@@ -156,6 +181,6 @@ void connections_linger(struct connections *connections, struct MHD_Connection *
 	*lingering = (struct lingering){.connections = connections, .fd = -1};
 	if (connections->n_lingering++ < LINGERING_MAX)
 		lingering->fd = fcntl(socket_of(handle), F_DUPFD_CLOEXEC, 0);
-	if (lingering->fd < 0 || !workers_submit(connections->drainers, drain, lingering))
+	if (lingering->fd < 0 || !workers_submit(connections->drainers, &limit_no_user, drain, lingering))
 		lingering_free(lingering);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The open HTTP connections. At the limit, a new connection replaces the one that has been idle for the longest time,
- * so idle or slow clients cannot keep a holder from renewing its lease. All functions are thread-safe. */
+ * so idle or slow clients cannot keep a holder from renewing its lease. The reserve spares the users who have few idle
+ * connections, so one user cannot make the others reconnect. All functions are thread-safe. */
 #ifndef GATEWAYS_HTTP_PROTOCOL_CONNECTIONS_H
 #define GATEWAYS_HTTP_PROTOCOL_CONNECTIONS_H
 
@@ -8,6 +9,7 @@
 #include <stdbool.h>
 
 struct connections;
+struct user;
 
 /* Raises the process's limit on open files, and logs a warning if that allows fewer than WEB_CONNECTIONS_MAX
  * connections. Returns NULL if out of memory. */
@@ -15,13 +17,16 @@ struct connections *connections_new(void);
 /* NULL is ignored. */
 void connections_free(struct connections *connections);
 
+/* Includes the reserve. */
 unsigned connections_max(const struct connections *connections);
 
 /* The callback for MHD_OPTION_NOTIFY_CONNECTION, with the struct connections as `user`. */
 void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 			enum MHD_ConnectionNotificationCode code);
-/* A busy connection is never replaced. */
-void connections_set_busy(struct connections *connections, struct MHD_Connection *handle, bool busy);
+/* Marks the connection as idle and last used by `user` or, with NULL, as busy. A busy connection is never replaced. */
+void connections_set_idle(struct connections *connections, struct MHD_Connection *handle, struct user *user);
+/* Closes the idle connections of removed users. Call it periodically. */
+void connections_sweep(struct connections *connections);
 /* Call when a connection is about to be closed with unread input. Discards that input for a short time, because the
  * kernel would otherwise reset the connection, and the client could lose the response. */
 void connections_linger(struct connections *connections, struct MHD_Connection *handle);

@@ -4,6 +4,7 @@
 #include "gateways/base/users.h"
 #include "gateways/redis/commands/command.h"
 #include "gateways/redis/protocol/percent.h"
+#include "gateways/redis/protocol/usage.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,21 +13,41 @@
 /* Clients choose commands and protocol features by this version. */
 #define REDIS_VERSION "7.0.0"
 
+bool client_admit(struct client *client, struct user *user, struct reply *reply) {
+	struct limit *limit = &gateway_limits[USAGE_CONNECTIONS];
+	/* Connections without a user can be replaced, so they take no user's place. */
+	const unsigned others = limit->used - limit_used_by(limit, &limit_no_user) - (client->user != &limit_no_user);
+
+	if (client->user == user)
+		return true;
+	if (client->user->removed || limit_admits(limit, user, others, 1)) {
+		limit_assign(limit, &client->user, user);
+		return true;
+	}
+	limit_note_reached(limit, user, NULL);
+	reply_error(reply, CLIENT_LIMIT_ERROR);
+	client->closing = true;
+	return false;
+}
+
 /* Returns false after replying with an error. */
 static bool authenticate(const struct call *call, struct slice name, struct slice password) {
 	char *token = memchr(password.bytes, '\0', password.n) ? NULL : strndup(password.bytes, password.n);
-	bool revoked, known;
+	bool revoked, known, admitted;
 	struct user *user = token ? users_find(call->gateway->users, token, NULL, &revoked) : NULL;
 
 	known = user && (slice_equals(name, slice_of("default")) || slice_equals(name, slice_of(user->name)));
+	admitted = known && client_admit(call->client, user, call->reply);
 	if (user)
 		user_unref(user);
-	if (known) {
+	if (admitted) {
 		free(call->client->token);
 		call->client->token = token;
 		return true;
 	}
 	free(token);
+	if (known)
+		return false;
 	if (call->gateway->options->common.user_file)
 		reply_error(call->reply,
 			    "WRONGPASS invalid username-password pair: the password must be a bearer token of "

@@ -32,6 +32,7 @@ struct gateway {
 	struct {
 		TAILQ_HEAD(, execution) waiting; /* oldest first */
 		int64_t due_ms;                  /* of the next turn */
+		uint64_t n_turns;
 	} slow;
 	struct {
 		struct user *user; /* referenced while its read is in flight; otherwise NULL */
@@ -60,6 +61,7 @@ struct multi {
 /* The state of one connection. */
 struct client {
 	uint64_t id;
+	struct user *user; /* referenced; the connection counts for this user, who is limit_no_user at first */
 	struct in6_addr address, local_address;
 	unsigned local_port;
 	gnutls_session_t tls; /* NULL: no TLS */
@@ -119,6 +121,13 @@ void command_refuse_anonymous(const struct call *call);
 void command_reply_value(const struct call *call, const struct key *key);
 /* Returns 1 for a word such as PX or PTTL, and 1000 for one such as EX or TTL. */
 int64_t command_unit_ms(struct slice word);
+
+/* Libraries recognize this text. */
+#define CLIENT_LIMIT_ERROR "ERR max number of clients reached"
+
+/* Counts the connection for `user`. If the user has too many, replies with an error, makes the connection close and
+ * returns false. */
+bool client_admit(struct client *client, struct user *user, struct reply *reply);
 
 /* Writes the message that makes a subscriber look for another master. The call needs no request or transaction. */
 void sentinel_write_down_event(const struct call *call);

@@ -8,10 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum eviction_group { GROUP_EVAL, GROUP_CALLER, GROUP_ALL };
+
 struct script {
 	char hash[SHA1_DIGEST_STRING_LENGTH];
+	struct user *owner;      /* referenced; of the script's users, the one with the fewest scripts */
+	uint64_t use, client_id; /* the number and the connection of its last use */
 	int64_t used_ms;
-	bool is_slow; /* in its last run, so the next one is deferred without an attempt */
+	bool is_loaded; /* by SCRIPT LOAD */
+	bool is_slow;   /* in its last run, so the next one is deferred without an attempt */
 };
 
 /* The function of cached[i] is the element i + 1 of Lua's registry. */
@@ -19,6 +24,7 @@ struct scripts {
 	struct sandbox *sandbox;
 	struct script cached[REDIS_SCRIPTS_MAX];
 	size_t n;
+	uint64_t n_uses;
 };
 
 /* One use of the sandbox. */
@@ -31,6 +37,10 @@ struct job {
 	bool calls;
 };
 
+static void set_owner(struct script *script, struct user *user) {
+	limit_assign(&gateway_limits[USAGE_SCRIPT_CACHE], &script->owner, user);
+}
+
 struct scripts *scripts_new(void) {
 	struct scripts *scripts = calloc(1, sizeof *scripts);
 
@@ -41,49 +51,83 @@ struct scripts *scripts_new(void) {
 }
 
 void scripts_free(struct scripts *scripts) {
-	if (scripts)
-		sandbox_free(scripts->sandbox);
+	if (!scripts)
+		return;
+	for (size_t i = 0; i < scripts->n; i++)
+		set_owner(&scripts->cached[i], NULL);
+	sandbox_free(scripts->sandbox);
 	free(scripts);
 }
 
-static struct script *find(struct scripts *scripts, struct slice hash) {
-	for (size_t i = 0; i < scripts->n; i++) {
-		if (slice_is(hash, scripts->cached[i].hash)) {
-			scripts->cached[i].used_ms = clock_ms();
-			return &scripts->cached[i];
-		}
-	}
+void scripts_sweep(struct scripts *scripts) {
+	for (size_t i = 0; i < scripts->n; i++)
+		if (scripts->cached[i].owner->removed)
+			set_owner(&scripts->cached[i], &limit_no_user);
+}
+
+static unsigned count_of(const struct user *user) {
+	return limit_used_by(&gateway_limits[USAGE_SCRIPT_CACHE], user);
+}
+
+static struct script *use(const struct call *call, struct script *script) {
+	if (!script->owner || count_of(call->client->user) < count_of(script->owner))
+		set_owner(script, call->client->user);
+	script->use = ++call->gateway->scripts->n_uses;
+	script->client_id = call->client->id;
+	script->used_ms = clock_ms();
+	return script;
+}
+
+static struct script *find(const struct call *call, struct slice hash) {
+	struct scripts *scripts = call->gateway->scripts;
+
+	for (size_t i = 0; i < scripts->n; i++)
+		if (slice_is(hash, scripts->cached[i].hash))
+			return use(call, &scripts->cached[i]);
 	return NULL;
 }
 
-/* Returns NULL if the cache is full of scripts that are in use. */
-static struct script *find_room(struct scripts *scripts) {
-	struct script *oldest = scripts->cached;
+/* Chooses the least recently used script of the largest user. As in Redis, the scripts of EVAL go first, because their
+ * clients can send them again. Those of the calling connection follow, in case it generates scripts for SCRIPT LOAD.
+ * A group with at most an eighth of the user's scripts has no precedence, or its newest ones would be evicted. */
+static struct script *choose_eviction(struct scripts *scripts, const struct client *client) {
+	const struct user *largest = client->user;
 
-	if (scripts->n < REDIS_SCRIPTS_MAX)
-		return &scripts->cached[scripts->n];
-	for (size_t i = 1; i < scripts->n; i++)
-		if (scripts->cached[i].used_ms < oldest->used_ms)
-			oldest = &scripts->cached[i];
-	return clock_ms() - oldest->used_ms >= REDIS_SCRIPT_IDLE_MS ? oldest : NULL;
+	for (size_t i = 0; i < scripts->n; i++)
+		if (count_of(scripts->cached[i].owner) > count_of(largest))
+			largest = scripts->cached[i].owner;
+	for (enum eviction_group group = GROUP_EVAL;; group++) {
+		struct script *oldest = NULL;
+		unsigned n = 0;
+
+		for (struct script *script = scripts->cached; script < scripts->cached + scripts->n; script++) {
+			if (script->owner != largest || (group == GROUP_EVAL && script->is_loaded) ||
+			    (group == GROUP_CALLER && script->client_id != client->id))
+				continue;
+			n++;
+			if (!oldest || script->use < oldest->use)
+				oldest = script;
+		}
+		if (n > count_of(largest) / 8)
+			return oldest;
+	}
 }
 
 static void compile(lua_State *lua, struct job *job) {
 	struct scripts *scripts = job->scripts;
-	struct script *room = find_room(scripts);
+	const bool is_full = scripts->n == REDIS_SCRIPTS_MAX;
+	struct script *room = is_full ? choose_eviction(scripts, job->run.call->client) : &scripts->cached[scripts->n];
 
 	sandbox_load(lua, job->source);
-	if (!room) {
-		limit_note_reached(&gateway_limits[USAGE_SCRIPT_CACHE], NULL);
-		return;
-	}
 	lua_pushvalue(lua, -1);
 	lua_rawseti(lua, LUA_REGISTRYINDEX, (int)(room - scripts->cached) + 1);
-	scripts->n += room == scripts->cached + scripts->n;
+	if (is_full && clock_ms() - room->used_ms < REDIS_SCRIPT_IDLE_MS)
+		limit_note_reached(&gateway_limits[USAGE_SCRIPT_CACHE], room->owner, NULL);
+	scripts->n += !is_full;
+	set_owner(room, NULL);
 	memcpy(room->hash, job->hash, sizeof room->hash);
-	room->used_ms = clock_ms();
-	room->is_slow = false;
-	job->script = room;
+	room->is_loaded = room->is_slow = false;
+	job->script = use(job->run.call, room);
 }
 
 static int run_job(lua_State *lua) {
@@ -145,7 +189,7 @@ static bool take_source(const struct call *call, struct slice source, struct job
 	}
 	job->source = source;
 	(void)SHA1Data((const uint8_t *)source.bytes, source.n, job->hash);
-	job->script = find(call->gateway->scripts, slice_of(job->hash));
+	job->script = find(call, slice_of(job->hash));
 	return true;
 }
 
@@ -164,7 +208,7 @@ static void eval(const struct call *call) {
 	if (slice_is(request->words[0], "eval")) {
 		if (!take_source(call, request->words[1], &job))
 			return;
-	} else if (!(job.script = find(call->gateway->scripts, request->words[1]))) {
+	} else if (!(job.script = find(call, request->words[1]))) {
 		reply_error(call->reply, "NOSCRIPT No matching script. Please use EVAL.");
 		return;
 	}
@@ -176,13 +220,8 @@ static void load(const struct call *call) {
 
 	if (!take_source(call, call->request->words[2], &job) || !run(call, &job))
 		return;
-	if (job.script)
-		reply_text(call->reply, job.hash);
-	else
-		transaction_refuse(
-			call->transaction,
-			"REFUSED the cache is full with 1024 scripts that were used in the last minute; pass "
-			"changing values as arguments, or use EVAL");
+	job.script->is_loaded = true;
+	reply_text(call->reply, job.hash);
 }
 
 static void script(const struct call *call) {
@@ -193,7 +232,7 @@ static void script(const struct call *call) {
 	} else if (slice_is(request->words[1], "exists") && request->n >= 3) {
 		reply_array(call->reply, request->n - 2);
 		for (size_t i = 2; i < request->n; i++)
-			reply_integer(call->reply, find(call->gateway->scripts, request->words[i]) != NULL);
+			reply_integer(call->reply, find(call, request->words[i]) != NULL);
 	} else {
 		command_refuse_subcommand(call, "LOAD with a script, and EXISTS with hashes");
 	}

@@ -9,5 +9,7 @@ struct scripts;
 struct scripts *scripts_new(void);
 /* NULL is ignored. */
 void scripts_free(struct scripts *scripts);
+/* Drops the references to removed users. Their scripts stay, because other users may need them. */
+void scripts_sweep(struct scripts *scripts);
 
 #endif

@@ -21,7 +21,7 @@ enum {
 
 	REDIS_SCRIPT_BYTES_MAX = 16 << 10,
 	REDIS_SCRIPTS_MAX = 1024,
-	/* A full cache replaces a script that has been unused for this long. */
+	/* The eviction of a script that has been unused for this long does not count as reaching the limit. */
 	REDIS_SCRIPT_IDLE_MS = 60 * 1000,
 	/* Per run of a script. The time limit covers instructions that work on long strings, and is shared by the scripts
 	 * of a transaction. */

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/protocol/usage.h"
 
+_Static_assert((int)USAGE_COUNT <= USER_LIMITS_MAX, "each user needs a counter for each limit");
+
 struct limit gateway_limits[USAGE_COUNT + 1] = {
 	[USAGE_CONNECTIONS] = {.name = "connections",
 			       .effect = "closing unauthorized connections or refusing new ones; add an instance"},
 	[USAGE_SCRIPT_CACHE] = {.name = "script_cache",
-				.effect = "new scripts are not cached; pass changing values to scripts as arguments"},
+				.effect = "evicting scripts; pass changing values to scripts as arguments"},
 	[USAGE_SLOW_SCRIPTS] = {.name = "slow_scripts",
 				.effect = "commands with slow scripts get TRYAGAIN; shorten the scripts"},
 };

@@ -4,6 +4,7 @@ target_link_options(test-web-election_feed PRIVATE -Wl,--wrap=lockd_observe_with
 unit_test(web-lock_cache test_lock_cache.c LIBS web)
 target_link_options(test-web-lock_cache PRIVATE
   -Wl,--wrap=clock_gettime,--wrap=visibility_read,--wrap=lock_snapshot_read)
+unit_test(web-workers test_workers.c LIBS web)
 
 # tests/mutants/run.sh finds a test's directory by the first word of its name.
 add_library(redis-command-harness OBJECT redis/commands/harness.c)

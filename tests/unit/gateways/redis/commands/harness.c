@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/gateways/redis/commands/harness.h"
+#include "gateways/base/limit.h"
 #include "gateways/redis/commands/multi.h"
 #include "gateways/redis/commands/scripts.h"
 #include "gateways/redis/protocol/percent.h"
@@ -25,6 +26,7 @@ int fake_clock_gettime(clockid_t clock, struct timespec *ret) {
 
 int fixture_setup(void **state) {
 	current = (struct fixture){.gateway = {.options = &current.options, .scripts = scripts_new()},
+				   .client.user = &limit_no_user,
 				   .authorized = true};
 	*state = &current;
 	return current.gateway.scripts ? 0 : -1;

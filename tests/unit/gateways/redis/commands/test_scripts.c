@@ -2,6 +2,11 @@
 /* The commands and results of scripts, and the cache. */
 #include "tests/unit/gateways/redis/commands/harness.h"
 
+#include "gateways/base/users.h"
+
+#include <sha1.h>
+#include <stdio.h>
+
 /* The idioms of lock libraries. tests/redis/clients/ runs the libraries themselves. */
 #define IF_OWNER(action) "EVAL `if redis.call('get', KEYS[1]) == ARGV[1] then return " action " end return 0` 1 k "
 #define RELEASE IF_OWNER("redis.call('del', KEYS[1])")
@@ -84,19 +89,80 @@ static void test_scripts__select_a_database_until_they_end(void **state) {
 	check(*state, HELD, "EXEC", "*2\r\n" NIL INT(1), "release 0/k");
 }
 
-static void test_scripts__replace_only_idle_ones_in_the_cache(void **state) {
+enum sender { EVAL, LOAD };
+
+/* Sends `n` scripts that return the numbers from `first`. */
+static void generate(struct fixture *fixture, enum sender sender, int first, int n) {
+	for (int i = first; i < first + n; i++) {
+		char source[32], hash[SHA1_DIGEST_STRING_LENGTH], reply[64];
+		const size_t bytes = (size_t)snprintf(source, sizeof source, "return %d", i);
+
+		if (sender == LOAD)
+			(void)snprintf(reply, sizeof reply, "$40\r\n%s\r\n", SHA1Data((uint8_t *)source, bytes, hash));
+		else
+			(void)snprintf(reply, sizeof reply, ":%d\r\n", i);
+		check(fixture, FREE, format_line(sender == LOAD ? "SCRIPT LOAD `%s`" : "EVAL `%s` 0", source), reply,
+		      NONE);
+	}
+}
+
+/* Uses the script that returns 1. */
+static void expect_cached(struct fixture *fixture, bool cached) {
+	check(fixture, FREE, "EVALSHA " HASH " 0", cached ? INT(1) : "-NOSCRIPT use EVAL", NONE);
+	check(fixture, FREE, "SCRIPT EXISTS " HASH " 0", cached ? "*2\r\n" INT(1) INT(0) : "*2\r\n" INT(0) INT(0),
+	      NONE);
+}
+
+static void test_scripts__evict_the_least_recently_used(void **state) {
 	struct fixture *fixture = *state;
 
-	for (int i = 2; i < 2 + REDIS_SCRIPTS_MAX; i++)
-		check(fixture, FREE, format_line("EVAL `return nil, %d` 0", i), NIL, NONE);
-	fixture->now_ms += REDIS_SCRIPT_IDLE_MS - 1;
-	check(fixture, FREE, "SCRIPT LOAD `return 1`", "-REFUSED cache is full", NONE);
-	check(fixture, FREE, "EVAL `return 1` 0", INT(1), NONE);
-	check(fixture, FREE, "EVALSHA " HASH " 0", "-NOSCRIPT use EVAL", NONE);
-	fixture->now_ms++;
-	check(fixture, FREE, "SCRIPT LOAD `return 1`", "$40\r\n" HASH "\r\n", NONE);
-	check(fixture, FREE, "SCRIPT EXISTS " HASH " 0", "*2\r\n" INT(1) INT(0), NONE);
-	check(fixture, FREE, "EVALSHA " HASH " 0", INT(1), NONE);
+	generate(fixture, EVAL, 1, REDIS_SCRIPTS_MAX);
+	expect_cached(fixture, true);
+	generate(fixture, EVAL, 10000, REDIS_SCRIPTS_MAX - 1);
+	expect_cached(fixture, true);
+	generate(fixture, EVAL, 20000, REDIS_SCRIPTS_MAX);
+	expect_cached(fixture, false);
+}
+
+static void test_scripts__keep_loaded_ones_during_generated_evals(void **state) {
+	struct fixture *fixture = *state;
+
+	generate(fixture, EVAL, 10000, REDIS_SCRIPTS_MAX);
+	generate(fixture, LOAD, 1, 1);
+	generate(fixture, EVAL, 20000, REDIS_SCRIPTS_MAX);
+	expect_cached(fixture, true);
+}
+
+static void test_scripts__keep_those_of_other_connections(void **state) {
+	struct fixture *fixture = *state;
+
+	generate(fixture, LOAD, 1, 1);
+	fixture->client.id++;
+	generate(fixture, LOAD, 10000, 2 * REDIS_SCRIPTS_MAX);
+	expect_cached(fixture, true);
+}
+
+static void test_scripts__keep_those_of_smaller_users(void **state) {
+	static struct user large, small;
+	struct fixture *fixture = *state;
+
+	/* The large user has sent the script first. */
+	fixture->client.user = &large;
+	generate(fixture, EVAL, 1, 10);
+	fixture->client.user = &small;
+	expect_cached(fixture, true);
+	fixture->client.user = &large;
+	generate(fixture, LOAD, 10000, 2 * REDIS_SCRIPTS_MAX);
+	generate(fixture, EVAL, 20000, REDIS_SCRIPTS_MAX);
+	expect_cached(fixture, true);
+}
+
+static void test_scripts__cache_evals_among_loaded_ones(void **state) {
+	struct fixture *fixture = *state;
+
+	generate(fixture, LOAD, 10000, REDIS_SCRIPTS_MAX);
+	generate(fixture, EVAL, 1, 10);
+	expect_cached(fixture, true);
 }
 
 /* A script that was slow once is deferred only until it has been quick. */
@@ -132,7 +198,11 @@ int main(void) {
 		COMMAND_TEST(test_scripts__convert_results_and_errors_as_redis_does),
 		COMMAND_TEST(test_scripts__do_not_see_the_read_of_the_key),
 		COMMAND_TEST(test_scripts__select_a_database_until_they_end),
-		COMMAND_TEST(test_scripts__replace_only_idle_ones_in_the_cache),
+		COMMAND_TEST(test_scripts__evict_the_least_recently_used),
+		COMMAND_TEST(test_scripts__keep_loaded_ones_during_generated_evals),
+		COMMAND_TEST(test_scripts__keep_those_of_other_connections),
+		COMMAND_TEST(test_scripts__keep_those_of_smaller_users),
+		COMMAND_TEST(test_scripts__cache_evals_among_loaded_ones),
 		COMMAND_TEST(test_scripts__leave_the_slow_queue),
 	};
 
