@@ -457,6 +457,8 @@ eighth, which admits a user who has less than twice what is left of it. *lockd_g
 :  6144 event streams
 |  watches
 :  256 of these for _/v1/watch_
+|  node_watches
+:  a node's limit on watches; the stream ends with a comment that begins with _: error_, and its client can resume it
 |  stream_events
 :  4096 unsent events per stream; the stream then ends, and its client can resume it
 |  requests

@@ -19,6 +19,7 @@ struct limit gateway_limits[USAGE_COUNT + 1] = {
 	[USAGE_WORKERS] = {.name = "workers", .effect = REJECTING "check the cluster, or add an instance"},
 	[USAGE_STREAMS] = {.name = "streams", .effect = REJECTING "add an instance"},
 	[USAGE_WATCHES] = {.name = "watches", .effect = REJECTING "add an instance"},
+	[USAGE_NODE_WATCHES] = {.name = "node_watches", .effect = "ending a stream that a node refuses; see its log"},
 	[USAGE_STREAM_EVENTS] = {.name = "stream_events",
 				 .effect = "ending a stream whose client reads too slowly; the client can resume it"},
 	[USAGE_SESSIONS] = {.name = "sessions",

@@ -150,11 +150,10 @@ static void on_refused(void *arg, enum lockd_status status) {
 	struct election_feed *feed = arg;
 	struct election_subscriber *subscriber;
 
-	(void)status;
 	(void)pthread_mutex_lock(&feed->feeds->mutex);
 	feed->is_refused = true;
 	TAILQ_FOREACH (subscriber, &feed->subscribers, next)
-		subscriber->on_refused(subscriber->arg);
+		subscriber->on_refused(subscriber->arg, status);
 	(void)pthread_mutex_unlock(&feed->feeds->mutex);
 }
 

@@ -21,8 +21,8 @@ struct election_feeds;
 struct election_subscriber {
 	/* Receives a reference, or NULL if out of memory. */
 	void (*on_event)(void *arg, struct event_text *text);
-	/* The access rules no longer allow observing the election. */
-	void (*on_refused)(void *arg);
+	/* The cluster has ended the observation, because of its access rules or a limit. */
+	void (*on_refused)(void *arg, enum lockd_status status);
 	void *arg;
 
 	struct election_feed *feed; /* private, like `next` */

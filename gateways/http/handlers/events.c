@@ -27,6 +27,7 @@ enum {
 };
 
 #define REJECTED_TEXT "the nodes reject this user's certificate, which may be revoked or expired; replace it"
+#define LIMIT_TEXT "the cluster's limit on watches is reached; close other streams or retry later"
 
 struct queued {
 	STAILQ_ENTRY(queued) next;
@@ -53,7 +54,7 @@ struct stream {
 	bool started; /* the watch has started, and its cursor has been queued */
 	bool writing; /* the response has begun, so new events wake the connection */
 	bool overrun;
-	bool refused; /* access was denied; the client gets the error when it reconnects */
+	enum lockd_status refusal; /* after DENIED, the client gets the error when it reconnects */
 };
 
 static void notify(struct stream *stream) {
@@ -116,12 +117,13 @@ static void on_start(void *user, const char *resume) {
 	(void)pthread_mutex_unlock(&stream->mutex);
 }
 
-/* Called when the access rules no longer allow observing the election. */
-static void on_refused(void *user) {
+static void on_refused(void *user, enum lockd_status status) {
 	struct stream *stream = user;
 
+	if (status == LOCKD_LIMIT)
+		limit_note_reached(&gateway_limits[USAGE_NODE_WATCHES], stream->request->user, NULL);
 	(void)pthread_mutex_lock(&stream->mutex);
-	stream->refused = true;
+	stream->refusal = status;
 	notify(stream);
 	(void)pthread_mutex_unlock(&stream->mutex);
 }
@@ -147,7 +149,7 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 
 /* Returns whether the stream ends once the queued events are written. */
 static bool ends(const struct stream *stream) {
-	return stream->overrun || stream->refused || stream->web->stopping || stream->web->reloads != stream->reloads;
+	return stream->overrun || stream->refusal || stream->web->stopping || stream->web->reloads != stream->reloads;
 }
 
 static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {
@@ -194,12 +196,15 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 		stream->writing = true;
 		n = take(stream, buffer, max);
 		ended = ends(stream);
+		stream->failed = n == 0 && stream->refusal == LOCKD_LIMIT;
 		(void)pthread_mutex_unlock(&stream->mutex);
 		if (n > 0) {
 			election_feeds_sweep(stream->web->feeds);
 			stream->written_ms = clock_ms();
 			return (ssize_t)n;
 		}
+		if (stream->failed)
+			return write_text(stream, buffer, max, ": error: " LIMIT_TEXT "\nretry: 5000\n\n");
 		if (ended)
 			return MHD_CONTENT_READER_END_OF_STREAM;
 		/* The error is a comment, because existing clients expect no other event types. */

@@ -48,7 +48,8 @@ static void count_event(void *arg, struct event_text *text) {
 	event_text_unref(text);
 }
 
-static void ignore_refusal(void *arg) {
+static void ignore_refusal(void *arg, enum lockd_status status) {
+	(void)status;
 	(void)arg;
 }
 
