@@ -346,8 +346,8 @@ command got that far. The log has at most one line in 10 seconds for each kind o
 :  8192
 
 A full script cache evicts the least recently used script of the user who has the most. It prefers scripts that came
-from *EVAL* and not from *SCRIPT LOAD*, and then those of the calling connection, if they are more than an eighth of that
-user's scripts.
+from *EVAL* and not from *SCRIPT LOAD*, and then those of the calling connection, if they are more than an eighth of
+that user's scripts.
 
 With *--users*, a reserve of 1024 connections lies above the limit. It admits a user who has less than twice what is
 left of it. Other users get _ERR max number of clients reached_ for their login or first command. Clients that have not

@@ -221,8 +221,8 @@ If the client stops renewing, each lock with a lock-delay (*delay_ms*) is releas
 
 If such a session holds locks, the gateway logs _event=expired_ with _kind=http-session_ and the fields that *lockd*(8)
 describes. _gateway_lease=lost_ means that the gateway's own session in the cluster was no longer valid, so the client
-may have been unable to renew. Lines beyond 100 in a minute, and a reserve for other users (see *LIMITS*), are counted in
-_event=expiries-omitted_, where _largest_ names the user with the most expiries.
+may have been unable to renew. Lines beyond 100 in a minute, and a reserve for other users (see *LIMITS*), are
+counted in _event=expiries-omitted_, where _largest_ names the user with the most expiries.
 
 # HEALTH CHECK
 
@@ -448,7 +448,7 @@ eighth, which admits a user who has less than twice what is left of it. *lockd_g
 [[ *Name*
 :< *Limit*
 |  connections
-:  16384; a new one replaces the one that has been idle for the longest time, but the reserve spares users with few idle ones
+:  16384; a new one replaces the one that has been idle longest, but the reserve spares users with few idle ones
 |  waiters
 :  6144 requests that may wait for locks
 |  waiters_per_lock
