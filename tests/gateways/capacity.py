@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Thousands of observers, and locks and scripts that must not take a whole gateway."""
+import contextlib
 import http.client
 import re
 import resource
@@ -7,8 +8,8 @@ import select
 import socket
 import time
 
-from fixture import PORTS, SELECTED, await_metric, scrape, start_cluster, start_redis, start_web
-from harness import LONG_TTL_MS, Instance, read_until, receive
+from fixture import BUILD, FOLDER, PORTS, SELECTED, await_metric, scrape, start_cluster, start_redis, start_web
+from harness import LONG_TTL_MS, Instance, read_to_end, read_until, receive
 from processes import eventually, run_tests
 from resp import Connection
 
@@ -84,6 +85,18 @@ def test_observers_at_different_revisions() -> None:
         lead(web, "shared", "c")
         for stream in fresh, behind, current:
             assert [each[1:] for each in events(stream, "c")] == [("vacant", ""), ("leader", "c")]
+
+
+def test_watch_beyond_the_limit_of_the_node() -> None:
+    with contextlib.ExitStack() as stack:
+        for i in range(4):
+            web = stack.enter_context(Instance(str(BUILD), FOLDER / f"watching{i}.log"))
+            for _ in range(256):
+                stream = stack.enter_context(web.send("GET /v1/watch?prefix=none HTTP/1.0"))
+                read_until(stream, b"id: ")
+        web = stack.enter_context(start_web())
+        assert b": error: the cluster's limit on watches" in read_to_end(web.send("GET /v1/watch HTTP/1.0"))
+        web.await_log("reached the limit on node_watches")
 
 
 def test_stuck_locks_leave_room() -> None:

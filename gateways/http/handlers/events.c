@@ -310,7 +310,8 @@ void events_watch(struct request *request) {
 						    .late_ms = START_MS,
 						    .on_news = on_lock_event,
 						    .on_start = on_start,
-						    .user = stream};
+						    .user = stream,
+						    .on_refused = on_refused};
 	enum lockd_status status;
 
 	if (!stream)
