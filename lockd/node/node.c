@@ -118,6 +118,8 @@ static void node_fill_limits(struct node_config *config) {
 	node_choose(&config->held_rows_per_page, LIMIT_LIST_ROWS_MAX);
 	node_choose(&config->checkpoint_rows_per_turn, LIMIT_CHECKPOINT_ROWS_PER_TURN);
 	node_choose(&config->pending_requests_max, LIMIT_PENDING_REQUESTS_MAX);
+	node_choose(&config->connections_max, LIMIT_CONNECTIONS_MAX);
+	node_choose(&config->connections_reserve, (config->connections_max + 7) / 8);
 	if (config->machine_version_max == 0)
 		config->machine_version_max = STATE_MACHINE_VERSION_MAX;
 	if (config->state_hash_interval == 0)
@@ -153,6 +155,7 @@ struct node *node_free(struct node *node) {
 	clients_deinit(node);
 	for (size_t i = 0; i < node->n_replicas; i++)
 		(void)replica_free(node->replicas[i]);
+	usages_deinit(node);
 	turn_deinit(&node->turn);
 	arena_deinit(&node->arena);
 	arena_deinit(&node->configuration_arena);
@@ -316,7 +319,7 @@ static bool node_is_idle(const struct node *node) {
 		    replica->checkpoint.phase == CHECKPOINT_WRITING || replica->checkpoint.phase == CHECKPOINT_VOID)
 			return false;
 	}
-	return node->pending_requests == 0;
+	return node->usages.used[USAGE_REQUESTS] == 0;
 }
 
 static void node_fill_effects(struct node *node, struct node_effects *effects) {

@@ -50,6 +50,7 @@ struct node_config {
 	size_t trailing_log_bytes, trailing_log_entries;
 	size_t pending_requests_max;
 	size_t checkpoint_rows_per_turn, read_work_per_turn;
+	size_t connections_max, connections_reserve; /* few file descriptors can make the reserve less than an eighth */
 	size_t append_entries_max; /* that one append carries */
 	size_t held_rows_per_page; /* a page of a session's grants ends with the request that reaches this number */
 	bool leader_lease;         /* serve reads and keep-alives by the leader's lease while it is valid */
@@ -299,6 +300,8 @@ struct node_snapshot {
 	uint32_t peer;
 	raft_term term;
 };
+
+enum { NODE_BACKUPS_MAX = LIMIT_BACKUPS_MAX + (LIMIT_BACKUPS_MAX + 7) / 8 }; /* as share_capacity() */
 
 /* A backup for a client. CUT: copy the group's last durable checkpoint, as it is now, to where it stays unchanged; READ: `n`
  * bytes of its run at `offset`; each is answered by NODE_BACKUP_DONE, one at a time for a number. DROP: forget it; it is not

@@ -148,7 +148,6 @@ struct node {
 	LIST_HEAD(, client) disconnected; /* those that remain only for their postponed commands */
 	struct usages usages;
 	struct hello_news news;
-	size_t pending_requests, pending_bytes;
 	struct backups backups;
 	struct read_queue reads;
 

@@ -240,6 +240,7 @@ static void request_propose(const struct request *request) {
 	struct asker asker;
 	struct deed deed;
 	size_t bytes;
+	bool reserved = false;
 	int status = LOCKD_OK;
 
 	request_fill(request->body, &command);
@@ -257,7 +258,7 @@ static void request_propose(const struct request *request) {
 		return;
 	}
 	if (status == LOCKD_OK)
-		status = admission_check_command(request->replica, request->client, request->body, bytes);
+		status = admission_check_command(request->replica, request->client, request->body, bytes, &reserved);
 	if (status == LOCKD_OK)
 		status = access_check_command(request->replica, request->client, &command.command);
 	if (status == LOCKD_DENIED) {
@@ -274,6 +275,8 @@ static void request_propose(const struct request *request) {
 	    !named_lease_admit(request->replica, request->client->connection, request->id, request->body))
 		return;
 	asker = asker_admit(request->replica->node, request->client, request->id, bytes);
+	if (reserved)
+		asker_use_reserve(request->replica->node, &asker);
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && request->body->lease_keep_alive &&
 	    named_lease_queue_keep_alive(request->replica, &asker, request->body->lease))
 		return;
@@ -376,7 +379,8 @@ static void request_keep_alive(const struct request *request) {
  */
 
 static bool request_is_admitted(const struct request *request, bool busy) {
-	int status = admission_check_command(request->replica, request->client, request->body, request->n);
+	bool reserved = false;
+	int status = admission_check_command(request->replica, request->client, request->body, request->n, &reserved);
 
 	if (status == LOCKD_OK &&
 	    access_check_read(request->replica, request->client->connection, request->body) != LOCKD_OK) {
@@ -567,7 +571,8 @@ static int request_status_ahead(struct replica *replica, const Client__Request *
 /* Until it has applied its first entry, a leader may lack access rules, the owners of sessions and the results of
  * earlier requests. Its commands wait here, because BUSY would make the clients slow down. */
 static void request_postpone(const struct request *request) {
-	int status = admission_check_command(request->replica, request->client, request->body, request->n);
+	bool reserved = false;
+	int status = admission_check_command(request->replica, request->client, request->body, request->n, &reserved);
 	struct asker asker;
 
 	if (status != LOCKD_OK) {
@@ -575,6 +580,8 @@ static void request_postpone(const struct request *request) {
 		return;
 	}
 	asker = asker_admit(request->replica->node, request->client, request->id, request->n);
+	if (reserved)
+		asker_use_reserve(request->replica->node, &asker);
 	query_push_command(request->replica, &asker, (struct node_bytes){.bytes = request->bytes, .n = request->n});
 }
 

@@ -5,6 +5,7 @@
 #include "api/limits.h"
 #include "lockd/io/logging/fatal.h"
 #include "lockd/io/logging/log.h"
+#include "lockd/io/network/listener.h"
 
 #include <assert.h>
 #include <lockd/status.h>
@@ -68,7 +69,9 @@ static void add_stranger(struct client_connections *clients, struct client *clie
 }
 
 bool client_connections_are_full(const struct client_connections *clients) {
-	return clients->n_strangers >= LIMIT_UNGREETED_CONNECTIONS_MAX;
+	/* Near the last slot, new clients wait in the backlog until a handshake ends. Two listeners have accepts armed. */
+	return clients->n_strangers >= LIMIT_UNGREETED_CONNECTIONS_MAX ||
+	       (clients->n_strangers > 0 && clients->n + 2 * LISTENER_ACCEPTS >= clients->n_max);
 }
 
 static void drop_silent_strangers(struct client_connections *clients) {

@@ -12,10 +12,15 @@
 #include <assert.h>
 #include <lockd/status.h>
 
+/* Every request looks its connection up several times, and uthash's own function costs ten times as much. */
+static unsigned client_hash(node_connection connection) {
+	return (unsigned)(connection * UINT64_C(0x9e3779b97f4a7c15) >> 32);
+}
+
 struct client *client_find(struct node *node, node_connection connection) {
 	struct client *client;
 
-	HASH_FIND(hh, node->clients, &connection, sizeof connection, client);
+	HASH_FIND_BYHASHVALUE(hh, node->clients, &connection, sizeof connection, client_hash(connection), client);
 	return client;
 }
 
@@ -30,7 +35,7 @@ struct client *client_open(struct node *node, node_connection connection) {
 	LIST_INIT(&client->seats);
 	TAILQ_INIT(&client->reads.tasks[0]);
 	TAILQ_INIT(&client->reads.tasks[1]);
-	HASH_ADD(hh, node->clients, connection, sizeof client->connection, client);
+	HASH_ADD_BYHASHVALUE(hh, node->clients, connection, sizeof connection, client_hash(connection), client);
 	return client;
 }
 
@@ -60,6 +65,7 @@ struct node_bytes client_principal(const struct client *client) {
 
 void client_free(struct node *node, struct client *client) {
 	HASH_DELETE(hh, node->clients, client);
+	usage_remove(node, client->usage, USAGE_CONNECTIONS, client->sockets);
 	usage_unref(node, client->usage);
 	free(client->address);
 	free(client);
@@ -67,18 +73,25 @@ void client_free(struct node *node, struct client *client) {
 
 struct asker asker_admit(struct node *node, struct client *client, uint64_t id, size_t bytes) {
 	client->requests++;
-	node->pending_requests++;
-	node->pending_bytes += bytes;
-	return (struct asker){.connection = client->connection, .id = id, .bytes = bytes};
+	client->usage->references++;
+	usage_add(node, client->usage, USAGE_REQUESTS, 1);
+	usage_add(node, client->usage, USAGE_REQUEST_BYTES, bytes);
+	return (struct asker){.connection = client->connection, .id = id, .bytes = bytes, .usage = client->usage};
+}
+
+void asker_use_reserve(struct node *node, struct asker *asker) {
+	asker->reserved = true;
+	usage_add(node, asker->usage, USAGE_RELEASES, asker_weight(asker->bytes));
 }
 
 void asker_settle(struct node *node, const struct asker *asker) {
 	struct client *client = client_find(node, asker->connection);
 
-	assert(node->pending_requests > 0);
-	assert(node->pending_bytes >= asker->bytes);
-	node->pending_requests--;
-	node->pending_bytes -= asker->bytes;
+	usage_remove(node, asker->usage, USAGE_REQUESTS, 1);
+	usage_remove(node, asker->usage, USAGE_REQUEST_BYTES, asker->bytes);
+	if (asker->reserved)
+		usage_remove(node, asker->usage, USAGE_RELEASES, asker_weight(asker->bytes));
+	usage_unref(node, asker->usage);
 	if (client)
 		client->requests--;
 }

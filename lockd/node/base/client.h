@@ -39,6 +39,7 @@ struct client {
 	bool closing;                        /* it broke the protocol, or is passed on: nothing it sends is looked at any more */
 	bool stalled;                        /* it does not take what it is sent: its reads are held */
 	struct connection_reads reads;
+	uint32_t sockets;                    /* counted as USAGE_CONNECTIONS; 0 until it is admitted */
 	uint32_t requests;                   /* admitted and not yet answered */
 	uint32_t postponed;                  /* of them, commands that wait for a new leader */
 	uint32_t keep_alives;                /* waiting for a proof of leadership */
@@ -65,6 +66,8 @@ struct asker {
 	node_connection connection;
 	uint64_t id;
 	size_t bytes;
+	struct usage *usage; /* a reference, valid until the request is settled */
+	bool reserved;       /* it also counts as USAGE_RELEASES */
 	bool park_ignored; /* the request asked to be parked before the group supported it */
 	/* Of a Lease command. */
 	bool promises_nothing; /* it is deferred or an ABANDON, so the reply must not report a lease */
@@ -76,6 +79,12 @@ struct asker {
 };
 /* Counts the request as pending until asker_settle(), whether or not the client is still there by then. */
 struct asker asker_admit(struct node *node, struct client *client, uint64_t id, size_t bytes);
+/* For a release or renewal that was admitted beyond the limits. */
+void asker_use_reserve(struct node *node, struct asker *asker);
+/* The units of USAGE_RELEASES that such a request takes, so that one limit bounds both their number and their bytes. */
+static inline size_t asker_weight(size_t bytes) {
+	return 1 + bytes / 1024;
+}
 void asker_settle(struct node *node, const struct asker *asker);
 
 /* All of them do nothing for a connection that has gone or is being closed. */

@@ -11,10 +11,11 @@
 /* Longer texts are truncated, so that the line fits into the log. */
 enum { QUOTED_BYTES_MAX = 512 };
 
-static bool denial_budget_allows(struct denial_budget *budget, uint32_t lines_max, raft_usec now) {
+/* Returns the number of lines in the current period. */
+static uint32_t denial_budget_advance(struct denial_budget *budget, raft_usec now) {
 	if (now >= budget->until)
 		*budget = (struct denial_budget){.until = now + DENIAL_LOG_PERIOD_MS * 1000ull};
-	return budget->lines < lines_max;
+	return budget->lines;
 }
 
 void denial_log_write(struct replica *replica, node_connection connection, const char *verb, struct node_bytes name) {
@@ -23,8 +24,11 @@ void denial_log_write(struct replica *replica, node_connection connection, const
 	struct client *client = client_find(node, connection);
 	struct denial_log *log = &node->denials;
 
-	if (!client || !denial_budget_allows(&client->denials, DENIAL_LOG_LINES_PER_CONNECTION, node->clocks.mono) ||
-	    !denial_budget_allows(&log->budget, DENIAL_LOG_LINES_PER_NODE, node->clocks.mono)) {
+	if (node->clocks.mono >= log->budget.until && node->usages.used[USAGE_DENIALS] > 0)
+		usage_clear_events(node, USAGE_DENIALS);
+	if (!client || denial_budget_advance(&client->denials, node->clocks.mono) >= DENIAL_LOG_LINES_PER_CONNECTION ||
+	    !usage_count_event(node, client_principal(client), USAGE_DENIALS, DENIAL_LOG_LINES_PER_NODE,
+			       denial_budget_advance(&log->budget, node->clocks.mono))) {
 		log->unreported++;
 		return;
 	}

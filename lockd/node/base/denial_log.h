@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs requests that the access rules deny. The number of lines per period is limited for the node, and to a smaller
- * number for each connection, so that one client that retries in a loop does not hide the others. */
+ * number for each connection, so that one client that retries in a loop does not hide the others. Principals share the
+ * node's lines as in api/share.h. */
 #ifndef LOCKD_NODE_BASE_DENIAL_LOG_H
 #define LOCKD_NODE_BASE_DENIAL_LOG_H
 

@@ -28,7 +28,7 @@ void node_get_tally(const struct node *node, struct node_tally *ret) {
 	const struct replica *replica = node_find_replica(node, NODE_GROUP_MEMBERS);
 
 	*ret = node->tally;
-	ret->pending = node->pending_requests;
+	ret->pending = node->usages.used[USAGE_REQUESTS];
 	for (size_t i = 0; i < node->n_replicas; i++)
 		ret->pending += node->replicas[i]->seats.asked;
 	ret->log_bytes = replica->cache.bytes;

@@ -22,9 +22,15 @@ static void backup_answer(const struct backup *backup, int status, const char *t
 		client_reply_status(backup->replica->node, backup->connection, backup->id, status, text);
 }
 
+static void backup_end(struct backup *backup) {
+	usage_remove(backup->replica->node, backup->usage, USAGE_BACKUPS, 1);
+	usage_unref(backup->replica->node, backup->usage);
+	backup->phase = BACKUP_NONE;
+}
+
 static void backup_drop(struct backup *backup) {
 	(void)backup_ask_driver(backup, NODE_BACKUP_DROP);
-	backup->phase = BACKUP_NONE;
+	backup_end(backup);
 }
 
 /* Nobody will ask for it again. */
@@ -32,7 +38,7 @@ static void backup_give_up(struct backup *backup) {
 	if (backup->phase == BACKUP_READY)
 		backup_drop(backup);
 	else if (backup->phase == BACKUP_CHECKPOINT)
-		backup->phase = BACKUP_NONE;
+		backup_end(backup);
 	else
 		backup->given_up = true;
 }
@@ -42,7 +48,7 @@ static bool backup_belongs_to(const struct backup *backup, node_connection conne
 }
 
 static struct backup *backup_find_phase(struct node *node, enum backup_phase phase) {
-	for (struct backup *backup = node->backups.items; backup < node->backups.items + LIMIT_BACKUPS_MAX; backup++) {
+	for (struct backup *backup = node->backups.items; backup < node->backups.items + NODE_BACKUPS_MAX; backup++) {
 		if (backup->phase == phase)
 			return backup;
 	}
@@ -54,7 +60,7 @@ static struct backup *backup_find_phase(struct node *node, enum backup_phase pha
 
 /* A connection has one at a time: the request that still waits for the one before is told so. */
 static void backup_replace(struct node *node, node_connection connection) {
-	for (struct backup *backup = node->backups.items; backup < node->backups.items + LIMIT_BACKUPS_MAX; backup++) {
+	for (struct backup *backup = node->backups.items; backup < node->backups.items + NODE_BACKUPS_MAX; backup++) {
 		if (!backup_belongs_to(backup, connection))
 			continue;
 		if (backup->phase != BACKUP_READY)
@@ -66,7 +72,7 @@ static void backup_replace(struct node *node, node_connection connection) {
 /* Requests wait for the read index of their own groups, so one that the client has abandoned can begin after its
  * successor. */
 static bool backup_is_superseded(const struct node *node, const struct asker *asker) {
-	for (size_t i = 0; i < LIMIT_BACKUPS_MAX; i++) {
+	for (size_t i = 0; i < NODE_BACKUPS_MAX; i++) {
 		const struct backup *backup = &node->backups.items[i];
 
 		if (backup_belongs_to(backup, asker->connection) && backup->phase != BACKUP_READY &&
@@ -88,13 +94,16 @@ void backup_begin(struct replica *replica, const struct query *query) {
 		return;
 	}
 	backup_replace(node, query->asker.connection);
-	backup = backup_find_phase(node, BACKUP_NONE);
-	if (!backup) {
+	if (!usage_admits(node, query->asker.usage, USAGE_BACKUPS, LIMIT_BACKUPS_MAX, 1)) {
 		client_reply_status(node, query->asker.connection, query->asker.id, LOCKD_BUSY,
 				    "too many concurrent backups on this node; retry later");
 		return;
 	}
+	query->asker.usage->references++;
+	usage_add(node, query->asker.usage, USAGE_BACKUPS, 1);
+	backup = backup_find_phase(node, BACKUP_NONE);
 	*backup = (struct backup){
+		.usage = query->asker.usage,
 		.phase = BACKUP_CHECKPOINT,
 		.number = ++node->backups.number,
 		.replica = replica,
@@ -175,7 +184,7 @@ static void backup_take_failure(struct backup *backup, enum node_backup_result r
 		backup_answer(backup, status, text);
 	/* Of a cut that was not made the driver has nothing. */
 	if (backup->phase == BACKUP_CUTTING)
-		backup->phase = BACKUP_NONE;
+		backup_end(backup);
 	else
 		backup_drop(backup);
 }
@@ -183,9 +192,9 @@ static void backup_take_failure(struct backup *backup, enum node_backup_result r
 void backup_done(struct node *node, const struct node_backup_report *report) {
 	struct backup *backup = node->backups.items;
 
-	while (backup < node->backups.items + LIMIT_BACKUPS_MAX && backup->number != report->number)
+	while (backup < node->backups.items + NODE_BACKUPS_MAX && backup->number != report->number)
 		backup++;
-	assert(backup < node->backups.items + LIMIT_BACKUPS_MAX);
+	assert(backup < node->backups.items + NODE_BACKUPS_MAX);
 	assert(backup->phase == BACKUP_CUTTING || backup->phase == BACKUP_READING);
 
 	backup->used_at = node->clocks.mono;
@@ -203,7 +212,7 @@ void backup_done(struct node *node, const struct node_backup_report *report) {
  */
 
 static struct backup *backup_find(struct node *node, node_connection connection, uint64_t number) {
-	for (struct backup *backup = node->backups.items; backup < node->backups.items + LIMIT_BACKUPS_MAX; backup++) {
+	for (struct backup *backup = node->backups.items; backup < node->backups.items + NODE_BACKUPS_MAX; backup++) {
 		if (backup_belongs_to(backup, connection) && backup->number == number)
 			return backup;
 	}
@@ -242,11 +251,11 @@ void backup_read(struct node *node, const struct client *client, uint64_t id, co
 void backups_fail(struct replica *replica) {
 	struct backup *items = replica->node->backups.items;
 
-	for (struct backup *backup = items; backup < items + LIMIT_BACKUPS_MAX; backup++) {
+	for (struct backup *backup = items; backup < items + NODE_BACKUPS_MAX; backup++) {
 		if (backup->phase != BACKUP_CHECKPOINT || backup->replica != replica)
 			continue;
 		backup_answer(backup, LOCKD_DISK_FULL, NULL);
-		backup->phase = BACKUP_NONE;
+		backup_end(backup);
 	}
 }
 
@@ -266,7 +275,7 @@ static void backup_advance(struct replica *replica, struct backup *backup) {
 		backup_drop(backup);
 	} else if (backup->phase == BACKUP_CHECKPOINT && replica->node->stopping) {
 		backup_answer(backup, LOCKD_NOT_LEADER, "the node is shutting down");
-		backup->phase = BACKUP_NONE;
+		backup_end(backup);
 	} else if (backup->phase == BACKUP_CHECKPOINT && replica->checkpoint.durable < backup->index) {
 		backup_await_checkpoint(&replica->checkpoint, backup->index);
 	} else if (backup->phase == BACKUP_CHECKPOINT) {
@@ -278,7 +287,7 @@ static void backup_advance(struct replica *replica, struct backup *backup) {
 void backups_advance(struct replica *replica) {
 	struct backup *items = replica->node->backups.items;
 
-	for (struct backup *backup = items; backup < items + LIMIT_BACKUPS_MAX; backup++) {
+	for (struct backup *backup = items; backup < items + NODE_BACKUPS_MAX; backup++) {
 		if (backup->replica == replica)
 			backup_advance(replica, backup);
 	}
@@ -287,14 +296,14 @@ void backups_advance(struct replica *replica) {
 void backups_get_deadline(const struct node *node, raft_usec *deadline) {
 	const struct backup *items = node->backups.items;
 
-	for (const struct backup *backup = items; backup < items + LIMIT_BACKUPS_MAX; backup++) {
+	for (const struct backup *backup = items; backup < items + NODE_BACKUPS_MAX; backup++) {
 		if (backup->phase == BACKUP_READY && backup_expires(backup) < *deadline)
 			*deadline = backup_expires(backup);
 	}
 }
 
 void backups_forget_connection(struct node *node, node_connection connection) {
-	for (struct backup *backup = node->backups.items; backup < node->backups.items + LIMIT_BACKUPS_MAX; backup++) {
+	for (struct backup *backup = node->backups.items; backup < node->backups.items + NODE_BACKUPS_MAX; backup++) {
 		if (backup_belongs_to(backup, connection))
 			backup_give_up(backup);
 	}

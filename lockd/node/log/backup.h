@@ -28,6 +28,7 @@ struct backup {
 	enum backup_phase phase;
 	uint64_t number;
 	struct replica *replica;
+	struct usage *usage; /* a reference */
 	node_connection connection;
 	uint64_t id;       /* of the request that waits, unless READY */
 	bool given_up;     /* nobody wants to know what the driver reports */
@@ -37,7 +38,7 @@ struct backup {
 };
 
 struct backups {
-	struct backup items[LIMIT_BACKUPS_MAX];
+	struct backup items[NODE_BACKUPS_MAX];
 	uint64_t number; /* of the last one; never given twice by a process */
 };
 

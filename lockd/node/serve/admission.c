@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/serve/admission.h"
 
+#include "api/share.h"
 #include "lockd/node/replica.h"
 
 #include <lockd/status.h>
@@ -12,14 +13,26 @@ static bool admission_has_room(size_t used, size_t more, size_t max, bool modest
 	return used <= end && more <= end - used;
 }
 
-static int admission_check_bounds(const struct replica *replica, const struct client *client, size_t bytes) {
-	const struct node *node = replica->node;
-	bool modest = client->requests < LIMIT_REQUESTS_PER_CONNECTION_MODEST;
+/* A principal that uses little may use the reserve, however many requests its connection has. */
+static inline bool admission_fits(const struct node *node, const struct client *client, enum usage_resource resource,
+				  size_t max, size_t more) {
+	size_t used = node->usages.used[resource];
 
-	if (client->requests < LIMIT_REQUESTS_PER_CONNECTION_MAX &&
-	    admission_has_room(node->pending_requests, 1, node->config.pending_requests_max, modest) &&
-	    admission_has_room(node->pending_bytes, bytes, LIMIT_PENDING_BYTES_MAX, modest))
-		return LOCKD_OK;
+	return admission_has_room(used, more, max, client->requests < LIMIT_REQUESTS_PER_CONNECTION_MODEST) ||
+	       share_admits(max, used > max ? used : max, client->usage->used[resource], more);
+}
+
+static bool admission_is_within_bounds(const struct node *node, const struct client *client, size_t bytes) {
+	return client->requests < LIMIT_REQUESTS_PER_CONNECTION_MAX &&
+	       admission_fits(node, client, USAGE_REQUESTS, node->config.pending_requests_max, 1) &&
+	       admission_fits(node, client, USAGE_REQUEST_BYTES, LIMIT_PENDING_BYTES_MAX, bytes);
+}
+
+static int admission_refuse(struct node *node, const struct client *client, size_t bytes) {
+	if (!admission_fits(node, client, USAGE_REQUESTS, node->config.pending_requests_max, 1))
+		usage_log_refusal(node, client->usage, USAGE_REQUESTS, node->config.pending_requests_max);
+	else if (!admission_fits(node, client, USAGE_REQUEST_BYTES, LIMIT_PENDING_BYTES_MAX, bytes))
+		usage_log_refusal(node, client->usage, USAGE_REQUEST_BYTES, LIMIT_PENDING_BYTES_MAX);
 	return LOCKD_BUSY;
 }
 
@@ -39,18 +52,18 @@ static bool admission_frees_locks(const Client__Request *request) {
 	}
 }
 
-/* Requests that free locks may exceed each limit by 1/128, so that acquires cannot crowd them out. */
-static size_t admission_with_reserve(size_t max) {
-	return max + max / 128;
-}
+bool admission_admit_connection(struct node *node, struct client *client, uint32_t sockets) {
+	const size_t max = node->config.connections_max, used = node->usages.used[USAGE_CONNECTIONS];
+	const size_t base = 8 * node->config.connections_reserve; /* the limit that has a reserve of this size */
 
-static bool admission_has_reserve(const struct node *node, const struct client *client, size_t bytes) {
-	bool modest = client->requests < LIMIT_REQUESTS_PER_CONNECTION_MODEST;
-
-	return client->requests < admission_with_reserve(LIMIT_REQUESTS_PER_CONNECTION_MAX) &&
-	       admission_has_room(node->pending_requests, 1, admission_with_reserve(node->config.pending_requests_max),
-				  modest) &&
-	       admission_has_room(node->pending_bytes, bytes, admission_with_reserve(LIMIT_PENDING_BYTES_MAX), modest);
+	if (used + sockets > max &&
+	    !share_admits(base, used + base - max, client->usage->used[USAGE_CONNECTIONS], sockets)) {
+		usage_log_refusal(node, client->usage, USAGE_CONNECTIONS, max);
+		return false;
+	}
+	client->sockets = sockets;
+	usage_add(node, client->usage, USAGE_CONNECTIONS, sockets);
+	return true;
 }
 
 /* What is applied here says nothing while the cluster goes on without this node, or does not count on it yet. */
@@ -73,7 +86,9 @@ int admission_check_read(const struct replica *replica, const struct client *cli
 							 : "the node is not a member of the cluster";
 		return LOCKD_NOT_LEADER;
 	}
-	return admission_check_bounds(replica, client, bytes);
+	if (admission_is_within_bounds(replica->node, client, bytes))
+		return LOCKD_OK;
+	return admission_refuse(replica->node, client, bytes);
 }
 
 int admission_retry_status(const Client__Request *request) {
@@ -81,7 +96,7 @@ int admission_retry_status(const Client__Request *request) {
 }
 
 int admission_check_command(const struct replica *replica, const struct client *client, const Client__Request *request,
-			    size_t bytes) {
+			    size_t bytes, bool *ret_reserved) {
 	if (replica->node->stopping)
 		return LOCKD_NOT_LEADER;
 	if (replica->node->blocked)
@@ -91,7 +106,12 @@ int admission_check_command(const struct replica *replica, const struct client *
 	/* The log is held in memory: until a checkpoint makes room, nothing is added. */
 	if (replica->cache.bytes >= LIMIT_RETAINED_LOG_BYTES_MAX)
 		return LOCKD_BUSY;
-	if (admission_check_bounds(replica, client, bytes) == LOCKD_OK)
+	if (admission_is_within_bounds(replica->node, client, bytes))
 		return LOCKD_OK;
-	return admission_frees_locks(request) && admission_has_reserve(replica->node, client, bytes) ? LOCKD_OK : LOCKD_BUSY;
+	if (!admission_frees_locks(request))
+		return admission_refuse(replica->node, client, bytes);
+	/* These requests have a further 1/128 to themselves, so that neither reads nor acquires can crowd them out. */
+	*ret_reserved = usage_admits(replica->node, client->usage, USAGE_RELEASES,
+				     (replica->node->config.pending_requests_max + 127) / 128, asker_weight(bytes));
+	return *ret_reserved ? LOCKD_OK : LOCKD_BUSY;
 }

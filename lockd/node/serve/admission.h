@@ -3,16 +3,22 @@
 #ifndef LOCKD_NODE_ADMISSION_H
 #define LOCKD_NODE_ADMISSION_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "api/client.pb-c.h"
 
 struct client;
+struct node;
 struct replica;
 
-/* OK, NOT_LEADER, DISK_FULL or BUSY. `bytes`: what the request costs while it waits. */
+/* If the connection is admitted, its sockets count until client_free(). */
+bool admission_admit_connection(struct node *node, struct client *client, uint32_t sockets);
+
+/* OK, NOT_LEADER, DISK_FULL or BUSY. `bytes`: what the request costs while it waits. Sets *ret_reserved if the
+ * caller must use asker_use_reserve(), and may leave it unchanged otherwise. */
 int admission_check_command(const struct replica *replica, const struct client *client, const Client__Request *request,
-			    size_t bytes);
+			    size_t bytes, bool *ret_reserved);
 /* *ret_text, for people, may stay as it is. */
 int admission_check_read(const struct replica *replica, const struct client *client, const Client__Request *request,
 			 size_t bytes, const char **ret_text);

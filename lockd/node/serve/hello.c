@@ -8,6 +8,7 @@
 #include "lockd/node/members/route.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/replica.h"
+#include "lockd/node/serve/admission.h"
 #include "lockd/node/serve/field.h"
 
 #include <lockd/status.h>
@@ -209,8 +210,18 @@ static void hello_proxy(struct node *node, struct client *client, const struct n
 	client_greet(node, client, event->id, &refusal);
 }
 
+/* The reply omits the node's ID, because a library skips its back-off for an address that it knows as the leader's. */
+static void hello_refuse_at_limit(struct node *node, struct client *client, uint64_t id) {
+	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
+
+	refusal.status = LOCKD_BUSY;
+	refusal.text = hello_text("too many connections; close unused clients (the node's log names the largest user)");
+	client_greet(node, client, id, &refusal);
+}
+
 void hello_recv(struct node *node, struct client *client, const struct node_event *event) {
 	Client__Hello *hello;
+	bool proxies;
 
 	if (event->type != FRAME_HELLO) {
 		client_close(node, client);
@@ -218,7 +229,10 @@ void hello_recv(struct node *node, struct client *client, const struct node_even
 	}
 	node_arena_reset(&node->arena, event->body_bytes);
 	hello = client__hello__unpack(&node->arena.allocator, event->body_bytes, event->body);
-	if (hello && hello->toward != 0 && hello->toward != node->id)
+	proxies = hello && hello->toward != 0 && hello->toward != node->id;
+	if (!admission_admit_connection(node, client, proxies ? 2 : 1))
+		hello_refuse_at_limit(node, client, event->id);
+	else if (proxies)
 		hello_proxy(node, client, event, hello->toward);
 	else if (hello)
 		hello_answer(node, client, event->id, hello);

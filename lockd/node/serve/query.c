@@ -76,7 +76,8 @@ void query_free(struct replica *replica, struct query_list *list, struct query *
 	    query->kind == QUERY_COMMAND)
 		asker_settle(replica->node, &query->asker);
 	if (query->kind == QUERY_KEEP_ALIVE) {
-		replica->queries.sessions -= query->sessions;
+		usage_remove(replica->node, query->asker.usage, USAGE_KEEP_ALIVES, query->sessions);
+		usage_unref(replica->node, query->asker.usage);
 		if (client)
 			client->keep_alives--;
 	}
@@ -121,23 +122,25 @@ static void query_make_due(struct replica *replica, struct query_list *list, str
 /* ---- In -----------------------------------------------------------------------------------------------------------
  */
 
-/* The oldest keep-alive of the list; client NULL: of any. */
-static struct query *query_find_oldest(struct query_list *list, const struct client *client) {
+/* The principal's oldest keep-alive in the list; client NULL: of any of its connections. */
+static struct query *query_find_oldest(struct query_list *list, const struct usage *usage,
+				       const struct client *client) {
 	struct query *query;
 
 	TAILQ_FOREACH (query, list, link) {
-		if (query->kind == QUERY_KEEP_ALIVE && (!client || query->asker.connection == client->connection))
+		if (query->kind == QUERY_KEEP_ALIVE && query->asker.usage == usage &&
+		    (!client || query->asker.connection == client->connection))
 			return query;
 	}
 	return NULL;
 }
 
 /* Those that wait for a RENEWED came before those that wait for a proof. */
-static bool query_evict(struct replica *replica, const struct client *client) {
+static bool query_evict(struct replica *replica, const struct usage *usage, const struct client *client) {
 	struct query_list *lists[] = {&replica->queries.renewing, &replica->queries.keep_alives};
 
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-		struct query *oldest = query_find_oldest(lists[i], client);
+		struct query *oldest = query_find_oldest(lists[i], usage, client);
 
 		if (oldest) {
 			query_free(replica, lists[i], oldest);
@@ -147,13 +150,14 @@ static bool query_evict(struct replica *replica, const struct client *client) {
 	return false;
 }
 
-/* Room for one more keep-alive, at the cost of the oldest: of this connection, then of all. */
+/* Room for one more keep-alive, at the cost of the oldest: of this connection, then of its principal. */
 static void query_make_room(struct replica *replica, struct client *client, uint32_t sessions) {
-	struct queries *queries = &replica->queries;
+	const size_t limit = LIMIT_SESSIONS_MAX * replica->node->n_replicas;
 
 	if (client->keep_alives >= QUERY_KEEP_ALIVES_PER_CONNECTION_MAX)
-		(void)query_evict(replica, client);
-	while (queries->sessions + sessions > LIMIT_SESSIONS_MAX && query_evict(replica, NULL))
+		(void)query_evict(replica, client->usage, client);
+	while (!usage_admits(replica->node, client->usage, USAGE_KEEP_ALIVES, limit, sessions) &&
+	       query_evict(replica, client->usage, NULL))
 		;
 }
 
@@ -211,7 +215,9 @@ void query_push_keep_alive(struct replica *replica, const struct asker *asker, u
 	query_make_room(replica, client, sessions);
 	client->keep_alives++;
 	query->sessions = sessions;
-	replica->queries.sessions += sessions;
+	query->asker.usage = client->usage;
+	client->usage->references++;
+	usage_add(replica->node, client->usage, USAGE_KEEP_ALIVES, sessions);
 	TAILQ_INSERT_TAIL(&replica->queries.keep_alives, query, link);
 }
 

@@ -63,8 +63,8 @@ RB_HEAD(queries_by_id, query);
 
 enum {
 	/* Keep-alives of one connection that wait for a proof. They never get BUSY: the oldest gives way without an
-	 * answer, since the answer to a newer one says more. Beyond LIMIT_SESSIONS_MAX sessions named in a group
-	 * likewise. */
+	 * answer, since the answer to a newer one says more. Beyond LIMIT_SESSIONS_MAX sessions named per group, the
+	 * same principal's oldest does. */
 	QUERY_KEEP_ALIVES_PER_CONNECTION_MAX = 64,
 	/* Election time-outs that a read waits for. */
 	QUERY_ELECTIONS_MAX = 2,
@@ -82,7 +82,6 @@ struct queries {
 	uint64_t proved;                        /* the last one that has brought its proof */
 	raft_usec asked;                        /* when a follower began it */
 	uint64_t number;                        /* of the last read */
-	uint64_t sessions;                      /* named in keep_alives and renewing */
 };
 
 void queries_init(struct queries *queries);

@@ -667,7 +667,7 @@ static void read_fill_counts(const struct replica *replica, Client__NodeStatus *
 	ret->root_sessions = 1 + counts.root_sessions;
 	ret->locks = counts.locks;
 	ret->seats = counts.seats;
-	ret->pending = replica->node->pending_requests + replica->seats.asked;
+	ret->pending = replica->node->usages.used[USAGE_REQUESTS] + replica->seats.asked;
 }
 
 static void read_fill_storage(const struct replica *replica, Client__NodeStatus *ret) {

@@ -11,7 +11,9 @@
 /* With these sizes, all fields except the further lock names always fit into a record. */
 enum { QUOTED_NAME_BYTES = LIMIT_NAME_BYTES_MAX + 5, QUOTED_HOLDER_BYTES = 165 };
 
-static uint64_t lines_max(enum expiry_class category) {
+_Static_assert((int)EXPIRY_CLASSES == USAGE_EXPIRY_CLASSES, "each class is a resource");
+
+static size_t lines_max(enum expiry_class category) {
 	return category < EXPIRY_REDIS_KEY ? EXPIRY_LOG_LINES : EXPIRY_LOG_ROUTINE_LINES;
 }
 
@@ -136,12 +138,16 @@ void expiry_log_write(struct replica *replica, const struct node_entry *entry) {
 		const struct lease *lease = lease_find(&replica->leases, expiries[i].session.id);
 		enum expiry_class category = classify(&expiries[i], lease);
 		struct expiry_log *log = &replica->node->expiries;
+		struct state_text who = expiries[i].session.principal;
 
 		replica->node->tally.holders_expired += category == EXPIRY_SESSION || category == EXPIRY_LEASE;
 		if (log->period_end == 0)
 			log->period_end = replica->node->clocks.mono + EXPIRY_LOG_PERIOD_MS * 1000ull;
-		if (log->counts[category]++ < lines_max(category))
-			write_line(replica, &expiries[i], lease);
+		if (!usage_count_event(replica->node, (struct node_bytes){who.bytes, who.n}, USAGE_EXPIRIES + category,
+				       lines_max(category), log->lines[category]))
+			continue;
+		log->lines[category]++;
+		write_line(replica, &expiries[i], lease);
 	}
 }
 
@@ -162,11 +168,19 @@ void expiry_log_advance(struct node *node) {
 	if (node->clocks.mono < log->period_end && !node->stopping)
 		return;
 	for (enum expiry_class category = 0; category < EXPIRY_CLASSES; category++) {
-		if (log->counts[category] > lines_max(category))
-			TURN_TRACE(&node->turn, NODE_GROUP_MEMBERS,
-				   "event=expiries-omitted class=%s unreported=%" PRIu64, names[category],
-				   log->counts[category] - lines_max(category));
-		log->counts[category] = 0;
+		const enum usage_resource resource = USAGE_EXPIRIES + category;
+		const size_t omitted = node->usages.used[resource] - log->lines[category];
+		char largest[USAGE_QUOTED_BYTES];
+		struct deed line = {0};
+
+		if (omitted > 0) {
+			audit_log_add(&line,
+				      "event=expiries-omitted class=%s unreported=%zu largest=\"%s\" largest_count=%zu",
+				      names[category], omitted, largest, usage_find_largest(node, resource, largest));
+			turn_trace(&node->turn, NODE_GROUP_MEMBERS, line.text);
+		}
+		usage_clear_events(node, resource);
+		log->lines[category] = 0;
 	}
 	log->period_end = 0;
 }

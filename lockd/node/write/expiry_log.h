@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs the holders that expire or reach their max-hold, with the leader's observations; see LOGGING in lockd(8). Each
- * class of holders has its own rate limit, so that routine expiries cannot hide the others. */
+ * class of holders has its own rate limit, so that routine expiries cannot hide the others. Principals share each
+ * limit as in api/share.h. */
 #ifndef LOCKD_NODE_WRITE_EXPIRY_LOG_H
 #define LOCKD_NODE_WRITE_EXPIRY_LOG_H
 
@@ -29,9 +30,9 @@ struct closed_connection {
 
 /* Starts zeroed. */
 struct expiry_log {
-	raft_usec period_end;            /* mono; 0: no period is running */
-	uint64_t counts[EXPIRY_CLASSES]; /* in this period, logged or not */
-	uint32_t paused_ms;              /* total time for which this node did not run; wraps around */
+	raft_usec period_end;         /* mono; 0: no period is running */
+	size_t lines[EXPIRY_CLASSES]; /* logged in this period */
+	uint32_t paused_ms;           /* total time for which this node did not run; wraps around */
 	size_t n_closed;
 	struct closed_connection closed[EXPIRY_LOG_CLOSED]; /* a ring of the latest ones */
 };

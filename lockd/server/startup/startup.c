@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -173,19 +174,22 @@ static int restore(struct loop *loop, struct loop_error *error) {
 	return r == 0 ? restore_node(loop, error) : r;
 }
 
-/* Raises the file descriptor limit and returns the number of client connections that it allows. */
-static uint32_t clients_max(void) {
-	struct rlimit limit;
+/* Raises the file descriptor limit, sets the node's limits on connections, and returns the number of client sockets. The
+ * reserve and the handshakes take at most a third of the descriptors above the limit. */
+static uint32_t fit_connections(struct node_config *config) {
+	struct rlimit files = {.rlim_cur = RLIM_INFINITY};
+	rlim_t max, extra;
 
-	if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
-		return LIMIT_CONNECTIONS_MAX;
-	limit.rlim_cur = limit.rlim_max;
-	(void)setrlimit(RLIMIT_NOFILE, &limit); /* The next line reads the effective limit. */
-	(void)getrlimit(RLIMIT_NOFILE, &limit);
-	if (limit.rlim_cur >= LIMIT_CONNECTIONS_MAX + DESCRIPTORS_RESERVED)
-		return LIMIT_CONNECTIONS_MAX;
-	return limit.rlim_cur > 2 * DESCRIPTORS_RESERVED ? (uint32_t)limit.rlim_cur - DESCRIPTORS_RESERVED
-							 : DESCRIPTORS_RESERVED;
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+		files.rlim_cur = files.rlim_max;
+		(void)setrlimit(RLIMIT_NOFILE, &files); /* The next line reads the effective limit. */
+		(void)getrlimit(RLIMIT_NOFILE, &files);
+	}
+	max = MIN(MAX(files.rlim_cur, 2 * DESCRIPTORS_RESERVED) - DESCRIPTORS_RESERVED, LIMIT_CONNECTIONS_MAX);
+	extra = MIN((MAX(files.rlim_cur, max) - max) / 3, LIMIT_CONNECTIONS_MAX / 4);
+	config->connections_max = (size_t)max;
+	config->connections_reserve = (size_t)MIN(max / 8, extra / 2);
+	return (uint32_t)(max + extra);
 }
 
 int loop_open(const struct config *config, struct loop **ret, struct loop_error *error) {
@@ -201,7 +205,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	inbox_init(&loop->inbox, LIMIT_INBOX_BYTES_MAX);
 	security_init(&loop->security);
 	shared_revocations_init(&loop->revocations, loop->config.data, config->share_revocations);
-	client_connections_init(&loop->clients, &loop->inbox, &loop->security, clients_max());
+	client_connections_init(&loop->clients, &loop->inbox, &loop->security, fit_connections(&loop->config.node));
 	founding_init(&loop->founding, config->promise_ms, config->drift_ppm);
 	loop->founding.groups = config->groups;
 

@@ -35,7 +35,7 @@ static void forget(struct backup_file *file) {
 }
 
 void backup_files_crash(struct backup_files *files) {
-	for (size_t i = 0; i < LIMIT_BACKUPS_MAX; i++)
+	for (size_t i = 0; i < NODE_BACKUPS_MAX; i++)
 		forget(&files->files[i]);
 }
 
@@ -43,7 +43,7 @@ void backup_files_crash(struct backup_files *files) {
 static struct backup_file *find(struct sim *sim, uint32_t node, uint64_t number) {
 	struct backup_files *files = &sim->backup_files[node - 1];
 
-	for (size_t i = 0; i < LIMIT_BACKUPS_MAX; i++) {
+	for (size_t i = 0; i < NODE_BACKUPS_MAX; i++) {
 		if (files->files[i].number == number)
 			return &files->files[i];
 	}

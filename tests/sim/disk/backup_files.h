@@ -23,7 +23,7 @@ struct backup_file {
 
 struct backup_files {
 	struct prng prng;
-	struct backup_file files[LIMIT_BACKUPS_MAX];
+	struct backup_file files[NODE_BACKUPS_MAX];
 };
 
 void backup_files_init(struct backup_files *files, struct prng prng);

@@ -335,6 +335,10 @@ static void test_client_connections__refuses_more_than_it_has_room_for(void **st
 	go(all[7]);
 	all[7] = come();
 	assert_non_null(all[7]);
+	/* A handshake in the last slot makes new clients wait, and gives way if it stalls. */
+	assert_true(client_connections_are_full(&clients));
+	client_connections_tick(&clients, 2 * SECOND + CLIENT_CONNECTIONS_QUIET_MS * 1000);
+	assert_false(client_connections_are_full(&clients));
 	for (int i = 0; i < CLIENTS_MAX; i++)
 		go(all[i]);
 }

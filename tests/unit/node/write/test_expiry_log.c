@@ -208,7 +208,7 @@ static void test_expiry_log__redis_keys_hide_no_other_lease(void **unused) {
 	wait_s(5 + EXPIRY_LOG_PERIOD_MS / 1000);
 	expect_lines(EXPIRY_LOG_ROUTINE_LINES, "*label=\"key\"*");
 	expect_lines(1, "*label=\"job\"*");
-	expect_lines(1, "event=expiries-omitted class=redis-key unreported=150");
+	expect_lines(1, "event=expiries-omitted class=redis-key unreported=150 largest=\"anybody\" largest_count=160");
 	expect_counted_holders(1);
 	acquire_lease(UINT8_MAX - 1, "later", true);
 	wait_s(5);
