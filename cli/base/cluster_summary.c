@@ -12,6 +12,7 @@ enum {
 	LAG_ENTRIES_MAX = 10000, /* as in the alert LockdNodeLags */
 	/* A node's peers dial it again within a second, and the health reports take another to show the new links. */
 	STARTING_MS = 5000,
+	OVERLOAD_BYTES = 192,
 };
 
 static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
@@ -98,6 +99,23 @@ static bool is_starting(const struct lockd_node_list *list, uint32_t id) {
 	return node && node->status == LOCKD_OK && node->uptime_ms < STARTING_MS;
 }
 
+/* Returns false unless node `id` reports a long iteration of its event loop. 0 stands for any node. */
+static bool describe_overload(const struct lockd_node_list *list, uint32_t id, char ret[OVERLOAD_BYTES]) {
+	for (size_t row = 0; row < list->n; row++) {
+		struct lockd_protection report = {.size = sizeof report};
+
+		if ((id != 0 && list->nodes[row].node != id) || lockd_node_protection(list, row, &report) != LOCKD_OK ||
+		    report.long_iteration_ms == 0)
+			continue;
+		(void)snprintf(ret, OVERLOAD_BYTES,
+			       "node %" PRIu32 " is overloaded: an iteration of its event loop took %" PRIu32
+			       " ms (work: %.16s), which can cause elections; check its log, its CPU and its clients",
+			       list->nodes[row].node, report.long_iteration_ms, report.long_iteration_work);
+		return true;
+	}
+	return false;
+}
+
 static const struct cluster_exclusion *find_exclusion(const struct cluster_summary *summary, uint32_t node) {
 	for (size_t i = 0; i < summary->n_exclusions; i++)
 		if (summary->exclusions[i].member.node == node)
@@ -136,7 +154,7 @@ static bool is_up(const struct lockd_node_list *list, const struct lockd_node_in
 
 static void check_quorum(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 struct cluster_summary *summary) {
-	char missing[128] = "";
+	char missing[128] = "", overload[OVERLOAD_BYTES];
 	uint32_t starting = 0;
 	size_t used = 0;
 
@@ -164,6 +182,8 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			    "lost permanently, see FORCED RECOVERY in lockd(8))",
 			    summary->voters_up, summary->voters, summary->voters_up == 1 ? "is" : "are",
 			    summary->voters - summary->voters_up == 1 ? "" : "s", missing);
+	else if (describe_overload(list, 0, overload))
+		add_problem(summary, PROBLEM_NO_LEADER, 0, "no leader: %s", overload);
 	else if (starting)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
 			    "no leader: %" PRIu32 " of %" PRIu32 " voters are up, but node %" PRIu32
@@ -321,6 +341,9 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 	bool stalled = exclusion && exclusion->member.condition == LOCKD_CONDITION_DISK_STALLED;
 	/* An uninitialised node refuses the handshake of a client that already knows the cluster ID. */
 	bool is_empty = responds ? !is_initialised(node) : node && strstr(node->reason, "belongs to no cluster");
+	bool silent = !up || (exclusion && (exclusion->member.condition == LOCKD_CONDITION_UNREACHABLE ||
+					    exclusion->member.condition == LOCKD_CONDITION_DISCONNECTED));
+	char overload[OVERLOAD_BYTES];
 	uint32_t id = member->node;
 
 	if (responds && node->restoring)
@@ -355,6 +378,8 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    " is running but not participating, because its data directory is empty; run "
 			    "'lockctl cluster remove %" PRIu32 "', then 'lockctl cluster add %" PRIu32 "'",
 			    id, id, id);
+	else if (silent && describe_overload(list, id, overload))
+		add_problem(summary, PROBLEM_MEMBER, id, "%s", overload);
 	else if (!up)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32
@@ -407,9 +432,12 @@ static bool warn_of_takeovers(const struct lockd_node_list *list, uint32_t group
 void cluster_collect_warnings(const struct lockd_node_list *list, enum client_naming naming, struct warnings *ret) {
 	struct group_summary first = {0};
 	const struct lockd_node_info *source = summarize_group(list, 1, &first);
+	char overload[OVERLOAD_BYTES];
 
 	tls_warnings_collect(list, naming, ret);
 	warn_of_backups(list, ret);
+	if (describe_overload(list, 0, overload))
+		warnings_append(warnings_begin(ret), "%s", overload);
 	if (source)
 		swaps_warn(list, source, ret);
 	for (uint32_t group = 1; summarize_group(list, group, &first); group++)

@@ -485,6 +485,38 @@ about 4 s.
 
 A write that takes 150 ms or more causes the warning _the disk is slow_, at most once a minute.
 
+# SHARED LIMITS
+
+One principal can use the whole of each limit below. Above the limit lies a reserve of one eighth, which admits a
+principal only while it uses less than twice what is left of the reserve. Anonymous clients count as one principal. The
+node closes no connection to make room. It refuses with _BUSY_, and logs at most one line in 10 s for each resource:
+
+```
+event=limit-reached resource=connections limit=8192 who="user:app" largest="user:app" largest_count=8192
+```
+
+_who_ is the refused principal, and _largest_ the principal that uses the most. The resources are:
+
+_connections_
+	8192, or 384 less than the hard limit on open files if that is lower. A connection that the node proxies to
+	another node counts twice. The full reserve needs 14336 open files; with 768 it is 48 connections.
+
+_requests_, _request-bytes_
+	131072 reads and commands in progress, with 16 MiB. Waiters in lock queues do not count.
+
+_releases_
+	A further 1024 releases, cancellations and lease renewals, for use when the limits on requests are reached.
+
+_keep-alives_
+	1048576 sessions for each Raft group in queued keep-alives. A keep-alive is never refused, but replaces the oldest
+	one of the same principal.
+
+_watches_, _observers_
+	Subscriptions to a prefix, and to one lock.
+
+_backups_
+	4 backups in progress.
+
 # SIGNALS
 
 *SIGTERM*, *SIGINT*
@@ -763,8 +795,9 @@ event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1
 The leader writes the record before it replies. If it loses leadership before the result is known, the record ends with
 *outcome=unknown*.
 
-At the same levels, each node logs the requests that the access rules deny. In 10 s it writes at most 20 such lines, and
-at most 3 for one connection. _unreported_ counts the denials that were omitted since the previous line:
+At the same levels, each node logs the requests that the access rules deny. In 10 s it writes at most 3 such lines for
+one connection, and 20 in all, plus a reserve as in *SHARED LIMITS*. _unreported_ counts the denials that were omitted
+since the previous line:
 
 ```
 event=denied who="user:bob" from=10.0.0.7:50112 verb=acquire lock="payroll/june" unreported=0
@@ -784,6 +817,20 @@ A quarter of the queue is reserved for errors and audit records. An operation do
 operators need *lockctl* most during such failures. Its audit record is then written after the reply, and is lost if
 the node exits first or the reserve is used up. Before it exits, the node waits up to 5 s for the queue to be written,
 but only 1 s if nothing is read.
+
+## Long iterations
+
+A node sends no heartbeats and answers no requests during an iteration of its event loop. It logs an iteration that
+takes more than 25 ms of CPU time or 250 ms in all. Within a second of such a line, it logs only iterations with more CPU
+time. _cpu_ms_ can be a few milliseconds too high.
+
+```
+long event loop iteration: cpu_ms=61 wall_ms=64 work=apply unreported=0
+```
+
+_work_ is the largest part, estimated from counts: _reads_, _requests_, _replies_, _connections_, _apply_ (committed
+entries), _replication_, _snapshot_ or _other_. _waiting_ means that the process hardly ran. If the work was long enough
+to cause an election, *lockctl health* reports the node as overloaded for a minute.
 
 ## Expired holders
 
@@ -839,10 +886,11 @@ they expire is not logged. A leader change can repeat a line, with the same _rev
 
 Each class of holders has its own limit of lines per minute and node. It is 100 for _session_, _lease_ and
 _lease-or-key_ (a lease with a value, which a new leader cannot tell from a Redis key). It is 10 for _redis-key_ (which
-includes other at-most-once leases), _unclaimed_ and _max-hold_. After that minute, the node reports what it has omitted:
+includes other at-most-once leases), _unclaimed_ and _max-hold_. Each limit has a reserve as in *SHARED LIMITS*. After
+that minute, the node reports what it has omitted, and the principal with the most expiries:
 
 ```
-event=expiries-omitted class=redis-key unreported=4210
+event=expiries-omitted class=redis-key unreported=4210 largest="user:app" largest_count=4208
 ```
 
 # METRICS
@@ -960,6 +1008,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_waiters* (gauge)
 	Waiters in all lock queues.
 
+*lockd_cooldowns* (gauge)
+	Locks in a cooldown or lock-delay, summed over the Raft groups that this node replicates. Each takes memory, and
+	no quota counts it.
+
 *lockd_waiting_period_seconds* (gauge)
 	The longest time left of the waiting period after a restore or recovery, in the groups that this node leads.
 
@@ -968,6 +1020,18 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_client_connections* (gauge)
 	Open client connections.
+
+*lockd_principal_connections* (gauge)
+	By _principal_: admitted client connections. The first 256 principals that connect keep their own series until the
+	node restarts, and later ones share _others_. Anonymous clients are _anybody_. Unless *metrics-principals* is set
+	in *lockd.conf*(5), any other label is a number that is valid for this process only. The node logs it once, as
+	_event=metric-label principal=2 who="user:app"_.
+
+*lockd_principal_requests_total* (counter)
+	By _principal_: client requests received.
+
+*lockd_principal_refusals_total* (counter)
+	By _principal_: replies with _BUSY_, _LIMIT_ or _DENIED_, and connections refused at the limit.
 
 *lockd_requests_total* (counter)
 	By _verb_: client requests received. A redirected request is counted on each node that receives it.
@@ -987,6 +1051,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_commit_seconds* (histogram)
 	Leader only: time from the proposal of a log entry until it was committed and applied.
+
+*lockd_loop_iteration_seconds* (histogram)
+	Elapsed time of an iteration of the event loop.
 
 *lockd_commands_total* (counter)
 	Commands that this node, as leader, added to the log: the clients' writes and its own, such as expiries. One log

@@ -47,7 +47,11 @@ SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys
 *listen-metrics* (default: off)
 	The _HOST:PORT_ for the HTTP endpoints */metrics*, */healthz*, */readyz* and */memberz*, or *off*. See
 	*lockd*(8). Port 0 selects a free port. The endpoints have no authentication. They expose counts and load, but
-	no names, values or tokens. Use *127.0.0.1:7602*, or an address that only your monitoring system can reach.
+	no lock names, values or tokens. Use *127.0.0.1:7602*, or an address that only your monitoring system can reach.
+
+*metrics-principals* (default no)
+	Whether the *lockd_principal* metrics have the name of each principal as their label. Any client of
+	*listen-metrics* can then read these names. With *no*, the label is a number, which the node's log explains.
 
 *peer* (default: none, for a single-node cluster)
 	_ID PEER_ADDRESS CLIENT_ADDRESS_. Repeat the key for each node, including this one, up to 9 times. Other nodes

@@ -193,6 +193,14 @@ groups:
           summary: The last backup on the host of {{ $labels.instance }} has failed
           description: Fix the error in journalctl -u lockd-backup there, and run systemctl start lockd-backup.
 
+      - alert: LockdManyCooldowns
+        expr: max by (job, cluster) (lockd_cooldowns) > 100000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} locks are in a cooldown"
+          description: Each takes memory on every node, and no quota counts it. lockctl watch shows new ones as resting.
+
       - alert: LockdTurnsAway
         expr: sum by (job, cluster) (rate(lockd_replies_total{status=~"BUSY|DISK_FULL"}[5m])) > 1
         for: 5m

@@ -338,6 +338,8 @@ static void node_fill_effects(struct node *node, struct node_effects *effects) {
 		.n_backups = turn->n_backups,
 		.traces = turn->traces,
 		.n_traces = turn->n_traces,
+		.read_work = turn->read_work,
+		.apply_work = turn->apply_work,
 		.probe_disk = node->health.probe,
 		.staged_done = node->staged_done,
 		.members_changed = node->members_changed,

@@ -335,6 +335,7 @@ struct node_effects {
 	size_t n_backups;
 	const struct node_trace *traces;
 	size_t n_traces;
+	size_t read_work, apply_work; /* as in struct turn */
 	bool probe_disk;      /* write and sync a few bytes in the data directory, then report NODE_DISK_PROBED */
 	bool staged_done;     /* the rows of SNAPSHOT_STAGED are not needed any more */
 	bool members_changed; /* node_get_member() says something else than before the step */
@@ -371,6 +372,12 @@ enum node_latency {
 	NODE_HOLD,    /* from a grant until its end */
 	NODE_LATENCIES
 };
+/* The first principals to connect keep their own counters until node_free(). All later ones share one more row. */
+enum { NODE_PRINCIPALS_MAX = 256 };
+struct node_principal {
+	const char *name; /* constant until node_free(); empty: anonymous; NULL: the shared row, or an unused one */
+	uint64_t requests, refusals, connections;
+};
 struct node_tally {
 	/* Counted since the node was made. */
 	uint64_t requests[NODE_VERBS_MAX];   /* by verb, whatever became of them; 0: of no verb that this version knows */
@@ -382,8 +389,11 @@ struct node_tally {
 	uint64_t leaders;                    /* another leader, or the same one in another term, became known */
 	uint64_t voters_replaced;            /* by spares */
 	struct latency latencies[NODE_LATENCIES];
+	struct node_principal principals[NODE_PRINCIPALS_MAX + 1];
+	size_t n_principals; /* with a name */
 	/* As it is at the moment. */
 	uint64_t pending;   /* requests admitted and not yet answered */
+	uint64_t cooldowns; /* in all groups, except standby replicas */
 	uint64_t log_bytes; /* of the retained log */
 	raft_index checkpoint;
 	bool refusing;    /* admits nothing and votes for nobody: the disk is full, or the node stops */
@@ -444,6 +454,8 @@ struct node_cover {
 	uint32_t plain_nodes;
 	const struct node_tls_files *files; /* borrowed; NULL: TLS is off */
 	bool backup_failed;                 /* as in client.Cover */
+	uint32_t long_iteration_ms;         /* likewise */
+	const char *long_iteration_work;    /* a static text, if long_iteration_ms > 0 */
 };
 void node_set_cover(struct node *node, const struct node_cover *cover);
 /* What a node says in every HELLO of its disk, as this process found it: a later one would hide what was forgotten behind

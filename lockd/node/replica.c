@@ -454,6 +454,7 @@ static int replica_apply_commands(struct replica *replica, const struct node_ent
 
 	if (r < 0)
 		return r;
+	replica->node->turn.apply_work += entry->n + 10 * n;
 	if (replica->leading)
 		expiry_log_write(replica, entry);
 	group_clock_applied(replica, entry->term);

@@ -634,7 +634,7 @@ static void request_handle(struct node *node, struct client *client, const struc
 		client_refuse(node, client, event->id, "the request cannot be decoded");
 		return;
 	}
-	tally_request(node, request.body->body_case);
+	tally_request(node, client->usage, request.body->body_case);
 	if (!field_find_fault(request.body, &node->config.timing, &fault))
 		status = destination_find(node, client, request.body, &request.replica, &fault);
 	if (status != LOCKD_OK) {

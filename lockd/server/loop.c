@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "api/log_quote.h"
 #include "cluster_check.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
@@ -12,6 +13,7 @@
 #include "superseded.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum {
 	SURVEY_MS_MIN = 100,  /* between two surveys, while there is something to do … */
@@ -269,6 +271,8 @@ static void tell_cover(struct loop *loop) {
 	node_set_cover(loop->node, &(struct node_cover){.tls = config_tls_name(mode),
 							.open = loop->reachable && mode != SECURITY_REQUIRE,
 							.backup_failed = loop->backup_status.failed,
+							.long_iteration_ms = loop->iterations.longest_ms,
+							.long_iteration_work = loop->iterations.longest_work,
 							.plain_nodes = passport_count_open(&loop->peers),
 							.files = report->enabled ? &report->files : NULL});
 }
@@ -282,6 +286,7 @@ static void turn(struct loop *loop) {
 
 	inbox_take(&loop->inbox, &taken, &overfull);
 	clock_read(&loop->clocks);
+	iterations_begin(&loop->iterations, loop->clocks.mono);
 	peers_tick(&loop->peers, loop->clocks.mono, &loop->events);
 	client_connections_tick(&loop->clients, loop->clocks.mono);
 	dispatch(loop, &taken);
@@ -300,6 +305,7 @@ static void turn(struct loop *loop) {
 
 	node_step(loop->node, &loop->clocks, loop->events.all, loop->events.n, &effects);
 	execute(loop, &effects);
+	iterations_end(&loop->iterations, &loop->config.node.timing, &loop->events, &effects);
 
 	forget_turn(loop);
 	if (overfull) {
@@ -360,6 +366,18 @@ static void tell_alive(struct loop *loop) {
 	loop->deadline = earlier(loop->deadline, watchdog_deadline(&loop->watchdog, loop->clocks.mono));
 }
 
+static void log_labels(struct loop *loop, const struct node_tally *tally) {
+	char quoted[2 * LIMIT_PRINCIPAL_BYTES_MAX];
+
+	while (loop->labels_logged < tally->n_principals && !loop->config.metrics_principals) {
+		const char *name = tally->principals[loop->labels_logged++].name;
+
+		if (name[0])
+			log_info("event=metric-label principal=%zu who=\"%s\"", loop->labels_logged,
+				 log_quote(name, strlen(name), sizeof quoted, quoted));
+	}
+}
+
 void loop_publish_survey(struct loop *loop) {
 	struct survey survey;
 
@@ -374,6 +392,9 @@ void loop_publish_survey(struct loop *loop) {
 	survey.tls.reload_failed = loop->security.reload_failed;
 	survey.tls.now = (int64_t)(clock_wall() / 1000000);
 	survey.tls.clients = loop->tls_report.clients;
+	survey.names_principals = loop->config.metrics_principals;
+	survey.iterations = loop->iterations.durations;
+	log_labels(loop, &survey.tally);
 	web_publish(loop->web, &survey);
 	loop->surveyed_at = loop->clocks.mono;
 }

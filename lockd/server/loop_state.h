@@ -14,6 +14,7 @@
 #include "lockd/peers/founding.h"
 #include "lockd/peers/peers.h"
 #include "lockd/server/monitoring/backup_status.h"
+#include "lockd/server/monitoring/iterations.h"
 #include "lockd/server/monitoring/quorum_log.h"
 #include "lockd/server/monitoring/systemd_watchdog.h"
 #include "lockd/server/monitoring/tls_report.h"
@@ -65,6 +66,8 @@ struct loop {
 	bool restoring;        /* the store replaces a corrupt one and has not caught up yet */
 	raft_usec full_since;  /* when the log's disk became full; 0: it has space */
 	raft_usec surveyed_at; /* time of the last metrics snapshot; 0: none yet */
+	size_t labels_logged;  /* the number of principals whose metric label is in the log */
+	struct iterations iterations;
 	struct watchdog watchdog;
 	struct quorum_log quorum_log;
 	struct tls_report tls_report;

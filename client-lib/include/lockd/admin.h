@@ -106,6 +106,9 @@ struct lockd_protection {
 	int64_t certificate_warning; /* from this time on, certificate_end needs a warning */
 	int64_t ca_warning;          /* the same for ca_end */
 	int backup_failed;           /* the last scheduled backup on the node's host has failed; also set without TLS */
+	/* An event loop iteration of the last minute that was long enough to cause an election; also set without TLS. */
+	const char *long_iteration_work; /* its kind of work, as in the node's log; valid if long_iteration_ms > 0 */
+	uint32_t long_iteration_ms;      /* 0: none */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

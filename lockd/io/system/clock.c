@@ -19,6 +19,10 @@ raft_usec clock_mono(void) {
 	return clock_of(CLOCK_MONOTONIC);
 }
 
+raft_usec clock_thread_cpu(void) {
+	return clock_of(CLOCK_THREAD_CPUTIME_ID);
+}
+
 void clock_read(struct raft_clocks *ret) {
 	*ret = (struct raft_clocks){.mono = clock_of(CLOCK_MONOTONIC), .boot = clock_of(CLOCK_BOOTTIME)};
 }

@@ -9,6 +9,8 @@
 
 void clock_read(struct raft_clocks *ret);
 raft_usec clock_mono(void);
+/* The CPU time of the calling thread. Unlike the other clocks, it costs a system call. */
+raft_usec clock_thread_cpu(void);
 /* Since 1970, UTC. */
 raft_usec clock_wall(void);
 

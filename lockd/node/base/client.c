@@ -66,6 +66,8 @@ struct node_bytes client_principal(const struct client *client) {
 void client_free(struct node *node, struct client *client) {
 	HASH_DELETE(hh, node->clients, client);
 	usage_remove(node, client->usage, USAGE_CONNECTIONS, client->sockets);
+	if (client->sockets > 0)
+		client->usage->counters->connections--;
 	usage_unref(node, client->usage);
 	free(client->address);
 	free(client);
@@ -143,7 +145,7 @@ void client_reply(struct node *node, node_connection connection, uint64_t id, co
 		known.status = client_known_status(client, reply->status);
 		reply = &known;
 	}
-	tally_reply(node, reply->status);
+	tally_reply(node, client->usage, reply->status);
 	bytes = client__reply__get_packed_size(reply);
 	padding = reply_padding(reply, bytes);
 	if (padding > 0) {
@@ -167,7 +169,7 @@ void client_reply_outcome(struct node *node, const struct asker *asker, const st
 	if (!client)
 		return;
 	status = client_known_status(client, (uint32_t)outcome->status);
-	tally_reply(node, status);
+	tally_reply(node, client->usage, status);
 	end = varint_put_field(end, 1, status);
 	end = varint_put_field(end, 4, outcome->revision);
 	end = varint_put_field(end, 5, outcome->token);

@@ -5,15 +5,30 @@
 #include "lockd/node/replica.h"
 
 #include <assert.h>
+#include <lockd/status.h>
 
-void tally_request(struct node *node, uint32_t verb) {
-	assert(verb < NODE_VERBS_MAX);
-	node->tally.requests[verb]++;
+void tally_hello(struct node *node, struct usage *usage) {
+	if (usage->counters)
+		return;
+	usage->counters = &node->tally.principals[node->tally.n_principals];
+	if (node->tally.n_principals == NODE_PRINCIPALS_MAX)
+		return;
+	node->tally.n_principals++;
+	usage->counters->name = usage->principal;
+	usage->references++;
 }
 
-void tally_reply(struct node *node, uint32_t status) {
+void tally_request(struct node *node, const struct usage *usage, uint32_t verb) {
+	assert(verb < NODE_VERBS_MAX);
+	node->tally.requests[verb]++;
+	usage->counters->requests++;
+}
+
+void tally_reply(struct node *node, const struct usage *usage, uint32_t status) {
 	assert(status < NODE_STATUSES_MAX);
 	node->tally.replies[status]++;
+	if (status == LOCKD_BUSY || status == LOCKD_LIMIT || status == LOCKD_DENIED)
+		usage->counters->refusals++;
 }
 
 const raft_usec *node_latency_bounds(enum node_latency latency) {
@@ -29,8 +44,11 @@ void node_get_tally(const struct node *node, struct node_tally *ret) {
 
 	*ret = node->tally;
 	ret->pending = node->usages.used[USAGE_REQUESTS];
-	for (size_t i = 0; i < node->n_replicas; i++)
+	for (size_t i = 0; i < node->n_replicas; i++) {
 		ret->pending += node->replicas[i]->seats.asked;
+		if (!node->replicas[i]->bystander.is)
+			ret->cooldowns += state_get_counts(node->replicas[i]->state).rests;
+	}
 	ret->log_bytes = replica->cache.bytes;
 	ret->checkpoint = replica->checkpoint.durable;
 	ret->refusing = node_is_refusing(node);

@@ -49,7 +49,7 @@ static void turn_bury(struct turn *turn) {
 void turn_begin(struct turn *turn) {
 	turn_bury(turn);
 	turn->scratch = NULL;
-	turn->scratch_bytes = turn->client_bytes = turn->read_work = 0;
+	turn->scratch_bytes = turn->client_bytes = turn->read_work = turn->apply_work = 0;
 	turn->n_saves = turn->n_peer_frames = turn->n_client_frames = turn->n_snapshots = turn->n_traces = 0;
 	turn->n_backups = 0;
 

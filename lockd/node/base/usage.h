@@ -24,6 +24,7 @@ enum usage_resource {
 struct usage {
 	UT_hash_handle hh;
 	struct principal_reads reads;
+	struct node_principal *counters; /* in node.tally; NULL before its first HELLO */
 	size_t references;
 	size_t used[USAGE_RESOURCES];
 	char principal[]; /* empty: anonymous */

@@ -56,12 +56,15 @@ bool admission_admit_connection(struct node *node, struct client *client, uint32
 	const size_t max = node->config.connections_max, used = node->usages.used[USAGE_CONNECTIONS];
 	const size_t base = 8 * node->config.connections_reserve; /* the limit that has a reserve of this size */
 
+	tally_hello(node, client->usage);
 	if (used + sockets > max &&
 	    !share_admits(base, used + base - max, client->usage->used[USAGE_CONNECTIONS], sockets)) {
 		usage_log_refusal(node, client->usage, USAGE_CONNECTIONS, max);
+		client->usage->counters->refusals++;
 		return false;
 	}
 	client->sockets = sockets;
+	client->usage->counters->connections++;
 	usage_add(node, client->usage, USAGE_CONNECTIONS, sockets);
 	return true;
 }

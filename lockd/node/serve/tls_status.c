@@ -76,6 +76,9 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 	cover->tls = text_of(node->cover.tls);
 	cover->open = node->cover.open;
 	cover->backup_failed = node->cover.backup_failed;
+	cover->long_iteration_ms = node->cover.long_iteration_ms;
+	if (cover->long_iteration_ms > 0)
+		cover->long_iteration_work = text_of(node->cover.long_iteration_work);
 	cover->plain_nodes = node->cover.plain_nodes;
 	cover->plain_addresses = turn_alloc(&node->turn, ADDRESSES_MAX * sizeof *cover->plain_addresses);
 	HASH_ITER (hh, node->clients, client, next) {

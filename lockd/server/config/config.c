@@ -68,6 +68,8 @@ static const struct key keys[] = {
 	 "$RUNTIME_DIRECTORY/socket or off", "Unix socket for local clients, which are identified by user ID; or off"},
 	{"listen-metrics", KEY_ADDRESS_OR_OFF, offsetof(struct config, listen_metrics), 0, 0, 0, "off",
 	 "host:port for /metrics and the health checks (unauthenticated); or off"},
+	{"metrics-principals", KEY_SWITCH, offsetof(struct config, metrics_principals), 0, 0, false, "no",
+	 "whether metrics label principals by name instead of by number (yes or no)"},
 	{"peer", KEY_PEER, 0, 0, 0, 0, "none (a single-node cluster)",
 	 "\"ID PEER_ADDRESS CLIENT_ADDRESS\"; repeat for each node, including this one"},
 	NUMBER("groups", groups, 1, LIMIT_GROUPS_MAX, 1,

@@ -41,6 +41,7 @@ struct config {
 	enum security_mode tls;
 	char tls_ca[CONFIG_TEXT_BYTES_MAX], tls_cert[CONFIG_TEXT_BYTES_MAX], tls_key[CONFIG_TEXT_BYTES_MAX];
 	char tls_crl[CONFIG_TEXT_BYTES_MAX]; /* empty: none */
+	bool metrics_principals;
 	bool share_revocations;
 	const char *file;                    /* the argument of --config, or NULL; points into argv */
 	bool data_is_default;                /* neither the key nor STATE_DIRECTORY is set */

@@ -267,6 +267,8 @@ static void write_service(const struct survey *survey, FILE *out) {
 	write_groups(survey, out, "lockd_locks", LOCKS);
 	write_gauge(out, "lockd_waiters", "Waiters in lock queues in this node's applied state.", survey->counts.seats);
 	write_groups(survey, out, "lockd_waiters", WAITERS);
+	write_gauge(out, "lockd_cooldowns", "Locks in a cooldown or lock-delay, in all groups that this node replicates.",
+		    survey->tally.cooldowns);
 	write_seconds(out, "lockd_waiting_period_seconds", "gauge",
 		      "Leader only: time left of the waiting period after a restore or recovery.",
 		      survey->waiting_period);
@@ -276,6 +278,8 @@ static void write_service(const struct survey *survey, FILE *out) {
 	write_requests(&survey->tally, out);
 	write_replies(&survey->tally, out);
 	write_latencies(&survey->tally, out);
+	write_histogram(out, "lockd_loop_iteration_seconds", "Duration of an iteration of the event loop.",
+			latency_bounds_short, &survey->iterations);
 	write_counter(out, "lockd_commands_total", "Commands that this node added to the log as leader.",
 		      survey->tally.commands);
 	write_counter(
@@ -321,6 +325,33 @@ static void write_transport(const struct metrics *metrics, FILE *out) {
 static void put_principal(FILE *out, const char *principal) {
 	for (const char *c = principal; *c; c++)
 		fprintf(out, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
+}
+
+static void write_principals(const struct survey *survey, FILE *out) {
+	static const struct {
+		const char *name, *type, *help;
+	} series[] = {
+		{"lockd_principal_requests_total", "counter", "Client requests received, by principal."},
+		{"lockd_principal_refusals_total", "counter", "BUSY, LIMIT and DENIED replies, and refused connections."},
+		{"lockd_principal_connections", "gauge", "Admitted client connections, by principal."},
+	};
+
+	for (size_t s = 0; s < sizeof series / sizeof *series; s++) {
+		begin(out, series[s].name, series[s].type, series[s].help);
+		for (size_t i = 0; i <= survey->tally.n_principals; i++) {
+			const struct node_principal *row = &survey->tally.principals[i];
+			const uint64_t values[] = {row->requests, row->refusals, row->connections};
+
+			fprintf(out, "%s{principal=\"", series[s].name);
+			if (!row->name || !row->name[0])
+				fputs(row->name ? "anybody" : "others", out);
+			else if (survey->names_principals)
+				put_principal(out, row->name);
+			else
+				fprintf(out, "%zu", i + 1);
+			fprintf(out, "\"} %" PRIu64 "\n", values[s]);
+		}
+	}
 }
 
 /* Writes the expiry of each certificate, or the time at which the warnings about it begin. */
@@ -425,6 +456,7 @@ void exposition_write(const struct exposition *exposition, FILE *out) {
 	write_quorums(&exposition->survey, out);
 	write_peers(exposition, out);
 	write_service(&exposition->survey, out);
+	write_principals(&exposition->survey, out);
 	write_transport(&exposition->metrics, out);
 	write_tls(&exposition->survey.tls, out);
 	write_store(&exposition->metrics, out);

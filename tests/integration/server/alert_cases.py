@@ -62,6 +62,7 @@ CASES: dict[str, tuple[str, Series, Series]] = {
     "NodeLags": ("a new node catches up", *contrast("a peer_lag_entries peer=2", "50000x20", "50000x3 9x16")),
     "Repaired": ("a restart long after a repair", *contrast("a repairs_total", "0 1x19", "1 1 stale 1x17")),
     "BackupFailed": ("backups succeed, or none is scheduled", *contrast("a backup_failed", "1x20", "0x20")),
+    "ManyCooldowns": ("a burst of short cooldowns", *contrast("abc cooldowns", "200000x20", "200000x5 50000x14")),
     "TurnsAway": ("try-locks, callers that give up, and retries after an election",
                   {"a replies_total status=BUSY": "0+600x20"},
                   {"a replies_total status=BUSY": "0x5 900x14",

@@ -5,6 +5,7 @@ unit_test(server-config_environment config/test_config_environment.c LIBS config
 foreach(unit survey systemd_watchdog web)
   unit_test(server-${unit} test_${unit}.c LIBS server)
 endforeach()
+unit_test(server-iterations test_iterations.c ${PROJECT_SOURCE_DIR}/lockd/server/monitoring/iterations.c LIBS node)
 unit_test(server-tls_setup test_tls_setup.c ../tls/certificate_generator.c LIBS server)
 unit_test(server-exposition monitoring/test_exposition.c monitoring/exposition_fault.c LIBS server)
 target_compile_definitions(test-server-exposition PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -931,6 +931,8 @@ enum lockd_status lockd_nodes(struct lockd_client *client, int timeout_ms, struc
 		nodes[1].repairs = (uint32_t)strtoul(getenv("FAKE_DAMAGE"), NULL, 10);
 		nodes[1].damage = "raft.db is damaged";
 	}
+	if (getenv("FAKE_OVERLOADED"))
+		nodes[0].leader = nodes[1].leader = 0;
 	if (getenv("FAKE_CLUSTER"))
 		nodes[1].incarnation = getenv("FAKE_CLUSTER");
 	/* Without the leader; the leader alone; all. */
@@ -942,7 +944,8 @@ enum lockd_status lockd_nodes(struct lockd_client *client, int timeout_ms, struc
 }
 
 enum lockd_status lockd_node_protection(const struct lockd_node_list *list, size_t row, struct lockd_protection *ret) {
-	(void)ret;
+	ret->long_iteration_ms = getenv("FAKE_OVERLOADED") ? 564 : 0;
+	ret->long_iteration_work = "reads";
 	return row < list->n ? LOCKD_OK : LOCKD_MISUSE;
 }
 

@@ -177,6 +177,20 @@ static void test_verb_cluster__without_a_leader_a_follower_is_asked(void **state
 	       "lockctl: cluster members: no reachable node can serve the request\n");
 }
 
+static void test_verb_cluster__names_overload_as_the_cause_of_elections(void **state) {
+	struct process process;
+
+	(void)state;
+	setenv("FAKE_OVERLOADED", "1", 1);
+	process_run(&process, "health");
+	unsetenv("FAKE_OVERLOADED");
+	assert_non_null(strstr(process.out, "no leader: node 1 is overloaded: an iteration of its event loop took 564 ms "
+					    "(work: reads)"));
+	assert_non_null(strstr(process.out, "warning: node 1 is overloaded"));
+	assert_null(strstr(process.out, "network"));
+	process_free(&process);
+}
+
 static void test_verb_cluster__members_json_has_all_that_is_known(void **state) {
 	json_t *document, *members, *candidates;
 	struct process process;
@@ -226,6 +240,7 @@ int main(void) {
 		TEST(members_show_versions_until_all_are_upgraded),
 		TEST(members_show_who_is_given_a_new_store),
 		TEST(without_a_leader_a_follower_is_asked),
+		TEST(names_overload_as_the_cause_of_elections),
 		TEST(members_json_has_all_that_is_known),
 	};
 

@@ -150,7 +150,11 @@ static void test_exposition__escapes_the_principal_of_a_client(void **state) {
 
 	(void)state;
 	of.survey.tls = (struct survey_tls){.enabled = true, .clients = {.n = 1, .first = {{7, 5, "a\"b\\c", ""}}}};
+	of.survey.names_principals = true;
+	of.survey.tally.principals[of.survey.tally.n_principals++] = (struct node_principal){"a\"b\\c", 1, 2, 3};
 	text = write_text(&of);
+	expect_line(text, "lockd_principal_refusals_total{principal=\"a\\\"b\\\\c\"} 2");
+	expect_line(text, "lockd_principal_refusals_total{principal=\"others\"} 0");
 	expect_line(text, "lockd_tls_expiry_timestamp_seconds{file=\"client-cert\",user=\"a\\\"b\\\\c\"} 7");
 	expect_line(text, "lockd_tls_warning_timestamp_seconds{file=\"client-cert\",user=\"a\\\"b\\\\c\"} 5");
 	free(text);
