@@ -512,7 +512,8 @@ _keep-alives_
 	one of the same principal.
 
 _watches_, _observers_
-	Subscriptions to a prefix, and to one lock.
+	1024 subscriptions to a prefix and 65536 to one lock, in each Raft group. A watch subscribes in every group. The
+	refusal is _LIMIT_.
 
 _backups_
 	4 backups in progress.

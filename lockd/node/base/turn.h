@@ -22,8 +22,8 @@ struct turn {
 	uint8_t *scratch;
 	size_t scratch_bytes;
 	size_t client_bytes; /* in the frames to clients */
-	size_t read_work;    /* spent on reads, in units of about 0.1 us */
-	size_t apply_work;   /* spent on applying entries, in the same units */
+	size_t read_work;    /* spent on reads, in the units of enum state_work */
+	size_t apply_work;   /* spent on applying entries, in units of about 0.1 us */
 	size_t n_saves, saves_max;
 	size_t n_peer_frames, peer_frames_max;
 	size_t n_client_frames, client_frames_max;

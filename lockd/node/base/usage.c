@@ -7,6 +7,7 @@
 #include "lockd/node/replica.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 static struct usage *usage_open_bytes(struct node *node, const void *principal, size_t n) {
 	struct usage *usage;
@@ -77,17 +78,17 @@ size_t usage_find_largest(const struct node *node, enum usage_resource resource,
 }
 
 void usage_log_refusal(struct node *node, const struct usage *usage, enum usage_resource resource, size_t limit) {
-	static const char *const names[USAGE_DENIALS] = {"observers",     "watches",  "connections", "requests",
-							 "request-bytes", "releases", "keep-alives", "backups"};
+	static const char *const names[USAGE_OBSERVERS + 1] = {"connections", "requests", "request-bytes", "releases",
+							       "keep-alives", "backups",  "observers"};
+	const char *name = resource >= USAGE_WATCHES ? "watches" : names[MIN(resource, USAGE_OBSERVERS)];
 	char line[2 * USAGE_QUOTED_BYTES + 192], who[USAGE_QUOTED_BYTES], largest[USAGE_QUOTED_BYTES];
 
 	if (node->clocks.mono < node->usages.quiet_until[resource])
 		return;
 	node->usages.quiet_until[resource] = node->clocks.mono + USAGE_LOG_PERIOD_MS * 1000ull;
 	(void)snprintf(line, sizeof line,
-		       "event=limit-reached resource=%s limit=%zu who=\"%s\" largest=\"%s\" largest_count=%zu",
-		       names[resource], limit, usage_quote(usage, who), largest,
-		       usage_find_largest(node, resource, largest));
+		       "event=limit-reached resource=%s limit=%zu who=\"%s\" largest=\"%s\" largest_count=%zu", name,
+		       limit, usage_quote(usage, who), largest, usage_find_largest(node, resource, largest));
 	turn_trace(&node->turn, NODE_GROUP_MEMBERS, line);
 }
 

@@ -8,15 +8,16 @@
 enum { USAGE_EXPIRY_CLASSES = 6, USAGE_LOG_PERIOD_MS = 10000, USAGE_QUOTED_BYTES = LIMIT_PRINCIPAL_BYTES_MAX + 5 };
 
 enum usage_resource {
-	USAGE_OBSERVERS,
-	USAGE_WATCHES,
 	USAGE_CONNECTIONS, /* one that this node proxies counts twice */
 	USAGE_REQUESTS,
 	USAGE_REQUEST_BYTES,
 	USAGE_RELEASES,    /* releases and renewals beyond the limits on requests, by asker_weight() */
 	USAGE_KEEP_ALIVES, /* the sessions that queued keep-alives name */
 	USAGE_BACKUPS,
-	USAGE_DENIALS,  /* this one and the following count events in the current period of their log */
+	USAGE_OBSERVERS,                                    /* plus the group number, minus 1 */
+	USAGE_WATCHES = USAGE_OBSERVERS + LIMIT_GROUPS_MAX, /* likewise */
+	/* The following count events in the current period of their log. */
+	USAGE_DENIALS = USAGE_WATCHES + LIMIT_GROUPS_MAX,
 	USAGE_EXPIRIES, /* plus an enum expiry_class */
 	USAGE_RESOURCES = USAGE_EXPIRIES + USAGE_EXPIRY_CLASSES
 };

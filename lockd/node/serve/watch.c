@@ -34,8 +34,7 @@ RB_GENERATE_INTERNAL(watches_by_id, watch, by_id, watch_compare_id, __attribute_
  */
 
 static enum usage_resource watch_resource(const struct replica *replica, bool is_prefix) {
-	(void)replica;
-	return is_prefix ? USAGE_WATCHES : USAGE_OBSERVERS;
+	return (is_prefix ? USAGE_WATCHES : USAGE_OBSERVERS) + replica->group - 1;
 }
 
 static void watch_free(struct watches *watches, struct watch *watch) {

@@ -27,7 +27,7 @@ static const char *classify(const struct events *events, const struct node_effec
 	enum { OTHER, READS, APPLY, REPLIES, REQUESTS, CONNECTIONS, REPLICATION, SNAPSHOT, KINDS };
 	static const char *const names[KINDS] = {"other",    "reads",       "apply",       "replies",
 						 "requests", "connections", "replication", "snapshot"};
-	uint64_t costs[KINDS] = {cpu / 2, effects->read_work, effects->apply_work, 10 * effects->n_client_frames};
+	uint64_t costs[KINDS] = {cpu / 2, effects->read_work / 10, effects->apply_work, 10 * effects->n_client_frames};
 	size_t largest = OTHER;
 
 	for (size_t i = 0; i < events->n; i++) {

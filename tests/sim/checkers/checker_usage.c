@@ -10,7 +10,7 @@
 
 static void expect(bool holds, const char *what) {
 	if (!holds)
-		verdict_fail(VERDICT_SAFETY, "P12 usage-miscounted", "a usage record is wrong about %s", what);
+		verdict_fail(VERDICT_SAFETY, "P21 usage-miscounted", "a usage record is wrong about %s", what);
 }
 
 static size_t count_sessions(const struct query_list *list, const struct usage *usage) {
@@ -58,7 +58,7 @@ static void check_newcomer(const struct node *node) {
 
 	if (used > 0 && used < share_capacity(node->config.pending_requests_max) &&
 	    admission_check_read(node->replicas[0], &client, &request, 1, &text) == LOCKD_BUSY)
-		verdict_fail(VERDICT_LIVENESS, "P12 principal-shut-out",
+		verdict_fail(VERDICT_LIVENESS, "P21 principal-shut-out",
 			     "node %u refuses a principal without requests, although its reserve has room", node->id);
 }
 

@@ -70,7 +70,7 @@ static void test_iterations__reports_the_kind_of_work(void **unused) {
 	assert_string_equal(run(26000, 26000),
 			    "long event loop iteration: cpu_ms=26 wall_ms=26 work=other unreported=0");
 	assert_string_equal(run(26000, 26000), "");
-	effects.read_work = 300000;
+	effects.read_work = 3000000;
 	assert_string_equal(run(30000, 40000),
 			    "long event loop iteration: cpu_ms=30 wall_ms=40 work=reads unreported=1");
 	assert_int_equal(iterations.longest_ms, 0);
