@@ -309,7 +309,7 @@ static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, 
 	endpoint->proxies_tried = way ? endpoint->proxies_tried | lockd__proxy_bit(client, way) : 0;
 	endpoint->first_address = way ? way->rotation + endpoint->proxy_failures : endpoint->rotation;
 	endpoint->timed_out = way && endpoint->timed_out;
-	endpoint->refused = false;
+	endpoint->refused = endpoint->full = false;
 	endpoint->connection = lockd__connection_dial(client, endpoint, now_us + GREET_US);
 	if (!endpoint->connection)
 		lockd__endpoint_failed(client, endpoint, LOCKD__FAILURE_OTHER, "cannot connect: out of memory");
@@ -389,6 +389,8 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 void lockd__endpoint_hurry(struct lockd_client *client, struct lockd__endpoint *endpoint) {
 	int64_t soon_us = lockd__clock_us() + lockd__client_jitter_us(client, BACKOFF_US_MIN);
 
+	if (endpoint->full && soon_us < endpoint->wanted_us)
+		soon_us = endpoint->wanted_us;
 	if (endpoint->connection || endpoint->dial_us <= soon_us)
 		return;
 	endpoint->dial_us = soon_us;
@@ -742,6 +744,7 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	choose_cluster(client, endpoint, reply);
 	if (refuses(client, reply, reason)) {
 		endpoint->refused = !endpoint->through[0];
+		endpoint->full = reply->status == LOCKD_BUSY;
 		lockd__connection_fail_as(endpoint->connection, classify_refusal(client, reply), reason);
 		note_foreign_cluster(client, endpoint, reply);
 		return;

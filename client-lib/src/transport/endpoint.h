@@ -45,6 +45,7 @@ struct lockd__endpoint {
 	bool passes;                            /* its node passes connections on */
 	bool reached;                           /* its node has answered at this address */
 	bool refused;                           /* so it has in the last attempt, and does not want us */
+	bool full;                              /* the last attempt met the limit on connections */
 	bool foreign;                           /* given by the user, and its node is in another cluster with a leader */
 	bool other_cluster;                     /* has led to another cluster since lockd_nodes() last asked it */
 	bool timed_out;                         /* the last direct attempt timed out, and none has ever succeeded */

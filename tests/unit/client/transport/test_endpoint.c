@@ -310,6 +310,35 @@ static void test_endpoint__one_that_is_back_brings_the_others(void **test) {
 	fake_free(fakes[1]);
 }
 
+static void test_endpoint__does_not_hurry_to_a_full_node(void **test) {
+	struct fake_manner manner = fake_leader;
+	struct lockd__endpoint *endpoint;
+	struct lockd_client *client;
+	struct fake *fake;
+	int64_t dial_us;
+
+	(void)test;
+	manner.hello_status = LOCKD_BUSY;
+	fake = fake_new(&manner);
+	client = fake_client(fake_address(fake));
+	endpoint = &client->endpoints[0];
+	lockd__driver_lock(client);
+	while (!endpoint->refused)
+		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+	endpoint->dial_us = endpoint->wanted_us = LOCKD__NEVER;
+	lockd__endpoint_hurry(client, endpoint);
+	dial_us = endpoint->dial_us;
+	endpoint->wanted_us = 0;
+	lockd__driver_unlock(client);
+	assert_int_equal(dial_us, LOCKD__NEVER);
+
+	fake_set(fake, &fake_leader);
+	(void)fake_session(client, 0);
+	assert_false(endpoint->full);
+	lockd_close(client);
+	fake_free(fake);
+}
+
 static void test_endpoint__drops_a_node_that_speaks_nonsense(void **test) {
 	struct fake *fake = fake_new(&fake_leader);
 	struct lockd_client *client = fake_client(fake_address(fake));
@@ -655,6 +684,7 @@ int main(void) {
 		cmocka_unit_test(test_endpoint__is_dialled_until_it_answers),
 		cmocka_unit_test(test_endpoint__is_dialled_less_often_the_longer_it_is_away),
 		cmocka_unit_test(test_endpoint__one_that_is_back_brings_the_others),
+		cmocka_unit_test(test_endpoint__does_not_hurry_to_a_full_node),
 		cmocka_unit_test(test_endpoint__drops_a_node_that_speaks_nonsense),
 		cmocka_unit_test(test_endpoint__learns_the_other_nodes),
 		cmocka_unit_test(test_endpoint__malformed_news_close_the_connection),
