@@ -156,7 +156,8 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		}
 		poll = w.limitPoll(poll)
 		r, err := w.client.call(ctx, request{path: pathAcquire, fields: o.fields(w.name, w.id),
-			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection})
+			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection,
+			isNew: !w.mayBeQueued})
 		leaveAdmission()
 		leaveAdmission, needsConnection = func() {}, r.leftNoConnection
 		w.mayArrive = w.mayArrive || r.repeated

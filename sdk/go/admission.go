@@ -14,6 +14,8 @@ const (
 	admittedMaxIfBehind = 8
 	admissionTime       = time.Second // an unanswered acquire then makes room for another
 	behindTime          = 2 * time.Second
+	retriesMax          = 4
+	retryTime           = 100 * time.Millisecond
 )
 
 var errNotAdmitted = errors.New("earlier acquires of this client are still unanswered")
@@ -22,6 +24,15 @@ var errNotAdmitted = errors.New("earlier acquires of this client are still unans
 type admission struct {
 	always, ifBehind *window
 	behindUntil      atomic.Int64
+	// An acquire that a limit has refused sends to this before each further round through the gateways. The back-off of
+	// each call alone would let the refused requests grow with the number of calls.
+	retries chan struct{}
+}
+
+// leaveRetries makes room for the next round after retryTime, or as soon as the call has ended.
+func (a *admission) leaveRetries(call context.Context) {
+	sleepUntil(call, now()+retryTime)
+	<-a.retries
 }
 
 // noteLateRenewal is only for successful renewals. Fewer acquires would not help those that fail in an outage.

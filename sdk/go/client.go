@@ -73,10 +73,11 @@ func New(config Config) (*Client, error) {
 		acquires:    newWindow(windowSize),
 		renewals:    newWindow(windowSize),
 		releases:    newWindow(windowSize),
-		admission:   admission{always: newWindow(admittedMax), ifBehind: newWindow(admittedMaxIfBehind)},
-		cancels:     map[context.Context]func(error){},
-		closing:     make(chan struct{}),
-		pending:     map[chan struct{}]bool{},
+		admission: admission{always: newWindow(admittedMax), ifBehind: newWindow(admittedMaxIfBehind),
+			retries: make(chan struct{}, retriesMax)},
+		cancels: map[context.Context]func(error){},
+		closing: make(chan struct{}),
+		pending: map[chan struct{}]bool{},
 	}
 	if len(config.Gateways) == 0 {
 		config.Gateways = []string{defaultGateway}

@@ -38,11 +38,12 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	results := make(chan *attempt, 1)
 	failures := failures{client: c, request: r}
 	var latest *attempt
-	attempts, latestFailed := 0, false
+	attempts, latestFailed, atLimit := 0, false, false
 	undelivered := 0 // attempts of a release that cannot have ended the lease
 	var window *window
-	var slots chan<- struct{} // not nil while an attempt waits for the window
-	var timer *time.Timer     // runs otherwise
+	var slots chan<- struct{}   // not nil while an attempt waits for the window
+	var retries chan<- struct{} // not nil while it waits for admission.retries
+	var timer *time.Timer       // runs otherwise
 	var expired <-chan time.Time
 	stopTimer := func() {
 		if timer != nil {
@@ -97,6 +98,10 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		case <-ctx.Done():
 		case slots <- struct{}{}:
 			start(true)
+		case retries <- struct{}{}:
+			retries, atLimit = nil, false
+			go c.admission.leaveRetries(ctx)
+			start(false)
 		case <-expired:
 			if !latestFailed {
 				delay := r.hedgeDelayAfter(attempts)
@@ -114,6 +119,10 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			}
 			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {
 				r.hedgeDelay = shorter(2*r.hedgeDelay, maxHedgeDelay)
+				if atLimit {
+					retries = c.admission.retries
+					break
+				}
 			}
 			start(false)
 		case a := <-results:
@@ -131,6 +140,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			if r.path == pathRelease && (isUnrouted(a.err) || isThrottled(a.err)) {
 				undelivered++
 			}
+			atLimit = atLimit || r.isNew && isAtLimit(a.err)
 			if a == latest && !latestFailed {
 				latestFailed = true
 				pause := failures.backoff()

@@ -42,6 +42,7 @@ type request struct {
 	onFailure  func(error)       // if set, receives each failed attempt
 	persistent bool              // continue even if all gateways are misconfigured
 	single     bool              // never batched
+	isNew      bool              // an acquire without a queue position, which a delayed retry could lose
 }
 
 // A response has the fields of all successful responses.
@@ -230,6 +231,9 @@ func isUnrouted(err error) bool {
 	return proxyStatus(err) == http.StatusNotFound || errors.As(err, &x509.UnknownAuthorityError{}) ||
 		errors.As(err, &x509.HostnameError{}) || errors.As(err, &x509.CertificateInvalidError{})
 }
+
+// isAtLimit recognizes a quota, and a limit of the gateway or the cluster.
+func isAtLimit(err error) bool { return statusOf(err) == "LIMIT" || statusOf(err) == "BUSY" }
 
 func isThrottled(err error) bool { return proxyStatus(err) == http.StatusTooManyRequests }
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules for all libraries."""
+import json
 import re
 import socket
 import subprocess
@@ -142,6 +143,28 @@ def refusals(run):
     for message in complete(run.lead(languages=over_http, token="unknown-0123456789abcdef"), "error"):
         assert "0123456789abcdef" not in message, "an error message contains the bearer token"
     complete(run.lock(wait_ms=2000, languages=over_http, urls=run.cluster.urls[1:], ca=None), "error", "timeout")
+
+
+@scenario("waits")
+def quotas(run):
+    """Each refusal takes a log entry, so the commit indexes count the attempts."""
+    def log_entries():
+        nodes = json.loads(run.cluster.lockctl("status", "--json"))["nodes"]
+        return max(sum(group["commit"] for group in [node, *node["groups"]]) for node in nodes if "groups" in node)
+
+    rule = "rule", "set", "user:app", "see,lock"
+    holders = run.acquire(LONG_TTL_MS)
+    run.await_waiters(run.lock(LONG_TTL_MS))
+    for queued, quota in enumerate(["sessions", "locks", "waiters"], 1):
+        run.cluster.lockctl(*rule, f"--limit={quota}=1")
+        began, before = time.monotonic(), log_entries()
+        candidates = run.lead(LONG_TTL_MS)
+        time.sleep(3)
+        entries = (log_entries() - before) / len(candidates)
+        assert entries < 40 + 5 * (time.monotonic() - began), (quota, entries)
+        run.await_waiters(holders, queued)
+        run.cluster.lockctl(*rule)
+        run.await_waiters(holders, queued + 1)
 
 
 @scenario("waits")

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 /* eslint-env node */
 'use strict';
+const {sleep} = require('./cancellation');
 const {now, onTimeout} = require('./clock');
 const {LockdError} = require('./error');
+const {Window} = require('./window');
 
 const ADMITTED_MAX = 256;
 const ADMITTED_MAX_IF_BEHIND = 8;
 const ADMISSION_MS = 1000; // an unanswered acquire then makes room for another
 const BEHIND_MS = 2000;
+const RETRIES_MAX = 4;
+const RETRY_MS = 100;
 
 /** @typedef {() => void} Leave must be called when the acquire has its first answer */
 
@@ -19,6 +23,21 @@ class Admission {
     this.behindUntil = -Infinity;
     /** @type {Set<(leave: Leave) => void>} in the order of arrival */
     this.queue = new Set();
+    this.retries = new Window(RETRIES_MAX);
+  }
+
+  /**
+   * Admits a further round through the gateways for an acquire that a limit has refused. The back-off of each call
+   * alone would let the refused requests grow with the number of calls.
+   * @param {import('./cancellation').Scope} call its end makes room at once
+   * @param {() => void} start
+   */
+  retry(call, start) {
+    this.retries.enter(() => {
+      if (call.aborted) return undefined;
+      start();
+      return sleep(RETRY_MS, call);
+    });
   }
 
   /** Only for successful renewals. Fewer acquires would not help those that fail in an outage. */

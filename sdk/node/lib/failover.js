@@ -5,7 +5,7 @@
 const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
 const {because} = require('./error');
-const {Failures, isThrottled, isUnrouted} = require('./failures');
+const {Failures, isAtLimit, isThrottled, isUnrouted} = require('./failures');
 const {RELEASE, RENEW, SHORT_POLL_MS, noResponse} = require('./gateway');
 
 /** @typedef {import('./gateway').Response} Response */
@@ -48,6 +48,7 @@ class Call {
     this.failures = new Failures(cluster, request);
     this.hedgeDelayMs = request.hedgeDelayMs ?? MAX_HEDGE_DELAY_MS;
     this.attempts = 0;
+    this.atLimit = false; // in this round through the gateways
     /** @type {Attempt | undefined} */
     this.latest = undefined;
     this.scope = new Scope(); // aborted when the call has ended
@@ -69,6 +70,11 @@ class Call {
 
   next() {
     const {request, window} = this;
+    if (this.atLimit && this.attempts % this.cluster.targets.all().length === 0) {
+      this.atLimit = false;
+      this.cluster.admission.retry(this.scope, () => this.next());
+      return;
+    }
     if (this.latest && request.waitMs) request.waitMs = Math.min(request.waitMs, SHORT_POLL_MS);
     // A long poll bypasses the window, because an earlier poll has left an idle connection.
     if ((request.waitMs ?? 0) > SHORT_POLL_MS) this.start(true);
@@ -192,6 +198,7 @@ class Call {
     if (this.scope.aborted) return;
     const {request} = this;
     if (request.path === RELEASE && request.attempts && (isUnrouted(error) || isThrottled(error))) request.attempts--;
+    if (request.isNew && isAtLimit(error)) this.atLimit = true;
     if (this.failures.add(target, error)) {
       this.reject(this.failures.last);
       this.end();

@@ -43,6 +43,12 @@ const isUnrouted = error =>
 /** @param {unknown} error */
 const isThrottled = error => proxyStatus(error) === 429;
 
+/**
+ * Recognizes a quota, and a limit of the gateway or the cluster.
+ * @param {unknown} error
+ */
+const isAtLimit = error => error instanceof LockdError && (error.status === 'LIMIT' || error.status === 'BUSY');
+
 /** The consecutive failed attempts of one request. */
 class Failures {
   /**
@@ -100,4 +106,4 @@ class Failures {
   }
 }
 
-module.exports = {Failures, MIN_BACKOFF_MS, isClientError, isThrottled, isUnrouted};
+module.exports = {Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isThrottled, isUnrouted};

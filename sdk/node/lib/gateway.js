@@ -29,6 +29,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  *   query of a GET
  * @property {boolean} [get]
  * @property {boolean} [single] never batched
+ * @property {boolean} [isNew] an acquire without a queue position, which a delayed retry could lose
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
  * @property {number} [validUntil] of the lease that a renewal extends

@@ -185,7 +185,7 @@ class Waiter {
     };
     /** @type {import('./gateway').Request} */
     const request = {
-      path: ACQUIRE, fields, waitMs, single, hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs),
+      path: ACQUIRE, fields, waitMs, single, isNew: !this.mayBeQueued, hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs),
       isAnswer: body => body.held === false || isGrant(body),
       // The call does not wait for the upgrade of a cluster that lacks the mode.
       isFinal: error => isClientError(error) || error.status === 'TOO_OLD' && this.mode !== undefined,

@@ -13,8 +13,8 @@ const WINDOW_MS = 250;
  * request. A request also leaves after WINDOW_MS, so that a stalled gateway or Raft group delays others only briefly.
  */
 class Window {
-  constructor() {
-    this.free = WINDOW_SIZE;
+  constructor(size = WINDOW_SIZE) {
+    this.free = size;
     this.overdue = 0; // requests that have left, but are still unanswered
     /** @type {Set<Send>} in the order of arrival */
     this.queue = new Set();

@@ -222,6 +222,24 @@ def throttling_proxy(simulate):
 
 
 @rule
+def acquires_at_a_limit(simulate):
+    """Until 10 s, a limit refuses all acquires but the first poll of lock 0, and a late one for lock 1."""
+    def answer(attempt):
+        if attempt.action != "acquire" or attempt.lock == 1:
+            return 2, *GRANT
+        return (20, 202, {"held": False}) if attempt.lock == attempt.number == 0 else (2, *failure(503, status))
+
+    for status, calls, rate_max in ("LIMIT", 1, 2), ("LIMIT", 300, 41), ("BUSY", 300, 41):
+        run = simulate([(0, 0), (7000, 0)] + together(calls, 0), during(0, 10_000, lambda x: x.serve(answer)))
+        assert_results(run, ok=2 + calls)
+        locks = [x.lock for x in run.attempts("acquire", 5000, 10_000)]
+        assert (rate := sum(lock > 1 for lock in locks) / 5) <= rate_max, (status, calls, rate)
+        assert locks.count(0) >= 4, "a waiter would lose its queue position"
+        assert run.ends[1] < 7020, "a new call has waited for the refused ones"
+        assert max(run.ends.values()) < 11_100, (status, calls, max(run.ends.values()))
+
+
+@rule
 def proxy_outage(simulate):
     """Every request fails at once for 4 s. The client sends fewer requests than before."""
     for status in 404, 503, "reset", "certificate":

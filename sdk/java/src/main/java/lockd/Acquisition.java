@@ -105,8 +105,7 @@ final class Acquisition {
         Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
                 Request.hedgeMsFor(options.expectedTtlMs()), needsConnection);
         isLongPoll = request.isLongPoll();
-        // A long poll would keep its place in the admission for as long as it waits.
-        Call call = wasQueued || isLongPoll ? Call.start(gateways, request, callEndMs - Time.now())
+        Call call = wasQueued ? Call.start(gateways, request, callEndMs - Time.now())
                 : Call.startWhenAdmitted(gateways, request, callEndMs - Time.now());
         Reply reply;
         try {

@@ -6,9 +6,11 @@ final class Admission {
     /** An unanswered acquire makes room for another after this time. */
     private static final long STAY_MS = 1000;
     private static final long BEHIND_MS = 2000;
+    private static final long RETRY_MS = 100;
 
     private final Window always = new Window(256);
     private final Window ifBehind = new Window(8);
+    private final Window retries = new Window(4);
     private volatile long behindUntilMs;
 
     /** Only for successful renewals. Fewer acquires would not help those that fail in an outage. */
@@ -37,5 +39,18 @@ final class Admission {
             second.leave();
             first.leave();
         };
+    }
+
+    /**
+     * Like enter(), for a further round through the gateways of an acquire that a limit has refused. The back-off of
+     * each call alone would let the refused requests grow with the number of calls.
+     */
+    Runnable enterRetry(Runnable action) {
+        Window.Slot slot = retries.newSlot();
+        slot.enter(() -> {
+            Threads.after(RETRY_MS, slot::leave);
+            action.run();
+        });
+        return slot::leave;
     }
 }

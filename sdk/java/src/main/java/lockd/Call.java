@@ -29,12 +29,15 @@ final class Call {
     private final AtomicBoolean awaitsAdmission = new AtomicBoolean();
     private Request request; // of the next attempt
     private long validUntilMs; // of the lease that a renewal extends
+    private boolean isNew; // an acquire without a queue position, which a delayed retry could lose
+    private boolean atLimit; // in this round through the gateways
     private int attempts;
     private int undelivered; // attempts of a release that cannot have ended the lease
     private Attempt latest; // or null, like the following fields
     private Attempt previous;
     private Window.Slot slot; // for which the next attempt waits
     private Runnable leaveAdmission;
+    private Runnable leaveRetry;
     private Future<?> timer; // of the next attempt
     private Future<?> limit;
 
@@ -65,9 +68,14 @@ final class Call {
     /** Starts the first call of an acquire. */
     static Call startWhenAdmitted(Gateways gateways, Request request, long limitMs) {
         Call call = new Call(gateways, request);
-        call.awaitsAdmission.set(true);
+        call.isNew = true;
+        call.awaitsAdmission.set(!request.isLongPoll());
         Threads.LOOP.execute(() -> {
             call.limitTo(limitMs);
+            if (request.isLongPoll()) { // it would keep its place in the admission for as long as it waits
+                call.attempt();
+                return;
+            }
             call.leaveAdmission = gateways.admission.enter(() -> {
                 if (call.awaitsAdmission.getAndSet(false)) {
                     call.attempt();
@@ -112,6 +120,7 @@ final class Call {
         if (request.kind() == Request.Kind.RELEASE && (throttled || reply.fault() == Reply.Fault.UNROUTED)) {
             undelivered++;
         }
+        atLimit |= isNew && reply.isAtLimit();
         failures.add(attempt.target, request, reply);
         if (!isRenewal && failures.arePermanent()) {
             finish(failures.last, attempts > 1);
@@ -204,7 +213,12 @@ final class Call {
         boolean slowsDown = !isRenewal && attempts % gateways.targets().size() == 0;
         request = new Request(request.kind(), request.fields(), Math.min(request.waitMs(), Request.SHORT_POLL_MS),
                 Math.min(Request.HEDGE_MS_MAX, request.hedgeMs() * (slowsDown ? 2 : 1)), request.single());
-        attempt();
+        if (slowsDown && atLimit) {
+            atLimit = false;
+            leaveRetry = gateways.admission.enterRetry(this::attempt);
+        } else {
+            attempt();
+        }
     }
 
     private void giveUp() {
@@ -236,6 +250,9 @@ final class Call {
         }
         if (leaveAdmission != null) {
             leaveAdmission.run();
+        }
+        if (leaveRetry != null) {
+            leaveRetry.run();
         }
         repeated = hasOtherCopies;
         result.complete(reply);

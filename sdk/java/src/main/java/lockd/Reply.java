@@ -146,6 +146,11 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         return code == CONFLICT && List.of(statuses).contains(error.status());
     }
 
+    /** Recognizes a quota, and a limit of the gateway or the cluster. */
+    boolean isAtLimit() {
+        return error != null && ("LIMIT".equals(error.status()) || "BUSY".equals(error.status()));
+    }
+
     /** Returns the error, with the operation in its message and the caller's stack trace. */
     LockdException toException(String operation) {
         return new LockdException(error.status(), "cannot " + operation + ": " + error.getMessage(), error.getCause());
