@@ -3,6 +3,7 @@
 #include "gateways/base/clock.h"
 
 #include <bsd/sys/queue.h>
+#include <bsd/sys/tree.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,11 +21,14 @@ enum {
 	RULES_MS = 2000,      /* timeout for reading the rules */
 	RULES_RETRY_MS = 300, /* the timeout after a failed read */
 	RETRYING_MS = 15000,  /* how long that timeout applies; it can be too short for a distant cluster */
+	BATCH_MS = 200,       /* how long a refresh continues with further partitions */
+	BATCH_MAX = 1024,
 	PRIVATE_BYTES_MAX = 48 << 20,
 };
 
 struct entry {
 	TAILQ_ENTRY(entry) next;
+	RB_ENTRY(entry) node;
 	struct lock_viewer *owner;      /* NULL: a shared partition */
 	struct lock_viewer *reader;     /* its client is used for the next refresh; can be NULL */
 	struct lock_snapshot *latest;   /* NULL until a refresh succeeds */
@@ -32,8 +36,8 @@ struct entry {
 	enum lockd_status status;       /* result of the last refresh */
 	int64_t began_ms, due_ms;       /* start of the last refresh, and time of the next one */
 	int64_t queried_ms;
-	int64_t needed_ms; /* queries wait for a refresh that began at or after this time */
-	char prefix[];
+	int64_t needed_ms;  /* queries wait for a refresh that began at or after this time */
+	const char *prefix; /* stored after the entry */
 };
 
 struct lock_viewer {
@@ -57,6 +61,7 @@ struct lock_cache {
 	pthread_mutex_t mutex; /* protects the members below, and all entries */
 	pthread_cond_t changed;
 	TAILQ_HEAD(, entry) entries;
+	RB_HEAD(entry_index, entry) index;
 	struct lock_viewer *reading; /* the viewer whose client the thread is using */
 	int64_t valid_from_ms;       /* when a change of the rules was last noticed */
 	bool stopping;
@@ -64,13 +69,16 @@ struct lock_cache {
 
 /* ---- Entries ----------------------------------------------------------------------------------------------------- */
 
-static struct entry *entry_find(const struct lock_cache *cache, const struct lock_viewer *owner, const char *prefix) {
-	struct entry *entry;
+static int entry_compare(const struct entry *a, const struct entry *b) {
+	if (a->owner != b->owner)
+		return (uintptr_t)a->owner < (uintptr_t)b->owner ? -1 : 1;
+	return strcmp(a->prefix, b->prefix);
+}
 
-	TAILQ_FOREACH (entry, &cache->entries, next)
-		if (entry->owner == owner && !strcmp(entry->prefix, prefix))
-			return entry;
-	return NULL;
+RB_GENERATE_INTERNAL(entry_index, entry, node, entry_compare, __attribute__((unused)) static)
+
+static struct entry *entry_find(struct lock_cache *cache, struct lock_viewer *owner, const char *prefix) {
+	return RB_FIND(entry_index, &cache->index, (&(struct entry){.owner = owner, .prefix = prefix}));
 }
 
 /* Returns NULL if out of memory. */
@@ -83,12 +91,14 @@ static struct entry *entry_get(struct lock_cache *cache, struct lock_viewer *own
 	if (!entry)
 		return NULL;
 	entry->owner = owner;
-	memcpy(entry->prefix, prefix, strlen(prefix) + 1);
+	entry->prefix = memcpy(entry + 1, prefix, strlen(prefix) + 1);
+	RB_INSERT(entry_index, &cache->index, entry);
 	TAILQ_INSERT_TAIL(&cache->entries, entry, next);
 	return entry;
 }
 
 static void entry_free(struct lock_cache *cache, struct entry *entry) {
+	RB_REMOVE(entry_index, &cache->index, entry);
 	TAILQ_REMOVE(&cache->entries, entry, next);
 	lock_snapshot_unref(entry->latest);
 	lock_snapshot_unref(entry->complete);
@@ -162,49 +172,19 @@ static enum lockd_status check_access(struct lock_viewer *viewer) {
 
 /* ---- Refreshing -------------------------------------------------------------------------------------------------- */
 
-/* The reader's rules select the locks of a partition. They are read before and after the locks, because a snapshot that
- * spans a change could show other users a lock that is hidden from them. Returns BUSY if the reader cannot provide the
- * partition under its present rules. */
-static enum lockd_status read_partition(struct lock_viewer *reader, const struct entry *entry,
-					struct lock_snapshot **ret) {
-	struct visibility before, after;
-	struct lock_snapshot *snapshot = NULL;
-	enum lockd_status status = visibility_read(reader->client, RULES_MS, &before);
-	const char *partition;
+int64_t lock_cache_interval_ms(int64_t duration_ms) {
+	const int64_t age_ms = duration_ms * AGE_PER_DURATION;
 
-	if (status)
-		return status;
-	partition = visibility_partition(&before, entry->prefix);
-	if (partition && !strcmp(partition, entry->prefix))
-		status = lock_snapshot_read(reader->client, &before, entry->prefix, entry->latest, &snapshot);
-	if (!status)
-		status = visibility_read(reader->client, RULES_MS, &after);
-	if (!status) {
-		status = snapshot && before.rules_hash == after.rules_hash ? LOCKD_OK : LOCKD_BUSY;
-		(void)pthread_mutex_lock(&reader->cache->mutex);
-		adopt(reader, &after);
-		(void)pthread_mutex_unlock(&reader->cache->mutex);
-	}
-	visibility_deinit(&before);
-	if (status)
-		lock_snapshot_unref(snapshot);
-	else
-		*ret = snapshot;
-	return status;
+	return age_ms < AGE_MS_MIN ? AGE_MS_MIN : age_ms > AGE_MS_MAX ? AGE_MS_MAX : age_ms;
 }
 
 /* Takes ownership of the snapshot, which is NULL after a failure. */
 static void record_refresh(struct entry *entry, int64_t began_ms, enum lockd_status status,
 			   struct lock_snapshot *snapshot) {
 	const bool complete = snapshot && !snapshot->missing;
-	int64_t age_ms = complete ? (clock_ms() - began_ms) * AGE_PER_DURATION : AGE_MS_MIN;
 
-	if (age_ms < AGE_MS_MIN)
-		age_ms = AGE_MS_MIN;
-	else if (age_ms > AGE_MS_MAX)
-		age_ms = AGE_MS_MAX;
 	entry->began_ms = began_ms;
-	entry->due_ms = clock_ms() + age_ms;
+	entry->due_ms = clock_ms() + lock_cache_interval_ms(complete ? snapshot->taken_ms - snapshot->began_ms : 0);
 	entry->status = snapshot && !complete ? LOCKD_UNREACHABLE : status;
 	if (complete) {
 		lock_snapshot_unref(entry->complete);
@@ -235,29 +215,82 @@ static void limit_private(struct lock_cache *cache, const struct entry *kept) {
 	}
 }
 
-/* Unlocks the mutex while it reads. Only this thread changes the snapshots of an entry. */
-static void refresh(struct lock_cache *cache, struct entry *entry) {
-	struct lock_viewer *reader = cache->reading = entry->reader;
-	const int64_t began_ms = clock_ms();
-	struct lock_snapshot *snapshot = NULL;
-	enum lockd_status status;
-
-	(void)pthread_mutex_unlock(&cache->mutex);
-	status = entry->owner ? lock_snapshot_read(reader->client, NULL, "", entry->latest, &snapshot)
-			      : read_partition(reader, entry, &snapshot);
-	(void)pthread_mutex_lock(&cache->mutex);
-	cache->reading = NULL;
-	if (status == LOCKD_BUSY && !entry->owner)
-		entry->reader = NULL; /* the next query provides one */
-	else
-		record_refresh(entry, began_ms, status, snapshot);
-	if (entry->owner)
-		limit_private(cache, entry);
-	(void)pthread_cond_broadcast(&cache->changed);
-}
-
 static int64_t due_ms(const struct entry *entry) {
 	return entry->began_ms < entry->needed_ms ? entry->needed_ms : entry->due_ms;
+}
+
+/* One entry of a refresh, with the result of its read. */
+struct reading {
+	struct entry *entry;
+	struct lock_snapshot *snapshot;
+	enum lockd_status status;
+};
+
+/* The reader's rules select the locks of a partition. They are read before and after the locks, because a snapshot that
+ * spans a change could show other users a lock that is hidden from them. BUSY means that the reader cannot provide a
+ * partition under its present rules. A failure applies to all partitions. Lowers *n if the reads are slow. */
+static enum lockd_status read_partitions(struct lock_viewer *reader, struct reading *batch, size_t *n) {
+	struct visibility before, after;
+	enum lockd_status status = visibility_read(reader->client, RULES_MS, &before);
+	const int64_t until_ms = clock_ms() + BATCH_MS;
+
+	if (status)
+		return status;
+	for (size_t i = 0; i < *n; i++) {
+		const struct entry *entry = batch[i].entry;
+		const char *partition = visibility_partition(&before, entry->prefix);
+
+		batch[i].status = LOCKD_BUSY;
+		if (partition && !strcmp(partition, entry->prefix))
+			batch[i].status = lock_snapshot_read(reader->client, &before, partition, entry->latest,
+							     &batch[i].snapshot);
+		if (clock_ms() >= until_ms)
+			*n = i + 1;
+	}
+	status = visibility_read(reader->client, RULES_MS, &after);
+	if (!status) {
+		status = before.rules_hash == after.rules_hash ? LOCKD_OK : LOCKD_BUSY;
+		(void)pthread_mutex_lock(&reader->cache->mutex);
+		adopt(reader, &after);
+		(void)pthread_mutex_unlock(&reader->cache->mutex);
+	}
+	visibility_deinit(&before);
+	for (size_t i = 0; status && i < *n; i++)
+		lock_snapshot_unref(batch[i].snapshot);
+	return status;
+}
+
+/* The reader's other partitions that are due soon join the refresh, so that the rules are not read for each of them.
+ * Unlocks the mutex while it reads. Only this thread changes the snapshots of an entry, or frees a partition. */
+static void refresh(struct lock_cache *cache, struct entry *first) {
+	struct lock_viewer *reader = cache->reading = first->reader;
+	const int64_t began_ms = clock_ms();
+	struct reading batch[BATCH_MAX] = {{.entry = first}};
+	enum lockd_status status;
+	struct entry *entry = first;
+	size_t n = 1;
+
+	/* The entries before `first` come last, because a refresh that ended early has just read them. */
+	while ((entry = TAILQ_NEXT(entry, next) ? TAILQ_NEXT(entry, next) : TAILQ_FIRST(&cache->entries)) != first)
+		if (n < BATCH_MAX && !first->owner && !entry->owner && entry->reader == reader &&
+		    began_ms - entry->queried_ms <= IDLE_MS && due_ms(entry) <= began_ms + BATCH_MS)
+			batch[n++].entry = entry;
+	(void)pthread_mutex_unlock(&cache->mutex);
+	status = first->owner ? lock_snapshot_read(reader->client, NULL, "", first->latest, &batch->snapshot)
+			      : read_partitions(reader, batch, &n);
+	(void)pthread_mutex_lock(&cache->mutex);
+	cache->reading = NULL;
+	for (struct reading *each = batch; each < batch + n; each++) {
+		if (status)
+			*each = (struct reading){.entry = each->entry, .status = status};
+		if (each->status == LOCKD_BUSY && !first->owner)
+			each->entry->reader = NULL; /* the next query provides one */
+		else
+			record_refresh(each->entry, began_ms, each->status, each->snapshot);
+	}
+	if (first->owner)
+		limit_private(cache, first);
+	(void)pthread_cond_broadcast(&cache->changed);
 }
 
 /* Frees unused entries, and returns the entry to refresh next or NULL. */

@@ -20,6 +20,8 @@ struct lock_viewer;
 struct lock_cache *lock_cache_start(void);
 /* Free all viewers first. NULL is ignored. */
 void lock_cache_stop(struct lock_cache *cache);
+/* Returns how long a list is used whose read has taken `duration_ms`. */
+int64_t lock_cache_interval_ms(int64_t duration_ms);
 
 enum lock_viewer_kind {
 	LOCK_VIEWER_SHARED,

@@ -83,10 +83,28 @@ void visibility_deinit(struct visibility *visibility) {
 	*visibility = (struct visibility){0};
 }
 
-/* Of several prefixes of one name, the longest is sorted last. */
+/* Finds the last prefix that is not sorted after the name. If that one does not match, any matching prefix is within the
+ * bytes that both have in common, so the search continues with those. */
 const char *visibility_partition(const struct visibility *visibility, const char *name) {
-	for (size_t i = visibility->n; i-- > 0;)
-		if (!strncmp(name, visibility->prefixes[i], strlen(visibility->prefixes[i])))
-			return visibility->prefixes[i];
+	for (size_t length = strlen(name), end = visibility->n; end > 0; end--) {
+		const char *prefix;
+		size_t common = 0;
+
+		for (size_t first = 1; first < end;) {
+			const size_t middle = (first + end) / 2;
+			const int order = strncmp(visibility->prefixes[middle], name, length);
+
+			if (order > 0 || (order == 0 && visibility->prefixes[middle][length]))
+				end = middle;
+			else
+				first = middle + 1;
+		}
+		prefix = visibility->prefixes[end - 1];
+		while (prefix[common] && prefix[common] == name[common])
+			common++;
+		if (!prefix[common])
+			return prefix;
+		length = common;
+	}
 	return NULL;
 }

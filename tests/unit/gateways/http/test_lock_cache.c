@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How the cache recovers from an outage and from a slow refresh. The test replaces the reads and the boot clock. */
+/* The cost of a refresh, and the recovery from slow reads. The test replaces the reads and the boot clock. */
 #include "gateways/http/cache/lock_cache.h"
 
 #include <setjmp.h>
@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -17,7 +18,9 @@ enum { IDLE_MS = 6000 }; /* a query after this pause waits for a refresh */
 
 static _Atomic int64_t now_ms;
 static atomic_int rules_take_ms, locks_take_ms;
-static atomic_bool is_shared; /* the latest snapshot */
+static atomic_uint partitions = 1, rule_reads, lock_reads;
+static atomic_uint rules_change_at = UINT_MAX; /* a value of lock_reads */
+static atomic_bool is_shared;                  /* the latest snapshot */
 static struct lock_cache *cache;
 static struct lock_viewer *viewer;
 
@@ -38,8 +41,12 @@ enum lockd_status fake_visibility_read(struct lockd_client *client, int timeout_
 	(void)client;
 	if (rules_take_ms > timeout_ms)
 		return LOCKD_DEADLINE;
-	*ret = (struct visibility){.prefixes = malloc(sizeof(char *)), .n = 1};
-	ret->prefixes[0] = strdup("");
+	rule_reads++;
+	*ret = (struct visibility){.prefixes = calloc(partitions, sizeof(char *)),
+				   .n = partitions,
+				   .rules_hash = lock_reads >= rules_change_at};
+	for (size_t i = 0; i < ret->n; i++)
+		assert_true(asprintf(&ret->prefixes[i], "%04zu/", i) > 0);
 	return LOCKD_OK;
 }
 
@@ -47,9 +54,10 @@ enum lockd_status fake_snapshot_read(struct lockd_client *client, const struct v
 				     const char *prefix, const struct lock_snapshot *previous,
 				     struct lock_snapshot **ret) {
 	(void)client, (void)prefix, (void)previous;
+	lock_reads++;
 	now_ms += locks_take_ms;
 	*ret = malloc(sizeof **ret);
-	**ret = (struct lock_snapshot){.refs = 1, .began_ms = now_ms, .taken_ms = now_ms};
+	**ret = (struct lock_snapshot){.refs = 1, .began_ms = now_ms - locks_take_ms, .taken_ms = now_ms};
 	is_shared = visibility != NULL;
 	return LOCKD_OK;
 }
@@ -94,10 +102,61 @@ static void test_lock_cache__refreshes_each_second_again_after_a_slow_refresh(vo
 	assert_int_equal(query_after(0), 0);
 }
 
+static void refresh_partitions(void) {
+	partitions = 300;
+	rule_reads = lock_reads = 0;
+	(void)query_after(IDLE_MS);
+}
+
+/* The query itself reads the rules once. */
+static void test_lock_cache__reads_the_rules_twice_for_many_partitions(void **state) {
+	(void)state;
+	refresh_partitions();
+	assert_int_equal(rule_reads, 1 + 2);
+	assert_int_equal(lock_reads, 300);
+
+	locks_take_ms = 2;
+	refresh_partitions();
+	assert_int_equal(rule_reads, 1 + 3 * 2);
+	assert_int_equal(lock_reads, 300);
+}
+
+static void test_lock_cache__discards_all_partitions_if_the_rules_change(void **state) {
+	(void)state;
+	locks_take_ms = 0;
+	rules_change_at = 150;
+	refresh_partitions();
+	assert_int_equal(lock_reads, 2 * 300);
+}
+
+static void test_visibility__finds_the_longest_prefix_in_every_set(void **state) {
+	static char names[][4] = {"", "a", "aa", "aab", "ab", "aba", "abb", "a\xc3", "b", "ba", "bab", "\xc3"};
+	enum { N = sizeof names / sizeof *names };
+
+	(void)state;
+	for (unsigned set = 0; set < 1U << N; set++)
+		for (size_t name = 0; name < N; name++) {
+			char *prefixes[N], *longest = NULL;
+			struct visibility visibility = {.prefixes = prefixes};
+
+			for (size_t i = 0; i < N; i++) {
+				if (!(set >> i & 1))
+					continue;
+				prefixes[visibility.n++] = names[i];
+				if (!strncmp(names[name], names[i], strlen(names[i])))
+					longest = names[i];
+			}
+			assert_ptr_equal(visibility_partition(&visibility, names[name]), longest);
+		}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_lock_cache__shares_snapshots_again_after_an_outage),
 		cmocka_unit_test(test_lock_cache__refreshes_each_second_again_after_a_slow_refresh),
+		cmocka_unit_test(test_lock_cache__reads_the_rules_twice_for_many_partitions),
+		cmocka_unit_test(test_lock_cache__discards_all_partitions_if_the_rules_change),
+		cmocka_unit_test(test_visibility__finds_the_longest_prefix_in_every_set),
 	};
 	int failures;
 
