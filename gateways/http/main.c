@@ -9,6 +9,7 @@
 #include "gateways/http/cache/election_feed.h"
 #include "gateways/http/cache/lock_cache.h"
 #include "gateways/http/cache/node_poller.h"
+#include "gateways/http/cache/session_cache.h"
 #include "gateways/http/handlers/session.h"
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/protocol/user_auth.h"
@@ -29,6 +30,7 @@ static void free_viewer(struct user *user) {
 
 static void invalidate_viewer(struct user *user) {
 	lock_viewer_invalidate(user->data);
+	session_cache_clear();
 }
 
 static void reload(struct web *web, struct server *server) {
@@ -46,6 +48,7 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 		number = sigtimedwait(awaited, NULL, &poll_interval);
 		if (number == SIGHUP)
 			reload(web, server);
+		session_cache_sweep();
 		server_poll_files(server);
 		users_poll_certificates(web->users);
 		users_follow_cluster(web->users);

@@ -8,6 +8,7 @@
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/cache/lock_cache.h"
 #include "gateways/http/cache/node_poller.h"
+#include "gateways/http/cache/session_cache.h"
 #include "gateways/http/handlers/file_warnings.h"
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/protocol/user_auth.h"
@@ -285,27 +286,13 @@ static bool session_has(const struct lockd_session_info *session, const char *wo
 	       strcasestr(session->label, word) || strcasestr(session->id, word);
 }
 
-void get_sessions(struct request *request) {
-	const struct lockd_read read = {.level = LOCKD_READ_SESSION};
+static json_t *sessions_document(struct request *request, const struct session_snapshot *snapshot) {
 	int64_t offset = request_number(request, "offset", 0), limit = request_number(request, "limit", ROWS_DEFAULT);
 	const char *find = request_text(request, "find");
-	struct lockd_session_list *list;
-	int timeout_ms = request->web->options->timeout_ms;
-	enum lockd_status status;
-	uint64_t missing = 0;
-	json_t *sessions;
+	const struct lockd_session_list *list = snapshot->list;
+	json_t *sessions = json_array();
 	int64_t total = 0;
 
-	status = lockd_sessions_partial(request->user->client, &read, LOCKD_FOREVER, timeout_ms, &list, &missing);
-	if (!status && missing && !request_flag(request, "partial")) {
-		lockd_session_list_free(list);
-		status = LOCKD_UNREACHABLE;
-	}
-	if (status) {
-		request_fail(request, status, NULL);
-		return;
-	}
-	sessions = json_array();
 	for (size_t i = 0; i < list->n; i++) {
 		if (!session_has(&list->sessions[i], find))
 			continue;
@@ -313,8 +300,21 @@ void get_sessions(struct request *request) {
 			(void)json_array_append_new(sessions, to_json_session(&list->sessions[i]));
 		total++;
 	}
-	request_reply(request, json_pack("{s:I, s:I, s:o, s:o, s:o}", "total", (json_int_t)total, "offset",
-					 (json_int_t)offset, "answer", to_json_answer(&list->answer), "sessions",
-					 sessions, "missing_groups", groups_document(missing)));
-	lockd_session_list_free(list);
+	return json_pack("{s:I, s:I, s:o, s:o, s:o, s:I}", "total", (json_int_t)total, "offset", (json_int_t)offset,
+			 "answer", to_json_answer(&list->answer), "sessions", sessions, "missing_groups",
+			 groups_document(snapshot->missing), "age_ms", (json_int_t)(clock_ms() - snapshot->began_ms));
+}
+
+void get_sessions(struct request *request) {
+	struct session_snapshot *snapshot = NULL;
+	enum lockd_status status =
+		session_cache_get(request->user->client, request->web->options->timeout_ms, &snapshot);
+
+	if (!status && snapshot->missing && !request_flag(request, "partial"))
+		status = LOCKD_UNREACHABLE;
+	if (status)
+		request_fail(request, status, NULL);
+	else
+		request_reply(request, sessions_document(request, snapshot));
+	session_snapshot_unref(snapshot);
 }

@@ -5,6 +5,9 @@ unit_test(web-lock_cache test_lock_cache.c LIBS web)
 target_link_options(test-web-lock_cache PRIVATE
   -Wl,--wrap=clock_gettime,--wrap=visibility_read,--wrap=lock_snapshot_read)
 unit_test(web-workers test_workers.c LIBS web)
+unit_test(web-session_cache test_session_cache.c LIBS web)
+target_link_options(test-web-session_cache PRIVATE -Wl,--wrap=lockd_get_decision,--wrap=lockd_decision_free
+  -Wl,--wrap=clock_gettime,--wrap=lockd_sessions_partial,--wrap=lockd_session_list_free)
 
 # tests/mutants/run.sh finds a test's directory by the first word of its name.
 add_library(redis-command-harness OBJECT redis/commands/harness.c)
