@@ -104,6 +104,8 @@ on 5 bash -ex "/shared/blocks/SETUP/Create the cluster.1"
 printed 'follow "Restore onto new machines"'
 token=$(cat "$certs/users/app/token")
 ! grep -q "$token" "$out" || fail "the bearer token was printed"
+on 5 lockctl rule ls --json
+jq -e 'any(.. | objects; .principal == "user:app" and .locks == 10000)' "$out" >/dev/null || fail "user:app has no quota"
 on 5 lockctl health --wait "$patience"
 for i in 1 2 3; do on $i systemctl is-enabled lockd lockd-web lockd-redis; ! grep -vx enabled "$out" || fail "host $i"; done
 has_access 1 'root:root 644' /etc/lockd/{lockd.conf,ca.crt,ca.crl,node.crt} /etc/default/lockd-{web,redis}
