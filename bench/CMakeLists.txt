@@ -14,7 +14,9 @@ lockd_test(bench.disturbances search WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DI
            ENVIRONMENT SYNC_DELAY=$<TARGET_FILE:sync-delay>
            COMMAND python3 -B -m unittest sidebyside/test_disturbances.py)
 
-if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
+if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers, and they slow the load too much.
   lockd_test(bench.forms search PROCESSORS 2 TIMEOUT 600 WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
              ENVIRONMENT LOCKD_BUILD=${PROJECT_BINARY_DIR} COMMAND python3 -B -m sidebyside.test_forms)
+  lockd_test(bench.mistakes search PROCESSORS 2 TIMEOUT 600 WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+             ENVIRONMENT LOCKD_BUILD=${PROJECT_BINARY_DIR} COMMAND python3 -B -m sidebyside.test_mistakes)
 endif()

@@ -77,6 +77,12 @@ def build_disturbances(folder: Path, services: Sequence[str], log: Path) -> None
         run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
 
 
+def build_mistakes(folder: Path, services: Sequence[str], log: Path) -> None:
+    """The programs of bench/mistakes."""
+    build_disturbances(folder, services, log)
+    _build_targets(folder, ["lockd-redis"], log)
+
+
 def build_counts(folder: Path, log: Path) -> None:
     """What the counts are taken of."""
     _build_targets(folder, ["lockd", "lockctl", "counts-core", "counts-load"], log)

@@ -80,6 +80,12 @@ var workloads = map[string]func(*load) (fields, error){
 	"idle":      (*load).idle,
 	"holder":    (*load).holder,
 	"probe":     (*load).probe,
+	"steady":    (*load).steady,
+	"fill":      (*load).fill,
+	"watches":   (*load).watches,
+	"observers": (*load).observers,
+	"lists":     (*load).lists,
+	"reads":     (*load).reads,
 }
 
 func main() {

@@ -6,7 +6,8 @@
 #include <string.h>
 
 static const char *const names[] = {"pairs", "handoff", "keepalive", "gap",    "hold",   "wait",  "idle",
-				    "flood", "kept",    "recall",    "client", "holder", "probe", NULL};
+				    "flood", "kept",    "recall",    "client", "holder", "probe", "steady",
+				    "watches", "observers", "lists", "histories", "reads", "leak", "cooldowns", NULL};
 
 /* In the order of their names. */
 static void (*const workloads[])(const struct options *options) = {
@@ -23,6 +24,14 @@ static void (*const workloads[])(const struct options *options) = {
 	lockd_blocking_client,
 	lockd_holder,
 	lockd_probe,
+	lockd_steady,
+	lockd_watches,
+	lockd_observers,
+	lockd_lists,
+	lockd_histories,
+	lockd_reads,
+	lockd_leak,
+	lockd_cooldowns,
 };
 
 _Static_assert(sizeof workloads / sizeof *workloads == sizeof names / sizeof *names - 1, "each name has its workload");

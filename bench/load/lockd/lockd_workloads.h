@@ -18,5 +18,13 @@ void lockd_kept(const struct options *options);
 void lockd_recall(const struct options *options);
 void lockd_holder(const struct options *options);
 void lockd_probe(const struct options *options);
+void lockd_steady(const struct options *options);
+void lockd_watches(const struct options *options);
+void lockd_observers(const struct options *options);
+void lockd_lists(const struct options *options);
+void lockd_histories(const struct options *options);
+void lockd_reads(const struct options *options);
+void lockd_leak(const struct options *options);
+void lockd_cooldowns(const struct options *options);
 
 #endif

@@ -67,6 +67,13 @@ class Lockd(Service):
         with urllib.request.urlopen(url, timeout=10) as reply:
             return {name: float(value) for name, value in SAMPLE.findall(reply.read().decode())}
 
+    def summed(self, name: str) -> list[float]:
+        """Returns a metric for each node, summed over all groups."""
+        return [
+            sum(value for key, value in self.metrics(node).items() if key.partition("{")[0] == name)
+            for node in self.ids()
+        ]
+
     def metrics_endpoints(self) -> str:
         """Where the nodes tell them."""
         return ",".join(f"127.0.0.1:{port}" for port in self._metrics_port.values())

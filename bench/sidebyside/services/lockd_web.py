@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""lockd with its HTTP gateway, for bench/disturbances."""
+"""lockd with its HTTP gateway, for bench/disturbances and bench/mistakes."""
+
+import re
 
 from sidebyside.build import run
 from sidebyside.services.lockd import Lockd
@@ -13,48 +15,56 @@ class LockdWeb(Lockd):
     """If `secured`, all programs use the files and rules of docs/SETUP.md, and the clients are user:app."""
 
     secured = True
+    users: tuple[str, ...] = ("app",)
 
     def start(self) -> None:
         if self.secured:
             hosts = [f"127.0.0.{node}" for node in self.ids()]
             self._lockctl("setup", "hosts", *hosts, "--also", "127.0.0.1", "--dir", f"{self.folder}/certs")
-            self._lockctl("setup", "user", "app", "--dir", f"{self.folder}/certs")
+            for user in self.users:
+                self._lockctl("setup", "user", user, "--dir", f"{self.folder}/certs")
         super().start()
         if self.secured:
-            admin = [f"--tls-{kind}={file}" for kind, file in self._tls_files("admin").items()]
             for principal, permissions in RULES.items():
-                self._lockctl("--endpoints", self.endpoints(), *admin, "rule", "set", principal, permissions)
+                self.administer("rule", "set", principal, permissions)
         self.start_node(GATEWAY)
         wait_until(lambda: bool(self.gateway_url()), "lockd-web listens")
 
     def command(self, node: int) -> list[str]:
         if node == GATEWAY:
             addresses = ["--listen", "127.0.0.1:0", "--endpoints", self.endpoints()]
-            return [str(self.build / "web/lockd-web"), *addresses, *self._gateway_options()]
+            return [str(self.build / "web/lockd-web"), *addresses, *self._gateway_options("web")]
         files = self.folder / f"certs/hosts/127.0.0.{node}/node"
         config = ["--config", f"{files}/lockd.conf", "--tls-key", f"{files}/node.key"]
         return super().command(node) + (config if self.secured else [])
 
     def load_environment(self) -> dict[str, str]:
-        if not self.secured:
-            return {}
+        return self.credentials("app") if self.secured else {}
+
+    def credentials(self, user: str) -> dict[str, str]:
+        """The environment in which a client connects as this user."""
         return {
-            **{f"LOCKD_TLS_{kind.upper()}": file for kind, file in self._tls_files("app").items()},
-            "LOCKD_BEARER_TOKEN": (self.folder / "certs/users/app/token").read_text().strip(),
+            **{f"LOCKD_TLS_{kind.upper()}": file for kind, file in self._tls_files(user).items()},
+            "LOCKD_BEARER_TOKEN": (self.folder / f"certs/users/{user}/token").read_text().strip(),
             "GATEWAY_CA_FILE": f"{self.folder}/certs/ca.crt",
         }
+
+    def administer(self, *arguments: str) -> None:
+        """Runs lockctl as user:admin."""
+        admin = [f"--tls-{kind}={file}" for kind, file in self._tls_files("admin").items()]
+        self._lockctl("--endpoints", self.endpoints(), *admin, *arguments)
 
     def gateway_url(self) -> str:
         """Returns an empty string until the gateway listens."""
         self._check_alive()
         return self.log(GATEWAY).read_text().partition("listening on ")[2].partition("\n")[0]
 
-    def _gateway_options(self) -> list[str]:
+    def _gateway_options(self, kind: str) -> list[str]:
         if not self.secured:
             return ["--act"]
-        files = self.folder / "certs/hosts/127.0.0.1/web"
-        options = (files / "options").read_text().split('"')[1].replace("\\\n", "").removeprefix("--listen *:7680")
-        return [option.replace("/etc/lockd/web", str(files)) for option in options.split()]
+        files = self.folder / f"certs/hosts/127.0.0.1/{kind}"
+        options = re.sub(r"\\\n|--(listen|announce) \S+", "", (files / "options").read_text().split('"')[1])
+        return [option.replace(f"/etc/lockd/{kind}", str(files)) for option in options.split()]
 
     def _tls_files(self, user: str) -> dict[str, str]:
         names = {"ca": "ca.crt", "crl": "ca.crl", "cert": "user.crt", "key": "user.key"}
