@@ -315,6 +315,12 @@ static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, 
 		lockd__endpoint_failed(client, endpoint, LOCKD__FAILURE_OTHER, "cannot connect: out of memory");
 }
 
+/* Leaked clients must not keep a full node busy with handshakes, because other users need them too. */
+static bool waits_for_use(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	return endpoint->full && client->requests == 0 && client->callers == 0 && RB_EMPTY(&client->sessions) &&
+	       TAILQ_EMPTY(&client->observations) && TAILQ_EMPTY(&client->watches);
+}
+
 int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 	int64_t next_us = LOCKD__NEVER, due_us;
 
@@ -336,6 +342,8 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 			lockd__connection_fail(e->connection, lockd__connection_silence(e->connection));
 		}
 		if (!e->connection && (lockd__endpoint_is_covered(client, e) || rests_for_socket(client, e)))
+			continue;
+		if (waits_for_use(client, e))
 			continue;
 		if (!e->connection && e->dial_us <= now_us)
 			dial(client, e, now_us);
@@ -363,6 +371,8 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 		endpoint->backoff_us *= 2;
 	else if (endpoint->backoff_us < BACKOFF_US_MAX)
 		endpoint->backoff_us += endpoint->backoff_us / 16;
+	if (endpoint->full && endpoint->backoff_us < BACKOFF_US_EAGER)
+		endpoint->backoff_us = BACKOFF_US_EAGER;
 	endpoint->connection = NULL;
 	endpoint->greeted = false;
 	endpoint->foreign = endpoint->foreign && endpoint->through[0];
@@ -408,7 +418,7 @@ void lockd__endpoint_want(struct lockd_client *client) {
 	if (is_any_greeted(client))
 		return;
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (!e->used || e->connection || e->dial_us <= e->wanted_us)
+		if (!e->used || e->connection || (e->dial_us <= e->wanted_us && !e->full))
 			continue;
 		e->dial_us = e->wanted_us;
 		lockd__client_kick(client);

@@ -315,6 +315,7 @@ static void test_endpoint__does_not_hurry_to_a_full_node(void **test) {
 	struct lockd__endpoint *endpoint;
 	struct lockd_client *client;
 	struct fake *fake;
+	bool dials_while_idle;
 	int64_t dial_us;
 
 	(void)test;
@@ -328,9 +329,12 @@ static void test_endpoint__does_not_hurry_to_a_full_node(void **test) {
 	endpoint->dial_us = endpoint->wanted_us = LOCKD__NEVER;
 	lockd__endpoint_hurry(client, endpoint);
 	dial_us = endpoint->dial_us;
-	endpoint->wanted_us = 0;
+	endpoint->dial_us = endpoint->wanted_us = 0;
+	(void)lockd__endpoint_tick(client, lockd__clock_us());
+	dials_while_idle = endpoint->connection != NULL;
 	lockd__driver_unlock(client);
 	assert_int_equal(dial_us, LOCKD__NEVER);
+	assert_false(dials_while_idle);
 
 	fake_set(fake, &fake_leader);
 	(void)fake_session(client, 0);
