@@ -366,6 +366,8 @@ bool state_has_rule(const struct state *state, const struct state_rule *rule);
  * more. */
 bool state_next_rule(const struct state *state, const struct state_rule *after, struct state_rule *ret);
 bool state_rule_is_meant_for(const struct state_rule *rule, struct state_text principal);
+/* The length of the shortest prefix of `name` below which all names have the same rules; above name.n: there is none. */
+uint32_t state_uniform_prefix(const struct state *state, struct state_text name);
 /* The first lock with a greater name that the principal may see, and that is held or, with `cooldowns`, in a cooldown.
  * The cost does not depend on the number of locks in between. */
 bool state_next_seen_lock(const struct state *state, struct state_text principal, bool cooldowns, const void *after,

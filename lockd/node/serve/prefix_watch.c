@@ -11,6 +11,7 @@ struct stream {
 	struct watch watch;             /* its name is the prefix */
 	state_event_number at;          /* next event to send, if it matches */
 	state_event_number examined_to; /* no event between `at` and this one matches */
+	struct state_text hidden;       /* during a step: the rules hide all names with this prefix, if it has bytes */
 	bool markers;                   /* Watch.moves */
 	uint8_t slots[LIMIT_SLOTS / 8]; /* without markers: bitmap of the slots that had a matching event */
 };
@@ -49,6 +50,10 @@ static void prefix_watch_send_position(struct replica *replica, const struct str
 	client_event(replica->node, stream->watch.connection, stream->watch.id, &body);
 }
 
+static bool has_prefix(struct state_text name, const uint8_t *prefix, size_t n) {
+	return prefix && name.n >= n && memcmp(name.bytes, prefix, n) == 0;
+}
+
 static bool prefix_watch_matches(const struct replica *replica, struct stream *stream,
 				 const struct state_event *event) {
 	const struct watch *watch = &stream->watch;
@@ -56,9 +61,15 @@ static bool prefix_watch_matches(const struct replica *replica, struct stream *s
 
 	if (event->move.number > 0)
 		return stream->markers || (event->kind == STATE_EXPORTED && (stream->slots[slot / 8] >> slot % 8 & 1));
-	if (event->name.n < watch->n || memcmp(event->name.bytes, watch->name, watch->n) != 0 ||
-	    !access_may_see(replica, watch->connection, read_text(event->name)))
+	if (!has_prefix(event->name, watch->name, watch->n) ||
+	    has_prefix(event->name, stream->hidden.bytes, stream->hidden.n))
 		return false;
+	if (!access_may_see(replica, watch->connection, read_text(event->name))) {
+		const uint32_t n = state_uniform_prefix(replica->state, event->name);
+
+		stream->hidden = (struct state_text){n <= event->name.n ? event->name.bytes : NULL, n};
+		return false;
+	}
 	if (!stream->markers) {
 		slot = slot_of_name(event->name.bytes, event->name.n);
 		stream->slots[slot / 8] |= (uint8_t)(1U << slot % 8);
@@ -116,6 +127,7 @@ static void prefix_watch_step(struct read_task *task) {
 	const state_event_number end = state_end_event(replica->state);
 	state_revision from;
 
+	stream->hidden.bytes = NULL;
 	if (stream->at < state_first_event(replica->state)) {
 		stream->at = state_find_event(replica->state, 0, &from);
 		prefix_watch_send_gap(replica, stream, from);

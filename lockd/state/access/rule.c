@@ -14,6 +14,14 @@ static bool text_begins_with(struct state_text text, struct state_text prefix) {
 	return text.n >= prefix.n && (prefix.n == 0 || memcmp(text.bytes, prefix.bytes, prefix.n) == 0);
 }
 
+static uint32_t text_common_length(struct state_text a, struct state_text b) {
+	uint32_t n = 0;
+
+	while (n < a.n && n < b.n && a.bytes[n] == b.bytes[n])
+		n++;
+	return n;
+}
+
 static bool text_is(struct state_text text, struct state_text other) {
 	return text.n == other.n && text_begins_with(text, other);
 }
@@ -81,13 +89,8 @@ static const struct rule *rule_find_before(const struct state *state, struct sta
 static const struct rule *rule_find_longest(const struct state *state, struct state_text name) {
 	const struct rule *rule;
 
-	while ((rule = rule_find_before(state, name)) && !text_begins_with(name, rule->rule.prefix)) {
-		uint32_t n = 0;
-
-		while (n < name.n && name.bytes[n] == rule->rule.prefix.bytes[n])
-			n++;
-		name.n = n;
-	}
+	while ((rule = rule_find_before(state, name)) && !text_begins_with(name, rule->rule.prefix))
+		name.n = text_common_length(name, rule->rule.prefix);
 	return rule ? rule_find_from(state, rule->rule.prefix) : NULL;
 }
 
@@ -353,6 +356,19 @@ static bool rule_next_prefix(const struct state *state, struct state_text name, 
 	if (rule)
 		*ret = rule->rule.prefix;
 	return rule != NULL;
+}
+
+/* No rule has more bytes in common with the name than its two neighbours. */
+uint32_t state_uniform_prefix(const struct state *state, struct state_text name) {
+	const struct rule *before = rule_find_before(state, name);
+	uint32_t n = before ? text_common_length(name, before->rule.prefix) : 0;
+	struct state_text after;
+
+	state_count_work(state, STATE_WORK_SEARCH);
+	n += before && n < before->rule.prefix.n;
+	if (rule_next_prefix(state, name, &after) && text_common_length(name, after) >= n)
+		n = text_common_length(name, after) + 1;
+	return n;
 }
 
 /* Returns the next lock after `name` to which other rules may apply. `prefix` is the deciding prefix of `name`. The

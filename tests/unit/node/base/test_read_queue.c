@@ -117,9 +117,10 @@ static void start_counting(void) {
 static void fill_history(void) {
 	set_rule("", STATE_MAY_ALL);
 	set_rule("hidden/", STATE_MAY_LOCK);
+	set_rule("secret/", STATE_MAY_LOCK);
 	acquire("a", 0);
 	for (unsigned i = 0; i < LOCKS; i++)
-		acquire("hidden/", i);
+		acquire(i % 2 ? "hidden/" : "secret/", i);
 	acquire("z", 0);
 	start_counting();
 }
@@ -172,6 +173,25 @@ static void test_read_queue__counts_what_idle_watches_skip(void **unused) {
 		lock_request_watch(&cluster, 1, HEAVY, id, "", session);
 	expect_work((size_t)LOCKS * STATE_WORK_SEARCH, MANY);
 	assert_int_equal(count_frames(FRAME_EVENT, NULL), 2 * MANY);
+}
+
+static void test_read_queue__a_watch_checks_the_rules_once_for_similar_names(void **unused) {
+	(void)unused;
+	set_rule("", STATE_MAY_ALL);
+	set_rule("hidden/", STATE_MAY_LOCK);
+	set_rule("hidden/0100", STATE_MAY_ALL);
+	set_rule("hidden/01005", STATE_MAY_LOCK);
+	for (unsigned i = 0; i < LOCKS; i++) {
+		acquire("hidden/", i);
+		release_last(0);
+	}
+	for (unsigned i = LOCKS; i-- > 0;)
+		acquire("hidden/", i);
+	start_counting();
+	lock_request_watch(&cluster, 1, HEAVY, 1, "", session);
+	cluster_settle(&cluster);
+	assert_int_equal(count_frames(FRAME_EVENT, NULL), 3 * 9);
+	assert_in_range(node->read_work, 3 * LOCKS, LOCKS * STATE_WORK_SEARCH);
 }
 
 static void test_read_queue__continues_within_a_revision(void **unused) {
@@ -359,6 +379,8 @@ static void test_read_queue__the_limit_on_observers_leaves_room_for_others(void 
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(test_read_queue__a_watch_checks_the_rules_once_for_similar_names, begin,
+						end),
 		cmocka_unit_test_setup_teardown(test_read_queue__counts_what_idle_watches_skip, begin, end),
 		cmocka_unit_test_setup_teardown(test_read_queue__continues_within_a_revision, begin, end),
 		cmocka_unit_test_setup_teardown(test_read_queue__counts_what_observers_and_histories_skip, begin, end),
