@@ -23,6 +23,10 @@ bool lockd__quorum_describe_loss(const struct lockd__group *group, char *text, s
 	if (group->leader.node != 0 || voters->n == 0 ||
 	    !(group->leader.searching || lockd__endpoint_all_tried(group->client)))
 		return false;
+	/* So is a node that has too many connections. */
+	for (size_t i = 0; i < LOCKD__ENDPOINTS_MAX; i++)
+		if (group->client->endpoints[i].used && group->client->endpoints[i].full)
+			return false;
 	for (size_t i = 0; i < voters->n; i++) {
 		const struct lockd__endpoint *endpoint = lockd__endpoint_of_node(group->client, voters->nodes[i]);
 

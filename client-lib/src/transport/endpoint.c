@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/un.h>
 
 enum {
@@ -371,8 +372,8 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 		endpoint->backoff_us *= 2;
 	else if (endpoint->backoff_us < BACKOFF_US_MAX)
 		endpoint->backoff_us += endpoint->backoff_us / 16;
-	if (endpoint->full && endpoint->backoff_us < BACKOFF_US_EAGER)
-		endpoint->backoff_us = BACKOFF_US_EAGER;
+	if (endpoint->full)
+		endpoint->backoff_us = MIN(MAX(2 * endpoint->backoff_us, BACKOFF_US_EAGER), BACKOFF_US_MAX);
 	endpoint->connection = NULL;
 	endpoint->greeted = false;
 	endpoint->foreign = endpoint->foreign && endpoint->through[0];

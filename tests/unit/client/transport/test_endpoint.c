@@ -315,7 +315,7 @@ static void test_endpoint__does_not_hurry_to_a_full_node(void **test) {
 	struct lockd__endpoint *endpoint;
 	struct lockd_client *client;
 	struct fake *fake;
-	bool dials_while_idle;
+	bool dials_while_idle, blames_quorum;
 	int64_t dial_us;
 
 	(void)test;
@@ -332,9 +332,12 @@ static void test_endpoint__does_not_hurry_to_a_full_node(void **test) {
 	endpoint->dial_us = endpoint->wanted_us = 0;
 	(void)lockd__endpoint_tick(client, lockd__clock_us());
 	dials_while_idle = endpoint->connection != NULL;
+	client->groups[0].leader.voters = (struct lockd__voters){.n = 1, .nodes = {1}};
+	blames_quorum = lockd__quorum_describe_loss(&client->groups[0], NULL, 0);
 	lockd__driver_unlock(client);
 	assert_int_equal(dial_us, LOCKD__NEVER);
 	assert_false(dials_while_idle);
+	assert_false(blames_quorum);
 
 	fake_set(fake, &fake_leader);
 	(void)fake_session(client, 0);
