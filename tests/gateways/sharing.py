@@ -158,7 +158,9 @@ def test_removed_http_user() -> None:
         with app_removed(web, "web"):
             for limit in "waiters", "streams", "sessions", "connections":
                 await_use(web, limit, 0)
-            assert [read_to_end(each).split()[1] for each in connections] == [b"404", b"200", b"504", b"202"]
+            responses = [read_to_end(each) for each in connections]
+            assert [each.split()[1] for each in responses] == [b"404", b"200", b"504", b"202"]
+            assert b"the user was removed" in responses[2]
 
 
 def test_removed_holder_keeps_its_lease() -> None:

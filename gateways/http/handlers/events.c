@@ -27,7 +27,7 @@ enum {
 };
 
 #define REJECTED_TEXT "the nodes reject this user's certificate, which may be revoked or expired; replace it"
-#define LIMIT_TEXT "the cluster's limit on watches is reached; close other streams or retry later"
+#define LIMIT_TEXT "the cluster's limit on watches or observers is reached; close other streams or retry later"
 
 struct queued {
 	STAILQ_ENTRY(queued) next;

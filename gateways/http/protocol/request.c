@@ -216,6 +216,8 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE || status == LOCKD_PROTOCOL ||
 	    status == LOCKD_WRONG_CLUSTER || status == LOCKD_INVALID)
 		lockd_last_error(request->user->client, why, sizeof why);
+	if (status == LOCKD_DEADLINE && request->user->removed && !request->user->replaced)
+		(void)snprintf(why, sizeof why, "the user was removed from the gateway's user file, or has changed");
 	if ((status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE) && request_text(request, "name"))
 		outage = node_poller_outage(request->web->poller, request_text(request, "name"));
 	(void)snprintf(message, sizeof message, "%s%s%s%s%s%s", outage ? outage : "", outage ? "; " : "",

@@ -23,6 +23,7 @@ class Error(Exception):
         """`doing` names the operation. `text` replaces the description of the status, and `reason` follows it."""
         self.status = self.number if status is None else status
         text = text or library.lockd_status_text(self.status).decode()
+        reason = reason.removeprefix(f"{text}: ")
         super().__init__(f"{doing}: {text}" + (f" ({reason})" if reason else ""))
 
     @property
