@@ -120,8 +120,9 @@ def steady_redis() -> None:
 
 def steady_lockctl() -> None:
     def pair(name: str) -> float:
+        # Without the pipe, Python polls for the exit at intervals of up to 50 ms.
         subprocess.run([os.environ["LOCKCTL"], "--endpoints", flags.endpoints, "lock", name, "--", "true"],
-                       stdin=subprocess.DEVNULL, timeout=TIMEOUT_S, check=True)
+                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, timeout=TIMEOUT_S, check=True)
         return time.monotonic()
 
     steady(2, pair)
