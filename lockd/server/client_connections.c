@@ -22,6 +22,7 @@ struct client {
 	bool met;             /* the node knows who it is */
 	bool refused;         /* the node never hears of it */
 	bool told;            /* the node knows that it is stalled */
+	uint64_t turn, frames; /* the last iteration with input from it, and the frames offered in that one */
 	raft_usec deadline;   /* of a stranger */
 	raft_usec stalled_to; /* the deadline of one that does not read */
 	/* Where a client is passed on to another node, one stands for it and one for that node: each one's frames go to the other.
@@ -341,6 +342,18 @@ static void let_go(struct client_connections *clients, struct client *client) {
 /* ---- Frames from them, and their end ------------------------------------------------------------------------------
  */
 
+bool client_connections_defer(struct client_connections *clients, const struct connection *connection, uint32_t n) {
+	struct client *client = connection_owner(connection);
+
+	client->frames = n + (client->turn == clients->turn ? client->frames : 0);
+	client->turn = clients->turn;
+	/* Both counts only grow within an iteration, so nothing overtakes deferred input. */
+	if (clients->frames >= CLIENT_CONNECTIONS_FRAMES_PER_TURN && client->frames > CLIENT_CONNECTIONS_FRAMES_FEW)
+		return true;
+	clients->frames += n;
+	return false;
+}
+
 void client_connections_frames(struct client_connections *clients, const struct connection_batch *batch,
 			       struct events *events) {
 	struct client *client = connection_owner(batch->connection);
@@ -483,6 +496,8 @@ void client_connections_tick(struct client_connections *clients, raft_usec now) 
 	struct client *client;
 
 	clients->now = now;
+	clients->turn++;
+	clients->frames = 0;
 	while ((client = TAILQ_FIRST(&clients->strangers)) && client->deadline <= now) {
 		if (connection_silent_since(client->connection) > now - LIMIT_HELLO_MS * 1000 && !client->refused) {
 			add_stranger(clients, client); /* its handshake goes on */

@@ -29,6 +29,9 @@ enum {
 	/* What one client may have in a turn, some thousand small requests: without it a few that flood us make a turn
 	 * longer than the leader's lease. */
 	CLIENT_CONNECTIONS_INBOX_BYTES_HIGH = 64 << 10,
+	/* After this many frames of all clients, an iteration takes only a few from each connection. */
+	CLIENT_CONNECTIONS_FRAMES_PER_TURN = 8192,
+	CLIENT_CONNECTIONS_FRAMES_FEW = 16,
 };
 
 struct client;
@@ -47,6 +50,7 @@ struct client_connections {
 	uint32_t n_strangers;
 	struct client_list stalled; /* with too much output, in order of their deadlines */
 	raft_usec now;              /* of the last tick */
+	uint64_t turn, frames;      /* the number of that tick, and the frames taken since */
 	struct client_list dirty;   /* have output to flush */
 	bool refusing;              /* at n_max; reported once */
 	const char *wrong_cluster;  /* if not NULL, every client is refused with this static text */
@@ -64,6 +68,8 @@ bool client_connections_are_full(const struct client_connections *clients);
 void client_connections_check_all(struct client_connections *clients);
 /* Takes the stream. */
 void client_connections_accept(struct client_connections *clients, nng_stream *stream);
+/* Whether the connection's next `n` frames, or its end if n is 0, must wait for another iteration. */
+bool client_connections_defer(struct client_connections *clients, const struct connection *connection, uint32_t n);
 /* The batch is borrowed by the events until the step is over. */
 void client_connections_frames(struct client_connections *clients, const struct connection_batch *batch,
 			       struct events *events);

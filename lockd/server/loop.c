@@ -112,13 +112,30 @@ static void take_passages(struct loop *loop) {
 		passing_end(&loop->peers, passage, client_connections_join(&loop->clients, passage));
 }
 
+static bool is_deferred(struct loop *loop, struct inbox_item *item) {
+	const struct connection_batch *batch = item->kind == INBOX_FRAMES ? (struct connection_batch *)item : NULL;
+	struct connection *connection;
+
+	if (!batch && item->kind != INBOX_CLOSED)
+		return false;
+	connection = batch ? batch->connection : connection_of_closed(item);
+	return connection_carries_client(connection) &&
+	       client_connections_defer(&loop->clients, connection, batch ? batch->n : 0);
+}
+
 /* Batches stay in the list: their bytes are borrowed by events. */
 static void dispatch(struct loop *loop, struct inbox_list *taken) {
 	struct inbox_item *item;
 
 	take_passages(loop);
+	STAILQ_CONCAT(&loop->deferred, taken);
+	STAILQ_CONCAT(taken, &loop->deferred);
 	while ((item = STAILQ_FIRST(taken))) {
 		STAILQ_REMOVE_HEAD(taken, next);
+		if (is_deferred(loop, item)) {
+			STAILQ_INSERT_TAIL(&loop->deferred, item, next);
+			continue;
+		}
 		switch (item->kind) {
 		case INBOX_ACCEPTED: on_accepted(loop, listener_accept_of(item)); break;
 		case INBOX_DIALLED: peers_dialled(&loop->peers, dialler_of(item)); break;
@@ -315,6 +332,8 @@ static void turn(struct loop *loop) {
 	loop->peer_listener.held = peers_are_full(&loop->peers);
 	loop->client_listener.held = loop->local_listener.held = client_connections_are_full(&loop->clients);
 	deadline = earlier(effects.deadline, client_connections_deadline(&loop->clients));
+	if (!STAILQ_EMPTY(&loop->deferred))
+		deadline = loop->clocks.mono;
 	deadline = earlier(deadline, peers_deadline(&loop->peers));
 	deadline = earlier(deadline, loop->tls_report.due);
 	deadline = earlier(deadline, listener_tick(&loop->peer_listener, loop->clocks.mono));

@@ -55,7 +55,8 @@ struct loop {
 	bool reachable; /* a listener is reachable from other machines */
 
 	struct events events;
-	struct inbox_list items; /* of this iteration; freed after the node's step */
+	struct inbox_list items;    /* of this iteration; freed after the node's step */
+	struct inbox_list deferred; /* input of clients, left for the next iteration */
 	struct raft_clocks clocks;
 	raft_usec deadline; /* of the next iteration */
 	enum stage stage;

@@ -201,6 +201,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	loop->config = *config;
 	loop->stop.kind = INBOX_STOP;
 	STAILQ_INIT(&loop->items);
+	STAILQ_INIT(&loop->deferred);
 	pthread_mutex_init(&loop->state_db, NULL);
 	inbox_init(&loop->inbox, LIMIT_INBOX_BYTES_MAX);
 	security_init(&loop->security);

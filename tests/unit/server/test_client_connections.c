@@ -576,6 +576,28 @@ static void test_client_connections__flushes_each_once_per_turn(void **state) {
 	go(b);
 }
 
+static void test_client_connections__defers_a_burst_but_not_a_few_frames(void **state) {
+	struct connection *each[3];
+
+	(void)state;
+	for (size_t i = 0; i < 3; i++) {
+		client_connections_accept(&clients, NULL);
+		each[i] = newest;
+	}
+	assert_false(client_connections_defer(&clients, each[0], CLIENT_CONNECTIONS_FRAMES_PER_TURN));
+	assert_true(client_connections_defer(&clients, each[1], CLIENT_CONNECTIONS_FRAMES_FEW + 1));
+	assert_true(client_connections_defer(&clients, each[1], 1));
+	assert_true(client_connections_defer(&clients, each[1], 0));
+	assert_false(client_connections_defer(&clients, each[2], CLIENT_CONNECTIONS_FRAMES_FEW));
+	assert_true(client_connections_defer(&clients, each[2], 1));
+
+	client_connections_tick(&clients, SECOND);
+	assert_false(client_connections_defer(&clients, each[1], CLIENT_CONNECTIONS_FRAMES_PER_TURN));
+	assert_false(client_connections_defer(&clients, each[2], 1));
+	for (size_t i = 0; i < 3; i++)
+		client_connections_closed(&clients, each[i], &events);
+}
+
 #define test(name) cmocka_unit_test_setup_teardown(test_client_connections__##name, set_up, tear_down)
 
 int main(void) {
@@ -593,6 +615,7 @@ int main(void) {
 		test(tells_the_node_of_no_end_without_a_beginning),
 		test(sends_the_last_word_before_it_closes),
 		test(drops_what_is_meant_for_one_that_is_gone),
+		test(defers_a_burst_but_not_a_few_frames),
 		test(flushes_each_once_per_turn),
 		test(carries_frames_between_a_client_and_another_node),
 		test(reads_no_faster_than_the_other_end_takes),
