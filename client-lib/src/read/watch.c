@@ -160,7 +160,9 @@ static void confirm(struct lockd_watcher *watch, struct lockd__stream *stream, u
 /* A watch that has started keeps retrying, because its own lost connection may still count towards the limit. So does
  * one whose program cannot be told. */
 static void refuse(struct lockd_watcher *watch, const Client__Reply *reply) {
-	lockd__note_error(watch->client, reply);
+	watch->client->error_order = watch->client->next_order;
+	(void)snprintf(watch->client->error, sizeof watch->client->error, "%.*s", (int)reply->text.len,
+		       (const char *)reply->text.data);
 	if (watch->started || !(watch->on_refused ? queue_notice(watch, true) : watch->awaited))
 		return;
 	watch->refused = true;
