@@ -13,7 +13,7 @@ import asyncio, subprocess, sys, unittest
 import lockd, lockd.aio
 
 lockctl, as_admin = sys.argv[1], ["env", f"XDG_CONFIG_HOME={sys.argv[2]}"]
-watch_once = [lockctl, "watch", "team/", "--resume", "0-0", "--count", "1"]
+watch = [lockctl, "watch", "team/"]
 check = unittest.TestCase()
 
 async def watch_async():
@@ -24,9 +24,9 @@ with lockd.Client() as client:
     watches = [client.watch("team/", timeout=None) for _ in range(1024)]
     check.assertRaisesRegex(lockd.Limit, "limit on watches", client.watch, "team/", timeout=None)
     check.assertRaises(lockd.Limit, asyncio.run, watch_async())
-    refused = subprocess.run(watch_once, capture_output=True, text=True)
+    refused = subprocess.run(watch, capture_output=True, text=True)
     assert refused.returncode and "too many watches" in refused.stderr, refused
-    subprocess.run(as_admin + watch_once, check=True)
+    subprocess.run(as_admin + watch + ["--resume", "0-0", "--count", "1"], check=True)
 
     subprocess.run(as_admin + [lockctl, "cluster", "transfer"], check=True)
     names = {f"team/{i}" for i in range(12)}
