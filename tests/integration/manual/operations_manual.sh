@@ -106,6 +106,7 @@ touch "$out"
 "$procedures" extract "$work/shared/blocks" "${documents[@]}" || exit 1
 printf 'block lockd/LOGGING.%s\n' 1 2 3 4 >"$work/ran" # These blocks show log lines.
 printf 'block lockd/Expired holders.%s\n' 1 2 >>"$work/ran"
+printf 'block lockd/%s.1\n' 'SHARED LIMITS' 'Long iterations' >>"$work/ran"
 echo "block OPERATIONS/Memory.1" >>"$work/ran"              # This one shows a formula.
 for i in 1 2 3 4 5; do
 	host_create "$i"
