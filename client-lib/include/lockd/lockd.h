@@ -277,9 +277,9 @@ struct lockd_observer {
 	const char *election;
 	uint64_t after_revision;
 	lockd_event_fn *on_event;
-	/* The rules of the cluster hide the election, from the beginning or by now: DENIED. The cluster has too many
-	 * observers to start this one: LIMIT. No callback follows; whoever wants to try again
-	 * begins another observation. NULL: it is tried again all the time, as by lockd_observe(). */
+	/* Called with DENIED if the access rules hide the election, at the start or later, and with LIMIT if the cluster has
+	 * too many observers to start this one. No callback follows; to retry, start another observation. NULL: the library
+	 * keeps retrying, as for lockd_observe(). */
 	void (*on_refused)(void *user, enum lockd_status status);
 	void *user;
 };
