@@ -104,10 +104,12 @@ corrupt() { on "$1" sh -ec "systemctl stop lockd; echo 'a read failed' >${2:-$da
 
 touch "$out"
 "$procedures" extract "$work/shared/blocks" "${documents[@]}" || exit 1
-printf 'block lockd/LOGGING.%s\n' 1 2 3 4 >"$work/ran" # These blocks show log lines.
-printf 'block lockd/Expired holders.%s\n' 1 2 >>"$work/ran"
-printf 'block lockd/%s.1\n' 'SHARED LIMITS' 'Long iterations' >>"$work/ran"
-echo "block OPERATIONS/Memory.1" >>"$work/ran"              # This one shows a formula.
+{
+	printf 'block lockd/LOGGING.%s\n' 1 2 3 4 # These blocks show log lines.
+	printf 'block lockd/Expired holders.%s\n' 1 2
+	printf 'block lockd/%s.1\n' 'SHARED LIMITS' 'Long iterations'
+	echo "block OPERATIONS/Memory.1" # This one shows a formula.
+} >"$work/ran"
 for i in 1 2 3 4 5; do
 	host_create "$i"
 	ip -n "host$i" address add "10.0.0.1$i/24" dev eth0
