@@ -62,6 +62,8 @@ static void execute(const struct dev_service *service, const struct dev_service_
 	const char *path = service->path;
 	const char *address = options->free_port ? "127.0.0.1:0" : programs[service->kind].default_address;
 
+	if (setenv("LOCKD_TEMPORARY_CLUSTER", "1", 1) < 0)
+		return;
 	if (service->kind == DEV_NODE)
 		(void)execl(path, path, "--data", "data", "--listen-client", address, "--listen-peer", "127.0.0.1:0",
 			    "--reserve-mib", "0", (char *)NULL);

@@ -4,6 +4,7 @@
 #include "api/bytes.h"
 #include "api/checksum.h"
 #include "lockd/node/boot/boot.h"
+#include "lockd/node/base/configuration.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/members/spare.h"
 #include "lockd/node/base/tally.h"
@@ -483,6 +484,9 @@ static void replica_take_over(struct replica *replica) {
 static int replica_apply_entry(struct replica *replica, const struct node_entry *entry) {
 	int r = 0;
 
+	if (entry->index == 1)
+		state_raise_tokens(replica->state,
+				   configuration_get_token_floor(replica->node, (struct node_bytes){entry->data, entry->n}));
 	if (entry->type == RAFT_ENTRY_COMMANDS)
 		r = replica_apply_commands(replica, entry);
 	else

@@ -90,6 +90,16 @@ static void set_member(Command__Member *member, uint32_t node, const struct node
 	member->client_address = text_of(client_address);
 }
 
+/* Temporary clusters follow each other within one epoch. Its 2^40 tokens suffice for 2^12 in each microsecond. */
+static uint64_t choose_token_floor(void) {
+	const raft_usec wall = clock_wall();
+	const uint32_t epoch = clock_epoch_at(wall);
+
+	if (!getenv("LOCKD_TEMPORARY_CLUSTER") || wall < clock_epoch_begins(epoch))
+		return 0;
+	return ((uint64_t)epoch << 40) + ((wall - clock_epoch_begins(epoch)) << 12);
+}
+
 static size_t pack_configuration(struct founding *founding, const struct peers *peers) {
 	Command__Configuration configuration = COMMAND__CONFIGURATION__INIT;
 	size_t n = peer_table_count(&peers->table, PEER_LISTED) + 1, i = 1, bytes;
@@ -106,6 +116,7 @@ static size_t pack_configuration(struct founding *founding, const struct peers *
 	configuration.promise_ms = founding->promise_ms;
 	configuration.drift_ppm = founding->drift_ppm;
 	configuration.groups = founding->groups > 1 ? founding->groups : 0;
+	configuration.token_floor = choose_token_floor();
 	configuration.n_members = n;
 	configuration.members = pointers;
 	founding->configuration = fatal_alloc(command__configuration__get_packed_size(&configuration));

@@ -139,6 +139,15 @@ uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding
 	return in->dealt > 0 && in->dealt < in->groups ? in->dealt : in->groups;
 }
 
+uint64_t configuration_get_token_floor(struct node *node, struct node_bytes founding) {
+	const Command__Configuration *in;
+	struct raft_configuration ignored;
+
+	if (configuration_decode(node, founding.bytes, founding.n, &ignored, &in) < 0)
+		return 0;
+	return in->token_floor >> 40 == node->epoch && node->epoch < STATE_EPOCH_MAX ? in->token_floor : 0;
+}
+
 struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding) {
 	const Command__Configuration *in;
 	struct raft_configuration ignored;

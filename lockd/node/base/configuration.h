@@ -33,6 +33,8 @@ int configuration_unpack(struct node *node, const void *bytes, size_t n, struct 
 uint32_t configuration_count_groups(struct node *node, struct node_bytes founding);
 /* Among how many of them it divides the slots; 1 at least. */
 uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding);
+/* Returns 0 unless the configuration has a floor within the cluster's epoch. */
+uint64_t configuration_get_token_floor(struct node *node, struct node_bytes founding);
 /* The cluster IDs that a bootstrap entry records as replaced, one after the other. Valid until the node next decodes a
  * configuration. */
 struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding);

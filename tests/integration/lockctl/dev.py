@@ -200,4 +200,12 @@ def test_interactive_shell() -> None:
         assert not remains(directory), remains(directory)
 
 
+def test_tokens_increase_from_run_to_run() -> None:
+    """At least two of three runs begin in the same epoch."""
+    script = 'for i in 1 2 3; do "$0" lock bank -- printenv LOCKD_TOKEN; done'
+    tokens = [int(token) for _ in range(3) for token in
+              subprocess.check_output([LOCKCTL, "dev", "--", "sh", "-ec", script, LOCKCTL], timeout=PATIENCE).split()]
+    assert len(tokens) == 9 and tokens == sorted(set(tokens)), tokens
+
+
 run_tests(globals().copy(), sys.argv[2:])

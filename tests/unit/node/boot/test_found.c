@@ -155,6 +155,24 @@ static void test_found__belongs_where_the_store_before_belonged(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_found__token_floor_is_replicated_and_replayed(void **unused) {
+	struct cluster cluster;
+	uint32_t leader;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster.token_floor = ((uint64_t)cluster.epoch << 40) + 5000;
+	cluster_found(&cluster);
+	cluster_stop(&cluster, 1);
+	cluster_restart(&cluster, 2);
+	cluster_restart(&cluster, 3);
+	leader = cluster_await_leader(&cluster, 1);
+	cluster_hello(&cluster, leader, 1);
+	assert_int_equal(cluster_acquire(&cluster, leader, 1, cluster_open(&cluster, leader, 1, "a", 10000), 1, "a"),
+			 cluster.token_floor + 1);
+	cluster_deinit(&cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_found__refuses_a_frame_that_names_another_store),
@@ -163,6 +181,7 @@ int main(void) {
 		cmocka_unit_test(test_found__a_blank_node_takes_part_in_nothing),
 		cmocka_unit_test(test_found__brings_in_a_member_that_stayed_blank),
 		cmocka_unit_test(test_found__belongs_where_the_store_before_belonged),
+		cmocka_unit_test(test_found__token_floor_is_replicated_and_replayed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

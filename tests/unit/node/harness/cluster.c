@@ -848,6 +848,7 @@ void cluster_post_found(struct cluster *cluster, uint32_t node) {
 	configuration.promise_ms = 200;
 	configuration.drift_ppm = 100000;
 	configuration.groups = cluster->groups;
+	configuration.token_floor = cluster->token_floor;
 	for (size_t i = 0; i < cluster->founders; i++) {
 		command__member__init(&members[i]);
 		memset(stores[i], (int)i + 1, sizeof stores[i]);

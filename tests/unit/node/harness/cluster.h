@@ -126,6 +126,7 @@ struct cluster {
 	uint32_t epoch;  /* of the sessions that are opened */
 	size_t founders; /* nodes 1 … founders begin as members */
 	uint32_t groups; /* that it is founded with; 0: one */
+	uint64_t token_floor;
 	struct cluster_node nodes[CLUSTER_NODES_MAX];
 	struct node_config config; /* of every node but its identity */
 	struct cluster_frame *frames;
