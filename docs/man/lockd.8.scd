@@ -772,7 +772,8 @@ A failed assertion terminates the process with SIGABRT.
 
 The node logs to standard error. Each line has the time in UTC, the level, a short message and _key=value_ pairs. If
 standard error is connected to the systemd journal, a priority replaces the time and the level. A healthy node in a
-steady state logs nothing.
+steady state logs nothing. Line separators and bidirectional controls in a user's text appear as escapes, such as
+\\u2028.
 
 With *log-format = json*, each line is an object with _time_, _level_, _message_ and one string for each pair:
 
@@ -832,6 +833,10 @@ long event loop iteration: cpu_ms=61 wall_ms=64 work=apply unreported=0
 _work_ is the largest part, estimated from counts: _reads_, _requests_, _replies_, _connections_, _apply_ (committed
 entries), _replication_, _snapshot_ or _other_. _waiting_ means that the process hardly ran. If the work was long enough
 to cause an election, *lockctl health* reports the node as overloaded for a minute.
+
+A node or gateway whose timer fires at least 250 ms late logs *this process was paused or starved*, with the delay in
+_paused_ms_. The pause can have begun up to a second before the timer was due. Look for a CPU limit, swapping or a
+suspended machine.
 
 ## Expired holders
 
@@ -1176,6 +1181,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *LOCKD_BACKUP_FAILURE_FILE*
 	While this file exists, the node reports a failed backup. Use a file system in memory, because the node checks
 	it every second. _lockd.service_ sets _/run/lockd-backup.failed_, which _lockd-backup.service_ maintains.
+
+*LOCKD_TEMPORARY_CLUSTER*
+	Reserved for *lockctl dev*. A new cluster then derives its first fencing token from the exact time. Nodes older
+	than 0.6.2 must not join such a cluster.
 
 *STATE_DIRECTORY*
 	The data directory, if *data* is not set. See *systemd.exec*(5).

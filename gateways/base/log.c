@@ -34,6 +34,11 @@ void gateway_log(enum log_level level, const char *format, ...) {
 	va_end(arguments);
 }
 
+void gateway_log_pause(long long late_ms) {
+	if (late_ms >= LOG_PAUSE_MS)
+		gateway_log(LOG_LEVEL_INFO, LOG_PAUSE_FORMAT, late_ms);
+}
+
 /* Also called by the code shared from cli/base. */
 void report(const char *format, ...) {
 	va_list arguments;

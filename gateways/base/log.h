@@ -9,5 +9,6 @@
 void gateway_log_start(enum log_format format);
 
 void gateway_log(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void gateway_log_pause(long long late_ms);
 
 #endif

@@ -2,6 +2,7 @@
 /* lockd-web: a status page and a JSON API for a lockd cluster. It talks to the cluster through the public client
  * library, and shares endpoint discovery and parsing code with lockctl. */
 #include "cli/base/report.h"
+#include "gateways/base/clock.h"
 #include "gateways/base/log.h"
 #include "gateways/base/metrics_server.h"
 #include "gateways/base/program.h"
@@ -45,7 +46,10 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 	int number;
 
 	do {
+		const int64_t due_ms = clock_ms() + poll_interval.tv_nsec / 1000000;
+
 		number = sigtimedwait(awaited, NULL, &poll_interval);
+		gateway_log_pause(clock_ms() - due_ms);
 		if (number == SIGHUP)
 			reload(web, server);
 		session_cache_sweep();

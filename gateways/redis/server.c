@@ -155,7 +155,7 @@ static void tick(struct server *server) {
 }
 
 static void serve(struct server *server) {
-	int64_t tick_ms = 0;
+	int64_t tick_ms = clock_ms();
 
 	for (;;) {
 		struct epoll_event events[EVENTS_MAX];
@@ -165,8 +165,9 @@ static void serve(struct server *server) {
 		int n;
 
 		if (now_ms >= tick_ms) {
+			gateway_log_pause(now_ms - tick_ms);
 			tick(server);
-			tick_ms = now_ms + TICK_MS;
+			tick_ms = clock_ms() + TICK_MS;
 		}
 		executions_end_pauses(&server->gateway, now_ms);
 		slow_queue_advance(&server->gateway, now_ms);

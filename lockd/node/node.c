@@ -340,6 +340,7 @@ static void node_fill_effects(struct node *node, struct node_effects *effects) {
 		.n_traces = turn->n_traces,
 		.read_work = turn->read_work,
 		.apply_work = turn->apply_work,
+		.paused_ms = node->expiries.paused_ms,
 		.probe_disk = node->health.probe,
 		.staged_done = node->staged_done,
 		.members_changed = node->members_changed,

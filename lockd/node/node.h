@@ -336,6 +336,7 @@ struct node_effects {
 	const struct node_trace *traces;
 	size_t n_traces;
 	size_t read_work, apply_work; /* as in struct turn */
+	uint32_t paused_ms;           /* the total time by which steps were overdue; wraps around */
 	bool probe_disk;      /* write and sync a few bytes in the data directory, then report NODE_DISK_PROBED */
 	bool staged_done;     /* the rows of SNAPSHOT_STAGED are not needed any more */
 	bool members_changed; /* node_get_member() says something else than before the step */

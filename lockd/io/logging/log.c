@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log.h"
 
+#include "api/log_quote.h"
 #include "log_json.h"
 #include "log_queue.h"
 
@@ -108,6 +109,7 @@ static size_t format_line(enum log_level level, const char *line, char *out, siz
 		n += (size_t)snprintf(out, size, "%s %s %s", format_time(time), log_level_name(level), line);
 	else
 		n += (size_t)snprintf(out + n, size - n, "%s", line);
+	n = log_escape(out, n);
 	out[n++] = '\n';
 	return n;
 }

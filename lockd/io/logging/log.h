@@ -43,6 +43,10 @@ void log_line(enum log_level level, const char *format, ...) __attribute__((form
 #define log_info(...) log_line(LOG_LEVEL_INFO, __VA_ARGS__)
 #define log_debug(...) log_line(LOG_LEVEL_DEBUG, __VA_ARGS__)
 
+/* Nodes and gateways log this when they wake up at least LOG_PAUSE_MS later than they had planned. */
+#define LOG_PAUSE_FORMAT "this process was paused or starved: paused_ms=%lld"
+enum { LOG_PAUSE_MS = 250 };
+
 /* Queues an event of the node at the level info. Call log_queue_wait() after the last one. */
 void log_event(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

@@ -53,8 +53,14 @@ void iterations_end(struct iterations *iterations, const struct raft_timing *tim
 	const raft_usec now = clock_mono(), wall = now - iterations->began;
 	const raft_usec since_sample = wall > LONG_CPU_US ? clock_thread_cpu() - sampled_cpu : 0;
 	const raft_usec cpu = MIN(since_sample, wall);
+	/* The node cannot tell a pause from the work of its previous iteration. */
+	const long long paused_ms = (long long)(effects->paused_ms - iterations->paused_ms) - iterations->cpu_ms;
 	const char *work;
 
+	if (paused_ms >= LOG_PAUSE_MS)
+		log_info(LOG_PAUSE_FORMAT, paused_ms);
+	iterations->paused_ms = effects->paused_ms;
+	iterations->cpu_ms = (uint32_t)(cpu / 1000);
 	latency_add(&iterations->durations, latency_bounds_short, wall);
 	if (cpu <= LONG_CPU_US && wall <= LONG_WALL_US)
 		return;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Measures the iterations of the event loop, and reports the long ones with their kind of work. */
+/* Measures the iterations of the event loop, and reports late ones, and long ones with their kind of work. */
 #ifndef LOCKD_SERVER_MONITORING_ITERATIONS_H
 #define LOCKD_SERVER_MONITORING_ITERATIONS_H
 
@@ -11,7 +11,8 @@ struct iterations {
 	raft_usec began;
 	raft_usec quiet_until, logged_cpu; /* until then, only an iteration with more CPU time is logged */
 	unsigned unreported;
-	uint32_t longest_ms; /* of the recent iterations whose work could have caused an election; 0: none */
+	uint32_t paused_ms, cpu_ms; /* of the previous iteration: effects.paused_ms, and its CPU time if it was long */
+	uint32_t longest_ms;        /* of the recent iterations whose work could have caused an election; 0: none */
 	const char *longest_work;
 	raft_usec longest_until;
 };

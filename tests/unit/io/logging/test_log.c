@@ -117,6 +117,22 @@ static void test_log__writes_json(void **state) {
 	}
 }
 
+static void test_log__escapes_line_separators_and_bidirectional_controls(void **state) {
+	static const char name[] = "\xe2\x80\xa8 \xe2\x80\xae\xe2\x80\xac \xe2\x81\xa9 \xe2\x80\x8f \xd8\x9c \xd8\xa7 \xe2\x82\xac";
+	static const char escaped[] = "\"\\u2028 \\u202e\\u202c \\u2069 \\u200f \\u061c \xd8\xa7 \xe2\x82\xac\"";
+
+	(void)state;
+	log_init(LOG_LEVEL_INFO);
+	for (enum log_format format = 0; format < 3; format++) {
+		log_set_format(format);
+		log_info("denied: lock=\"%s\"", name);
+		assert_non_null(strstr(written(), escaped));
+	}
+	log_set_format(LOG_FORMAT_PLAIN);
+	log_info("\xc2\x85 \xe2\xe2\x80\xa9 \xe2\x80");
+	assert_string_equal(written(), "\\u0085 \xe2\\u2029 \xe2\x80\n");
+}
+
 static void test_log__knows_its_levels(void **state) {
 	enum log_level level = LOG_LEVEL_ERROR;
 
@@ -143,6 +159,8 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_log__cuts_a_line_that_is_too_long, divert, restore),
 		cmocka_unit_test_setup_teardown(test_log__writes_the_level_for_the_journal_only, divert, restore),
 		cmocka_unit_test_setup_teardown(test_log__writes_json, divert, restore),
+		cmocka_unit_test_setup_teardown(test_log__escapes_line_separators_and_bidirectional_controls, divert,
+						restore),
 		cmocka_unit_test(test_log__knows_its_levels),
 		cmocka_unit_test(test_log__cleans_the_text_of_strangers),
 	};

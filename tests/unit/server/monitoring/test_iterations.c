@@ -83,11 +83,24 @@ static void test_iterations__reports_the_kind_of_work(void **unused) {
 	assert_int_equal(iterations.longest_ms, 0);
 }
 
+static void test_iterations__reports_a_pause_once_but_not_its_own_work(void **unused) {
+	(void)unused;
+	effects.paused_ms += 200;
+	assert_string_equal(run(20, 20), "");
+	effects.paused_ms += 3000;
+	assert_string_equal(run(20, 20), "this process was paused or starved: paused_ms=3000");
+	assert_string_equal(run(20, 20), "");
+	(void)run(900000, 900000);
+	effects.paused_ms += 850;
+	assert_string_equal(run(20, 20), "");
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_iterations__short_ones_rarely_read_the_cpu_clock),
 		cmocka_unit_test(test_iterations__a_wait_is_no_overload),
 		cmocka_unit_test(test_iterations__reports_the_kind_of_work),
+		cmocka_unit_test(test_iterations__reports_a_pause_once_but_not_its_own_work),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
