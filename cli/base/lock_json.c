@@ -21,8 +21,8 @@ json_t *lock_json_participant(const struct lockd_person *participant, enum unkno
 	for (size_t i = 0; i < participant->n_waits_for; i++)
 		(void)json_array_append_new(waits_for, text_or_null(participant->waits_for[i]));
 	return json_pack(
-		"{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:b, s:b, s:o, s:o, s:o, s:b}", "id",
-		text_or_null(participant->session), "session", text_or_null(participant->session), "owner",
+		"{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:b, s:b, s:o, s:o, s:o, s:b, s:b}",
+		"id", text_or_null(participant->session), "session", text_or_null(participant->session), "owner",
 		text_or_null(participant->owner), "host", text_or_null(participant->host), "pid",
 		(json_int_t)participant->pid, "label", text_or_null(participant->label), "ttl_ms",
 		(json_int_t)participant->ttl_ms, "held", (json_int_t)participant->held, "waiting",
@@ -32,7 +32,8 @@ json_t *lock_json_participant(const struct lockd_person *participant, enum unkno
 		has_lease ? json_integer(participant->lease_ms) : json_null(), "detached", participant->detached,
 		"barred", participant->barred, "waits_for", waits_for, "value", text_or_null(participant->value),
 		"waited_ms", participant->waited_ms ? json_integer((json_int_t)participant->waited_ms) : json_null(),
-		"waited_is_minimum", participant->waited_is_minimum);
+		"waited_is_minimum", participant->waited_is_minimum, "connection_closed",
+		participant->connection_closed);
 }
 
 static json_t *participants_document(const struct lockd_person *const *participants, size_t n,

@@ -13,8 +13,13 @@
 static void explain(const struct lease *lease, char *text, size_t n) {
 	const struct lease_keeper *keeper = lease->keeper;
 
-	if (lease->ladder.cause == LADDER_REVOKED || (keeper && lease->ladder.session_ended))
+	if (lease->ladder.cause == LADDER_REVOKED)
 		(void)snprintf(text, n, "the cluster ended the grant early");
+	else if (keeper && lease->ladder.session_ended)
+		(void)snprintf(
+			text, n,
+			"the cluster ended the grant early: the lease was released or revoked by another process, "
+			"and 'lockctl history' shows which");
 	else if (!keeper)
 		lockd_session_last_error(lease->session, text, n);
 	else if (keeper->paused_ms > keeper->ttl_ms / 10)

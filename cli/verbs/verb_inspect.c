@@ -28,6 +28,8 @@ static void print_person(const struct lockd_person *person) {
 	visible_print("%s", holder_process(person).full);
 	if (*person->principal)
 		visible_print(", authenticated as %s", person->principal);
+	if (person->connection_closed)
+		printf(", connection closed");
 	if (person->waited_ms > 0)
 		printf(", waiting %s%s", duration_qualifier(person->waited_is_minimum),
 		       in_words(person->waited_ms, text));
@@ -35,7 +37,7 @@ static void print_person(const struct lockd_person *person) {
 
 /* Whether print_person() ends with the word "lease". */
 static bool ends_with_lease(const struct lockd_person *holder) {
-	return holder->pid == 0 && !*holder_process(holder).note && !*holder->principal;
+	return holder->pid == 0 && !*holder_process(holder).note && !*holder->principal && !holder->connection_closed;
 }
 
 static void print_holder(const struct lockd_person *holder, const char *value) {

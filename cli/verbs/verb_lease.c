@@ -63,7 +63,7 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 	switch (status) {
 	case LOCKD_NOT_HOLDER:
 		report("%s: no lease holds this lock with token %" PRIu64
-		       "%s; it has expired, or was released or revoked",
+		       "%s; it has expired, or was released or revoked; 'lockctl history' shows which",
 		       what, arguments->token, arguments->request_id ? " and this request ID" : "");
 		return EXIT_LEASE_LOST;
 	case LOCKD_RECALLED:

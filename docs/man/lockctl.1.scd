@@ -152,6 +152,11 @@ regardless of the locale.
 	cooldown or lock-delay. During the waiting period after a recovery no lock is free: *why* reports the remaining
 	time on standard error and exits with status 0.
 
+	"connection closed" marks a holder or waiter whose connection to the leader has closed since its last renewal.
+	A running client reconnects and renews at once, so a lasting mark means that the process has ended or is cut
+	off. There is no mark for a lease by name, which needs no connection, for a host that fails without closing its
+	connections, or for a process that ended before the leader was elected.
+
 	*why* then follows each holder's process to the locks for which it is waiting, in all Raft groups. It reports a
 	cycle through two or more locks as a "possible deadlock" once it has lasted a second. The deadlock is not
 	certain, because the threads of a process can be independent, and another holder of a semaphore can release its
@@ -835,6 +840,9 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 	These override _lockctl.conf_. *LOCKD_BEARER_TOKEN*, the other TLS variables, the node's configuration variables
 	and the variables of an enclosing *lockctl lock* are removed.
+
+	Each run issues greater fencing tokens than the runs before it, unless the system clock was set back. A test's
+	database can therefore outlast the cluster.
 
 	The processes end and the data is removed even if *lockctl* or its process group is killed with SIGKILL.
 

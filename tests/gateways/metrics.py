@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The metrics of requests and limits, and the log lines about limits."""
+"""The metrics of requests and limits, and the log lines about limits and pauses."""
 import re
 import shutil
+import signal
 import socket
 import subprocess
+import time
 from pathlib import Path
 
 from fixture import SELECTED, await_metric, fetch, scrape, start_cluster, start_redis, start_web
@@ -114,6 +116,25 @@ def test_redis_limits() -> None:
         expect_limit(gateway, "connections")
         connections[0].pipeline(*(("EVAL", f"return {i}", 0) for i in range(1025)))
         expect_limit(gateway, "script_cache")
+
+
+def test_pause_is_logged_with_its_duration() -> None:
+    with start_web() as web, start_redis() as redis:
+        time.sleep(0.7)  # the main loops start after the line that announces the port
+        for number in signal.SIGSTOP, signal.SIGCONT:
+            web.process.send_signal(number)
+            redis.process.send_signal(number)
+            time.sleep(2 * (number == signal.SIGSTOP))
+        for gateway in web, redis:
+            gateway.await_log(r"this process was paused or starved: paused_ms=\d{4}")
+
+
+def test_renewal_names_a_release_by_another_process() -> None:
+    with start_web() as web:
+        token = web.post("lease/acquire", name="released", ttl_ms=LONG_TTL_MS)["token"]
+        web.post("lease/release", name="released", token=token)
+        refusal = web.post("lease/renew", 409, name="released", token=token)
+        assert re.search("by another process.*lockctl history", str(refusal)), refusal
 
 
 start_cluster()

@@ -25,7 +25,7 @@ class Blocking(Cluster):
             holder = self.client.holder(self.name)
             self.assertEqual((holder.token, holder.value), (first.token, "two"))
         self.assertEqual(lease.remaining, 0)
-        self.assertRaises(lockd.NotHolder, first.renew)
+        self.assertRaisesRegex(lockd.NotHolder, "by another process.*lockctl history", first.renew)
         self.assertEqual(first.remaining, 0)
 
     def test_shared_leases(self):

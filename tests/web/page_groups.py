@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import subprocess
 import sys
 import urllib.request
 from pathlib import Path
@@ -143,6 +144,22 @@ def test_possible_deadlock() -> None:
     for name, pid in reversed(requests):
         post("lease/release", name=name, request_id=f"of {pid}")
     await_count("#lock .cycle", 0)
+
+
+def test_killed_holder() -> None:
+    def lockctl(*arguments: str) -> str:
+        return subprocess.run([os.environ["LOCKCTL"], *arguments], capture_output=True, text=True).stdout
+
+    def is_shown() -> bool:
+        if "connection closed" not in lockctl("why", "killed"):  # at first, and after the groups change their leaders
+            lockctl("revoke", "--now", "killed")
+            lockctl("lock", "killed", "--ttl", "10m", "--", "sh", "-c", "kill -KILL $PPID")
+        return "connection closed" in browser.text("#lock") and browser.text("#list").count("connection closed") == 1
+
+    browser.run("location.hash = '#lock=killed'")
+    eventually(is_shown, lambda: browser.text("#lock") + browser.text("#list"))
+    browser.screenshot(pictures / "killed-holder.png")
+    lockctl("revoke", "--now", "killed")
 
 
 def test_no_quorum() -> None:

@@ -17,7 +17,8 @@ for i in 1 2 3 4; do $lockctl lock "$prefix-$i" --ttl 1m >/dev/null & done
 third=$($lockctl health --json | jq '.groups[2].leader')
 eventually "$lockctl" cluster transfer $((third % 3 + 1)) || fail "no transfer"
 web_start --act
-python3 -B "$2/tests/web/page_groups.py" "$url" "$folder" "${node_pid[2]} ${node_pid[3]}" "${3:-$folder}" ||
+LOCKCTL=$lockctl python3 -B "$2/tests/web/page_groups.py" "$url" "$folder" \
+	"${node_pid[2]} ${node_pid[3]}" "${3:-$folder}" ||
 	fail "the page"
 web_stop || fail "exit $? on SIGTERM"
 echo ok

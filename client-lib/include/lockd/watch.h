@@ -106,6 +106,7 @@ struct lockd_person {
 	uint64_t ttl_version;   /* of an exclusive lease by name (lease.h), and 1 until it is claimed; otherwise 0 */
 	uint64_t waited_ms;     /* waiter only: its time in the queue; 0: the node is too old to report it */
 	int waited_is_minimum;  /* like held_is_minimum */
+	int connection_closed;  /* the leader saw the connection of the last renewal close; 0 for a lease by name */
 };
 
 /* A lock that is held or in cooldown. */

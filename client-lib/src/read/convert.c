@@ -70,6 +70,7 @@ static const struct lockd_person *person_of(struct lockd__pool *pool, const Clie
 		.token = session->token ? session->token : token,
 		.waited_ms = session->waited_ms,
 		.waited_is_minimum = session->waited_is_minimum,
+		.connection_closed = session->connection_closed,
 	};
 	return person;
 }

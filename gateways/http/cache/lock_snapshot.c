@@ -24,6 +24,7 @@ struct lock_record {
 	uint32_t pid, ttl_ms, lease_ms, holder_held, holder_waiting;
 	float heat;
 	bool shared : 1, kept : 1, recalled : 1, has_holder : 1, detached : 1, barred : 1, held_is_minimum : 1;
+	bool connection_closed : 1;
 	char texts[]; /* one terminated string per enum record_text */
 };
 
@@ -89,6 +90,7 @@ static struct lock_record *encode(struct lock_snapshot *snapshot, const struct l
 				       .recalled = view->recalled,
 				       .has_holder = view->n_holders > 0,
 				       .detached = holder->detached,
+				       .connection_closed = holder->connection_closed,
 				       .barred = holder->barred};
 	end = record->texts;
 	for (int i = 0; i < TEXTS; i++)
@@ -115,6 +117,7 @@ static void decode(const struct lock_record *record, struct lock_row *row) {
 					    .held = record->holder_held,
 					    .waiting = record->holder_waiting,
 					    .detached = record->detached,
+					    .connection_closed = record->connection_closed,
 					    .barred = record->barred,
 					    .token = record->token};
 	row->view = (struct lockd_view){.name = texts[TEXT_NAME],

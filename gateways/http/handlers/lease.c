@@ -256,7 +256,8 @@ static bool has_succeeded(struct request *request) {
 	if (status == LOCKD_NOT_HOLDER)
 		request_fail_with(
 			request, status, "token",
-			"this token %s a current lease on the lock; the lease may have expired or been released",
+			"this token %s a current lease on the lock; the lease may have expired or been released "
+			"or revoked by another process, and 'lockctl history' shows which",
 			request_text(request, "request_id") ? "and request_id do not match" : "does not match");
 	else if (status == LOCKD_RECALLED)
 		request_fail_with(request, status, "token",

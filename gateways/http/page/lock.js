@@ -51,6 +51,7 @@ function newHolder(first, palette, newButtons) {
 		explain(value, published);
 		if (separate) more.push(`token ${one.token}`);
 		if (one.principal) more.push(`authenticated as ${one.principal}`);
+		if (one.connection_closed) more.push("connection closed");
 		if (one.barred) more.push("renewal blocked");
 		if (one.detached) more.push("ended, awaiting handover");
 		if (one.waits_for.length > 0) more.push(`waiting for ${one.waits_for.join(", ")}`);
@@ -152,7 +153,7 @@ function newDetails(name, leave, refresh) {
 		const waiting = found?.waiting ?? 0;
 		write(parts.queueTitle, waiting > 0 ? plural(waiting, "waiter", "waiters") : "No waiters");
 		const listed = (found?.waiters ?? []).slice(0, QUEUE_LISTED);
-		parts.queue.replaceChildren(...listed.map((one) => person(one, palette, ...carried(one.value), element("small", "", waitedText(one)))));
+		parts.queue.replaceChildren(...listed.map((one) => person(one, palette, ...carried(one.value), element("small", "", waitedText(one), one.connection_closed ? " · connection closed" : ""))));
 		if (waiting > listed.length) parts.queue.append(element("li", "more", `and ${number(waiting - listed.length)} more`));
 		arrange(parts.actions, offeredActions());
 	}

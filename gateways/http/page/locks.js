@@ -29,7 +29,7 @@ export function holderText(lock) {
 	const others = lock.grants > 1 ? ` and ${plural(lock.grants - 1, "other", "others")}` : "";
 	const mode = lock.permits > 0 ? `${number(lock.permits_taken)} of ${number(lock.permits)} permits: ` : lock.shared ? "shared: " : "";
 	const value = lock.value && !mode ? `${lock.value} · ` : "";
-	return `${mode}${value}${who(holder)}${label}${others}`;
+	return `${mode}${holder.connection_closed ? "connection closed · " : ""}${value}${who(holder)}${label}${others}`;
 }
 
 /** Counts held locks like `lockctl ls`, and grants like `lockctl top`. */

@@ -237,6 +237,7 @@ void keepalive_lease(struct replica *replica, const struct pending *pending, con
 	}
 	if (!lease->barred) {
 		lease_observe(lease, lease_observation_of(replica, &pending->asker, pending->arrived));
+		lease->observed.by_name = true;
 		if (pending->asker.clears_marks)
 			lease_clear_marks(replica, lease);
 		keepalive_hear(replica, lease, pending->arrived, &renewals);

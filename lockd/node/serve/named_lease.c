@@ -158,6 +158,7 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 	lease_hear(lease, query->arrived);
 	replica->node->tally.kept_alive++;
 	lease_observe(lease, lease_observation_of(replica, &query->asker, query->arrived));
+	lease->observed.by_name = true;
 	named_lease_reply(replica, &query->asker, query->session);
 }
 

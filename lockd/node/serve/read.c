@@ -238,8 +238,10 @@ static void read_list(struct replica *const *replicas, size_t n, const struct qu
 			break;
 		}
 		read_fill_lock(replica, &lock, row);
-		if (list->resting && row->lock.holder) /* `ls` of older programs has no use for it */
+		if (list->resting && row->lock.holder) { /* `ls` of older programs has no use for it */
 			row->lock.holder->lease_ms = lease_left_ms(replica, lock.holder);
+			row->lock.holder->connection_closed = lease_connection_is_closed(replica, lock.holder);
+		}
 		bytes += client__lock__get_packed_size(&row->lock);
 		reply.locks[reply.n_locks++] = &row->lock;
 	}
@@ -251,6 +253,7 @@ static Client__Session *read_fill_waiter(struct replica *replica, const struct s
 	uint64_t ms = read_elapsed_ms(replica, seat->name, seat->enqueued, &waiter->waited_is_minimum);
 
 	waiter->waited_ms = ms > 0 ? ms : 1;
+	waiter->connection_closed = lease_connection_is_closed(replica, seat->session);
 	return waiter;
 }
 
@@ -305,6 +308,7 @@ static void read_fill_lease(struct replica *replica, state_session_id id, Client
 	if (!state_get_session(replica->state, id, &session))
 		return;
 	holder->lease_ms = lease_left_ms(replica, id);
+	holder->connection_closed = lease_connection_is_closed(replica, id);
 	holder->barred = !session.renewable && !session.detached;
 }
 

@@ -110,6 +110,13 @@ void lease_detach(struct replica *replica, state_session_id session) {
 	lease_table_schedule(&replica->leases.table, lease);
 }
 
+bool lease_connection_is_closed(const struct replica *replica, state_session_id session) {
+	const struct lease *lease = lease_find(&replica->leases, session);
+
+	return lease && lease->observed.renewed && !lease->observed.by_name && !lease->detached &&
+	       !client_find(replica->node, lease->observed.connection);
+}
+
 uint32_t lease_left_ms(const struct replica *replica, state_session_id session) {
 	const struct lease *lease = lease_find(&replica->leases, session);
 	raft_usec now = leases_clock(replica);

@@ -46,6 +46,8 @@ void lease_bar(struct replica *replica, state_session_id session);
 void lease_detach(struct replica *replica, state_session_id session);
 /* Until it expires, if it is not heard before; 0: no lease is known. */
 uint32_t lease_left_ms(const struct replica *replica, state_session_id session);
+/* Whether this leader has seen the connection of the session's last renewal close. */
+bool lease_connection_is_closed(const struct replica *replica, state_session_id session);
 /* A sign of life that arrived at that time restarts the timer. */
 void lease_hear(struct lease *lease, raft_usec arrived);
 struct lease_observation lease_observation_of(const struct replica *replica, const struct asker *asker, raft_usec arrived);

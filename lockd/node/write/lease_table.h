@@ -22,12 +22,13 @@ enum {
 
 #define LEASE_NEVER UINT64_MAX
 
-/* The last renewal that this leader has accepted, for the expiry log. Unlike `heard`, it is never an estimate. */
+/* The last renewal that this leader has accepted, for diagnosis. Unlike `heard`, it is never an estimate. */
 struct lease_observation {
 	raft_usec at;        /* boot clock; without a renewal, when this leader started the timer */
 	uint64_t connection; /* of the renewal */
 	uint32_t paused_ms;  /* expiry_log.paused_ms at that time */
 	bool renewed;
+	bool by_name;  /* a lease by name needs no connection between its renewals */
 	bool once;     /* the renewal was an at-most-once request */
 	bool expiring; /* an EXPIRE is on its way, so further renewals will fail */
 };

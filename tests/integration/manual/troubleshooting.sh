@@ -57,12 +57,33 @@ die_holding $name
 await_free_lock
 explains 'a killed holder' 'event=expired.*connection=closed'
 
+token=$(lockctl lease acquire $name --ttl 10m)
+expect_exit 0 lockctl why $name
+! grep 'connection closed' out || fail "a lease by name appears as disconnected"
+lockctl lease run $name "$token" -- sh -c 'touch leased; exec sleep 600' 2>>job.err &
+job=$!
+eventually test -e leased || fail "the step does not start: $(cat job.err)"
+expect_exit 0 lockctl lease release $name "$token"
+expect_exit 79 wait $job
+explains 'a release by another process' 'released or revoked by another process' 'lockctl history'
+
+freeze "${node_pid[3]}"
+sleep 2
+thaw "${node_pid[3]}"
+explains 'a paused node' 'this process was paused or starved'
+
 symptom='A job waits'
+# shellcheck disable=SC2016 # The command's shell expands it.
+expect_exit 137 lockctl lock $name --ttl 10m -- sh -c 'kill -KILL $PPID'
+explains 'a killed holder with a long TTL' 'connection closed'
+expect_exit 0 lockctl revoke --now $name
+
 start_job --ttl 10m
 lockctl lock $name --once-per 1h --wait 10m -- true 2>/dev/null &
 waiter=$!
 eventually sh -c "lockctl show $name --json | jq -e '.waiting == 1'" || fail "the second job does not wait"
 explains 'a hung holder' 'is held for' 'held by .* pid [0-9]+' 'value: step 3 of 7' 'in the queue: .*, waiting'
+! grep 'connection closed' seen || fail "a live holder appears as disconnected"
 expect_exit 0 lockctl revoke $name
 expect_exit 79 wait $job
 symptom='A job lost its lock' explains 'a revocation' 'the lock was recalled' 'event=audit'

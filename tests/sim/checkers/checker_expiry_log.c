@@ -54,6 +54,12 @@ static const char *find_fault(struct sim *sim, const struct host *host, const ch
 }
 
 void checker_expiry_log_step(struct sim *sim, struct host *host, const struct node_effects *effects) {
+	for (size_t i = 0; i < host->n_events; i++)
+		if (host->events[i].kind == NODE_CLIENT_GONE)
+			host->connection_closed_at = host_clocks(host, sim->now).boot;
+	for (size_t i = 0; i < effects->n_client_frames; i++)
+		if (effects->client_frames[i].close)
+			host->connection_closed_at = host_clocks(host, sim->now).boot;
 	for (size_t i = 0; i < effects->n_traces && !sim->unchecked; i++) {
 		const struct node_trace *trace = &effects->traces[i];
 		const char *fault;
@@ -68,5 +74,23 @@ void checker_expiry_log_step(struct sim *sim, struct host *host, const struct no
 			verdict_fail(VERDICT_SAFETY, "P5 expiry-misreported", "n%u logs '%s', but %s", host->id,
 				     trace->text, fault);
 		(void)groups_turn_to(sim, SIM_GROUP);
+	}
+}
+
+void checker_expiry_log_read(struct sim *sim, uint32_t node, const Client__Reply *reply) {
+	const struct host *host = sim_host(sim, node);
+	raft_usec elected_at = UINT64_MAX; /* the earliest, because a reply can have the locks of any group */
+
+	for (size_t i = 0; i < SIM_GROUPS_MAX; i++)
+		if (host->elected_at[i] > 0 && host->elected_at[i] < elected_at)
+			elected_at = host->elected_at[i];
+	for (size_t i = 0; i < reply->n_locks; i++) {
+		const Client__Session *holder = reply->locks[i]->holder;
+
+		if (holder && holder->connection_closed &&
+		    (holder->ttl_version > 0 || host->connection_closed_at < elected_at))
+			verdict_fail(VERDICT_SAFETY, "P5 connection-misreported",
+				     "n%u shows a %s with a closed connection", node,
+				     holder->ttl_version > 0 ? "lease by name" : "connected or unobserved session");
 	}
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/clients/reader.h"
 
+#include "tests/sim/checkers/checker_expiry_log.h"
 #include "tests/sim/checkers/checker_replication_factor.h"
 #include "tests/sim/util/memory.h"
 #include "tests/sim/reference_model/model_rule.h"
@@ -114,6 +115,7 @@ void reader_frame(struct sim *sim, uint32_t node, const Client__Reply *reply) {
 	const struct host *host = sim_host(sim, node);
 	uint64_t rate = (uint64_t)(1000000 + host->drift_ppm);
 
+	checker_expiry_log_read(sim, node, reply);
 	if (reply->read_level != CLIENT__READ_LEVEL__STALE || reply->age_ms == UINT32_MAX || host_leads(host) ||
 	    (reply->status != LOCKD_OK && reply->status != LOCKD_NOT_FOUND))
 		return;

@@ -38,6 +38,7 @@ struct host_progress {
 
 struct host {
 	raft_usec elected_at[SIM_GROUPS_MAX]; /* on its boot clock */
+	raft_usec connection_closed_at;       /* the latest of a client, on the same clock */
 	uint32_t id;
 	uint32_t group; /* that the world has turned to (groups.h) */
 	struct node_uuid store;

@@ -242,6 +242,9 @@ class LeaseRenewal(LeaseCall):
             self.adopt(result)
         elif status in (NotHolder.number, Recalled.number):
             self.state.deadline = 0.0
+        if status == NotHolder.number and not self.state.released:
+            self.finish(status, "the lease has expired, or was released or revoked by another process; "
+                                "'lockctl history' shows which")
         super().receive(status, result)
 
     def answer(self, status: int) -> None:

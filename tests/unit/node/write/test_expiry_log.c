@@ -261,6 +261,30 @@ static void test_expiry_log__claimed_grant_lasts_for_its_ttl(void **unused) {
 	}
 }
 
+static bool is_shown_as_closed(const char *name) {
+	Client__Show show = CLIENT__SHOW__INIT;
+
+	show.name = cluster_bytes(name);
+	assert_int_equal(send_request(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_SHOW, .show = &show}),
+			 LOCKD_OK);
+	return reply->locks[0]->holder->connection_closed;
+}
+
+static void test_expiry_log__show_reports_a_closed_connection_until_the_next_renewal(void **unused) {
+	const struct test_session session = hold(0);
+
+	(void)unused;
+	assert_false(is_shown_as_closed(name_in(1, 0)));
+	cluster_post(&cluster, leader_of(1), &(struct node_event){.kind = NODE_CLIENT_GONE, .connection = HOLDER});
+	assert_true(is_shown_as_closed(name_in(1, 0)));
+	cluster_hello(&cluster, leader_of(1), HOLDER + 1);
+	cluster_send_keep_alive(&cluster, leader_of(1), HOLDER + 1, 1, session.id);
+	cluster_settle(&cluster);
+	assert_false(is_shown_as_closed(name_in(1, 0)));
+	cluster_restart(&cluster, leader_of(1));
+	assert_false(is_shown_as_closed(name_in(1, 0)));
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_expiry_log__counts_the_opening_as_a_renewal, start, halt),
@@ -277,6 +301,8 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_expiry_log__redis_keys_hide_no_other_lease, start, halt),
 		cmocka_unit_test_setup_teardown(test_expiry_log__reports_the_claim_period_of_an_unclaimed_grant, start,
 						halt),
+		cmocka_unit_test_setup_teardown(
+			test_expiry_log__show_reports_a_closed_connection_until_the_next_renewal, start, halt),
 		cmocka_unit_test(test_expiry_log__claimed_grant_lasts_for_its_ttl),
 	};
 
