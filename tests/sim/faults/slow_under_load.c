@@ -10,7 +10,8 @@ enum {
 	WATCH_US = 50 * MS,
 	/* For the priorities to take effect, which can take two transfers. They must not count as handovers. */
 	WARM_UP_US = 20 * SECOND,
-	/* For replacing the median write time, the 10 s after which a disk counts as slow, and the transfer. */
+	SLOW_AFTER_US = 10 * SECOND,
+	/* For replacing the median write time, SLOW_AFTER_US, and the transfer. */
 	HANDOVER_US = 30 * SECOND,
 	FIRST_AVOIDANCE_US = 60 * SECOND,
 };
@@ -72,15 +73,21 @@ static uint32_t find_leaders(struct sim *sim) {
 	return nodes & ~node_set_of(0);
 }
 
+/* A node can yield to a higher priority (host_found()) before its disk counts as slow. That is no failure. */
+static bool has_yielded_early(const struct sim *sim, uint32_t node) {
+	return sim->plan.priorities && node % 3 != 0 && !stalls(sim) &&
+	       sim->now - sim->slow_under_load.leads_since[node] < SLOW_AFTER_US;
+}
+
 static void follow_leadership(struct sim *sim, uint32_t node, bool leads) {
 	struct slow_under_load *fault = &sim->slow_under_load;
 
 	if (leads == (fault->leads_since[node] > 0))
 		return;
 	TRACE("n%u disk %s", node, leads ? "slow under load" : "fast without load");
+	fault->handovers[node] += !leads && !has_yielded_early(sim, node);
 	fault->leads_since[node] = leads ? sim->now : 0;
 	disk_slow(sim, node, fault->write_time, leads ? UINT64_MAX : 0);
-	fault->handovers[node] += !leads;
 	if (!leads && sim->plan.level == LEVEL_CALM)
 		check_handovers(sim);
 }
