@@ -105,8 +105,8 @@ func (l *Lease) Context() context.Context { return l.begun().ctx }
 // after a recall or a cancellation must stop at once when this happens.
 func (l *Lease) Ended() <-chan struct{} { return l.begun().held.Done() }
 
-// Valid reports whether the lock may still be used. It reads the clock, so it is correct immediately after a pause, and
-// on Linux after a suspend. Once it has returned false, it never returns true.
+// Valid reports whether the lock may still be used. It reads the clock, so it is correct immediately after a pause or
+// a suspend. Once it has returned false, it never returns true.
 func (l *Lease) Valid() bool { return l.check() == nil }
 
 // check returns why the lock must not be used, or nil.

@@ -16,7 +16,7 @@ mapfile -t modules <<<"$directories"
 gofmt -d "${modules[@]}" | diff /dev/null -
 go vet "${modules[@]}"
 "$staticcheck" -checks all "${modules[@]}"
-GOOS=windows go vet ./sdk/go # compiles the files for other systems
+for system in darwin windows; do GOOS=$system go vet ./sdk/go; done # compiles the files for other systems
 
 # Debian provides etcd's client in GOPATH, so its load generator is no module. etcd 3.5 has other import paths.
 export GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS=
