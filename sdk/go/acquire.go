@@ -121,7 +121,11 @@ func (w waiter) acquire(ctx, parent, renewal context.Context) (*Lease, error) {
 			return nil, because(ErrHeld, err)
 		case status == "CANCELLED" || status == "RECALLED":
 			// The request has lost its position or its grant, for example while this process was paused.
-			c.report(err)
+			if status == "RECALLED" {
+				c.reportLoss(w.name, because(ErrRevoked, err))
+			} else {
+				c.warn(err)
+			}
 			sleepUntil(limited, now()+minBackoff)
 		default:
 			return nil, err
@@ -149,7 +153,8 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		}
 	}
 	needsConnection := false
-	var warning error // why the wait may be long
+	var warning error    // why the wait may be long
+	var lateToken uint64 // of the previous response, if its grant was too late to be used
 	for ; ; poll = never {
 		if needsConnection {
 			poll = shortPoll
@@ -165,6 +170,10 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		if err != nil {
 			return r, err
 		}
+		if lateToken != 0 && (!r.isGrant() || r.Token != lateToken) {
+			w.client.reportLoss(w.name, because(ErrLost, errors.New("the grant arrived too late to be renewed")))
+		}
+		lateToken = 0
 		if !r.isGrant() {
 			if r.Warning != "" && warning == nil {
 				warning = errors.New(r.Warning)
@@ -192,6 +201,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 				o.margin(ttl), r.LeaseMs)
 		}
 		// The response was delayed for most of the lease. Repeating the request renews it.
+		lateToken = r.Token
 	}
 }
 

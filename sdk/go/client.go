@@ -11,7 +11,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"log"
 	"net/http"
 	"strings"
 	"sync"
@@ -22,7 +21,6 @@ import (
 const (
 	defaultGateway = "http://127.0.0.1:7680"
 	closeTimeout   = 2 * time.Second
-	logInterval    = 10 * time.Second
 )
 
 // Config describes how a Client reaches the cluster.
@@ -34,8 +32,10 @@ type Config struct {
 	BearerToken string
 	// TLS applies to https gateways. Set RootCAs for a private CA, and Certificates for a client certificate.
 	TLS *tls.Config
-	// OnError receives the failures that the client handles itself, such as an unreachable gateway. It is called from
-	// any goroutine and must not block. The default writes at most one failure in 10 s to the standard logger.
+	// OnError receives the failures that the client handles itself, such as an unreachable gateway, and each loss from
+	// which a call recovers. Each call has its own goroutine, and a panic is logged. While 1,000 calls are blocked,
+	// further failed attempts are omitted. The default writes each such loss, and at most one failed attempt in 10 s, to
+	// the standard logger.
 	OnError func(error)
 	// WrapTransport, if set, receives the client's transport and returns the one to use, for example with tracing. If
 	// it returns an unrelated transport, TLS does not apply, and that transport must not limit its connections.
@@ -48,6 +48,7 @@ type Client struct {
 	bearerToken                  string
 	onError                      func(error)
 	nextLog, nextWaitLog         atomic.Int64
+	reports                      atomic.Int32 // in progress, except for those of warn
 	hasWarnedOfNesting           atomic.Bool
 	transport                    http.RoundTripper
 	acquires, renewals, releases *window
@@ -175,28 +176,6 @@ func interruption(ctx context.Context) error {
 		return ErrClosed
 	}
 	return ctx.Err()
-}
-
-func (c *Client) report(err error) { c.reportLimited(err, &c.nextLog) }
-
-// reportWait has its own limit, because a waiter says only once why its wait may be long.
-func (c *Client) reportWait(err error) { c.reportLimited(err, &c.nextWaitLog) }
-
-func (c *Client) reportLimited(err error, nextLog *atomic.Int64) {
-	if c.onError != nil {
-		c.onError(err)
-	} else if next := nextLog.Load(); int64(now()) >= next && nextLog.CompareAndSwap(next, int64(now()+logInterval)) {
-		go log.Print(err) // a stalled log must not delay a renewal
-	}
-}
-
-// warn is report for a failure that the default log must not omit.
-func (c *Client) warn(err error) {
-	if c.onError != nil {
-		c.onError(err)
-	} else {
-		go log.Print(err)
-	}
 }
 
 func isClosed(channel <-chan struct{}) bool {

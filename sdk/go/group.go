@@ -32,7 +32,7 @@ func acquireGroup(ctx, parent, renewal context.Context, w waiter) (*Lease, error
 		if err == nil && signal == nil {
 			return group, nil
 		}
-		_ = group.release(0, cleanUpWait) // OnError receives the failures
+		releaseErr := group.release(0, cleanUpWait)
 		if ctx.Err() != nil {
 			return nil, interruption(ctx)
 		}
@@ -40,7 +40,11 @@ func acquireGroup(ctx, parent, renewal context.Context, w waiter) (*Lease, error
 			return nil, err
 		}
 		// Taking an earlier lock again while holding a later one could deadlock, so the call starts again.
-		w.client.report(fmt.Errorf("lockd: acquiring %q again: %w", names, signal))
+		if errors.Is(releaseErr, ErrLost) {
+			w.client.reportLoss(group.lostName(), releaseErr)
+		} else {
+			w.client.report(fmt.Errorf("lockd: acquiring %q again: %w", names, signal))
+		}
 		sleepUntil(ctx, now()+minBackoff)
 	}
 }
@@ -75,6 +79,16 @@ func (l *Lease) acquireParts(ctx context.Context, w waiter, names []string) erro
 		}()
 	}
 	return nil
+}
+
+// lostName returns the name of the lock whose loss the release has returned.
+func (l *Lease) lostName() string {
+	for _, part := range l.parts {
+		if part.releaseErr == l.releaseErr {
+			return part.name
+		}
+	}
+	return l.name
 }
 
 func (l *Lease) setValues(ctx context.Context, value string) error {

@@ -35,7 +35,7 @@ func (c *Client) WithLock(ctx context.Context, name string, options *Options,
 // After a recall, revocation or loss, Lead campaigns again if work returns nil, or an error that matches
 // context.Canceled, ErrRecalled or ErrLost. Any other result of work ends Lead with that result, and so does a request
 // that cannot succeed, such as one with an invalid name or bearer token. When ctx ends, Lead waits for work to return,
-// releases the lock and returns ctx.Err().
+// releases the lock and returns ctx.Err(). Config.OnError receives each loss that Lead does not return.
 func (c *Client) Lead(ctx context.Context, name string, options *Options,
 	work func(ctx context.Context, lease *Lease) error) error {
 	defer c.track()()
@@ -51,8 +51,12 @@ func (c *Client) Lead(ctx context.Context, name string, options *Options,
 		if err != nil {
 			return err
 		}
-		if t := lease.run(work); !t.wasInterrupted() {
+		t := lease.run(work)
+		if !t.wasInterrupted() {
 			return t.result()
+		}
+		if t.lost != nil {
+			c.reportLoss(lease.lostName(), t.lost)
 		}
 		if !sleepUntil(ctx, now()+minBackoff) {
 			return interruption(ctx)

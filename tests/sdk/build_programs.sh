@@ -15,6 +15,7 @@ compile_go() {
 	go build -race -o "$output/driver" ./tests/conformance/drivers/go
 	CGO_ENABLED=0 go build -tags faketime -o "$output/virtual" ./tests/conformance/virtual_time/go
 	go test -race -c -o "$output/tests" ./tests/sdk/go
+	CGO_ENABLED=0 go build -o "$output/holder" ./tests/sdk/go/holder
 }
 
 compile_java() {
