@@ -18,8 +18,9 @@ export interface ClientOptions {
    */
   agent?: {destroy(): void} | undefined;
   /**
-   * Receives the failures that the client handles itself, such as an unreachable gateway. The default writes at most
-   * one failure in 10 s to `console.error`.
+   * Receives the failures that the client handles itself, such as an unreachable gateway, and with the code `LOST` each
+   * loss from which a call recovers. An exception or a rejection is logged. The default writes each such loss, and at
+   * most one failed attempt in 10 s, to `console.error`.
    */
   onError?: ((error: Error) => void) | undefined;
 }

@@ -4,7 +4,7 @@
 # tests in node/.
 . "$(dirname "$0")/go_node.bash"
 source=$(realpath "$2")
-require git node npm
+require git node npm prlimit
 package_begin "$1" "$source" node
 export npm_config_cache=$folder/npm npm_config_offline=true npm_config_audit=false npm_config_update_notifier=false
 

@@ -10,7 +10,7 @@ const {codeOf} = require('./error');
 const {MIN_BACKOFF_MS} = require('./failures');
 const {observeLeader, readLeader} = require('./leader');
 const {Lease} = require('./lease');
-const {acquireGroup} = require('./lease_group');
+const {LeaseGroup, acquireGroup, reportAnyLoss} = require('./lease_group');
 const {NestingCheck} = require('./nesting');
 const {Waiter} = require('./waiter');
 
@@ -85,6 +85,7 @@ class Client {
       for (;;) {
         const term = await this.#runTerm(name, options, scope, work);
         if (!term.interrupted) return term.result();
+        await reportAnyLoss(this.#cluster, LeaseGroup.partsOf(term.lease));
         await sleep(MIN_BACKOFF_MS, scope);
         scope.throwIfAborted();
       }
@@ -98,7 +99,7 @@ class Client {
    * @param {LockOptions} options
    * @param {Scope} scope
    * @param {Work<T>} work
-   * @returns {Promise<{interrupted: boolean, result: () => T}>}
+   * @returns {Promise<{lease: import('../index').Lease, interrupted: boolean, result: () => T}>}
    */
   async #runTerm(name, options, scope, work) {
     const lease = await this.#acquire(name, options, scope, scope);
@@ -110,6 +111,7 @@ class Client {
     const lost = codeOf(releaseError) === 'LOST';
     if (releaseError && !lost) this.#cluster.report(releaseError);
     return {
+      lease,
       interrupted,
       result() {
         if (lost && !failed) throw releaseError;

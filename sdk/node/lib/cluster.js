@@ -7,7 +7,7 @@ const {checkOptions} = require('./arguments');
 const {Batcher} = require('./batcher');
 const {Scope, waitFor} = require('./cancellation');
 const {now} = require('./clock');
-const {LockdError} = require('./error');
+const {LockdError, because} = require('./error');
 const {Gateway} = require('./gateway');
 const {RecentWaits} = require('./recent_waits');
 const {RenewalTimer} = require('./renewal_timer');
@@ -98,6 +98,7 @@ class Cluster {
   }
 
   /**
+   * Never throws, and runs the user's hook or console only after the caller's current step.
    * @param {any} error
    * @param {boolean} [alwaysLog] the default log must not omit this failure
    */
@@ -105,12 +106,24 @@ class Cluster {
     const {onError} = this;
     // A waiter says only once why its wait may be long, so that warning has its own limit.
     const kind = error.code === 'HELD' ? 'wait' : 'failure';
-    if (onError) {
-      queueMicrotask(() => onError(error)); // an exception of the callback must not interrupt a renewal
-    } else if (alwaysLog || now() >= this.nextLog[kind]) {
+    const log = (/** @type {string} */ text) => {
+      if (!alwaysLog && now() < this.nextLog[kind]) return undefined;
       this.nextLog[kind] = now() + LOG_INTERVAL_MS;
-      console.error(`lockd: ${error.message}`);
-    }
+      return console.error(`lockd: ${text}`); // a replacement may return a promise
+    };
+    const delivery = onError ?
+      Promise.resolve(error).then(onError).catch(thrown => log(`${error.message}; onError failed: ${thrown}`)) :
+      Promise.resolve(error.message).then(log);
+    delivery.catch(() => {}); // a failure of the console cannot be reported
+  }
+
+  /**
+   * Reports a loss with which the call does not reject.
+   * @param {string} name
+   * @param {unknown} cause
+   */
+  reportLoss(name, cause) {
+    this.report(because('LOST', `the lease of ${JSON.stringify(name)} has ended`, cause), true);
   }
 }
 

@@ -8,6 +8,7 @@ const SAMPLE_INTERVAL_MS = 100;
 const MIN_BLOCK_MS = 500;
 const RECENT_MS = 10000;
 const PAUSE_MS = 25; // a round trip to a nearby gateway
+const PAUSE_CELL = new Int32Array(new SharedArrayBuffer(4)); // an allocation during a renewal could throw
 
 let users = 0;
 /** @type {NodeJS.Timeout | undefined} */
@@ -65,7 +66,7 @@ const wasJustBlocked = () => sinceBlockMs() < MIN_BLOCK_MS;
 function pauseForResponse() {
   if (pausesLeft === 0) return;
   pausesLeft--;
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS);
+  Atomics.wait(PAUSE_CELL, 0, 0, PAUSE_MS);
 }
 
 module.exports = {blockedMs, monitorEventLoop, pauseForResponse, wasBlockedRecently, wasJustBlocked};

@@ -57,8 +57,25 @@ async function acquireGroup(cluster, name, options, scope, parent, renewalParent
     scope.throwIfAborted();
     if (!signalled) throw failure;
     // Taking an earlier lock again while holding a later one could deadlock, so the call starts again.
-    cluster.report(because(reason.code, `acquiring ${JSON.stringify(names)} again`, reason));
+    if (reason.code === 'RECALLED')
+      cluster.report(because(reason.code, `acquiring ${JSON.stringify(names)} again`, reason));
+    cluster.track(reportAnyLoss(cluster, parts));
     await sleep(MIN_BACKOFF_MS, scope);
+  }
+}
+
+/**
+ * Reports the first loss among the leases of one call, whose releases must have begun.
+ * @param {import('./cluster').Cluster} cluster
+ * @param {import('../index').Lease[]} parts
+ */
+async function reportAnyLoss(cluster, parts) {
+  const lost = parts.find(part => codeOf(part.ended.reason) !== 'RELEASED');
+  for (const part of lost ? [lost] : parts) {
+    const error = await part.release().catch(error => error);
+    if (codeOf(error) !== 'LOST') continue;
+    cluster.reportLoss(part.name, error);
+    return;
   }
 }
 
@@ -89,6 +106,14 @@ class LeaseGroup {
     this.signal = stop.toSignal();
     this.ended = this.#ended.toSignal();
     Object.freeze(this);
+  }
+
+  /**
+   * @param {import('../index').Lease} lease
+   * @returns {import('../index').Lease[]}
+   */
+  static partsOf(lease) {
+    return lease instanceof LeaseGroup ? lease.#parts : [lease];
   }
 
   isValid() {
@@ -137,4 +162,4 @@ class LeaseGroup {
   }
 }
 
-module.exports = {LeaseGroup, acquireGroup};
+module.exports = {LeaseGroup, acquireGroup, reportAnyLoss};

@@ -23,6 +23,7 @@ const CLEAN_UP_WAIT_MS = 500; // for a withdrawal, or the release of a lost leas
 const MAX_COOLDOWN_MS = 31 * 24 * 60 * 60 * 1000 - 1;
 
 const TIMEOUT_TEXT = 'the wait ended before the lock was granted';
+const LATE_GRANT_TEXT = 'the lock was lost: the grant arrived too late to be renewed';
 
 /** @param {any} body */
 const isGrant = body => body.held === true && typeof body.token === 'string' && /^\d+$/.test(body.token) &&
@@ -101,7 +102,8 @@ class Waiter {
           }
           if (status !== 'CANCELLED' && status !== 'RECALLED') throw error;
           // The request has lost its position or its grant, for example while this process was paused.
-          this.cluster.report(error);
+          if (status === 'CANCELLED') this.cluster.report(error, true);
+          else this.cluster.reportLoss(this.name, because('REVOKED', 'the lock was revoked', error));
           await sleep(MIN_BACKOFF_MS, limited);
         }
       }
@@ -124,6 +126,7 @@ class Waiter {
     const leaveAdmission = this.limitPoll(firstPollMs) > SHORT_POLL_MS ? () => {} :
       admission.tryEnter() ?? await admission.wait(scope);
     let warning = ''; // why the wait may be long
+    let lateToken = ''; // of the previous response, if its grant was too late to be used
     for (let pollMs = firstPollMs, single = false; ; pollMs = single ? SHORT_POLL_MS : longPollMs) {
       const waitMs = this.limitPoll(pollMs);
       let response;
@@ -136,6 +139,9 @@ class Waiter {
       single = response.leftNoConnection ?? false;
       const {body, sent} = response;
       this.mayBeQueued = true;
+      if (lateToken && (!body.held || body.token !== lateToken))
+        this.cluster.reportLoss(this.name, new LockdError('LOST', LATE_GRANT_TEXT));
+      lateToken = '';
       if (!body.held) {
         if (!warning && typeof body.warning === 'string') {
           warning = body.warning;
@@ -159,6 +165,7 @@ class Waiter {
       if (body.lease_ms <= neededMs)
         throw new RangeError(`a margin of ${marginMs} ms is too long for a lease of ${body.lease_ms} ms; shorten it`);
       // The response was delayed for most of the lease. Repeating the request renews it.
+      lateToken = body.token;
     }
   }
 

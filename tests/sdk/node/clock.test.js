@@ -8,7 +8,7 @@ const http = require('node:http');
 const os = require('node:os');
 const {test} = require('node:test');
 const {setImmediate: nextIteration} = require('node:timers/promises');
-const {DAY_MS, connect, startRelay} = require('./harness');
+const {DAY_MS, connect, eventually, startRelay} = require('./harness');
 
 const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
@@ -23,6 +23,21 @@ test('a suspend counts without a timer', async () => {
   await assert.rejects(connect().withLock('suspended', {ttlMs: DAY_MS}, () => suspend(DAY_MS)),
     {code: 'LOST', message: /could not be renewed in time; this process did not run for 86\d{3}\.\d s or longer$/});
 });
+
+test('the signal follows a suspend without a call of isValid', async () => {
+  const lease = await connect().acquire('woken', {ttlMs: DAY_MS});
+  suspend(DAY_MS);
+  await eventually(() => lease.signal.aborted);
+  await assert.rejects(lease.release(), {code: 'LOST'});
+});
+
+test('a step of the wall clock costs no lock', () => connect().withLock('stepped', {ttlMs: DAY_MS}, lease => {
+  const {now} = Date;
+  for (const days of [2, -2, 0]) {
+    Date.now = () => now() + days * DAY_MS;
+    assert(lease.isValid());
+  }
+}));
 
 test('the margin ends the lease early', async () => {
   const client = connect();
@@ -41,12 +56,15 @@ test('the uptime is read once a second', t => connect().withLock('uptime', {ttlM
   assert(mock.callCount() <= 2 + (Date.now() - began) / 1000, `${mock.callCount()} calls`);
 }));
 
-test('a renewal after a block needs no new connection', async t => {
+test('a renewal after a block needs no new connection and no shared memory', async t => {
   const {mock} = t.mock.method(http, 'request');
   await connect().withLock('connection', {ttlMs: DAY_MS}, async () => {
     await nextIteration();
     suspend(DAY_MS / 4);
     block(1100);
+    t.mock.method(global, 'SharedArrayBuffer', function () {
+      throw new RangeError('Array buffer allocation failed');
+    });
     await nextIteration();
     const renewal = mock.calls.map(call => call.result).find(request => request.path === '/v1/lease/renew');
     assert.equal(renewal?.reusedSocket, true);
