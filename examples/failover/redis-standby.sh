@@ -4,10 +4,14 @@
 #
 # Redis forgets its replication offset in a restart, so the primary writes "TOKEN COUNTER" to a key every second. Any
 # two majorities share a server, so the best copy of a majority has every counter that a majority has stored.
+#
+# The counter can stop while clients still write, and this script may then be dead or locked out. So each write also
+# renews a heartbeat key that expires. Only a primary deletes expired keys, and it replicates the deletion in order. A
+# copy that still stores the heartbeat therefore has at most 3 s of writes after its counter.
 set -uo pipefail
-port=6379 key=lockd:position
+port=6379 key=lockd:position heartbeat=lockd:heartbeat
 empty='0 0 0' unmarked='0 1 0' # the positions of copies that lack the key: without and with other data
-read -r -d '' -a hosts < <(tr ', ' '\n' <<<"${REDIS_HOSTS:-}" | sort -u)
+read -r -d '' -a hosts < <(tr ', \r' '\n' <<<"${REDIS_HOSTS:-}" | sort -u)
 
 say() { echo "redis-standby: $*" >&2; }
 fail() { say "$*"; exit 1; }
@@ -18,6 +22,18 @@ value_of() { lockctl leader "$1" --output value | sed 1d; }
 is_listed() { [[ " ${hosts[*]} " == *" $1 "* ]]; }
 is_linked() { [[ $(info "$1" master_host) == "$2" && $(info "$1" master_link_status) == up ]]; }
 is_ahead() { ! printf '%s\n' "$1" "$2" | sort --version-sort --check=quiet; }
+has_offset() { [ "$(info "$1" repl_backlog_active)" = 1 ]; }
+
+# lua HOST FLAGS SCRIPT [ARGUMENT]: unlike a plain SET, a script can also write when Redis has reached maxmemory.
+lua() { redis "$1" eval "#!lua flags=$2"$'\n'"$3" 2 $key $heartbeat "${@:4}"; }
+may_write() { lua "$1" no-writes 'assert(redis.acl_check_cmd("set", KEYS[1], ""), "SET is forbidden")' >/dev/null; }
+# Redis finds expired keys by sampling each database, so the heartbeat would be deleted late among the user's keys.
+write_position() {
+	lua "$1" allow-oom 'redis.call("set", KEYS[1], ARGV[1])
+		redis.pcall("select", 15) redis.call("set", KEYS[2], "", "ex", 3)' "$2"
+}
+# Unlike EXISTS, MEMORY USAGE finds a key that has expired but is still stored.
+has_heartbeat() { [[ $(lua "$1" no-writes 'redis.pcall("select", 15) return redis.call("memory", "usage", KEYS[2])') ]]; }
 
 # position HOST: prints "TOKEN COUNTER OFFSET". The offset orders the writes after the last counter.
 position() {
@@ -42,7 +58,7 @@ attach() {
 
 # require_best_copy SELF: detaches the copies, so that they no longer change, and exits unless SELF may be promoted.
 require_best_copy() {
-	local self=$1 host at survivor marked=0 empties=0 limit=$((SECONDS + 10))
+	local self=$1 host at survivor stalled='' marked=0 empties=0 limit=$((SECONDS + 10))
 	local -A copies
 	for host in "${hosts[@]}"; do
 		[ "$host" != "$self" ] || continue
@@ -56,28 +72,40 @@ require_best_copy() {
 		at=${copies[$host]}
 		! is_ahead "${at%% *}" "$LOCKD_TOKEN" || give_up "$host has a later fencing token than $LOCKD_TOKEN"
 		! is_ahead "$at" "${copies[$self]}" || give_up "$host is ahead ($at > ${copies[$self]}); its candidate must run"
-		case $at in "$empty") ((++empties)) ;; "$unmarked") ;; *) ((++marked)) ;; esac
+		case $at in "$empty") ((++empties)); continue ;; "$unmarked") continue ;; *) ((++marked)) ;; esac
+		if [[ $host != "$self" && ${at% *} == "${copies[$self]% *}" ]]; then
+			has_offset "$host" && has_offset "$self" || has_heartbeat "$host" || stalled=$host
+		fi
 	done
 	survivor=$(value_of "$LOCKD_LOCK/survivor" 2>/dev/null)
 	[ "${survivor:-$self}" = "$self" ] || give_up "the lease $LOCKD_LOCK/survivor names $survivor"
+	[[ -n $survivor || -z $stalled ]] ||
+		give_up "the position of $stalled had stopped, so it may have later writes; accept the newest copy with:" \
+			"lockctl lease acquire $LOCKD_LOCK/survivor ADDRESS --ttl 1m --try"
 	[ -n "$survivor" ] || ((marked * 2 > ${#hosts[@]} || empties == ${#hosts[@]})) ||
 		give_up "only $marked of ${#hosts[@]} servers answer and have the key $key; start the others, or accept" \
 			"this copy with: lockctl lease acquire $LOCKD_LOCK/survivor $self --ttl 1m --try"
 }
 
 lead() {
-	local self=$1 host counter
+	local self=$1 host counter error written=''
 	: "${LOCKD_TOKEN:?is set by lockctl campaign}"
+	((${#hosts[@]} > 1)) || give_up "REDIS_HOSTS must list all hosts, but has fewer than two"
 	is_listed "$self" || give_up "REDIS_HOSTS must list all hosts, including '$self'"
 	redis "$self" ping >/dev/null || give_up "Redis is not ready at $self; see its log"
 	[ "$(info "$self" run_id)" = "$(info 127.0.0.1 run_id)" ] || give_up "$self and 127.0.0.1 must be the same server"
+	may_write "$self" || give_up "it cannot write the key $key; allow EVAL and SET for the default user of Redis"
 	require_best_copy "$self"
 	redis "$self" replicaof no one >/dev/null || exit
 	say "$self is the primary"
 	for ((counter = 1; ; counter++)); do
-		# Unlike a plain SET, this also works when Redis has reached maxmemory.
-		redis "$self" eval $'#!lua flags=allow-oom\nredis.call("set", KEYS[1], ARGV[1])' 1 $key \
-			"$LOCKD_TOKEN $counter" >/dev/null
+		if error=$(write_position "$self" "$LOCKD_TOKEN $counter" 2>&1); then
+			written=yes
+		else
+			say "cannot write the key $key: ${error:-Redis does not answer}"
+			# Until the first write, a copy of an earlier term can appear newer. NOREPLICAS also stops the clients.
+			[[ -n $written || $error == NOREPLICAS* ]] || exit 1
+		fi
 		for host in "${hosts[@]}"; do [ "$host" = "$self" ] || attach "$host" "$self" & done
 		sleep 1
 	done
@@ -86,8 +114,9 @@ lead() {
 # Writes nothing, because a write also fails for causes that would move with the primary, such as maxmemory.
 check() {
 	local answer
-	answer=$(redis 127.0.0.1 ping 2>&1 && redis 127.0.0.1 role 2>&1) # PING fails if Redis cannot write to its disk.
-	[[ $answer == PONG?master* || $answer == *NOAUTH* || $answer == *'max number of clients'* ]] ||
+	# PING fails if Redis cannot write to its disk.
+	answer=$({ redis 127.0.0.1 ping && may_write 127.0.0.1 && redis 127.0.0.1 role; } 2>&1)
+	[[ $answer == PONG?master* || $answer == *'max number of clients'* ]] ||
 		fail "Redis is not a working primary; it answers '${answer//$'\n'/ }'"
 }
 

@@ -8,6 +8,7 @@ import itertools
 import os
 import random
 import re
+import shlex
 import socket
 import sys
 import time
@@ -21,8 +22,8 @@ LOCK = "redis/primary"
 LOG_TIME = "%d %b %Y %H:%M:%S.%f"
 
 require("redis-server", "supervisord")
-os.environ.update(REDISCLI_AUTH="test password", REDIS_HOSTS="10.0.0.1 10.0.0.2 10.0.0.3")
-install, server, candidate, switchover, survivor = read_recipe("hot-standby")
+os.environ.update(REDISCLI_AUTH="test password", REDIS_HOSTS="10.0.0.1 10.0.0.2\r\n10.0.0.3\r\n")
+install, server, candidate, switchover, add_password, remove_password, survivor = read_recipe("hot-standby")
 [program] = read_recipe("active", "ini")
 nodes = start_network()
 hosts = {f"10.0.0.{number}": Host(number, ["/var/lib/redis"]) for number in (1, 2, 3)}
@@ -70,10 +71,14 @@ def count_terms():
     return sum(promoted for _, promoted, _ in changes)
 
 
+def start_candidate(address):
+    hosts[address].start("supervisord --nodaemon --configuration supervisord.conf", "-supervisord")
+
+
 def power_on(*addresses):
     for address in addresses:
         hosts[address].start(server, "-redis")
-        hosts[address].start("supervisord --nodaemon --configuration supervisord.conf", "-supervisord")
+        start_candidate(address)
 
 
 def power_off(*addresses):
@@ -127,6 +132,7 @@ def refuse_switchovers(primary):
             result = switch(*arguments)
             assert result.returncode == 1 and reason in result.stderr, result.stderr
         assert redis(primary, "set probe 1") == "OK", "the writes stay paused"
+    hosts[primary].run("redis-cli client pause 60000 write; redis-standby check; redis-cli client unpause")
     assert count_terms() == terms
 
 
@@ -306,15 +312,126 @@ def adopt_existing_data(primary):
     choose_survivor(primary)
 
 
+def change_password(_):
+    old = os.environ["REDISCLI_AUTH"]
+    os.environ["NEW_PASSWORD"] = f"{old} $'#"
+    assert all(host.run(add_password) == "OK" for host in hosts.values())
+    os.environ["REDISCLI_AUTH"] = os.environ["NEW_PASSWORD"]
+    for address, host in hosts.items():
+        if primaries() == [address]:
+            switch_over(address)
+        host.run("kill $(cat supervisord.pid)")
+        eventually(lambda: not host.has_process("supervisord"), "a candidate does not stop")
+        start_candidate(address)
+        eventually(lambda: len(standbys()) == 2, "a host is not a candidate")
+        await_writes(3)
+    assert all(host.run(remove_password) == "OK" for host in hosts.values())
+    for address in hosts:
+        assert "NOAUTH" in redis(address, f"-a {shlex.quote(old)} ping")
+    switch_over(await_primary())
+
+
+def forbid_the_position(primary):
+    """No host leads without the commands that write the position."""
+    for command in "eval", "set":
+        for address in *standbys(), primary:
+            redis(address, f"acl setuser default -{command}")
+        assert hosts[primary].attempt("redis-standby check").returncode == 1
+        eventually(lambda: not primaries(), "the primary stays")
+        await_refusal(primary, "allow EVAL and SET")
+        for address in hosts:
+            redis(address, f"acl setuser default +{command}")
+        primary = await_primary()
+        await_writes(3)
+        eventually(lambda: len(standbys()) == 2, "a host is not a candidate")
+
+
+def fail_the_first_write(primary):
+    """The term ends, unless Redis only waits for a replica. This access rule allows the position's key only."""
+    target = standbys()[0]
+    connect(target).execute_command("acl", "setuser", "default", "-set", "-sadd", f"(+set ~{POSITION})")
+    terms = count_terms()
+    switch(target)
+    eventually(lambda: count_terms() > terms + 1, "the term continues")
+    redis(target, "acl setuser default +@all clearselectors")
+    await_writes(3)
+    eventually(lambda: len(standbys()) == 2, "a host is not a candidate")
+    for address in hosts:
+        redis(address, "config set min-replicas-to-write 1")
+    terms = count_terms()
+    switch_over(await_primary())
+    await_writes(3)
+    assert count_terms() == terms + 1
+    for address in hosts:
+        redis(address, "config set min-replicas-to-write 0")
+
+
+@contextlib.contextmanager
+def stopped_position(primary):
+    """The body stops the position. One host then misses a write, and is the only candidate after a power cut."""
+    stale, current = standbys()
+    connections = {address: connect(address) for address in hosts}
+    assert all(connection.ping() for connection in connections.values())
+    connections[primary].eval("for i = 1, 50000 do redis.call('set', 'cache:' .. i, '', 'ex', 100) end", 0)
+    yield connections
+    eventually(lambda: "db15" not in connections[stale].info("keyspace"), "the heartbeat stays")
+    power_off(stale)
+    value = connections[primary].incr("late")
+    eventually(lambda: connections[current].get("late") == str(value), "a replica lags")
+    power_off(current, primary)
+    for address in current, primary:
+        hosts[address].start(server, "-redis")
+    power_on(stale)
+    await_refusal(stale, "had stopped")
+    for address in current, primary:
+        start_candidate(address)
+    with chosen(primary):
+        await_writes(3)
+    assert all(redis(address, "get late") == str(value) for address in hosts)
+
+
+def outdated_password(primary):
+    with stopped_position(primary) as connections:
+        for connection in connections.values():
+            connection.config_set("requirepass", "unknown to the candidates")
+            connection.client_kill_filter(_type="normal", skipme=True)
+        assert "NOAUTH" in hosts[primary].attempt("redis-standby check").stderr
+
+
+def too_many_clients(primary):
+    with stopped_position(primary) as connections:
+        connections[primary].config_set("maxclients", 1)
+
+
+def freeze_the_script(primary):
+    with stopped_position(primary):
+        hosts[primary].run("pkill -STOP -f 'bash .*[r]edis-standby lead'")
+
+
+def restart_equal_copies(primary):
+    """Equal counters need no survivor if the heartbeat has expired only after the primary's end."""
+    others = standbys()
+    redis(primary, "client pause 60000 write")
+    eventually(lambda: len({redis(address, f"get {POSITION}") for address in hosts}) == 1, "a replica lags")
+    power_off(primary, *others)
+    power_on(*others)
+    await_primary()
+    power_on(primary)
+
+
 # After these events, the old primary's copy takes part in the comparison, so no acknowledged write may be lost.
 lossless = [switch_over, switch_to_lagging_replica, recall_with_lagging_replica, kill_lockctl, partition,
-            stop_the_cluster] * 2 + [refuse_switchovers, reach_limits, fill_the_disk, crash_repeatedly]
+            stop_the_cluster] * 2 + [refuse_switchovers, reach_limits, fill_the_disk, crash_repeatedly,
+                                     change_password, forbid_the_position, fail_the_first_write]
 events = [*lossless, *[stale_replica, lagging_replica, empty_replica, long_absent_host] * 2, *[restart_all] * 6,
-          restart_redis, lone_survivor, absent_survivor, adopt_existing_data]
+          restart_redis, lone_survivor, absent_survivor, adopt_existing_data, outdated_password, too_many_clients,
+          freeze_the_script, restart_equal_copies]
 random.Random(os.environ.get("SEED", "1")).shuffle(events)
 events = [{event.__name__: event for event in events}[name] for name in sys.argv[1:]] or events
 
 run(install)
+alone = hosts["10.0.0.1"].attempt("REDIS_HOSTS=10.0.0.1,10.0.0.1 LOCKD_TOKEN=1 redis-standby lead 10.0.0.1")
+assert alone.returncode == 1 and "fewer than two" in alone.stderr, alone.stderr
 for address, host in hosts.items():
     Path(f"{host.name}.log").touch()
     Path(host.name, "candidate").write_text(f"ADDRESS={address}\nexec {candidate}")

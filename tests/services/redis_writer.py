@@ -37,10 +37,9 @@ class Writer:
 
     def _observe(self, address):
         """The test kills processes but not the kernel, so a write to the file counts as synced."""
-        server = connect(address)
         while True:
             time.sleep(0.1)
-            with contextlib.suppress(redis.RedisError):
+            with contextlib.suppress(redis.RedisError), connect(address) as server:
                 position, info = server.get(POSITION), server.info("persistence")
                 pending = "aof_buffer_length", "aof_rewrite_in_progress", "aof_rewrite_scheduled"
                 if position and info["aof_enabled"] and not any(info[field] for field in pending):
