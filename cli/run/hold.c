@@ -176,7 +176,8 @@ static int retry_or_fail(struct hold *hold, enum lockd_status status) {
 	if (status != hold->retried && !lockd_is_replaced(hold->client) &&
 	    !arguments_given(hold->arguments, OPTION_QUIET))
 		(void)report_status(hold->client, what, status);
-	hold->retried = status;
+	/* With its session, a request for several locks loses those that it already has. Each loss is reported. */
+	hold->retried = status == LOCKD_SESSION_EXPIRED && hold->arguments->n_names > 1 ? LOCKD_OK : status;
 	return QUEUE_AGAIN;
 }
 

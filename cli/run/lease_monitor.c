@@ -10,10 +10,10 @@
 #include <stdio.h>
 #include <string.h>
 
-static void explain(const struct lease *lease, char *text, size_t n) {
+static void explain(const struct lease *lease, enum ladder_cause cause, char *text, size_t n) {
 	const struct lease_keeper *keeper = lease->keeper;
 
-	if (lease->ladder.cause == LADDER_REVOKED)
+	if (cause == LADDER_REVOKED)
 		(void)snprintf(text, n, "the cluster ended the grant early");
 	else if (keeper && lease->ladder.session_ended)
 		(void)snprintf(
@@ -32,7 +32,7 @@ static void warn(const struct lease *lease, int64_t remaining_ms) {
 	char left[16], reason[512];
 
 	duration_format((uint64_t)remaining_ms, left, sizeof left);
-	explain(lease, reason, sizeof reason);
+	explain(lease, LADDER_NO_CAUSE, reason, sizeof reason);
 	if (strstr(reason, "this process did not run") || strstr(reason, "ended the grant early")) {
 		report("%s: %s: %s; the lease expires in %s", lease->verb, lease->name, reason, left);
 		return;
@@ -42,7 +42,7 @@ static void warn(const struct lease *lease, int64_t remaining_ms) {
 	       *reason ? " (" : "", reason, *reason ? ")" : "");
 }
 
-static void say_stopping(const struct lease *lease) {
+static void say_stopping(struct lease *lease, enum ladder_cause cause) {
 	static const char *const causes[] = {
 		[LADDER_RECALLED] =
 			"the lock was recalled, either by an administrator or because its maximum hold time has passed",
@@ -51,12 +51,12 @@ static void say_stopping(const struct lease *lease) {
 		[LADDER_EXPIRING] = "the lease is about to expire",
 		[LADDER_LOST] = "the lease is lost",
 	};
-	const enum ladder_cause cause = lease->ladder.cause;
 	const char *command = lease->command;
 	char reason[512] = "";
 
-	if (cause != LADDER_RECALLED && cause != LADDER_UNHEALTHY)
-		explain(lease, reason, sizeof reason);
+	lease->has_reported_loss = cause != LADDER_RECALLED && cause != LADDER_UNHEALTHY;
+	if (lease->has_reported_loss)
+		explain(lease, cause, reason, sizeof reason);
 	report("%s: %s: %s%s%s%s%s%s", lease->verb, lease->name,
 	       causes[cause == LADDER_EXPIRING && !command ? LADDER_LOST : cause], command ? ": stopping " : "",
 	       command ? command : "", *reason ? " (" : "", reason, *reason ? ")" : "");
@@ -101,7 +101,10 @@ static enum ladder_action escalate(struct lease *lease, enum lockd_session_state
 	action = ladder_step(&lease->ladder, state, remaining, remaining > 0 ? before_ms : clock_ms(), ret_wake_ms);
 	if (lease->ladder.stopping && !was_stopping) {
 		leader_check_withdraw(lease->check);
-		say_stopping(lease);
+		say_stopping(lease, lease->ladder.cause);
+	} else if (was_stopping && !lease->has_reported_loss &&
+		   (remaining == 0 || lease->ladder.recall == LOCKD_TAKEN)) {
+		say_stopping(lease, remaining == 0 ? LADDER_LOST : LADDER_REVOKED);
 	}
 	switch (action) {
 	case LADDER_WARN: warn(lease, remaining); break;

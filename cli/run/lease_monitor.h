@@ -21,6 +21,7 @@ struct lease {
 	struct lockd_hold *held; /* checked for a recall; NULL if not known */
 	bool started;            /* the command has been started */
 	bool notifies;           /* also send status updates to the service manager */
+	bool has_reported_loss;
 	uint64_t token;
 	struct leader_check *check; /* fails once the command is being stopped; NULL: none */
 	struct health_probe probe;  /* used only with --check */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An LD_PRELOAD library that makes allocations fail. The first SCARCE_AFTER allocations succeed, counted from the start
- * or, if SCARCE_ON_SIGNAL is set, from SIGUSR1. The next SCARCE_TIMES allocations fail (default: all). If
- * SCARCE_CALLOC_ONLY is set, only calloc() is counted and fails. */
+ * or, if SCARCE_ON_SIGNAL is set, from SIGUSR1 (from SIGURG if it is "URG"). The next SCARCE_TIMES allocations fail
+ * (default: all). If SCARCE_CALLOC_ONLY is set, only calloc() is counted and fails. */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* These functions belong to the C library, whose headers use reserved names for the parameters. */
 /* NOLINTBEGIN(*-reserved-identifier,readability-inconsistent-declaration-parameter-name) */
@@ -33,11 +34,13 @@ static void begin(int signal_number) {
 }
 
 __attribute__((constructor)) static void set_up(void) {
+	const char *on_signal = getenv("SCARCE_ON_SIGNAL");
+
 	after = number("SCARCE_AFTER", 0);
 	times = number("SCARCE_TIMES", LONG_MAX);
 	calloc_only = getenv("SCARCE_CALLOC_ONLY") != NULL;
-	if (getenv("SCARCE_ON_SIGNAL"))
-		signal(SIGUSR1, begin);
+	if (on_signal)
+		signal(strcmp(on_signal, "URG") == 0 ? SIGURG : SIGUSR1, begin);
 	else
 		begin(0);
 }

@@ -65,6 +65,36 @@ def test_signal_during_a_recall_ends_it():
     assert len(candidate.lines("runs")) == 1
 
 
+def test_each_loss_is_reported_once():
+    candidate = start("losses", "--ttl=10m", "--kill-after=2m", "--quiet",
+                      script="trap 'note signals' TERM; note runs; until rm go 2>/dev/null; do sleep 0.02; done")
+    report = "losses: an administrator revoked the lock"
+    for term, is_recalled_first in enumerate((False, True, False), 1):
+        candidate.await_lines("runs", term)
+        if is_recalled_first:
+            cluster.lockctl("recall", "losses")
+            candidate.await_lines("signals", term)
+        cluster.lockctl("break", "--now", "losses")
+        eventually(lambda: candidate.errors().count(report) >= term, candidate.errors)
+        candidate.await_lines("signals", term)
+        candidate.touch("go")
+    candidate.await_lines("runs", 4)
+    candidate.touch("go")
+    candidate.expect_exit(0)
+    assert candidate.errors().count(report) == 3, candidate.errors()
+
+
+def test_each_loss_during_a_wait_for_several_locks_is_reported():
+    token = cluster.lockctl("lease", "acquire", "{pair}b", "--ttl=10m")
+    waiter = Lockctl("lock", "{pair}a", "{pair}b", "--wait=forever", script="true")
+    for _ in range(2):
+        await_waiters("{pair}b", 1)
+        cluster.lockctl("session", "end", "--now", cluster.show("{pair}b")["waiters"][0]["session"])
+    cluster.lockctl("lease", "release", "{pair}b", token)
+    waiter.expect_exit(0)
+    assert waiter.errors().count("trying again") == 2, waiter.errors()
+
+
 def test_ended_session_is_replaced():
     leader, standby = start_pair("ended")
     session = cluster.show("ended")["waiters"][0]["session"]
