@@ -373,13 +373,18 @@ that the program does not set. _COMPATIBILITY.md_ in _share/doc/lockd_ covers ol
 
 All functions are thread-safe, but do not start a call on a handle that is closed or being closed.
 
-Each client has one I/O thread, and starts a second thread for its callbacks when the first one is due. These threads
-block all signals. Resolving a host name uses a temporary thread.
+Each client has one I/O thread, and starts a second thread for its callbacks with the first session or callback. If
+that fails, opening the session returns *NO_MEMORY*. These threads block all signals. Resolving a host name uses a
+temporary thread.
 
 Callbacks run one at a time per client. A callback may call *\_async* functions and accessors such as
 *lockd_session_get_state*(), but no blocking function. Its requests are sent when no more callbacks are due. Callbacks
 should return quickly: a slow one does not delay keep-alives or blocking calls, but it delays all other callbacks of the
 client, including the report of an expired session. To run callbacks on your own thread, see *lockd_dispatch*(3).
+
+A hold's signal and its descriptor wait for no callback. Like the report of an expired session, they need no memory, new
+thread or new descriptor. Renewal resumes when such a shortage ends. If a revocation could not be reported to the
+callback of *lockd_session_on_recall*(3) for lack of memory, the session expires instead.
 
 # THREAD CANCELLATION
 

@@ -166,8 +166,12 @@ returns *CANCELLED* if its canceller was cancelled. In every other case it retur
 # ERRORS
 
 When a lock is lost or revoked, *lockd_last_error*(3) gives its name and one of the causes of
-*lockd_session_last_error*(3). Read it after the call, or in _fn_ after the signal, as *lockd_lead*() requires. All
+*lockd_session_last_error*(3). Read it after the call, or in _fn_ after the signal. All
 threads of a client share this text. If _fn_ returns nonzero after a recall, the cause is "the lock was recalled".
+
+A call that continues after a loss writes that text to standard error, once for each loss. This applies to a lost
+leadership, a grant that is lost before _fn_ starts, and a request for several locks that starts again. The line names
+the first lock. It is dropped if standard error has no reader or stays blocked for 100 ms.
 
 These errors mean that _fn_ has run:
 

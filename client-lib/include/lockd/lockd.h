@@ -18,7 +18,7 @@
  *
  * Threads: all calls may be made from any thread at any time, but do not start a call on a handle that is closed or
  * being closed. Calls that are already in progress return CLOSED.
- * Each client has one I/O thread, and starts a second thread for its callbacks when the first is due. Callbacks
+ * Each client has one I/O thread, and starts a second thread for its callbacks with the first session. Callbacks
  * run one at a time per client. They may call _async functions and accessors, but no blocking function. A slow callback
  * delays other callbacks and the requests that callbacks have made, but no keep-alive. A program with an event loop can
  * run the callbacks itself: see lockd_poll_fd().

@@ -72,6 +72,12 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
  * lockd__connection_free() later, when no core function is using the connection. */
 void lockd__driver_disconnect(struct lockd__connection *connection);
 
+/* Writes a line to standard error, unless that stays blocked or has no reader. Call it without the client's mutex. */
+__attribute__((format(printf, 1, 2))) void lockd__driver_warn(const char *format, ...);
+
+/* Ensures that no callback can delay a renewal or a hold's signal from now on. Returns false if out of threads. */
+bool lockd__driver_prepare_callbacks(struct lockd_client *client);
+
 /* Returns the descriptor for lockd_poll_fd(), creating it on first use, or -1. */
 int lockd__driver_poll_fd(struct lockd_client *client);
 

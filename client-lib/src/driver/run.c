@@ -45,6 +45,7 @@ struct run {
 	struct lockd_hold *hold;       /* or NULL */
 	bool started;                  /* the function has been called with `hold` */
 	enum lockd_signal signal;      /* of the hold when the function last ended */
+	struct lockd__loss loss;       /* of the last attempt, until it is reported */
 };
 
 static int ms_until(int64_t deadline_us, int ms_max) {
@@ -111,6 +112,27 @@ static enum lockd_status end_attempt(struct run *run, int close_ms) {
 	return status;
 }
 
+/* For a loss that the call does not return. The session is closed by now, so a slow log delays no other client. */
+static void report_loss(struct run *run) {
+	char text[LOCKD__REFUSAL_BYTES_MAX];
+
+	if ((run->loss.cause || run->loss.paused_ds > 0) && lockd__client_enter(run->client) == LOCKD_OK) {
+		lockd__loss_publish(run->client, run->name, run->loss);
+		memcpy(text, run->client->error, sizeof text);
+		lockd__client_leave(run->client);
+		lockd__driver_warn("lockd: %s\n", text);
+	}
+	run->loss = (struct lockd__loss){0};
+}
+
+static void find_loss(struct run *run, enum lockd_signal signal) {
+	run->loss = signal == LOCKD_SIGNAL_REVOKED ? LOCKD__LOSS_REVOKED : (struct lockd__loss){0};
+	if (signal == LOCKD_SIGNAL_LOST && lockd__client_enter(run->client) == LOCKD_OK) {
+		run->loss = lockd__loss_find(run->session);
+		lockd__client_leave(run->client);
+	}
+}
+
 /* ---- Campaigning ------------------------------------------------------------------------------------------------ */
 
 static bool reuse_session(struct run *run) {
@@ -153,8 +175,15 @@ static enum lockd_status acquire(struct run *run) {
 	if (status == LOCKD_HELD && run->wait_ms != LOCKD_TRY)
 		return LOCKD_WAIT_EXPIRED;
 	/* A grant that arrives after a pause or an outage may already be useless. */
-	if (status == LOCKD_OK && lockd_hold_signal(run->hold) >= LOCKD_SIGNAL_LOST)
+	if (status == LOCKD_OK && lockd_hold_signal(run->hold) >= LOCKD_SIGNAL_LOST) {
+		find_loss(run, lockd_hold_signal(run->hold));
 		return LOCKD_SESSION_EXPIRED;
+	}
+	/* A request for several locks holds some while it waits. The cluster does not report which. */
+	if (with.n_names > 1 && status == LOCKD_SESSION_EXPIRED)
+		find_loss(run, LOCKD_SIGNAL_LOST);
+	if (with.n_names > 1 && status == LOCKD_CANCELLED)
+		run->loss.cause = "an operator revoked one of the requested locks or cancelled the request";
 	return status;
 }
 
@@ -233,6 +262,7 @@ static enum lockd_status campaign(struct run *run) {
 			lockd__semaphore_explain(run->client, &run->request);
 		if (!is_temporary(run, status))
 			return status;
+		report_loss(run);
 		if (lockd_is_replaced(run->client))
 			return LOCKD_WRONG_CLUSTER;
 		if (is_outage(status) && has_bad_credentials(run->client))
@@ -251,7 +281,7 @@ static enum lockd_status campaign(struct run *run) {
 /* Calls the function and releases the lock. */
 static int execute(struct run *run) {
 	enum lockd_status released = lockd__client_enter(run->client);
-	struct lockd__loss loss = LOCKD__LOSS_REVOKED;
+	const struct lockd__loss recall = {.cause = "the lock was recalled"};
 	bool needs_cooldown, was_interrupted;
 	int result = 0;
 
@@ -265,18 +295,15 @@ static int execute(struct run *run) {
 	}
 	run->signal = lockd_hold_signal(run->hold);
 	needs_cooldown = find_cooldown_ms(run) > 0;
-	if (run->signal == LOCKD_SIGNAL_LOST && lockd__client_enter(run->client) == LOCKD_OK) {
-		loss = lockd__loss_find(run->session);
-		lockd__client_leave(run->client);
-	}
+	find_loss(run, run->signal);
 	released = end_attempt(run, CLOSE_MS);
 	was_interrupted = run->signal == LOCKD_SIGNAL_RECALLED && result != 0;
-	if (was_interrupted)
-		loss.cause = "the lock was recalled";
+	if (released == LOCKD_NOT_HOLDER && run->signal != LOCKD_SIGNAL_LOST)
+		run->loss = LOCKD__LOSS_REVOKED;
 	/* The signal has published the loss, but any request since then can have replaced the text. */
 	if ((run->signal >= LOCKD_SIGNAL_LOST || released == LOCKD_NOT_HOLDER || was_interrupted) &&
 	    lockd__client_enter(run->client) == LOCKD_OK) {
-		lockd__loss_publish(run->client, run->name, loss);
+		lockd__loss_publish(run->client, run->name, was_interrupted ? recall : run->loss);
 		lockd__client_leave(run->client);
 	}
 
@@ -308,6 +335,7 @@ static int repeat(struct run *run) {
 		result = execute(run);
 		if (!run->leads || !has_obeyed(run->signal, result))
 			return result;
+		report_loss(run);
 	}
 }
 

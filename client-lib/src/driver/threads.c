@@ -95,6 +95,14 @@ static bool start_thread(void *(*run)(void *), struct lockd_client *client, pthr
 
 static void *run_callbacks(void *arg);
 
+bool lockd__driver_prepare_callbacks(struct lockd_client *client) {
+	struct lockd__driver *driver = client->driver;
+
+	if (!driver->has_callback_thread && !client->polled && !client->calling && !driver->stopping)
+		driver->has_callback_thread = start_thread(run_callbacks, client, &driver->callback_thread);
+	return driver->has_callback_thread || client->polled;
+}
+
 static void schedule_callbacks(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
 
@@ -105,9 +113,7 @@ static void schedule_callbacks(struct lockd_client *client) {
 	}
 	driver->callbacks_wanted = true;
 	lockd__driver_signal(&driver->callbacks);
-	if (!driver->has_callback_thread && !driver->stopping)
-		driver->has_callback_thread = start_thread(run_callbacks, client, &driver->callback_thread);
-	if (!driver->has_callback_thread)
+	if (!lockd__driver_prepare_callbacks(client))
 		client->kicked = true;
 }
 
@@ -346,7 +352,7 @@ static void *run_io(void *arg) {
 		wake_us = lockd__sockets_tick(client);
 		if (driver->stopping && LIST_EMPTY(&driver->sockets))
 			break;
-		/* The callback thread could not be started, and the program must still learn of an expired lease. */
+		/* The callback thread could not be started, so there is no session that a callback could delay. */
 		if (driver->callbacks_wanted && !driver->has_callback_thread) {
 			driver->callbacks_wanted = false;
 			lockd__callbacks_run(client);

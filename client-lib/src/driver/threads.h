@@ -3,7 +3,7 @@
  *
  * The I/O thread runs timers, connects, and reads input that no other thread is waiting for. The first thread that
  * blocks becomes the reader and processes input itself; further ones sleep on a condition variable. Callbacks run on a
- * separate thread, which starts when the first one is due, so a slow callback delays only other callbacks. */
+ * separate thread, which starts with the first session or callback, so a slow callback delays only other callbacks. */
 #ifndef CLIENT_LIB_DRIVER_THREADS_H
 #define CLIENT_LIB_DRIVER_THREADS_H
 

@@ -49,8 +49,7 @@ void lockd__nesting_leave(struct lockd__shared_call *call) {
 }
 
 void lockd__nesting_warn(const char *name) {
-	(void)fprintf(
-		stderr,
+	lockd__driver_warn(
 		"lockd: this thread already holds %s, so this nested request can deadlock as soon as another request waits; pass the hold to the inner code instead\n",
 		name);
 }

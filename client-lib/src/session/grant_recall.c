@@ -8,11 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* If memory is short, the program can learn of the recall only from lockd_grant_recall(). */
+/* Without the memory to report a revocation, the next tick reports an expired session, which needs none. */
+static void expire_soon(struct lockd_session *whole) {
+	whole->lease_us = whole->client->session_check_us = 0;
+	lockd__client_kick(whole->client);
+}
+
+/* If memory is short, the program can learn of WANTED only from lockd_grant_recall(). */
 static void call_back(struct lockd_session *whole, const struct lockd__granted *grant, enum lockd_recall recall) {
 	size_t name_bytes = strlen(grant->name) + 1;
 	struct lockd__notice *notice = whole->on_recall ? malloc(sizeof *notice + name_bytes) : NULL;
 
+	if (!notice && whole->on_recall && recall == LOCKD_TAKEN)
+		expire_soon(whole);
 	if (!notice)
 		return;
 	*notice = (struct lockd__notice){.whole = whole, .token = grant->token, .recall = recall};
@@ -34,6 +42,8 @@ void lockd__grant_begin(struct lockd_session *session, const struct lockd__reque
 	struct lockd__granted *grant =
 		lockd__grants_add(&session->grants, request->slot, request->grant.token, request->name);
 
+	if (session->grants.incomplete && session->whole->on_recall)
+		expire_soon(session->whole);
 	if (!grant)
 		return;
 	grant->listing = session->attention.listing;

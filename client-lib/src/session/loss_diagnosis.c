@@ -13,6 +13,7 @@ enum {
 };
 
 static const char no_quorum[] = "no quorum confirmed the renewal", no_connection[] = "no connection to any node";
+static const char no_memory[] = "the client ran out of memory";
 
 void lockd__loss_note_pause(struct lockd__pauses *pauses, int64_t now_us) {
 	if (pauses->tick_due_us == 0 || now_us - TENTH_US < pauses->tick_due_us)
@@ -49,11 +50,11 @@ void lockd__loss_record(struct lockd_session *part, int64_t now_us) {
 	if (part->renewal_blocked)
 		loss.cause = LOCKD__ENDED_EARLY "it blocked renewal after an admin operation or the maximum hold time";
 	else if (loss.is_final && (now_us < part->lease_us || part->lease_us == 0))
-		loss.cause = part->ended ? LOCKD__ENDED_EARLY "the session was ended" : "the client ran out of memory";
+		loss.cause = part->ended ? LOCKD__ENDED_EARLY "the session was ended" : no_memory;
 	else if (2 * paused_us >= now_us - due_us)
 		loss.paused_ds = (uint32_t)(paused_us / TENTH_US);
 	if (!loss.cause && (loss.paused_ds == 0 || now_us - due_us - paused_us > RENEWAL_US))
-		loss.cause = find_outage(part, due_us);
+		loss.cause = pauses->no_memory_us > part->good_us ? no_memory : find_outage(part, due_us);
 	part->whole->loss = loss;
 }
 

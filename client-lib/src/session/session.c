@@ -397,7 +397,7 @@ void lockd__session_expire(struct lockd_session *session) {
 /* ---- Life ------------------------------------------------------------------------------------------------------- */
 
 struct lockd_session *lockd__session_new(struct lockd_client *client, const struct lockd_session_options *options) {
-	struct lockd_session *session = calloc(1, sizeof *session);
+	struct lockd_session *session = lockd__driver_prepare_callbacks(client) ? calloc(1, sizeof *session) : NULL;
 
 	if (!session)
 		return NULL;

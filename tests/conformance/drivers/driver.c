@@ -365,6 +365,9 @@ int main(int argc, char **argv) {
 		(void)fprintf(stderr, "usage: driver ID ENDPOINTS FORM NAME [ARGUMENT...]\n");
 		return 2;
 	}
+	/* Scenarios cause losses, which the library logs. The exit status still shows a finding of a sanitizer. */
+	if (!getenv("CONFORMANCE_LOG") && !freopen("/dev/null", "w", stderr))
+		return 2;
 	id = argv[1];
 	own_name = argv[4];
 	if (pipe(commands) != 0 || pipe(cancelled) != 0 || pthread_create(&reader, NULL, read_commands, NULL) != 0 ||

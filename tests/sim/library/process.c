@@ -269,6 +269,11 @@ static void run_callbacks(void *argument) {
 	lockd__driver_signal(&process->callback_thread_ended);
 }
 
+bool lockd__driver_prepare_callbacks(struct lockd_client *client) {
+	(void)client;
+	return true;
+}
+
 int lockd__driver_poll_fd(struct lockd_client *client) {
 	return (int)process_of(client)->id;
 }

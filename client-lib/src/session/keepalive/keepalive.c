@@ -108,8 +108,10 @@ static void call(struct lockd_client *client, struct lockd__connection *leader, 
 	lockd__roll_close_ranks(roll);
 	keepalive = malloc(sizeof *keepalive + roll->n * sizeof keepalive->places[0]);
 	roll->due_us = now_us + REFUSED_US;
-	if (!keepalive)
+	if (!keepalive) {
+		client->pauses.no_memory_us = now_us;
 		return;
+	}
 	keepalive->roll = roll;
 	ttl_ms = name_sessions(keepalive, sessions);
 	if (keepalive->n == 0) {

@@ -219,8 +219,8 @@ static void test_threads__are_one_for_input_and_one_for_callbacks(void **test) {
 	fake = fake_new(&fake_leader);
 	before = count_threads();
 	client = fake_client(fake_address(fake));
-	session = fake_session(client, 0);
 	assert_int_equal(count_threads(), before + 1);
+	session = fake_session(client, 0);
 	for (int i = 0; i < 3; i++) {
 		start_slow_done();
 		assert_int_equal(count_threads(), before + 2);

@@ -358,6 +358,11 @@ void lockd__driver_disconnect(struct lockd__connection *connection) {
 	(void)connection;
 }
 
+bool lockd__driver_prepare_callbacks(struct lockd_client *client) {
+	(void)client;
+	return true;
+}
+
 int lockd__driver_poll_fd(struct lockd_client *client) {
 	(void)client;
 	return -1;

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/base/driver.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Does not use the stream, whose lock another thread may hold while it is blocked. */
+void lockd__driver_warn(const char *format, ...) {
+	enum { WAIT_MS = 100 };
+	struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
+	char line[1024];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(line, sizeof line, format, arguments);
+	va_end(arguments);
+	if (poll(&output, 1, WAIT_MS) > 0 && output.revents == POLLOUT)
+		(void)!write(STDERR_FILENO, line, strlen(line));
+}
