@@ -75,7 +75,7 @@ class Kinds(Cluster):
 
     def test_nested_holds_warn_once(self) -> None:
         with lockd.Client() as client, client.session(LONG_TTL) as session:
-            with mock.patch("lockd.core.nesting._log") as log:
+            with mock.patch("lockd.core.log._log") as log:
                 for _ in range(2):
                     with session.acquire_with(self.name, shared=True), client.lock(self.name, shared=True, wait=0):
                         log.warning.assert_not_called()

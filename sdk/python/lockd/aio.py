@@ -31,7 +31,7 @@ from lockd.core.engine import GRACE, deadline_after, time_until, with_grace
 from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.session_state import DEFAULT_TIMEOUT, SessionBase, SessionState
 from lockd.core.session_state import Lease as SessionLease
-from lockd.core.asyncio_engine import LoopEngine, explain_sizes, run, wait_for
+from lockd.core.asyncio_engine import LoopEngine, explain_sizes, run, wait_for, wait_for_signal
 from lockd.core.lock_options import LockOptions, to_names
 from lockd.core.lock_request import LockRequest
 from lockd.core.named_lease import (
@@ -392,13 +392,13 @@ class _Held(_Scope, ClaimBase):
     async def wait_recalled(self, timeout: float | None = None) -> Recall | None:
         """Wait until the lock is recalled or lost, and return `recall`. Returns None after `timeout` seconds."""
         self._claim.engine.check_may_wait(f"waiting for a recall of {self._claim.subject}")
-        await wait_for(self._claim, self._claim.get_recall, check_timeout(timeout))
+        await wait_for_signal(self._claim, self._claim.get_recall, check_timeout(timeout))
         return self.recall
 
     async def wait_lost(self, timeout: float | None = None) -> bool:
         """Wait until `recall` is TAKEN and return True. Returns False after `timeout` seconds."""
         self._claim.engine.check_may_wait(f"waiting for the loss of {self._claim.subject}")
-        return await wait_for(self._claim, self._claim.is_lost, check_timeout(timeout))
+        return await wait_for_signal(self._claim, self._claim.is_lost, check_timeout(timeout))
 
     async def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
         """Publish another value for each held lock. Raises NotHolder unless the locks are held exclusively."""

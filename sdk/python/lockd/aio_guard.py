@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from lockd.core.asyncio_engine import explain_sizes, run, wait_for
+from lockd.core.asyncio_engine import explain_sizes, run, wait_for, wait_for_signal
 from lockd.core.lock_attempt import GuardBase, StopReason, LockAttempt
 from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
@@ -43,9 +43,10 @@ class Guard(GuardBase):
         self._message = f"the code must stop holding {attempt.options.subject}"  # of the guard's cancellations
         self._count_before_signal = -1  # when the guard first cancelled the task, if no other request was pending
         self._has_signalled_stop = self._has_signalled_ending = False
-        self._cancelled_at = 0.0
+        self._cancelled_at = self._timer_at = 0.0
         self._timer: asyncio.Handle | None = self._loop.call_soon(self._signal)  # None once the code has returned
         attempt.wakers.add(self._schedule_signal)
+        attempt.engine.checks.add(self._replace_failed_timer)
 
     @property
     def stop_reason(self) -> StopReason | None:
@@ -90,7 +91,7 @@ class Guard(GuardBase):
 
     async def _wait(self, ready: Callable[[], object], timeout: float | None) -> bool:
         self._attempt.engine.check_may_wait(f"waiting for the end of {self._attempt.options.subject}")
-        return await wait_for(self._attempt, ready, check_timeout(timeout))
+        return await wait_for_signal(self._attempt, ready, check_timeout(timeout))
 
     def _count_cancellations(self) -> int:
         count: int = self._task.cancelling() if _COUNTS_CANCELLATIONS else 0
@@ -120,6 +121,11 @@ class Guard(GuardBase):
             self._timer.cancel()
             self._timer = self._loop.call_soon(self._signal)
 
+    def _replace_failed_timer(self) -> None:
+        if self._timer and self._loop.is_running() and self._loop.time() >= self._timer_at:
+            self._timer.cancel()
+            self._signal()
+
     def _signal(self) -> None:
         attempt = self._attempt
         if attempt.engine.is_forked():
@@ -131,20 +137,22 @@ class Guard(GuardBase):
         else:
             is_due = is_ending or (attempt.stop_reason() is not None and not self._has_signalled_stop)
         if is_due:
-            self._has_signalled_stop, self._has_signalled_ending = True, is_ending
             if _COUNT_CAN_LEAK and self._own_cancellations == 0 and not getattr(self._task, "_must_cancel", False):
                 self._count_before_signal = self._count_cancellations()
-            self._own_cancellations += 1
-            self._cancelled_at = self._loop.time()
             self._task.cancel(self._message)
+            self._own_cancellations += 1
+            self._has_signalled_stop, self._has_signalled_ending = True, is_ending
+            self._cancelled_at = self._loop.time()
             attempt.notify()  # wakes wait_stop() and wait_ending(), and schedules the next call
         else:
             delay = _REPEAT_SECONDS if is_ending else min(attempt.until_margin(), _TIMER_MAX)
             self._timer = self._loop.call_later(delay, self._signal)
+            self._timer_at = self._loop.time() + delay
 
     def _end_signals(self) -> None:
         """Take back the guard's cancellations."""
         self._attempt.wakers.discard(self._schedule_signal)
+        self._attempt.engine.checks.discard(self._replace_failed_timer)
         if self._timer:
             self._timer.cancel()
         self._timer = None

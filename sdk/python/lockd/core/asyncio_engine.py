@@ -7,15 +7,17 @@ import asyncio
 import contextlib
 import ctypes
 import functools
+import posix
 from collections.abc import Callable
 from typing import Any
 
 from lockd.core import size_check
 from lockd.core.callbacks import Job, dispatch
-from lockd.core.engine import Engine, Notifier, Operation, open_engines
+from lockd.core.engine import CHECK_SECONDS, Engine, Notifier, Operation, open_engines
 from lockd.core.green_threads import start_thread
+from lockd.core.interval_timer import open_timer
 from lockd.core.program_callbacks import Callback, call_on_loop, check_callable
-from lockd.errors import Forked, Misuse, check
+from lockd.errors import Forked, Misuse, NoMemory, check
 from lockd.library import atomic, library
 
 _BURST_MIN = 32  # results of one dispatch; after fewer, a delay would leave the loop idle
@@ -29,6 +31,9 @@ class LoopEngine(Engine):
         self._has_thread = False  # no loop will run the remaining jobs
         descriptor = ctypes.c_int()
         status = library.lockd_poll_fd(self.handle, descriptor)
+        if status == 0:
+            self._timer = open_timer(CHECK_SECONDS)
+            status = NoMemory.number if self._timer < 0 else 0
         if status != 0:
             library.lockd_close(self.handle)
         check(status, "creating a client")
@@ -36,6 +41,17 @@ class LoopEngine(Engine):
 
     def start(self) -> None:
         open_engines.add(self)
+
+    def start_checks(self) -> None:
+        """They run whenever the engine has a loop."""
+
+    def _on_timer(self) -> None:
+        """After a failure, the timer stays readable. A forked child must leave it to the parent."""
+        if self.is_forked():
+            return
+        self.run_checks()
+        with contextlib.suppress(BlockingIOError):
+            posix.read(self._timer, 8)
 
     def check_may_wait(self, doing: str) -> None:
         """Attach to the running loop, unless another loop that is not closed uses this client."""
@@ -48,6 +64,7 @@ class LoopEngine(Engine):
             raise Misuse(doing, text="the client belongs to another event loop; create a client for each loop")
         if self.handle:
             loop.add_reader(self._descriptor, self._run_jobs, True)
+            loop.add_reader(self._timer, self._on_timer)
         self._loop = loop
         self._set_batching(False)  # the previous loop may have ended during a burst
         loop.call_soon(self._run_jobs)
@@ -99,6 +116,8 @@ class LoopEngine(Engine):
         super().detach()
         if self._loop is not None and not self._loop.is_closed():
             self._loop.remove_reader(self._descriptor)
+            self._loop.remove_reader(self._timer)
+        posix.close(self._timer)
 
     def _call_soon(self, callback: Callback, argument: object) -> None:
         if self._loop is not None:
@@ -143,6 +162,20 @@ async def wait_for(notifier: Notifier, ready: Callable[[], object], timeout: flo
             if timer:
                 timer.cancel()
     return bool(ready())
+
+
+async def wait_for_signal(notifier: Notifier, ready: Callable[[], object], timeout: float | None) -> bool:
+    """Like wait_for(), but it also ends if the notification fails."""
+
+    def check_signal() -> None:
+        if ready():
+            notifier.notify()
+
+    try:
+        notifier.engine.checks.add(check_signal)
+        return await wait_for(notifier, ready, timeout)
+    finally:
+        notifier.engine.checks.discard(check_signal)
 
 
 async def run(operation: Operation, job: Job, timeout: float | None) -> None:

@@ -88,6 +88,11 @@ class Claim(Operation):
     def is_lost(self) -> bool:
         return self.get_recall() is Recall.TAKEN
 
+    def until_expiry(self) -> float:
+        if self.status != 0:
+            return super().until_expiry()
+        return int(queries.lockd_session_remaining_ms(self.lease.handle) + 1) / 1000
+
     def is_in_use(self) -> bool:
         """Whether the program has received the lock and may still rely on it."""
         return self.status == 0 and not self.abandoned and not self.is_lost()

@@ -15,10 +15,11 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
+from lockd.core import green_threads
 from lockd.core.callbacks import Job, numbers, receivers
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
-from lockd.errors import Closed, Deadline, Forked, Misuse, SessionExpired, Unreachable, check, error_of
+from lockd.errors import Closed, Deadline, Forked, Misuse, NoMemory, SessionExpired, Unreachable, check, error_of
 from lockd.library import Options, check_timeout, library, queries, take, to_bytes
 
 if TYPE_CHECKING:
@@ -28,6 +29,7 @@ Result = TypeVar("Result")
 
 GRACE = 1.0  # seconds for which a caller waits after its timeout or an interrupt, so that cleanup can finish
 _SLEEP_MAX = 1.0  # a signal that arrives just before a sleep, or a fork in its handler, does not end the sleep
+CHECK_SECONDS = 0.25  # see Engine.checks
 ATTEMPT_MS = 2000  # the longest time for which an abandoned blocking call can delay closing
 
 # The native ID of the thread that runs a callback. Tasks and threads that a callback starts can inherit the variable.
@@ -59,6 +61,10 @@ class Notifier:
         for wake in list(self.wakers):
             wake()
 
+    def until_expiry(self) -> float:
+        """Return the seconds after which a waiter must wake by itself, because the jobs can be late."""
+        return _SLEEP_MAX
+
     def wait_for(self, ready: Callable[[], object], timeout: float | None, scheduler: Scheduler | None = None) -> bool:
         """Block until `ready()` is true, the timeout passes or the engine has ended. Return the last `ready()`."""
         deadline = time.monotonic() + (float("inf") if timeout is None else timeout)
@@ -66,7 +72,7 @@ class Notifier:
         try:
             self.wakers.add(wake)
             while not ready() and not self.engine.has_ended() and (left := deadline - time.monotonic()) > 0:
-                sleep(min(left, _SLEEP_MAX))
+                sleep(min(left, _SLEEP_MAX, self.until_expiry()))
             return bool(ready())
         finally:
             self.wakers.discard(wake)
@@ -204,6 +210,9 @@ class Engine:
         self.handle = ctypes.c_void_p()
         self.parts: set[Part] = set()
         self.barriers: set[int] = set()  # see post_barrier()
+        self.checks: set[Job] = set()
+        """Called periodically, to give the signals whose job or timer has failed or is late. See start_checks()."""
+        self._has_checks = False  # the thread or timer for `checks` is running
         self.closing = False
         self.closed = Operation(self, "closing a client")
         self.exiting_threads: set[int | None] = set()  # see cancel_acquires()
@@ -259,19 +268,40 @@ class Engine:
         queries.lockd_last_error(self.handle, text, len(text))
         return text.value.decode(errors="replace")
 
-    def wrap_callback(self, callback: Callback | None) -> Callable[[Any], None] | None:
+    def wrap_callback(self, callback: Callback | None) -> Callable[[Any], object] | None:
         """Return the function with which a job calls a callback of the program."""
         if callback is None:
             return None
         check_callable(callback)
-        call, scheduler = bind_to_running_loop(callback), current_scheduler()
-        scheduler.expect_callbacks()
-        return lambda argument: scheduler.run_callback(functools.partial(_call_back, call, argument))
+        call, run = bind_to_running_loop(callback), current_scheduler().new_callback_runner()
+        return lambda argument: run(functools.partial(_call_back, call, argument))
 
     def start(self) -> None:
         """Run the jobs on a new thread."""
         start_thread(self.run)
         open_engines.add(self)
+
+    def start_checks(self) -> None:
+        """Call this before adding to `checks`."""
+        if not self._has_checks:
+            try:
+                start_thread(self._repeat_checks)
+                self._has_checks = True
+            except RuntimeError:
+                if threading.main_thread().is_alive():  # Python 3.12 starts no threads at exit
+                    raise NoMemory("opening a session", text="no thread is available for on_state") from None
+
+    def run_checks(self) -> None:
+        for check_signal in list(self.checks):
+            check_signal()
+
+    def _repeat_checks(self) -> None:
+        while self.closed.status is None:
+            try:
+                green_threads.native_sleep(CHECK_SECONDS)  # needs no memory, so the loop cannot spin
+                self.run_checks()
+            except Exception:  # without memory, CPython raises other errors than MemoryError too
+                pass
 
     def close_when_dropped(self, client: object) -> None:
         """Every session, lock and stream of the program refers to `client`, so none is reachable once it is freed."""
@@ -288,7 +318,10 @@ class Engine:
     def run(self) -> None:
         # The queue is checked last: a caller that posts a job after that sees has_ended().
         while self.closed.status is None or not self.jobs.empty():
-            _run_reporting_errors(self.jobs.get())
+            try:
+                _run_reporting_errors(self.jobs.get())
+            except BaseException:  # from sys.excepthook; contextlib.suppress() would need memory
+                pass
 
     def post_at_exit(self, job: Job) -> None:
         self.post(job)
@@ -329,7 +362,7 @@ class Engine:
         self._workers += 1
         try:
             start_thread(work)
-        except RuntimeError:  # the thread limit is reached, or the interpreter is exiting
+        except (RuntimeError, MemoryError):  # the thread limit is reached, or the interpreter is exiting
             work()
 
     def offload_in_attempts(

@@ -32,16 +32,18 @@ def _uses_eventlet() -> bool:
     return patcher is not None and any(map(patcher.is_monkey_patched, ("socket", "thread")))
 
 
-def _unpatched(name: str) -> Any:
+def _unpatched(name: str, module: str = "_thread") -> Any:
     if _uses_gevent():
-        return sys.modules["gevent.monkey"].get_original("_thread", name)
+        return sys.modules["gevent.monkey"].get_original(module, name)
     if _uses_eventlet():
-        return getattr(sys.modules["eventlet.patcher"].original("_thread"), name)
-    return getattr(importlib.import_module("_thread"), name)
+        return getattr(sys.modules["eventlet.patcher"].original(module), name)
+    return getattr(importlib.import_module(module), name)
 
 
 _start_new_thread, _Local = _unpatched("start_new_thread"), _unpatched("_local")
+new_native_lock, native_sleep = _unpatched("allocate_lock"), _unpatched("sleep", "time")
 get_native_id: Callable[[], int] = _unpatched("get_native_id")
+_HANDOFF_SECONDS = 0.05
 _ALL_SIGNALS = signal.valid_signals()
 _set_signal_mask = importlib.import_module("_signal").pthread_sigmask  # without the slow conversion to enums
 
@@ -71,12 +73,30 @@ class Scheduler:
 
         return sleep, functools.partial(wakeups.put, None)
 
-    def run_callback(self, callback: Job) -> None:
-        """Run a callback of the program in a place where it can use the program's locks and events."""
-        callback()
+    def new_callback_runner(self) -> Callable[[Job], object]:
+        """Return a function that runs the calls of one callback in order, where they can use the program's locks.
 
-    def expect_callbacks(self) -> None:
-        """Announce that run_callback() can be called for as long as this object exists."""
+        It waits briefly for each call, so that quick callbacks stay serial and precede the release of their lock.
+        """
+        calls: list[Job] = []
+        running = new_native_lock()
+
+        def run_calls(then: Job) -> None:
+            with running:
+                while calls:
+                    calls.pop(0)()
+            then()
+
+        def run(call: Job) -> None:
+            sleep, wake = self.new_sleeper()
+            calls.append(call)
+            try:
+                start_thread(functools.partial(run_calls, wake))
+            except (RuntimeError, MemoryError):
+                run_calls(wake)
+            sleep(_HANDOFF_SECONDS)
+
+        return run
 
 
 class _GreenScheduler(Scheduler):
@@ -93,8 +113,8 @@ class _GreenScheduler(Scheduler):
 
         return sleep, functools.partial(self._send, event.set)
 
-    def run_callback(self, callback: Job) -> None:
-        self._send(functools.partial(self._spawn, callback))
+    def new_callback_runner(self) -> Callable[[Job], object]:
+        return lambda call: self._send(functools.partial(self._spawn, call))
 
 
 class _GeventScheduler(_GreenScheduler):
@@ -102,11 +122,12 @@ class _GeventScheduler(_GreenScheduler):
         super().__init__(importlib.import_module("gevent.event").Event, gevent.spawn, loop.run_callback_threadsafe)
         self._loop = loop
 
-    def expect_callbacks(self) -> None:
+    def new_callback_runner(self) -> Callable[[Job], object]:
         # Without an active watcher, gevent raises LoopExit in a program that waits only for a callback.
         watcher = self._loop.async_()
         watcher.start(lambda: None)
         weakref.finalize(self, self._send, watcher.close).atexit = False
+        return super().new_callback_runner()
 
 
 class _EventletRelay:

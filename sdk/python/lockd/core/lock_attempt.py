@@ -8,14 +8,13 @@ that it uses can be interrupted anywhere and can run beside a job, so repeating 
 from __future__ import annotations
 
 import enum
-import logging
 import operator
 import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from lockd.core import direct_call
+from lockd.core import direct_call, log
 from lockd.core.claim import Recall
 from lockd.core.claim_with_options import NAMES_RULE, HoldClaim
 from lockd.core.engine import GRACE, Operation
@@ -27,9 +26,6 @@ from lockd.errors import Cancelled, Closed, LockLost, Misuse, NotHolder, Session
 from lockd.library import NAME_RULE, queries
 
 _RELEASE_SECONDS = 5.0  # after this time, the release continues in the background
-
-_log = logging.getLogger("lockd")
-
 
 now: Callable[[], float] = partial(time.clock_gettime, time.CLOCK_BOOTTIME)
 """Read the clock of the leases, which counts the time for which the machine is suspended."""
@@ -118,8 +114,8 @@ class LockAttempt(Operation):
     def check_cooldown(self) -> None:
         """Called after the wait for `left`. An exception would suggest that the job has not run."""
         if self.needs_cooldown and not self._loss() and self.claim.left.status != 0:
-            _log.warning("the cluster has not confirmed the cooldown of %s, so another host may run the job again",
-                         self.options.subject)
+            log.warn("the cluster has not confirmed the cooldown of %s, so another host may run the job again",
+                     self.options.subject)
 
     def check_kept(self) -> None:
         """Raise LockLost unless the lock was safe until the code returned. Called after the wait for `left`."""
@@ -139,7 +135,13 @@ class LockAttempt(Operation):
         """An election campaigns again instead of raising LockLost."""
         loss = self._loss() or self._signals.get("ending")
         if loss and loss in _LOSS_TEXTS and not self.engine.closing:
-            _log.warning("lost the leadership of %s: %s", self.options.subject, self._explain(loss))
+            log.warn("lost the leadership of %s: %s", self.options.subject, self._explain(loss))
+
+    def log_lost_grant(self) -> None:
+        """The caller requests the lock again, because it was lost before the code could start."""
+        if not self.engine.closing:
+            loss = StopReason.REVOKED if self._lease_remaining() > 0 else StopReason.LOST
+            log.warn("lost %s before the code started: %s", self.options.subject, self._explain(loss))
 
     def _explain(self, loss: StopReason) -> str:
         return "the cluster ended the grant early" if loss is StopReason.REVOKED else self.session.last_error()
@@ -268,6 +270,7 @@ class LockAttempt(Operation):
             # A client that is closing may have found the session without a lock, and then releases this one.
             self.finish(Closed.number if self.engine.closing else 0)
         elif claim.status:
+            self._in_session = self.session
             self.finish(claim.status, claim.reason)
         if claim.left.is_done() and not self.left.is_done():
             self._released()

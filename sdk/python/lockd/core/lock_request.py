@@ -3,14 +3,13 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import random
 from collections.abc import Callable, Generator, Iterator
 from typing import NamedTuple
 
 from lockd import errors
-from lockd.core import direct_call, nesting, size_check
+from lockd.core import direct_call, log, nesting, size_check
 from lockd.core.claim import timeout_of_wait
 from lockd.core.green_threads import get_native_id
 from lockd.core.lock_attempt import LockAttempt, now
@@ -38,8 +37,6 @@ _TRANSIENT = (
 )
 # A campaign tries again after all errors but these.
 _PERMANENT = errors.Closed, errors.Denied, errors.Forked, errors.Invalid, errors.Misuse, errors.Protocol, errors.TooOld
-
-_log = logging.getLogger("lockd")
 
 
 class Wait(NamedTuple):
@@ -126,6 +123,8 @@ class LockRequest:
         try:
             attempt.check()
         except errors.Error as error:
+            if self._options.names[1:] and isinstance(error, errors.SessionExpired):  # it may have held some of them
+                log.warn("%s; starting again", error)
             if isinstance(error, _TRANSIENT):
                 return False
             if self._options.period_ms and isinstance(error, (errors.Held, errors.InCooldown)):
@@ -143,7 +142,9 @@ class LockRequest:
         limit = now() + attempt.margin
         while attempt.until_margin() <= 0 and not attempt.claim.is_lost() and now() < limit:
             yield Wait(attempt, attempt.claim.is_lost, self._limit(_RENEWAL_CHECK_SECONDS))
-        return attempt.remaining() > 0
+        if not (is_held := attempt.remaining() > 0):
+            attempt.log_lost_grant()
+        return is_held
 
     def _check_size(self) -> None:
         if (check := self._size_check) and check.rows:
@@ -162,4 +163,4 @@ class LockRequest:
     def _warn(self, problem: str) -> None:
         if not self._has_warned:
             self._has_warned = True
-            _log.warning("%s; still trying", problem)
+            log.warn("%s; still trying", problem)

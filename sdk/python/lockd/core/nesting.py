@@ -6,11 +6,12 @@ Such a request succeeds until another one queues between the two, so tests rarel
 
 from __future__ import annotations
 
-import logging
 import weakref
 from collections.abc import Sequence
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
+
+from lockd.core import log
 
 if TYPE_CHECKING:
     from lockd.core.claim_with_options import HoldClaim
@@ -21,7 +22,6 @@ _MESSAGE = ("the caller already holds %r, so this nested request can deadlock as
             "the lock to the inner code instead")
 
 _claims: ContextVar[Sequence[weakref.ref[HoldClaim]]] = ContextVar("lockd.shared_claims", default=())
-_log = logging.getLogger("lockd")
 
 
 def _held_claims() -> list[HoldClaim]:
@@ -39,5 +39,5 @@ def check(engine: Engine, names: tuple[str, ...], wait: float | None) -> None:
     for claim in _held_claims():
         if claim.engine is engine and (common := set(names).intersection(claim.names)) and claim.is_in_use():
             if engine.nesting_warning.acquire(blocking=False):
-                _log.warning(_MESSAGE, min(common), stack_info=True)
+                log.warn(_MESSAGE, min(common), stack_info=True)
             return

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from lockd.core.callbacks import callback, receivers
 from lockd.core.engine import Engine, Operation, Part
+from lockd.core.green_threads import new_native_lock
 from lockd.errors import Closed, Limit, SessionExpired
 from lockd.library import (
     GrantRecallFunction,
@@ -56,6 +57,9 @@ class Lease(Operation, Part):
         self._timeout_ms = to_ms(timeout, "timeout")
         self._label = to_bytes(label, "label")
         self._on_state = engine.wrap_callback(on_state)
+        self._expiry_report = new_native_lock()  # acquired by the thread that passes EXPIRED to on_state
+        if on_state:
+            engine.start_checks()
         self.id = ""
         self.handle = ctypes.c_void_p()
         self.claims: set[Claim] = set()  # waiting or granted
@@ -77,6 +81,15 @@ class Lease(Operation, Part):
 
     def is_confirmed_closed(self) -> bool:
         return self.closed.status in (0, SessionExpired.number)
+
+    def _report_expiry(self) -> None:
+        is_expired = queries.lockd_session_get_state(self.handle) == SessionState.EXPIRED
+        if self._on_state and is_expired and self.handle and not self.closing and self._expiry_report.acquire(False):
+            try:
+                self._on_state(SessionState.EXPIRED)
+            except BaseException:
+                self._expiry_report.release()
+                raise
 
     # ---- Jobs ----
 
@@ -133,6 +146,8 @@ class Lease(Operation, Part):
         self.ttl_ms = atomic.lockd_session_ttl_ms(handle)
         self.id = atomic.lockd_session_id(handle).decode()
         atomic.lockd_session_on_recall(handle, _on_grant_recall, self.number)
+        if self._on_state:
+            self.engine.checks.add(self._report_expiry)
         self.finish(0)
         self.close_if_idle()
 
@@ -143,12 +158,13 @@ class Lease(Operation, Part):
             self._open(self)
 
     def state_changed(self, state: int) -> None:
-        if self._on_state and not self.closing:
-            self._on_state(SessionState(state))
         if state == SessionState.EXPIRED:
+            self._report_expiry()
             for claim in list(self.claims):
                 claim.notify()
             self.engine.close_if_unused()
+        elif self._on_state and not self.closing and not self._expiry_report.locked():
+            self._on_state(SessionState(state))
 
     def grant_recalled(self, name: bytes, token: int, recall: int) -> None:
         claim = self.grants.get((name, token))
@@ -180,6 +196,7 @@ class Lease(Operation, Part):
     def end(self) -> None:
         receivers.pop(self.number, None)
         self.engine.parts.discard(self)
+        self.engine.checks.discard(self._report_expiry)
         for claim in list(self.claims):
             claim.end()
         self.closed.finish(Closed.number)
