@@ -4,6 +4,7 @@
 import asyncio
 import contextlib
 import logging
+import os
 import queue
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -52,6 +53,16 @@ class Threads(Cluster):
         lockctl("break", "--now", self.name)
         self.assertEqual(recalls.get(timeout=PATIENCE), lockd.Recall.TAKEN)
 
+    def test_callbacks_share_a_thread_that_ends_with_the_client(self):
+        threads = queue.Queue()
+        with mock.patch("lockd.core.callback_thread._BLOCKED_SECONDS", PATIENCE), lockd.Client() as client:
+            for name in self.name + "/a", self.name + "/b":
+                client.session(LONG_TTL).acquire(name, on_recall=lambda _: threads.put(threading.get_native_id()))
+                lockctl("recall", name)
+            first, second = (threads.get(timeout=PATIENCE) for _ in range(2))
+        self.assertEqual(first, second)
+        eventually(lambda: not os.path.exists(f"/proc/self/task/{first}"))
+
     def test_calls_of_a_slow_callback_stay_in_order(self):
         calls, may_return = [], threading.Event()
         self.addCleanup(may_return.set)
@@ -92,7 +103,7 @@ class Threads(Cluster):
                 lock.release(timeout=PATIENCE)
 
     def test_expiry_is_reported_once_after_a_lack_of_memory(self):
-        for step in *EVENT_STEPS, "lockd.core.green_threads.SimpleQueue":
+        for step in *EVENT_STEPS, "lockd.core.callback_thread.CallbackThread._run":
             states = []
             with self.subTest(step), self.client.session(LONG_TTL, on_state=states.append) as session:
                 with mock.patch("sys.excepthook") as hook, mock.patch("sys.unraisablehook", hook), no_memory(step):

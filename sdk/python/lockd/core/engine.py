@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from lockd.core import green_threads
+from lockd.core.callback_thread import CallbackThread
 from lockd.core.callbacks import Job, numbers, receivers
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
@@ -213,6 +214,7 @@ class Engine:
         self.checks: set[Job] = set()
         """Called periodically, to give the signals whose job or timer has failed or is late. See start_checks()."""
         self._has_checks = False  # the thread or timer for `checks` is running
+        self._callbacks = CallbackThread()
         self.closing = False
         self.closed = Operation(self, "closing a client")
         self.exiting_threads: set[int | None] = set()  # see cancel_acquires()
@@ -273,7 +275,8 @@ class Engine:
         if callback is None:
             return None
         check_callable(callback)
-        call, run = bind_to_running_loop(callback), current_scheduler().new_callback_runner()
+        call = bind_to_running_loop(callback)
+        run = current_scheduler().new_callback_runner() or self._callbacks.new_runner()
         return lambda argument: run(functools.partial(_call_back, call, argument))
 
     def start(self) -> None:
@@ -428,6 +431,7 @@ class Engine:
     def _end(self, _result: object) -> None:
         for part in list(self.parts):
             part.end()
+        self._callbacks.stop()
         open_engines.discard(self)
         self.closed.finish(0)
 

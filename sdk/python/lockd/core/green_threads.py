@@ -43,7 +43,6 @@ def _unpatched(name: str, module: str = "_thread") -> Any:
 _start_new_thread, _Local = _unpatched("start_new_thread"), _unpatched("_local")
 new_native_lock, native_sleep = _unpatched("allocate_lock"), _unpatched("sleep", "time")
 get_native_id: Callable[[], int] = _unpatched("get_native_id")
-_HANDOFF_SECONDS = 0.05
 _ALL_SIGNALS = signal.valid_signals()
 _set_signal_mask = importlib.import_module("_signal").pthread_sigmask  # without the slow conversion to enums
 
@@ -73,30 +72,9 @@ class Scheduler:
 
         return sleep, functools.partial(wakeups.put, None)
 
-    def new_callback_runner(self) -> Callable[[Job], object]:
-        """Return a function that runs the calls of one callback in order, where they can use the program's locks.
-
-        It waits briefly for each call, so that quick callbacks stay serial and precede the release of their lock.
-        """
-        calls: list[Job] = []
-        running = new_native_lock()
-
-        def run_calls(then: Job) -> None:
-            with running:
-                while calls:
-                    calls.pop(0)()
-            then()
-
-        def run(call: Job) -> None:
-            sleep, wake = self.new_sleeper()
-            calls.append(call)
-            try:
-                start_thread(functools.partial(run_calls, wake))
-            except (RuntimeError, MemoryError):
-                run_calls(wake)
-            sleep(_HANDOFF_SECONDS)
-
-        return run
+    def new_callback_runner(self) -> Callable[[Job], object] | None:
+        """Return a function that runs callbacks where they can use the program's locks, or None for any thread."""
+        return None
 
 
 class _GreenScheduler(Scheduler):
