@@ -121,7 +121,7 @@ bool report_queue_add(const char *message) {
 	if (!queue.is_started)
 		return false;
 	if (asprintf(&line, "lockctl: %s\n", message) < 0)
-		return true;
+		return output_is_blocked(STDERR_FILENO); /* otherwise the caller writes it */
 	(void)pthread_mutex_lock(&queue.mutex);
 	should_wait = is_idle() && !output_is_blocked(STDERR_FILENO);
 	if (queue.n == CAPACITY) {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "api/log_quote.h"
 #include "client-lib/src/base/driver.h"
 
 #include <poll.h>
@@ -9,14 +10,14 @@
 
 /* Does not use the stream, whose lock another thread may hold while it is blocked. */
 void lockd__driver_warn(const char *format, ...) {
-	enum { WAIT_MS = 100 };
+	enum { WAIT_MS = 100, BYTES_MAX = 1024 };
 	struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
-	char line[1024];
+	char line[3 * BYTES_MAX]; /* with room for escapes */
 	va_list arguments;
 
 	va_start(arguments, format);
-	(void)vsnprintf(line, sizeof line, format, arguments);
+	(void)vsnprintf(line, BYTES_MAX, format, arguments);
 	va_end(arguments);
 	if (poll(&output, 1, WAIT_MS) > 0 && output.revents == POLLOUT)
-		(void)!write(STDERR_FILENO, line, strlen(line));
+		(void)!write(STDERR_FILENO, line, log_escape(line, strlen(line)));
 }

@@ -18,6 +18,10 @@ const DEFAULT_GATEWAY = 'http://127.0.0.1:7680';
 const CLOSE_TIMEOUT_MS = 2000;
 const LOG_INTERVAL_MS = 10000;
 
+/** @param {string} text */
+const escapeControls = text => text.replace(/[\u2028\u2029\p{Bidi_Control}]/gu,
+  control => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
 /**
  * @param {string} text
  * @param {number} index
@@ -109,7 +113,7 @@ class Cluster {
     const log = (/** @type {string} */ text) => {
       if (!alwaysLog && now() < this.nextLog[kind]) return undefined;
       this.nextLog[kind] = now() + LOG_INTERVAL_MS;
-      return console.error(`lockd: ${text}`); // a replacement may return a promise
+      return console.error(`lockd: ${escapeControls(text)}`); // a replacement may return a promise
     };
     const delivery = onError ?
       Promise.resolve(error).then(onError).catch(thrown => log(`${error.message}; onError failed: ${thrown}`)) :

@@ -31,13 +31,13 @@ static int serve(void *user, struct lockd_hold *hold) {
 
 	if (*term == n_orders)
 		return DONE;
-	CHECK(give_order(orders[(*term)++], "leader"));
+	CHECK(give_order(orders[(*term)++], "leader\u2028"));
 	CHECK(lockd_hold_wait(hold, PATIENCE_MS) != LOCKD_SIGNAL_NONE);
 	return 0;
 }
 
 static void lead(void) {
-	CHECK(lockd_lead(client, "leader", &options, serve, &(size_t){0}) == DONE);
+	CHECK(lockd_lead(client, "leader\u2028", &options, serve, &(size_t){0}) == DONE);
 }
 
 static void *lead_pair(void *user) {
@@ -76,7 +76,7 @@ int main(void) {
 	OK(lockd_open(NULL, &client));
 	lead();
 	/* A loss that the call returns is not logged. */
-	CHECK(lockd_run(client, "leader", LOCKD_FOREVER, &options, serve, &(size_t){0}) == LOCKD_NOT_HOLDER);
+	CHECK(lockd_run(client, "leader\u2028", LOCKD_FOREVER, &options, serve, &(size_t){0}) == LOCKD_NOT_HOLDER);
 	CHECK(lockd_run(client, "{pair}b", LOCKD_TRY, &options, revoke_first_of_pair, &thread) == 0);
 	CHECK(pthread_join(thread, NULL) == 0);
 	lead_with_a_full_and_a_closed_pipe();

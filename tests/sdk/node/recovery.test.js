@@ -33,6 +33,7 @@ for (const [title, script, expected, moreNames] of [
   ['a leader with several names', {'renew c': [REVOKED]}, /"c".*revoked/, ['c']],
   ['a loss during the wait for another name',
     {'acquire a': [RENEW_SOON], 'renew a': [REVOKED], 'acquire c': Array(1000).fill(QUEUED)}, /"a".*revoked/, ['a', 'c']],
+  ['a name with controls', {'renew c\u2028\u202e': [REVOKED]}, /"c\\u2028\\u202e"/, ['c\u2028\u202e']],
   ['a recalled name', {'acquire a': [RECALLED]}, undefined, ['a']],
   ['a recalled and lost name', {'acquire a': [RECALLED], 'release a': [NOT_HOLDER]}, /"a".*grant early/, ['a']],
   ['a revoked grant', {'acquire b': [REVOKED]}, /"b".*revoked/],

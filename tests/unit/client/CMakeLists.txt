@@ -23,7 +23,8 @@ foreach(noun leader_news lease_modes lease_once load_balancer loss_diagnosis pro
   target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
 endforeach()
 target_sources(test-client-slowdown PRIVATE ${PROJECT_SOURCE_DIR}/client-lib/src/driver/run.c
-  ${PROJECT_SOURCE_DIR}/client-lib/src/driver/wait_diagnosis.c)
+  ${PROJECT_SOURCE_DIR}/client-lib/src/driver/wait_diagnosis.c
+  ${PROJECT_SOURCE_DIR}/client-lib/src/driver/warning.c)
 target_compile_options(test-client-slowdown PRIVATE -fexceptions)
 
 # A forked child runs the same code. TSan terminates a child that starts threads, and a child can inherit ASan's
