@@ -13,12 +13,14 @@ final class Time {
     static final long FOREVER_MS = 100L * 365 * 24 * 60 * 60 * 1000;
 
     private static final long ORIGIN_NS = System.nanoTime();
+    private static final Clock CLOCK = new Clock(() -> (System.nanoTime() - ORIGIN_NS) / 1_000_000,
+            System::currentTimeMillis, "/proc/uptime");
 
     private Time() {
     }
 
     static long now() {
-        return (System.nanoTime() - ORIGIN_NS) / 1_000_000;
+        return CLOCK.now();
     }
 
     /** Rounds up, so that a short duration does not become 0, which has its own meaning in requests. */
