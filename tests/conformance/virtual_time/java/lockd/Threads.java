@@ -21,6 +21,7 @@ final class Threads {
     static final ExecutorService WORKERS = executor(work -> after(0, () -> startWorker(work)));
     static final Executor BEFORE_EXIT = WORKERS;
     static long nowMs;
+    static long failedMs = -1;
 
     private static final TreeMap<Long, Queue<FutureTask<?>>> TIMERS = new TreeMap<>();
     private static final ExecutorService THREADS = Executors.newCachedThreadPool();
@@ -33,6 +34,11 @@ final class Threads {
         FutureTask<?> timer = new FutureTask<>(action, null);
         TIMERS.computeIfAbsent(nowMs + Math.max(0, delayMs), due -> new ArrayDeque<>()).add(timer);
         return timer;
+    }
+
+    static boolean offer(Executor executor, Runnable action) {
+        executor.execute(action);
+        return true;
     }
 
     static ExecutorService pool(int core, int max, BlockingQueue<Runnable> queue, String name) {

@@ -30,6 +30,7 @@ final class Acquisition {
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
     private boolean needsConnection; // the latest answer has left none idle for a long poll
     private boolean isLongPoll; // of the latest request
+    private Object grantedToken; // in the latest answer, or null
     private LockdException warning; // why the wait may be long, or null
 
     Acquisition(Gateways gateways, Releases releases, CompletableFuture<?> stop, String name, LockOptions options,
@@ -49,8 +50,9 @@ final class Acquisition {
         }
         try {
             Grant grant = poll();
+            RenewedLease lease = RenewedLease.start(gateways, releases, name, options, grant, id, mayArrive);
             mayBeQueued = false;
-            return RenewedLease.start(gateways, releases, name, options, grant, id, mayArrive);
+            return lease;
         } finally {
             withdraw();
         }
@@ -61,9 +63,10 @@ final class Acquisition {
         long pollMs = gateways.recentWaits.takeFirstPollMs(name);
         while (true) {
             Reply reply = send(pollMs);
+            reportLostGrant(reply);
             if (reply.isConflict("CANCELLED", "RECALLED")) {
                 // The request has lost its position or its grant, for example while this process was paused.
-                gateways.errors.report(reply.toException("acquire " + name));
+                gateways.errors.warn(reply.toException("acquire " + name));
                 withdraw();
                 id = UUID.randomUUID().toString();
                 pollMs = Request.SHORT_POLL_MS;
@@ -117,6 +120,16 @@ final class Acquisition {
         mayBeQueued &= wasQueued || call.repeated || reply.error() == null || stop.isDone();
         needsConnection = call.leftNoConnection && Boolean.FALSE.equals(reply.body().get("held"));
         return reply;
+    }
+
+    /** A grant that arrived too late to be used may have ended before the repeated request could renew it. */
+    private void reportLostGrant(Reply reply) {
+        Object token = Boolean.FALSE.equals(reply.body().get("held")) ? null : reply.body().get("token");
+        if (grantedToken != null && reply.error() == null && !grantedToken.equals(token)) {
+            gateways.errors.warn(new LockLostException(CancelReason.LOST, "the lock " + name + " was lost: its lease "
+                    + "was not renewed in time, because the grant arrived late", null));
+        }
+        grantedToken = token;
     }
 
     /** Returns false if the response was delayed for most of the lease. Repeating the request then renews it. */

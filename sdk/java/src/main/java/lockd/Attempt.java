@@ -20,6 +20,7 @@ final class Attempt {
     boolean ended;
 
     private final Call call;
+    private int load; // its part of the batcher's load
     private CompletableFuture<Reply> single; // or null
     private Window.Slot slot; // of the single request
 
@@ -34,28 +35,34 @@ final class Attempt {
         if (!request.canBeBatched() || !target.batcher.add(this)) {
             return false;
         }
-        target.batcher.load += Batcher.loadOf(request);
+        load = Batcher.loadOf(request);
+        target.batcher.load += load;
         return true;
     }
 
     void sendSingle(Window.Slot admitted) {
         slot = admitted;
         if (request.canBeBatched()) {
-            target.batcher.load += Batcher.loadOf(request);
+            load = Batcher.loadOf(request);
+            target.batcher.load += load;
             target.batcher.noteSingleSent();
         }
         slot.expireWithBackoff();
         single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(target, request)
                 : target.gateway().send(target, request, BodyHandlers.ofString(StandardCharsets.UTF_8));
-        Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> single.cancel(true));
-        single.whenCompleteAsync((reply, cancelled) -> {
+        Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> {
+            single.cancel(true);
+            conclude(null); // an error may have lost the action below
+            slot.leave();
+        });
+        single.whenComplete((reply, cancelled) -> Threads.LOOP.execute(() -> {
             timeout.cancel(false);
             if (reply != null && request.canBeBatched()) {
                 target.batcher.noteSingle(reply);
             }
             conclude(reply);
             slot.leave();
-        }, Threads.LOOP);
+        }));
     }
 
     /** Passes the first result to the call. It is null after a timeout, which the call has usually reported. */
@@ -114,9 +121,7 @@ final class Attempt {
             return false;
         }
         ended = true;
-        if (request.canBeBatched()) {
-            target.batcher.load -= Batcher.loadOf(request);
-        }
+        target.batcher.load -= load;
         return true;
     }
 }

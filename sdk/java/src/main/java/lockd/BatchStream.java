@@ -35,7 +35,7 @@ final class BatchStream implements BodySubscriber<String> {
     private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
     // The event loop owns the following fields.
     private final ByteArrayOutputStream partialLine = new ByteArrayOutputStream();
-    private Future<?> work;
+    private Future<?> work = CompletableFuture.completedFuture(null);
     private boolean ended;
 
     BatchStream(Target target, Listener listener) {
@@ -93,7 +93,7 @@ final class BatchStream implements BodySubscriber<String> {
                 Threads.LOOP.execute(() -> end(code, () -> Reply.failure("UNREACHABLE",
                         target + ": a batch has failed with HTTP status " + code, null, Reply.Fault.of(code))));
             }
-        } catch (IOException | InterruptedException | RuntimeException error) {
+        } catch (IOException | InterruptedException | RuntimeException | Error error) {
             onError(error);
         }
     }
@@ -117,6 +117,9 @@ final class BatchStream implements BodySubscriber<String> {
         } catch (IllegalArgumentException error) {
             end(Reply.OK, () -> Reply.invalid(target, error.getMessage(), error));
             abort();
+        } catch (Error error) {
+            abort(); // further bytes would continue the wrong line
+            throw error;
         }
     }
 

@@ -40,9 +40,8 @@ final class Batcher {
     private final Queue<Attempt> queue = new ArrayDeque<>();
     private long lastSent; // the number of a batch
     private long lastAcknowledged; // likewise; earlier batches may be at a hung gateway, and no longer count
-    private boolean sending; // sendNext() will run
     private Batch awaited; // for which the queue waits, or null
-    private Future<?> timer; // of that wait
+    private Future<?> timer; // leads to sendNext() unless it is null or done
     private boolean commitsQuickly; // the latest first answer came within COMMIT_WAIT_MS
     private long busyUntilMs; // the callers of a recent batch are expected to send more until then
     private long throttledMs = -THROTTLE_MS; // when the latest status 429 arrived
@@ -80,7 +79,7 @@ final class Batcher {
         }
         attempt.line = line;
         queue.add(attempt);
-        if (!sending) {
+        if (timer == null || timer.isDone()) {
             sendSoon();
         }
         return true;
@@ -150,9 +149,8 @@ final class Batcher {
     }
 
     private void sendSoon() {
-        sending = true;
         awaited = null;
-        Threads.after(Math.max(0, throttledMs + THROTTLE_PAUSE_MS - Time.now()), this::sendNext);
+        timer = Threads.after(Math.max(0, throttledMs + THROTTLE_PAUSE_MS - Time.now()), this::sendNext);
     }
 
     private void sendNext() {
@@ -167,8 +165,7 @@ final class Batcher {
                 body.writeBytes(attempt.line);
             }
         }
-        sending = !attempts.isEmpty();
-        if (sending) {
+        if (!attempts.isEmpty()) {
             long unacknowledged = lastSent - lastAcknowledged;
             timer = Threads.after(Math.min(WAIT_MS_MAX, WAIT_MS_MIN << Math.min(unacknowledged, 5)), this::sendSoon);
             awaited = new Batch(target, attempts, ++lastSent);

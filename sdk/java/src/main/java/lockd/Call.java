@@ -13,8 +13,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
  *
  * <p>A slow attempt is not cancelled when the next one starts. The delay between them can therefore be short enough for
  * a frozen gateway without making a slow cluster unusable.
+ *
+ * <p>An error such as a full heap can abort any action of the event loop, or end its thread. The watchdog therefore
+ * checks a call that lasts long, and the call begins again if there has been such an error.
  */
 final class Call {
+    private static final long CHECK_INTERVAL_MS = 1000;
+
     /** The answer, or the last failure with the code 0. */
     final CompletableFuture<Reply> result = new CompletableFuture<>();
     final Failures failures;
@@ -27,9 +32,14 @@ final class Call {
     private final boolean isRenewal;
     private final List<Attempt> unanswered = new ArrayList<>(1);
     private final AtomicBoolean awaitsAdmission = new AtomicBoolean();
+    private final Watchdog.Alarm alarm;
+    private final long endMs;
+    private volatile boolean cancelled;
+    private long begunMs = Time.now();
     private Request request; // of the next attempt
     private long validUntilMs; // of the lease that a renewal extends
     private boolean isNew; // an acquire without a queue position, which a delayed retry could lose
+    private boolean needsAdmission;
     private boolean atLimit; // in this round through the gateways
     private int attempts;
     private int undelivered; // attempts of a release that cannot have ended the lease
@@ -41,48 +51,42 @@ final class Call {
     private Future<?> timer; // of the next attempt
     private Future<?> limit;
 
-    private Call(Gateways gateways, Request request) {
+    private Call(Gateways gateways, Request request, long limitMs) {
         this.gateways = gateways;
         this.request = request;
         this.failures = new Failures(gateways);
         this.isRenewal = request.kind() == Request.Kind.RENEW;
-        gateways.addUser();
+        this.endMs = begunMs + limitMs;
+        Runnable recover = this::recover;
+        this.alarm = Watchdog.RECOVERY.new Alarm(() -> {
+            Threads.offer(Threads.LOOP, recover);
+            return checkAfter(Time.now());
+        });
     }
 
     static Call start(Gateways gateways, Request request, long limitMs) {
-        Call call = new Call(gateways, request);
-        Threads.LOOP.execute(() -> {
-            call.limitTo(limitMs);
-            call.attempt();
-        });
-        return call;
+        return new Call(gateways, request, limitMs).submit();
     }
 
     /** Starts a renewal, which has no time limit. */
     static Call startRenewal(Gateways gateways, Request request, long validUntilMs) {
-        Call call = start(gateways, request, Time.FOREVER_MS);
-        Threads.LOOP.execute(() -> call.validUntilMs = validUntilMs);
-        return call;
+        Call call = new Call(gateways, request, Time.FOREVER_MS);
+        call.validUntilMs = validUntilMs;
+        return call.submit();
     }
 
-    /** Starts the first call of an acquire. */
+    /** Starts the first call of an acquire. A long poll would keep its place in the admission while it waits. */
     static Call startWhenAdmitted(Gateways gateways, Request request, long limitMs) {
-        Call call = new Call(gateways, request);
+        Call call = new Call(gateways, request, limitMs);
         call.isNew = true;
-        call.awaitsAdmission.set(!request.isLongPoll());
-        Threads.LOOP.execute(() -> {
-            call.limitTo(limitMs);
-            if (request.isLongPoll()) { // it would keep its place in the admission for as long as it waits
-                call.attempt();
-                return;
-            }
-            call.leaveAdmission = gateways.admission.enter(() -> {
-                if (call.awaitsAdmission.getAndSet(false)) {
-                    call.attempt();
-                }
-            });
-        });
-        return call;
+        call.needsAdmission = !request.isLongPoll();
+        call.awaitsAdmission.set(call.needsAdmission);
+        return call.submit();
+    }
+
+    /** Returns the time of the next check. It is the same for all calls and leases, so the watchdog rarely runs. */
+    static long checkAfter(long ms) {
+        return ms - ms % CHECK_INTERVAL_MS + CHECK_INTERVAL_MS;
     }
 
     /** Returns true if the call has not been admitted. It then never sends anything. */
@@ -91,6 +95,7 @@ final class Call {
     }
 
     void cancel() {
+        cancelled = true;
         if (!result.isDone()) {
             Threads.LOOP.execute(this::giveUp);
         }
@@ -142,8 +147,51 @@ final class Call {
         }
     }
 
-    private void limitTo(long limitMs) {
-        limit = Threads.after(limitMs, this::giveUp);
+    private Call submit() {
+        alarm.set(checkAfter(begunMs + request.waitMs()));
+        try {
+            gateways.addUser();
+            Threads.LOOP.execute(this::begin);
+        } catch (RuntimeException | Error error) {
+            preventAdmission();
+            cancelled = true;
+            throw error;
+        }
+        return this;
+    }
+
+    private void begin() {
+        if (result.isDone() || cancelled) {
+            return;
+        }
+        begunMs = Time.now();
+        stopWaiting();
+        limit = Threads.after(endMs - begunMs, this::giveUp);
+        if (!needsAdmission) {
+            attempt();
+            return;
+        }
+        leaveAdmission = gateways.admission.enter(() -> {
+            if (awaitsAdmission.getAndSet(false)) {
+                needsAdmission = false;
+                attempt();
+            }
+        });
+    }
+
+    private void recover() {
+        if (cancelled || Time.now() >= endMs) {
+            giveUp();
+        } else if (Threads.failedMs >= begunMs && !result.isDone()) {
+            failures.last = Reply.failure("UNREACHABLE", "this process had an error: " + Threads.failure,
+                    Threads.failure, Reply.Fault.NONE);
+            gateways.errors.report(failures.last.toException(request.operation()));
+            for (Attempt attempt : List.copyOf(unanswered)) {
+                attempt.cancel();
+                attempt.leaveWindow();
+            }
+            begin();
+        }
     }
 
     /** Sends the request to the next target, in a batch or through its window. */
@@ -163,15 +211,14 @@ final class Call {
 
     /** The target may have changed during the wait, or its probe may have succeeded. */
     private void attemptWithSlot(boolean staysSingle) {
-        Window.Slot admitted = slot;
-        slot = null;
         Attempt attempt = newAttempt();
         track(attempt);
         if (!staysSingle && attempt.joinBatch()) {
-            admitted.leave();
+            slot.leave();
         } else {
-            attempt.sendSingle(admitted);
+            attempt.sendSingle(slot);
         }
+        slot = null;
     }
 
     private Attempt newAttempt() {
@@ -231,14 +278,26 @@ final class Call {
         }
     }
 
-    private void finish(Reply reply, boolean hasOtherCopies) {
+    private void stopWaiting() {
         if (slot != null) {
             slot.leave();
         }
-        limit.cancel(false);
+        if (limit != null) {
+            limit.cancel(false);
+        }
         if (timer != null) {
             timer.cancel(false);
         }
+        if (leaveAdmission != null) {
+            leaveAdmission.run();
+        }
+        if (leaveRetry != null) {
+            leaveRetry.run();
+        }
+    }
+
+    private void finish(Reply reply, boolean hasOtherCopies) {
+        stopWaiting();
         // An overtaken attempt continues. Cancelling it would close its connection, and handshakes are slow in a JVM.
         for (Attempt attempt : unanswered) {
             if (reply.error() != null || attempt.isQueued()) {
@@ -248,13 +307,8 @@ final class Call {
                 attempt.leaveWindow();
             }
         }
-        if (leaveAdmission != null) {
-            leaveAdmission.run();
-        }
-        if (leaveRetry != null) {
-            leaveRetry.run();
-        }
         repeated = hasOtherCopies;
+        alarm.cancel();
         result.complete(reply);
         gateways.removeUser();
     }

@@ -2,8 +2,10 @@
 package lockd;
 
 import java.lang.System.Logger.Level;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
@@ -13,7 +15,8 @@ final class ErrorLog {
     private static final int BACKLOG_MAX = 4096;
 
     private final Consumer<? super LockdException> hook; // or null
-    private final Executor thread = Threads.pool(1, 1, new LinkedBlockingQueue<>(BACKLOG_MAX), "lockd-errors");
+    private final BlockingQueue<Runnable> backlog = new LinkedBlockingQueue<>();
+    private final Executor thread = Threads.pool(1, 1, backlog, "lockd-errors");
     private final AtomicLong nextFailureMs = new AtomicLong();
     private final AtomicLong nextWaitMs = new AtomicLong();
 
@@ -25,17 +28,37 @@ final class ErrorLog {
         // A waiter says only once why its wait may be long, so that warning has its own limit.
         AtomicLong nextLogMs = error.status().equals("HELD") ? nextWaitMs : nextFailureMs;
         long dueMs = nextLogMs.get();
-        if (hook != null || Time.now() >= dueMs && nextLogMs.compareAndSet(dueMs, Time.now() + INTERVAL_MS)) {
-            warn(error);
+        if (backlog.size() < BACKLOG_MAX && (hook != null
+                || Time.now() >= dueMs && nextLogMs.compareAndSet(dueMs, Time.now() + INTERVAL_MS))) {
+            try {
+                thread.execute(() -> write(error));
+            } catch (OutOfMemoryError dropped) {
+                // The request must continue.
+            }
         }
     }
 
-    /** Reports a failure that the default log must not omit. */
+    /** Reports a failure that no limit may suppress, such as a loss. Without a thread, the report waits for one. */
     void warn(LockdException error) {
+        AtomicBoolean written = new AtomicBoolean(); // a submission that fails may still have queued the action
+        Runnable action = () -> {
+            if (!written.getAndSet(true)) {
+                write(error);
+            }
+        };
+        try {
+            thread.execute(action);
+        } catch (OutOfMemoryError noThread) {
+            Watchdog.RECOVERY.new Alarm(
+                    () -> Threads.offer(thread, action) ? Watchdog.NEVER : Call.checkAfter(Time.now())).set(0);
+        }
+    }
+
+    private void write(LockdException error) {
         if (hook != null) {
-            thread.execute(() -> hook.accept(error));
+            hook.accept(error);
         } else {
-            thread.execute(() -> System.getLogger("lockd").log(Level.WARNING, error.getMessage()));
+            System.getLogger("lockd").log(Level.WARNING, error.getMessage());
         }
     }
 }

@@ -15,10 +15,10 @@ final class Failures {
 
     int count;
     volatile Reply last; // or null
+    volatile Reply mostInformative; // or null
 
     private final Gateways gateways;
     private final Set<Gateway> misconfigured = new HashSet<>();
-    private volatile Reply mostInformative; // or null
 
     Failures(Gateways gateways) {
         this.gateways = gateways;
@@ -46,8 +46,7 @@ final class Failures {
     }
 
     /** Returns a clause for an error message, or "". After a pause of the process, any request is overdue. */
-    String explain(boolean afterPause) {
-        Reply reply = mostInformative;
+    static String explain(Reply reply, boolean afterPause) {
         return reply == null || afterPause && reply.code() == 0 ? ""
                 : "; " + CAUSES.get(rank(reply)) + reply.error().getMessage();
     }

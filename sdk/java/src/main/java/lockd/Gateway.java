@@ -91,8 +91,9 @@ final class Gateway {
     /** Updates the addresses in the background. They stay as they are if the lookup fails. */
     void lookUp() {
         long dueMs = nextLookupMs.get();
-        if (Time.now() >= dueMs && nextLookupMs.compareAndSet(dueMs, Time.FOREVER_MS)) {
+        if (Time.now() >= dueMs && nextLookupMs.compareAndSet(dueMs, Time.now() + LOOKUP_INTERVAL_MS)) {
             Threads.WORKERS.execute(() -> {
+                nextLookupMs.set(Time.FOREVER_MS); // only here, because the worker may fail to start
                 try {
                     addresses = isDirect(url) ? targetsAt(InetAddress.getAllByName(uri.getHost())) : List.of();
                 } catch (UnknownHostException ignored) {
@@ -109,7 +110,7 @@ final class Gateway {
         HttpResponse<String> response;
         try {
             response = poolFor(request).send(withHeaders(target, request.toHttp(target.url())), handler);
-        } catch (IOException | InterruptedException | RuntimeException error) {
+        } catch (IOException | InterruptedException | RuntimeException | Error error) {
             return Reply.of(target, error);
         }
         return Reply.of(target, request, sentMs, response.statusCode(), response.body());

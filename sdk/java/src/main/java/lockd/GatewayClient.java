@@ -75,6 +75,11 @@ final class GatewayClient extends LockdClient {
         }
     }
 
+    @Override
+    void reportLoss(LockLostException loss) {
+        gateways.errors.warn(loss);
+    }
+
     /** Each stage registers the next before it ends, so reading them in this order misses none. */
     private Set<CompletableFuture<?>> unfinished() {
         Set<CompletableFuture<?>> work = new HashSet<>(acquires);

@@ -15,6 +15,7 @@ final class HttpClients {
     private final Function<HttpClient.Builder, HttpClient> factory; // the application's, or null
     /** With the selector thread of each, or null. The garbage collector may end a client that was replaced. */
     private final Map<HttpClient, Thread> own = new WeakHashMap<>();
+    private Thread latestSelector; // or null if it is unknown
 
     HttpClients(SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
         this.tls = tls;
@@ -28,13 +29,19 @@ final class HttpClients {
         HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).executor(tasks)
                 .sslContext(tls);
         HttpClient http = factory == null ? builder.build() : factory.apply(builder);
+        latestSelector = selectorOf(http);
         if (factory == null) {
-            own.put(http, http instanceof AutoCloseable ? null : selectorOf(http));
+            own.put(http, latestSelector);
         } else if (http.followRedirects() != HttpClient.Redirect.NEVER) {
             throw new IllegalArgumentException("the HTTP client follows redirects, which could expose the bearer "
                     + "token; use HttpClient.Redirect.NEVER");
         }
         return http;
+    }
+
+    /** Any error in a client's selector thread ends that thread. All later requests then fail or hang. */
+    boolean hasLatestFailed() {
+        return latestSelector != null && !latestSelector.isAlive();
     }
 
     void shutDown() {

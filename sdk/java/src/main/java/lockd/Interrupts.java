@@ -24,6 +24,7 @@ final class Interrupts implements AutoCloseable {
     private final Object mutex = outer == null ? new Object() : outer.mutex;
     private final InterruptHook hook = outer == null ? new InterruptHook(this::onInterrupt) : outer.hook;
     private final boolean sends;
+    private final Delivery lateReport = new Delivery(Watchdog.INTERRUPTS, this::update);
 
     // The hook must not take the mutex, because Thread.interrupt() may hold a lock of its own while it runs the hook.
     private final CompletableFuture<Void> received = new CompletableFuture<>();
@@ -38,6 +39,8 @@ final class Interrupts implements AutoCloseable {
     }
 
     void beginTask(Lease held) throws InterruptedException {
+        held.when(held.cancellation, prepareUpdate(held));
+        held.when(held.loss, prepareUpdate(held));
         synchronized (mutex) {
             active = true;
             sent = false;
@@ -54,8 +57,6 @@ final class Interrupts implements AutoCloseable {
         }
         held.interrupts = this;
         update();
-        held.cancellation.thenRun(() -> updateSoon(held));
-        held.loss.thenRun(() -> updateSoon(held));
     }
 
     /** Notices an interrupt that the hook has missed, and sends one that is due. Any thread may call this. */
@@ -106,8 +107,12 @@ final class Interrupts implements AutoCloseable {
         if (!active) {
             return;
         }
-        if (sent) {
-            Time.awaitUninterruptibly(REPORT_MS, received);
+        try {
+            if (sent) {
+                Time.awaitUninterruptibly(REPORT_MS, received);
+            }
+        } catch (OutOfMemoryError ignored) {
+            // The hook must still be removed.
         }
         synchronized (mutex) {
             if (outer == null) {
@@ -122,11 +127,13 @@ final class Interrupts implements AutoCloseable {
         }
     }
 
-    /** An interrupt closes the channel that the thread is using, which can block. It therefore needs a worker. */
-    private void updateSoon(Lease signalled) {
-        if (lease == signalled) {
-            Threads.WORKERS.execute(this::update);
-        }
+    private Runnable prepareUpdate(Lease signalled) {
+        Delivery delivery = new Delivery(Watchdog.INTERRUPTS, this::update);
+        return () -> {
+            if (lease == signalled) {
+                delivery.run();
+            }
+        };
     }
 
     private void onInterrupt() {
@@ -152,7 +159,7 @@ final class Interrupts implements AutoCloseable {
             if (held != null) {
                 held.signal(CancelReason.CANCELLED, false);
             } else if (isFirst) {
-                Threads.WORKERS.execute(call::update);
+                call.lateReport.run();
             }
         }
     }

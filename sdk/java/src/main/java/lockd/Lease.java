@@ -2,28 +2,29 @@
 package lockd;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 
 /**
  * A lock that this process holds. The lease is renewed in the background until it is released, also after the
  * cancellation signal has fired. A lost lock is never reacquired. Unit tests can use a {@link FakeLease}. With
  * {@link LockOptions#moreNames}, one lease stands for all the locks.
  *
- * <p>A paused process cannot stop in time, and Java's monotonic clock does not advance while the machine is suspended.
- * The protected resource must therefore check the {@linkplain #token fencing token}.
+ * <p>A paused process cannot stop in time. The protected resource must therefore check the
+ * {@linkplain #token fencing token}.
  */
 public abstract class Lease implements AutoCloseable {
     static final long COOLDOWN_MS_MAX = Duration.ofDays(31).toMillis() - 1;
 
     /** Completes when the release begins. */
     final CompletableFuture<Void> released = new CompletableFuture<>();
-    // Only this package's non-blocking actions depend on these two futures directly.
+    // A dependent action of a future can be lost while the heap is full, so these two have when().
     final CompletableFuture<CancelReason> cancellation = new CompletableFuture<>();
     final CompletableFuture<CancelReason> loss = new CompletableFuture<>();
-    /** Orders the signals. */
+    /** Orders the signals. The watchdog waits for it, so allocate outside it. */
     final Object mutex = new Object();
     /** Whether a task or a LeaseLock holds the lease, and will release it. */
     volatile boolean scoped;
@@ -32,6 +33,19 @@ public abstract class Lease implements AutoCloseable {
 
     private final String name;
     private final long token;
+    private final List<Runnable> cancellationActions = new ArrayList<>(4);
+    private final List<Runnable> lossActions = new ArrayList<>(4);
+
+    static {
+        // The JVM allocates when it first runs the code that completes a future with callbacks.
+        CompletableFuture<CancelReason> signal = new CompletableFuture<>();
+        for (int i = 0; i < 2; i++) {
+            CompletableFuture<CancelReason> stage = signal.thenApply(reason -> reason);
+            stage.thenRun(() -> { });
+            stage.thenAccept(reason -> { });
+        }
+        signal.complete(CancelReason.LOST);
+    }
 
     Lease(String name, long token) {
         this.name = Objects.requireNonNull(name, "name");
@@ -146,13 +160,30 @@ public abstract class Lease implements AutoCloseable {
         return "Lease[name=" + name + ", token=" + Long.toUnsignedString(token) + "]";
     }
 
-    /** Fires the cancellation signal, and the loss signal too if the lease {@code ends}. */
+    /** Fires the cancellation signal, and the loss signal too if the lease {@code ends}. It allocates nothing. */
     final void signal(CancelReason reason, boolean ends) {
         synchronized (mutex) {
             if (ends) {
                 loss.complete(reason); // first, so that the actions of both signals see the loss
             }
             cancellation.complete(reason);
+            while (ends && !lossActions.isEmpty()) {
+                lossActions.remove(lossActions.size() - 1).run();
+            }
+            while (!cancellationActions.isEmpty()) {
+                cancellationActions.remove(cancellationActions.size() - 1).run();
+            }
+        }
+    }
+
+    /** Runs an action once, when one of the two signals has fired. It must neither block nor allocate. */
+    final void when(CompletableFuture<CancelReason> signal, Runnable action) {
+        synchronized (mutex) {
+            if (signal.isDone()) {
+                action.run();
+            } else {
+                (signal == loss ? lossActions : cancellationActions).add(action);
+            }
         }
     }
 
@@ -168,11 +199,9 @@ public abstract class Lease implements AutoCloseable {
     /** Returns the exception for a lease that is no longer valid. */
     LockLostException lossException(Throwable cause) {
         CancelReason reason = loss.getNow(CancelReason.LOST);
-        return new LockLostException(reason, "the lock " + name + " was " + switch (reason) {
-            case REVOKED -> "revoked";
-            case CANCELLED -> "released";
-            default -> "lost";
-        }, cause);
+        // A switch would initialize a class, which stays unusable if the heap is full at that time.
+        String verb = reason == CancelReason.REVOKED ? "revoked" : reason == CancelReason.LOST ? "lost" : "released";
+        return new LockLostException(reason, "the lock " + name + " was " + verb, cause);
     }
 
     /** The gateway's check would come too late: the lease would be neither released nor renewed. */
@@ -187,6 +216,11 @@ public abstract class Lease implements AutoCloseable {
 
     private CompletableFuture<CancelReason> publish(CompletableFuture<CancelReason> signal) {
         isCancelled(); // fires a signal that is overdue
-        return signal.isDone() ? signal.copy() : signal.thenApplyAsync(Function.identity(), Threads.WORKERS);
+        if (signal.isDone()) {
+            return signal.copy();
+        }
+        CompletableFuture<CancelReason> copy = new CompletableFuture<>();
+        when(signal, new Delivery(Watchdog.CALLBACKS, () -> copy.complete(signal.join())));
+        return copy;
     }
 }

@@ -4,7 +4,6 @@ package lockd;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
@@ -20,8 +19,8 @@ final class LeaseGroup extends Lease {
         super(named.name(), named.token());
         this.parts = parts;
         for (RenewedLease part : parts) {
-            part.loss.thenAccept(reason -> signal(reason, true));
-            part.cancellation.thenAccept(reason -> signal(reason, false));
+            part.when(part.loss, () -> signal(part.loss.join(), true));
+            part.when(part.cancellation, () -> signal(part.cancellation.join(), false));
         }
         CompletableFuture.allOf(parts.stream().map(part -> part.released).toArray(CompletableFuture<?>[]::new))
                 .thenRun(() -> released.complete(null));
@@ -33,8 +32,8 @@ final class LeaseGroup extends Lease {
         List<String> names = options.namesWith(name);
         long beginMs = Time.now();
         while (true) {
-            List<RenewedLease> parts = new ArrayList<>();
-            CompletableFuture<Object> signal = new CompletableFuture<>(); // of any part
+            List<RenewedLease> parts = new ArrayList<>(names.size());
+            CompletableFuture<Object> signal = new CompletableFuture<>(); // with the name of any part
             CompletableFuture<?> stop = CompletableFuture.anyOf(closed, signal);
             LeaseGroup group = null;
             try {
@@ -43,8 +42,7 @@ final class LeaseGroup extends Lease {
                     LockOptions own = parts.size() == names.size() - 1 ? options : options.maxHold(Duration.ZERO);
                     RenewedLease part = new Acquisition(gateways, releases, stop, next, own, beginMs).run();
                     parts.add(part);
-                    part.cancellation.thenAccept(reason -> signal.complete(
-                            next + " was " + reason.name().toLowerCase(Locale.ROOT)));
+                    part.when(part.cancellation, () -> signal.complete(next));
                 }
                 if (parts.stream().noneMatch(Lease::isCancelled)) {
                     group = new LeaseGroup(parts.get(names.indexOf(name)), parts);
@@ -55,14 +53,18 @@ final class LeaseGroup extends Lease {
                     throw error;
                 }
             } finally {
-                signal.complete(""); // `closed` then forgets `stop`
+                signal.complete(name); // `closed` then forgets `stop`
                 if (group == null) {
                     RenewedLease.releaseAll(parts, 0, true);
                 }
             }
             // Taking an earlier lock again while holding a later one could deadlock, so the call starts again.
-            gateways.errors.report(
-                    new LockdException("CANCELLED", "acquiring " + names + " again: " + signal.join(), null));
+            List<RenewedLease> lost = parts.stream().filter(Lease::isLost).toList();
+            lost.forEach(part -> gateways.errors.warn(part.lossException(null)));
+            if (lost.isEmpty()) {
+                gateways.errors.report(new LockdException("CANCELLED",
+                        "acquiring " + names + " again: " + signal.join() + " was recalled", null));
+            }
             Time.await(Failures.BACKOFF_MS_MIN, closed);
         }
     }
@@ -74,7 +76,10 @@ final class LeaseGroup extends Lease {
 
     @Override
     public boolean isValid() {
-        return parts.stream().allMatch(Lease::isValid);
+        for (int i = 0; i < parts.size(); i++) { // an iterator would need memory
+            parts.get(i).isValid();
+        }
+        return super.isValid();
     }
 
     @Override

@@ -112,6 +112,9 @@ public abstract class LockdClient implements AutoCloseable {
         try (Interrupts interrupts = new Interrupts(options.interrupts)) {
             do {
                 term = run(name, campaign, task, interrupts);
+                if (term.wasDeposed() && term.lease.isLost()) {
+                    reportLoss(term.lease.lossException(null));
+                }
             } while (term.wasDeposed() && !Time.await(Failures.BACKOFF_MS_MIN, closed));
         } catch (InterruptedException cancelled) {
             Thread.interrupted(); // the exception reports the interrupt, so the flag must not
@@ -210,10 +213,19 @@ public abstract class LockdClient implements AutoCloseable {
         leases.forEach(lease -> lease.signal(CancelReason.CANCELLED, false));
     }
 
+    /** Reports a loss that no call will throw. */
+    void reportLoss(LockLostException loss) {
+    }
+
     /** Makes close() signal the lease. */
     final Lease register(Lease lease) {
-        if (leases.add(lease)) {
-            lease.released.thenRun(() -> leases.remove(lease));
+        try {
+            if (leases.add(lease)) {
+                lease.released.thenRun(() -> leases.remove(lease));
+            }
+        } catch (Error error) {
+            lease.close();
+            throw error;
         }
         if (closed.isDone()) {
             lease.signal(CancelReason.CANCELLED, false);
@@ -227,16 +239,22 @@ public abstract class LockdClient implements AutoCloseable {
             throw Reply.closed().toException("acquire " + name);
         }
         holds.rejectSelfDeadlock(name, options); // the acquire() of a substitute does not check this
-        return holds.add(register(acquire(name, options)), name, options);
+        Lease lease = register(acquire(name, options));
+        try {
+            return holds.add(lease, name, options);
+        } catch (Error error) {
+            lease.close();
+            throw error;
+        }
     }
 
     private <T, E extends Exception> TaskRun<T, E> run(String name, LockOptions options, Task<T, E> task,
             Interrupts interrupts) throws LockdException, InterruptedException {
         Objects.requireNonNull(task, "task");
+        TaskRun<T, E> run = new TaskRun<>(); // first, so that a full heap leaves no lock held
         Holds.Hold hold = hold(name, options);
         try {
-            TaskRun<T, E> run = new TaskRun<>(hold.lease);
-            run.run(task, interrupts);
+            run.run(hold.lease, task, interrupts);
             return run;
         } finally {
             holds.remove(hold);
@@ -316,9 +334,10 @@ public abstract class LockdClient implements AutoCloseable {
 
         /**
          * Receives the failures that the client handles itself, such as each attempt at an unreachable gateway. By
-         * default, at most one in 10 s is logged as a warning to the {@link System.Logger} named {@code lockd}.
+         * default, at most one in 10 s is logged as a warning to the {@link System.Logger} named {@code lockd}. A loss
+         * from which a call recovers, as {@link LockdClient#lead} does, is always reported, and only once.
          *
-         * @param hook runs on one background thread; failures are dropped while 4,096 are waiting for it
+         * @param hook runs on one background thread; other failures are dropped while 4,096 are waiting for it
          * @return this builder
          */
         public Builder onError(Consumer<? super LockdException> hook) {

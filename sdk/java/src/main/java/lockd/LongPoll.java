@@ -33,7 +33,7 @@ final class LongPoll {
         target.polls.execute(() -> {
             try {
                 poll.send();
-            } catch (RuntimeException error) {
+            } catch (RuntimeException | Error error) {
                 poll.fail(error);
             }
         });

@@ -23,7 +23,7 @@ final class Pool {
 
     synchronized HttpClient http() {
         HttpClient current = http;
-        if (current == null) {
+        if (current == null || clients.hasLatestFailed()) {
             if (unused) {
                 throw new IllegalStateException("the client is closed");
             }
@@ -36,9 +36,18 @@ final class Pool {
     /** This blocks, because the future of sendAsync() is completed in the common pool. An interrupt cancels it. */
     HttpResponse<String> send(HttpRequest request, HttpResponse.BodyHandler<String> handler)
             throws IOException, InterruptedException {
-        HttpResponse<String> response = http().send(request, handler);
-        noteResponse();
-        return response;
+        HttpClient used = http();
+        try {
+            HttpResponse<String> response = used.send(request, handler);
+            noteResponse();
+            return response;
+        } catch (IOException error) {
+            // The selector thread of an application's wrapper is unknown, but newer JDKs report its end.
+            if (http == used && String.valueOf(error.getMessage()).contains("selector manager closed")) {
+                http = null;
+            }
+            throw error;
+        }
     }
 
     /** An unused pool closes its connections. It is used again if a holder releases its lease after that. */

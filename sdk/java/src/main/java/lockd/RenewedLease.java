@@ -4,19 +4,20 @@ package lockd;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.LongSupplier;
 
-/** A lease that the cluster has granted. The event loop renews it. The inherited mutex protects the mutable fields. */
+/**
+ * A lease that the cluster has granted. The event loop renews it, and the watchdog ends it at its deadline. The
+ * inherited mutex protects the deadline, the pauses and the cause of a loss.
+ */
 final class RenewedLease extends Lease {
     /** As a cooldown: the one that LockOptions.oncePer() asks for, if any. */
     static final long REST_OF_PERIOD = -1;
 
     private static final long CHANGE_MS_MAX = 10_000;
-    private static final long CHECK_INTERVAL_MS = 1000;
     private static final String ENDED_EARLY = "the cluster ended the grant early: ";
 
     private final Gateways gateways;
@@ -29,19 +30,31 @@ final class RenewedLease extends Lease {
     private final String requestId;
     private final boolean shared;
     private final boolean mayArrive; // a late copy of the acquire could take the lock again
+    /** Protects the renewal and the release. It is taken before the mutex. */
+    private final Object requests = new Object();
+    // These exist in advance, because the heap may be full when they are needed.
+    private final List<RenewedLease> alone = List.of(this);
+    private final Watchdog.Alarm alarm = Watchdog.DEADLINES.new Alarm(this::checkDeadline);
+    private final Watchdog.Alarm renewalAlarm = Watchdog.RECOVERY.new Alarm(this::checkRenewal);
+    private final Runnable renewIfDue = this::renewIfDue;
 
-    private long validUntilMs; // the end of the lease, less the safety margin
-    private long version;
+    private volatile long validUntilMs; // the end of the lease, less the safety margin
+    private volatile long version;
     private long renewalDueMs;
-    private boolean renews = true;
+    private volatile boolean renews = true;
     private Future<?> renewalTimer;
-    private Future<?> lossTimer;
-    private Call renewal; // in progress, or null
+    private volatile Call renewal; // in progress, or null
     private Call release; // or null
-    private long wakeUpMs = Long.MAX_VALUE; // of lossTimer, which is late only if the process is paused
+    private long wakeUpMs = Long.MAX_VALUE; // of the alarm, which is late only if the process is paused
     private long pausedMs; // since the last successful renewal began
     private long pausedBeforeRenewalMs;
-    private String lossCause = "";
+    private long renewedMs;
+    private String earlyEnd; // the cluster's message if it has ended the grant, or null
+    // The state at the expiry, from which the message is built later.
+    private boolean expiredClosed;
+    private long expiredPausedMs;
+    private Reply expiredReply; // or null
+    private Throwable expiredFailure; // or null
 
     private RenewedLease(Gateways gateways, Releases releases, String name, LockOptions options, Grant grant,
             String requestId, boolean mayArrive) {
@@ -62,10 +75,16 @@ final class RenewedLease extends Lease {
     static RenewedLease start(Gateways gateways, Releases releases, String name, LockOptions options, Grant grant,
             String requestId, boolean mayArrive) {
         RenewedLease lease = new RenewedLease(gateways, releases, name, options, grant, requestId, mayArrive);
-        synchronized (lease.mutex) {
-            lease.extend(grant);
-            lease.scheduleRenewal();
-            lease.scheduleLoss();
+        synchronized (lease.requests) {
+            try {
+                lease.extend(grant);
+                lease.scheduleRenewal();
+                lease.alarm.set(lease.checkDeadline());
+                lease.renewalAlarm.set(Call.checkAfter(lease.grantedMs));
+            } catch (RuntimeException | Error error) {
+                lease.abandon();
+                throw error;
+            }
         }
         return lease;
     }
@@ -74,7 +93,12 @@ final class RenewedLease extends Lease {
     public boolean isValid() {
         synchronized (mutex) {
             if (noteRunning() >= validUntilMs && !loss.isDone()) {
-                lose(CancelReason.LOST, explainExpiry());
+                expiredClosed = !renews;
+                expiredPausedMs = pausedMs;
+                Call current = renewal;
+                expiredReply = current == null ? null : current.failures.mostInformative;
+                expiredFailure = Threads.failedMs >= renewedMs ? Threads.failure : null;
+                signal(CancelReason.LOST, true);
             }
             return super.isValid();
         }
@@ -89,14 +113,18 @@ final class RenewedLease extends Lease {
     }
 
     private String explainExpiry() {
-        if (!renews) {
+        if (expiredClosed) {
             return "its lease was not renewed, because the client is closed";
         }
         String text = "its lease was not renewed in time";
-        if (pausedMs >= ttlMs / 5) {
-            text += String.format(Locale.ROOT, "; this process did not run for %.1f s or longer", pausedMs / 1000.0);
+        if (expiredPausedMs >= ttlMs / 5) {
+            long tenths = (expiredPausedMs + 50) / 100;
+            text += "; this process did not run for " + tenths / 10 + "." + tenths % 10 + " s or longer";
         }
-        return renewal == null ? text : text + renewal.failures.explain(pausedMs >= ttlMs / 2);
+        if (expiredFailure != null) {
+            text += "; this process had an error: " + expiredFailure;
+        }
+        return text + Failures.explain(expiredReply, expiredPausedMs >= ttlMs / 2);
     }
 
     @Override
@@ -104,9 +132,7 @@ final class RenewedLease extends Lease {
         long untilMs = Time.now() + CHANGE_MS_MAX;
         while (isValid()) {
             Map<String, Object> change = identity();
-            synchronized (mutex) {
-                change.putAll(Map.of("value", value, "ttl_version", version));
-            }
+            change.putAll(Map.of("value", value, "ttl_version", version));
             Reply reply = change(change, untilMs);
             if (reply.error() == null) {
                 return;
@@ -124,7 +150,7 @@ final class RenewedLease extends Lease {
 
     @Override
     public void release(Duration cooldown) throws LockdException {
-        releaseAll(List.of(this), cooldownMs(cooldown), false);
+        releaseAll(alone, cooldownMs(cooldown), false);
         if (isLost()) {
             throw lossException(null);
         }
@@ -145,7 +171,7 @@ final class RenewedLease extends Lease {
 
     @Override
     public void close() {
-        releaseAll(List.of(this), REST_OF_PERIOD, false);
+        releaseAll(alone, REST_OF_PERIOD, false);
     }
 
     @Override
@@ -155,14 +181,14 @@ final class RenewedLease extends Lease {
 
     @Override
     LockLostException lossException(Throwable cause) {
-        synchronized (mutex) {
+        synchronized (requests) {
             if (loss.join() == CancelReason.CANCELLED && wasGoneAtRelease()) {
                 return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost before its release: "
                         + ENDED_EARLY + release.result.join().error().getMessage(), cause);
             }
             if (loss.join() == CancelReason.LOST) {
-                return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost: " + lossCause,
-                        cause);
+                return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost: "
+                        + (earlyEnd == null ? explainExpiry() : ENDED_EARLY + earlyEnd), cause);
             }
             return super.lossException(cause);
         }
@@ -170,24 +196,47 @@ final class RenewedLease extends Lease {
 
     @Override
     void stopRenewing() {
-        synchronized (mutex) {
-            if (renews) {
-                gateways.removeUser();
+        synchronized (requests) {
+            if (!renews) {
+                return;
             }
             renews = false;
-            renewalTimer.cancel(false);
-            if (renewal != null) {
-                renewal.cancel();
+            renewalAlarm.cancel();
+            try {
+                if (renewal != null) {
+                    renewal.cancel();
+                }
+                gateways.removeUser();
+                if (renewalTimer != null) {
+                    renewalTimer.cancel(false);
+                }
+            } catch (OutOfMemoryError ignored) {
+                // No further renewal starts, and the caller may have other leases to stop.
             }
         }
+    }
+
+    /** Ends the use of the lease. It expires unless its release has started. */
+    private void abandon() {
+        signal(CancelReason.CANCELLED, true);
+        alarm.cancel();
+        stopRenewing();
+        released.complete(null);
     }
 
     /** Releases the leases at the same time. The wait for the result is short if {@code briefly}, or after a loss. */
     static void releaseAll(List<RenewedLease> leases, long cooldownMs, boolean briefly) {
         boolean wereValid = true;
-        long chosenMs = cooldownMs == REST_OF_PERIOD ? defaultCooldownMs(leases) : cooldownMs;
-        for (RenewedLease lease : leases) {
-            wereValid &= lease.startRelease(chosenMs);
+        try {
+            long chosenMs = cooldownMs == REST_OF_PERIOD ? defaultCooldownMs(leases) : cooldownMs;
+            for (RenewedLease lease : leases) {
+                wereValid &= lease.startRelease(chosenMs);
+            }
+        } finally {
+            // Any earlier, a closed client would close the connections that the release needs.
+            for (int i = 0; i < leases.size(); i++) {
+                leases.get(i).abandon();
+            }
         }
         CompletableFuture<?> results = CompletableFuture.allOf(
                 leases.stream().map(lease -> lease.release.result).toArray(CompletableFuture<?>[]::new));
@@ -205,7 +254,7 @@ final class RenewedLease extends Lease {
     private static long defaultCooldownMs(List<RenewedLease> leases) {
         for (RenewedLease lease : leases) {
             synchronized (lease.mutex) {
-                if (lease.periodMs > 0 && lease.lossCause.startsWith(ENDED_EARLY)) {
+                if (lease.periodMs > 0 && lease.earlyEnd != null) {
                     return lease.lockDelayMs;
                 }
             }
@@ -215,11 +264,10 @@ final class RenewedLease extends Lease {
 
     /** Starts the release unless it has begun, and returns whether the lease was valid. */
     private boolean startRelease(long cooldownMs) {
-        synchronized (mutex) {
+        synchronized (requests) {
             boolean wasValid = isValid();
             if (release == null) {
                 signal(CancelReason.CANCELLED, true);
-                lossTimer.cancel(false);
                 Map<String, Object> fields = identity();
                 LongSupplier cooldown = cooldownMs == REST_OF_PERIOD ? this::restOfPeriodMs : () -> cooldownMs;
                 if (cooldown.getAsLong() != 0) {
@@ -227,8 +275,6 @@ final class RenewedLease extends Lease {
                 }
                 release = releases.start(fields, Math.max(ttlMs, cooldown.getAsLong()),
                         mayArrive ? Map.of("name", name(), "request_id", requestId) : null);
-                stopRenewing(); // any earlier, a closed client would close the connections that the release needs
-                released.complete(null);
             }
             return wasValid;
         }
@@ -251,22 +297,31 @@ final class RenewedLease extends Lease {
 
     /** Only the release reveals a loss since the last renewal. A repeated one may find no lease because of its copy. */
     private boolean wasGoneAtRelease() {
-        synchronized (mutex) {
+        synchronized (requests) {
             return release != null && release.result.isDone() && !release.repeated
                     && release.result.join().isConflict("NOT_HOLDER");
         }
     }
 
-    private void scheduleLoss() {
-        long nowMs = noteRunning();
-        wakeUpMs = Math.min(validUntilMs, nowMs - nowMs % CHECK_INTERVAL_MS + CHECK_INTERVAL_MS);
-        lossTimer = Threads.after(wakeUpMs - nowMs, () -> {
-            synchronized (mutex) {
-                if (isValid()) {
-                    scheduleLoss();
-                }
+    private long checkDeadline() {
+        synchronized (mutex) {
+            wakeUpMs = isValid() ? Math.min(validUntilMs, Call.checkAfter(Time.now())) : Watchdog.NEVER;
+            return wakeUpMs;
+        }
+    }
+
+    /** Replaces a renewal timer that an error has lost or a system sleep has delayed. */
+    private long checkRenewal() {
+        synchronized (requests) {
+            if (isRenewalDue()) {
+                Threads.offer(Threads.LOOP, renewIfDue);
             }
-        });
+        }
+        return Call.checkAfter(Time.now());
+    }
+
+    private boolean isRenewalDue() {
+        return renews && Time.now() >= renewalDueMs && (renewal == null || renewal.result.isDone());
     }
 
     /** Renewals continue after a loss. If the lease has survived, the next holder waits while this one is stopping. */
@@ -275,16 +330,18 @@ final class RenewedLease extends Lease {
         long dueMs = nowMs + (isValid() ? Math.min(ttlMs / 5, (validUntilMs - nowMs) / 3) : ttlMs / 5);
         long roundedMs = dueMs - dueMs % Math.max(1, ttlMs / 200); // so that many leases share a batch
         renewalDueMs = roundedMs > nowMs ? roundedMs : dueMs;
-        renewalTimer = Threads.after(renewalDueMs - nowMs, this::renew);
+        renewalTimer = Threads.after(renewalDueMs - nowMs, renewIfDue);
     }
 
-    private void renew() {
+    private void renewIfDue() {
         Map<String, Object> fields = identity();
         fields.put("keep_alive", true); // safe because this package never shortens a TTL
-        synchronized (mutex) {
-            if (renews) {
-                noteRunning();
-                pausedBeforeRenewalMs = pausedMs;
+        synchronized (requests) {
+            if (isRenewalDue()) {
+                synchronized (mutex) {
+                    noteRunning();
+                    pausedBeforeRenewalMs = pausedMs;
+                }
                 renewal = Call.startRenewal(gateways,
                         new Request(Request.Kind.RENEW, fields, 0, Request.hedgeMsFor(ttlMs)), validUntilMs);
                 renewal.result.thenAccept(this::concludeRenewal);
@@ -293,15 +350,19 @@ final class RenewedLease extends Lease {
     }
 
     private void concludeRenewal(Reply reply) {
-        synchronized (mutex) {
+        synchronized (requests) {
             apply(reply);
             renewal = null;
-            pausedMs -= reply.error() == null ? pausedBeforeRenewalMs : 0;
+            synchronized (mutex) {
+                pausedMs -= reply.error() == null ? pausedBeforeRenewalMs : 0;
+            }
             if (reply.error() == null && Time.now() > renewalDueMs + Request.hedgeMsFor(ttlMs)) {
                 gateways.admission.noteLateRenewal();
             }
             if (renews && !reply.isConflict("RECALLED", "NOT_HOLDER")) {
                 scheduleRenewal();
+            } else {
+                renewalDueMs = Watchdog.NEVER;
             }
         }
     }
@@ -317,9 +378,9 @@ final class RenewedLease extends Lease {
         if (reply.error() == null) {
             extend(Grant.of(reply));
         } else if (reply.isConflict("RECALLED")) {
-            lose(CancelReason.REVOKED, "");
+            lose(CancelReason.REVOKED, null);
         } else if (reply.isConflict("NOT_HOLDER") && isValid()) {
-            lose(CancelReason.LOST, ENDED_EARLY + reply.error().getMessage());
+            lose(CancelReason.LOST, reply.error().getMessage());
         }
     }
 
@@ -332,13 +393,14 @@ final class RenewedLease extends Lease {
             if (grant.recalled()) {
                 signal(CancelReason.RECALLED, false);
             }
+            renewedMs = Time.now();
         }
     }
 
     private void lose(CancelReason reason, String cause) {
         synchronized (mutex) {
             if (!loss.isDone()) {
-                lossCause = cause;
+                earlyEnd = cause;
                 signal(reason, true);
             }
         }

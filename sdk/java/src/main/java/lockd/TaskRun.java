@@ -13,7 +13,7 @@ import java.util.concurrent.CancellationException;
 
 /** One run of a task under a lease, on the calling thread. */
 final class TaskRun<T, E extends Exception> {
-    private final Lease lease;
+    Lease lease;
     private T result;
     private Throwable failure;
     private CancelReason cancellation; // when the task ended, or null
@@ -21,13 +21,10 @@ final class TaskRun<T, E extends Exception> {
     private boolean ended; // the lease was no longer valid when the task ended
     private boolean lost; // the lease was lost or revoked by then, or the release has revealed a loss
 
-    TaskRun(Lease lease) {
-        this.lease = lease;
-    }
-
     /** Runs the task and releases the lease. If the application has interrupted the thread, its flag is set. */
-    void run(Task<T, E> task, Interrupts interrupts) throws InterruptedException {
-        try (lease) {
+    void run(Lease held, Task<T, E> task, Interrupts interrupts) throws InterruptedException {
+        lease = held;
+        try (held) {
             interrupts.beginTask(lease);
             try {
                 result = task.run(lease);

@@ -27,8 +27,7 @@ final class Window {
         /** Runs the action as soon as there is room, which may be at once. */
         void enter(Runnable action) {
             if (hasRoom()) {
-                change(State.ADMITTED);
-                action.run();
+                run(action);
             } else {
                 onAdmission = action;
                 waiting.add(this);
@@ -38,7 +37,7 @@ final class Window {
         /** Makes room after the delay, even if the request is unanswered. */
         void expireAfter(long delayMs) {
             timer = Threads.after(delayMs, () -> {
-                change(State.OVERDUE);
+                change(state == State.ENDED ? state : State.OVERDUE);
                 admit();
             });
         }
@@ -56,6 +55,16 @@ final class Window {
             }
             change(State.ENDED);
             admit();
+        }
+
+        private void run(Runnable action) {
+            change(State.ADMITTED);
+            try {
+                action.run();
+            } catch (RuntimeException | Error error) {
+                change(State.ENDED);
+                throw error;
+            }
         }
 
         private void change(State next) {
@@ -95,8 +104,7 @@ final class Window {
             while (admitted < size && !waiting.isEmpty()) {
                 Slot slot = waiting.iterator().next();
                 waiting.remove(slot);
-                slot.change(State.ADMITTED);
-                slot.onAdmission.run();
+                slot.run(slot.onAdmission);
             }
         } finally {
             admitting = false;
