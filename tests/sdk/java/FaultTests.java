@@ -187,6 +187,16 @@ final class FaultTests {
         }
     }
 
+    static void testLogEscapesControls() throws Exception {
+        List<String> log = new CopyOnWriteArrayList<>();
+        try (MockGateway gateway = new MockGateway(); LockdClient client = connect(gateway, true, log::add)) {
+            String refusal = MockGateway.conflict("RECALLED").body().replace("the cause", "x\\u2028\\u202e");
+            gateway.once.put("acquire a", new MockGateway.Answer(409, refusal));
+            client.withLock("a", DEFAULTS, Lease::token);
+            Suite.eventually("the escapes", () -> log.toString().contains("x\\u2028\\u202e"));
+        }
+    }
+
     private static String earlyEnd(MockGateway gateway) {
         return "the lock a was lost: the cluster ended the grant early: " + gateway.url() + ": the cause";
     }

@@ -8,11 +8,14 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 
 /** Reports the failures that the client handles itself. It has its own thread, because a hook or a log can block. */
 final class ErrorLog {
     private static final long INTERVAL_MS = 10_000;
     private static final int BACKLOG_MAX = 4096;
+    /** Line separators and bidirectional controls. */
+    private static final Pattern CONTROLS = Pattern.compile("[\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\\u2069]");
 
     private final Consumer<? super LockdException> hook; // or null
     private final BlockingQueue<Runnable> backlog = new LinkedBlockingQueue<>();
@@ -58,7 +61,8 @@ final class ErrorLog {
         if (hook != null) {
             hook.accept(error);
         } else {
-            System.getLogger("lockd").log(Level.WARNING, error.getMessage());
+            System.getLogger("lockd").log(Level.WARNING, CONTROLS.matcher(error.getMessage())
+                    .replaceAll(control -> String.format("\\\\u%04x", (int) control.group().charAt(0))));
         }
     }
 }
