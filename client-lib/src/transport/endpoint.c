@@ -360,6 +360,8 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	int64_t now_us = lockd__clock_us();
 	bool was_greeted = endpoint->greeted;
 
+	if (strstr(reason, "out of memory")) /* the TLS plugin reports its failures only as text */
+		client->pauses.no_memory_us = now_us;
 	if (endpoint->through[0])
 		endpoint->proxy_failures += !was_greeted;
 	else if (endpoint->connection && endpoint->connection->phase > LOCKD__CONNECTING)

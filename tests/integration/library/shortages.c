@@ -185,18 +185,28 @@ static void blocked_callback_delays_no_signal(void) {
 	await_loss(hold, fd);
 }
 
-static void signal_needs_no_memory(void) {
+static void lose_without_memory(bool must_reconnect) {
 	struct lockd_hold *hold = acquire(SHORT_TTL_MS);
 	const int fd = descriptor_of(hold);
 	char cause[256];
 
 	allocations_left = 0;
+	if (must_reconnect)
+		break_connections();
 	await_loss(hold, fd);
 	AWAIT(is_told);
 	lockd_session_last_error(session, cause, sizeof cause);
 	CHECK(strstr(cause, "out of memory") || strstr(cause, "did not run"));
 	allocations_left = LONG_MAX;
 	(void)acquire(LONG_TTL_MS);
+}
+
+static void signal_needs_no_memory(void) {
+	lose_without_memory(false);
+}
+
+static void failed_reconnection_names_the_lack_of_memory(void) {
+	lose_without_memory(true);
 }
 
 static void signal_needs_no_descriptor(void) {
@@ -374,6 +384,7 @@ int main(int argc, char **argv) {
 	RUN(blocked_callback_delays_no_renewal);
 	RUN(blocked_callback_delays_no_signal);
 	RUN(signal_needs_no_memory);
+	RUN(failed_reconnection_names_the_lack_of_memory);
 	RUN(signal_needs_no_descriptor);
 	RUN(revocation_needs_no_memory);
 	RUN(grant_without_memory_can_be_revoked);
