@@ -5,7 +5,6 @@
 
 #include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <string.h>
 
 /* A text that exceeds `size`, which includes the terminator, is truncated between UTF-8 characters. Returns `ret`. */
@@ -29,16 +28,17 @@ static inline size_t log_escape(char *line, size_t n) {
 		const uint8_t *at = (const uint8_t *)line + i;
 		const size_t bytes = *at == 0xe2 ? 3 : *at == 0xc2 || *at == 0xd8 ? 2 : 0;
 		unsigned code = *at & 0x1f;
-		char escape[sizeof "\\u0000"];
 
 		for (size_t k = 1; k < bytes; k++)
 			code = i + k < n && (at[k] & 0xc0) == 0x80 ? code << 6 | (at[k] & 0x3f) : 0;
 		if (!(code >= 0x80 && code <= 0x9f) && code != 0x61c && code != 0x200e && code != 0x200f &&
 		    !(code >= 0x2028 && code <= 0x202e) && !(code >= 0x2066 && code <= 0x2069))
 			continue;
-		(void)snprintf(escape, sizeof escape, "\\u%04x", code & 0xffff);
 		memmove(line + i + 6, at + bytes, n - i - bytes);
-		memcpy(line + i, escape, 6);
+		line[i] = '\\';
+		line[i + 1] = 'u';
+		for (size_t k = 5; k >= 2; k--, code >>= 4)
+			line[i + k] = "0123456789abcdef"[code & 0xf];
 		n += 6 - bytes;
 	}
 	return n;

@@ -196,7 +196,7 @@ static void lose_without_memory(bool must_reconnect) {
 	await_loss(hold, fd);
 	AWAIT(is_told);
 	lockd_session_last_error(session, cause, sizeof cause);
-	CHECK(strstr(cause, "out of memory") || strstr(cause, "did not run"));
+	CHECK(strstr(cause, "ran out of memory") || strstr(cause, "did not run"));
 	allocations_left = LONG_MAX;
 	(void)acquire(LONG_TTL_MS);
 }
