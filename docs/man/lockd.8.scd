@@ -1183,8 +1183,8 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	it every second. _lockd.service_ sets _/run/lockd-backup.failed_, which _lockd-backup.service_ maintains.
 
 *LOCKD_TEMPORARY_CLUSTER*
-	Reserved for *lockctl dev*. A new cluster then derives its first fencing token from the exact time. Nodes older
-	than 0.6.2 must not join such a cluster.
+	Reserved for the *dev* subcommand of *lockctl*(1). A new cluster then derives its first fencing token from the
+	exact time. Nodes older than 0.6.2 must not join such a cluster.
 
 *STATE_DIRECTORY*
 	The data directory, if *data* is not set. See *systemd.exec*(5).
