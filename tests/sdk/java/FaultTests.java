@@ -3,10 +3,12 @@ import java.lang.reflect.Method;
 import java.net.http.HttpClient;
 import java.nio.channels.spi.AbstractInterruptibleChannel;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.logging.Logger;
@@ -184,6 +186,27 @@ final class FaultTests {
             Suite.eventually("the late grant", () -> log.contains(late));
             Suite.equal(List.of("cannot acquire a: " + gateway.url() + ": the cause", earlyEnd(gateway), late),
                     log.stream().filter(line -> line.matches(".*(the cause|lost).*")).toList());
+        }
+    }
+
+    static void testLossNamesAStarvedEventLoop() throws Exception {
+        CompletableFuture<Void> unblock = new CompletableFuture<>();
+        try (MockGateway gateway = new MockGateway(); LockdClient client = connect(gateway, false, error -> { })) {
+            for (String request : List.of("acquire a", "renew a")) {
+                gateway.always.put(request,
+                        new MockGateway.Answer(200, "{\"token\":\"7\",\"ttl_ms\":10000,\"lease_ms\":10000}"));
+            }
+            Executor loop = (Executor) FaultProgram.field("Threads", "LOOP").get(null);
+            Lease lease = client.acquire("a", DEFAULTS);
+            loop.execute(unblock::join);
+            Suite.await(lease.onLoss());
+            unblock.complete(null);
+            lease.release(Duration.ZERO);
+            Suite.check(false, "the release reports no loss");
+        } catch (LockdException loss) {
+            Suite.check(loss.getMessage().contains("this process did not run"), loss.getMessage());
+        } finally {
+            unblock.complete(null);
         }
     }
 

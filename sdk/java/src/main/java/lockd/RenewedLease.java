@@ -40,7 +40,8 @@ final class RenewedLease extends Lease {
 
     private volatile long validUntilMs; // the end of the lease, less the safety margin
     private volatile long version;
-    private long renewalDueMs;
+    private volatile long renewalDueMs = Watchdog.NEVER;
+    private long renewalDelayMs; // by which the event loop has started the latest renewal late
     private volatile boolean renews = true;
     private Future<?> renewalTimer;
     private volatile Call renewal; // in progress, or null
@@ -94,10 +95,12 @@ final class RenewedLease extends Lease {
         synchronized (mutex) {
             if (noteRunning() >= validUntilMs && !loss.isDone()) {
                 expiredClosed = !renews;
-                expiredPausedMs = pausedMs;
                 Call current = renewal;
                 expiredReply = current == null ? null : current.failures.mostInformative;
                 expiredFailure = Threads.failedMs >= renewedMs ? Threads.failure : null;
+                // The event loop can be starved while the watchdog runs on time.
+                long delayMs = current == null ? Time.now() - renewalDueMs : renewalDelayMs;
+                expiredPausedMs = Math.max(pausedMs, expiredFailure == null ? delayMs : 0);
                 signal(CancelReason.LOST, true);
             }
             return super.isValid();
@@ -341,6 +344,7 @@ final class RenewedLease extends Lease {
                 synchronized (mutex) {
                     noteRunning();
                     pausedBeforeRenewalMs = pausedMs;
+                    renewalDelayMs = Time.now() - renewalDueMs;
                 }
                 renewal = Call.startRenewal(gateways,
                         new Request(Request.Kind.RENEW, fields, 0, Request.hedgeMsFor(ttlMs)), validUntilMs);
