@@ -7,6 +7,7 @@ x-container: &container
   build:
     context: ..
     dockerfile: containers/Containerfile
+    args: [COMMIT]
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

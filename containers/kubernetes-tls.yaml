@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# A patch for kubernetes.yaml, which kustomization.yaml applies. The pods run from the files of `lockctl setup`, in the
-# secret lockd-setup. Replace the image name before you apply it. See TLS in docs/CONTAINERS.md.
+# Generated from the chart by scripts/manifests.py. See Without Helm in docs/CONTAINERS.md.
+# kustomization.yaml applies this patch, which enables TLS. Replace the image name.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,57 +9,96 @@ spec:
   template:
     spec:
       initContainers:
-        # All pods share one template, so each selects its own directory from the secret.
-        - name: unpack
-          image: registry.example.com/lockd:VERSION
-          command: [tar, -xzf, /secret/hosts.tar.gz, -C, /files, --strip-components=2, ./$(POD).lockd.$(NAMESPACE).svc]
-          env:
-            - name: NAMESPACE
-              valueFrom:
-                fieldRef: {fieldPath: metadata.namespace}
-            - name: POD
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: setup, mountPath: /secret, readOnly: true}
-            - {name: files, mountPath: /files}
-      containers:
-        - name: lockd
-          # A node that listens on its own name announces its new address to its peers after a restart.
-          args:
-            - --config=/etc/lockd/lockd.conf
-            - --tls-key=/etc/lockd/node.key
-            - --listen-peer=$(POD).lockd.$(NAMESPACE).svc:7601
-            - --listen-local=/var/lib/lockd/socket
-          env:
-            - name: POD
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
-            - {name: LOCKD_ENDPOINTS, value: /var/lib/lockd/socket}
-          volumeMounts:
-            - {name: files, subPath: node, mountPath: /etc/lockd, readOnly: true}
-        - name: lockd-web
-          command: [sh, -c, "set -aef; . /etc/lockd/web/options; exec lockd-web $OPTIONS"]
-          args: null
-          livenessProbe:
-            httpGet: {scheme: HTTPS}
-          volumeMounts:
-            - {mountPath: /etc/lockd-web, $patch: delete}
-            - {name: files, subPath: web, mountPath: /etc/lockd/web, readOnly: true}
-        # Delete this entry if you have deleted the container from kubernetes.yaml.
-        - name: lockd-redis
-          command: [sh, -c, "set -aef; . /etc/lockd/redis/options; exec lockd-redis $OPTIONS"]
-          args: null
-          volumeMounts:
-            - {mountPath: /etc/lockd-web, $patch: delete}
-            - {name: files, subPath: redis, mountPath: /etc/lockd/redis, readOnly: true}
-      volumes:
-        - {name: users, $patch: delete}
+      - name: unpack
+        image: registry.example.com/lockd:VERSION
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities:
+            drop:
+            - ALL
+        env:
+        - name: NAMESPACE
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.namespace
+        - name: POD
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        command:
+        - tar
+        - -xzf
+        - /secret/hosts.tar.gz
+        - -C
+        - /files
+        - --strip-components=2
+        - ./$(POD).lockd.$(NAMESPACE).svc
+        resources:
+          requests:
+            cpu: 50m
+            memory: 64Mi
+        volumeMounts:
         - name: setup
-          secret: {secretName: lockd-setup, defaultMode: 0440}
+          mountPath: /secret
+          readOnly: true
         - name: files
-          emptyDir: {medium: Memory}
+          mountPath: /files
+      containers:
+      - name: lockd
+        env:
+        - name: LOCKD_ENDPOINTS
+          value: /var/lib/lockd/socket
+        args:
+        - --listen-local=/var/lib/lockd/socket
+        - --config=/etc/lockd/lockd.conf
+        - --tls-key=/etc/lockd/node.key
+        - --listen-peer=$(POD).lockd.$(NAMESPACE).svc:7601
+        volumeMounts:
+        - mountPath: /etc/lockd
+          name: files
+          subPath: node
+          readOnly: true
+      - name: lockd-web
+        command:
+        - sh
+        - -c
+        - set -aef; . /etc/lockd/web/options; exec lockd-web $OPTIONS "$@"
+        - sh
+        args:
+        - --listen-metrics=*:7681
+        livenessProbe:
+          httpGet:
+            scheme: HTTPS
+        volumeMounts:
+        - mountPath: /etc/lockd/web
+          name: files
+          subPath: web
+          readOnly: true
+        - mountPath: /etc/lockd-web
+          $patch: delete
+      - name: lockd-redis
+        command:
+        - sh
+        - -c
+        - set -aef; . /etc/lockd/redis/options; exec lockd-redis $OPTIONS "$@"
+        - sh
+        args:
+        - --listen-metrics=*:7380
+        volumeMounts:
+        - mountPath: /etc/lockd/redis
+          name: files
+          subPath: redis
+          readOnly: true
+        - mountPath: /etc/lockd-web
+          $patch: delete
+      volumes:
+      - name: setup
+        secret:
+          secretName: lockd-setup
+          defaultMode: 288
+      - name: files
+        emptyDir:
+          medium: Memory
+      - name: users
+        $patch: delete

@@ -1,18 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-# A three-node cluster with an HTTP gateway and a Redis gateway beside each node, for any namespace. Replace all three
-# image names before you apply it. See docs/CONTAINERS.md.
+# Generated from the chart by scripts/manifests.py. See Without Helm in docs/CONTAINERS.md.
+# Three nodes with both gateways, for any namespace. Replace all three image names.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: lockd
+  labels: {app.kubernetes.io/name: lockd}
+spec:
+  # Not minAvailable, which would count a ready spare in place of a voter.
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: lockd}
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: lockd
-  labels:
-    app.kubernetes.io/name: lockd
+  labels: {app.kubernetes.io/name: lockd}
 spec:
   clusterIP: None
   # A pod is ready only when there is a leader, and the nodes need each other's names to elect one.
   publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/name: lockd
+  selector: {app.kubernetes.io/name: lockd}
   ports:
     - {name: client, port: 7600}
     - {name: peer, port: 7601}
@@ -20,36 +29,46 @@ spec:
     - {name: http, port: 7680}
     - {name: redis, port: 7379}
 ---
+# The address of this Service outlives the pods, so its clients do not depend on DNS caches.
+apiVersion: v1
+kind: Service
+metadata:
+  name: lockd-client
+  labels: {app.kubernetes.io/name: lockd}
+spec:
+  selector: {app.kubernetes.io/name: lockd}
+  ports:
+    - {name: client, port: 7600}
+    - {name: http, port: 7680}
+    - {name: redis, port: 7379}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: lockd
-  labels:
-    app.kubernetes.io/name: lockd
+  labels: {app.kubernetes.io/name: lockd}
 spec:
   serviceName: lockd
   # Changing this number does not change the Raft membership.
   replicas: 3
   # With OrderedReady, the first pod would wait for the others, which start only after it is ready.
   podManagementPolicy: Parallel
-  # Gives clients time to reconnect, and a restarted node time to fail, before a rolling update stops the next one.
-  minReadySeconds: 5
+  # A replaced pod's old address leaves the clients' DNS caches before a rolling update stops the next pod.
+  minReadySeconds: 35
   selector:
-    matchLabels:
-      app.kubernetes.io/name: lockd
+    matchLabels: {app.kubernetes.io/name: lockd}
   template:
     metadata:
-      labels:
-        app.kubernetes.io/name: lockd
+      labels: {app.kubernetes.io/name: lockd}
       annotations:
         kubectl.kubernetes.io/default-container: lockd
     spec:
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
-        runAsUser: 7600
-        runAsGroup: 7600
         fsGroup: 7600
+        runAsGroup: 7600
+        runAsUser: 7600
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       affinity:
@@ -58,18 +77,19 @@ spec:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: lockd
+                labelSelector: {matchLabels: {app.kubernetes.io/name: lockd}}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector: {matchLabels: {app.kubernetes.io/name: lockd}}
       containers:
         - name: lockd
           image: registry.example.com/lockd:VERSION
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           env:
-            - name: NAMESPACE
-              valueFrom:
-                fieldRef: {fieldPath: metadata.namespace}
-            - name: LOCKD_CONF_NODE
-              value: ordinal
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: LOCKD_CONF_NODE, value: ordinal}
             - name: LOCKD_CONF_PEER
               value: |
                 1 lockd-0.lockd.$(NAMESPACE).svc:7601 lockd-0.lockd.$(NAMESPACE).svc:7600
@@ -80,7 +100,7 @@ spec:
             - {name: peer, containerPort: 7601}
             - {name: metrics, containerPort: 7602}
           # The probes that restart a pod use /metrics. /memberz fails without a quorum, and /healthz fails on a
-          # full disk and during a repair; a restart helps in none of these cases.
+          # full or stalled disk and during a repair; a restart helps in none of these cases.
           startupProbe:
             httpGet: {path: /metrics, port: metrics}
             periodSeconds: 2
@@ -89,28 +109,31 @@ spec:
             httpGet: {path: /metrics, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5
-          # Unlike /readyz, /memberz accepts a spare that has caught up, so that it blocks no update or eviction.
+          # A rolling update continues when the node has caught up and, if it is a voter, counts towards a quorum.
+          # /readyz always fails on a spare or another learner, which would block updates and evictions.
           readinessProbe:
             httpGet: {path: /memberz, port: metrics}
             periodSeconds: 2
-          # Enough for about 100,000 locks. See Memory in docs/OPERATIONS.md.
           resources:
-            requests: {cpu: 100m, memory: 256Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            requests:
+              cpu: 100m
+              memory: 256Mi
           volumeMounts:
             - {name: data, mountPath: /var/lib/lockd}
         - name: lockd-web
           image: registry.example.com/lockd:VERSION
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          env:
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           # Without the secret, the gateway has no users and refuses every client outside the pod.
+          # SERVICE.NAMESPACE can also be a public domain, so only a gateway that requires a user accepts that name.
           command:
             - sh
             - -c
             - >-
-              [ ! -e /etc/lockd-web/users ] || set -- "$@" --users /etc/lockd-web/users;
-              exec lockd-web "$@"
+              [ ! -e /etc/lockd-web/users ] || set -- "$@" --host=lockd.$(NAMESPACE) --host=lockd-client.$(NAMESPACE)
+              --users /etc/lockd-web/users; exec lockd-web "$@"
             - sh
           args:
             - --listen=*:7680
@@ -118,15 +141,16 @@ spec:
             - --host=$(POD).lockd
             - --host=$(POD).lockd.$(NAMESPACE).svc
             - --host=$(POD).lockd.$(NAMESPACE).svc.cluster.local
-          env:
-            - name: NAMESPACE
-              valueFrom:
-                fieldRef: {fieldPath: metadata.namespace}
-            - name: POD
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
+            - --host=lockd
+            - --host=lockd.$(NAMESPACE).svc
+            - --host=lockd.$(NAMESPACE).svc.cluster.local
+            - --host=lockd-client
+            - --host=lockd-client.$(NAMESPACE).svc
+            - --host=lockd-client.$(NAMESPACE).svc.cluster.local
+            - --listen-metrics=*:7681
           ports:
             - {name: http, containerPort: 7680}
+            - {name: web-metrics, containerPort: 7681}
           # The sign-in page needs neither a user nor a quorum. There is no readiness probe, because the pod's
           # readiness controls rolling updates and evictions, which must depend on the node.
           livenessProbe:
@@ -134,44 +158,41 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
           resources:
-            requests: {cpu: 50m, memory: 64Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            requests:
+              cpu: 50m
+              memory: 64Mi
           volumeMounts:
             - {name: users, mountPath: /etc/lockd-web, readOnly: true}
-        # Delete this container if no program uses a Redis lock library.
         - name: lockd-redis
           image: registry.example.com/lockd:VERSION
-          # It has the users of lockd-web. Without the secret, it refuses every client outside the pod.
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          env:
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          # Without the secret, the gateway has no users and refuses every client outside the pod.
           command:
             - sh
             - -c
             - >-
-              [ ! -e /etc/lockd-web/users ] || set -- "$@" --users /etc/lockd-web/users;
-              exec lockd-redis "$@"
+              [ ! -e /etc/lockd-web/users ] || set -- "$@"
+              --users /etc/lockd-web/users; exec lockd-redis "$@"
             - sh
           args:
             - --listen=*:7379
             - --endpoints=127.0.0.1:7600,lockd.$(NAMESPACE).svc:7600
-          env:
-            - name: NAMESPACE
-              valueFrom:
-                fieldRef: {fieldPath: metadata.namespace}
+            - --listen-metrics=*:7380
           ports:
             - {name: redis, containerPort: 7379}
+            - {name: redis-metrics, containerPort: 7380}
           resources:
-            requests: {cpu: 10m, memory: 32Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            requests:
+              cpu: 10m
+              memory: 32Mi
           volumeMounts:
             - {name: users, mountPath: /etc/lockd-web, readOnly: true}
+      # The programs refuse keys and user files that are world-readable. They read these through fsGroup.
       volumes:
         - name: users
-          # The gateways refuse a user file that is world-readable. They read this one through fsGroup.
           secret: {secretName: lockd-web, optional: true, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
@@ -180,16 +201,3 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 1Gi}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: lockd
-  labels:
-    app.kubernetes.io/name: lockd
-spec:
-  # Not minAvailable, which would count a ready spare in place of a voter.
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: lockd

@@ -21,7 +21,7 @@ probe_of() {
 	supervisor) echo program supervisord ;;
 	cron) echo program crontab ;;
 	postgresql) echo program psql ;;
-	dnsmasq-base) echo program dnsmasq ;;
+	netavark | aardvark-dns | containernetworking-plugins) echo optional "$1" ;; # Their programs are outside PATH.
 	chromium-driver) echo program chromedriver ;;
 	golang-go) echo program go ;;
 	golang-*-dev) echo optional "$1" ;; # Only Debian has these sources in /usr/share/gocode.

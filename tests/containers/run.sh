@@ -1,64 +1,60 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# run.sh SOURCE [TREE]: builds the image with buildah, and runs it alone, from the compose file and from the Kubernetes
-# manifests. TREE is a minimal Debian 12 root for the base image; without it, debootstrap creates one.
-set -u
-. "$(dirname "$0")/../harness/unknown_commands.bash"
-source=$(realpath "${1:?usage: run.sh SOURCE [TREE]}") tree=${2:-} work=${3:-}
-have() { for program; do command -v "$program" >/dev/null || return; done; }
-fail() {
-	echo "FAILED: $*" >&2
-	tail -n 30 "$work/output" >&2
-	exit 1
-}
-
-if [ -z "$work" ]; then
-	[ "$(id -u)" -eq 0 ] && have buildah debootstrap dnsmasq ip node openssl python3 &&
-		/usr/bin/python3 -c 'import redis' && unshare --net --mount true || {
-		echo "skipped: needs root, network namespaces, buildah, debootstrap, dnsmasq, ip, node, openssl and python3-redis"
+# run.sh BUILD [PART...]: runs docs/CONTAINERS.md on real container engines. BUILD provides the operator's lockctl. The
+# parts are images, podman, kubernetes and ipv6; the others need the first. These variables are optional:
+#   TEST_FILES    a directory that keeps the downloads and the images for later runs
+#   TEST_CASE     a pattern that selects scenarios of main.py
+#   TEST_UPDATES  the number of rolling updates (default 10)
+set -euo pipefail
+build=$(realpath "${1:?usage: run.sh BUILD [PART...]}") here=$(realpath "$(dirname "$0")")
+source=${here%/*/*}
+shift
+[ $# -gt 0 ] || set -- images podman kubernetes ipv6
+for program in podman containerd debootstrap dpkg-scanpackages busybox go javac node micromamba; do
+	command -v $program >/dev/null || {
+		echo "skipped: needs $program; install micromamba and run scripts/packages.sh search"
 		exit 77
 	}
-	work=$(mktemp -d)
-	trap 'rm -rf "$work"' EXIT
-	# When these namespaces are destroyed, every process and mount of the test goes with them.
-	unshare --mount --pid --fork --kill-child --mount-proc "$0" "$source" "$tree" "$work"
-	exit
-fi
+done
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+isolated() { "$here/sandbox.sh" "$(mktemp -d "$work/XXX")" "$@"; }
+isolated true
 
-kubernetes=(kube-apiserver kube-controller-manager kubectl etcd)
-if ! have docker-compose "${kubernetes[@]}" && have micromamba; then
-	micromamba create --yes --prefix "$work/tools" --override-channels --channel conda-forge \
-		kubernetes-server kubernetes-client etcd docker-compose >"$work/output" 2>&1 || fail "micromamba"
-	PATH=$work/tools/bin:$PATH
+export TEST_FILES=${TEST_FILES:-$work/files}
+mkdir -p "$TEST_FILES"
+cd "$TEST_FILES"
+TEST_FILES=$PWD PATH=$build/cli:$PWD/tools/bin:$PATH
+[ -e tools ] || micromamba create --quiet --yes --prefix "$PWD/tools" --override-channels --channel conda-forge \
+	kubernetes-{server,node,client}=1.34 kubernetes-helm coredns etcd docker-compose >/dev/null
+[ -e base ] || debootstrap --variant=minbase bookworm base >/dev/null
+if [ ! -e packages/Packages ]; then
+	rm -f base/var/cache/apt/archives/*.deb
+	mkdir -p packages/partial
+	apt=(apt-get -y -qq -o Dir="$PWD/base" -o Dir::State::status="$PWD/base/var/lib/dpkg/status"
+		-o Dir::Cache::archives="$PWD/packages" -o APT::Sandbox::User=root)
+	"${apt[@]}" update
+	sed -n '/^packages=(/,/^)/{//!p}' "$source/scripts/packages.sh" |
+		xargs "${apt[@]}" install --download-only --no-install-recommends
+	for file in packages/*%3a*; do mv "$file" "${file/\%3a/_}"; done
+	(cd packages && dpkg-scanpackages . >Packages 2>/dev/null)
+	rm -r base/var/lib/apt/lists/*
+	echo 'deb [trusted=yes] http://10.77.0.1:8000 ./' >base/etc/apt/sources.list
 fi
-checks=(image)
-if have docker-compose; then
-	checks+=(compose)
-else
-	echo "skipped: the compose file, which needs docker-compose or micromamba"
-fi
-if have "${kubernetes[@]}"; then
-	checks+=(kubernetes)
-else
-	echo "skipped: the Kubernetes manifests, which need ${kubernetes[*]}, or micromamba"
-fi
+[ -e lockctl ] || cp "$("$source/scripts/static-lockctl.sh" "$work" | tail -n 1)" lockctl
+[ -e election ] || (cd "$source/examples/election" && go build -buildvcs=false -o "$TEST_FILES/election" .)
+[ -e classes ] || javac -d classes "$source"/sdk/java/src/main/java/lockd/*.java "$source/examples/election/Election.java"
 
-if [ -z "$tree" ]; then
-	tree=$work/tree
-	debootstrap --variant=minbase bookworm "$tree" >"$work/output" 2>&1 || fail "debootstrap"
-	rm -f "$tree"/var/cache/apt/archives/*.deb
-fi
-buildah() { TMPDIR=$work command buildah --root "$work/storage" --runroot "$work/run" "$@"; }
-{
-	base=$(buildah from scratch) && buildah add "$base" "$tree" / && buildah commit --rm "$base" base &&
-		buildah build --isolation chroot --pull-never --build-arg BASE=localhost/base \
-			--build-arg COMMIT=0123abc --tag lockd --file "$source/containers/Containerfile" "$source" &&
-		buildah inspect --type image lockd >"$work/image.json" &&
-		root=$(buildah mount "$(buildah from --pull-never lockd)")
-} >"$work/output" 2>&1 || fail "the image cannot be built"
-buildah images
-
-# `ip netns` keeps its files in /run.
-mount -t tmpfs tmpfs /run || exit 1
-unshare --net python3 -B "$source/tests/containers/main.py" "$work" "$root" "$source/containers" "${checks[@]}" || exit 1
+settings() { sysctl vm.overcommit_memory kernel.panic{,_on_oops} kernel.keys.root_max{keys,bytes} net.ipv4.ip_forward; }
+before=$(settings)
+for part; do
+	echo "== $part"
+	case $part in
+	kubernetes) engine=("$here/with_kubernetes.sh" 4) ;;
+	ipv6) engine=("$here/with_kubernetes.sh" 6) ;;
+	*) engine=("$here/with_podman.sh") ;;
+	esac
+	isolated "${engine[@]}" /usr/bin/python3 -B "$here/main.py" "$part"
+done
+diff <(echo "$before") <(settings)
 echo ok

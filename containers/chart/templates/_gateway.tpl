@@ -1,0 +1,75 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- /* The argument is the context with the further key kind, which is web or redis. */}}
+{{- define "lockd.gateway" }}
+{{- $tls := .Values.tls }}
+{{- $name := include "lockd.name" . }}
+{{- $domain := include "lockd.domain" . }}
+{{- $web := eq .kind "web" }}
+{{- $port := ternary 7680 7379 $web }}
+{{- $metrics := ternary 7681 7380 $web -}}
+- name: lockd-{{ .kind }}
+  {{- include "lockd.container" . | nindent 2 }}
+  {{- if $tls.setup }}
+  command: [sh, -c, 'set -aef; . /etc/lockd/{{ .kind }}/options; exec lockd-{{ .kind }} $OPTIONS "$@"', sh]
+  args:
+  {{- else }}
+  # Without the secret, the gateway has no users and refuses every client outside the pod.
+  {{- if $web }}
+  # SERVICE.NAMESPACE can also be a public domain, so only a gateway that requires a user accepts that name.
+  {{- end }}
+  command:
+    - sh
+    - -c
+    - >-
+      [ ! -e /etc/lockd-web/users ] || set -- "$@"
+      {{- if $web }} --host={{ $name }}.$(NAMESPACE) --host={{ $name }}-client.$(NAMESPACE){{ end }}
+      --users /etc/lockd-web/users; exec lockd-{{ .kind }} "$@"
+    - sh
+  args:
+    - --listen=*:{{ $port }}
+    {{- if $tls.node }}
+    - --endpoints=$(POD).{{ $domain }}:7600,{{ $name }}-client.$(NAMESPACE).svc:7600
+    {{- include "lockd.tlsOptions" . | nindent 4 }}
+    - --{{ ternary "https" "server" $web }}-cert=/etc/lockd/server/tls.crt
+    - --{{ ternary "https" "server" $web }}-key=/etc/lockd/server/tls.key
+    {{- if not $web }}
+    - --announce=$(POD).{{ $domain }}:{{ $port }}
+    {{- end }}
+    {{- else }}
+    - --endpoints=127.0.0.1:7600,{{ $domain }}:7600
+    {{- end }}
+    {{- if $web }}
+    {{- range list (print "$(POD)." $name) $name (print $name "-client") }}
+    - --host={{ . }}
+    - --host={{ . }}.$(NAMESPACE).svc
+    - --host={{ . }}.$(NAMESPACE).svc.{{ $.Values.clusterDomain }}
+    {{- end }}
+    {{- end }}
+  {{- end }}
+    {{- range ternary .Values.hosts list $web }}
+    - --host={{ . }}
+    {{- end }}
+    - --listen-metrics=*:{{ $metrics }}
+  ports:
+    - {name: {{ ternary "http" "redis" $web }}, containerPort: {{ $port }}}
+    - {name: {{ .kind }}-metrics, containerPort: {{ $metrics }}}
+  {{- if $web }}
+  # The sign-in page needs neither a user nor a quorum. There is no readiness probe, because the pod's
+  # readiness controls rolling updates and evictions, which must depend on the node.
+  livenessProbe:
+    httpGet: {path: /, port: http{{ if or $tls.setup $tls.node }}, scheme: HTTPS{{ end }}}
+    periodSeconds: 10
+    timeoutSeconds: 5
+  {{- end }}
+  resources: {{- index .Values.resources .kind | toYaml | nindent 4 }}
+  volumeMounts:
+    {{- if $tls.setup }}
+    - {name: files, subPath: {{ .kind }}, mountPath: /etc/lockd/{{ .kind }}, readOnly: true}
+    {{- else }}
+    - {name: users, mountPath: /etc/lockd-web, readOnly: true}
+    {{- end }}
+    {{- if $tls.node }}
+    - {name: gateway-client, mountPath: /etc/lockd/tls, readOnly: true}
+    - {name: gateway-server, mountPath: /etc/lockd/server, readOnly: true}
+    {{- end }}
+{{- end }}

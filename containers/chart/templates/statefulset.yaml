@@ -1,0 +1,105 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- include "lockd.validate" . }}
+{{- $tls := .Values.tls }}
+{{- $name := include "lockd.name" . }}
+{{- $labels := include "lockd.labels" . }}
+{{- $users := .Values.usersSecret | default (print $name "-web") | toYaml -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{ $labels }}
+spec:
+  serviceName: {{ $name }}
+  # Changing this number does not change the Raft membership.
+  replicas: {{ .Values.replicas }}
+  # With OrderedReady, the first pod would wait for the others, which start only after it is ready.
+  podManagementPolicy: Parallel
+  # A replaced pod's old address leaves the clients' DNS caches before a rolling update stops the next pod.
+  minReadySeconds: {{ .Values.minReadySeconds }}
+  selector:
+    matchLabels: {{ $labels }}
+  template:
+    metadata:
+      labels: {{ $labels }}
+      annotations:
+        {{- merge dict (default dict .Values.podAnnotations) (dict "kubectl.kubernetes.io/default-container" "lockd") |
+            toYaml | nindent 8 }}
+    spec:
+      {{- include "lockd.pod" . | nindent 6 }}
+      {{- with .Values.podSpec }}{{ toYaml . | nindent 6 }}{{ end }}
+      {{- if not (hasKey (default dict .Values.podSpec) "affinity") }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector: {matchLabels: {{ $labels }}}
+            {{- end }}
+      {{- end }}
+      {{- if $tls.setup }}
+      initContainers:
+        # All pods share one template, so each selects its own directory from the secret.
+        - name: unpack
+          {{- include "lockd.container" . | nindent 10 }}
+          command: [tar, -xzf, /secret/hosts.tar.gz, -C, /files, --strip-components=2,
+                    ./$(POD).{{ include "lockd.domain" . }}]
+          resources: {{- toYaml .Values.resources.web | nindent 12 }}
+          volumeMounts:
+            - {name: setup, mountPath: /secret, readOnly: true}
+            - {name: files, mountPath: /files}
+      {{- end }}
+      containers:
+        {{- include "lockd.node" . | nindent 8 }}
+        {{- include "lockd.gateway" (dict "kind" "web" "Values" .Values "Release" .Release) | nindent 8 }}
+        {{- if .Values.redis }}
+        {{- include "lockd.gateway" (dict "kind" "redis" "Values" .Values "Release" .Release) | nindent 8 }}
+        {{- end }}
+      # The programs refuse keys and user files that are world-readable. They read these through fsGroup.
+      volumes:
+        {{- if $tls.setup }}
+        - name: setup
+          secret: {secretName: {{ quote $tls.setup }}, defaultMode: 0440}
+        - name: files
+          emptyDir: {medium: Memory}
+        {{- else if $tls.node }}
+        {{- range $volume, $secret := dict "node" $tls.node "gateway-client" $tls.gatewayClient }}
+        - name: {{ $volume }}
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: {{ quote $secret }}}
+              {{- with $tls.crl }}
+              - secret: {name: {{ quote . }}, items: [{key: ca.crl, path: ca.crl}]}
+              {{- end }}
+        {{- end }}
+        - name: gateway-server
+          secret: {secretName: {{ quote $tls.gatewayServer }}, defaultMode: 0440}
+        # The secret of a removed user must not keep the node from starting, so all are optional.
+        - name: users
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: {{ $users }}, optional: true}
+              {{- range $tls.users }}
+              - secret:
+                  name: {{ quote . }}
+                  optional: true
+                  items: [{key: tls.crt, path: {{ . }}/tls.crt}, {key: tls.key, path: {{ . }}/tls.key}]
+              {{- end }}
+        {{- else }}
+        - name: users
+          secret: {secretName: {{ $users }}, optional: true, defaultMode: 0440}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}

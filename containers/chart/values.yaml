@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+# See Kubernetes in docs/CONTAINERS.md.
+
+# The image's name in your registry. Required.
+image: ""
+# The number of nodes: 1, or 3 to 9. After the installation, it does not change the Raft membership.
+replicas: 3
+clusterDomain: cluster.local
+# The pause after each pod of a rolling update. It must exceed the time for which clients cache a pod's address.
+minReadySeconds: 35
+# Runs the pods without a node, for a recovery or a restore.
+maintenance: false
+# Keys of lockd.conf(5), such as `log-level: debug`.
+config: {}
+
+# Kubernetes does not allow a change after the installation. An empty class name selects the default class.
+storage: {size: 1Gi, className: ""}
+resources:
+  node: {requests: {cpu: 100m, memory: 256Mi}}
+  web: {requests: {cpu: 50m, memory: 64Mi}}
+  redis: {requests: {cpu: 10m, memory: 32Mi}}
+# Set this to null if the platform assigns the IDs, as OpenShift does. The pods need an fsGroup from either source.
+ids: {runAsUser: 7600, runAsGroup: 7600, fsGroup: 7600}
+# Further fields of the pod, such as nodeSelector, tolerations or imagePullSecrets. An affinity replaces the chart's,
+# which prefers separate machines and zones.
+podSpec: {}
+podAnnotations: {}
+
+# The secret whose key `users` is the gateways' user file. The default is the StatefulSet's name with the suffix -web.
+usersSecret: ""
+# Runs lockd-redis beside each node.
+redis: false
+# Up to five further names at which lockd-web answers, such as that of an Ingress.
+hosts: []
+
+# Names of secrets. Set either `setup`, or `node`, `gatewayServer` and `gatewayClient`.
+tls:
+  # The host directories of `lockctl setup`, under the key hosts.tar.gz. They include the users and the CRL.
+  setup: ""
+  # Certificates with the keys tls.crt, tls.key and ca.crt, as cert-manager writes them.
+  node: ""
+  gatewayServer: ""
+  gatewayClient: ""
+  # The certificates of the gateways' users. The user file refers to them as SECRET/tls.crt and SECRET/tls.key.
+  users: []
+  # Optional certificate revocation lists, under the key ca.crl.
+  crl: ""
+
+# Admits only this release's pods to the peer port. `clients` has the `from` entries for the client and gateway ports;
+# an empty list admits everybody. The metrics ports stay open.
+networkPolicy: {enabled: true, clients: []}
+# Lets the Prometheus Operator scrape the nodes and gateways, with the labels that lockd's alert rules expect.
+podMonitor: {enabled: false, labels: {}}

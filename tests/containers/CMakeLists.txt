@@ -1,0 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
+# The tests with container engines are in run.sh, which scripts/search.sh calls.
+lockd_test(containers.chart full COMPUTES
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/chart.sh ${PROJECT_SOURCE_DIR} ${PROJECT_VERSION})

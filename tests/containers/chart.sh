@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# chart.sh SOURCE VERSION: checks the chart's output and its refusals without a cluster, and that the plain manifests
+# are current. It takes helm from PATH or else from conda-forge.
+set -euo pipefail
+cd "${1:?usage: chart.sh SOURCE VERSION}"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+if ! command -v helm >/dev/null; then
+	timeout 300 micromamba create -q -y -p "$work/conda" --override-channels -c conda-forge kubernetes-helm >/dev/null || {
+		echo "skipped: needs helm, or micromamba and a connection to conda-forge"
+		exit 77
+	}
+	PATH=$PATH:$work/conda/bin
+fi
+export HOME=$work KUBECONFIG=$work/none
+fail() {
+	echo "FAILED: $*" >&2
+	exit 1
+}
+render() { helm template "${RELEASE:-lockd}" containers/chart -f <(echo 'image: a') -f - <<<"$1"; }
+
+# expect VALUES CONDITION: the condition is a jq filter on the objects by kind. `pod` is the StatefulSet's pod.
+expect() {
+	render "$1" | /usr/bin/python3 -c 'import json, sys, yaml
+json.dump({o["kind"]: o for o in yaml.safe_load_all(sys.stdin)}, sys.stdout)' |
+		jq -e "def pod: .StatefulSet.spec.template.spec; $2" >/dev/null || fail "with $1, this is false: $2"
+}
+
+# refuse VALUES TEXT
+refuse() {
+	! render "$1" >"$work/output" 2>&1 || fail "the chart accepts $1"
+	grep -qF -- "$2" "$work/output" || fail "with $1, the error lacks '$2': $(cat "$work/output")"
+}
+
+scripts/manifests.py --check
+helm lint --quiet --strict --set image=a containers/chart
+[ "$(grep -cxE "(version|appVersion): $2" containers/chart/Chart.yaml)" = 2 ] || fail "Chart.yaml lacks the version $2"
+
+# Kubernetes cannot change these fields of a released deployment.
+expect '{}' '.StatefulSet.spec | .selector == {matchLabels: {"app.kubernetes.io/name": "lockd"}} and
+	.serviceName == "lockd" and .podManagementPolicy == "Parallel" and .volumeClaimTemplates ==
+	[{metadata: {name: "data"}, spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "1Gi"}}}}]'
+expect '{}' '.StatefulSet.spec.minReadySeconds > 30 and .Service.spec.clusterIP == null and .PodMonitor == null'
+RELEASE=b expect '{}' '[.. | objects | .["app.kubernetes.io/name"] | values] | unique == ["b-lockd"]'
+expect 'ids: null' '[pod, .Pod.spec | .securityContext | .runAsUser, .runAsGroup, .fsGroup] | unique == [null]'
+# shellcheck disable=SC2016 # Kubernetes must not expand the variable either.
+expect 'config: {a-b: 30000000, c: no, d: "x: $(POD)"}' \
+	'pod.containers[0].env | from_entries | [.LOCKD_CONF_A_B, .LOCKD_CONF_C, .LOCKD_CONF_D] == ["30000000", "no", "x: $$(POD)"]'
+expect '{hosts: [a, b, c, d, e], clusterDomain: example}' 'pod.containers[1] | tostring |
+	([scan("--host=")] | length == 16) and contains("svc.example") and (contains("cluster.local") | not)'
+expect '{storage: {className: fast}, usersSecret: "1"}' \
+	'.StatefulSet.spec.volumeClaimTemplates[0].spec.storageClassName == "fast" and pod.volumes[0].secret.secretName == "1"'
+expect 'podSpec: {affinity: {nodeAffinity: {}}, imagePullSecrets: [{name: a}]}' \
+	'pod.affinity == {nodeAffinity: {}} and pod.imagePullSecrets and .Pod.spec.imagePullSecrets'
+expect '{redis: true, networkPolicy: {clients: [{podSelector: {}}]}}' \
+	'[pod.containers[].ports[].containerPort] - [.NetworkPolicy.spec.ingress[].ports[]?.port] == [7601] and
+	[.NetworkPolicy.spec.ingress[] | select(.from == null).ports[].port] == [7602, 7681, 7380]'
+expect '{redis: true, podMonitor: {enabled: true, labels: {release: a}}}' '.PodMonitor.metadata.labels.release == "a" and
+	[.PodMonitor.spec.podMetricsEndpoints[].port] == ([pod.containers[].ports[].name | select(endswith("metrics"))] | sort)'
+
+refuse 'image: ""' 'in your registry'
+refuse 'replicaCount: 3' replicaCount
+for count in 0 2 10; do refuse "replicas: $count" replicas; done
+refuse 'hosts: [a, b, c, d, e, f]' hosts
+refuse 'hosts: ["https://a"]' hosts
+refuse 'tls: {enabled: true}' enabled
+refuse 'tls: {users: [a]}' 'set tls.node'
+refuse '{tls: {setup: a}, usersSecret: b}' 'remove usersSecret'
+refuse 'config: {data: /a}' 'remove it from config'
+refuse 'podSpec: {containers: []}' 'remove it from podSpec'
+RELEASE=a.b refuse '{}' 'host name'
+echo ok

@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds lockd's image and the other images of the Kubernetes scenarios, and saves them as images.tar."""
+import shutil
+from pathlib import Path
+
+from shell import FILES, SOURCE, Shell, blocks, report
+
+IMAGE = "registry.example.com/lockd:VERSION"
+RELEASED_IMAGE = "registry.example.com/lockd:0.6.0"
+APPLICATION_IMAGE = "registry.example.com/my-app:1"
+RELEASED = """FROM lockd
+COPY old/lockd/lockd /usr/local/sbin/
+COPY old/cli/lockctl old/web/lockd-web old/gateways/redis/lockd-redis /usr/local/bin/
+COPY old/client-lib /usr/local/old
+ENV LD_LIBRARY_PATH=/usr/local/old LOCKD_CONF_LISTEN_CLIENT=0.0.0.0:7600 LOCKD_CONF_LISTEN_METRICS=0.0.0.0:7602
+"""
+# This image has no C library, no /bin/sh and no user database.
+APPLICATION = "FROM scratch\nCOPY busybox my-app /\nUSER 54321\n"
+PROGRAM = '#!/busybox sh\necho "token $LOCKD_TOKEN"\n[ "$1" = report ] || exec /busybox sleep 3600\n'
+
+
+def build() -> None:
+    shell = Shell(FILES / "source")
+    shutil.rmtree(shell.directory, ignore_errors=True)
+    shell.directory.mkdir()
+    shell.run(f"git clone --quiet --shared --no-checkout '{SOURCE}' .\n"
+              f"tar -cC '{SOURCE}' --exclude=./.git --exclude=./build --exclude=node_modules . | tar -x")
+    shell.run(blocks("The image")[0].splitlines()[0], seconds=3600)
+    report("the image is built")
+
+    shell = Shell(Path("context").resolve())
+    shell.directory.mkdir()
+    shell.run(f"tar -xf '{SOURCE}/tests/released/0.6.0.tar.xz' old; cp $(command -v busybox) '{FILES}/lockctl' .\n"
+              "install /dev/stdin my-app", text=PROGRAM)
+    images = {RELEASED_IMAGE: RELEASED, APPLICATION_IMAGE: APPLICATION + blocks("One active container")[0],
+              "localhost/pause:1": APPLICATION + 'ENTRYPOINT ["/busybox", "sleep", "100000"]'}
+    for name, definition in images.items():
+        shell.run(f"cat >Containerfile; podman build --tag {name} .", text=definition)
+    shell.run(f"podman tag lockd {IMAGE}\n"
+              f"podman save --quiet --multi-image-archive {IMAGE} {' '.join(images)} >'{FILES}/images.tar'")

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An operator's shell for one Kubernetes namespace. Each scenario has its own, so that all can run at once."""
+import json
+import os
+from pathlib import Path
+
+import yaml
+
+from client import Client, Holders, verify_voters
+from shell import SOURCE, Shell, blocks, confirm
+
+LOCKCTL = "kubectl exec lockd-0 -- lockctl"
+# With the default requests, the pods of all scenarios would not fit on two cores.
+RESOURCES = {kind: {"requests": {"cpu": "15m"}} for kind in ("node", "web", "redis")}
+
+
+class Namespace(Shell):
+    def __init__(self, name: str, security: str = "restricted") -> None:
+        super().__init__(Path(name).resolve())
+        self.name = name
+        self.directory.mkdir()
+        self.run(f"cp -r '{SOURCE}/containers' $KUBECONFIG .; KUBECONFIG=$PWD/kubeconfig HOME=$PWD\n"
+                 f"kubectl create namespace {name}; kubectl config set-context --current --namespace {name}\n"
+                 f"kubectl label namespace {name} pod-security.kubernetes.io/enforce={security}\n"
+                 "kubectl wait --for=create serviceaccount/default --timeout=5m\n" + blocks("Kubernetes")[0])
+        self.headless, self.service = f"lockd.{name}.svc", f"lockd-client.{name}.svc"
+        self.hosts = [f"lockd-{i}.{self.headless}" for i in range(3)]
+        self.client = Client(self, self.service, os.environ["TEST_DNS"])
+
+    def blocks(self, heading: str) -> list[str]:
+        return [block.replace(".locks.svc", f".{self.name}.svc") for block in blocks(heading)]
+
+    def get(self, what: str) -> dict:
+        return json.loads(self.run(f"kubectl get {what} --output json"))
+
+    def pods(self) -> dict[str, dict]:
+        """Returns lockd's pods by UID."""
+        return {pod["metadata"]["uid"]: pod for pod in self.get("pods -l app.kubernetes.io/name=lockd")["items"]}
+
+    def set_values(self, **values) -> None:
+        file = self.directory / "lockd.yaml"
+        file.write_text(yaml.safe_dump({**yaml.safe_load(file.read_text()), "resources": RESOURCES, **values}))
+
+    def install(self, **values) -> None:
+        self.set_values(**values)
+        self.expect(self.blocks("Kubernetes")[1], "my turn")
+        self.verify_voters(3)
+
+    def replace_pods(self, script: str) -> None:
+        """Runs a script that must replace every pod, and waits until the new ones are ready."""
+        old = self.pods()
+        self.run(script + "\nkubectl rollout status statefulset/lockd")
+        assert not old.keys() & self.pods().keys(), f"a pod was not replaced:\n{script}"
+
+    def update(self, **values) -> None:
+        self.set_values(**values)
+        self.replace_pods(self.blocks("Update")[0])
+
+    def verify_voters(self, count: int) -> None:
+        confirm(f"{count} pods are ready", lambda: [*map(is_ready, self.pods().values())] == [True] * count)
+        verify_voters(self, LOCKCTL, count)
+
+    def hold_by_service(self, languages=("go",)) -> Holders:
+        return Holders(Client(self, self.service, os.environ["TEST_DNS_CACHE"]), [self.service], languages)
+
+    def hold_by_pod_names(self, languages=("go",)) -> Holders:
+        return Holders(Client(self, self.headless, os.environ["TEST_DNS_CACHE"]), self.hosts, languages)
+
+    def restore(self) -> None:
+        """Restores the backup into new volumes, whose pods must have been in maintenance mode from the start."""
+        self.run("kubectl rollout status statefulset/lockd\n"
+                 "for i in 0 1 2; do kubectl exec lockd-$i -- test ! -e /var/lib/lockd/data; done")
+        self.run("set +e\n" + self.blocks("Restore a backup")[0])  # As the page says, `lockd reset` finds no data.
+
+
+def is_ready(pod: dict) -> bool:
+    return "deletionTimestamp" not in pod["metadata"] and any(
+        (condition["type"], condition["status"]) == ("Ready", "True") for condition in pod["status"].get("conditions", []))
