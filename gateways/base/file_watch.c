@@ -38,6 +38,13 @@ bool file_watch_poll(struct file_watch *watch, const char *const *paths, size_t 
 	return true;
 }
 
+bool file_watch_confirm(struct file_watch *watch, const char *const *paths, size_t n) {
+	if (hash_files(paths, n) == watch->loaded)
+		return true;
+	*watch = (struct file_watch){0};
+	return false;
+}
+
 void file_watch_report(bool loaded, const char *files) {
 	if (loaded)
 		gateway_log(LOG_LEVEL_INFO, "reloaded the %s %s after a change", program.tls_name, files);

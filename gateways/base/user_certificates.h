@@ -13,5 +13,6 @@ enum check_scope { CHECK_ALL, CHECK_CHANGED };
 bool users_check_files(struct users *users, enum check_scope scope);
 /* Files that affect only some clients must not keep the gateway from serving the others. A Unix socket needs none. */
 bool users_can_serve(const struct users *users);
+void users_poll_certificates(struct users *users);
 
 #endif

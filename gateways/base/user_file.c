@@ -146,6 +146,8 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	if (n == 4) {
 		entry->cert = resolve_path(path, words[2]);
 		entry->key = resolve_path(path, words[3]);
+		if (file->on_certificate)
+			file->on_certificate(file->arg, entry);
 	}
 	/* lockctl cert revoke moves a user's files away. That must not prevent the removal of other users. */
 	if (reloading && entry->cert && access(entry->cert, F_OK) < 0 && errno == ENOENT) {
@@ -185,6 +187,7 @@ int user_file_read(const char *path, bool reloading, struct user_file *ret) {
 		return EXIT_USAGE;
 	}
 	r = check_mode(path);
+	ret->ends_in_newline = n > 0 && text[n - 1] == '\n';
 	settings_init(&settings, text, n);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
 		r = !is_user_key(pair.key) ? refuse_key(path, settings.line, pair.key)

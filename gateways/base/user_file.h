@@ -18,6 +18,10 @@ struct user_file_entry {
 struct user_file {
 	struct user_file_entry entries[USER_FILE_ENTRIES_MAX];
 	size_t n;
+	bool ends_in_newline;
+	/* Set by the caller, or NULL. Called for each line with a certificate, before its files are accessed. */
+	void (*on_certificate)(void *arg, const struct user_file_entry *entry);
+	void *arg;
 };
 
 /* Returns 0, or an exit status after printing an error. Call user_file_free() in both cases. A reload skips the

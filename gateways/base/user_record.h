@@ -33,7 +33,10 @@ TAILQ_HEAD(user_record_list, user_record);
 struct users {
 	const struct options *options;
 	struct user_hooks hooks;
-	struct file_watch trust_watch;
+	struct file_watch trust_watch, file_watch;
+	struct watched_line *lines;    /* of the user file that was read last */
+	bool file_is_rejected;         /* that file is not in effect */
+	unsigned polls;                /* calls of users_poll_files() */
 	char *endpoints;               /* NULL: the library's default */
 	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */
 	struct user_record *anonymous; /* not in either list */

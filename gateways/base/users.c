@@ -12,6 +12,19 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+
+/* The user file must be unchanged for two seconds: users that a partly written file lacks lose their sessions. */
+enum { POLLS_PER_CHECK = 4 };
+enum read_cause { READ_AT_START, READ_ON_SIGNAL, READ_ON_CHANGE };
+enum { STILL_CHANGING = -1 };
+
+/* A line that is not in effect can become valid through a change of its certificate or key. */
+struct watched_line {
+	struct watched_line *next;
+	struct user_file_entry entry;
+	struct file_watch watch;
+};
 
 static bool is_equal(const char *a, const char *b) {
 	return a && b ? !strcmp(a, b) : a == b;
@@ -80,9 +93,42 @@ static void apply_change(struct users *users, struct change *change) {
 	(void)pthread_mutex_unlock(&users->mutex);
 }
 
-static int read_users(struct users *users, bool reloading) {
+static void watch_line(void *arg, const struct user_file_entry *entry) {
+	struct users *users = arg;
+	struct watched_line *line = calloc(1, sizeof *line);
+
+	if (!line || !user_file_entry_copy(entry, &line->entry)) {
+		report("cannot watch a user's certificate: out of memory");
+		free(line);
+		return;
+	}
+	file_watch_reset(&line->watch, (const char *[]){entry->cert, entry->key}, 2);
+	line->next = users->lines;
+	users->lines = line;
+}
+
+static void free_lines(struct users *users) {
+	for (struct watched_line *line; (line = users->lines); free(line)) {
+		users->lines = line->next;
+		user_file_entry_free(&line->entry);
+	}
+}
+
+/* A line that is cut after its token is valid, and would give the user the gateway's own permissions. */
+static int check_complete(const struct users *users, const struct user_file *file) {
+	if (file->n == 0 && !users->lines)
+		report("%s has no users; to remove all users, send SIGHUP or restart", users->options->user_file);
+	else if (!file->ends_in_newline)
+		report("%s may be incomplete; end its last line with a newline", users->options->user_file);
+	else
+		return 0;
+	return EXIT_USAGE;
+}
+
+static int read_users(struct users *users, enum read_cause cause) {
+	const char *path = users->options->user_file;
 	struct change *change = calloc(1, sizeof *change);
-	struct user_file file = {0};
+	struct user_file file = {.on_certificate = watch_line, .arg = users};
 	int r = EXIT_OTHER;
 
 	if (!change) {
@@ -90,11 +136,17 @@ static int read_users(struct users *users, bool reloading) {
 		return r;
 	}
 	TAILQ_INIT(&change->added);
-	r = user_file_read(users->options->user_file, reloading, &file);
+	free_lines(users);
+	if (cause != READ_ON_CHANGE)
+		file_watch_reset(&users->file_watch, &path, 1);
+	r = user_file_read(path, cause != READ_AT_START, &file);
+	if (r == 0 && cause == READ_ON_CHANGE)
+		r = file_watch_confirm(&users->file_watch, &path, 1) ? check_complete(users, &file) : STILL_CHANGING;
 	if (r == 0)
 		r = prepare(users, &file, change);
 	if (r == 0)
 		apply_change(users, change);
+	users->file_is_rejected = r != 0;
 	user_records_free(&change->added);
 	for (size_t i = 0; i < change->n_known; i++)
 		user_credentials_free(&change->credentials[i]);
@@ -143,7 +195,7 @@ static int open_at(const struct options *options, const struct user_hooks *hooks
 	users->hooks = *hooks;
 	r = user_record_new(users, NULL, &users->anonymous);
 	if (r == 0 && options->user_file)
-		r = read_users(users, false);
+		r = read_users(users, READ_AT_START);
 	if (r == 0 && !users_check_files(users, CHECK_ALL) && !users_can_serve(users))
 		r = EXIT_USAGE;
 	if (r == 0)
@@ -168,10 +220,38 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 
 /* The CA and the CRLs are loaded separately, so that a revocation takes effect even if another file is wrong. */
 bool users_reload(struct users *users) {
-	bool loaded = !users->options->user_file || read_users(users, true) == 0;
+	bool loaded = !users->options->user_file || read_users(users, READ_ON_SIGNAL) == 0;
 
 	loaded = users_check_files(users, CHECK_ALL) && loaded;
 	return users_reload_trust(users) && loaded;
+}
+
+static bool needs_reload(struct users *users, const char *path) {
+	bool changed = file_watch_poll(&users->file_watch, &path, 1);
+	struct stat file;
+
+	for (struct watched_line *line = users->lines; line; line = line->next)
+		if (users->file_is_rejected || !find(users, &line->entry))
+			changed |=
+				file_watch_poll(&line->watch, (const char *[]){line->entry.cert, line->entry.key}, 2);
+	/* Reading a pipe or a terminal again would block. */
+	return changed && (stat(path, &file) < 0 || S_ISREG(file.st_mode) || S_ISDIR(file.st_mode));
+}
+
+void users_poll_files(struct users *users) {
+	const char *path = users->options->user_file;
+	int r;
+
+	users_poll_certificates(users);
+	if (!path || ++users->polls % POLLS_PER_CHECK != 0 || !needs_reload(users, path))
+		return;
+	r = read_users(users, READ_ON_CHANGE);
+	if (r == 0) {
+		(void)users_check_files(users, CHECK_ALL); /* An error is logged, and affects only its user. */
+		gateway_log(LOG_LEVEL_INFO, "reloaded the user file after a change");
+	} else if (r != STILL_CHANGING) {
+		report("cannot reload the user file; the previous users and tokens stay valid until you correct it");
+	}
 }
 
 void users_report_reload(bool complete) {
@@ -240,6 +320,7 @@ void users_close(struct users *users) {
 	user_records_free(&users->removed);
 	if (users->anonymous)
 		user_record_free(users->anonymous);
+	free_lines(users);
 	client_trust_free(users->trust);
 	(void)pthread_mutex_destroy(&users->mutex);
 	free(users->endpoints);

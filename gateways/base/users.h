@@ -54,8 +54,8 @@ bool users_reload(struct users *users);
 void users_report_reload(bool complete);
 /* Loads the users' CA and CRLs. On failure, prints an error, changes nothing and returns false. */
 bool users_reload_trust(struct users *users);
-/* Reloads and checks the TLS files that have changed, and warns about their expiry. Call it periodically. */
-void users_poll_certificates(struct users *users);
+/* Reloads the user file and the TLS files if they have changed, and warns about expiry. Call it twice a second. */
+void users_poll_files(struct users *users);
 /* Gives each user whose cluster was replaced by a restore or forced recovery a new struct user with a new client
  * handle. The old one is removed, which ends its sessions and streams. Call it periodically. */
 void users_follow_cluster(struct users *users);

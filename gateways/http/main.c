@@ -54,7 +54,7 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 			reload(web, server);
 		session_cache_sweep();
 		server_poll_files(server);
-		users_poll_certificates(web->users);
+		users_poll_files(web->users);
 		users_follow_cluster(web->users);
 		node_poller_use(web->poller, users_ref_for_polling(web->users));
 		server_sweep(server);

@@ -145,7 +145,7 @@ static void tick(struct server *server) {
 		(void)watcher_set(server->epoll_fd, server->listen_fd, &server->listener, EPOLLIN);
 	if (file_watch_poll(&server->credentials_watch, TLS_SERVER_FILES(server->options)))
 		file_watch_report(reload_credentials(server), "certificate");
-	users_poll_certificates(users);
+	users_poll_files(users);
 	users_follow_cluster(users);
 	scripts_sweep(server->gateway.scripts);
 	users_sweep(users);

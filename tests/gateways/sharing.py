@@ -64,7 +64,7 @@ def remove_app(gateway: GatewayProcess, kind: str) -> None:
     path.write_text("".join(line for line in text.splitlines(True) if cluster.bearer_token("app") not in line))
     gateway.process.send_signal(signal.SIGHUP)
     gateway.await_log("reloaded users")
-    path.write_text(text)
+    path.write_text(text.rstrip())  # for the next gateway; without the final newline, this one does not reload it
 
 
 @contextlib.contextmanager

@@ -10,6 +10,8 @@ target_link_options(test-web-session_cache PRIVATE -Wl,--wrap=lockd_get_decision
   -Wl,--wrap=clock_gettime,--wrap=lockd_sessions_partial,--wrap=lockd_session_list_free)
 
 # tests/mutants/run.sh finds a test's directory by the first word of its name.
+unit_test(gateways-users test_users.c LIBS redis-gateway)
+target_link_options(test-gateways-users PRIVATE -Wl,--wrap=text_file_read,--wrap=report)
 add_library(redis-command-harness OBJECT redis/commands/harness.c)
 target_link_libraries(redis-command-harness PUBLIC redis-gateway PkgConfig::CMOCKA)
 target_link_options(redis-command-harness INTERFACE -Wl,--wrap=clock_gettime)
