@@ -32,6 +32,10 @@ SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys
 	The _HOST:PORT_ for client connections. Port 0 selects a free port. Enclose an IPv6 address in brackets. If a
 	host name has several addresses, the node uses the first local one and logs it.
 
+	Here, in *listen-peer* and in *listen-metrics*, _0.0.0.0_ and _\*_ mean all IPv4 addresses. _[::]_ means all
+	IPv6 addresses, and also all IPv4 addresses unless the sysctl *net.ipv6.bindv6only* is set. If the kernel has
+	no IPv6, _[::]_ means _0.0.0.0_.
+
 	The node closes a connection when the client's host has been unreachable for 30 s. The client's sessions remain
 	valid until their TTL expires.
 

@@ -191,6 +191,11 @@ integration_test(locks/fencing full NAME integration.fencing_postgresql ARGS ${P
 integration_test(network/vanished_client full WAITS)
 integration_test(network/name_resolution full WAITS)
 integration_test(network/stale_dns full WAITS)
+add_library(no_ipv6 MODULE network/no_ipv6.c)
+target_compile_definitions(no_ipv6 PRIVATE _GNU_SOURCE)
+if(NOT LOCKD_SANITIZE) # A sanitizer's library must be loaded first.
+  integration_test(network/ipv6 full WAITS)
+endif()
 integration_test(library/reconnect_backoff full TIMED WAITS)
 integration_test(network/slow_reader full WAITS)
 integration_test(failover/pause full TIMED)

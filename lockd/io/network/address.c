@@ -2,8 +2,12 @@
 #include "address.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 enum { PORT_MAX = 65535 };
 
@@ -50,4 +54,19 @@ bool address_has_port(const char *text) {
 
 bool address_is_dialable(const char *text) {
 	return address_has_port(text) && !address_is_wildcard(text);
+}
+
+static bool kernel_has_ipv6(void) {
+	int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd >= 0)
+		(void)close(fd);
+	return fd >= 0 || errno != EAFNOSUPPORT;
+}
+
+const char *address_to_bind(const char *text, char buffer[ADDRESS_BYTES_MAX]) {
+	if (!has_host(text, "[::]") || kernel_has_ipv6())
+		return text;
+	(void)snprintf(buffer, ADDRESS_BYTES_MAX, "0.0.0.0%s", strrchr(text, ':'));
+	return buffer;
 }

@@ -16,5 +16,7 @@ bool address_is_wildcard(const char *text);
 bool address_has_port(const char *text);
 /* One that others can be told: the port is not 0, the host no wildcard. */
 bool address_is_dialable(const char *text);
+/* Returns `text`, except that [::]:PORT becomes 0.0.0.0:PORT in `buffer` if the kernel has no IPv6. */
+const char *address_to_bind(const char *text, char buffer[ADDRESS_BYTES_MAX]);
 
 #endif

@@ -150,9 +150,11 @@ static int listen_on(struct listener *listener, const char *address) {
 }
 
 int listener_open(struct listener *listener, const char *address, struct inbox *inbox) {
+	char buffer[ADDRESS_BYTES_MAX];
 	int r;
 
 	*listener = (struct listener){.inbox = inbox};
+	address = address_to_bind(address, buffer);
 	r = listen_on(listener, address);
 	for (int i = 0; r == 0 && i < LISTENER_ACCEPTS; i++) {
 		struct listener_accept *accept = &listener->accepts[i];

@@ -272,8 +272,8 @@ static int listen_on(const struct addrinfo *where) {
 
 static int bind_socket(struct web *web, const char **ret_why) {
 	struct addrinfo hints = {.ai_flags = AI_PASSIVE, .ai_socktype = SOCK_STREAM}, *found;
-	char text[ADDRESS_BYTES_MAX];
-	const char *port, *host = split_address(web->config.address, text, &port);
+	char text[ADDRESS_BYTES_MAX], buffer[ADDRESS_BYTES_MAX];
+	const char *port, *host = split_address(address_to_bind(web->config.address, buffer), text, &port);
 	int r = getaddrinfo(host, port, &hints, &found);
 
 	if (r != 0) {
