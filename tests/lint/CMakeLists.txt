@@ -13,6 +13,7 @@ foreach(tool shellcheck flake8 mypy eslint)
   lockd_test(lint.${tool} full COMPUTES COMMAND ${here}/scripts.sh ${PROJECT_SOURCE_DIR} ${tool})
 endforeach()
 lockd_test(lint.workflows full COMPUTES COMMAND ${here}/workflows.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.line_endings full COMPUTES COMMAND ${here}/line_endings.sh ${PROJECT_SOURCE_DIR})
 # A stale entry would exempt a future file of that name.
 lockd_test(lint.older_files quick COMPUTES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
            COMMAND xargs -a tests/lint/older-files.txt stat --printf=)
