@@ -4,6 +4,7 @@
 #include "cli/args/arguments.h"
 #include "cli/args/help.h"
 #include "cli/base/report.h"
+#include "cli/base/signals.h"
 
 #include <locale.h>
 #include <lockd_version.h>
@@ -13,6 +14,7 @@ int main(int argc, char **argv) {
 	struct arguments arguments;
 	int r;
 
+	signals_init_process_1();
 	(void)setlocale(LC_ALL, ""); /* tables are aligned by what the terminal shows */
 	r = arguments_parse(argc, argv, &arguments);
 	if (r)

@@ -39,6 +39,7 @@ int signals_block(struct signals *signals) {
 	sigset_t set;
 
 	signals->continued = false;
+	signals->child = 0;
 	set_default(SIGCHLD);
 	(void)sigemptyset(&set);
 	for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)
@@ -93,14 +94,16 @@ int signals_next(struct signals *signals) {
 }
 
 int signals_next_end(struct signals *signals) {
-	int signal;
+	int signal, status;
+	pid_t pid;
 
 	while ((signal = signals_next(signals))) {
 		if (signal == SIGINT || signal == SIGTERM || signal == SIGHUP || signal == SIGQUIT)
 			return signal;
 		/* Process 1 of a container inherits every orphan. */
-		while (signal == SIGCHLD && getpid() == 1 && waitpid(-1, NULL, WNOHANG) > 0)
-			continue;
+		while (signal == SIGCHLD && getpid() == 1 && (pid = waitpid(-1, &status, WNOHANG)) > 0)
+			if (pid == signals->child)
+				signals->child_status = status;
 		if (signal == SIGCONT)
 			signals->continued = true;
 		if (signal_stops(signal))
@@ -146,4 +149,14 @@ void signals_die(int signal) {
 	set_default(signal);
 	(void)raise(signal);
 	block_one(SIG_UNBLOCK, signal);
+	_exit(EXIT_SIGNALLED + signal);
+}
+
+void signals_init_process_1(void) {
+	static const int fatal[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGPIPE};
+	const struct sigaction action = {.sa_handler = signals_die};
+
+	for (size_t i = 0; getpid() == 1 && i < sizeof fatal / sizeof *fatal; i++)
+		if (!is_ignored(fatal[i]))
+			(void)sigaction(fatal[i], &action, NULL);
 }

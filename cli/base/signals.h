@@ -17,6 +17,8 @@ struct signals {
 	bool pipe_ignored_before;
 	bool continued; /* signals_next_end() has met a SIGCONT: this process was stopped for a while */
 	bool terminating; /* SIGINT, SIGQUIT or SIGTERM has been read */
+	pid_t child;      /* as process 1, signals_next_end() reaps every child, and stores the wait status of this one */
+	int child_status;
 };
 
 /* 0, or an exit status after a message. */
@@ -53,7 +55,10 @@ bool signal_stops(int signal);
 bool signals_stop(int signal);
 
 /* Ends this process by the signal, without a core file: the shell or the service manager is to see what ended the
- * command. Returns where that cannot be, as in process 1 of a container. */
+ * command. Process 1 cannot end in that way, and exits with 128 plus the signal's number. */
 void signals_die(int signal);
+
+/* The kernel discards a signal that process 1 neither blocks nor handles. Makes the usual ones end it all the same. */
+void signals_init_process_1(void);
 
 #endif

@@ -17,19 +17,19 @@ int cleanup_run(const struct arguments *arguments, struct signals *signals, int 
 	const pid_t pid = hook.environment ? hook_start(&hook) : -1;
 	const int error = errno;
 	int64_t report_ms = clock_ms() + arguments->ttl_ms;
-	siginfo_t info = {0};
 	int status;
 
 	child_environment_free(hook.environment);
 	if (pid < 0)
 		return report_resource_error("start the cleanup", error);
 	*ret_signal = 0;
+	signals->child = pid;
 	for (;;) {
 		const int signal = signals_next_end(signals);
 
 		if (signal)
 			*ret_signal = signal;
-		if (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG) < 0 || info.si_pid != 0)
+		if (waitpid(pid, &signals->child_status, WNOHANG) != 0) /* fails if the status is already stored */
 			break;
 		if (clock_ms() >= report_ms) {
 			report("campaign: %s: the cleanup (pid %d) is still running", lock.name, (int)pid);
@@ -42,11 +42,11 @@ int cleanup_run(const struct arguments *arguments, struct signals *signals, int 
 	}
 	if (*ret_signal)
 		return EXIT_SIGNALLED + *ret_signal;
-	status = hook_exit_status(info.si_code, info.si_status);
+	status = signals->child_status;
 	if (status == 0)
 		return 0;
 	report("campaign: %s: the cleanup has failed with exit status %d; this host does not campaign until it succeeds",
-	       lock.name, status);
+	       lock.name, WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SIGNALLED + WTERMSIG(status));
 	return EXIT_OTHER;
 }
 
