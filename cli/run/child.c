@@ -127,6 +127,12 @@ static void close_terminal(struct child *child) {
 	child->terminal = -1;
 }
 
+static const char *advise_not_found(const char *program) {
+	if (*program && child_program_exists(program))
+		return "; the file exists, but its interpreter does not: check its #! line or its dynamic loader";
+	return strpbrk(program, " |;&") ? "; to run a shell command, put sh -c before it" : "";
+}
+
 int child_start(struct child *child, const struct child_options *options, const struct child_lock *lock,
 		struct guard *guard) {
 	struct start start = {.options = options, .terminal = -1};
@@ -147,8 +153,7 @@ int child_start(struct child *child, const struct child_options *options, const 
 	close_terminal(child);
 	if (r < 0)
 		return report_resource_error("start the watchdog process", -r);
-	report("%s: %s%s", command[0], strerror(r),
-	       r == ENOENT && strpbrk(command[0], " |;&") ? "; to run a shell command, put sh -c before it" : "");
+	report("%s: %s%s", command[0], strerror(r), r == ENOENT ? advise_not_found(command[0]) : "");
 	switch (r) {
 	case ENOENT: return EXIT_NOT_FOUND;
 	case EACCES:

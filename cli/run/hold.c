@@ -831,6 +831,9 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 	};
 	int r;
 
+	if ((arguments->cleanup || arguments->check.command) &&
+	    (r = hook_require_shell(arguments->cleanup ? "--cleanup" : "--check")))
+		return r;
 	r = signals_block_for_lock(&hold.signals);
 	if (r)
 		return r;

@@ -2,10 +2,21 @@
 #include "cli/run/hook.h"
 #include "cli/base/report.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
+int hook_require_shell(const char *option) {
+	if (access("/bin/sh", X_OK) == 0)
+		return 0;
+	report("%s needs /bin/sh: %s; add a shell to the image, such as a static BusyBox, or omit the option", option,
+	       strerror(errno));
+	return EXIT_OTHER;
+}
+
 void hook_execute(void *user) {
+	static const char failure[] = "cannot run /bin/sh; check that the shell and its libraries are installed\n";
 	const struct hook *hook = user;
 
 	(void)dup2(hook->output_fd, STDOUT_FILENO);
@@ -14,6 +25,7 @@ void hook_execute(void *user) {
 	(void)open("/dev/null", O_RDONLY);
 	(void)sigprocmask(SIG_SETMASK, hook->signal_mask, NULL);
 	(void)execle("/bin/sh", "sh", "-c", hook->command, (char *)NULL, hook->environment);
+	(void)!write(STDERR_FILENO, failure, sizeof failure - 1);
 	_exit(EXIT_NOT_FOUND);
 }
 

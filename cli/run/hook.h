@@ -12,6 +12,9 @@ struct hook {
 	int output_fd; /* becomes standard output and standard error */
 };
 
+/* Returns 0 if the shell exists, or an exit status after a message about `option`. */
+int hook_require_shell(const char *option);
+
 /* Replaces the calling process, which may have been forked from one with threads. The argument is a struct hook. */
 _Noreturn void hook_execute(void *user);
 
