@@ -9,6 +9,7 @@
 #include "cli/args/connection.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
+#include "cli/run/descendants.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -45,18 +46,16 @@ static bool is_this_host(const char *host) {
 	return host && gethostname(here, sizeof here) == 0 && !strcmp(host, here);
 }
 
-static bool is_lockctl(uint32_t pid) {
-	char path[32], name[32] = "";
-	FILE *stream;
+/* Containers can share a host name, so the leader's process ID can be that of an unrelated lockctl here. */
+static bool is_candidate(pid_t pid, const char *election) {
+	char name[32], words[1 << 16] = "";
+	const char *word = words, *end = words + sizeof words - 1;
 
-	(void)snprintf(path, sizeof path, "/proc/%" PRIu32 "/comm", pid);
-	stream = fopen(path, "re");
-	if (!stream)
-		return false;
-	if (!fgets(name, sizeof name, stream))
-		*name = '\0';
-	(void)fclose(stream);
-	return !strcmp(name, "lockctl\n");
+	descendants_read_file(pid, "comm", name, sizeof name);
+	descendants_read_file(pid, "cmdline", words, sizeof words);
+	while (word < end && strcmp(word, election) != 0)
+		word += strlen(word) + 1;
+	return !strcmp(name, "lockctl\n") && word < end && pid != getpid();
 }
 
 /* 0 and a pidfd of the leading process; or an exit status after a message that names it. */
@@ -80,9 +79,9 @@ static int find_process(const char *election, const struct lockd_session_info *h
 		       holder->pid, strerror(errno));
 		return EXIT_OTHER;
 	}
-	if (!is_lockctl(holder->pid)) {
+	if (!is_candidate((pid_t)holder->pid, election)) {
 		report("resign: %s: the leader runs on this host (pid %" PRIu32
-		       ") but is not lockctl; stop that program or make it resign",
+		       ") but is not lockctl, or is in another container; stop that program or make it resign",
 		       election, holder->pid);
 		(void)close(fd);
 		return EXIT_OTHER;

@@ -131,13 +131,13 @@ static void lead_from_here(pid_t pid) {
 }
 
 static void test_verb_election__resign_leaves_another_program_alone(void **state) {
-	char message[160];
+	char message[256];
 
 	(void)state;
 	lead_from_here(getpid());
 	snprintf(message, sizeof message,
-		 "lockctl: resign: db/primary: the leader runs on this host (pid %d) but is not lockctl; stop that program "
-		 "or make it resign\n",
+		 "lockctl: resign: db/primary: the leader runs on this host (pid %d) but is not lockctl, or is in "
+		 "another container; stop that program or make it resign\n",
 		 (int)getpid());
 	expect("resign db/primary", EXIT_OTHER, "", message);
 }
