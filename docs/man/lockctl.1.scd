@@ -413,7 +413,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 	forwards the signal to its command. *resign* waits up to *--timeout* for the leadership to end. If the leader
 	runs on another host or is not *lockctl*, no signal is sent: the error identifies the leader, and the exit
 	status is 70. Exits with status 1 if there is no leader. SIGTERM also ends a candidate with *--forever*; to keep
-	it as a standby, use *recall*.
+	it as a standby, use *recall*. If the leader is in a container, run *resign* in the same container.
+	If the leader is process 1, its end can kill *resign* too.
 
 ## Lock and session administration
 
@@ -1434,7 +1435,12 @@ If standard input and output are a terminal and *lockctl* is in the foreground, 
 foreground group. In a pipeline and with *--forever*, this happens only when the command reads from the terminal or
 changes its settings. From then on, ^C reaches only the command and does not start *--kill-after*.
 
-As process 1 of a container, *lockctl* reaps orphaned processes.
+## In a container
+
+As process 1, *lockctl* reaps orphaned processes. Where it would terminate by a signal, it exits with 128 plus the
+signal's number. Its end kills every process of the container, so no cleanup runs after SIGKILL, and a late one is killed.
+
+Without _/bin/sh_, *--check* and *--cleanup* fail at startup with status 70. The command after *--* needs no shell.
 
 ## If lockctl is killed
 
