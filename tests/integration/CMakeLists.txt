@@ -89,7 +89,18 @@ integration_test(lockctl/once_per_outage full WAITS)
 integration_test(lockctl/wait_outage full WAITS TIMED)
 foreach(suite stopping health_check cleanup forever leader_check blocked_output terminal)
   integration_test(lockctl/candidates full WAITS NAME integration.lockctl_${suite} ARGS ${suite})
+  integration_test(lockctl/process_1 search WAITS NAME integration.process_1_${suite} ARGS lockctl/candidates ${suite})
 endforeach()
+foreach(script lockctl/commands lockctl/lockctl_lock_options lockctl/notify lockctl/once_per_outage
+               lockctl/scheduled_jobs lockctl/switchover lockctl/wait_outage lockctl/wait_timeouts
+               lockctl/waits_and_results locks/cooldown_max_hold locks/elections locks/multi_lock_conflicts)
+  get_filename_component(name ${script} NAME)
+  integration_test(lockctl/process_1 search WAITS NAME integration.process_1_${name} ARGS ${script})
+endforeach()
+integration_test(lockctl/process_1 full WAITS NAME integration.process_1_sample_cleanup
+                 ARGS lockctl/candidates cleanup failure_at_startup runs_before_the_lock_passes_on)
+integration_test(lockctl/process_1 full WAITS NAME integration.process_1_sample_signals
+                 ARGS lockctl/candidates forever signal_during_a_recall_ends_it signal_ends_every_wait)
 integration_test(library/event_loop_example full)
 integration_test(library/run_under_lock full WAITS)
 integration_test(library/loss_reports full WAITS)
@@ -101,6 +112,7 @@ if(HAVE_LIBC_MALLOC AND NOT LOCKD_SANITIZE) # These tests replace the allocator 
   target_compile_definitions(shortages PRIVATE _GNU_SOURCE)
   integration_test(library/shortages full WAITS)
   integration_test(lockctl/candidates full WAITS NAME integration.lockctl_shortages ARGS shortages)
+  integration_test(lockctl/process_1 search WAITS NAME integration.process_1_shortages ARGS lockctl/candidates shortages)
 endif()
 integration_test(library/exceptions full)
 integration_test(library/run_options full WAITS)

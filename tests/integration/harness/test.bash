@@ -61,6 +61,8 @@ is_frozen() { [ -e "/proc/$1" ] && ! grep -qs '^State:\s*[^TtZX[:space:]]' "/pro
 # freeze PID…: stops the processes. `kill -STOP` alone returns while their threads may still run.
 freeze() {
 	local pid
+	# The wrapper of process_1.sh cannot forward SIGSTOP.
+	[ -z "${TEST_PROCESS_1:-}" ] || for pid in $(IFS=, && pgrep -x -P "$*" lockctl); do set -- "$@" "$pid"; done
 	kill -STOP "$@" || fail "cannot stop the processes $*"
 	for pid; do eventually is_frozen "$pid" || fail "process $pid does not stop"; done
 }

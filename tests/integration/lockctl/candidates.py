@@ -9,10 +9,12 @@ import sys
 import tempfile
 from pathlib import Path
 
+from process_1 import Process1
 from processes import PATIENCE, Cluster, eventually, run_tests
 
 BUILD, DIRECTORY, PORTS = Path(sys.argv[1]), Path(sys.argv[2]), [int(port) for port in sys.argv[3].split()]
 LOCKCTL = BUILD / "cli/lockctl"
+PROCESS_1 = "TEST_PROCESS_1" in os.environ  # see process_1.sh; the end of lockctl then kills all its descendants
 
 # Every script can use these functions. `idle` ends with the test, even if a faulty lockctl leaves it behind.
 FUNCTIONS = """
@@ -38,15 +40,16 @@ class Lockctl:
     """Runs lockctl in its own directory. `under` is a program that executes it. The output goes to the files
     `out` and `err`, unless a file descriptor is given."""
 
-    def __init__(self, *arguments, script=None, under=(), stdout=None, stderr=None):
+    def __init__(self, *arguments, script=None, under=(), stdout=None, stderr=None, process_1=PROCESS_1):
+        self.process_1 = process_1
         self.directory = Path(tempfile.mkdtemp(dir=DIRECTORY))
         self.directory.chmod(0o777)
         (self.directory / "functions").write_text(FUNCTIONS)
         command = ["--", "sh", "-c", f". ./functions; {script}"] if script else []
         with (self.directory / "out").open("w") as out, (self.directory / "err").open("w") as err:
-            self.process = subprocess.Popen([*under, LOCKCTL, *arguments, *command], cwd=self.directory,
-                                            stdin=subprocess.DEVNULL, stdout=stdout or out, stderr=stderr or err,
-                                            start_new_session=True)
+            start = Process1 if process_1 else subprocess.Popen
+            self.process = start([*under, LOCKCTL, *arguments, *command], cwd=self.directory, stdin=subprocess.DEVNULL,
+                                 stdout=stdout or out, stderr=stderr or err, start_new_session=True)
         _started.append(self)
 
     def lines(self, name):
@@ -57,8 +60,11 @@ class Lockctl:
         eventually(lambda: len(self.lines(name)) >= count, lambda: f"{name} has {self.lines(name)}: {self.errors()}")
         return self.lines(name)
 
+    def pids_in(self, name):
+        return [self.process.outer_pid(line) if self.process_1 else int(line) for line in self.await_lines(name)]
+
     def pid_in(self, name):
-        return int(self.await_lines(name)[-1])
+        return self.pids_in(name)[-1]
 
     def errors(self):
         return "\n".join(self.lines("err"))
@@ -72,10 +78,12 @@ class Lockctl:
     def send(self, number):
         self.process.send_signal(number)
 
-    def expect_exit(self, status):
-        """A negative status is a signal."""
+    def expect_exit(self, *statuses):
+        """A negative status is a signal. Process 1 cannot kill itself, and exits with 128 plus its number."""
         actual = self.process.wait(PATIENCE)
-        assert actual == status, f"status {actual} instead of {status}: {self.errors()}"
+        if self.process_1 and actual > 128:
+            actual = 128 - actual
+        assert actual in statuses, f"status {actual} instead of {statuses}: {self.errors()}"
 
 
 @contextlib.contextmanager
@@ -86,6 +94,13 @@ def full_pipe():
     yield reader, writer
     os.close(reader)
     os.close(writer)
+
+
+def works(*command):
+    if subprocess.run([*command, "true"], stderr=subprocess.DEVNULL).returncode == 0:
+        return True
+    print(f"skipped: cannot run {' '.join(command)}")
+    return False
 
 
 def await_waiters(name, count):

@@ -3,7 +3,7 @@
 import os
 import signal
 
-from candidates import DAEMON, Lockctl, await_waiters, cluster, is_running, main
+from candidates import DAEMON, PROCESS_1, Lockctl, await_waiters, cluster, is_running, main
 from processes import eventually, frozen
 
 LONG = "--ttl=10m"  # the lock can pass on only by a release
@@ -51,7 +51,8 @@ def test_runs_if_one_process_is_killed():
         os.kill(holder.process.pid if victim == "lockctl" else holder.pid_in("watchdog"), signal.SIGKILL)
         holder.expect_exit(-signal.SIGKILL)
         eventually(lambda: not is_running(holder.pid_in("watchdog")), "the watchdog stays")
-        assert holder.lines("events") == ONE_TERM and cluster.is_held(victim)
+        assert holder.lines("events") == (ONE_TERM[:2] if PROCESS_1 and victim == "lockctl" else ONE_TERM)
+        assert cluster.is_held(victim)
 
 
 def test_runs_before_the_lease_of_a_frozen_lockctl_ends():
@@ -95,6 +96,8 @@ def test_signal_waits_for_the_cleanup_at_startup():
 def test_failure_at_startup():
     once = Lockctl("campaign", "startup", "a", "--cleanup=false", script="note ran")
     once.expect_exit(70)
+    once.await_error("exit status 1;")
+    Lockctl("campaign", "startup", "a", "--cleanup=kill $$", script="true").await_error("exit status 143;")
     forever = Lockctl("campaign", "startup", "a", "--forever", "--cleanup=echo >>begun; [ -e fixed ]", script="exit 4")
     forever.await_lines("begun", 3)
     assert not once.lines("ran") and not cluster.is_held("startup")

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """`campaign --forever`, `--wait forever`, and the interruption of a wait during an outage."""
 import signal
+import socket
 import subprocess
 
-from candidates import Lockctl, await_waiters, cluster, is_running, main
-from processes import eventually, frozen, killed
+from candidates import LOCKCTL, Lockctl, await_waiters, cluster, is_running, main, works
+from processes import PATIENCE, eventually, frozen, killed
 
 SERVICE = "note pid $$; note tokens $LOCKD_TOKEN; idle"
 NODE = cluster.nodes[0]
@@ -42,7 +43,7 @@ def test_max_hold_without_a_command():
     candidate = start("rounds", "--max-hold=50ms", script=None)
     assert len(set(candidate.await_lines("out", 3))) >= 3
     candidate.send(signal.SIGTERM)
-    eventually(lambda: candidate.process.poll() in (0, -signal.SIGTERM), "SIGTERM does not end the candidate")
+    candidate.expect_exit(0, -signal.SIGTERM)
 
 
 def test_ends_with_the_command():
@@ -135,12 +136,34 @@ def test_interrupted_wait_reports_its_waiter():
     assert "the request may stay queued" in unconfirmed.errors()
 
 
+def test_signal_ends_every_wait():
+    for verb in ["health", "--wait=forever"], ["ls"], ["backup", "file"], ["lock", "a"], ["lease", "acquire", "a"]:
+        for number in signal.SIGTERM, signal.SIGINT:
+            with socket.create_server(("127.0.0.1", 0)) as silent:
+                silent.settimeout(PATIENCE)
+                waiter = Lockctl(*verb, f"--endpoints=127.0.0.1:{silent.getsockname()[1]}", "--timeout=10m")
+                with silent.accept()[0]:
+                    waiter.send(number)
+                    waiter.expect_exit(-number)
+
+
+def test_resign_spares_another_container():
+    container = ["unshare", "--map-root-user", "--pid", "--kill-child", "--mount-proc"]
+    if not works(*container):
+        return
+    Lockctl("campaign", "pod", "value", under=container).await_lines("out")
+    for refused in (Lockctl("resign", "pod", under=container),
+                    Lockctl("lock", "pod-job", script=f"'{LOCKCTL}' resign pod", under=container)):
+        refused.expect_exit(70)
+        assert "another container" in refused.errors(), refused.errors()
+
+
 def test_recovery():
     """This replaces the cluster, so it is the last test."""
     leader, standby = start_pair("recovered")
     with killed(NODE):
         subprocess.run([NODE.command[0], "recover", *NODE.command[1:], "--yes"], check=True, capture_output=True)
-    eventually(lambda: not is_running(int(leader.lines("pid")[0])), "the service outlives its lease")
+    eventually(lambda: not is_running(leader.pids_in("pid")[0]), "the service outlives its lease")
     cluster.lockctl("cluster", "resume", "--yes")
     eventually(lambda: len(leader.lines("tokens") + standby.lines("tokens")) >= 2, leader.errors)
     await_waiters("recovered", 1)

@@ -3,7 +3,7 @@
 import signal
 import subprocess
 
-from candidates import Lockctl, await_waiters, cluster, is_running, main
+from candidates import DIRECTORY, Lockctl, await_waiters, cluster, is_running, main, works
 from processes import eventually
 
 FAST = "--ttl=10m", "--check-interval=20ms", "--check-start-period=0"
@@ -36,7 +36,7 @@ def test_check_that_hangs_fails():
     holder = Lockctl("campaign", "hangs", "a", *FAST, HANGS, "--check-timeout=1s", script="idle")
     holder.expect_exit(79)
     assert "(3 of 3): no result within 1" in holder.errors(), holder.errors()
-    eventually(lambda: not any(map(is_running, holder.await_lines("checks"))), "a check is left")
+    eventually(lambda: not any(map(is_running, holder.pids_in("checks"))), "a check is left")
 
 
 def test_check_that_hangs_delays_no_stop():
@@ -53,6 +53,26 @@ def test_standby_names_a_missing_program():
     for program in "no-such-program", "./functions":
         Lockctl("campaign", "missing", "b", "--forever", "--", program).await_error(f"warning: {program} is not found")
     await_waiters("missing", 2)
+
+
+def test_missing_shell_is_named():
+    shell = DIRECTORY / "shell"
+    shell.write_text("#!/no/such/loader\n")
+    image = ["unshare", "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /bin/sh && exec "$@"', str(shell)]
+    if not works(*image):
+        return
+    for option in "--check", "--cleanup":
+        refused = Lockctl("campaign", "shell", "a", "--forever", option, "true", "--", "echo", "ran", under=image)
+        refused.expect_exit(70)
+        assert f"{option} needs /bin/sh" in refused.errors() and not refused.lines("out"), refused.errors()
+
+    shell.chmod(0o755)
+    for options, status, text in (([*FAST, "--check=true"], 79, "cannot run /bin/sh"),
+                                  (["--cleanup=true", "--", "true"], 70, "cannot run /bin/sh"),
+                                  (["--", shell], 127, "its interpreter does not")):
+        failed = Lockctl("campaign", "shell", "a", *options, under=image)
+        failed.expect_exit(status)
+        assert text in failed.errors(), failed.errors()
 
 
 def test_invalid_options():

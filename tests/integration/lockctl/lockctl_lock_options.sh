@@ -43,7 +43,7 @@ expect_exit 0 "$lockctl" lease release readers --request-id first
 expect_exit 0 "$lockctl" wake readers
 
 # Each holder of a semaphore has its own token. A recall applies to one holder, and says so.
-"$lockctl" lock pool --permits 1/3 >"$folder/second" &
+"$lockctl" lock pool --permits 1/3 --label second >"$folder/second" &
 second=$!
 eventually grep -q '^pool ' "$folder/second" || fail "the second holder has no permit"
 token=$(cut -d ' ' -f 2 "$folder/second")
@@ -52,7 +52,7 @@ expect_exit 0 "$lockctl" check pool "$("$lockctl" show pool --json | jq -r .toke
 expect_exit 1 "$lockctl" check pool $((token + 1))
 expect_text "$folder/err" 'none of the 2 holders has this token'
 for verb in show why; do
-	[ "$("$lockctl" $verb pool --json | jq -r ".holders[] | select(.pid == $second) | .token")" = "$token" ] ||
+	[ "$("$lockctl" $verb pool --json | jq -r '.holders[] | select(.label == "second") | .token')" = "$token" ] ||
 		fail "$verb does not report the token of the second holder"
 done
 expect_exit 0 "$lockctl" recall pool

@@ -3,11 +3,10 @@
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import time
 
-from candidates import DAEMON, DIRECTORY, Lockctl, await_waiters, cluster, full_pipe, is_running, main
+from candidates import DAEMON, DIRECTORY, PROCESS_1, Lockctl, await_waiters, cluster, full_pipe, is_running, main, works
 from processes import PATIENCE, eventually, freeze, frozen
 
 LONG = "--ttl=10m"  # the lock can pass on only by a release, and no deadline of --kill-after is near
@@ -23,16 +22,9 @@ note main $$; idle
 
 def start_successor(name, pid):
     """Its exit status is 0 if the process has gone when it gets the lock."""
-    successor = Lockctl("lock", name, script=f"! grep -qs '^State:.[^Z]' /proc/{pid}/status")
+    successor = Lockctl("lock", name, script=f"! grep -qs '^State:.[^Z]' /proc/{pid}/status", process_1=False)
     await_waiters(name, 1)
     return successor
-
-
-def works(*command):
-    if subprocess.run([*command, "true"], stderr=subprocess.DEVNULL).returncode == 0:
-        return True
-    print(f"skipped: cannot run {' '.join(command)}")
-    return False
 
 
 def test_recall_kills_other_sessions():
@@ -84,7 +76,7 @@ def test_death_of_the_watchdog_spares_older_children():
     os.kill(holder.pid_in("watchdog"), signal.SIGKILL)
     holder.expect_exit(-signal.SIGKILL)
     assert not is_running(holder.pid_in("daemon"))
-    assert is_running(holder.pid_in("older"))
+    assert is_running(holder.pid_in("older")) != PROCESS_1
     assert cluster.is_held("unwatched")
 
 
@@ -121,7 +113,7 @@ def test_survivor_is_reported_and_keeps_the_lock():
     assert cluster.is_held("survived")
     for holder in once, forever:
         holder.await_error("cannot kill all processes of sh: ")
-        assert f"pid {holder.pid_in('survivor')} (sh)" in holder.errors()
+        assert f"pid {holder.lines('survivor')[-1]} (sh)" in holder.errors()
         assert not is_running(holder.pid_in("daemon"))
 
     eventually(lambda: not cluster.is_held("survived-too"), "the lease does not expire")
@@ -137,7 +129,7 @@ def test_survivor_with_blocked_or_without_lockctl():
     script = "exec 2>&-; setpriv --reuid=65534 sh -c '. ./functions; note survivor; idle' & idle"
     with full_pipe() as (_, writer):
         blocked = Lockctl("lock", "unreported", script=script, under=no_kill, stderr=writer)
-        dead = Lockctl("lock", "orphaned", script=script, under=no_kill)
+        dead = Lockctl("lock", "orphaned", script=script, under=no_kill, process_1=False)
         for holder in blocked, dead:
             holder.await_lines("survivor")
         cluster.lockctl("recall", "unreported")
@@ -150,7 +142,7 @@ def test_normal_exit_leaves_processes():
     for verb, warns in (["lock", "left"], False), (["campaign", "left", "value"], True):
         holder = Lockctl(*verb, script=DAEMON)
         holder.expect_exit(0)
-        assert is_running(holder.pid_in("daemon"))
+        assert is_running(holder.pid_in("daemon")) != PROCESS_1
         assert ("warning: sh has exited and left processes" in holder.errors()) == warns, holder.errors()
     holder = Lockctl("campaign", "left", "value", script="true")
     holder.expect_exit(0)

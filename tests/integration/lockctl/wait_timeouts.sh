@@ -30,7 +30,7 @@ expect_exit 0 "$lockctl" cluster transfer
 wait $waiter
 code=$?
 [ $code -eq 75 ] || fail "exit $code instead of 75 after a change of leader: $(cat "$folder/wait.err")"
-expect_text "$folder/wait.err" "held by .* on $(hostname), pid $holder, for "
+expect_text "$folder/wait.err" "held by .* on $(hostname), pid ${TEST_PROCESS_1:-$holder}, for "
 kill $holder
 wait $holder || fail "the holder ended with $?"
 setup_verify

@@ -23,7 +23,11 @@ node_kill "$cluster_leader_id"
 cluster_wait_leader >/dev/null || fail "no leader after the kill"
 expect_exit 0 $lockctl leader svc
 expect_text "$folder/out" 'one:80'
-expect_exit 0 $lockctl resign svc
+if [ -z "${TEST_PROCESS_1:-}" ]; then
+	expect_exit 0 $lockctl resign svc
+else # The end of the container may kill resign.
+	nsenter --pid --mount --target "$(pgrep -P $one)" $lockctl resign svc || [ $? = 137 ] || fail "resign has failed"
+fi
 wait $one || fail "the candidate that resigned ended with $?"
 leads_two() { $lockctl leader svc | grep -q two:80; }
 eventually leads_two || fail "the second candidate was not elected"
