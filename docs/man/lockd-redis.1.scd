@@ -265,6 +265,10 @@ with no user name, the name _default_ or its own. With *--server-ca*, it can pre
 A user needs the permissions *see* and *lock* for the prefix. With access rules, only the principal that acquired a lock
 can extend or release it, so give each user a certificate for the same principal on all instances.
 
+Certificates are reloaded within two seconds of a change. The user file is reloaded within five, if it lists at least
+one user and ends in a newline. Replace it atomically, by renaming a new file. CHANGES OF FILES AND RULES in
+*lockd-web*(1) has the details, and lists the changes that need SIGHUP or a restart.
+
 Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel
 commands need none. Protect bearer tokens on the network with *--server-cert*.
 
@@ -386,9 +390,8 @@ _limit_
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-redis*
-	Reloads the user file and all certificates. Certificates are also reloaded within two seconds of a change. If a
-	file is invalid, the error is logged and its previous contents stay in effect. The connections of a removed user
-	are closed. Its locks last until they expire.
+	Reloads the user file and all certificates. If a file is invalid, the error is logged and its previous contents
+	stay in effect. The connections of a removed user are closed. Its locks last until they expire.
 
 *SIGTERM*, *SIGINT*
 	Finishes the running commands and exits. Locks stay held.

@@ -296,8 +296,8 @@ A node identifies the clients of its Unix socket by their account, so users neve
 *--endpoints* must include a TCP address.
 
 A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths are relative to the file's directory.
-The file must not be world-readable. A missing certificate is an error at startup, and disables that user at a reload.
-Remove a user's line after *lockctl cert revoke*, which deletes the user's files.
+The file must not be world-readable. A missing certificate is an error at startup, and disables that user at a reload
+until the certificate exists. Remove a user's line after *lockctl cert revoke*, which deletes the user's files.
 
 # TLS FILES
 
@@ -333,9 +333,28 @@ days, and about its files that are rejected or revoked. These warnings name no o
 
 # CHANGES OF FILES AND RULES
 
-The HTTPS files and the users' certificates are reloaded within two seconds of a change; the user file is reloaded only
-on SIGHUP. If a file is invalid, the error is logged and its previous contents stay in effect. A server certificate does
-not replace the current one if it has expired, is not valid yet, or has none of its host names.
+The HTTPS files and the users' certificates are reloaded within two seconds of a change, and the user file within five.
+If a file is invalid, the error is logged once and its previous contents stay in effect. A server certificate does not
+replace the current one if it has expired, is not valid yet, or has none of its host names.
+
+The user file is reloaded when it has been unchanged for two seconds, lists at least one user, and ends in a newline.
+The effect on users is that of SIGHUP, which has none of these conditions. A rejected file is read again when its
+permissions change, or a certificate or key that it names.
+
+Replace the user file atomically: write a new file with the same group and mode, and rename it. *lockctl setup install*
+and Kubernetes secret volumes are atomic too. If a program writes in place and pauses after a line, the users of the
+remaining lines are removed and lose their sessions.
+
+[[ *Change*
+:< *Requires*
+|  Removing the last user, or a user file without a final newline
+:  SIGHUP or a restart
+|  A user file that is a pipe
+:  a restart, or SIGHUP if a named pipe has a new writer
+|  A systemd credential (*LoadCredential=*), a Kubernetes _subPath_ mount, or replacing a bind-mounted file
+:  a restart, because the gateway still sees the old file
+|  Options and environment variables, including _/etc/default/lockd-web_
+:  a restart
 
 Credentials are checked for each request, also on an open connection. An event stream ends within a second when its
 bearer token or client certificate is no longer valid. If the nodes reject the user's certificate, the stream is aborted
