@@ -139,8 +139,8 @@ def recovery() -> None:
     check_applications(space)
     check_recovery(space)
 
-    space.run("helm uninstall lockd --wait --cascade foreground")
-    assert not space.pods()
+    space.run("helm uninstall lockd")
+    confirm("the pods are gone", lambda: not space.pods())
     space.install()
     space.client.verify_cooldown("before-loss")
     report("an uninstall keeps the data")
