@@ -48,11 +48,13 @@ def main() -> None:
     parser.add_argument("--check", action="store_true", help="change nothing, and fail if a file is out of date")
     check = parser.parse_args().check
     files = {
-        "kubernetes.yaml": "# Three nodes with both gateways, for any namespace. Replace all three image names.\n" + render(),
+        "kubernetes.yaml": "# Three nodes with both gateways, for any namespace. Replace all three image names.\n" +
+                           render(),
         "kubernetes-tls.yaml": "# kustomization.yaml applies this patch, which enables TLS. Replace the image name.\n"
                                "apiVersion: apps/v1\nkind: StatefulSet\nmetadata:\n  name: lockd\n" +
                                patch("tls.setup=lockd-setup"),
-        "maintenance.yaml": "# With this patch, the pods keep their volumes but run no node.\n" + patch("maintenance=true"),
+        "maintenance.yaml": "# With this patch, the pods keep their volumes but run no node.\n" +
+                            patch("maintenance=true"),
     }
     for name, text in files.items():
         if not check:

@@ -32,7 +32,8 @@ def check_applications(cluster: Namespace) -> None:
     def answers(name: str, status: int) -> bool:
         return f" {status} " in space.run(f"kubectl exec {name} -c app -- /busybox wget -SO- 127.0.0.1:7690", None)
 
-    job = {**pod, "restartPolicy": "Never", "containers": [{**container, **yaml.safe_load(cluster.blocks("A CronJob")[0])}]}
+    job = {**pod, "restartPolicy": "Never",
+           "containers": [{**container, **yaml.safe_load(cluster.blocks("A CronJob")[0])}]}
     create("batch/v1", "CronJob", "report", {"schedule": "* * * * *", "successfulJobsHistoryLimit": 60,
                                              "jobTemplate": {"spec": {"template": {"spec": job}}}})
 

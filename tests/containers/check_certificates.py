@@ -74,7 +74,8 @@ def certificates() -> None:
     tls = yaml.safe_load(space.blocks("TLS from cert-manager")[0])["tls"]
     space.install(redis=True, ids={"runAsUser": UID, "runAsGroup": 0, "fsGroup": UID},
                   tls={**tls, "users": [*tls["users"], "lockd-reader"], "crl": "lockd-crl"})
-    space.run(space.blocks("TLS")[0].replace("in lockd admin", f"in {UID} admin") + f"{LOCKCTL} rule set user:reader see")
+    space.run(space.blocks("TLS")[0].replace("in lockd admin", f"in {UID} admin"))
+    space.run(f"{LOCKCTL} rule set user:reader see")
     client.use_certificate("lockd-app", "tls")
 
     def verify_principals() -> None:

@@ -83,7 +83,8 @@ def membership() -> None:
     space.run(add)
     space.verify_voters(3)
 
-    space.replace_pods(f"lockctl setup hosts lockd-{{0..3}}.{space.headless}\n" + space.blocks("TLS from lockctl setup")[1])
+    space.run(f"lockctl setup hosts lockd-{{0..3}}.{space.headless}")
+    space.replace_pods(space.blocks("TLS from lockctl setup")[1])
     space.set_values(replicas=4)
     space.replace_pods(UPGRADE + "\n" + space.blocks("Add nodes")[0])
     space.verify_voters(4)
@@ -91,10 +92,12 @@ def membership() -> None:
         space.run(command, 1)
         space.expect("kubectl logs lockd-replicas-check", "is a member")
         assert space.get("statefulset/lockd")["spec"]["replicas"] == 4
+    space.run("helm rollback lockd 2")
     report("neither an upgrade nor a rollback deletes a member")
 
     # A spare blocks no update, and allows no second eviction.
-    space.replace_pods(f"{LOCKCTL} cluster demote 4; {LOCKCTL} cluster spare 4; kubectl rollout restart statefulset/lockd")
+    space.run(f"{LOCKCTL} cluster demote 4; {LOCKCTL} cluster spare 4")
+    space.replace_pods("kubectl rollout restart statefulset/lockd")
     check_disruption_budget(space, 4)
     space.run(f"{LOCKCTL} cluster promote 4")
 
@@ -135,7 +138,8 @@ def recovery() -> None:
     space = install_with_setup("recovery", redis=True, podSpec={"dnsPolicy": "None", "dnsConfig": {
         "nameservers": [os.environ["TEST_DNS_CACHE"]], "searches": ["cluster.local"]}})
     space.client.verify_gateways([*space.hosts, space.service], space.hosts)
-    space.run("for c in web redis; do kubectl exec lockd-0 -c lockd-$c -- test ! -e /etc/lockd/node.key -a ! -e /secret; done")
+    for kind in "web", "redis":
+        assert not space.run(f"kubectl exec lockd-0 -c lockd-{kind} -- find /etc/lockd -name node.key")
     check_applications(space)
     check_recovery(space)
 

@@ -17,7 +17,8 @@ def command(space: Namespace, task: str) -> str:
 
 def check_update(space: Namespace, apply: str, rules: str = "") -> None:
     space.run(f"mkdir released; cd released; git -C '{SOURCE}' archive 4e45475 containers | tar -x\n"
-              f"sed -i 's,{IMAGE},{RELEASED_IMAGE},' containers/*\n{apply}kubectl rollout status statefulset/lockd\n{rules}")
+              f"sed -i 's,{IMAGE},{RELEASED_IMAGE},' containers/*\n"
+              f"{apply}kubectl rollout status statefulset/lockd\n{rules}")
     space.expect("kubectl exec lockd-0 -- lockd --version", "0.6.0")
     client = Client(space, space.headless, os.environ["TEST_DNS"])
     client.start_cooldown("released")

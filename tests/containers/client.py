@@ -60,7 +60,8 @@ class Client:
 
     def verify_refusal(self, web: list[str], redis: list[str], token: str = "") -> None:
         for host in web:
-            output = self.run(f"LOCKD_BEARER_TOKEN={token} LOCKD_GATEWAYS={self.url(host)} {ELECTIONS['go']} a b true", 1)
+            output = self.run(f"LOCKD_BEARER_TOKEN={token} LOCKD_GATEWAYS={self.url(host)} "
+                              f"{ELECTIONS['go']} a b true", 1)
             assert "bearer token" in output, output
         for host in redis:
             output = self.run(f"LOCKD_BEARER_TOKEN={token} /usr/bin/python3 - {host}", 1, REDIS_PROGRAM)
@@ -73,7 +74,7 @@ class Client:
             self.run(f"/usr/bin/python3 - {host}", text=REDIS_PROGRAM)
         self.verify_refusal(web, redis)
         if "LOCKD_TLS_CA" in self.shell.environment:
-            self.shell.expect(self.prefix + "env -u LOCKD_TLS_CA -u LOCKD_TLS_CERT -u LOCKD_TLS_KEY lockctl ls", "TLS", 69)
+            assert "TLS" in self.run("env -u LOCKD_TLS_CA -u LOCKD_TLS_CERT -u LOCKD_TLS_KEY lockctl ls", 69)
         report("each gateway grants a lock, and only to the user")
 
     def back_up(self, block: str) -> None:

@@ -75,4 +75,4 @@ class Namespace(Shell):
 
 def is_ready(pod: dict) -> bool:
     return "deletionTimestamp" not in pod["metadata"] and any(
-        (condition["type"], condition["status"]) == ("Ready", "True") for condition in pod["status"].get("conditions", []))
+        (item["type"], item["status"]) == ("Ready", "True") for item in pod["status"].get("conditions", []))

@@ -39,7 +39,7 @@ class Shell:
         self.environment = dict(os.environ)
 
     def run(self, script: str, status: Optional[int] = 0, text: str = "", seconds: int = STEP_SECONDS) -> str:
-        """Runs a script with `text` as its input, checks its exit status unless that is None, and returns its output."""
+        """Runs a script with the input `text`, checks its exit status unless that is None, and returns its output."""
         result = subprocess.run(["bash", "-aeo", "pipefail", "-c", "trap 'printf \"\\0\"; env -0' EXIT\n" + script],
                                 cwd=self.directory, env=self.environment, input=text, text=True, timeout=seconds,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
