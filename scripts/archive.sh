@@ -10,40 +10,21 @@ set -euo pipefail
 }
 output=$(realpath -m "${1:-$(dirname "$0")/../build/archive}")
 cd "$(dirname "$0")/.."
-umask 022
-export LC_ALL=C
-unset LD_LIBRARY_PATH
+# shellcheck source=scripts/release_build.bash
+. scripts/release_build.bash
+install_packages patchelf
 glibc=2.34
 
-grep -qx VERSION_CODENAME=bookworm /etc/os-release || {
-	echo "$0: this system is not Debian 12; run the script there, for example in a container" >&2
-	exit 69
-}
-scripts/packages.sh build
-# shellcheck source=scripts/apt.bash
-. scripts/apt.bash
-install_packages dpkg-dev patchelf
-
 version=$(cmake -P cmake/BuildVersion.cmake)
-name=lockd-${version%+*} build=$PWD/build/archive/build
+name=lockd-${version%+*}
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 prefix=$stage/$name
 private=$prefix/lib/lockd
 
-# The systemd units get the paths of /usr/local. Everything else finds its files relative to itself.
 install_lockd() {
-	eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_MAINT_APPEND=-g0 dpkg-buildflags --export=sh)"
-	mkdir -p "$build"
-	{
-		CFLAGS="$CFLAGS $CPPFLAGS" cmake -S . -B "$build" -G Ninja --fresh -DLOCKD_TESTS=OFF -DLOCKD_SELF_CONTAINED=ON \
-			-DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib &&
-			cmake --build "$build" && DESTDIR=$stage cmake --install "$build"
-	} >"$build.log" 2>&1 || {
-		tail -n 40 "$build.log" >&2
-		echo "$0: the build failed; the full log is in $build.log" >&2
-		exit 1
-	}
+	build_target all
+	DESTDIR=$stage logged cmake --install "$build"
 	mv "$stage/usr/local" "$prefix"
 	cp LICENSE "$prefix/share/doc/lockd"
 	# Unpacking must not replace a configuration. The static library would need the development files of other libraries.
@@ -114,10 +95,7 @@ for file in "${files[@]}"; do
 done
 mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
 scripts/notices.sh "${packages[@]}" >"$private/NOTICE"
-outdated=$(apt-get --simulate install --only-upgrade "${packages[@]}" |
-	awk -v bundled=" ${packages[*]%:*} " '$1 == "Inst" && index(bundled, " " $2 " ") {print $2}' | paste -s -d ' ')
-[ -z "$outdated" ] ||
-	echo "$0: warning: the archive may lack security fixes; upgrade these packages and repeat: $outdated" >&2
+warn_if_outdated "${packages[@]}"
 
 # The directories that lockd shares with other software in /usr/local have no entries. tar would reset their modes, and
 # replace those that are symbolic links.
