@@ -26,6 +26,7 @@ target_link_libraries(lockctl PRIVATE cli-main cli lockd-client)
 file(RELATIVE_PATH bin_to_lib ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
 set_target_properties(lockctl PROPERTIES INSTALL_RPATH "$ORIGIN/${bin_to_lib}")
 install(TARGETS lockctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+add_subdirectory(static EXCLUDE_FROM_ALL)
 
 # The directories that each shell searches for completions. fish and zsh also search them under /usr/local.
 install(FILES completion/lockctl.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME lockctl)

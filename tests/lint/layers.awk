@@ -6,6 +6,7 @@ BEGIN {
 	order("client-lib/src", "base transport rpc session read admin . driver")
 	order("cli", "base output args format run dev verbs .")
 	order("cli", "base output args format run singleton")
+	order("cli", "base output args static")
 	order("cli", "base output args top")
 	order("cli", "base output args cert setup")
 	order("gateways/http", "base cache protocol handlers .")

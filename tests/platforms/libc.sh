@@ -51,7 +51,7 @@ for name in asm asm-generic linux bsd nng openssl protobuf-c libsmartcols system
 done
 
 jq -j --arg build "$build" --arg work "$work" --arg compiler "$compiler" '
-	map(select(.command | test(" -o (tests|bench|examples)/") | not)) | unique_by(.file) | to_entries[] |
+	map(select(.command | test(" -o (tests|bench|examples|cli/static)/") | not)) | unique_by(.file) | to_entries[] |
 	.key as $number | .value.command | sub("^[^ ]+"; $compiler) | sub(" -o [^ ]+"; " -o \($work)/objects/\($number).o") |
 	"cd \($build | @sh) && \(.) -O0 -g0 -Werror -idirafter \($work)/include\u0000"' "$build/compile_commands.json" |
 	xargs -0 -r -n 1 -P "$(nproc)" sh -c || {
