@@ -62,8 +62,16 @@ build_java() {
 	quietly jar --create --file "$jar-javadoc.jar" -C "$work/javadoc" . -C "$work/licence" .
 }
 
+# The name does not end in .tgz, because users install the Node.js package as lockd-*.tgz.
+build_chart() {
+	tar -c -z -f "$dist/lockd-${version%+*}-chart.tar.gz" --sort=name --owner=0 --group=0 \
+		--transform 's,^containers/chart,lockd,;s,^LICENSE,lockd/&,' containers/chart LICENSE
+}
+
 echo "building the archive"
 scripts/archive.sh "$dist" >/dev/null
+echo "building the static lockctl"
+scripts/static-lockctl.sh "$dist" >/dev/null
 # shellcheck source=scripts/apt.bash
 . scripts/apt.bash
 install_packages python3-build python3-setuptools python3-wheel default-jdk-headless npm
@@ -75,6 +83,8 @@ echo "building the packages for Python, Java and Node.js"
 build_python
 build_java
 quietly npm pack --offline --pack-destination "$dist" ./sdk/node
+echo "building the Helm chart"
+build_chart
 echo "building the manual"
 quietly scripts/site.sh
 scripts/notices.sh mkdocs-material >build/site/NOTICE.txt

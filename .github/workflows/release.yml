@@ -43,8 +43,9 @@ jobs:
       - name: Test
         run: |
           apt-get install -y --no-install-recommends busybox-static curl iproute2 python3-venv redis-tools \
-            python3-setuptools-whl python3-wheel-whl
+            python3-setuptools-whl python3-wheel-whl dnsmasq-base strace
           tests/integration/packaging/archive_bare.sh build/dist
+          tests/integration/packaging/static_lockctl.sh build/dist
           tests/integration/packaging/language_packages.sh build/dist
       - uses: actions/upload-artifact@v4
         with:
@@ -52,8 +53,46 @@ jobs:
           path: build/dist
           if-no-files-found: error
 
+  image:
+    name: image for ${{ matrix.architecture }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    strategy:
+      matrix:
+        include:
+          - {architecture: x86_64, runner: ubuntu-24.04}
+          - {architecture: aarch64, runner: ubuntu-24.04-arm}
+    defaults:
+      run:
+        shell: bash # sets pipefail
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Build
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          docker build -f containers/Containerfile --build-arg "COMMIT=$(git rev-parse HEAD)" -t "lockd:$version" .
+          mkdir image
+          docker save "lockd:$version" | gzip >"image/lockd-$version-image-$(uname -m).tar.gz"
+          docker image rm "lockd:$version"
+          (cd image && sha256sum -- *.tar.gz >SHA256SUMS)
+      # `lockctl dev` also starts both gateways.
+      - name: Test
+        run: |
+          docker load --input image/*.tar.gz
+          docker run --detach --pull never --network none --name lockd "lockd:${GITHUB_REF_NAME#v}"
+          trap 'docker logs lockd; docker rm --force --volumes lockd' EXIT
+          docker exec lockd lockctl lock smoke --wait 60s -- true
+          docker exec lockd lockctl dev -- lockctl lock smoke -- true
+      - uses: actions/upload-artifact@v4
+        with:
+          name: image-${{ matrix.architecture }}
+          path: image
+          if-no-files-found: error
+
   attach:
-    needs: build
+    needs: [build, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -64,9 +103,9 @@ jobs:
       - name: Merge the files
         run: |
           mkdir files
-          for architecture in aarch64 x86_64; do
-            (cd "$architecture" && sha256sum --check --quiet SHA256SUMS && rm SHA256SUMS)
-            cp "$architecture"/* files
+          for artifact in {,image-}{aarch64,x86_64}; do
+            (cd "$artifact" && sha256sum --check --quiet SHA256SUMS && rm SHA256SUMS)
+            cp "$artifact"/* files
           done
           (cd files && sha256sum -- *) >SHA256SUMS
       - name: Attach the files

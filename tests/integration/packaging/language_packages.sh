@@ -21,6 +21,10 @@ release=${version%+*}
 expect_exit 0 tar -x -f "$dist/lockd-$release-manual.tar.gz"
 expect_text "lockd-$release-manual/index.html" "lockd $release"
 expect_text "lockd-$release-manual/NOTICE.txt" '^mkdocs-material '
+mkdir chart
+expect_exit 0 tar -x -f "$dist/lockd-$release-chart.tar.gz" -C chart
+expect_text chart/lockd/Chart.yaml "^version: $release$"
+expect_exit 0 diff -r --exclude LICENSE "$source/containers/chart" chart/lockd
 
 takes_lock() {
 	expect_exit 0 timeout "$patience" "$lockctl" dev -- "$@"
