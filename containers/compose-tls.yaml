@@ -12,7 +12,7 @@ x-gateway: &gateway
   <<: *reader
   entrypoint: [bash, -c, "set -aef; . /etc/lockd/web/options; exec lockd-web $$OPTIONS"]
   healthcheck:
-    test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/7680"]
+    test: bash -c 'true </dev/tcp/127.0.0.1/7680'
 
 x-redis-gateway: &redis-gateway
   <<: *reader
@@ -22,7 +22,7 @@ x-redis-gateway: &redis-gateway
     - -c
     - set -aef; . /etc/lockd/redis/options; exec lockd-redis $${OPTIONS/--announce lockd-/--announce redis-}
   healthcheck:
-    test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/7379"]
+    test: bash -c 'true </dev/tcp/127.0.0.1/7379'
 
 # A node that listens on its own name announces its new address to its peers after a restart.
 services:

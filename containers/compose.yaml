@@ -21,13 +21,12 @@ x-node: &node
       1 lockd-0:7601 lockd-0:7600
       2 lockd-1:7601 lockd-1:7600
       3 lockd-2:7601 lockd-2:7600
-  # The image has no HTTP client, so bash requests /memberz.
+  # The image has no HTTP client, so bash requests /memberz. Each check is one string, because Podman splits the items
+  # of a list at spaces.
   healthcheck:
-    test:
-      - CMD
-      - bash
-      - -c
-      - exec 3<>/dev/tcp/127.0.0.1/7602 && printf 'GET /memberz HTTP/1.0\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
+    test: >-
+      bash -c 'exec 3<>/dev/tcp/127.0.0.1/7602 && printf "GET /memberz HTTP/1.0\r\n\r\n" >&3 &&
+      grep -q "^HTTP/1.. 200" <&3'
     interval: 2s
     start_period: 30s
 
@@ -45,13 +44,9 @@ x-gateway: &gateway
   secrets: [users]
   tmpfs: [/tmp]
   healthcheck:
-    test:
-      - CMD
-      - bash
-      - -c
-      - >-
-        exec 3<>/dev/tcp/127.0.0.1/7680 && printf 'GET / HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3 &&
-        grep -q '^HTTP/1.. 200' <&3
+    test: >-
+      bash -c 'exec 3<>/dev/tcp/127.0.0.1/7680 && printf "GET / HTTP/1.0\r\nHost: localhost\r\n\r\n" >&3 &&
+      grep -q "^HTTP/1.. 200" <&3'
     interval: 2s
     start_period: 30s
 
@@ -64,11 +59,8 @@ x-redis-gateway: &redis-gateway
     - umask 077 && cat /run/secrets/users >/tmp/users && exec lockd-redis --listen '*:7379' --users /tmp/users
   # QUIT needs neither a user nor a quorum.
   healthcheck:
-    test:
-      - CMD
-      - bash
-      - -c
-      - exec 3<>/dev/tcp/127.0.0.1/7379 && printf 'QUIT\r\n' >&3 && grep -q '^+OK' <&3
+    test: >-
+      bash -c 'exec 3<>/dev/tcp/127.0.0.1/7379 && printf "QUIT\r\n" >&3 && grep -q "^+OK" <&3'
     interval: 2s
     start_period: 30s
 

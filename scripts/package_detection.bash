@@ -22,6 +22,7 @@ probe_of() {
 	cron) echo program crontab ;;
 	postgresql) echo program psql ;;
 	netavark | aardvark-dns | containernetworking-plugins) echo optional "$1" ;; # Their programs are outside PATH.
+	dnsmasq-base) echo program dnsmasq ;;
 	chromium-driver) echo program chromedriver ;;
 	golang-go) echo program go ;;
 	golang-*-dev) echo optional "$1" ;; # Only Debian has these sources in /usr/share/gocode.

@@ -45,7 +45,7 @@ if [[ ${1:-} =~ ^(variants|search)$ ]]; then
 fi
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(podman runc netavark aardvark-dns containerd containernetworking-plugins)
-[ "${1:-}" != search ] || packages+=(iptables conntrack)
+[ "${1:-}" != search ] || packages+=(iptables conntrack dnsmasq-base)
 [ "${1:-}" != search ] || packages+=(busybox-static debhelper debootstrap dh-python lintian musl-tools)
 [ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user)
 [ "${1:-}" != coverage ] || packages+=(gcovr)

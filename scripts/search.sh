@@ -106,7 +106,7 @@ part_packages() {
 	done
 	step run_test tests/integration/packaging/static_relink.sh
 	step run_test env DEBS=build/dist tests/integration/packaging/packages.sh .
-	step run_test tests/containers/run.sh .
+	step run_test tests/containers/run.sh build/release
 	step run_test tests/integration/packaging/pip.sh build/release .
 	for debian in bookworm trixie; do
 		step run_test tests/integration/packaging/minimal_client_build.sh build/release . "$debian"

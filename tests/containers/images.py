@@ -30,9 +30,10 @@ def build() -> None:
 
     shell = Shell(Path("context").resolve())
     shell.directory.mkdir()
-    shell.run(f"tar -xf '{SOURCE}/tests/released/0.6.0.tar.xz' old; cp $(command -v busybox) '{FILES}/lockctl' .\n"
-              "install /dev/stdin my-app", text=PROGRAM)
-    images = {RELEASED_IMAGE: RELEASED, APPLICATION_IMAGE: APPLICATION + blocks("One active container")[0],
+    rename, copy = blocks("The static lockctl", "INSTALL")
+    shell.run(f"tar -xf '{SOURCE}/tests/released/0.6.0.tar.xz' old; cp $(command -v busybox) '{FILES}'/static/* .\n"
+              f"{rename}install /dev/stdin my-app", text=PROGRAM)
+    images = {RELEASED_IMAGE: RELEASED, APPLICATION_IMAGE: APPLICATION + copy + blocks("One active container")[0],
               "localhost/pause:1": APPLICATION + 'ENTRYPOINT ["/busybox", "sleep", "100000"]'}
     for name, definition in images.items():
         shell.run(f"cat >Containerfile; podman build --tag {name} .", text=definition)

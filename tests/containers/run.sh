@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # run.sh BUILD [PART...]: runs docs/CONTAINERS.md on real container engines. BUILD provides the operator's lockctl. The
 # parts are images, podman, kubernetes and ipv6; the others need the first. These variables are optional:
-#   TEST_FILES    a directory that keeps the downloads and the images for later runs
+#   TEST_FILES    a directory that keeps the downloads, the clients and the images for later runs
 #   TEST_CASE     a pattern that selects scenarios of main.py
 #   TEST_UPDATES  the number of rolling updates (default 10)
 set -euo pipefail
@@ -41,7 +41,7 @@ if [ ! -e packages/Packages ]; then
 	rm -r base/var/lib/apt/lists/*
 	echo 'deb [trusted=yes] http://10.77.0.1:8000 ./' >base/etc/apt/sources.list
 fi
-[ -e lockctl ] || cp "$("$source/scripts/static-lockctl.sh" "$work" | tail -n 1)" lockctl
+[ -e static ] || "$source/scripts/static-lockctl.sh" static >/dev/null
 [ -e election ] || (cd "$source/examples/election" && go build -buildvcs=false -o "$TEST_FILES/election" .)
 [ -e classes ] || javac -d classes "$source"/sdk/java/src/main/java/lockd/*.java "$source/examples/election/Election.java"
 

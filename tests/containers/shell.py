@@ -24,9 +24,9 @@ def confirm(what: str, condition: Callable[[], object]) -> None:
     report(what)
 
 
-def blocks(heading: str) -> list[str]:
+def blocks(heading: str, name: str = "CONTAINERS") -> list[str]:
     """Returns the code blocks between this heading and the next."""
-    page = (SOURCE / "docs/CONTAINERS.md").read_text()
+    page = (SOURCE / f"docs/{name}.md").read_text()
     (section,) = re.findall(rf"^#+ {heading}\n(.*?)^##", page, re.MULTILINE | re.DOTALL)
     return re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
 

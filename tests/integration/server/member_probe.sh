@@ -8,7 +8,7 @@ cluster_begin "$1" 4
 free_ports 4
 metrics_port=(unused "${ports[@]: -4}")
 probe=$(sed -n '/readinessProbe:/{n;s/.*path: \([^,]*\),.*/\1/p}' "$2/containers/kubernetes.yaml")
-expect_text "$2/containers/compose.yaml" "GET $probe HTTP.*' >&3"
+expect_text "$2/containers/compose.yaml" "GET $probe HTTP.* >&3"
 
 start() { node_start "$1" --groups 2 --reserve-mib 1 --listen-metrics "127.0.0.1:${metrics_port[$1]}"; }
 get() { curl --noproxy '*' -s --max-time "$patience" -w '%{http_code}' "127.0.0.1:${metrics_port[$1]}$2" | tr '\n' ' '; }
