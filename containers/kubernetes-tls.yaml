@@ -27,13 +27,11 @@ spec:
             fieldRef:
               fieldPath: metadata.name
         command:
-        - tar
-        - -xzf
-        - /secret/hosts.tar.gz
-        - -C
-        - /files
-        - --strip-components=2
-        - ./$(POD).lockd.$(NAMESPACE).svc
+        - sh
+        - -c
+        - tar -xzf /secret/hosts.tar.gz -C /files --strip-components=2 "./$0" || { echo "add $0 with lockctl setup hosts,
+          and replace the secret lockd-setup" >&2; exit 1; }
+        - $(POD).lockd.$(NAMESPACE).svc
         resources:
           requests:
             cpu: 50m

@@ -132,8 +132,10 @@ spec:
             - sh
             - -c
             - >-
-              [ ! -e /etc/lockd-web/users ] || set -- "$@" --host=lockd.$(NAMESPACE) --host=lockd-client.$(NAMESPACE)
-              --users /etc/lockd-web/users; exec lockd-web "$@"
+              if [ -e /etc/lockd-web/users ]; then set -- "$@" --host=lockd.$(NAMESPACE) --host=lockd-client.$(NAMESPACE)
+              --users /etc/lockd-web/users;
+              else echo "no users: create the secret lockd-web with the key users, and restart the pods" >&2; fi;
+              exec lockd-web "$@"
             - sh
           args:
             - --listen=*:7680
@@ -174,8 +176,10 @@ spec:
             - sh
             - -c
             - >-
-              [ ! -e /etc/lockd-web/users ] || set -- "$@"
-              --users /etc/lockd-web/users; exec lockd-redis "$@"
+              if [ -e /etc/lockd-web/users ]; then set -- "$@"
+              --users /etc/lockd-web/users;
+              else echo "no users: create the secret lockd-web with the key users, and restart the pods" >&2; fi;
+              exec lockd-redis "$@"
             - sh
           args:
             - --listen=*:7379

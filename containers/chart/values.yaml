@@ -6,7 +6,7 @@ image: ""
 # The number of nodes: 1, or 3 to 9. After the installation, it does not change the Raft membership.
 replicas: 3
 clusterDomain: cluster.local
-# The pause after each pod of a rolling update. It must exceed the time for which clients cache a pod's address.
+# The pause after each pod of a rolling update. Two pauses must exceed the time for which clients cache a pod's address.
 minReadySeconds: 35
 # Runs the pods without a node, for a recovery or a restore.
 maintenance: false

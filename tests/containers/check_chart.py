@@ -143,19 +143,22 @@ def recovery() -> None:
     check_applications(space)
     check_recovery(space)
 
+    space.expect(UPGRADE + " --set tls.setup=", "the running pods use TLS", 1)
     space.run("helm uninstall lockd")
     confirm("the pods are gone", lambda: not space.pods())
+    space.expect(UPGRADE + " --install --set replicas=1", "data-lockd-1 belongs to a larger cluster", 1)
     space.install()
     space.client.verify_cooldown("before-loss")
     report("an uninstall keeps the data")
 
 
 def releases() -> None:
-    """Two releases share a namespace. The second one grows from one node to three."""
+    """Two releases share a namespace. The second one grows from one node to three, and the first moves to TLS."""
     space = Namespace("releases")
     space.install(config={"log-format": "json", "metrics-principals": True})
     space.expect("kubectl logs lockd-0", '{"')
     space.client.verify_refusal([space.service], [])
+    space.expect("kubectl logs lockd-0 -c lockd-web", "create the secret lockd-web")
     space.client.start_cooldown("first")
     holders = space.hold_by_service([])
     second = Client(space, "b-lockd-client.releases.svc", os.environ["TEST_DNS"])
@@ -173,3 +176,10 @@ def releases() -> None:
     space.run("helm uninstall b --wait")
     space.client.verify_cooldown("second", exists=False)
     holders.verify_and_release()
+
+    space.run(space.blocks("TLS from lockctl setup")[0])
+    space.expect(UPGRADE, "cannot switch to TLS", 1)
+    space.run("helm uninstall lockd")
+    space.install()
+    space.client.use_certificate("lockd-certs/users/app", "user")
+    space.client.verify_cooldown("first")

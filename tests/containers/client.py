@@ -12,10 +12,13 @@ TTL_S = 10  # The default of every client.
 PRINT_TOKEN = 'echo "granted $LOCKD_TOKEN"'
 ELECTIONS = {"go": f"'{FILES}/election'", "java": f"java -XX:TieredStopAtLevel=1 -cp '{FILES}/classes' Election",
              "node": f"node '{SOURCE}/examples/election/election.js'"}
-REDIS_PROGRAM = """import os, sys, redis
+REDIS_PROGRAM = """import os, sys, time, redis
 ca = os.environ.get("LOCKD_TLS_CA")
 tls = {"ssl": True, "ssl_ca_certs": ca, "ssl_check_hostname": True} if ca else {}
 gateways = redis.Sentinel([(sys.argv[1], 7379)], sentinel_kwargs=tls)
+# A healthy gateway may still wait for DNS, and reports the master as down until it has reached the cluster.
+while gateways.sentinels[0].sentinel_masters()["mymaster"]["is_sdown"]:
+    time.sleep(1)
 with gateways.master_for("mymaster", password=os.environ.get("LOCKD_BEARER_TOKEN"), **tls).lock("job", timeout=30):
     pass
 """

@@ -4,15 +4,15 @@
 # debootstrap serves as debian:12-slim, with the packages that run.sh has downloaded.
 set -euo pipefail
 [ "$(hostname)" = machine ] && [ "${DOCKER_HOST:-}" = unix:///run/test-podman ] || exit 64
-export CONTAINERS_CONF=$PWD/containers.conf CONTAINERS_STORAGE_CONF=$PWD/storage.conf PATH=$PWD/bin:$PATH
-export BUILDAH_FORMAT=docker DOCKER_BUILDKIT=0
-cat >"$CONTAINERS_STORAGE_CONF" <<END
+export PATH=$PWD/bin:$PATH BUILDAH_FORMAT=docker DOCKER_BUILDKIT=0
+# /etc is private here. The processes that remove containers would not see a configuration in the environment.
+cat >/etc/containers/storage.conf <<END
 [storage]
 driver = "overlay"
 graphroot = "$TEST_FILES/storage"
 runroot = "/run/storage"
 END
-cat >"$CONTAINERS_CONF" <<END
+cat >/etc/containers/containers.conf <<END
 [containers]
 default_ulimits = ["nofile=$(ulimit -Hn):$(ulimit -Hn)", "nproc=4096:4096"]
 log_driver = "k8s-file"
@@ -21,7 +21,6 @@ runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "file"
 compat_api_enforce_docker_hub = false
-static_dir = "$PWD/podman"
 volume_path = "$PWD/volumes"
 [network]
 network_backend = "netavark"
@@ -33,7 +32,9 @@ shift
 exec docker-compose "$@"
 END
 
-podman ps --all --external --quiet | xargs -r podman rm --force >/dev/null # of an earlier run with the same TEST_FILES
+# Only the images of an earlier run with the same TEST_FILES remain.
+rm -rf "$TEST_FILES/storage/libpod"
+podman ps --all --external --quiet | xargs -r podman rm --force >/dev/null
 podman image exists localhost/debian:12-slim || tar -C "$TEST_FILES/base" -c . |
 	podman import --quiet --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' - \
 		localhost/debian:12-slim >/dev/null

@@ -21,9 +21,11 @@
     - sh
     - -c
     - >-
-      [ ! -e /etc/lockd-web/users ] || set -- "$@"
+      if [ -e /etc/lockd-web/users ]; then set -- "$@"
       {{- if $web }} --host={{ $name }}.$(NAMESPACE) --host={{ $name }}-client.$(NAMESPACE){{ end }}
-      --users /etc/lockd-web/users; exec lockd-{{ .kind }} "$@"
+      --users /etc/lockd-web/users;
+      else echo "no users: create the secret {{ include "lockd.usersSecret" . }} with the key users, and restart the pods" >&2; fi;
+      exec lockd-{{ .kind }} "$@"
     - sh
   args:
     - --listen=*:{{ $port }}

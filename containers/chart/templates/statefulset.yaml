@@ -3,7 +3,7 @@
 {{- $tls := .Values.tls }}
 {{- $name := include "lockd.name" . }}
 {{- $labels := include "lockd.labels" . }}
-{{- $users := .Values.usersSecret | default (print $name "-web") | toYaml -}}
+{{- $users := include "lockd.usersSecret" . | toYaml -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -44,8 +44,13 @@ spec:
         # All pods share one template, so each selects its own directory from the secret.
         - name: unpack
           {{- include "lockd.container" . | nindent 10 }}
-          command: [tar, -xzf, /secret/hosts.tar.gz, -C, /files, --strip-components=2,
-                    ./$(POD).{{ include "lockd.domain" . }}]
+          command:
+            - sh
+            - -c
+            - >-
+              tar -xzf /secret/hosts.tar.gz -C /files --strip-components=2 "./$0" ||
+              { echo "add $0 with lockctl setup hosts, and replace the secret {{ $tls.setup }}" >&2; exit 1; }
+            - $(POD).{{ include "lockd.domain" . }}
           resources: {{- toYaml .Values.resources.web | nindent 12 }}
           volumeMounts:
             - {name: setup, mountPath: /secret, readOnly: true}

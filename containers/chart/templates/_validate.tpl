@@ -1,0 +1,42 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- /* The checks that the schema cannot express or explain. */}}
+{{- define "lockd.validate" }}
+{{- $tls := .Values.tls }}
+{{- $certificates := or $tls.node $tls.gatewayServer $tls.gatewayClient $tls.users $tls.crl }}
+{{- if and $tls.setup (or $certificates .Values.usersSecret) }}
+  {{- fail "tls.setup provides all certificates and users; remove usersSecret and the other values under tls" }}
+{{- else if and $certificates (not (and $tls.node $tls.gatewayServer $tls.gatewayClient)) }}
+  {{- fail "the certificates are incomplete; set tls.node, tls.gatewayServer and tls.gatewayClient" }}
+{{- end }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" (include "lockd.name" .)) }}
+  {{- fail "the release's name becomes a host name; use up to 46 letters, digits and hyphens, and begin with a letter" }}
+{{- end }}
+{{- range $key, $_ := .Values.config }}
+  {{- if regexMatch "^(node|peer|data|listen-.*|tls|tls-(ca|cert|key|crl))$" $key }}
+    {{- fail (printf "the chart sets %s from its other values; remove it from config" $key) }}
+  {{- end }}
+{{- end }}
+{{- range list "containers" "initContainers" "volumes" "securityContext" "automountServiceAccountToken" }}
+  {{- if hasKey (default dict $.Values.podSpec) . }}
+    {{- fail (printf "the chart sets %s from its other values; remove it from podSpec" .) }}
+  {{- end }}
+{{- end }}
+
+{{- /* Without a cluster, as in `helm template`, the lookups find nothing. */}}
+{{- $name := include "lockd.name" . }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $hasTls := contains "--tls-key" (toJson (first .spec.template.spec.containers).args) }}
+  {{- if and $hasTls (not (or $tls.setup $tls.node)) }}
+    {{- fail "the running pods use TLS, but these values do not; pass your values file with -f, or uninstall first" }}
+  {{- else if and (not $hasTls) (or $tls.setup $tls.node) }}
+    {{- fail "running pods cannot switch to TLS; uninstall the release, which keeps its data, and install it again" }}
+  {{- end }}
+{{- end }}
+{{- /* The remaining pods would lack a quorum or, with empty volumes, start a second cluster. */}}
+{{- range untilStep (int .Values.replicas) 9 1 }}
+  {{- $claim := printf "data-%s-%d" $name . }}
+  {{- if and $.Release.IsInstall (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim) }}
+    {{- fail (printf "the volume %s belongs to a larger cluster; raise replicas, or delete the volume if its node has been removed" $claim) }}
+  {{- end }}
+{{- end }}
+{{- end }}
