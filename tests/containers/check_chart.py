@@ -21,6 +21,8 @@ def updates(namespace: str = "updates", count: int = int(os.environ.get("TEST_UP
     for name in "locks.example", "lockd", "lockd-client", f"lockd-client.{namespace}", f"{space.service}.cluster.local":
         assert space.client.http_status(space.service, options=f"-H 'Host: {name}'") == 200, name
     assert space.client.http_status(space.service, options="-H 'Host: other.example'") == 403
+    assert space.client.run(f"REDISCLI_AUTH=$LOCKD_BEARER_TOKEN redis-cli -h {space.service} -p 7379 "
+                            "set direct a nx px 1000") == "OK\n"
     for port in 7681, 7380:
         assert "lockd_gateway_cluster_reachable 1" in space.client.run(f"curl -s {space.hosts[0]}:{port}/metrics")
 
@@ -161,6 +163,9 @@ def releases() -> None:
     space.expect("kubectl logs lockd-0 -c lockd-web", "create the secret lockd-web")
     space.client.start_cooldown("first")
     holders = space.hold_by_service([])
+    no_dns = "podSpec.dnsPolicy=None,podSpec.dnsConfig.nameservers={127.0.0.1}"
+    space.run(f"{UPGRADE} --set 'replicas=1,{no_dns}'", 1)
+    space.expect("kubectl logs lockd-replicas-check", "DNS")
     second = Client(space, "b-lockd-client.releases.svc", os.environ["TEST_DNS"])
     lockctl = "kubectl exec b-lockd-0 -- lockctl"
     space.run("helm install b containers/chart -f lockd.yaml --set replicas=1 --wait")

@@ -29,6 +29,9 @@ spec:
               grep -q "^HTTP/1.. 200" <&3' "$name-$1.$domain" 2>/dev/null
           }
           refuse() { echo "cannot lower replicas to $replicas: $1"; exit 1; }
+          # Without DNS, every pod would seem to be absent. This name exists in every cluster.
+          getent ahosts kubernetes.default.svc >/dev/null ||
+            { echo "cannot check replicas; let this pod reach the cluster's DNS, or use --no-hooks"; exit 1; }
           for ((pod = replicas; pod < 9; pod++)); do
             getent ahosts "$name-$pod.$domain" >/dev/null || continue
             lowered=yes node=$((pod + 1))
