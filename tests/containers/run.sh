@@ -18,7 +18,7 @@ for program in podman containerd debootstrap dpkg-scanpackages busybox go javac 
 done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-isolated() { "$here/sandbox.sh" "$(mktemp -d "$work/XXX")" "$@"; }
+isolated() { "$here/sandbox.sh" "$(mktemp -d -p "$work")" "$@"; }
 isolated true
 
 export TEST_FILES=${TEST_FILES:-$work/files}

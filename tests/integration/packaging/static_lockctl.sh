@@ -20,7 +20,7 @@ cd "$folder" || exit 1
 umask 022
 
 echo "Installing"
-mkdir -p archive root/{dev,etc,proc,work} && touch root/dev/null && mount --bind /dev/null root/dev/null &&
+mkdir -p archive root/{dev,etc,proc,markers} && touch root/dev/null && mount --bind /dev/null root/dev/null &&
 	cp /bin/busybox root && ip link set lo up || fail "cannot prepare the root"
 expect_exit 0 "$source/tests/integration/manual/procedures.py" extract blocks "$source/docs/INSTALL.md"
 # A downloaded file is not executable.
@@ -36,7 +36,7 @@ expect_exit 0 tar -x -f "$dist"/lockd-*-linux-"$(uname -m)".tar.gz -C archive --
 PATH=$folder/archive/bin:$folder/archive/sbin:$PATH
 expect_exit 0 lockctl setup hosts 127.0.0.1 --also n1,n1.lockd,n1.ns.test,several.test,in-hosts
 expect_exit 0 lockctl setup user app
-cp -r lockd-certs/users/app root/etc/lockd && chown -R $uid root/{etc/lockd,work} || fail "cannot install the user"
+cp -r lockd-certs/users/app root/etc/lockd && chown -R $uid root/{etc/lockd,markers} || fail "cannot install the user"
 files=lockd-certs/hosts/127.0.0.1/node
 lockd --config $files/lockd.conf --data data --tls-key $files/node.key --reserve-mib 0 --listen-local off 2>node.log &
 node=$!
@@ -96,10 +96,10 @@ echo "Campaigns"
 # campaign CANDIDATE: the work is done by a detached process that ignores SIGTERM.
 campaign() {
 	env -i "${enter[@]}" /lockctl campaign service "$@" --forever --stop-timeout 1s -- /busybox sh -c \
-		"/busybox setsid /busybox sh -c 'trap \"\" TERM; : >/work/$1; while :; do /busybox sleep 1; done' worker-$1 & wait" \
+		"/busybox setsid /busybox sh -c 'trap \"\" TERM; : >/markers/$1; while :; do /busybox sleep 1; done' worker-$1 & wait" \
 		2>"node-$1.log" &
 }
-has_started() { rm "root/work/$1"; }
+has_started() { rm "root/markers/$1"; }
 runs() { grep -qszx "worker[-]$1" /proc/[0-9]*/cmdline; }
 has_stopped() { ! runs "$1"; }
 child() { tr -d ' ' <"/proc/$1/task/$1/children"; }
@@ -145,6 +145,6 @@ for option in --check --cleanup; do
 done
 mkdir root/bin && ln -s /busybox root/bin/sh
 expect_exit 0 timeout -s KILL "$patience" env -i "${enter[@]}" /lockctl campaign hooks one \
-	--cleanup '/busybox touch /work/cleaned' --check '/busybox touch /work/checked' --check-interval 200ms -- \
-	/busybox sh -c '[ -e /work/cleaned ] && until [ -e /work/checked ]; do /busybox sleep 0.1; done'
+	--cleanup '/busybox touch /markers/cleaned' --check '/busybox touch /markers/checked' --check-interval 200ms -- \
+	/busybox sh -c '[ -e /markers/cleaned ] && until [ -e /markers/checked ]; do /busybox sleep 0.1; done'
 echo ok
