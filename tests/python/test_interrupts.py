@@ -152,7 +152,7 @@ class Exceptions(Cluster):
             offers = set(pool._idle).intersection(list(pool._by_key.get((LONG_TTL, None), ())))
             return sessions == {offer.session for offer in offers} and not any(s.claims for s in sessions)
 
-        pool = self.client._pool
+        pool = self.client._backend.pool
         for tracer in tracers(interrupt, ("call", "line")):
             use_pool()
             with contextlib.suppress(Interrupt), tracer:

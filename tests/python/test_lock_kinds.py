@@ -46,7 +46,7 @@ class Kinds(Cluster):
         with frozen_node():
             with guard:
                 pass
-            self.assertIsNotNone(self.client._pool.find_release((self.name, names[1]), self.session._lease))
+            self.assertIsNotNone(self.client._backend.pool.find_release((self.name, names[1]), self.session._lease))
 
     def test_job_is_skipped_while_it_runs_and_after_it_has_failed(self) -> None:
         with self.assertRaises(ZeroDivisionError), self.client.lock(self.name, once_per=30 * 24 * HOUR,

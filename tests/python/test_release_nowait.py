@@ -76,7 +76,7 @@ class ReleaseNowait(Cluster):
             eventually(lambda: len(release.wakers) > waiting)
         thread.join()
         self.assertEqual(len(set(tokens)), 3)
-        eventually(lambda: not self.client._pool._releases)
+        eventually(lambda: not self.client._backend.pool._releases)
 
     def test_lock_reports_a_known_loss(self) -> None:
         with self.assertRaises(lockd.LockLost), self.client.lock(self.name, release_nowait=True) as guard:

@@ -78,7 +78,7 @@ class Pool(Cluster):
         eventually(lambda: timers.called)
         self.burst()
         end_period()
-        self.assertEqual(len(self.client._pool._idle), BURST)
+        self.assertEqual(len(self.client._backend.pool._idle), BURST)
         used = self.burst(BURST - 3)
         end_period()
         eventually(lambda: self.sessions() == used)
@@ -93,7 +93,7 @@ class Pool(Cluster):
         for number in range(BURST):
             with self.client.lock(self.name, ttl=LONG_TTL, label=f"{self.name}/{number}"):
                 pass
-        eventually(lambda: len(self.sessions()) == len(self.client._pool._by_key) == KEPT)
+        eventually(lambda: len(self.sessions()) == len(self.client._backend.pool._by_key) == KEPT)
 
     def test_idle_sessions_yield_to_a_quota(self) -> None:
         self.stop_timers()

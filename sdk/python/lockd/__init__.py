@@ -20,6 +20,8 @@ Signals: a signal handler may raise an exception or call this package at any poi
 Fork: objects inherited through fork() raise Forked. The child process must create its own Client.
 
 asyncio: use the module lockd.aio.
+
+Unit tests: the module lockd.testing has guards that need no cluster.
 """
 
 from lockd.client import Client, Holder

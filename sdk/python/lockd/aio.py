@@ -25,6 +25,7 @@ from typing import Any, Generic, TypeVar
 
 from lockd import aio_guard
 from lockd.aio_guard import Guard, GuardedBlock, Result
+from lockd.backend import SSLContext, open_backend
 from lockd.core import nesting
 from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
 from lockd.core.engine import GRACE, deadline_after, time_until, with_grace
@@ -33,21 +34,11 @@ from lockd.core.session_state import DEFAULT_TIMEOUT, SessionBase, SessionState
 from lockd.core.session_state import Lease as SessionLease
 from lockd.core.asyncio_engine import LoopEngine, explain_sizes, run, wait_for, wait_for_signal
 from lockd.core.lock_options import LockOptions, to_names
-from lockd.core.lock_request import LockRequest
-from lockd.core.named_lease import (
-    LeaseAcquire,
-    LeaseBase,
-    LeaseOptions,
-    LeaseRelease,
-    LeaseRenewal,
-    LeaseState,
-    LeaseWithdrawal,
-)
-from lockd.core.read import Holder, HolderRead, LocksRead, Read, Row, SessionInfo, SessionsRead
-from lockd.core.session_pool import SessionPool
+from lockd.core.named_lease import LeaseAcquire, LeaseBase, LeaseOptions, LeaseState
+from lockd.core.read import Holder, LocksRead, Read, Row, SessionInfo, SessionsRead
 from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.library import check_timeout, either_to_ms, to_ms
-from lockd.observation import ElectionSubscription, Event
+from lockd.observation import Event
 from lockd.watch import News, PrefixSubscription
 
 __all__ = ["Client", "Guard", "Hold", "Lease", "Lock", "Observation", "Pending", "Session", "Stream", "Watch"]
@@ -100,9 +91,17 @@ class Pending(Coroutine[Any, Any, _Resource]):
 class Client(_Scope):
     """See lockd.Client. The client attaches to the running event loop when it is first used."""
 
-    def __init__(self, endpoints: str | None = None, *, owner: str | None = None, host: str | None = None) -> None:
-        self._engine = LoopEngine(endpoints, owner, host)
-        self._pool = SessionPool(self._engine)
+    def __init__(
+        self,
+        endpoints: str | None = None,
+        *,
+        owner: str | None = None,
+        host: str | None = None,
+        bearer_token: str | None = None,
+        ssl_context: SSLContext | None = None,
+    ) -> None:
+        self._backend = open_backend(LoopEngine, endpoints, owner, host, bearer_token, ssl_context)
+        self._engine = self._backend.engine
         self._engine.start()
         self._engine.close_when_dropped(self)
 
@@ -132,7 +131,7 @@ class Client(_Scope):
         options = LockOptions(
             to_names(name), value, ttl, label, margin, lock_delay, max_hold, release_nowait, shared, permits, once_per
         )
-        return GuardedBlock(self, partial(LockRequest, self._pool, options, wait, timeout))
+        return GuardedBlock(self, partial(self._backend.new_request, options, wait, timeout))
 
     async def lead(
         self,
@@ -162,6 +161,7 @@ class Client(_Scope):
         timeout: float | None = 10.0,
     ) -> Pending[Session]:
         """Open a session. Raises Deadline if the cluster does not answer within `timeout` seconds."""
+        self._backend.check_supports("session")
         return Pending(Session(self, SessionLease(self._engine, ttl, label, on_state, timeout))._open(timeout))
 
     def acquire_lease(
@@ -184,37 +184,40 @@ class Client(_Scope):
         options = LeaseOptions(
             value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown, shared, permits
         )
-        acquire = LeaseAcquire(self._engine, name, options)
+        acquire = self._backend.new_lease_acquire(name, options)
         return Pending(_acquire_lease(self, acquire))
 
     def lease(self, name: str, token: int, request_id: str | None = None) -> Lease:
         """Return an existing lease, such as one that another process has acquired."""
-        return Lease(self, LeaseState(self._engine, name, token, request_id))
+        return Lease(self, self._backend.new_lease_state(name, token, request_id))
 
     async def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
         """Remove a request from the queue, or release its lease. Succeeds also if there is neither."""
-        withdrawal = LeaseWithdrawal(self._engine, name, request_id, timeout)
+        withdrawal = self._backend.new_withdrawal(name, request_id, timeout)
         await run(withdrawal, withdrawal.send, withdrawal.patience)
 
     def observe(self, election: str, after: int = 0) -> Pending[Observation]:
         """Return a stream of an election's leader changes, or of a lock's holder changes."""
-        return Pending(Observation(self, ElectionSubscription(self._engine, election, after))._open())
+        return Pending(Observation(self, self._backend.new_observation(election, after))._open())
 
     def watch(self, prefix: str = "", resume: str | None = None, *, timeout: float | None = 2.0) -> Pending[Watch]:
         """Return a stream of events for all locks whose names start with `prefix`."""
+        self._backend.check_supports("watch")
         return Pending(Watch(self, PrefixSubscription(self._engine, prefix, resume, timeout))._open())
 
     async def holder(self, name: str, *, timeout: float | None = 10.0) -> Holder | None:
         """Return the holder of a lock or the leader of an election, or None if there is none."""
-        holders = await self._read(HolderRead(self._engine, name, timeout), timeout)
+        holders = await self._read(self._backend.new_holder_read(name, timeout), timeout)
         return holders[0] if holders else None
 
     async def list_locks(self, prefix: str = "", *, timeout: float | None = 10.0) -> list[Holder]:
         """Return the held locks whose names start with `prefix`, sorted by name."""
+        self._backend.check_supports("list_locks")
         return await self._read(LocksRead(self._engine, prefix, timeout), timeout)
 
     async def list_sessions(self, *, timeout: float | None = 10.0) -> list[SessionInfo]:
         """Return the sessions of all clients."""
+        self._backend.check_supports("list_sessions")
         return await self._read(SessionsRead(self._engine, timeout), timeout)
 
     async def close(self, timeout: float | None = 10.0) -> None:
@@ -256,16 +259,16 @@ class Lease(_Scope, LeaseBase):
 
     async def renew(self, *, ttl: float | None = None, value: str | None = None, timeout: float | None = 10.0) -> None:
         """Restart the TTL. Optionally change the TTL or the published value."""
-        renewal = LeaseRenewal(self._state, ttl, value, timeout)
+        renewal = self._state.new_renewal(ttl, value, timeout)
         await run(renewal, renewal.send, renewal.patience)
 
     async def release(self, *, cooldown: float = 0, timeout: float | None = 10.0) -> None:
         """End the lease, and keep the lock unavailable for `cooldown` seconds."""
-        release = LeaseRelease(self._state, cooldown, timeout)
+        release = self._state.new_release(cooldown, timeout)
         await run(release, release.send, release.patience)
 
     async def _exit(self, error: BaseException | None) -> None:
-        release = LeaseRelease(self._state, 0, DEFAULT_TIMEOUT)
+        release = self._state.new_release(0, DEFAULT_TIMEOUT)
         if error is None:
             await run(release, release.send_unless_released, release.patience)
         elif not release.engine.is_forked():

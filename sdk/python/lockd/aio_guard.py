@@ -12,10 +12,9 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from lockd.core.asyncio_engine import explain_sizes, run, wait_for, wait_for_signal
-from lockd.core.lock_attempt import GuardBase, StopReason, LockAttempt
+from lockd.core.attempt import Attempt, GuardBase, Request, StopReason
 from lockd.core.lock_options import LockOptions
-from lockd.core.lock_request import LockRequest
-from lockd.errors import Error, Misuse, Recalled
+from lockd.errors import Closed, Error, Misuse, Recalled
 from lockd.library import check_timeout
 
 if TYPE_CHECKING:
@@ -33,7 +32,7 @@ class Guard(GuardBase):
     """See lockd.Guard. The task is cancelled when it should stop, and again if the lock ends while it drains. Once the
     lock is lost, the cancellation is repeated until the code returns."""
 
-    def __init__(self, client: Client, attempt: LockAttempt, owns_task: bool = False) -> None:
+    def __init__(self, client: Client | None, attempt: Attempt, owns_task: bool = False) -> None:
         self._client, self._attempt = client, attempt
         self._owns_task = owns_task
         self._task: Any = asyncio.current_task()
@@ -68,7 +67,7 @@ class Guard(GuardBase):
 
     async def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
         """Publish another value. After Deadline, the change continues in the background."""
-        operation, job = self._attempt.claim.new_value_change(value)
+        operation, job = self._attempt.new_value_change(value)
         await run(operation, job, check_timeout(timeout))
 
     async def to_thread(self, function: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Result:
@@ -78,7 +77,7 @@ class Guard(GuardBase):
         is set, because the lease can still be lost.
         """
         context = contextvars.copy_context()
-        thread = self._loop.run_in_executor(None, lambda: context.run(function, *args, **kwargs))
+        thread = asyncio.get_running_loop().run_in_executor(None, lambda: context.run(function, *args, **kwargs))
         cancellation = None
         while not thread.done():
             try:
@@ -172,15 +171,18 @@ class Guard(GuardBase):
         attempt.check_cooldown()
         if error is None or was_interrupted:
             attempt.check_kept()
-        if was_interrupted and attempt.stop_reason() is StopReason.RECALLED:
+        if was_interrupted and attempt.was_deposed():
             doing = f"holding {attempt.options.subject}"
-            raise Recalled(doing, text="the code was cancelled because the lock was recalled") from error
+            if attempt.stop_reason() is StopReason.RECALLED:
+                raise Recalled(doing, text="the code was cancelled because the lock was recalled") from error
+            if attempt.engine.closing:
+                raise Closed(doing, text="the code was cancelled because the client was closed") from error
 
 
 class GuardedBlock:
     """The context manager that Client.lock() returns. Entering it acquires the lock."""
 
-    def __init__(self, client: Client, new_request: Callable[[], LockRequest], owns_task: bool = False) -> None:
+    def __init__(self, client: Client, new_request: Callable[[], Request], owns_task: bool = False) -> None:
         """`owns_task` means that only lockd cancels the task that enters the block."""
         self._client, self._new_request, self._owns_task = client, new_request, owns_task
         self._is_used = False
@@ -213,7 +215,7 @@ async def lead(client: Client, options: LockOptions, work: Callable[[Guard], Awa
     if not callable(work):
         raise TypeError(f"work must be an async function that takes a Guard, not {type(work).__name__}")
     while True:
-        block = GuardedBlock(client, lambda: LockRequest(client._pool, options, is_campaign=True), owns_task=True)
+        block = GuardedBlock(client, lambda: client._backend.new_request(options, is_campaign=True), owns_task=True)
         term = asyncio.ensure_future(_serve(block, work))
         try:
             await asyncio.wait([term])

@@ -6,14 +6,13 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from lockd import guard
+from lockd.backend import SSLContext, open_backend
 from lockd.core import size_check
 from lockd.core.engine import Engine, deadline_after, time_until, with_grace
 from lockd.core.lock_options import LockOptions, to_names
-from lockd.core.lock_request import LockRequest
-from lockd.core.named_lease import LeaseAcquire, LeaseOptions, LeaseState, LeaseWithdrawal
+from lockd.core.named_lease import LeaseOptions
 from lockd.core.read import Holder as Holder
-from lockd.core.read import HolderRead, LocksRead, Read, Row, SessionInfo, SessionsRead
-from lockd.core.session_pool import SessionPool
+from lockd.core.read import LocksRead, Read, Row, SessionInfo, SessionsRead
 from lockd.core.signal_safe_context import Scope
 from lockd.guard import Cancellation, Guard, Result, to_cancellation
 from lockd.lease import Lease
@@ -23,21 +22,34 @@ from lockd.watch import Watch
 
 
 class Client(Scope):
-    """Keeps a connection to each node of a cluster and follows its leader.
+    """Connects to the nodes of a cluster with the C library, or to its lockd-web gateways over HTTP.
 
     The constructor does not wait for a connection. The first call that needs the cluster reports any failure. A
     client that is dropped without close() causes a ResourceWarning, and is closed once it holds no lock.
 
     Args:
-        endpoints: "host:port,host:port". Defaults to $LOCKD_ENDPOINTS, then to 127.0.0.1:7600.
+        endpoints: "host:port,host:port". Defaults to $LOCKD_ENDPOINTS, then to 127.0.0.1:7600. A list of URLs, such as
+            "https://a:7680,https://b:7680", selects HTTP. Without the C library, the default is $LOCKD_GATEWAYS.
         owner: User name shown with each session. Defaults to the current user.
         host: Host name shown with each session. Defaults to this host.
+        bearer_token: For HTTP, the token of a gateway user. Defaults to $LOCKD_BEARER_TOKEN.
+        ssl_context: For HTTPS. The default trusts the CA in the file $LOCKD_TLS_CA, or else the system's CAs.
+
+    Over HTTP, `owner`, `host`, session(), watch() and the two lists raise Misuse.
     """
 
-    def __init__(self, endpoints: str | None = None, *, owner: str | None = None, host: str | None = None) -> None:
-        self._engine = Engine(endpoints, owner, host)
+    def __init__(
+        self,
+        endpoints: str | None = None,
+        *,
+        owner: str | None = None,
+        host: str | None = None,
+        bearer_token: str | None = None,
+        ssl_context: SSLContext | None = None,
+    ) -> None:
+        self._backend = open_backend(Engine, endpoints, owner, host, bearer_token, ssl_context)
+        self._engine = self._backend.engine
         super().__init__(self._engine, self._engine.close)
-        self._pool = SessionPool(self._engine)
         self._engine.start()
         self._engine.close_when_dropped(self)
 
@@ -94,7 +106,7 @@ class Client(Scope):
         options = LockOptions(
             to_names(name), value, ttl, label, margin, lock_delay, max_hold, release_nowait, shared, permits, once_per
         )
-        return guard.acquire(self, LockRequest(self._pool, options, wait, timeout), to_cancellation(cancellation))
+        return guard.acquire(self, self._backend.new_request(options, wait, timeout), to_cancellation(cancellation))
 
     def lead(
         self,
@@ -137,6 +149,7 @@ class Client(Scope):
             on_state: Called in the background for each change of the session's state.
             timeout: Seconds to wait for the cluster. None waits indefinitely.
         """
+        self._backend.check_supports("session")
         return Session(self, ttl, label, on_state, timeout)
 
     def acquire_lease(
@@ -171,7 +184,7 @@ class Client(Scope):
         options = LeaseOptions(
             value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown, shared, permits
         )
-        acquire = LeaseAcquire(self._engine, name, options)
+        acquire = self._backend.new_lease_acquire(name, options)
         abandon = acquire.abandon
         try:
             acquire.run(acquire.send, acquire.patience)
@@ -186,14 +199,14 @@ class Client(Scope):
 
         A shared lease also needs the `request_id` of its acquire.
         """
-        return Lease(self, LeaseState(self._engine, name, token, request_id))
+        return Lease(self, self._backend.new_lease_state(name, token, request_id))
 
     def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
         """Remove a request from the queue, or release its lease. Succeeds also if there is neither.
 
         The request ID must not be used again.
         """
-        withdrawal = LeaseWithdrawal(self._engine, name, request_id, timeout)
+        withdrawal = self._backend.new_withdrawal(name, request_id, timeout)
         withdrawal.run(withdrawal.send, withdrawal.patience)
 
     def observe(self, election: str, after: int = 0) -> Observation:
@@ -212,11 +225,12 @@ class Client(Scope):
 
         To continue an earlier watch instead, pass the `resume` cursor of that watch or of its last event.
         """
+        self._backend.check_supports("watch")
         return Watch(self, prefix, resume, timeout)
 
     def holder(self, name: str, *, timeout: float | None = 10.0) -> Holder | None:
         """Return the holder of a lock or the leader of an election, or None if there is none."""
-        holders = self._read(HolderRead(self._engine, name, timeout), timeout)
+        holders = self._read(self._backend.new_holder_read(name, timeout), timeout)
         return holders[0] if holders else None
 
     def list_locks(self, prefix: str = "", *, timeout: float | None = 10.0) -> list[Holder]:
@@ -224,10 +238,12 @@ class Client(Scope):
 
         A long list is read in pages, so it is not a snapshot of one moment.
         """
+        self._backend.check_supports("list_locks")
         return self._read(LocksRead(self._engine, prefix, timeout), timeout)
 
     def list_sessions(self, *, timeout: float | None = 10.0) -> list[SessionInfo]:
         """Return the sessions of all clients."""
+        self._backend.check_supports("list_sessions")
         return self._read(SessionsRead(self._engine, timeout), timeout)
 
     def close(self, timeout: float | None = 10.0) -> None:
@@ -235,6 +251,7 @@ class Client(Scope):
 
         The same applies to a lock of lock() or lead() whose code still runs. Its guard reports LOST at once.
         Waiting acquires are cancelled, which takes up to 3 s if the cluster does not respond; see lockd_close(3).
+        Over HTTP, the guard reports CANCELLED, and the end of the code still releases the lock.
 
         After `timeout` seconds, the call returns and closing continues in the background.
         """

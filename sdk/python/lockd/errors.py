@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import enum
 
-from lockd.library import library
+from lockd.core.statuses import describe
 
 
 class Outcome(enum.IntEnum):
@@ -22,20 +22,19 @@ class Error(Exception):
     def __init__(self, doing: str, status: int | None = None, reason: str = "", *, text: str = "") -> None:
         """`doing` names the operation. `text` replaces the description of the status, and `reason` follows it."""
         self.status = self.number if status is None else status
-        text = text or library.lockd_status_text(self.status).decode()
+        text = text or describe(self.status)[2]
         reason = reason.removeprefix(f"{text}: ")
         super().__init__(f"{doing}: {text}" + (f" ({reason})" if reason else ""))
 
     @property
     def name(self) -> str:
         """The status name, such as "WAIT_EXPIRED"."""
-        name: bytes = library.lockd_status_name(self.status)
-        return name.decode()
+        return describe(self.status)[0]
 
     @property
     def outcome(self) -> Outcome:
         """Whether the failed request took effect."""
-        return Outcome(library.lockd_status_outcome(self.status))
+        return Outcome(describe(self.status)[1])
 
     def __reduce__(self) -> tuple[object, ...]:
         return _restore, (type(self), self.status, self.args)
@@ -213,8 +212,13 @@ class Damaged(Error):
 _classes = {kind.number: kind for kind in Error.__subclasses__()}
 
 
-def error_of(status: int, doing: str, reason: str = "") -> Error:
-    return _classes.get(status, Error)(doing, status, reason)
+def error_of(status: int, doing: str, reason: str = "", *, text: str = "") -> Error:
+    return _classes.get(status, Error)(doing, status, reason, text=text)
+
+
+def skipped(doing: str, status: int) -> Skipped:
+    cause = "it is in use" if status == Held.number else "it is in cooldown"
+    return Skipped(doing, status, text=f"the job is skipped, because {cause}")
 
 
 def check(status: int, doing: str, reason: str = "", *, misuse: str = "") -> None:

@@ -12,11 +12,12 @@ from functools import partial
 from typing import TYPE_CHECKING, NoReturn, TypeVar
 
 from lockd.core import size_check
+from lockd.core.attempt import Attempt, GuardBase, Request
+from lockd.core.attempt import StopReason as StopReason
 from lockd.core.callbacks import Job
-from lockd.core.lock_attempt import GuardBase, LockAttempt, now
-from lockd.core.lock_attempt import StopReason as StopReason
+from lockd.core.clock import now
+from lockd.core.engine import Notifier
 from lockd.core.lock_options import LockOptions
-from lockd.core.lock_request import LockRequest
 from lockd.core.signal_safe_context import DirectScope, Scope
 from lockd.errors import Cancelled, Error, Misuse
 from lockd.library import check_timeout
@@ -50,12 +51,12 @@ class Cancellation:
         for wake in list(self._wakers):
             wake()
 
-    def _wait(self, attempt: LockAttempt, ready: Callable[[], object], seconds: float) -> None:
-        """Wait for a change of `attempt`. `ready` must notice the cancellation."""
-        wake = partial(attempt.notify)  # a distinct object for each waiting thread
+    def _wait(self, notifier: Notifier, ready: Callable[[], object], seconds: float) -> None:
+        """Wait for a change of `notifier`. `ready` must notice the cancellation."""
+        wake = partial(notifier.notify)  # a distinct object for each waiting thread
         try:
             self._wakers.add(wake)
-            attempt.wait_for(ready, seconds)
+            notifier.wait_for(ready, seconds)
         finally:
             self._wakers.discard(wake)
 
@@ -75,7 +76,7 @@ def _refuse_entry() -> NoReturn:
 class Guard(DirectScope, GuardBase):
     """The lock that Client.lock() or Client.lead() holds. Its lease is renewed until the code has returned."""
 
-    def __init__(self, client: Client, attempt: LockAttempt, cancellation: Cancellation) -> None:
+    def __init__(self, client: Client | None, attempt: Attempt, cancellation: Cancellation) -> None:
         super().__init__(attempt.prepare_leave(), partial(_finish_block, client, attempt))
         self._client, self._attempt, self._cancellation = client, attempt, cancellation
         # Only the first entry succeeds, and it ends the reference cycle. As Scope requires, it calls only C functions.
@@ -107,7 +108,7 @@ class Guard(DirectScope, GuardBase):
 
     def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
         """Publish another value. After Deadline, the change continues in the background."""
-        operation, job = self._attempt.claim.new_value_change(value)
+        operation, job = self._attempt.new_value_change(value)
         operation.run(job, check_timeout(timeout))
 
     def _wait(self, ready: Callable[[], object], timeout: float | None) -> None:
@@ -118,7 +119,7 @@ class Guard(DirectScope, GuardBase):
             self._cancellation._wait(attempt, ready, min(left, attempt.until_margin()))
 
 
-def _finish_block(_client: Client, attempt: LockAttempt, _result: object, error: BaseException | None) -> None:
+def _finish_block(_client: Client | None, attempt: Attempt, _result: object, error: BaseException | None) -> None:
     """The first argument keeps the client open while a block without a reference to its guard runs."""
     if not attempt.engine.is_forked():
         attempt.collect_release()
@@ -129,7 +130,7 @@ def _finish_block(_client: Client, attempt: LockAttempt, _result: object, error:
             attempt.check_kept()
 
 
-def acquire(client: Client, request: LockRequest, cancellation: Cancellation) -> Guard:
+def acquire(client: Client, request: Request, cancellation: Cancellation) -> Guard:
     def check_cancellation() -> None:
         if cancellation.cancelled:
             raise Cancelled(request.attempt.doing)
@@ -138,12 +139,12 @@ def acquire(client: Client, request: LockRequest, cancellation: Cancellation) ->
     try:
         check_cancellation()
         for step in request.steps(may_block=True):
-            cancellation._wait(step.attempt, lambda: cancellation.cancelled or step.ready(), step.seconds)
+            cancellation._wait(step.notifier, lambda: cancellation.cancelled or step.ready(), step.seconds)
             check_cancellation()
         check_cancellation()
         return Guard(client, request.attempt, cancellation)
     except BaseException as error:
-        request.engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
+        client._engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
         if isinstance(error, Cancelled) or not isinstance(error, Error):
             request.attempt.left.wait_for(request.attempt.left.is_done, _WITHDRAWAL_SECONDS)
         size_check.explain(request.attempt, error)
@@ -158,7 +159,7 @@ def lead(
     if inspect.iscoroutinefunction(work):
         raise TypeError(_NEEDS_ASYNCIO)
     while not cancellation.cancelled:
-        request, guard = LockRequest(client._pool, options, is_campaign=True), None
+        request, guard = client._backend.new_request(options, is_campaign=True), None
         abandon = request.abandon
         try:
             with acquire(client, request, cancellation) as guard:
@@ -173,7 +174,7 @@ def lead(
             if not request.attempt.was_deposed():
                 return result
         finally:
-            request.engine.jobs.put(abandon)  # a signal handler can raise just outside the `with` statement
+            client._engine.jobs.put(abandon)  # a signal handler can raise just outside the `with` statement
         if guard:
             request.attempt.log_lost_leadership()
     return None

@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from lockd.core.engine import GRACE
-from lockd.core.named_lease import DEFAULT_TIMEOUT, LeaseBase, LeaseRelease, LeaseRenewal, LeaseState
+from lockd.core.named_lease import DEFAULT_TIMEOUT, LeaseBase, LeaseState
 from lockd.core.signal_safe_context import Scope
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ class Lease(Scope, LeaseBase):
 
     def __init__(self, client: Client, state: LeaseState) -> None:
         self._client, self._state = client, state
-        self._exit_release = LeaseRelease(state, 0, DEFAULT_TIMEOUT)
+        self._exit_release = state.new_release(0, DEFAULT_TIMEOUT)
         super().__init__(state.engine, self._exit_release.send_unless_released)
 
     def renew(self, *, ttl: float | None = None, value: str | None = None, timeout: float | None = 10.0) -> None:
@@ -30,7 +30,7 @@ class Lease(Scope, LeaseBase):
         Raises NotHolder if the lease has ended, and Recalled if it was revoked. After any other error, `remaining` is
         still valid. A shorter TTL can take effect even then, which other processes that rely on the lease must know.
         """
-        renewal = LeaseRenewal(self._state, ttl, value, timeout)
+        renewal = self._state.new_renewal(ttl, value, timeout)
         renewal.run(renewal.send, renewal.patience)
 
     def release(self, *, cooldown: float = 0, timeout: float | None = 10.0) -> None:
@@ -38,7 +38,7 @@ class Lease(Scope, LeaseBase):
 
         Raises NotHolder if the lease has already ended. After Deadline, repeat the call.
         """
-        release = LeaseRelease(self._state, cooldown, timeout)
+        release = self._state.new_release(cooldown, timeout)
         release.run(release.send, release.patience)
 
     def _exited(self, error: BaseException | None) -> None:

@@ -9,6 +9,7 @@ import functools
 import math
 import operator
 import os
+import re
 import sys
 from collections.abc import Callable
 from ctypes import POINTER, Structure, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
@@ -232,16 +233,22 @@ class SessionList(Structure):
     _fields_ = [("sessions", POINTER(SessionInfo)), ("n", c_size_t)]  # later members are not used
 
 
-def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
+def _load(kind: type[ctypes.CDLL]) -> Any:
+    """Return None if the library is absent. A library that is present must work."""
+    if sys.platform != "linux":
+        return None
     # A wheel contains the library. Other installations use the system's.
     bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib", "liblockd.so.0")
     if os.path.exists(bundled):
         path, remedy = bundled, "install a wheel that was built for this system"
     else:
-        path, remedy = "liblockd.so.0", "install liblockd0, or run ldconfig after installing under /usr/local"
+        path, remedy = "liblockd.so.0", "reinstall liblockd0 and its dependencies"
     try:
         loaded = kind(path)
     except OSError as error:
+        # If the loader has found the library, its message names a path or another library.
+        if path != bundled and not re.search(r"/|\.so\b", str(error).replace(path, "")):
+            return None
         raise ImportError(f"cannot load the lockd C library: {error}; {remedy}") from error
     # An older library ignores struct members that it does not know. musl has no symbol versions.
     find_version = getattr(loaded, "dlvsym", None)
@@ -321,7 +328,7 @@ library = _load(ctypes.CDLL)
 # callback, and for direct calls, which release the GIL themselves.
 atomic = _load(ctypes.PyDLL)
 
-HAS_GIL = "t" not in sys.abiflags
+HAS_GIL = "t" not in getattr(sys, "abiflags", "")
 
 
 class _LockedQueries:
@@ -352,7 +359,7 @@ class _LockedQueries:
 
 # The functions with which any thread may query a handle. They read their c_void_p argument in the same step as they
 # make the call, and the owner frees a handle only after take() has set that c_void_p to NULL.
-queries: Any = atomic if HAS_GIL else _LockedQueries()
+queries: Any = atomic if HAS_GIL or atomic is None else _LockedQueries()
 
 
 def to_bytes(text: str | None, what: str) -> bytes | None:

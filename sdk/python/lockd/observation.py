@@ -53,12 +53,18 @@ def _to_event(event: EventRecord) -> Event:
 _on_event = callback(EventFunction, lambda stream, record: partial(stream.received, _to_event(record[0])))
 
 
+def check_arguments(election: str, after: int) -> bytes | None:
+    """Return the encoded name."""
+    encoded = to_bytes(election, "the name of an election")
+    if not 0 <= after < 2**64:
+        raise ValueError(f"after must be the revision of an event, not {after!r}")
+    return encoded
+
+
 class ElectionSubscription(Subscription[Event]):
     def __init__(self, engine: Engine, election: str, after: int) -> None:
         super().__init__(engine, f"observing {election!r}", NAME_RULE, library.lockd_observe_stop)
-        encoded = to_bytes(election, "the name of an election")
-        if not 0 <= after < 2**64:
-            raise ValueError(f"after must be the revision of an event, not {after!r}")
+        encoded = check_arguments(election, after)
         self._options = Observer(ctypes.sizeof(Observer), encoded, after, _on_event, on_refused, self.number)
 
     def send(self) -> int:
@@ -70,4 +76,4 @@ class Observation(Stream[Event]):
     """Delivers each leader change once, in order. Created by Client.observe()."""
 
     def __init__(self, client: Client, election: str, after: int) -> None:
-        super().__init__(client, ElectionSubscription(client._engine, election, after))
+        super().__init__(client, client._backend.new_observation(election, after))

@@ -11,4 +11,6 @@ jobs on the event loop.
 
 The exception is a direct call, with which the blocking API acquires or releases a lock on the calling thread.
 See direct_call.py.
+
+The package lockd.web has subclasses of the engine and the operations that use HTTP instead of the C library.
 """

@@ -7,14 +7,13 @@ import asyncio
 import contextlib
 import ctypes
 import functools
-import posix
 from collections.abc import Callable
 from typing import Any
 
 from lockd.core import size_check
 from lockd.core.callbacks import Job, dispatch
 from lockd.core.engine import CHECK_SECONDS, Engine, Notifier, Operation, open_engines
-from lockd.core.green_threads import start_thread
+from lockd.core.green_threads import posix, start_thread
 from lockd.core.interval_timer import open_timer
 from lockd.core.program_callbacks import Callback, call_on_loop, check_callable
 from lockd.errors import Forked, Misuse, NoMemory, check
@@ -60,8 +59,7 @@ class LoopEngine(Engine):
         loop = asyncio.get_running_loop()
         if loop is self._loop:
             return
-        if self._loop is not None and not self._loop.is_closed():
-            raise Misuse(doing, text="the client belongs to another event loop; create a client for each loop")
+        check_detached(self._loop, doing)
         if self.handle:
             loop.add_reader(self._descriptor, self._run_jobs, True)
             loop.add_reader(self._timer, self._on_timer)
@@ -144,6 +142,11 @@ class LoopEngine(Engine):
             self._busy = False
             if self._loop is not None and not self.jobs.empty():  # a signal handler has raised an exception
                 self._loop.call_soon(self._run_jobs)
+
+
+def check_detached(previous: asyncio.AbstractEventLoop | None, doing: str) -> None:
+    if previous is not None and not previous.is_closed():
+        raise Misuse(doing, text="the client belongs to another event loop; create a client for each loop")
 
 
 async def wait_for(notifier: Notifier, ready: Callable[[], object], timeout: float | None) -> bool:

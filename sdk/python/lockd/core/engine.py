@@ -72,6 +72,7 @@ class Notifier:
         sleep, wake = (scheduler or current_scheduler()).new_sleeper()
         try:
             self.wakers.add(wake)
+            self.engine.wake()
             while not ready() and not self.engine.has_ended() and (left := deadline - time.monotonic()) > 0:
                 sleep(min(left, _SLEEP_MAX, self.until_expiry()))
             return bool(ready())
@@ -205,8 +206,6 @@ class Engine:
     """Set by the engine's SessionPool. Calls its argument once the idle sessions no longer count towards a quota."""
 
     def __init__(self, endpoints: str | None, owner: str | None, host: str | None) -> None:
-        options = Options(to_bytes(endpoints, "endpoints"), to_bytes(owner, "owner"), to_bytes(host, "host"))
-        shown = endpoints if endpoints is not None else os.environ.get("LOCKD_ENDPOINTS", "")
         self.jobs = SimpleQueue()
         self.handle = ctypes.c_void_p()
         self.parts: set[Part] = set()
@@ -226,6 +225,13 @@ class Engine:
         self._is_dropped = False
         self._pid = os.getpid()
         self._workers = 0
+        self.open_handle()
+
+    def open_handle(self) -> None:
+        """An engine that does not use the C library overrides this method, and its handle stays NULL."""
+        endpoints, owner, host = self._arguments
+        options = Options(to_bytes(endpoints, "endpoints"), to_bytes(owner, "owner"), to_bytes(host, "host"))
+        shown = endpoints if endpoints is not None else os.environ.get("LOCKD_ENDPOINTS", "")
         check(
             library.lockd_open(options, self.handle),
             f"creating a client for {shown!r}" if shown else "creating a client",
@@ -236,6 +242,9 @@ class Engine:
 
     def post(self, job: Job) -> None:
         self.jobs.put(job)
+
+    def wake(self) -> None:
+        """Called before a blocking wait, for an engine that does not notice `jobs.put()` at once."""
 
     def post_barrier(self) -> None:
         """Prevent direct calls from overtaking the jobs posted so far, for which the caller has stopped waiting."""
@@ -461,4 +470,5 @@ def _call_back(callback: Callable[[Any], None], argument: object) -> None:
 
 
 open_engines: set[Engine] = set()
-os.register_at_fork(after_in_child=open_engines.clear)
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=open_engines.clear)

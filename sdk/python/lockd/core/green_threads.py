@@ -8,7 +8,6 @@ import contextlib
 import functools
 import importlib
 import os
-import posix
 import signal
 import sys
 import weakref
@@ -20,6 +19,7 @@ from lockd.core.callbacks import Job
 # Monkey patching replaces queue.SimpleQueue with a class that is neither reentrant nor safe for native threads.
 _queue = importlib.import_module("_queue")
 SimpleQueue, Empty = _queue.SimpleQueue, _queue.Empty
+posix = importlib.import_module(os.name)  # the unpatched functions of `os`
 
 
 def _uses_gevent() -> bool:
@@ -44,14 +44,16 @@ _start_new_thread, _Local = _unpatched("start_new_thread"), _unpatched("_local")
 new_native_lock, native_sleep = _unpatched("allocate_lock"), _unpatched("sleep", "time")
 get_native_id: Callable[[], int] = _unpatched("get_native_id")
 _ALL_SIGNALS = signal.valid_signals()
-_set_signal_mask = importlib.import_module("_signal").pthread_sigmask  # without the slow conversion to enums
+# This function omits the slow conversion to enums. Windows has no signal masks.
+_set_signal_mask = getattr(importlib.import_module("_signal"), "pthread_sigmask", None)
 
 
 def start_thread(run: Job) -> None:
     """Start a native thread. It blocks all signals, so that they interrupt the waits of the program's threads."""
 
     def main() -> None:
-        _set_signal_mask(signal.SIG_BLOCK, _ALL_SIGNALS)
+        if _set_signal_mask:
+            _set_signal_mask(signal.SIG_BLOCK, _ALL_SIGNALS)
         run()
 
     _start_new_thread(main, ())
@@ -115,7 +117,9 @@ class _EventletRelay:
         self.pid = os.getpid()
         self._eventlet = eventlet
         self._functions: collections.deque[Job] = collections.deque()
-        self._reader, self._writer = posix.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self._reader, self._writer = posix.pipe()
+        for descriptor in self._reader, self._writer:
+            posix.set_blocking(descriptor, False)
         eventlet.spawn_n(self._run)
 
     def send(self, function: Job) -> None:

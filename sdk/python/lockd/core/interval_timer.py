@@ -5,11 +5,10 @@ import ctypes
 import os
 import time
 
-_libc = ctypes.PyDLL(None)
-
 
 def open_timer(seconds: float) -> int:
     """Return a descriptor that becomes readable at this interval, which is below one second, or -1."""
-    descriptor: int = _libc.timerfd_create(time.CLOCK_MONOTONIC, os.O_CLOEXEC | os.O_NONBLOCK)
-    _libc.timerfd_settime(descriptor, 0, (ctypes.c_long * 4)(*(0, int(seconds * 1e9)) * 2), None)
+    libc = ctypes.PyDLL(None)
+    descriptor: int = libc.timerfd_create(time.CLOCK_MONOTONIC, os.O_CLOEXEC | os.O_NONBLOCK)
+    libc.timerfd_settime(descriptor, 0, (ctypes.c_long * 4)(*(0, int(seconds * 1e9)) * 2), None)
     return descriptor

@@ -7,28 +7,26 @@ that it uses can be interrupted anywhere and can run beside a job, so repeating 
 
 from __future__ import annotations
 
-import enum
 import operator
-import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 from lockd.core import direct_call, log
+from lockd.core.attempt import LOSS_TEXTS, Attempt, StopReason
+from lockd.core.callbacks import Job
 from lockd.core.claim import Recall
-from lockd.core.claim_with_options import NAMES_RULE, HoldClaim
+from lockd.core.claim_with_options import HoldClaim
+from lockd.core.clock import now
 from lockd.core.engine import GRACE, Operation
 from lockd.core.green_threads import get_native_id
 from lockd.core.lock_options import LockOptions
 from lockd.core.session_pool import Offer, SessionPool
 from lockd.core.session_state import CLOSE_BRIEFLY_MS, Lease
-from lockd.errors import Cancelled, Closed, LockLost, Misuse, NotHolder, SessionExpired, WrongCluster
-from lockd.library import NAME_RULE, queries
+from lockd.errors import Cancelled, Closed, LockLost, NotHolder, SessionExpired, WrongCluster
+from lockd.library import queries
 
 _RELEASE_SECONDS = 5.0  # after this time, the release continues in the background
-
-now: Callable[[], float] = partial(time.clock_gettime, time.CLOCK_BOOTTIME)
-"""Read the clock of the leases, which counts the time for which the machine is suspended."""
 
 _call = operator.methodcaller("__call__")
 _start_leave = operator.methodcaller("start_leave")
@@ -36,46 +34,22 @@ _start_leave = operator.methodcaller("start_leave")
 _STATE_STEPS, _ALL_STEPS = 3, 5  # lengths of LockAttempt._exit_results
 
 
-class StopReason(enum.Enum):
-    """Why the code under a Guard should stop."""
-
-    RECALLED = "recalled"  # the holder is asked to release the lock, which is still valid
-    REVOKED = "revoked"  # an operator has taken the lock away
-    LOST = "lost"  # the lease has ended, or less than the safety margin of it remains
-    CANCELLED = "cancelled"  # the program has cancelled the call; the lock is still valid
-    RELEASED = "released"  # the code has returned, and there was no other reason before
-
-
-_LOSS_TEXTS = {
-    StopReason.REVOKED: "the lock was revoked before the code returned",
-    StopReason.LOST: "the lease ended before the code returned",
-}
-
-
-class LockAttempt(Operation):
-    """As an Operation, this is one attempt to acquire the lock. Its waiters are also notified of recalls and losses."""
-
+class LockAttempt(Attempt):
     session: Lease  # set by begin() or begin_directly()
     claim: HoldClaim  # set once the session is open
     _next_offer: Offer  # set with `claim`; returns the session to the pool
 
     def __init__(self, pool: SessionPool, options: LockOptions, wait_until: float | None) -> None:
         """`wait_until` is the time at which to leave the queue. With 0, the attempt does not queue."""
-        super().__init__(pool.engine, f"acquiring {options.subject}", NAMES_RULE if options.names[1:] else NAME_RULE)
-        self.options = options
+        super().__init__(pool.engine, options)
         if options.permits:
             self.semaphore = options.names, options.permits[1]
-        self.tokens: dict[str, int] = {}
         self.margin = 0.0
         self.has_session = False
-        self.needs_cooldown = options.period_ms > 0
-        self.left = Operation(self.engine, f"releasing {options.subject}")
-        """Finishes when the lock is released or the request is withdrawn, or when a release need not wait."""
         self._pool, self._wait_until = pool, wait_until
         self._thread = get_native_id()
         self._opening = False
         self._granted_at = 0.0
-        self._signals: dict[str, StopReason] = {}  # "stop" and "ending"; setdefault() keeps the first of any thread
         self._offer: Offer | None = None  # the last one that this attempt has tried to take
         # When the code returns: the time, the recall state and the remaining lease in ms. prepare_leave() adds more.
         self._exit_results: list[Any] = []
@@ -89,42 +63,27 @@ class LockAttempt(Operation):
     def until_margin(self) -> float:
         return self._lease_remaining() - self.margin
 
-    def stop_reason(self) -> StopReason | None:
-        self._update_signals()
-        return self._signals.get("stop")
+    def is_released(self) -> bool:
+        return self.claim.released
 
-    def is_ending(self) -> bool:
-        self._update_signals()
-        return "ending" in self._signals
+    def is_release_unconfirmed(self) -> bool:
+        return not self._loss() and self.claim.left.status != 0
 
-    def cancel(self) -> None:
-        if self.stop_reason() is None:
-            self._signals.setdefault("stop", StopReason.CANCELLED)
-            self.notify()
-
-    def was_deposed(self) -> bool:
-        """Whether the cluster or the lease, and not the program, asked the code to stop."""
-        return self.stop_reason() in (StopReason.RECALLED, StopReason.REVOKED, StopReason.LOST)
+    def new_value_change(self, value: str) -> tuple[Operation, Job]:
+        return self.claim.new_value_change(value)
 
     def release_timeout(self, error: BaseException | None) -> float:
         """A job that has failed still needs its cooldown, but an interrupt should end the program soon."""
         needs_cooldown = self.needs_cooldown and isinstance(error, Exception)
         return _RELEASE_SECONDS if error is None or needs_cooldown else GRACE
 
-    def check_cooldown(self) -> None:
-        """Called after the wait for `left`. An exception would suggest that the job has not run."""
-        if self.needs_cooldown and not self._loss() and self.claim.left.status != 0:
-            log.warn("the cluster has not confirmed the cooldown of %s, so another host may run the job again",
-                     self.options.subject)
-
     def check_kept(self) -> None:
-        """Raise LockLost unless the lock was safe until the code returned. Called after the wait for `left`."""
         doing = f"holding {self.options.subject}"
         loss = self._loss()
         if self.engine.has_ended() and (loss is StopReason.LOST or not self._has_returned()):
             raise LockLost(doing, text="the client was closed before the code returned")
         if loss:
-            raise LockLost(doing, reason=self._explain(loss), text=_LOSS_TEXTS[loss])
+            raise LockLost(doing, reason=self._explain(loss), text=LOSS_TEXTS[loss])
         if self._has_returned():
             self._update_signals()
         if self._signals.get("ending") is StopReason.LOST:
@@ -132,9 +91,8 @@ class LockAttempt(Operation):
                            text="the lease was about to end before the code returned")
 
     def log_lost_leadership(self) -> None:
-        """An election campaigns again instead of raising LockLost."""
         loss = self._loss() or self._signals.get("ending")
-        if loss and loss in _LOSS_TEXTS and not self.engine.closing:
+        if loss and loss in LOSS_TEXTS and not self.engine.closing:
             log.warn("lost the leadership of %s: %s", self.options.subject, self._explain(loss))
 
     def log_lost_grant(self) -> None:
@@ -180,10 +138,6 @@ class LockAttempt(Operation):
         if has_returned:
             self._signal_ending(StopReason.RELEASED)
 
-    def _signal_ending(self, reason: StopReason) -> None:
-        self._signals.setdefault("stop", reason)
-        self._signals.setdefault("ending", reason)
-
     # ---- Direct calls, on the thread of the caller ----
 
     def begin_directly(self) -> bool:
@@ -203,10 +157,9 @@ class LockAttempt(Operation):
         return True
 
     def prepare_leave(self) -> Callable[[], object]:
-        """Return the C callable that starts the release when the code returns. collect_release() follows it."""
         options, claim = self.options, self.claim
         if options.period_ms or options.release_nowait or not direct_call.is_available():
-            return partial(self.engine.jobs.put, self.leave)
+            return super().prepare_leave()
         claim.prepare_leave()
         steps = (
             now,
@@ -325,7 +278,6 @@ class LockAttempt(Operation):
         self._fail(Cancelled.number)
 
     def leave(self) -> None:
-        """Release the lock, because the code has returned."""
         if self._has_returned():
             return
         self._exit_results += now(), self.claim.get_recall(), queries.lockd_session_remaining_ms(self.session.handle)
@@ -371,45 +323,3 @@ class LockAttempt(Operation):
             return
         self._create_claim()
         self.claim.acquire()
-
-
-class GuardBase:
-    """The attributes of lockd.Guard and lockd.aio.Guard."""
-
-    _attempt: LockAttempt
-
-    @property
-    def name(self) -> str:
-        """The name of the lock, or the first of the names that were passed."""
-        return self._attempt.options.names[0]
-
-    @property
-    def token(self) -> int:
-        """The fencing token of `name`, which increases with each grant. The protected resource should reject older
-        tokens. Overlapping shared holders have the same token; permits are not fenced."""
-        return self._attempt.tokens[self.name]
-
-    @property
-    def tokens(self) -> dict[str, int]:
-        """The fencing tokens by name."""
-        return dict(self._attempt.tokens)
-
-    @property
-    def remaining(self) -> float:
-        """Seconds for which the lock may still be used if no renewal succeeds. It is 0 once the lock is lost."""
-        return self._attempt.remaining()
-
-    @property
-    def valid(self) -> bool:
-        """Whether the lock is still held. This reads the clock, so it is correct even after the process was paused."""
-        return self._attempt.remaining() > 0
-
-    def decline_cooldown(self) -> None:
-        """Release the lock without the cooldown of `once_per` when the block ends, so that the job can be retried."""
-        if self._attempt.claim.released:
-            raise Misuse(f"declining the cooldown of {self._attempt.options.subject}",
-                         text="the block has ended; call decline_cooldown() inside it, or run `lockctl wake`")
-        self._attempt.needs_cooldown = False
-
-    def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.name!r} token={self.token}>"

@@ -53,6 +53,13 @@ class LockOptions:
         if len(set(names)) < len(names):
             raise Misuse(f"acquiring {self.subject}", text="a name is listed twice; give distinct names")
 
+    def check_wait(self, wait: float | None) -> float | None:
+        """Return the wait limit that applies."""
+        to_ms(wait, "wait")
+        if self.period_ms and wait:
+            raise ValueError("once_per skips the job instead of waiting; remove wait, or use timeout")
+        return 0 if self.period_ms else wait
+
     def _check_period(self, once_per: float) -> int:
         period_ms = to_cooldown_ms(once_per, "once_per")
         if period_ms == 0:

@@ -5,18 +5,19 @@ from __future__ import annotations
 
 import math
 import random
-from collections.abc import Callable, Generator, Iterator
-from typing import NamedTuple
+from collections.abc import Generator, Iterator
 
 from lockd import errors
 from lockd.core import direct_call, log, nesting, size_check
+from lockd.core.attempt import Wait
 from lockd.core.claim import timeout_of_wait
+from lockd.core.clock import now
 from lockd.core.green_threads import get_native_id
-from lockd.core.lock_attempt import LockAttempt, now
+from lockd.core.lock_attempt import LockAttempt
 from lockd.core.lock_options import LockOptions
 from lockd.core.session_pool import SessionPool
 from lockd.core.session_state import DEFAULT_TIMEOUT
-from lockd.library import check_timeout, queries, to_ms
+from lockd.library import check_timeout, queries
 
 _CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate or a replaced cluster
 _RENEWAL_CHECK_SECONDS = 0.01  # nor for a renewal
@@ -39,16 +40,8 @@ _TRANSIENT = (
 _PERMANENT = errors.Closed, errors.Denied, errors.Forked, errors.Invalid, errors.Misuse, errors.Protocol, errors.TooOld
 
 
-class Wait(NamedTuple):
-    """Asks the caller to wait until `ready()` is true or `seconds` have passed. `attempt` notifies of changes."""
-
-    attempt: LockAttempt
-    ready: Callable[[], object]
-    seconds: float
-
-
 class LockRequest:
-    """The caller performs the waits of steps(), and then owns `attempt`. After any exception, it posts abandon()."""
+    """See attempt.Request."""
 
     def __init__(
         self,
@@ -59,16 +52,11 @@ class LockRequest:
         *,
         is_campaign: bool = False,
     ) -> None:
-        to_ms(wait, "wait")
-        if options.period_ms:
-            if wait:
-                raise ValueError("once_per skips the job instead of waiting; remove wait, or use timeout")
-            wait = 0
+        wait = options.check_wait(wait)
         self._deadline_error = errors.WaitDeadline if wait and timeout is None else errors.Deadline
         if check_timeout(timeout) is None and wait is not None:
             timeout = timeout_of_wait(wait) if wait else DEFAULT_TIMEOUT
         started = now()
-        self.engine = pool.engine
         self._pool, self._options, self._is_campaign = pool, options, is_campaign
         self._wait_until = wait and started + wait
         self._deadline = math.inf if timeout is None else started + timeout
@@ -128,8 +116,7 @@ class LockRequest:
             if isinstance(error, _TRANSIENT):
                 return False
             if self._options.period_ms and isinstance(error, (errors.Held, errors.InCooldown)):
-                cause = "it is in use" if isinstance(error, errors.Held) else "it is in cooldown"
-                raise errors.Skipped(attempt.doing, error.status, text=f"the job is skipped, because {cause}") from None
+                raise errors.skipped(attempt.doing, error.status) from None
             if not self._is_campaign or isinstance(error, _PERMANENT):
                 raise
             self._warn(str(error))

@@ -6,11 +6,11 @@ from __future__ import annotations
 import copy
 import ctypes
 import functools
-import time
 from typing import Any, NamedTuple
 
 from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.claim import timeout_of_wait
+from lockd.core.clock import now
 from lockd.core.engine import Engine, Operation, with_grace
 from lockd.errors import Deadline, Denied, Invalid, Limit, Mismatch, NotHolder, Recalled, Unreachable, WaitDeadline
 from lockd.library import (
@@ -31,10 +31,6 @@ _STATUSES_WITH_REASON = (Deadline.number, Denied.number, Invalid.number, Unreach
 _ARGUMENT_RULE = f"{NAME_RULE}; a request ID must be 1 to 256 bytes, and a token positive"
 
 
-def _now() -> float:
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
-
-
 class LeaseState:
     """What this process knows about a lease. Only jobs change it."""
 
@@ -50,6 +46,12 @@ class LeaseState:
         self.recalled = False
         self.released = False
         self.ttl_changes_begun = self.ttl_changes_ended = 0
+
+    def new_renewal(self, ttl: float | None, value: str | None, timeout: float | None) -> LeaseRenewal:
+        return LeaseRenewal(self, ttl, value, timeout)
+
+    def new_release(self, cooldown: float, timeout: float | None) -> LeaseRelease:
+        return LeaseRelease(self, cooldown, timeout)
 
 
 class LeaseBase:
@@ -79,7 +81,7 @@ class LeaseBase:
     @property
     def remaining(self) -> float:
         """Seconds for which the lock may still be used without a renewal."""
-        return 0.0 if self._state.released else max(0.0, self._state.deadline - _now())
+        return 0.0 if self._state.released else max(0.0, self._state.deadline - now())
 
     @property
     def recalled(self) -> bool:
@@ -98,7 +100,7 @@ class LeaseCall(Operation):
         self.state = state
         self.timeout_ms = to_ms(timeout, "timeout")
         self.patience = with_grace(timeout)
-        self.started = _now()
+        self.started = now()
 
     def receive(self, status: int, result: LeaseResult) -> None:
         if status in _STATUSES_WITH_REASON:
@@ -226,14 +228,17 @@ class LeaseRenewal(LeaseCall):
         self._others_ended = 0
 
     def send(self) -> None:
+        self._begin_change()
+        arguments = self._change, self.timeout_ms, _on_done, self.number
+        self.start(library.lockd_lease_update_async, self.engine.handle, *arguments)
+
+    def _begin_change(self) -> None:
         state = self.state
         self._others_ended = state.ttl_changes_ended
         if self._change.ttl_ms:
             # The new TTL can take effect even if the call fails. Half of it is safe with any drift bound.
             state.deadline = min(state.deadline, self.started + self._change.ttl_ms / 2000)
             state.ttl_changes_begun += 1
-        arguments = self._change, self.timeout_ms, _on_done, self.number
-        self.start(library.lockd_lease_update_async, self.engine.handle, *arguments)
 
     def receive(self, status: int, result: LeaseResult) -> None:
         # A change of the TTL that overlaps this call may have shortened the lease after the reply was sent.

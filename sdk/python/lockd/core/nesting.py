@@ -16,19 +16,20 @@ from lockd.core import log
 if TYPE_CHECKING:
     from lockd.core.claim_with_options import HoldClaim
     from lockd.core.engine import Engine
+    from lockd.web.lock import WebLock
 
 _DEPTH_MAX = 32  # limits the cost for a caller that holds thousands of locks
 _MESSAGE = ("the caller already holds %r, so this nested request can deadlock as soon as another request waits; pass "
             "the lock to the inner code instead")
 
-_claims: ContextVar[Sequence[weakref.ref[HoldClaim]]] = ContextVar("lockd.shared_claims", default=())
+_claims: ContextVar[Sequence[weakref.ref[HoldClaim | WebLock]]] = ContextVar("lockd.shared_claims", default=())
 
 
-def _held_claims() -> list[HoldClaim]:
+def _held_claims() -> list[HoldClaim | WebLock]:
     return [claim for reference in _claims.get() if (claim := reference()) and not claim.released]
 
 
-def remember(claim: HoldClaim) -> None:
+def remember(claim: HoldClaim | WebLock) -> None:
     """Record a grant. The tasks that the caller starts from now on inherit it."""
     _claims.set([weakref.ref(held) for held in (*_held_claims()[-_DEPTH_MAX:], claim)])
 

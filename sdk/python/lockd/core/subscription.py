@@ -61,12 +61,15 @@ class Subscription(Operation, Part, Generic[Item]):
             pass
         if refusal:
             self.raise_if_refused()
+        self.check_connection()
+        return None
+
+    def check_connection(self) -> None:
         if not self.has_ended() and queries.lockd_is_rejected(self.engine.handle):
             raise error_of(Unreachable.number, self.doing, self.engine.last_error())
         if not self.has_ended() and queries.lockd_is_replaced(self.engine.handle):
             cause = "the endpoints lead to another cluster, as after a restore or forced recovery; create a new Client"
             raise WrongCluster(self.doing, text=cause)
-        return None
 
     # ---- Jobs ----
 

@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The private back end that uses lockd-web instead of the C library.
+
+It follows the rules for the HTTP packages in tests/conformance/README.md, without batches. Each client has one thread
+with its own event loop, which runs the jobs, the requests and the renewals. That thread runs no code of the program,
+not even a logging handler.
+"""
+
+from __future__ import annotations
+
+import ssl
+from functools import partial
+
+from lockd.backend import Backend
+from lockd.errors import Misuse
+from lockd.web.engine import WebEngine
+from lockd.web.gateways import Gateways
+from lockd.web.holder import WebHolderRead, WebObservation
+from lockd.web.lock import WebLock
+from lockd.web.named_lease import WebLeaseAcquire, WebLeaseState, WebLeaseWithdrawal
+
+_ALTERNATIVES = {
+    "session": "lock(), lead() or acquire_lease()",
+    "watch": "observe() or the gateway's route /v1/watch",
+    "list_locks": "holder() or the gateway's route /v1/locks",
+    "list_sessions": "the gateway's route /v1/sessions",
+}
+
+
+class WebBackend(Backend):
+    def __init__(self, urls: str, token: str | None, tls: ssl.SSLContext | None, *, for_asyncio: bool) -> None:
+        self.engine = engine = WebEngine(Gateways(urls, token, tls), for_asyncio)
+        self.new_request = partial(WebLock, engine)
+        self.new_lease_acquire = partial(WebLeaseAcquire, engine)
+        self.new_lease_state = partial(WebLeaseState, engine)
+        self.new_withdrawal = partial(WebLeaseWithdrawal, engine)
+        self.new_holder_read = partial(WebHolderRead, engine)
+        self.new_observation = partial(WebObservation, engine)
+
+    def check_supports(self, method: str) -> None:
+        raise Misuse(f"calling {method}()", text=f"it is not available over HTTP; use {_ALTERNATIVES[method]}, or "
+                                                 "connect to the nodes with the C library, on Linux")

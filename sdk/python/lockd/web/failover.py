@@ -1,0 +1,226 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Repeats a request through the gateways until it has an answer."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import random
+from collections.abc import Callable
+from functools import partial
+
+from lockd.core.clock import now
+from lockd.web.connection import Document
+from lockd.web.engine import WebEngine
+from lockd.web.failure import Failure, of_exception, of_response
+from lockd.web.gateways import Gateway, Target
+
+ACQUIRE, RENEW, RELEASE = "lease/acquire", "lease/renew", "lease/release"
+
+SHORT_POLL = 0.02  # for an acquire that may need a new connection, so that it soon leaves its window
+BACKOFF_MIN = 0.05
+HEDGE_MIN, HEDGE_MAX = 0.3, 1.0
+ATTEMPT_SECONDS = 10.0
+
+
+class Failures:
+    """The consecutive failed attempts of one request."""
+
+    last: Failure
+
+    def __init__(self, engine: WebEngine, report: Callable[[Failure], None] | None) -> None:
+        self.count = 0
+        self._engine, self._gateways, self._report = engine, engine.gateways, report
+        self._misconfigured: set[Gateway] = set()
+
+    def add(self, target: Target, failure: Failure) -> None:
+        self.count += 1
+        self._gateways.avoid(target)
+        failure.args = (f"{target}: {failure}",)
+        # Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
+        if target.address:
+            if target.gateway in self._misconfigured:
+                return
+        elif failure.is_misconfiguration and not (failure.is_unrouted and target.gateway.has_answered):
+            self._misconfigured.add(target.gateway)
+        else:
+            self._misconfigured.discard(target.gateway)
+        self.last, self._engine.last_failure = failure, str(failure)
+        if self._report:
+            self._report(failure)
+
+    def are_permanent(self) -> bool:
+        return len(self._misconfigured) == len(self._gateways.all) and self.count >= len(self._gateways.targets())
+
+    def backoff(self, longest: float = 1.0) -> float:
+        """Return the pause before the next attempt. There is one only after each round through the gateways."""
+        rounds, rest = divmod(self.count, len(self._gateways.targets()))
+        return 0 if rest else min(BACKOFF_MIN * 2.0 ** min(rounds - 1, 8), longest) * random.uniform(0.5, 1)
+
+
+class Call:
+    """A slow attempt continues when the next one starts. The hedge delay between them can therefore be short enough for
+    a frozen gateway, without making a slow cluster unusable."""
+
+    def __init__(
+        self,
+        engine: WebEngine,
+        path: str,
+        fields: Callable[[], Document],
+        hedge_delay: float = HEDGE_MAX,
+        *,
+        report: Callable[[Failure], None] | None = None,
+        wait: float = 0,
+        is_new: bool = False,
+        needs_upgrade: bool = False,
+        valid_until: float | None = None,
+    ) -> None:
+        """
+        Args:
+            fields: Called for each attempt.
+            report: Receives each failed attempt.
+            wait: How long an acquire waits for the lock.
+            is_new: The acquire has no queue position that a delayed retry could lose.
+            needs_upgrade: An older cluster cannot serve the request, so TOO_OLD ends it.
+            valid_until: Makes this a background renewal, which only the cluster's verdict on the lease ends.
+        """
+        self.copies = 0  # that were sent and not refused, so that they may take effect
+        self.sent = 0.0  # when the attempt that succeeded was sent
+        self._engine, self._path, self._fields, self._hedge_delay = engine, path, fields, hedge_delay
+        self._wait, self._is_new, self._needs_upgrade, self._valid_until = wait, is_new, needs_upgrade, valid_until
+        self._is_persistent, self._is_for_holder = valid_until is not None, path in (RENEW, RELEASE)
+        self._window, self._failures = engine.windows[path], Failures(engine, report)
+        self._result: asyncio.Future[Document | Failure] = engine.loop.create_future()
+        self._running: dict[int, asyncio.Task[None]] = {}  # by their number, from 1
+        self._target, self._attempts = engine.gateways.preferred, 0
+        self._has_latest_failed = self._is_at_limit = False
+        self._turn: object = None  # the latest key in engine.retries
+        self._timer: asyncio.TimerHandle | None = None
+
+    async def run(self) -> Document:
+        """Return the body of the successful response, or raise Failure. Only a cancellation limits the time."""
+        try:
+            self._enter_window()
+            result = await self._result
+        finally:
+            if self._timer:
+                self._timer.cancel()
+            self._engine.retries.leave(self._turn)
+            self._window.leave((self, self._attempts + 1))
+            for number, attempt in self._running.items():
+                self._window.leave((self, number))
+                if not self._is_persistent:  # the next renewal needs the connection
+                    attempt.cancel()
+        if isinstance(result, Failure):
+            raise result
+        return result
+
+    def _enter_window(self) -> None:
+        if self._wait > SHORT_POLL:  # an earlier poll has left an idle connection
+            self._start()
+        else:
+            self._window.enter((self, self._attempts + 1), self._start)
+
+    def _start(self) -> None:
+        if self._result.done():
+            return
+        gateways, wait = self._engine.gateways, self._wait
+        self._target = gateways.after(self._target) if self._attempts else gateways.preferred
+        self._attempts += 1
+        self._has_latest_failed, self._wait = False, min(wait, SHORT_POLL)
+        self._running[self._attempts] = self._engine.spawn(
+            self._attempt(self._attempts, self._target, wait), wait + ATTEMPT_SECONDS)
+        self._set_timer(wait + self._current_hedge_delay(), partial(self._overdue, now()))
+
+    def _current_hedge_delay(self) -> float:
+        """A load balancer can send every second attempt to a hung gateway, so a lease needs many before it ends."""
+        is_urgent = self._attempts > 2 and 0 < (self._valid_until or 0) - now() < 6 * self._hedge_delay
+        return self._hedge_delay / 5 if is_urgent else self._hedge_delay
+
+    def _set_timer(self, seconds: float, then: Callable[[], None]) -> None:
+        if self._timer:
+            self._timer.cancel()
+        self._timer = self._engine.loop.call_later(seconds, then)
+
+    def _overdue(self, started: float) -> None:
+        if self._result.done():
+            return
+        self._has_latest_failed = True
+        self._failures.add(self._target, of_exception(asyncio.TimeoutError()))
+        pool = self._engine.gateways.pools[self._target, self._is_for_holder]
+        if pool.answered <= started:  # a network fault may have broken all connections
+            pool.close()
+        self._retry()
+
+    def _retry(self) -> None:
+        if not self._is_persistent and self._attempts % len(self._engine.gateways.targets()) == 0:
+            self._hedge_delay = min(2 * self._hedge_delay, HEDGE_MAX)
+            if self._is_at_limit:
+                self._is_at_limit, self._turn = False, object()
+                self._engine.retries.enter(self._turn, self._enter_window)
+                return
+        self._enter_window()
+
+    async def _attempt(self, number: int, target: Target, wait: float) -> None:
+        try:
+            await self._exchange(target, wait)
+        except Exception as error:
+            if not self._result.done():
+                self._fail(number, target, of_exception(error))
+        finally:
+            del self._running[number]
+            self._window.leave((self, number))
+
+    async def _exchange(self, target: Target, wait: float) -> None:
+        gateways = self._engine.gateways
+        connection = gateways.pools[target, self._is_for_holder].take() or await gateways.connect(target)
+        try:
+            if self._result.done() and not self._is_persistent:
+                raise asyncio.CancelledError
+            fields, sent = self._fields(), now()
+            if self._path == ACQUIRE:
+                fields = {**fields, "wait_ms": math.ceil(round(wait * 1000, 3))}
+            self.copies += 1
+            http_status = await connection.send(gateways.format_request(target.gateway, self._path, fields))
+            document = await connection.read_document()
+        except BaseException:
+            connection.close()
+            raise
+        gateways.pools[target, self._is_for_holder].put(connection)
+        if http_status not in (200, 202) or document is None or not _is_answer(self._path, document):
+            raise of_response(http_status, document)
+        if not self._result.done():
+            self.sent = sent
+            self._finish(target, document)
+
+    def _finish(self, target: Target, result: Document | Failure) -> None:
+        self._engine.gateways.preferred, target.gateway.has_answered = target, True
+        self._result.set_result(result)
+
+    def _fail(self, number: int, target: Target, failure: Failure) -> None:
+        if 400 <= failure.http_status < 500 and failure.http_status != 408:
+            self.copies -= 1
+        # A gateway can refuse the user by mistake, which must not end the renewals.
+        is_final = failure.is_verdict and (not self._is_persistent or failure.status in ("NOT_HOLDER", "RECALLED"))
+        if is_final or (self._needs_upgrade and (failure.http_status, failure.status) == (503, "TOO_OLD")):
+            self._finish(target, failure)
+            return
+        self._failures.add(target, failure)
+        self._is_at_limit |= self._is_new and failure.status in ("LIMIT", "BUSY")
+        if self._failures.are_permanent() and not self._is_persistent:
+            self._result.set_result(self._failures.last)
+        elif number == self._attempts and not self._has_latest_failed:
+            self._has_latest_failed = True
+            pause = self._failures.backoff(self._hedge_delay / 4 if self._is_persistent else 1)
+            is_throttled = pause > 0 and failure.http_status == 429
+            self._set_timer(pause + is_throttled * self._current_hedge_delay(), self._retry)
+
+
+def _is_answer(path: str, document: Document) -> bool:
+    """Reject a successful response that does not come from lockd-web."""
+    if path == RELEASE or (path == ACQUIRE and document.get("held") is False):
+        return True
+    if path not in (ACQUIRE, RENEW):
+        return "holders" in document
+    return (document.get("held") is True and str(document.get("token")).isdecimal()
+            and all(isinstance(document.get(key), int) for key in ("ttl_ms", "lease_ms")) and document["ttl_ms"] > 0)

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Why a request has failed, and what that says about the gateway."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+
+from lockd import errors
+from lockd.core.statuses import NUMBERS
+from lockd.web.connection import Document
+
+_TLS_REFUSALS = "CERTIFICATE", "UNKNOWN_CA", "WRONG_VERSION_NUMBER"
+
+
+class Failure(Exception):
+    """`status` is a name from lockd(3). It is empty unless lockd-web has answered."""
+
+    is_silence = False
+    is_misconfiguration = False  # the URL, the certificate or the credentials are wrong, as opposed to an outage
+    is_unrouted = False  # like a proxy without a route to lockd-web, as an ingress is while it restarts
+    is_verdict = False  # another gateway would answer the same
+
+    def __init__(self, message: str, status: str = "", http_status: int = 0) -> None:
+        super().__init__(message)
+        self.status, self.http_status = status, http_status
+
+    def to_error(self, doing: str) -> errors.Error:
+        return errors.error_of(NUMBERS.get(self.status, errors.Unreachable.number), doing, text=str(self))
+
+
+def of_response(http_status: int, document: Document | None) -> Failure:
+    error = (document or {}).get("error")
+    if not isinstance(error, dict) or not isinstance(error.get("status"), str):
+        error = {"status": "", "message": f"a response with HTTP status {http_status} does not come from lockd-web; "
+                                          "check the URL and any proxy"}
+    status, message = error["status"], str(error.get("message"))
+    is_refusal = 300 <= http_status < 500 and http_status not in (408, 429)
+    is_verdict = is_refusal and bool(status)
+    if status == "MISUSE" and http_status in (401, 403):  # this gateway is read-only, or does not know the user yet
+        status, is_verdict = "DENIED", False
+        message += "; check LOCKD_BEARER_TOKEN or bearer_token" if http_status == 401 else ""
+    elif http_status == 400 and message.startswith(("unknown field", "token and request_id cannot")):
+        status, is_verdict, message = "TOO_OLD", False, f"this lockd-web is too old ({message}); upgrade it"
+    failure = Failure(message, status, http_status)
+    failure.is_misconfiguration, failure.is_verdict = is_refusal, is_verdict
+    failure.is_unrouted = http_status == 404 and not status
+    return failure
+
+
+def of_exception(error: BaseException) -> Failure:
+    if isinstance(error, Failure):
+        return error
+    if isinstance(error, (asyncio.TimeoutError, asyncio.CancelledError)):
+        failure = Failure("no response in time from the gateway or from the cluster behind it")
+        failure.is_silence = True
+    elif isinstance(error, ssl.SSLCertVerificationError):
+        failure = Failure(f"{error}; check the host name, and the CA in LOCKD_TLS_CA or ssl_context")
+        failure.is_misconfiguration = failure.is_unrouted = True
+    elif isinstance(error, ssl.SSLError) and any(word in str(error) for word in _TLS_REFUSALS):
+        failure = Failure(f"{error}; check that the gateway serves HTTPS, and accepts any client certificate in use")
+        failure.is_misconfiguration = True
+    else:
+        failure = Failure(repr(error)[:200])
+    return failure

@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The gateways of a client, with their addresses and idle connections."""
+
+from __future__ import annotations
+
+import _socket
+import asyncio
+import collections
+import contextlib
+import ipaddress
+import json
+import os
+import re
+import ssl
+from typing import NamedTuple
+from urllib.parse import quote, urlencode, urlsplit
+
+from lockd.core.clock import now
+from lockd.core.green_threads import start_thread
+from lockd.errors import Misuse
+from lockd.web.connection import Connection, Document
+from lockd.web.failure import Failure
+
+_DOING = "creating a client"
+_IDLE_SECONDS = 30  # lockd-web closes idle connections after 45 s
+_LOOKUP_INTERVAL = 1
+
+
+class Gateway:
+    """One URL of the configuration."""
+
+    def __init__(self, url: str) -> None:
+        self.url = url.strip().rstrip("/")
+        try:
+            parts = urlsplit(self.url)
+            self.host, port = (parts.hostname or "").encode("idna").decode(), parts.port
+            if parts.scheme not in ("http", "https") or not self.host or re.search(r"[\0- ?#@]", self.url):
+                raise ValueError
+        except ValueError:  # the message omits the URL, which may contain a password
+            raise Misuse(_DOING, text="a gateway's URL is invalid; use the form http[s]://HOST[:PORT][/PATH], and "
+                                      "separate several with commas") from None
+        self.uses_tls = parts.scheme == "https"
+        self.port = (443 if self.uses_tls else 80) if port is None else port
+        self.authority = (f"[{self.host}]" if ":" in self.host else self.host) + (f":{port}" if port else "")
+        self.path = quote(parts.path, safe="/%:")
+        self.has_answered = False  # the URL has led to lockd-web at least once
+        self.addresses: list[str] = []
+        self._lookup: asyncio.Future[str] | None = None  # its result is an error message
+        self._next_lookup = 0.0
+        with contextlib.suppress(ValueError):
+            self.addresses, self._next_lookup = [str(ipaddress.ip_address(self.host))], float("inf")
+
+    async def resolve(self) -> list[str]:
+        """Only the first successful lookup delays a request."""
+        self.look_up()
+        problem = await asyncio.shield(self._lookup) if self._lookup and not self.addresses else "no thread is free"
+        if not self.addresses:
+            raise Failure(f"cannot resolve {self.host}: {problem}")
+        return self.addresses
+
+    def look_up(self) -> None:
+        """Update the addresses in the background. A thread pool would be unusable at the interpreter's exit."""
+        if now() < self._next_lookup:
+            return
+        lookup = asyncio.get_running_loop().create_future()
+
+        def ask() -> None:
+            try:
+                rows, problem = _socket.getaddrinfo(self.host, self.port, 0, _socket.SOCK_STREAM), ""  # never patched
+            except Exception as error:
+                rows, problem = [], str(error)
+            with contextlib.suppress(RuntimeError):  # the client is closed
+                lookup.get_loop().call_soon_threadsafe(adopt, [row[4][0] for row in rows], problem)
+
+        def adopt(addresses: list[str], problem: str) -> None:
+            if addresses and set(addresses) != set(self.addresses):  # a rotation must not change the order of failover
+                self.addresses = list(dict.fromkeys(addresses))
+            self._next_lookup = now() + _LOOKUP_INTERVAL
+            lookup.set_result(problem)
+
+        with contextlib.suppress(RuntimeError):  # no thread is available
+            start_thread(ask)
+            self._lookup, self._next_lookup = lookup, now() + 10 * _LOOKUP_INTERVAL
+
+
+class Target(NamedTuple):
+    """Where an attempt goes: a gateway's URL, or one of the addresses of its DNS name."""
+
+    gateway: Gateway
+    address: str = ""
+
+    def __str__(self) -> str:
+        return self.gateway.url + (f" ({self.address})" if self.address else "")
+
+
+class Pool:
+    """Idle connections, with the times of their last responses. The latest is last."""
+
+    def __init__(self) -> None:
+        self._idle: collections.deque[tuple[Connection, float]] = collections.deque()
+        self.answered = 0.0
+
+    def take(self) -> Connection | None:
+        while self._idle:
+            connection, since = self._idle.pop()
+            if connection.is_reusable() and now() < since + _IDLE_SECONDS:
+                return connection
+            connection.close()
+        return None
+
+    def put(self, connection: Connection) -> None:
+        self.answered = now()
+        self._idle.append((connection, self.answered))
+
+    def close(self, idle_seconds: float = 0) -> None:
+        while self._idle and self._idle[0][1] + idle_seconds <= now():
+            self._idle.popleft()[0].close()
+
+
+class Gateways:
+    def __init__(self, urls: str, token: str | None, tls: ssl.SSLContext | None) -> None:
+        self.all = [Gateway(url) for url in urls.strip().strip(",").split(",")]
+        self.preferred = Target(self.all[0])
+        self.pools: dict[tuple[Target, bool], Pool] = collections.defaultdict(Pool)
+        """Waiters occupy connections for seconds, so renewals and releases have their own pools."""
+        if token is not None and not isinstance(token, str):
+            raise TypeError(f"bearer_token must be a string, not {type(token).__name__}")
+        token = (os.environ.get("LOCKD_BEARER_TOKEN", "") if token is None else token).strip("\ufeff \t\r\n")
+        if not token.isprintable():
+            raise Misuse(_DOING, text="the bearer token contains a control character; copy it again")
+        self._authorization = f"Authorization: Bearer {token}\r\n" if token else ""
+        if tls is not None and not hasattr(tls, "wrap_bio"):
+            raise TypeError(f"ssl_context must be an ssl.SSLContext, not {type(tls).__name__}")
+        self._tls = tls or (_default_context() if any(gateway.uses_tls for gateway in self.all) else None)
+
+    def targets(self) -> list[Target]:
+        """Return the URLs, and then the addresses of those that have several. The URL itself prefers the first."""
+        return [*map(Target, self.all), *(Target(gateway, address) for gateway in self.all if gateway.addresses[1:]
+                                          for address in gateway.addresses[1:] + gateway.addresses[:1])]
+
+    def after(self, target: Target) -> Target:
+        targets = self.targets()
+        return targets[(targets.index(target) + 1) % len(targets) if target in targets else 0]
+
+    def avoid(self, target: Target) -> None:
+        if self.preferred == target:
+            self.preferred = self.after(target)
+        target.gateway.look_up()
+
+    async def connect(self, target: Target) -> Connection:
+        gateway, loop = target.gateway, asyncio.get_running_loop()
+        tls, name = (self._tls, gateway.host.rstrip(".")) if gateway.uses_tls else (None, None)
+        addresses = [target.address] if target.address else list(await gateway.resolve())
+        while True:
+            try:
+                return (await loop.create_connection(
+                    Connection, addresses.pop(0), gateway.port, ssl=tls, server_hostname=name))[1]
+            except OSError as error:
+                if not addresses or isinstance(error, ssl.SSLError):
+                    raise
+
+    def format_request(self, gateway: Gateway, path: str, fields: Document) -> bytes:
+        headers = f"HTTP/1.1\r\nHost: {gateway.authority}\r\nUser-Agent: lockd-python\r\n{self._authorization}"
+        if not path.startswith("lease/"):
+            return f"GET {gateway.path}/v1/{path}?{urlencode(fields, quote_via=quote)} {headers}\r\n".encode()
+        body = json.dumps(fields)  # in ASCII
+        return (f"POST {gateway.path}/v1/{path} {headers}Content-Type: application/json\r\n"
+                f"Content-Length: {len(body)}\r\n\r\n{body}").encode()
+
+    def close_idle(self, idle_seconds: float = _IDLE_SECONDS) -> None:
+        for key, pool in list(self.pools.items()):
+            if pool.answered + idle_seconds <= now():
+                del self.pools[key]
+            pool.close(idle_seconds)
+
+
+def _default_context() -> ssl.SSLContext:
+    path = os.environ.get("LOCKD_TLS_CA", "").strip()
+    try:
+        return ssl.create_default_context(cafile=None if path in ("", "off") else path)
+    except OSError as error:
+        raise Misuse(_DOING, text=f"cannot read LOCKD_TLS_CA={path}: {error}; name a file in PEM format") from None
