@@ -24,7 +24,7 @@ foreach(part waits faults outage kinds options batches intermediaries balancers 
   set_tests_properties(conformance.${part} PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
 endforeach()
 
-foreach(language go java node)
+foreach(language go java node python)
   lockd_test(conformance.virtual_${language} full TIMEOUT 1200
              COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/virtual_time/rules.py ${PROJECT_BINARY_DIR} ${language})
   set_tests_properties(conformance.virtual_${language} PROPERTIES FIXTURES_REQUIRED ${language}_programs)

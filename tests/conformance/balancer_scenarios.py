@@ -51,7 +51,8 @@ def faulty_intermediary(run):
     complete(observers, "cancelled")
     expect(candidates, "signal cancelled")
     finish(candidates)
-    expect(candidates, "done cancelled")
+    for language, candidate in zip(run.languages, candidates):
+        candidate.expect("done ok" if language == "python-http" else "done cancelled")  # it returns the code's result
     running.finish()
     for call, result in running.await_event(calls, "done").items():
         is_false_loss = call.name in proxy.repeated_releases and result.startswith("lost") and "in time" not in result

@@ -3,7 +3,7 @@
 import time
 
 from batch_proxy import BatchProxy
-from driver import OVER_HTTP
+from driver import OVER_HTTP, WITH_BATCHES
 from processes import TIMING, eventually, frozen, killed
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, outlast_ttl, scenario, send
 
@@ -41,7 +41,7 @@ def slow_if_single(exchange):
     exchange.relay()
 
 
-@scenario("batches", OVER_HTTP)
+@scenario("batches", WITH_BATCHES)
 def few_waiters(run):
     """Batches of one line would slow down the handover of a contended lock."""
     proxy = start_proxy(run, acquire=slow_if_single)
@@ -52,7 +52,7 @@ def few_waiters(run):
     release(drivers)
 
 
-@scenario("batches", OVER_HTTP)
+@scenario("batches", WITH_BATCHES)
 def concurrent_requests(run):
     """One lock is revoked, and only its holder is affected."""
     for language in run.languages:
@@ -68,7 +68,7 @@ def concurrent_requests(run):
         release([driver], "lost")
 
 
-@scenario("batches", OVER_HTTP)
+@scenario("batches", WITH_BATCHES)
 def failed_lines(run):
     """Lines take effect, but get an error, a malformed answer or none. A late grant is renewed before its use."""
     late = []
@@ -98,7 +98,7 @@ def failed_lines(run):
         assert len({x.fields["request_id"] for x in sent_by(driver, proxy, "acquire")}) == 100, driver.id
 
 
-@scenario("batches", OVER_HTTP)
+@scenario("batches", WITH_BATCHES)
 def stalled_lines(run):
     """The renewals of 300 locks get no answer, as in a Raft group without a quorum. Ten other locks stay held."""
     for language in run.languages:
@@ -109,7 +109,7 @@ def stalled_lines(run):
         driver.kill()
 
 
-@scenario("intermediaries", OVER_HTTP)
+@scenario("intermediaries", WITH_BATCHES)
 def buffering_proxy(run):
     proxy = start_proxy(run, buffers=True, acquire=slow_if_single)
     release(hold(run, [proxy.url], 100, waiters=10))
@@ -127,7 +127,7 @@ def released_gateway(run):
             release(hold(run, [mixed.url], 100, waiters=10))
 
 
-@scenario("intermediaries", OVER_HTTP)
+@scenario("intermediaries", WITH_BATCHES)
 def batches_in_failover(run):
     """All languages open TLS connections at once."""
     drivers = hold(run, run.cluster.urls[::-1], 200, waiters=10, ttl_ms=FAILOVER_TTL_MS)

@@ -8,7 +8,9 @@ from processes import eventually
 
 DRIVERS = Path(__file__).resolve().parent / "drivers"
 SDK = DRIVERS.parents[2] / "sdk"
-OVER_HTTP = ("go", "java", "node")
+WITH_BATCHES = ("go", "java", "node")
+PYTHON_OVER_HTTP = ("python-http", "asyncio-http")
+OVER_HTTP = (*WITH_BATCHES, *PYTHON_OVER_HTTP)
 LANGUAGES = ("c", "python", "asyncio", *OVER_HTTP)
 
 
@@ -25,8 +27,9 @@ def build_driver(language, build):
         return ["node", DRIVERS / "driver.js"]
     if language == "c":
         return [build / "tests/conformance/driver-c"]
-    return ["env", f"PYTHONPATH={SDK}/python", f"LD_LIBRARY_PATH={build}/client-lib", "python3", "-B",
-            DRIVERS / "driver.py", *(["--asyncio"] if language == "asyncio" else [])]
+    library = "" if language in PYTHON_OVER_HTTP else build / "client-lib"
+    return ["env", f"PYTHONPATH={SDK}/python", f"LD_LIBRARY_PATH={library}", "python3", "-B",
+            DRIVERS / "driver.py", *(["--asyncio"] if language.startswith("asyncio") else [])]
 
 
 class Transcript:

@@ -6,7 +6,7 @@ import socket
 import threading
 import time
 
-from driver import OVER_HTTP
+from driver import OVER_HTTP, PYTHON_OVER_HTTP
 from processes import PATIENCE, eventually, expect_fast, frozen, killed
 from proxy import Proxy
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
@@ -349,7 +349,14 @@ def overtaken_change(run):
 @scenario("renewals", OVER_HTTP)
 def closed_client_with_lease(run):
     """One holder releases its lease after closing has ended. The lease of the other expires."""
-    finishing, staying = run.acquire(LONG_TTL_MS), run.acquire(suffix="/staying")
+    def hold(ttl_ms, suffix):
+        """In Python, this is the rule for lock(), because no other lease is renewed."""
+        python = [language for language in run.languages if language in PYTHON_OVER_HTTP]
+        blocks = run.lock(ttl_ms, suffix=suffix, languages=python)
+        expect(blocks, "started")
+        return blocks + run.acquire(ttl_ms, suffix=suffix, languages=[x for x in run.languages if x not in python])
+
+    finishing, staying = hold(LONG_TTL_MS, ""), hold(TTL_MS, "/staying")
     send(finishing + staying, "close")
     for holder in finishing + staying:
         holder.expect_all("signal cancelled", "closed")

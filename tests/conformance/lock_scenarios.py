@@ -6,7 +6,7 @@ import socket
 import subprocess
 import time
 
-from driver import OVER_HTTP
+from driver import OVER_HTTP, PYTHON_OVER_HTTP
 from processes import TIMING, eventually, expect_fast, frozen, killed
 from proxy import SlowHandshakes
 from scenario import LONG_TTL_MS, NO_LIMIT, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
@@ -390,7 +390,7 @@ def causes_of_loss(run):
 
 @scenario("waits", OVER_HTTP)
 def default_label(run):
-    programs = {"go": "driver", "java": "Driver", "node": "driver.js"}
+    programs = {"go": "driver", "java": "Driver", "node": "driver.js", **dict.fromkeys(PYTHON_OVER_HTTP, "driver.py")}
     for language, holder in zip(run.languages, run.acquire(LONG_TTL_MS)):
         label = run.cluster.http("lock", name=holder.name)["holders"][0]["label"]
         assert label == f"{programs[language]} (pid {holder.process.pid} on {socket.gethostname()})", label

@@ -58,7 +58,7 @@ def refusal_of(call: Call, is_blocked: bool) -> str | None:
         return None
     if call.language == "lockctl":
         return "skipped" if is_blocked and call.wait_ms == 0 else None
-    if call.shared or call.of or call.wait_ms and call.language not in OVER_HTTP:
+    if call.shared or call.of or call.wait_ms and call.language not in ("go", "java", "node"):
         return "invalid"
     return "skipped" if is_blocked else None
 

@@ -17,6 +17,7 @@ import lockd.aio
 USES_ASYNCIO = sys.argv[1] == "--asyncio"
 IDENTIFIER, ENDPOINTS, FORM, NAME, *ARGUMENTS = sys.argv[1 + USES_ASYNCIO:]
 STAYS = "CONFORMANCE_STAY" in os.environ
+OVER_HTTP = ENDPOINTS.startswith("http")
 
 
 def report(*words):
@@ -134,6 +135,21 @@ def hold_with_threads(client, commands):
         report("returned")
 
 
+def lease_with_threads(client, commands):
+    with client.acquire_lease(NAME, ttl=ttl()) as lease:
+        report("started", lease.token)
+        for command, argument in iter(commands.get, ("finish", "")):
+            if command == "check":
+                report("valid", "yes" if lease.remaining > 0 else "no")
+            elif command == "value":
+                with reporting_change():
+                    lease.renew(value=argument)
+            elif command == "release":
+                with reporting_release():
+                    lease.release(cooldown=int(argument) / 1000, timeout=3)
+        report("returned")
+
+
 def burst_with_threads(client, commands):
     (names, count), finished = burst_names(), threading.Event()
 
@@ -161,6 +177,21 @@ async def hold_with_asyncio(client, commands):
         report("returned")
 
 
+async def lease_with_asyncio(client, commands):
+    async with client.acquire_lease(NAME, ttl=ttl()) as lease:
+        report("started", lease.token)
+        while (line := await commands.get()) != ("finish", ""):
+            if line[0] == "check":
+                report("valid", "yes" if lease.remaining > 0 else "no")
+            elif line[0] == "value":
+                with reporting_change():
+                    await lease.renew(value=line[1])
+            elif line[0] == "release":
+                with reporting_release():
+                    await lease.release(cooldown=int(line[1]) / 1000, timeout=3)
+        report("returned")
+
+
 async def burst_with_asyncio(client, commands):
     (names, count), finished = burst_names(), asyncio.ensure_future(commands.get())
 
@@ -169,7 +200,8 @@ async def burst_with_asyncio(client, commands):
             count()
             await asyncio.shield(finished)
 
-    await asyncio.gather(*map(call, names))
+    for failure in filter(None, await asyncio.gather(*map(call, names), return_exceptions=True)):
+        raise failure
 
 
 class JobFailed(Exception):
@@ -271,16 +303,17 @@ def run_with_threads(client):
         report("closed")
 
     if FORM == "observe":
-        with client.observe(NAME) as events:
+        with reporting_result(), client.observe(NAME) as events:
             read_commands(events.close, close, commands.put)
             for event in events:
                 report_event(event)
-        report("done cancelled")
+            raise lockd.Cancelled("observing")
         return
     read_commands(cancellation.cancel, close, commands.put)
     if FORM in ("acquire", "burst"):
+        hold = lease_with_threads if OVER_HTTP else hold_with_threads
         with reporting_result():
-            (hold_with_threads if FORM == "acquire" else burst_with_threads)(client, commands)
+            (hold if FORM == "acquire" else burst_with_threads)(client, commands)
         return
     if FORM == "calls":
         calls_with_threads(client, commands)
@@ -339,8 +372,9 @@ async def run_with_asyncio(client):
                 async for event in events:
                     report_event(event)
     elif FORM in ("acquire", "burst"):
+        hold = lease_with_asyncio if OVER_HTTP else hold_with_asyncio
         with reporting_result():
-            await (hold_with_asyncio if FORM == "acquire" else burst_with_asyncio)(client, commands)
+            await (hold if FORM == "acquire" else burst_with_asyncio)(client, commands)
     elif FORM == "calls":
         await calls_with_asyncio(client, commands)
     elif FORM == "lead":
@@ -365,6 +399,9 @@ async def main_with_asyncio():
 
 
 def main():
+    if OVER_HTTP:
+        os.environ.update(LOCKD_BEARER_TOKEN=os.getenv("CONFORMANCE_TOKEN", ""),
+                          LOCKD_TLS_CA=os.getenv("CONFORMANCE_CA", ""))
     if "CONFORMANCE_LOG" not in os.environ:
         logging.getLogger("lockd").setLevel(logging.ERROR)
     if USES_ASYNCIO:

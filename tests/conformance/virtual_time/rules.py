@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""rules.py BUILD go|java|node [RULE...]: the rules of batching, admission and retries, in virtual time."""
+"""rules.py BUILD go|java|node|python [RULE...]: the rules of batching, admission and retries, in virtual time."""
 import collections
 import functools
 import itertools
@@ -18,10 +18,16 @@ HERE = Path(__file__).resolve().parent
 SEED = int(os.environ.get("SEED", 1))
 ACTIONS = "acquire", "renew", "release"
 RULES = {}
+HAS_BATCHES = sys.argv[2:3] != ["python"]
 
 
 def rule(function):
     RULES[function.__name__] = function
+
+
+def batch_rule(function):
+    if HAS_BATCHES:
+        rule(function)
 
 
 def together(count, finish, start=0):
@@ -106,7 +112,7 @@ def many_contenders(simulate):
     assert [x.time for x in run.attempts("acquire") if x.lock == 1] == [2170]
 
 
-@rule
+@batch_rule
 def slow_batch(simulate):
     """The answers of a batch take many hedge delays, but keep arriving. Those of the second burst stop."""
     def answer(attempt):
@@ -122,7 +128,7 @@ def slow_batch(simulate):
     assert copies and 13_000 <= min(copies) and max(copies) < 13_100, copies
 
 
-@rule
+@batch_rule
 def refused_batches(simulate):
     """Probes succeed, but no batch does."""
     for status in 404, 413, 500:
@@ -133,7 +139,7 @@ def refused_batches(simulate):
         assert batched[True] < batched[False] / 2, (status, batched)
 
 
-@rule
+@batch_rule
 def single_retries(simulate):
     """A load balancer sends the batches to a gateway that is cut off from the cluster."""
     def answer(attempt):
@@ -145,7 +151,7 @@ def single_retries(simulate):
     assert len(retries) > 20 and not any(x.batched for x in retries), retries
 
 
-@rule
+@batch_rule
 def late_renewals_slow_acquires(simulate):
     """One lock is held, and its first renewal is answered at 3.5 s or in time. No other acquire is answered."""
     def admitted_each_second(renewal_ms):
@@ -181,7 +187,7 @@ def hung_gateway(simulate):
         assert run.results == {"ok": locks}, (fault, locks, has_batches, dict(run.results))
 
 
-@rule
+@batch_rule
 def hung_probes(simulate):
     """The first two probes go to a hung gateway."""
     hung = iter([True, True])
@@ -192,7 +198,7 @@ def hung_probes(simulate):
 @rule
 def urgent_renewals(simulate):
     """Nothing is answered. The attempts are frequent only while they can save the lease."""
-    for locks in 1, 100:
+    for locks in (1, 100) if HAS_BATCHES else (1,):  # the window limits single requests
         run = simulate(together(locks, 30_000), during(3000, 30_000, lambda x: x.hang()))
         assert_results(run, lost=locks)
         for begin, end, fewest, most in (3000, 5900, 2, 2), (3000, 10_900, 18, 28), (12_000, 29_000, 1, 17):
@@ -203,7 +209,8 @@ def urgent_renewals(simulate):
 @rule
 def slow_gateways(simulate):
     """Every request takes this long, before or after its acknowledgement. The rates are per lock and second."""
-    for locks, before, after, rate_max in (100, 1800, 0, 1), (100, 2800, 0, 2.5), (1100, 1, 2800, 1.2):
+    acknowledged = [(1100, 1, 2800, 1.2)] if HAS_BATCHES else []
+    for locks, before, after, rate_max in [(100, 1800, 0, 1), (100, 2800, 0, 2.5), *acknowledged]:
         run = simulate(together(locks, 15_000),
                        during(3000, 13_000, lambda x: x.serve(lambda _: (after, *GRANT), before)))
         assert_results(run, ok=locks)
@@ -214,7 +221,8 @@ def slow_gateways(simulate):
 def throttling_proxy(simulate):
     run = simulate(spread(100, 20_000), during(8000, 12_000, lambda x: x.reject(429)))
     assert_results(run, ok=100)
-    assert len(run.times(None, 8000, 12_000)) <= 20 < len(run.times(None, 4000, 8000)), run.times(None, 8000, 12_000)
+    if HAS_BATCHES:
+        assert (count := len(run.times(None, 8000, 12_000))) <= 20 < len(run.times(None, 4000, 8000)), count
     assert not run.times("probe", 8000)
     run = simulate([(0, 20_000)], lambda x: x.reject(429) if x.time < 4000 else x.serve())
     assert_results(run, ok=1)
@@ -241,11 +249,12 @@ def acquires_at_a_limit(simulate):
 
 @rule
 def proxy_outage(simulate):
-    """Every request fails at once for 4 s. The client sends fewer requests than before."""
+    """Every request fails at once for 4 s. With batches, the client sends fewer requests than before."""
     for status in 404, 503, "reset", "certificate":
         run = simulate(spread(100, 16_000), during(6000, 10_000, lambda x: x.reject(status)))
         assert_results(run, ok=100)
-        assert (count := len(run.times(None, 6000, 10_000))) <= 50 < len(run.times(None, 2000, 6000)), (status, count)
+        count = len(run.times(None, 6000, 10_000))
+        assert not HAS_BATCHES or count <= 50 < len(run.times(None, 2000, 6000)), (status, count)
 
 
 @rule
@@ -301,7 +310,7 @@ def windows_recover(simulate):
             assert sent[:2] == [32, 64] and sent[2] < 128, (action, begin, sent)
 
 
-@rule
+@batch_rule
 def batches_recover(simulate):
     """Each period begins with a fault of 2.5 s. At its end, the client sends its requests as it did without one."""
     def respond(request, serve):
@@ -345,11 +354,12 @@ def observers_recover(simulate):
 
 def main(build, language, *names):
     programs = Path(build, "tests/sdk", language)
-    if language != "node":
+    if language in ("go", "java"):
         if status := subprocess.run([HERE.parents[1] / "sdk/build_programs.sh", build, language]).returncode:
             return status
     # In virtual time, Go's concurrent garbage collector can wait for ever.
     command = {"go": ["env", "GOMAXPROCS=1", "GOGC=off", programs / "virtual"], "node": ["node", HERE / "driver.js"],
+               "python": [sys.executable, "-B", HERE / "driver.py"],
                "java": ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp",
                         f"{programs}/virtual:{programs}", "lockd.VirtualDriver"]}[language]
     failed = False
