@@ -698,14 +698,14 @@ static int take_read(struct parse *parse) {
 }
 
 /* "host:port" or "[v6]:port", as nodes and clients dial it. */
-static bool is_address(const char *text) {
+static bool is_address(const char *text, uint64_t port_min) {
 	static const char host_bytes[] = "%:._-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 	const char *colon = strrchr(text, ':');
 	bool bracketed = *text == '[';
 	uint64_t port;
 	size_t n;
 
-	if (!colon || !parse_number(colon + 1, 1, UINT16_MAX, &port))
+	if (!colon || !parse_number(colon + 1, port_min, UINT16_MAX, &port))
 		return false;
 	n = strspn(text + bracketed, bracketed ? host_bytes : host_bytes + 2);
 	return n > 0 && (!bracketed || text[1 + n] == ']') && text + n + (bracketed ? 2 : 0) == colon;
@@ -726,7 +726,7 @@ static int take_address(const struct parse *parse, enum option_id id, const char
 			     name, text);
 	if (*ipv6_hint(text, hint))
 		return usage(parse->arguments.verb, "--%s '%s': invalid address%s", name, text, hint);
-	if (!is_address(text))
+	if (!is_address(text, 1))
 		return usage(
 			parse->arguments.verb,
 			"--%s '%s': invalid address; expected HOST:PORT, such as node4.example:7601, 10.0.0.4:7601 or "
@@ -738,13 +738,14 @@ static int take_address(const struct parse *parse, enum option_id id, const char
 
 static int take_listen(struct parse *parse) {
 	const char *text = parse->texts[OPTION_LISTEN];
+	const uint64_t port_min = strcmp(parse->arguments.verb->name, "dev") ? 1 : 0; /* only dev reports its port */
 	char hint[IPV6_HINT_BYTES];
 	uint64_t port;
 
 	if (!text)
 		return 0;
 	if (strlen(text) > ARGUMENT_ADDRESS_BYTES_MAX ||
-	    !(strncmp(text, "*:", 2) ? is_address(text) : parse_number(text + 2, 1, UINT16_MAX, &port)))
+	    !(strncmp(text, "*:", 2) ? is_address(text, port_min) : parse_number(text + 2, port_min, UINT16_MAX, &port)))
 		return usage(parse->arguments.verb, "--listen '%.300s': invalid address%s", text,
 			     *ipv6_hint(text, hint)
 				     ? hint

@@ -1127,7 +1127,7 @@ const struct verb verbs[] = {
 		.heading = "Development and tests",
 		.name = "dev",
 		.takes_command = true,
-		.options = OPTION_BIT(OPTION_HELP),
+		.options = OPTION_BIT(OPTION_LISTEN) | OPTION_BIT(OPTION_HELP),
 		.summary = "run a temporary node with both gateways",
 		.description = "Starts lockd, lockd-web and lockd-redis on 127.0.0.1. Every local user can take\n"
 			       "locks. The data is removed at the end. The settings of other clusters are\n"
@@ -1144,6 +1144,9 @@ const struct verb verbs[] = {
 			       "  lockctl dev\n"
 			       "  lockctl dev -- make test\n"
 			       "  lockctl dev -- bash\n",
+		.overrides = OVERRIDES(
+			{OPTION_LISTEN, "address of lockd-web; lockd-redis uses the same host\n"
+					"(other hosts need the generated LOCKD_BEARER_TOKEN)"}),
 		.run = verb_dev,
 	},
 	{

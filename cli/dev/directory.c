@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -75,6 +76,24 @@ int dev_directory_create(struct dev_directory *directory) {
 	r = start_cleaner(directory);
 	if (r)
 		dev_directory_remove(directory);
+	return r;
+}
+
+int dev_directory_add_user(const struct dev_directory *directory, char token[DEV_TOKEN_BYTES]) {
+	char path[PATH_MAX + sizeof "/" DEV_USER_FILE];
+	unsigned long long bits[2];
+	int fd, r;
+
+	if (getrandom(bits, sizeof bits, 0) != sizeof bits)
+		return report_resource_error("generate a bearer token", errno);
+	(void)snprintf(token, DEV_TOKEN_BYTES, "%016llx%016llx", bits[0], bits[1]);
+	(void)snprintf(path, sizeof path, "%s/" DEV_USER_FILE, directory->path);
+	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	r = fd < 0 || dprintf(fd, "user = dev %s\n", token) < 0 ? EXIT_OTHER : 0;
+	if (r)
+		report("dev: cannot write %s: %s; set TMPDIR to a directory with free space", path, strerror(errno));
+	if (fd >= 0)
+		(void)close(fd);
 	return r;
 }
 

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 /* Not REDIS_URL: a program that reads it usually keeps data there, which lockd-redis refuses. */
-static const char *const address_names[DEV_SERVICES] = {
-	[DEV_NODE] = "LOCKD_ENDPOINTS", [DEV_WEB] = "LOCKD_GATEWAYS", [DEV_REDIS] = "LOCKD_REDIS_URL"};
+static const char *const names[] = {"LOCKD_ENDPOINTS",       "LOCKD_GATEWAYS", "LOCKD_REDIS_URL",
+				    "LOCKD_REDIS_SENTINELS", "LOCKD_TLS_CA",   "LOCKD_BEARER_TOKEN"};
 
 /* The last five describe a lock of an enclosing `lockctl lock`, whose value `lockctl set-value` would change. */
 static bool refers_to_cluster(const char *entry) {
@@ -34,26 +34,23 @@ void dev_environment_clear(void) {
 	*kept = NULL;
 }
 
-static const char *sentinel_address(const struct dev_service services[DEV_SERVICES]) {
-	return services[DEV_REDIS].address + strlen("redis://");
-}
-
 /* LOCKD_TLS_CA=off overrides the TLS files in lockctl.conf. */
-int dev_environment_set(const struct dev_service services[DEV_SERVICES]) {
-	int r = setenv("LOCKD_TLS_CA", "off", 1);
+int dev_environment_set(const struct dev_service services[DEV_SERVICES], const char *token) {
+	const char *sentinel = services[DEV_REDIS].address + strlen("redis://");
+	char redis[2 * sizeof services->address];
+	const char *values[] = {services[DEV_NODE].address, services[DEV_WEB].address, redis, sentinel, "off", token};
 
-	if (r == 0)
-		r = setenv("LOCKD_REDIS_SENTINELS", sentinel_address(services), 1);
-	for (int i = 0; r == 0 && i < DEV_SERVICES; i++)
-		r = setenv(address_names[i], services[i].address, 1);
-	return r < 0 ? report_resource_error("set the command's environment", errno) : 0;
+	(void)snprintf(redis, sizeof redis, *token ? "redis://default:%s@%s" : "redis://%s%s", token, sentinel);
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (*values[i] && setenv(names[i], values[i], 1) < 0)
+			return report_resource_error("set the clients' environment", errno);
+	return 0;
 }
 
-void dev_environment_print(const struct dev_service services[DEV_SERVICES]) {
-	for (int i = 0; i < DEV_SERVICES; i++)
-		printf("export %s=%s\n", address_names[i], services[i].address);
-	printf("export LOCKD_REDIS_SENTINELS=%s\n", sentinel_address(services));
-	puts("export LOCKD_TLS_CA=off");
+void dev_environment_print(void) {
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (getenv(names[i]))
+			printf("export %s=%s\n", names[i], getenv(names[i]));
 }
 
 void dev_environment_warn(const struct dev_service services[DEV_SERVICES]) {

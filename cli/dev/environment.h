@@ -8,11 +8,11 @@
 /* Removes the variables that refer to another cluster from this process. */
 void dev_environment_clear(void);
 
-/* Sets the clients' variables in this process. Returns 0, or an exit status after a message. */
-int dev_environment_set(const struct dev_service services[DEV_SERVICES]);
+/* Sets the clients' variables in this process. `token` may be empty. Returns 0, or an exit status after a message. */
+int dev_environment_set(const struct dev_service services[DEV_SERVICES], const char *token);
 
-/* Prints the clients' variables as shell commands. */
-void dev_environment_print(const struct dev_service services[DEV_SERVICES]);
+/* Prints the variables that dev_environment_set() has set, as shell commands. */
+void dev_environment_print(void);
 
 /* Warns if LOCKD_ENDPOINTS or lockctl.conf leads to another cluster. */
 void dev_environment_warn(const struct dev_service services[DEV_SERVICES]);

@@ -15,13 +15,13 @@
 static const struct program {
 	const char *name;              /* also of its Debian package */
 	const char *installed, *built; /* its directory, relative to that of lockctl */
-	const char *default_address;
+	int default_port;
 	const char *listening; /* the log message that precedes the address */
 	const char *ready;
 } programs[DEV_SERVICES] = {
-	[DEV_NODE] = {"lockd", LOCKCTL_BIN_TO_SBIN "/", "../lockd/", "127.0.0.1:7600", "listening client=", "ready: "},
-	[DEV_WEB] = {"lockd-web", "", "../web/", "127.0.0.1:7680", "listening on ", "listening on "},
-	[DEV_REDIS] = {"lockd-redis", "", "../gateways/redis/", "127.0.0.1:7379", "listening on ", "listening on "},
+	[DEV_NODE] = {"lockd", LOCKCTL_BIN_TO_SBIN "/", "../lockd/", 7600, "listening client=", "ready: "},
+	[DEV_WEB] = {"lockd-web", "", "../web/", 7680, "listening on ", "listening on "},
+	[DEV_REDIS] = {"lockd-redis", "", "../gateways/redis/", 7379, "listening on ", "listening on "},
 };
 
 static bool find_in(struct dev_service *service, const char *own_directory, const char *relative) {
@@ -57,11 +57,26 @@ static void leave_systemd_service(void) {
 		(void)unsetenv(names[i]);
 }
 
-/* The data directory is relative, because lockd refuses some paths that are valid in TMPDIR. */
-static void execute(const struct dev_service *service, const struct dev_service_options *options) {
-	const char *path = service->path;
-	const char *address = options->free_port ? "127.0.0.1:0" : programs[service->kind].default_address;
+/* The node authenticates no client, so it always stays on loopback. */
+static void choose_address(struct dev_service *service, const struct dev_service_options *options) {
+	const char *address = options->listen && service->kind != DEV_NODE ? options->listen : "127.0.0.1:";
+	const char *colon = strrchr(address, ':');
+	long port = options->free_port ? 0 : programs[service->kind].default_port;
 
+	if (options->listen && service->kind == DEV_WEB)
+		port = strtol(colon + 1, NULL, 10);
+	(void)snprintf(service->listen, sizeof service->listen, "%.*s:%ld", (int)(colon - address), address, port);
+}
+
+/* The data directory is relative, because lockd refuses some paths that are valid in TMPDIR. A user replaces
+ * --allow-writes, because the clients of a forwarded port can appear to be local. */
+static void execute(const struct dev_service *service, const struct dev_service_options *options) {
+	const char *path = service->path, *address = service->listen;
+	const char *anonymous = service->kind == DEV_WEB ? "--allow-writes" : NULL;
+	const bool has_host = service->kind == DEV_WEB && !strpbrk(address, "*[");
+	char host[sizeof "--host=" + sizeof service->listen];
+
+	(void)snprintf(host, sizeof host, "--host=%.*s", (int)strcspn(address, ":"), address);
 	if (setenv("LOCKD_TEMPORARY_CLUSTER", "1", 1) < 0)
 		return;
 	if (service->kind == DEV_NODE)
@@ -69,7 +84,8 @@ static void execute(const struct dev_service *service, const struct dev_service_
 			    "--reserve-mib", "0", (char *)NULL);
 	else
 		(void)execl(path, path, "--listen", address, "--endpoints", options->endpoint, "--tls-ca", "off",
-			    service->kind == DEV_WEB ? "--act" : NULL, (char *)NULL);
+			    options->has_user ? "--users=" DEV_USER_FILE : anonymous, has_host ? host : NULL,
+			    (char *)NULL);
 }
 
 static _Noreturn void become_service(const struct dev_service *service, const struct dev_service_options *options,
@@ -94,6 +110,7 @@ int dev_service_start(struct dev_service *service, const struct dev_service_opti
 	pid_t parent = getpid(), pid;
 	int log[2], error;
 
+	choose_address(service, options);
 	if (pipe2(log, O_CLOEXEC) < 0)
 		return report_resource_error("create a pipe", errno);
 	pid = fork();
@@ -121,6 +138,17 @@ static const char *without_name(const char *message, const char *name) {
 	return rest && after(rest, ": ") ? after(rest, ": ") : message;
 }
 
+/* Clients cannot use a wildcard address, so they get the loopback address that it includes. */
+static void take_address(struct dev_service *service, const char *text) {
+	const char *rest = strstr(text, "//") ? strstr(text, "//") + 2 : text;
+	const char *port = after(rest, "[::]:") ? after(rest, "[::]:") : after(rest, "0.0.0.0:");
+	const char *loopback = *service->listen == '[' ? "[::1]:" : "127.0.0.1:";
+
+	(void)snprintf(service->address, sizeof service->address, "%.*s%s%s", (int)(rest - text), text,
+		       port ? loopback : "", port ? port : rest);
+	service->address[strcspn(service->address, " ")] = '\0';
+}
+
 /* A log line is "TIME LEVEL MESSAGE". Other lines are errors from the start of the program. */
 static void take_line(struct dev_service *service, const char *line) {
 	const struct program *program = &programs[service->kind];
@@ -129,14 +157,14 @@ static void take_line(struct dev_service *service, const char *line) {
 	const char *message = without_name(level && strchr(level, ' ') ? strchr(level, ' ') + 1 : line, program->name);
 
 	if (!level || !after(level, "info ")) {
-		if (strstr(message, "cannot listen on ") && strstr(message, program->default_address))
+		if (strstr(message, "cannot listen on ") && strstr(message, service->listen))
 			service->cannot_listen = true;
 		report("dev: %s: %s", program->name, message);
 		return;
 	}
 	address = after(message, program->listening);
 	if (address)
-		(void)snprintf(service->address, sizeof service->address, "%.*s", (int)strcspn(address, " "), address);
+		take_address(service, address);
 	if (after(message, program->ready))
 		service->ready = true;
 }
@@ -163,14 +191,16 @@ void dev_service_read_log(struct dev_service *service) {
 	}
 }
 
-void dev_service_report_exit(struct dev_service *service, int status) {
+void dev_service_report_exit(struct dev_service *service, int status, bool has_listen_option) {
 	const struct program *program = &programs[service->kind];
 
 	service->pid = 0;
 	dev_service_read_log(service);
 	if (service->cannot_listen)
-		report("dev: %s needs %s; stop the program that listens there, or use free ports: lockctl dev -- COMMAND",
-		       program->name, program->default_address);
+		report("dev: %s needs %s; %s", program->name, service->listen,
+		       service->kind == DEV_WEB && has_listen_option
+			       ? "give --listen an address of this host with a free port"
+			       : "stop the program that listens there, or use free ports: lockctl dev -- COMMAND");
 	else if (WIFSIGNALED(status))
 		report("dev: %s was killed by signal %d", program->name, WTERMSIG(status));
 	else

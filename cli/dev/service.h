@@ -18,7 +18,8 @@ struct dev_service {
 	int log_fd;       /* -1: not started, or closed */
 	char line[2048];  /* the incomplete last line of the log */
 	size_t n_line;    /* less than sizeof line */
-	char address[64]; /* HOST:PORT of the node, URL of a gateway; empty until the service listens */
+	char address[96]; /* HOST:PORT of the node, URL of a gateway; empty until the service listens */
+	char listen[320]; /* the requested HOST:PORT */
 	bool ready;
 	bool cannot_listen;
 };
@@ -27,6 +28,8 @@ struct dev_service_options {
 	const struct dev_directory *directory;
 	const char *endpoint; /* of the node, for a gateway */
 	bool free_port;       /* instead of the program's default port */
+	const char *listen;   /* HOST:PORT of lockd-web, whose host lockd-redis shares; NULL: the default */
+	bool has_user;        /* the directory contains DEV_USER_FILE */
 };
 
 /* Finds the program that was built or installed with lockctl. Returns 0, or an exit status after a message. */
@@ -39,7 +42,7 @@ int dev_service_start(struct dev_service *service, const struct dev_service_opti
 void dev_service_read_log(struct dev_service *service);
 
 /* Reports that the process has ended with this status of waitpid(). */
-void dev_service_report_exit(struct dev_service *service, int status);
+void dev_service_report_exit(struct dev_service *service, int status, bool has_listen_option);
 
 /* Kills the process, if any, and waits for it. */
 void dev_service_stop(struct dev_service *service);

@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,7 +15,9 @@
 enum { START_LIMIT_MS = 60000 };
 
 struct dev {
-	char *const *command; /* NULL: none */
+	char *const *command;        /* NULL: none */
+	const char *listen;          /* NULL: the default */
+	char token[DEV_TOKEN_BYTES]; /* empty: the gateways have no user */
 	struct signals signals;
 	struct dev_directory directory;
 	struct dev_service services[DEV_SERVICES];
@@ -41,7 +44,7 @@ static void take_exit(struct dev *dev, pid_t pid, int status) {
 	for (int i = 0; i < DEV_SERVICES; i++) {
 		if (pid != dev->services[i].pid)
 			continue;
-		dev_service_report_exit(&dev->services[i], status);
+		dev_service_report_exit(&dev->services[i], status, dev->listen != NULL);
 		if (!dev->runner.pid)
 			end_with(dev, EXIT_OTHER);
 	}
@@ -91,11 +94,20 @@ static bool await_event(struct dev *dev, int limit_ms) {
 	return n != 0;
 }
 
+/* A wrong guess is safe, because gateways without a user refuse other hosts. */
+static bool is_loopback(const char *address) {
+	return strstr(address, "127.0.0.1:") == address || strstr(address, "[::1]:") == address ||
+	       strstr(address, "localhost:") == address;
+}
+
 /* The gateways start after the node has elected itself, so that their first view of the cluster is complete. */
 static void start_services(struct dev *dev) {
 	const struct dev_service_options options = {&dev->directory, dev->services[DEV_NODE].address,
-						    .free_port = dev->command != NULL};
+						    .free_port = dev->command != NULL, .listen = dev->listen,
+						    .has_user = dev->listen && !is_loopback(dev->listen)};
 
+	if (options.has_user && dev_directory_add_user(&dev->directory, dev->token))
+		end_with(dev, EXIT_OTHER);
 	for (int i = 0; i < DEV_SERVICES && !dev->ending; i++) {
 		int r = dev_service_start(&dev->services[i], &options);
 
@@ -111,28 +123,35 @@ static void start_services(struct dev *dev) {
 	}
 }
 
-static int announce(const struct dev *dev) {
+static int announce(void) {
 	int r;
 
-	dev_environment_print(dev->services);
+	dev_environment_print();
 	r = report_stdout();
-	if (r)
-		return r;
-	dev_environment_warn(dev->services);
-	report("dev: ready; the locks are lost when this command ends");
-	return 0;
+	if (r == 0)
+		report("dev: ready; the locks are lost when this command ends");
+	return r;
 }
 
-static int start_command(struct dev *dev) {
-	int r = dev_environment_set(dev->services);
+static int admit_clients(struct dev *dev) {
+	int r;
 
-	return r ? r : dev_runner_start(&dev->runner, dev->command, &dev->signals);
+	if (*dev->token)
+		report("dev: warning: with --listen %s, other hosts may reach lockd-web and lockd-redis; clients need "
+		       "LOCKD_BEARER_TOKEN, which they send unencrypted",
+		       dev->listen);
+	if (!dev->command)
+		dev_environment_warn(dev->services);
+	r = dev_environment_set(dev->services, dev->token);
+	if (r)
+		return r;
+	return dev->command ? dev_runner_start(&dev->runner, dev->command, &dev->signals) : announce();
 }
 
 static void serve(struct dev *dev) {
 	start_services(dev);
 	if (!dev->ending) {
-		int r = dev->command ? start_command(dev) : announce(dev);
+		int r = admit_clients(dev);
 
 		if (r)
 			end_with(dev, r);
@@ -165,7 +184,7 @@ static void block_broken_pipe(void) {
 }
 
 int verb_dev(const struct arguments *arguments) {
-	struct dev dev = {.command = arguments->command};
+	struct dev dev = {.command = arguments->command, .listen = arguments->listen};
 	int r = 0;
 
 	for (int i = 0; i < DEV_SERVICES; i++)

@@ -67,7 +67,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *cert reinstate* _HOLDER_... [_OPTION_...]++
 *lockctl* *cert replace-ca* _STEP_ [_OPTION_...]++
 *lockctl* *cert ls* [_OPTION_...]++
-*lockctl* *dev* [-- _COMMAND_...]++
+*lockctl* *dev* [*--listen* _HOST:PORT_] [-- _COMMAND_...]++
 *lockctl* *complete* -- _WORD_...++
 *lockctl* *help* [_SUBCOMMAND_]++
 *lockctl* [_SUBCOMMAND_] *--help*++
@@ -816,7 +816,7 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 ## Development and tests
 
-*dev* [-- _COMMAND_...]
+*dev* [*--listen* _HOST:PORT_] [-- _COMMAND_...]
 	Starts a temporary cluster of one node, with *lockd-web*(1) and *lockd-redis*(1), on 127.0.0.1. These programs
 	must be installed with *lockctl*. Every local user can take locks and administer the cluster. The data is
 	stored below *TMPDIR* or _/tmp_, and is removed at the end. Warnings and errors of the three programs appear on
@@ -841,6 +841,16 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 	These override _lockctl.conf_. *LOCKD_BEARER_TOKEN*, the other TLS variables, the node's configuration variables
 	and the variables of an enclosing *lockctl lock* are removed.
+
+	*--listen* sets the address of *lockd-web*, and the host of *lockd-redis*. _HOST_ is an IP address, a name of
+	this host, or _\*_ for all addresses. Port 0 selects a free port. The node stays on 127.0.0.1, because it
+	authenticates no client. The variables have a loopback address in place of a wildcard. A URL for *lockd-web* must
+	contain its IP address, a loopback address, _localhost_ or the name _HOST_.
+
+	Unless _HOST_ is _127.0.0.1_, _[::1]_ or _localhost_, *lockctl* warns and creates the gateway user _dev_, with a
+	new bearer token for each run. The token is in the additional variable *LOCKD_BEARER_TOKEN*, and is the password
+	in *LOCKD_REDIS_URL*. Both gateways then require it, except for HTTP reads over loopback, _/readyz_ and
+	Sentinel queries. They use no TLS, so listen only on a trusted network, such as that of a container.
 
 	Each run issues greater fencing tokens than the runs before it, unless the system clock was set back. A test's
 	database can therefore outlast the cluster.
@@ -980,7 +990,8 @@ See also *ENVIRONMENT* and *FILES*.
 
 *--listen* _HOST:PORT_
 	Answer HTTP requests on this address with status 200 while this candidate leads, and otherwise with 503; see
-	*THE HTTP CHECK*. Use _\*:PORT_ for all addresses of the host, and _[::1]:PORT_ for an IPv6 address.
+	*THE HTTP CHECK*. Use _\*:PORT_ for all addresses of the host, and _[::1]:PORT_ for an IPv6 address. For
+	*dev*, see *Development and tests*.
 
 *--check* _COMMAND_
 	While leading, run this shell command repeatedly, and step down if it keeps failing; see *Health checks*.

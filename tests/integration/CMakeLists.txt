@@ -131,6 +131,7 @@ integration_test(lockctl/health_takeover full WAITS)
 lockd_test(integration.dev full TIMED TIMEOUT 1200 LABELS integration
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lockctl/dev.py ${PROJECT_BINARY_DIR})
 integration_test(lockctl/dev_installed full)
+integration_test(lockctl/dev_listen full)
 integration_test(lockctl/can_stop full WAITS)
 integration_test(groups/groups_move full)
 integration_test(locks/multi_lock_conflicts full)
