@@ -1,7 +1,46 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the image alone on Podman."""
-from client import Client
-from shell import FILES, Shell, blocks
+import re
+from concurrent.futures import ThreadPoolExecutor
+
+from client import ELECTIONS, PRINT_TOKEN, Client
+from shell import FILES, Shell, blocks, confirm
+
+REDIS_LOCK = "import redis, sys; assert redis.from_url(sys.argv[1]).lock('job', timeout=600).acquire(blocking=False)"
+
+
+def check_laptop_clients(shell: Shell) -> None:
+    client = Client(shell, "127.0.0.1:7600")
+    for election in ELECTIONS.values():
+        shell.expect(f"{election} a b sh -c '{PRINT_TOKEN}'", "granted")
+    (url,) = re.findall(r"LOCKD_REDIS_URL=(\S+)", shell.run("docker logs lockd-dev"))
+    shell.run(f"/usr/bin/python3 - {url}", text=REDIS_LOCK)
+    shell.expect("docker exec lockd-dev lockctl ls", "redis/0/job")
+    for host in "127.0.0.1", "localhost":
+        shell.expect(f"curl -fsS {client.url(host)}/", "<html")
+        assert client.http_status(host, options=f"-H 'Origin: {client.url(host)}'") == 200
+
+    client.verify_refusal(["127.0.0.1"], ["127.0.0.1"])
+    shell.expect("curl -fsS $LOCKD_GATEWAYS/v1/locks", "401", 22)
+    assert set(re.findall(r"-> (.*):", shell.run("docker port lockd-dev"))) == {"127.0.0.1"}
+    address = shell.run("docker inspect --format {{.NetworkSettings.IPAddress}} lockd-dev").strip()
+    shell.expect(f": </dev/tcp/{address}/7600", "Connection refused", 1)
+
+
+def check_laptop(options: str, stop: str) -> None:
+    """lockctl is process 1, which gets no signal that it does not handle."""
+    start, variables = blocks("Develop on a laptop")
+    shell = Shell(FILES)
+    with ThreadPoolExecutor() as pool:
+        container = pool.submit(Shell(FILES).run, start.replace("docker run", f"docker run {options}"))
+        try:
+            confirm("lockctl dev has started",
+                    lambda: container.done() or "dev: ready" in shell.run("docker logs lockd-dev", None))
+            shell.run(variables)
+            check_laptop_clients(shell)
+        finally:
+            shell.run(f"docker {stop} lockd-dev", None)
+            container.result()
 
 
 def image() -> None:
@@ -19,5 +58,8 @@ def image() -> None:
               "--sysctl net.ipv6.conf.all.disable_ipv6=1 -v other:/var/lib/lockd lockd")
     Client(shell, "127.0.0.1:7700").take()
     shell.run("docker rm --force other lockd")
+    check_laptop("", "kill --signal INT")
+    check_laptop("--user 54321:0 --read-only --read-only-tmpfs=false --tmpfs /tmp --cap-drop ALL "
+                 "--sysctl net.ipv6.conf.all.disable_ipv6=1", "stop")
     shell.expect("docker run --rm --network none -e LOCKD_CONF_PEER='1 missing.test:7601 missing.test:7600' lockd",
                  "cannot listen on missing.test:7601", 1)
