@@ -4,8 +4,9 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 
 from client import ELECTIONS, PRINT_TOKEN, Client
-from shell import FILES, Shell, blocks, confirm
+from shell import FILES, SOURCE, Shell, blocks, confirm
 
+PYTHON_LOCK = "import lockd, os; assert lockd.Client(os.environ['LOCKD_GATEWAYS']).lock('job', wait=60).valid"
 REDIS_LOCK = "import redis, sys; assert redis.from_url(sys.argv[1]).lock('job', timeout=600).acquire(blocking=False)"
 
 
@@ -13,6 +14,7 @@ def check_laptop_clients(shell: Shell) -> None:
     client = Client(shell, "127.0.0.1:7600")
     for election in ELECTIONS.values():
         shell.expect(f"{election} a b sh -c '{PRINT_TOKEN}'", "granted")
+    shell.run(f"PYTHONPATH='{SOURCE}/sdk/python' python3 -B -", text=PYTHON_LOCK)
     (url,) = re.findall(r"LOCKD_REDIS_URL=(\S+)", shell.run("docker logs lockd-dev"))
     shell.run(f"/usr/bin/python3 - {url}", text=REDIS_LOCK)
     shell.expect("docker exec lockd-dev lockctl ls", "redis/0/job")

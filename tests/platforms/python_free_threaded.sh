@@ -29,3 +29,4 @@ is_free_threaded "$python" || {
 	exit 64
 }
 "$source/tests/integration/library/python.sh" "$build" "$source" "$python"
+"$source/tests/sdk/python_http.sh" "$build" "$python"

@@ -26,6 +26,21 @@ def without_revisions(locks):
     return [dataclasses.replace(lock, revision=0) for lock in locks]
 
 
+class Backend(Cluster):
+    def test_only_a_url_as_the_endpoint_selects_http(self):
+        self.run_program("""
+            import lockd, os, sys, unittest
+            raises = unittest.TestCase().assertRaisesRegex
+            os.environ.update(LOCKD_GATEWAYS="http://127.0.0.1:1", LOCKD_BEARER_TOKEN="unused")
+            lockd.Client().session().acquire(name)
+            raises(lockd.Misuse, "only to lockd-web", lockd.Client, bearer_token="unused")
+            assert "lockd.web" not in sys.modules
+            raises(lockd.Misuse, "over HTTP", lockd.Client(os.environ["LOCKD_GATEWAYS"]).session)
+            del os.environ["LOCKD_ENDPOINTS"]  # lockctl.conf or the default then applies
+            assert lockd.backend._find_gateways(None) is None
+        """)
+
+
 class Listing(Cluster):
     def test_locks_and_sessions(self):
         names = [f"{self.name}/{number:04}" for number in range(1280)]

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../integration/harness/test.bash"
 cluster_begin "$(realpath "${1:?usage: kinds.sh BUILD [--languages LIST] [SCENARIO...]}")" 5
 shift
-[ $# -gt 0 ] || set -- --languages go,java,node package_kinds
+[ $# -gt 0 ] || set -- --languages go,java,node,python-http,asyncio-http package_kinds
 # The job is in the background so that the exit trap can end it, together with its servers and drivers.
 PYTHONPATH=$(dirname "$0")/../conformance setsid python3 -B "$(dirname "$0")/kinds.py" "$bin" "$folder" "${ports[*]}" \
 	"$@" &

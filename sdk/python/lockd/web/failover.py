@@ -206,6 +206,8 @@ class Call:
             self._finish(target, failure)
             return
         self._failures.add(target, failure)
+        if self._result.done():  # the receiver of the report has cancelled the call
+            return
         self._is_at_limit |= self._is_new and failure.status in ("LIMIT", "BUSY")
         if self._failures.are_permanent() and not self._is_persistent:
             self._result.set_result(self._failures.last)

@@ -42,6 +42,8 @@ def of_response(http_status: int, document: Document | None) -> Failure:
         message += "; check LOCKD_BEARER_TOKEN or bearer_token" if http_status == 401 else ""
     elif http_status == 400 and message.startswith(("unknown field", "token and request_id cannot")):
         status, is_verdict, message = "TOO_OLD", False, f"this lockd-web is too old ({message}); upgrade it"
+    elif status == "MISUSE" and error.get("field") == "ttl_ms":
+        status, message = "INVALID", f"the TTL is out of range; in milliseconds, {message}"
     failure = Failure(message, status, http_status)
     failure.is_misconfiguration, failure.is_verdict = is_refusal, is_verdict
     failure.is_unrouted = http_status == 404 and not status

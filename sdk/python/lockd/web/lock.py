@@ -26,6 +26,7 @@ from lockd.web.renewed_lease import ENDED_EARLY, Loss, RenewedLease
 _RELEASE_SECONDS = 3.0  # after this time, the release continues in the background
 _LOG_SECONDS = 1.0  # by which a waiting caller can delay a warning
 _NAMES_MAX = 64
+_ENDED = "the lock was lost or released"
 
 
 class WebLock(WebOperation, Attempt):
@@ -142,8 +143,6 @@ class WebLock(WebOperation, Attempt):
     # ---- For the engine's thread ----
 
     async def _acquire(self, delay: float = 0) -> None:
-        if self._thread in self.engine.exiting_threads:
-            raise errors.Closed(self.doing)
         if delay:
             await asyncio.sleep(delay)
         self.engine.polls.add(self._poll)
@@ -179,7 +178,7 @@ class WebLock(WebOperation, Attempt):
             return
         if self.is_ending():
             for change in self._changes:
-                change.fail(errors.NotHolder(change.doing, text="the lock was lost or released"))
+                change.fail(errors.NotHolder(change.doing, text=_ENDED))
             if self.released or self.engine.closing:
                 self._detach()
         if self._notified_signals < len(self._signals):
@@ -193,10 +192,13 @@ class WebLock(WebOperation, Attempt):
     def report(self, failure: Failure) -> None:
         super().report(failure)
         self._warnings.add(f"{self.doing}: {failure}; still trying", "failure")
+        self.cancel_acquires(self.engine.exiting_threads)
 
     async def _set_value(self, change: WebOperation, value: str) -> None:
-        if self.is_ending() or self.options.shared or self._terms.fields.get("of", 0) > 1:
-            raise Failure("the lock is not held exclusively, or was lost or released", "NOT_HOLDER")
+        if self.options.shared or self._terms.fields.get("of", 0) > 1:
+            raise Failure("only an exclusive lock can change its value", "NOT_HOLDER")
+        if self.is_ending():
+            raise Failure(_ENDED, "NOT_HOLDER")
         self._changes.add(change)
         try:
             for lease in self._leases:
