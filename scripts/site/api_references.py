@@ -42,7 +42,7 @@ def _python_class(page: Page, name: str, cls: type) -> None:
         function = member.fget if isinstance(member, property) else member
         if not inspect.isfunction(function) or not function.__module__.startswith("lockd"):
             continue
-        if attribute[0] != "_" or (attribute == "__init__" and cls.__name__ in ("Client", "Cancellation")):
+        if attribute[0] != "_" or (attribute == "__init__" and name.endswith(("Client", "Cancellation", "FakeGuard"))):
             page.heading(3, f"{name.removeprefix('lockd.')}.{attribute}".replace(".__init__", "()"))
             decorator = "<p>Property.</p>" if isinstance(member, property) else _python_function(attribute, member)
             text = "" if attribute == "__init__" and not member.__doc__ else inspect.getdoc(member) or ""
@@ -53,7 +53,7 @@ def python(root: Path) -> Page:
     sys.path.insert(0, str(root / "sdk/python"))
     page = Page()
     page.heading(1, "Python API")
-    for module in map(importlib.import_module, ("lockd", "lockd.aio")):
+    for module in map(importlib.import_module, ("lockd", "lockd.aio", "lockd.testing")):
         page.heading(2, f"Module {module.__name__}")
         page.block(_comment(module.__doc__ or ""))
         members = {name: getattr(module, name) for name in module.__all__}
