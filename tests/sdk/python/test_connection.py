@@ -49,6 +49,12 @@ class Parsing(unittest.IsolatedAsyncioTestCase):
                     self.assertEqual(connection.is_reusable(), is_reusable, response)
             self.assertEqual(await exchange(Connection(), b"HTTP/1.0 200 OK\n\n" + BODY, sizes, True), expected)
 
+    async def test_a_connection_with_different_responses(self):
+        connection, other = Connection(), b"HTTP/1.1 409 Conflict\r\ncontent-length: 2\r\n\r\n{}"
+        for response in WITH_LENGTH, WITH_LENGTH, other, other, WITH_LENGTH:
+            expected = (409, {}) if response is other else (200, {"a": "bé"})
+            self.assertEqual(await exchange(connection, response, lambda: 1000), expected)
+
     async def test_any_truncation(self):
         for response in WITH_LENGTH, CHUNKED:
             for length in range(response.index(b"\r\n\r\n"), len(response)):

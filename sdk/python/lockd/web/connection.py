@@ -60,6 +60,8 @@ class Connection(asyncio.Protocol):
         self._input = _Input()
         self._error: Exception | None = None
         self._changed = asyncio.Event()
+        self._head = bytearray()  # of the previous response
+        self._state_after_head: dict[str, object] = {}
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
@@ -87,8 +89,17 @@ class Connection(asyncio.Protocol):
         """Return the HTTP status of the response."""
         self._response = http.client.HTTPResponse(cast(Any, self._input))
         self._transport.write(request)
-        await self._parse(self._response.begin)
+        await self._parse(self._read_head)
         return self._response.status
+
+    def _read_head(self) -> None:
+        """Parsing the headers is the most expensive part of a renewal, and they change only once per second."""
+        if self._head and self._input.data.startswith(self._head):
+            self._input.position = len(self._head)
+            vars(self._response).update(self._state_after_head)
+        else:
+            self._response.begin()
+            self._head, self._state_after_head = self._input.data[:self._input.position], dict(vars(self._response))
 
     async def read(self) -> bytes:
         """Return the next part of the body, which is empty at its end."""

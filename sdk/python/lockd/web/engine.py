@@ -196,7 +196,7 @@ class WebEngine(Engine):
                 await self._changed.wait()
                 self._changed.clear()
                 timer.cancel()
-                self._poll()
+                self.loop.call_soon(self._poll)
         self._has_ended = True
         self._run_jobs()  # a caller that posts a job after this sees has_ended()
         while self._tasks:

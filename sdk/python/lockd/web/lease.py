@@ -11,6 +11,7 @@ import re
 import socket
 import sys
 from collections.abc import Callable
+from typing import Optional
 
 from lockd.core.clock import now
 from lockd.errors import Deadline, WaitDeadline
@@ -20,6 +21,7 @@ from lockd.web.failover import ACQUIRE, BACKOFF_MIN, HEDGE_MAX, HEDGE_MIN, RELEA
 from lockd.web.failure import Failure
 
 Report = Callable[[Failure], None]
+Release = asyncio.Task[Optional[Failure]]  # or a withdrawal; it is cancelled if no gateway answers
 
 CLEANUP_SECONDS = 0.5  # for which a caller awaits a withdrawal, or the release of a lost lease
 _DEFAULT_TTL = 10.0
@@ -157,7 +159,7 @@ class RemoteLease:
         call = Call(self.engine, RENEW, lambda: self.identity(**change), report=report, needs_upgrade=True)
         self.adopt(await call.run(), call.sent)
 
-    def release(self, cooldown_ms: Callable[[], int], report: Report | None = None) -> asyncio.Task[Failure | None]:
+    def release(self, cooldown_ms: Callable[[], int], report: Report | None = None) -> Release:
         """`cooldown_ms` is called for each attempt."""
 
         async def send() -> Failure | None:
@@ -174,7 +176,7 @@ class RemoteLease:
 
         return self.engine.clean_up(send(), max(self.ttl, cooldown_ms() / 1000))
 
-    def withdraw(self) -> asyncio.Task[Failure | None] | None:
+    def withdraw(self) -> Release | None:
         """Leave the queue or release the grant, and make the cluster refuse late copies of the acquire."""
 
         async def send(fields: Document) -> Failure | None:

@@ -6,7 +6,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterator
 from functools import partial
-from typing import Any
 
 from lockd import errors
 from lockd.core import log, nesting
@@ -20,7 +19,7 @@ from lockd.library import check_timeout, to_bytes, to_ms
 from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import BACKOFF_MIN
 from lockd.web.failure import Failure
-from lockd.web.lease import CLEANUP_SECONDS, Terms
+from lockd.web.lease import CLEANUP_SECONDS, Release, Terms
 from lockd.web.renewed_lease import ENDED_EARLY, Loss, RenewedLease
 
 _RELEASE_SECONDS = 3.0  # after this time, the release continues in the background
@@ -145,7 +144,8 @@ class WebLock(WebOperation, Attempt):
     async def _acquire(self, delay: float = 0) -> None:
         if delay:
             await asyncio.sleep(delay)
-        self.engine.polls.add(self._poll)
+        if self.names[1:]:
+            self.engine.polls.add(self._poll)
         names = sorted(self.names)  # the order of code points is that of their UTF-8 bytes
         for name in names:
             lease = RenewedLease(self.engine, name)
@@ -172,7 +172,7 @@ class WebLock(WebOperation, Attempt):
         return True
 
     def _poll(self) -> None:
-        """Called after each renewal, and periodically."""
+        """Called after each renewal, and periodically if this thread must react to an expiry."""
         if not self.is_done():
             self._restart_if_disturbed()
             return
@@ -200,6 +200,7 @@ class WebLock(WebOperation, Attempt):
         if self.is_ending():
             raise Failure(_ENDED, "NOT_HOLDER")
         self._changes.add(change)
+        self.engine.polls.add(self._poll)
         try:
             for lease in self._leases:
                 await lease.renew(change.report, value=value)
@@ -234,10 +235,11 @@ class WebLock(WebOperation, Attempt):
         releases = self._release_leases(is_awaited)
         if not releases or (self.status == 0 and not is_awaited):
             self.left.finish(0)
-        else:
-            asyncio.gather(*releases, return_exceptions=True).add_done_callback(self._released)
+            return
+        for release in releases:
+            release.add_done_callback(partial(self._released, releases))
 
-    def _release_leases(self, is_awaited: bool) -> list[asyncio.Task[Failure | None]]:
+    def _release_leases(self, is_awaited: bool) -> list[Release]:
         # A periodic job that the cluster has ended on one lock must not block the others for the period.
         has_ended_early = any(lease.loss() == ENDED_EARLY for lease in self._leases)
         needs_cooldown, releases = self.needs_cooldown and self.status == 0, []
@@ -256,17 +258,20 @@ class WebLock(WebOperation, Attempt):
                     self.engine.add_release(lease.name, release)
         return releases
 
-    def _released(self, releases: asyncio.Future[Any]) -> None:
-        self._is_confirmed = not any(releases.result())
-        if any(isinstance(result, Failure) and result.status == "NOT_HOLDER" for result in releases.result()):
+    def _released(self, releases: list[Release], _latest: object) -> None:
+        results = [release.result() for release in releases if release.done() and not release.cancelled()]
+        if any(failure and failure.status == "NOT_HOLDER" for failure in results):
             self._losses.append(ENDED_EARLY)
-        self.left.finish(0)
+        if all(release.done() for release in releases):
+            self._is_confirmed = results.count(None) == len(releases)
+            self.left.finish(0)
 
     def prepare_close(self) -> None:
         super().prepare_close()
         if self.holds_locks():
             for lease in self._leases:
                 lease.stop_renewals()
+            self.engine.polls.add(self._poll)
             self._was_closed |= self.stop_reason() is None
             self.cancel()
 

@@ -12,14 +12,14 @@ from lockd.library import LeaseResult
 from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import HEDGE_MIN, RELEASE, Call
 from lockd.web.failure import Failure
-from lockd.web.lease import CLEANUP_SECONDS, RemoteLease, Terms
+from lockd.web.lease import CLEANUP_SECONDS, Release, RemoteLease, Terms
 
 
 class WebLeaseState(LeaseState):
     def __init__(self, engine: WebEngine, name: str, token: int, request_id: str | None) -> None:
         super().__init__(engine, name, token, request_id)
         self.remote = RemoteLease(engine, name, token, request_id)
-        self.release: asyncio.Task[Failure | None] | None = None  # until a caller has received its result
+        self.release: Release | None = None  # until a caller has received its result
 
     def new_renewal(self, ttl: float | None, value: str | None, timeout: float | None) -> LeaseRenewal:
         return WebLeaseRenewal(self, ttl, value, timeout)
@@ -58,7 +58,7 @@ class WebLeaseAcquire(WebOperation, LeaseAcquire):
             raise
         self.adopt(self.state.result_since(self.started))
 
-    def _withdraw(self) -> asyncio.Task[Failure | None] | None:
+    def _withdraw(self) -> Release | None:
         """Another process may be repeating a request whose ID the caller has chosen."""
         return self.state.remote.withdraw() if self.state.request_id is None else None
 
