@@ -24,7 +24,7 @@ class Error(Exception):
         self.status = self.number if status is None else status
         text = text or describe(self.status)[2]
         reason = reason.removeprefix(f"{text}: ")
-        super().__init__(f"{doing}: {text}" + (f" ({reason})" if reason else ""))
+        super().__init__(f"{doing}: {text}" + (f" ({reason})" if reason and reason != text else ""))
 
     @property
     def name(self) -> str:

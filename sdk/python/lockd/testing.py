@@ -7,6 +7,7 @@ Pass one to the function under test, or let a mock of Client.lock() return it.
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Sequence
 from functools import partial
 from types import TracebackType
@@ -50,10 +51,11 @@ class _FakeAttempt(Attempt):
         return math.inf
 
     def new_value_change(self, value: str) -> tuple[Operation, Job]:
-        to_bytes(value, "value")
+        change = Operation(self.engine, f"changing the value of {self.options.subject}")
+        if len(to_bytes(value, "value") or b"") > 4096 or re.search(r"[\0-\x1f\x7f-\x9f]", value or ""):
+            raise Misuse(change.doing, text="a value must be at most 4096 bytes without control characters")
         if not self.is_ending():
             self.value = value
-        change = Operation(self.engine, f"changing the value of {self.options.subject}")
         return change, partial(change.finish, NotHolder.number if self.is_ending() else 0)
 
     def leave(self) -> None:

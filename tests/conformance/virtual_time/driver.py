@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 
 EPOCH = 1000  # seconds
+HANDSHAKE_MS = int(os.environ.get("HANDSHAKE_MS", 0))  # if set, the client uses two HTTPS gateways
 elapsed = 0.0
 started = threading.Event()
 
@@ -71,6 +72,10 @@ def main(end, *jobs):
             super().__init__(Selector())
 
         async def create_connection(self, new_protocol, *_, **__):
+            global elapsed
+            if HANDSHAKE_MS:
+                await asyncio.sleep(0.001)
+                elapsed += HANDSHAKE_MS / 1000  # CPU time, in which the loop does nothing else
             transport = Transport(new_protocol())
             return transport, transport.protocol
 
@@ -96,7 +101,7 @@ def main(end, *jobs):
 
     logging.getLogger("lockd").setLevel(logging.ERROR)
     lockd.web.engine.Loop = Loop
-    client = lockd.aio.Client("http://127.0.0.1")
+    client = lockd.aio.Client("https://127.0.0.1,https://127.0.0.2" if HANDSHAKE_MS else "http://127.0.0.1")
     jobs_done = asyncio.run_coroutine_threadsafe(run_all(), client._engine.loop)  # the only loop in virtual time
     started.set()
     jobs_done.result()

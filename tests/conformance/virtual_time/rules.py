@@ -11,6 +11,7 @@ import sys
 import time
 import traceback
 from pathlib import Path
+from unittest import mock
 
 from simulation import GRANT, HANG_MS, Simulation, failure
 
@@ -27,6 +28,11 @@ def rule(function):
 
 def batch_rule(function):
     if HAS_BATCHES:
+        rule(function)
+
+
+def python_rule(function):
+    if not HAS_BATCHES:
         rule(function)
 
 
@@ -110,6 +116,19 @@ def many_contenders(simulate):
     assert_results(run, ok=601)
     assert all(x.body["wait_ms"] > 20 for x in first_polls(run, 2000) if x.lock == 0)
     assert [x.time for x in run.attempts("acquire") if x.lock == 1] == [2170]
+
+
+@python_rule
+def slow_handshakes(simulate):
+    """The handshakes of 200 waiters occupy the client's thread for longer than a TTL. One other lock is held."""
+    with mock.patch.dict(os.environ, HANDSHAKE_MS="150"):
+        run = simulate([(0, 65_000, 1)] + [(500, 0, 0)] * 200, grant_at(range(60_000, 62_000, 10)))
+    assert_results(run, ok=201)
+    polls = collections.defaultdict(list)
+    for poll in run.attempts("acquire"):
+        polls[poll.body["request_id"]].append(poll.time)
+    pause = max(later - earlier for times in polls.values() for earlier, later in zip(times, times[1:]))
+    assert pause < 10_000, f"a waiter would lose its queue position: {pause}"
 
 
 @batch_rule

@@ -12,6 +12,7 @@ import lockd
 import lockd.aio
 from gateway_fixture import DIRECTORY, URL, GatewayTest, cluster, plain
 from lockd.core.statuses import STATUSES
+from processes import PATIENCE
 
 PACKAGE = Path(lockd.__file__).resolve().parent
 FAILING_LOADER = """import ctypes
@@ -81,6 +82,12 @@ class Settings(GatewayTest):
                              LOCKD_BEARER_TOKEN=f"\ufeff{cluster.bearer_token()}\r\n"):
             self.assertEqual(self.take(), "app")
 
+    def test_plain_http_to_an_https_gateway_suggests_the_scheme(self):
+        cancellation = lockd.Cancellation()
+        with lockd.Client(URL.replace("https", "http")) as client, mock.patch("lockd.core.log._log") as log:
+            log.warning.side_effect = lambda _, text, **__: "write https://" in text and cancellation.cancel()
+            self.assertRaises(lockd.Cancelled, client.lock, self.name, timeout=PATIENCE, cancellation=cancellation)
+
     def test_mistakes_name_their_cause_and_no_password(self):
         invalid_urls = ["http://me:secret@a", "http://a/?secret", "http://", "http://a:b", "http://a/b\r\nc: d",
                         f"127.0.0.1:1,{URL}"]
@@ -91,6 +98,7 @@ class Settings(GatewayTest):
             (lockd.Unreachable, "host name", {"endpoints": URL.replace("127.0.0.1", "127.1")}),
             (TypeError, "bearer_token", {"bearer_token": b"secret"}),
             (TypeError, "SSLContext", {"ssl_context": True}),
+            (TypeError, "for a client", {"ssl_context": ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)}),
         ]:
             with self.subTest(settings), self.assertRaisesRegex(kind, words) as raised:
                 self.take(**settings)

@@ -17,6 +17,8 @@ class Blocking(unittest.TestCase):
             self.assertEqual((guard.name, guard.tokens, guard.remaining), ("b", {"a": 7, "b": 7}, 3))
             self.assertEqual((guard.wait_stop(0), guard.cooldown_declined, guard.released), (None, False, False))
             guard.set_value("new")
+            for invalid in "a\nb", "é" * 2049:
+                self.assertRaises(lockd.Misuse, guard.set_value, invalid)
             guard.decline_cooldown()
         self.assertRaises(lockd.NotHolder, guard.set_value, "late")
         self.assertEqual((guard.value, guard.cooldown_declined, guard.released), ("new", True, True))

@@ -83,7 +83,7 @@ class Connection(asyncio.Protocol):
 
     def is_reusable(self) -> bool:
         """Applies once the response has been read."""
-        return not (self._response.will_close or self._input.data or self._input.has_ended)
+        return not ((self._head and self._response.will_close) or self._input.data or self._input.has_ended)
 
     async def send(self, request: bytes) -> int:
         """Return the HTTP status of the response."""

@@ -59,7 +59,7 @@ class WebEngine(Engine):
         self._for_asyncio = for_asyncio
         self._callers_loop: asyncio.AbstractEventLoop | None = None
         self._tasks: set[asyncio.Task[Any]] = set()
-        self._cleanups: set[asyncio.Task[Any]] = set()
+        self._cleanups = 0
         self._releases: dict[str, set[asyncio.Task[Any]]] = {}
         self._close_by = self._clean_up_by = math.inf
         self._pauses = 0.0, math.inf  # their sum, and the time from which this thread counts as paused
@@ -123,28 +123,26 @@ class WebEngine(Engine):
 
     # ---- For this thread ----
 
-    def spawn(self, work: Coroutine[Any, Any, _Result], limit: float | None = None) -> asyncio.Task[_Result]:
-        """Start a task, and cancel it after `limit` seconds."""
-
-        def forget(_task: object) -> None:
-            if timer:
-                timer.cancel()
-            self._tasks.discard(task)
-            self._cleanups.discard(task)
-            if self.closing and not self.parts:
-                self._changed.set()
-
+    def spawn(self, work: Coroutine[Any, Any, _Result]) -> asyncio.Task[_Result]:
         task = self.loop.create_task(work)
-        timer = None if limit is None else self.loop.call_later(limit, task.cancel)
         self._tasks.add(task)
-        task.add_done_callback(forget)
+        task.add_done_callback(self._tasks.discard)
         return task
 
     def clean_up(self, work: Coroutine[Any, Any, _Result], limit: float) -> asyncio.Task[_Result]:
         """Start a release or a withdrawal, for which close() waits. It continues for at least a minute, because the
         cluster restarts the TTL of all leases after an outage."""
-        task = self.spawn(work, max(limit, 60))
-        self._cleanups.add(task)
+
+        def forget(_task: object) -> None:
+            timer.cancel()
+            self._cleanups -= 1
+            if self.closing and not self._cleanups:
+                self._changed.set()
+
+        task = self.spawn(work)
+        timer = self.loop.call_later(max(limit, 60), task.cancel)
+        task.add_done_callback(forget)
+        self._cleanups += 1
         self._clean_up_by = now() + _CLOSE_SECONDS
         return task
 
@@ -256,7 +254,8 @@ class WebOperation(Operation, Part):
             self.conclude(0)
 
     def _time_out(self) -> None:
-        self.fail(self.deadline_error(self.doing, reason=self._last_failure))
+        text = "no gateway served the request in time" if self._last_failure else ""
+        self.fail(self.deadline_error(self.doing, reason=self._last_failure, text=text))
 
     def report(self, failure: Failure) -> None:
         self._last_failure = str(failure)

@@ -10,10 +10,10 @@ from collections.abc import Callable
 from functools import partial
 
 from lockd.core.clock import now
-from lockd.web.connection import Document
+from lockd.web.connection import Connection, Document
 from lockd.web.engine import WebEngine
 from lockd.web.failure import Failure, of_exception, of_response
-from lockd.web.gateways import Gateway, Target
+from lockd.web.gateways import Gateway, Pool, Target
 
 ACQUIRE, RENEW, RELEASE = "lease/acquire", "lease/renew", "lease/release"
 
@@ -36,7 +36,8 @@ class Failures:
     def add(self, target: Target, failure: Failure) -> None:
         self.count += 1
         self._gateways.avoid(target)
-        failure.args = (f"{target}: {failure}",)
+        may_need_tls = failure.is_disconnect and not (target.gateway.uses_tls or target.gateway.has_answered)
+        failure.args = (f"{target}: {failure}" + may_need_tls * "; if the gateway uses TLS, write https://",)
         # Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if target.address:
             if target.gateway in self._misconfigured:
@@ -71,7 +72,7 @@ class Call:
         *,
         report: Callable[[Failure], None] | None = None,
         wait: float = 0,
-        is_new: bool = False,
+        previous: Call | None = None,
         needs_upgrade: bool = False,
         valid_until: float | None = None,
     ) -> None:
@@ -80,14 +81,15 @@ class Call:
             fields: Called for each attempt.
             report: Receives each failed attempt.
             wait: How long an acquire waits for the lock.
-            is_new: The acquire has no queue position that a delayed retry could lose.
+            previous: The last poll of a waiter, which must keep its queue position.
             needs_upgrade: An older cluster cannot serve the request, so TOO_OLD ends it.
             valid_until: Makes this a background renewal, which only the cluster's verdict on the lease ends.
         """
         self.copies = 0  # that were sent and not refused, so that they may take effect
         self.sent = 0.0  # when the attempt that succeeded was sent
         self._engine, self._path, self._fields, self._hedge_delay = engine, path, fields, hedge_delay
-        self._wait, self._is_new, self._needs_upgrade, self._valid_until = wait, is_new, needs_upgrade, valid_until
+        self._wait, self._needs_upgrade, self._valid_until = wait, needs_upgrade, valid_until
+        self._is_new = path == ACQUIRE and not previous
         self._is_persistent, self._is_for_holder = valid_until is not None, path in (RENEW, RELEASE)
         self._window, self._failures = engine.windows[path], Failures(engine, report)
         self._result: asyncio.Future[Document | Failure] = engine.loop.create_future()
@@ -96,6 +98,20 @@ class Call:
         self._has_latest_failed = self._is_at_limit = False
         self._turn: object = None  # the latest key in engine.retries
         self._timer: asyncio.TimerHandle | None = None
+        self._began: dict[int, float] = {}  # of the running attempts that no longer await other handshakes
+        # A waiter keeps its connection between polls. Otherwise a burst of new acquires would take it.
+        self._kept: tuple[Target, Connection] | None = None
+        if previous:
+            self._kept, previous._kept = previous._kept, None
+
+    def return_connection(self) -> None:
+        """Call this after the last poll of an acquire."""
+        if self._kept:
+            self._pool(self._kept[0]).put(self._kept[1])
+            self._kept = None
+
+    def _pool(self, target: Target) -> Pool:
+        return self._engine.gateways.pool(target, self._is_for_holder)
 
     async def run(self) -> Document:
         """Return the body of the successful response, or raise Failure. Only a cancellation limits the time."""
@@ -109,14 +125,14 @@ class Call:
             self._window.leave((self, self._attempts + 1))
             for number, attempt in self._running.items():
                 self._window.leave((self, number))
-                if not self._is_persistent:  # the next renewal needs the connection
+                if not (self._is_persistent and number in self._began):  # the next renewal needs the connection
                     attempt.cancel()
         if isinstance(result, Failure):
             raise result
         return result
 
     def _enter_window(self) -> None:
-        if self._wait > SHORT_POLL:  # an earlier poll has left an idle connection
+        if self._wait > SHORT_POLL:  # an earlier poll has left a connection
             self._start()
         else:
             self._window.enter((self, self._attempts + 1), self._start)
@@ -125,12 +141,13 @@ class Call:
         if self._result.done():
             return
         gateways, wait = self._engine.gateways, self._wait
-        self._target = gateways.after(self._target) if self._attempts else gateways.preferred
+        first = self._kept[0] if self._kept else gateways.preferred
+        self._target = gateways.after(self._target) if self._attempts else first
         self._attempts += 1
         self._has_latest_failed, self._wait = False, min(wait, SHORT_POLL)
-        self._running[self._attempts] = self._engine.spawn(
-            self._attempt(self._attempts, self._target, wait), wait + ATTEMPT_SECONDS)
-        self._set_timer(wait + self._current_hedge_delay(), partial(self._overdue, now()))
+        self._running[self._attempts] = self._engine.spawn(self._attempt(self._attempts, self._target, wait))
+        patience = wait + self._current_hedge_delay()
+        self._set_timer(patience, partial(self._check_progress, patience, self._engine.paused_seconds()))
 
     def _current_hedge_delay(self) -> float:
         """A load balancer can send every second attempt to a hung gateway, so a lease needs many before it ends."""
@@ -142,13 +159,18 @@ class Call:
             self._timer.cancel()
         self._timer = self._engine.loop.call_later(seconds, then)
 
-    def _overdue(self, started: float) -> None:
+    def _check_progress(self, patience: float, paused_before: float) -> None:
+        """If the delay is in this process, a copy of the request would only add to it."""
         if self._result.done():
+            return
+        pool, paused = self._pool(self._target), self._engine.paused_seconds() - paused_before
+        since = self._began.get(self._attempts, pool.answered)
+        if (left := since + patience + paused - now()) > 0.001 and self._attempts in self._running:
+            self._set_timer(min(left, patience), partial(self._check_progress, patience, paused_before))
             return
         self._has_latest_failed = True
         self._failures.add(self._target, of_exception(asyncio.TimeoutError()))
-        pool = self._engine.gateways.pools[self._target, self._is_for_holder]
-        if pool.answered <= started:  # a network fault may have broken all connections
+        if pool.answered <= since:  # a network fault may have broken all connections
             pool.close()
         self._retry()
 
@@ -162,21 +184,34 @@ class Call:
         self._enter_window()
 
     async def _attempt(self, number: int, target: Target, wait: float) -> None:
+        limit: asyncio.TimerHandle | None = None
+
+        def begin() -> None:
+            nonlocal limit
+            limit = self._engine.loop.call_later(wait + ATTEMPT_SECONDS, self._running[number].cancel)
+            self._began[number] = now()
+
         try:
-            await self._exchange(target, wait)
+            if number == 1:
+                self.return_connection()  # the pool hands out its latest connection first
+            connection = await self._engine.gateways.connect(target, self._pool(target), begin)
+            if self._result.done():
+                self._pool(target).put(connection)
+            else:
+                await self._exchange(connection, target, wait)
         except Exception as error:
             if not self._result.done():
                 self._fail(number, target, of_exception(error))
         finally:
+            if limit:
+                limit.cancel()
             del self._running[number]
+            self._began.pop(number, None)
             self._window.leave((self, number))
 
-    async def _exchange(self, target: Target, wait: float) -> None:
+    async def _exchange(self, connection: Connection, target: Target, wait: float) -> None:
         gateways = self._engine.gateways
-        connection = gateways.pools[target, self._is_for_holder].take() or await gateways.connect(target)
         try:
-            if self._result.done() and not self._is_persistent:
-                raise asyncio.CancelledError
             fields, sent = self._fields(), now()
             if self._path == ACQUIRE:
                 fields = {**fields, "wait_ms": math.ceil(round(wait * 1000, 3))}
@@ -186,7 +221,10 @@ class Call:
         except BaseException:
             connection.close()
             raise
-        gateways.pools[target, self._is_for_holder].put(connection)
+        if self._path == ACQUIRE and (document or {}).get("held") is False and not self._result.done():
+            self._kept, self._pool(target).answered = (target, connection), now()
+        else:
+            self._pool(target).put(connection)
         if http_status not in (200, 202) or document is None or not _is_answer(self._path, document):
             raise of_response(http_status, document)
         if not self._result.done():

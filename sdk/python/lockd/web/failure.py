@@ -16,7 +16,7 @@ _TLS_REFUSALS = "CERTIFICATE", "UNKNOWN_CA", "WRONG_VERSION_NUMBER"
 class Failure(Exception):
     """`status` is a name from lockd(3). It is empty unless lockd-web has answered."""
 
-    is_silence = False
+    is_silence = is_disconnect = False
     is_misconfiguration = False  # the URL, the certificate or the credentials are wrong, as opposed to an outage
     is_unrouted = False  # like a proxy without a route to lockd-web, as an ingress is while it restarts
     is_verdict = False  # another gateway would answer the same
@@ -64,4 +64,5 @@ def of_exception(error: BaseException) -> Failure:
         failure.is_misconfiguration = True
     else:
         failure = Failure(repr(error)[:200])
+        failure.is_disconnect = isinstance(error, ConnectionResetError)
     return failure

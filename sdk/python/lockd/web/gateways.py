@@ -15,11 +15,13 @@ import ssl
 from typing import NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
+from lockd.core.callbacks import Job
 from lockd.core.clock import now
 from lockd.core.green_threads import start_thread
 from lockd.errors import Misuse
 from lockd.web.connection import Connection, Document
 from lockd.web.failure import Failure
+from lockd.web.window import Window
 
 _DOING = "creating a client"
 _IDLE_SECONDS = 30  # lockd-web closes idle connections after 45 s
@@ -96,9 +98,11 @@ class Target(NamedTuple):
 class Pool:
     """Idle connections, with the times of their last responses. The latest is last."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_for_holders: bool) -> None:
+        self.is_for_holders = is_for_holders
         self._idle: collections.deque[tuple[Connection, float]] = collections.deque()
-        self.answered = 0.0
+        self.answered = now()
+        self.handshakes = Window(4, 0.25 if is_for_holders else 2, backs_off=False)
 
     def take(self) -> Connection | None:
         while self._idle:
@@ -121,16 +125,15 @@ class Gateways:
     def __init__(self, urls: str, token: str | None, tls: ssl.SSLContext | None) -> None:
         self.all = [Gateway(url) for url in urls.strip().strip(",").split(",")]
         self.preferred = Target(self.all[0])
-        self.pools: dict[tuple[Target, bool], Pool] = collections.defaultdict(Pool)
-        """Waiters occupy connections for seconds, so renewals and releases have their own pools."""
+        self._pools: dict[tuple[Target, bool], Pool] = {}
         if token is not None and not isinstance(token, str):
             raise TypeError(f"bearer_token must be a string, not {type(token).__name__}")
         token = (os.environ.get("LOCKD_BEARER_TOKEN", "") if token is None else token).strip("\ufeff \t\r\n")
         if not token.isprintable():
             raise Misuse(_DOING, text="the bearer token contains a control character; copy it again")
         self._authorization = f"Authorization: Bearer {token}\r\n" if token else ""
-        if tls is not None and not hasattr(tls, "wrap_bio"):
-            raise TypeError(f"ssl_context must be an ssl.SSLContext, not {type(tls).__name__}")
+        if tls is not None and (not hasattr(tls, "wrap_bio") or tls.protocol == ssl.PROTOCOL_TLS_SERVER):
+            raise TypeError("ssl_context must be an SSLContext for a client; use ssl.create_default_context()")
         self._tls = tls or (_default_context() if any(gateway.uses_tls for gateway in self.all) else None)
 
     def targets(self) -> list[Target]:
@@ -147,7 +150,33 @@ class Gateways:
             self.preferred = self.after(target)
         target.gateway.look_up()
 
-    async def connect(self, target: Target) -> Connection:
+    def pool(self, target: Target, is_for_holders: bool = False) -> Pool:
+        """Waiters occupy connections for seconds, so renewals and releases have their own."""
+        key = target, is_for_holders
+        return self._pools.get(key) or self._pools.setdefault(key, Pool(is_for_holders))
+
+    async def connect(self, target: Target, pool: Pool, on_turn: Job) -> Connection:
+        """Return an idle or a new connection. `on_turn` is called when the request no longer waits for others.
+
+        A TLS handshake costs as much as dozens of renewals. That of a waiter keeps its place in the window for twice
+        its duration, so that a burst leaves about half of this thread's time to the holders.
+        """
+        if (connection := pool.take()) or not target.gateway.uses_tls:
+            on_turn()
+            return connection or await self._dial(target)
+        turn, pause = asyncio.Event(), 0.0
+        try:
+            pool.handshakes.enter(turn, turn.set)
+            await turn.wait()
+            on_turn()
+            began = now()
+            connection = pool.take() or await self._dial(target)
+            pause = 0 if pool.is_for_holders else now() - began
+            return connection
+        finally:
+            asyncio.get_running_loop().call_later(pause, pool.handshakes.leave, turn)
+
+    async def _dial(self, target: Target) -> Connection:
         gateway, loop = target.gateway, asyncio.get_running_loop()
         tls, name = (self._tls, gateway.host.rstrip(".")) if gateway.uses_tls else (None, None)
         addresses = [target.address] if target.address else list(await gateway.resolve())
@@ -168,9 +197,9 @@ class Gateways:
                 f"Content-Length: {len(body)}\r\n\r\n{body}").encode()
 
     def close_idle(self, idle_seconds: float = _IDLE_SECONDS) -> None:
-        for key, pool in list(self.pools.items()):
+        for key, pool in list(self._pools.items()):
             if pool.answered + idle_seconds <= now():
-                del self.pools[key]
+                del self._pools[key]
             pool.close(idle_seconds)
 
 

@@ -82,6 +82,8 @@ class WebObservation(WebOperation, Subscription[Event]):
                 return
             if failure.is_verdict:
                 break
+            if failure.is_silence:  # the idle connections may be broken too
+                self.engine.gateways.pool(target).close()
             self._failures.add(target, failure)
             if self._failures.are_permanent():
                 failure = self._failures.last
@@ -93,19 +95,26 @@ class WebObservation(WebOperation, Subscription[Event]):
 
     async def _follow(self, target: Target) -> Failure:
         """A timer cancels the task when the gateway is silent for too long."""
-        assert self._task
-        gateways, loop, rest = self.engine.gateways, self.engine.loop, b""
-        timer = loop.call_later(_START_SECONDS + min(self._failures.count, ATTEMPT_SECONDS), self._task.cancel)
+        timer: asyncio.TimerHandle | None = None
+
+        def allow(seconds: float) -> None:
+            nonlocal timer
+            assert self._task
+            if timer:
+                timer.cancel()
+            timer = self.engine.loop.call_later(seconds, self._task.cancel)
+
+        gateways, rest, self._fields = self.engine.gateways, b"", {}
+        start_seconds = _START_SECONDS + min(self._failures.count, ATTEMPT_SECONDS)
         connection: Connection | None = None
-        self._fields = {}
         try:
-            connection = await gateways.connect(target)
+            allow(start_seconds)  # for the handshakes of other requests
+            connection = await gateways.connect(target, gateways.pool(target), lambda: allow(start_seconds))
             status = await connection.send(gateways.format_request(target.gateway, "observe", self._query))
             if status != 200:
                 return of_response(status, await connection.read_document())
             while len(rest) < _LINE_MAX and (part := await connection.read()):
-                timer.cancel()
-                timer = loop.call_later(_IDLE_SECONDS, self._task.cancel)
+                allow(_IDLE_SECONDS)
                 *lines, rest = (rest + part).split(b"\n")
                 for line in lines:
                     self._read_line(target, line.rstrip(b"\r").decode())
@@ -113,7 +122,8 @@ class WebObservation(WebOperation, Subscription[Event]):
         except (Exception, asyncio.CancelledError) as error:
             return of_exception(error)
         finally:
-            timer.cancel()
+            if timer:
+                timer.cancel()
             if connection:
                 connection.close()
 

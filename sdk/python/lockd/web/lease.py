@@ -92,7 +92,11 @@ class RemoteLease:
                 if not self._owns_id or failure.status not in ("CANCELLED", "RECALLED"):
                     raise
                 warnings.add(f"acquiring the lock {self.name!r} again: {str(failure).partition(';')[0]}")
+            finally:
+                if self._poll:
+                    self._poll.return_connection()
             self.withdraw()
+            self._poll = None
             await asyncio.sleep(BACKOFF_MIN)
 
     async def _await_grant(self, terms: Terms, fields: Document, report: Report, warnings: Warnings) -> None:
@@ -100,7 +104,7 @@ class RemoteLease:
         while True:
             wait = max(0.001, min(wait, terms.wait_until - now())) if terms.may_wait else 0
             poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=report, wait=wait,
-                                     is_new=not self._was_accepted, needs_upgrade=bool(terms.mode))
+                                     previous=self._poll, needs_upgrade=bool(terms.mode))
             response = await poll.run()
             self._was_accepted, self._may_arrive = True, self._may_arrive or poll.copies > 1
             if late_token not in (None, response.get("token")):
@@ -186,7 +190,8 @@ class RemoteLease:
                 return failure
             return None
 
-        if not self._was_accepted and not (self._poll and self._poll.copies):
+        if not self._poll or not (self._was_accepted or self._poll.copies):
             return None
+        self._poll.return_connection()
         self._poll, self._was_accepted, self._may_arrive = None, False, False
         return self.engine.clean_up(send({"name": self.name, "request_id": self._id}), self.ttl)

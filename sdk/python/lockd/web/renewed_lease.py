@@ -53,7 +53,7 @@ class RenewedLease(RemoteLease):
         text, (rank, failure) = "the lease could not be renewed in time", self._failure
         paused = self.engine.paused_seconds() - self._paused_before
         if paused >= self.ttl / 5:
-            text += f"; this process did not run for {paused:.1f} s, or another thread held the GIL"
+            text += f"; this process did not run for {paused:.1f} s, was overloaded, or had a thread that held the GIL"
         if failure and (not _CAUSES[rank] or paused < self.ttl / 2):  # a long pause makes any request overdue
             text += f"; {_CAUSES[rank]}{failure}"
         return text
