@@ -6,6 +6,7 @@ foreach(language go java) # also for tests/conformance and tests/web
 endforeach()
 lockd_test(lint.java full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java_lint.sh)
 integration_test(java_unit full)
+integration_test(java_label full)
 integration_test(java_gateway full WAITS)
 integration_test(java_faults full WAITS)
 integration_test(java_readme full)
@@ -14,7 +15,8 @@ integration_test(node full WAITS TIMED ARGS ${PROJECT_SOURCE_DIR} ${PROJECT_VERS
 integration_test(python_http full WAITS)
 integration_test(kinds full WAITS PROCESSORS 2)
 set_tests_properties(sdk.kinds PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
-set_tests_properties(sdk.java_unit sdk.java_gateway sdk.java_faults PROPERTIES FIXTURES_REQUIRED java_programs)
+set_tests_properties(sdk.java_unit sdk.java_label sdk.java_gateway sdk.java_faults
+                     PROPERTIES FIXTURES_REQUIRED java_programs)
 set_tests_properties(sdk.go PROPERTIES FIXTURES_REQUIRED go_programs)
 lockd_test(sdk.go_clock full COMPUTES
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_clock.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
+import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -16,9 +17,7 @@ final class DefaultLabel {
 
     private static String describeProcess() {
         try {
-            // The first word is the JAR file or the main class. The arguments after it may be secret.
-            String main = System.getProperty("sun.java.command", "java").split(" ", 2)[0];
-            String program = main.replaceAll(".*[/\\\\]|^([a-z]\\w*\\.)+(?=[A-Z])", "");
+            String program = mainJarOrClass().replaceAll(".*[/\\\\]|^([a-z]\\w*\\.)+(?=[A-Z])", "");
             return String.format("%.40s", program).replaceAll("\\p{C}|^$", "_") + " (pid "
                     + ProcessHandle.current().pid() + " on "
                     + String.format("%.64s", host()).replaceAll("[^\\w.-]|^$", "_") + ")";
@@ -27,13 +26,34 @@ final class DefaultLabel {
         }
     }
 
+    /** The command also has the arguments, which may be secret. With -jar, the class path is the JAR file. */
+    private static String mainJarOrClass() {
+        String command = System.getProperty("sun.java.command", "java") + " ";
+        String classPath = System.getProperty("java.class.path", "");
+        return command.startsWith(classPath + " ") ? classPath : command.split(" ", 2)[0];
+    }
+
     /** InetAddress.getLocalHost() can wait for DNS. Unlike a channel, the stream works in an interrupted thread. */
     private static String host() {
         try (InputStream name = new FileInputStream("/proc/sys/kernel/hostname")) {
-            byte[] bytes = new byte[256];
-            return new String(bytes, 0, Math.max(0, name.read(bytes)), StandardCharsets.UTF_8).strip();
+            return read(name);
         } catch (IOException notLinux) {
-            return System.getenv().getOrDefault("COMPUTERNAME", System.getenv().getOrDefault("HOSTNAME", ""));
+            String name = System.getenv().getOrDefault("COMPUTERNAME", System.getenv().getOrDefault("HOSTNAME", ""));
+            return name.isEmpty() && File.separatorChar == '/' ? runHostname() : name;
         }
+    }
+
+    /** For macOS and the BSDs. An error that left the static initializer would make every later acquire fail. */
+    private static String runHostname() {
+        try (InputStream name = new ProcessBuilder("/bin/hostname").start().getInputStream()) {
+            return read(name);
+        } catch (IOException | UnsupportedOperationException | OutOfMemoryError noProcessOrThread) {
+            return "";
+        }
+    }
+
+    private static String read(InputStream name) throws IOException {
+        byte[] bytes = new byte[256];
+        return new String(bytes, 0, Math.max(0, name.read(bytes)), StandardCharsets.UTF_8).strip();
     }
 }
