@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds liblockd and its TLS plug-in into the wheel, by means of sdk/python/CMakeLists.txt."""
+"""Builds the native wheel, with liblockd and its TLS plug-in from sdk/python/CMakeLists.txt, or the pure wheel."""
 
 from __future__ import annotations
 
 import os
 import platform
+import re
 import shutil
 import subprocess
 import sys
@@ -14,6 +15,7 @@ from typing import NoReturn
 
 from setuptools import Distribution, setup  # type: ignore
 from setuptools.command.build_ext import build_ext  # type: ignore
+from setuptools.command.build_py import build_py  # type: ignore
 from setuptools.command.sdist import sdist  # type: ignore
 
 try:
@@ -25,36 +27,53 @@ except ImportError:  # before setuptools 70.1
         bdist_wheel = object
 
 SOURCE = Path(__file__).resolve().parent
-ALTERNATIVES = """
-These clients need no C library, and connect to a gateway of the cluster:
-  - redis-py (pip install redis) takes locks through lockd-redis;
-  - any HTTP client takes locks through lockd-web.
-See "macOS, Windows and Alpine" in INSTALL.md."""
+GENERATOR = ["-G", "Ninja"] if shutil.which("ninja") else []
+REMEDY = """Install a wheel of a release, or the packages listed under "Python package" in INSTALL.md.
+To install without the C library and connect through lockd-web, set LOCKD_PURE_WHEEL=1."""
 
 
 def refuse(reason: str) -> NoReturn:
-    if sys.platform != "linux":
-        remedy = "Run your program in a Linux container, a virtual machine or WSL 2."
-    elif platform.libc_ver()[0] != "glibc":
-        remedy = "The wheels need glibc 2.34 or later, which Alpine lacks. Use an image such as python:3-slim."
-    else:
-        remedy = 'Install a wheel of a release, or the packages listed under "Python package" in INSTALL.md.'
-    sys.exit(f"cannot build the lockd C library: {reason}.\n{remedy}{ALTERNATIVES}")
+    sys.exit(f"cannot build the lockd C library: {reason}.\n{REMEDY}")
 
 
-def cmake(*arguments: str | Path, stdout: int | None = None) -> str:
-    result = subprocess.run(["cmake", *arguments], stdout=stdout, text=True, check=False)
-    if result.returncode != 0:
+def cmake(*arguments: str | Path) -> None:
+    if shutil.which("cmake") is None:
+        refuse("cmake was not found")
+    if subprocess.run(["cmake", *arguments], check=False).returncode != 0:
         refuse("the messages above name the error or the missing dependency")
-    return result.stdout or ""
+
+
+def output_of(*command: str) -> bytes | None:
+    """Returns None if the program is missing or fails."""
+    try:
+        return subprocess.run(command, cwd=SOURCE, capture_output=True, check=True).stdout
+    except (OSError, subprocess.CalledProcessError):
+        return None
+
+
+def includes_library() -> bool:
+    """With glibc, a missing build dependency is an error, because it must not change the back end of a program."""
+    if sys.platform != "linux" or os.environ.get("LOCKD_PURE_WHEEL") == "1":
+        return False
+    if platform.libc_ver()[0] == "glibc":
+        return True
+    with TemporaryDirectory() as build:
+        return output_of("cmake", "-S", "sdk/python", "-B", build, *GENERATOR) is not None
 
 
 def read_version() -> str:
-    if sys.platform != "linux":
-        refuse("it runs only on Linux")
-    if shutil.which("cmake") is None:
-        refuse("cmake was not found")
-    return cmake("-P", SOURCE / "cmake/BuildVersion.cmake", stdout=subprocess.PIPE).strip()
+    """Follows the rules of cmake/BuildVersion.cmake, without needing CMake."""
+    release = re.findall(r"(?m)^project\(lockd VERSION ([\d.]+)", (SOURCE / "CMakeLists.txt").read_text("utf-8"))[0]
+    head = output_of("git", "rev-parse", "--verify", "HEAD") if (SOURCE / ".git").exists() else None
+    commit = (head or (SOURCE / "cmake/commit.txt").read_bytes()).decode().strip()
+    return f"{release}+g{commit[:7]}" if re.fullmatch("[0-9a-f]+", commit) else release
+
+
+class ModulesWithVersion(build_py):
+    def run(self) -> None:
+        super().run()
+        packages = SOURCE / "sdk/python" if getattr(self, "editable_mode", False) else Path(self.build_lib)
+        (packages / "lockd/version.txt").write_text(self.distribution.get_version() + "\n")
 
 
 class BinaryDistribution(Distribution):
@@ -67,12 +86,10 @@ class BuildLibrary(build_ext):
         # An editable installation imports the package from the source tree.
         packages = SOURCE / "sdk/python" if self.inplace else Path(self.build_lib).resolve()
         jobs = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(len(os.sched_getaffinity(0)))
-        generator = ["-G", "Ninja"] if shutil.which("ninja") else []
         with TemporaryDirectory() as build:
-            cmake("-S", SOURCE / "sdk/python", "-B", build, *generator)
+            cmake("-S", SOURCE / "sdk/python", "-B", build, *GENERATOR)
             cmake("--build", build, "--parallel", jobs)
             cmake("--install", build, "--prefix", packages / "lockd")
-        (packages / "lockd/version.txt").write_text(self.distribution.get_version() + "\n")
 
 
 class PlatformWheel(bdist_wheel):
@@ -89,7 +106,10 @@ class SourceWithCommit(sdist):
         commit.write_text(self.distribution.get_version().partition("+g")[2] + "\n")
 
 
-commands = {"build_ext": BuildLibrary, "sdist": SourceWithCommit}
-if bdist_wheel is not object:
-    commands["bdist_wheel"] = PlatformWheel
-setup(version=read_version(), distclass=BinaryDistribution, cmdclass=commands)
+commands = {"build_py": ModulesWithVersion, "sdist": SourceWithCommit}
+is_native = includes_library()
+if is_native:
+    commands["build_ext"] = BuildLibrary
+    if bdist_wheel is not object:
+        commands["bdist_wheel"] = PlatformWheel
+setup(version=read_version(), distclass=BinaryDistribution if is_native else Distribution, cmdclass=commands)

@@ -37,6 +37,7 @@ probe_of() {
 	musl-tools) echo program musl-gcc ;;
 	*-aarch64-linux-gnu) echo program "aarch64-linux-gnu-${1%%-*}" ;;
 	qemu-user) echo program qemu-aarch64 ;;
+	wine64) echo program wine ;;
 	etcd-server) echo program etcd ;;
 	etcd-client) echo program etcdctl ;;
 	gnuplot-nox) echo program gnuplot ;;

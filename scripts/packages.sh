@@ -30,6 +30,7 @@ case ${1:-} in
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron supervisor iputils-arping)
 	packages+=(checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
+	packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
@@ -43,11 +44,10 @@ if [[ ${1:-} =~ ^(variants|search)$ ]]; then
 	packages+=(etcd-server etcd-client python3-etcd3 gnuplot-nox)
 	npm_directories+=(bench/load/forms/npm)
 fi
-[ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(podman runc netavark aardvark-dns containerd containernetworking-plugins)
 [ "${1:-}" != search ] || packages+=(iptables conntrack dnsmasq-base)
 [ "${1:-}" != search ] || packages+=(busybox-static debhelper debootstrap dh-python lintian musl-tools)
-[ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user)
+[ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user wine wine64)
 [ "${1:-}" != coverage ] || packages+=(gcovr)
 [ "${1:-}" != services ] || packages+=(celery python3-redis redis-server postgresql keepalived ctdb supervisor)
 [ "${1:-}" != services ] || packages+=(iproute2 iputils-arping)

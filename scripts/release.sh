@@ -29,8 +29,8 @@ quietly() {
 	}
 }
 
-# The wheel is built from the source distribution, with the notices of the libraries that it links statically.
-# setuptools adds every file whose name begins with LICENSE.
+# The wheels are built from the source distribution. The native one has the notices of the libraries that it links
+# statically: setuptools adds every file whose name begins with LICENSE.
 build_python() {
 	local python=(/usr/bin/python3 -m build --no-isolation) source=$work/python
 	mkdir "$source" "$work/unpacked"
@@ -40,8 +40,9 @@ build_python() {
 	quietly "${python[@]}" --sdist --outdir "$dist" "$source"
 
 	tar -x -f "$dist/lockd-$version.tar.gz" -C "$work/unpacked" --strip-components 1
+	LOCKD_PURE_WHEEL=1 quietly "${python[@]}" --wheel --outdir "$dist" "$work/unpacked"
 	scripts/notices.sh libprotobuf-c-dev libxxhash-dev libmd-dev libbsd-dev >"$work/unpacked/LICENSE-BUNDLED"
-	quietly "${python[@]}" --wheel --outdir "$work/wheel" "$work/unpacked"
+	LOCKD_PURE_WHEEL=0 quietly "${python[@]}" --wheel --outdir "$work/wheel" "$work/unpacked"
 	command -v auditwheel >/dev/null ||
 		quietly micromamba create -y -p "$work/conda" --override-channels -c conda-forge auditwheel patchelf
 	# The wheel uses the system's OpenSSL, which receives security fixes.

@@ -269,6 +269,7 @@ integration_test(packaging/install full ARGS ${PROJECT_SOURCE_DIR})
 lockd_test(docs.installed_links quick TIMEOUT 1200 LABELS integration NEEDS manual
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packaging/installed_links.py ${PROJECT_BINARY_DIR})
 integration_test(packaging/cmake_consumer full ARGS ${PROJECT_SOURCE_DIR})
+integration_test(packaging/pure_wheel full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/version full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/debian_metadata full ARGS ${PROJECT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with sanitizers.

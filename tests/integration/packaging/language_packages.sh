@@ -37,7 +37,8 @@ example() { awk -v fence="\`\`\`$2" 'on && /^```/ {exit} on {print} $0 == fence 
 example docs/PYTHON.md python >lock.py
 echo "assert lockd.__version__ == '$version', lockd.__version__" >>lock.py
 expect_exit 0 python3 -m venv wheel
-expect_exit 0 env PATH=/nonexistent wheel/bin/pip install "$dist/lockd-$version-py3-none-manylinux_2_34_$(uname -m).whl"
+expect_exit 0 env PATH=/nonexistent wheel/bin/pip install --find-links "$dist" lockd
+expect_text out "py3-none-manylinux_2_34_$(uname -m).whl"
 takes_lock wheel/bin/python lock.py
 installed=$(echo wheel/lib/*/site-packages)
 [ ! -e "$installed/lockd.libs" ] || fail "auditwheel has added libraries, for which the wheel has no notices"
@@ -46,8 +47,16 @@ for package in libprotobuf-c libxxhash libmd; do
 		"^======== /usr/share/doc/$package-dev/copyright$"
 done
 expect_exit 0 /usr/bin/python3 -m venv sdist
-expect_exit 0 sdist/bin/pip install --find-links /usr/share/python-wheels "$dist/lockd-$version.tar.gz"
+expect_exit 0 sdist/bin/pip install --find-links /usr/share/python-wheels --find-links "$dist" --no-binary lockd lockd
+expect_exit 0 ls sdist/lib/*/site-packages/lockd/lib/liblockd.so.0
 takes_lock sdist/bin/python lock.py
+
+for platform in macosx_14_0_arm64 win_amd64 {musllinux_1_2,manylinux_2_28}_"$(uname -m)"; do
+	expect_exit 0 wheel/bin/pip install --find-links "$dist" --platform "$platform" --no-deps --target "$platform" lockd
+	expect_text out 'py3-none-any.whl'
+done
+expect_exit 0 diff -r --exclude __pycache__ --exclude lib "$installed/lockd" "$platform/lockd"
+takes_lock env PYTHONPATH="$platform" python3 lock.py
 
 mkdir node && echo '{}' >node/package.json && cp "$dist/lockd-$release.tgz" node
 expect_exit 0 env -C node npm install --offline --no-audit --cache "$folder/npm" "./lockd-$release.tgz"

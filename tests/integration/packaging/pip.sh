@@ -4,21 +4,15 @@
 # is built from the source distribution. Each installation takes a lock without and with TLS. No index is used.
 # shellcheck source=tests/integration/harness/tls_node.bash
 . "$(dirname "$0")/../harness/tls_node.bash"
-source=$(realpath "$2") wheels=/usr/share/python-wheels
-if ! compgen -G "$wheels/setuptools-*" >/dev/null || ! compgen -G "$wheels/wheel-*" >/dev/null ||
-	! /usr/bin/python3 -c 'import ensurepip, setuptools'; then
-	echo "skipped: needs python3-venv, python3-setuptools, python3-setuptools-whl and python3-wheel-whl"
-	exit 77
-fi
+source=$(realpath "$2")
+# shellcheck source=tests/integration/packaging/python.bash
+. "$(dirname "$0")/python.bash"
 cluster_begin "$(realpath "$1")" 1
 cd "$folder" || exit 1
-unset LD_LIBRARY_PATH PYTHONPATH
-export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
 export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_NAME=test GIT_{AUTHOR,COMMITTER}_EMAIL=test@example.org
 
 # Create a repository from the working tree, so that uncommitted changes are tested too.
-mkdir repository
-tar -c -C "$source" --exclude=./build --exclude=./.git --exclude=./bench/out . | tar -x --no-same-owner -C repository
+copy_source repository
 (cd repository && git init -q && git add . && git commit -q -m test) || fail "cannot create a repository"
 version=$(cmake -P repository/cmake/BuildVersion.cmake)
 
@@ -34,21 +28,13 @@ expect_text err 'Install a wheel of a release, or the packages'
 expect_exit 1 env PKG_CONFIG_LIBDIR=/nonexistent git/bin/pip wheel --find-links $wheels ./repository
 expect_text err 'Install a wheel of a release, or the packages'
 
-# Other systems get advice. refused_on PYTHON ADVICE: the Python code makes setup.py see such a system.
-refused_on() {
-	expect_exit 1 env -C repository PKG_CONFIG_LIBDIR=/nonexistent /usr/bin/python3 -c \
-		"import platform, runpy, setuptools.command.sdist, setuptools.command.build_ext, sys, wheel.bdist_wheel
-$1; runpy.run_path('setup.py')" build_ext
-	expect_text err "$2"
-	expect_text err 'redis-py .* through lockd-redis'
-	! grep Traceback err || fail "setup.py has crashed"
-}
-refused_on 'sys.platform = "darwin"' 'runs only on Linux'
-refused_on 'sys.platform = "win32"' 'WSL 2'
-refused_on 'platform.libc_ver = lambda: ("", "")' 'which Alpine lacks'
+# With musl, the library is compiled if its build dependencies are installed. pure_wheel.sh tests the other cases.
+expect_exit 0 setup_on "$musl" repository build --build-lib "$folder/musl"
+[ -e musl/lockd/lib/liblockd.so.0 ] || fail "the library was not compiled for musl"
+expect_exit 0 env LOCKD_PURE_WHEEL=1 git/bin/pip wheel --find-links $wheels "git+file://$folder/repository"
+[ -e "lockd-$version-py3-none-any.whl" ] || fail "the Git URL does not give the pure wheel"
 
-expect_exit 0 env -C repository /usr/bin/python3 -c \
-	"from setuptools import build_meta; build_meta.build_sdist('$folder/dist')"
+build_sdist repository
 rm -rf repository
 expect_exit 0 git/bin/pip wheel --find-links $wheels --wheel-dir dist dist/*.tar.gz
 # Installing the wheel needs no compiler.
