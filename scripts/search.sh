@@ -16,8 +16,9 @@ Runs the given parts, or all of them:
   release     the unit tests in the release build
   current     the newest compilers, libraries, runtimes and Redis clients; needs
               micromamba
-  platforms   ARM64 in an emulator, other C libraries, free-threaded Python, and
-              bare Debian 12 and 13
+  platforms   ARM64 in an emulator, other C libraries, free-threaded Python, the
+              packages for Python, Go and Java under Wine, and bare Debian 12
+              and 13
   packages    the files of a release, the container image, pip and FetchContent;
               needs root, Debian 12 and micromamba
   clusters    long runs of real clusters, and the upgrade from older releases
@@ -95,6 +96,7 @@ part_platforms() {
 	step run_test tests/platforms/arm64.sh build/release
 	for libc in glibc-2.34 musl; do step run_test tests/platforms/libc.sh build/release "$libc"; done
 	step run_test tests/platforms/python_free_threaded.sh build/release
+	step run_test tests/platforms/wine.sh build/release
 	for debian in bookworm trixie; do step run_test tests/platforms/debian.sh "$debian" --all; done
 }
 

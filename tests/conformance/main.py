@@ -23,6 +23,7 @@ def main():
     parser.add_argument("ports")
     parser.add_argument("--languages", default=",".join(LANGUAGES))
     parser.add_argument("--open", dest="cluster", action="store_const", const=OpenCluster, default=ClusterWithGateways)
+    parser.add_argument("--launcher", help="a program that runs the driver of the language in its first argument")
     parser.add_argument("scenarios", nargs="*")
     options = parser.parse_intermixed_args()
     languages = options.languages.split(",")
@@ -33,7 +34,8 @@ def main():
 
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16384), files_max))  # for bursts
-    commands = {language: build_driver(language, options.build) for language in languages}
+    commands = {language: [options.launcher, language] if options.launcher else build_driver(language, options.build)
+                for language in languages}
     cluster = options.cluster(options.build, options.directory, [int(port) for port in options.ports.split()])
     try:
         for name in names:
