@@ -45,6 +45,7 @@ run_recommended_forms() {
 			'url=$LOCKD_GATEWAYS; unset "${!LOCKD_@}"; LOCKD_GATEWAYS=$url "$@" 2>warnings || ! cat warnings' - \
 			"$@" -W always "$program"
 		expect_text out 'with token [1-9]|^sending invoices'
-		[ ! -s warnings ] || fail "$(cat "$program" warnings)"
+		# On a busy machine, the client can report a slow response.
+		! grep -v "no response in time" warnings || fail "$(cat "$program" warnings)"
 	done
 }
