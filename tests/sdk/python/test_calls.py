@@ -57,6 +57,15 @@ class LeasesByName(GatewayTest):
         lease.release(cooldown=LONG_TTL)
         self.assertRaises(lockd.InCooldown, self.client.acquire_lease, self.name, unless_cooldown=True)
 
+    def test_a_release_does_not_confirm_the_cooldown_of_a_later_call(self):
+        healed = threading.Event()
+        proxy = self.proxy(release=lambda x: x.relay() if healed.is_set() else x.drop())
+        lease = self.enter(lockd.Client(proxy.url)).acquire_lease(self.name, ttl=LONG_TTL)
+        self.assertRaises(lockd.Deadline, lease.release, timeout=0.1)
+        healed.set()
+        self.await_release()
+        self.assertRaisesRegex(lockd.NotHolder, "another cooldown", lease.release, cooldown=LONG_TTL)
+
 
 class Locks(GatewayTest):
     def test_bad_arguments_raise_as_with_the_library(self):

@@ -20,6 +20,7 @@ class WebLeaseState(LeaseState):
         super().__init__(engine, name, token, request_id)
         self.remote = RemoteLease(engine, name, token, request_id)
         self.release: Release | None = None  # until a caller has received its result
+        self.cooldown_ms = 0  # of that release
 
     def new_renewal(self, ttl: float | None, value: str | None, timeout: float | None) -> LeaseRenewal:
         return WebLeaseRenewal(self, ttl, value, timeout)
@@ -97,6 +98,7 @@ class WebLeaseRelease(WebOperation, LeaseRelease):
         state.released = True
         if not self.engine.closing and (not state.release or state.release.cancelled()):
             state.release = state.remote.release(lambda: self._cooldown_ms, self.report)
+            state.cooldown_ms = self._cooldown_ms
         self.launch(self._await_release, self.timeout_ms / 1000)
 
     async def _await_release(self) -> None:
@@ -105,6 +107,8 @@ class WebLeaseRelease(WebOperation, LeaseRelease):
             self.state.release = None
             if failure := Failure(self.engine.last_error(), "DEADLINE") if release.cancelled() else release.result():
                 raise failure
+            if self._cooldown_ms > self.state.cooldown_ms:
+                raise Failure("an earlier call has released the lease with another cooldown", "NOT_HOLDER")
 
 
 class WebLeaseWithdrawal(WebOperation, LeaseWithdrawal):
