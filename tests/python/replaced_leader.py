@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""replaced_leader.py lockd|lockd.aio: a leader for tests/web/replaced_cluster.sh, which ends in its third term."""
+"""replaced_leader.py NAME: a leader for tests/web/replaced_cluster.sh, which ends in its third term.
+
+It uses asyncio if the name of the election ends in `.aio`.
+"""
 
 import asyncio
 import itertools
@@ -28,7 +31,7 @@ async def main() -> None:
         await client.lead(NAME, work, ttl=4)
 
 
-if NAME == "lockd.aio":
+if NAME.endswith(".aio"):
     asyncio.run(main())
 else:
     with lockd.Client() as client:

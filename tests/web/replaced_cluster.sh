@@ -65,9 +65,9 @@ start lease "$lockctl" lease acquire old
 start http_lease request bob lease/acquire '{"name": "old", "wait_ms": 600000}'
 start http_watch request anonymous watch
 start http_observe request bob 'observe?name=old'
-streams=()
+streams=() leaders=(http http.aio)
 # Python cannot load a library that was built with a sanitizer.
-ldd "$lockctl" | grep -q 'lib[at]san' || streams=(watch observe)
+ldd "$lockctl" | grep -q 'lib[at]san' || streams=(watch observe) leaders+=(lockd lockd.aio)
 for stream in "${streams[@]}"; do
 	start "python_$stream" env PYTHONPATH="$source/sdk/python" LD_LIBRARY_PATH="$bin/client-lib" python3 -Buc "
 import lockd
@@ -76,11 +76,20 @@ print(client.holder('old').value)
 list(client.$stream('old'))"
 	await_text "python_$stream" '^old$'
 done
-for client in ${streams:+lockd lockd.aio}; do
-	start "$client" env PYTHONPATH="$source/sdk/python" LD_LIBRARY_PATH="$bin/client-lib" \
+for client in "${leaders[@]}"; do
+	backend=LD_LIBRARY_PATH=$bin/client-lib
+	[[ $client != http* ]] || backend=LOCKD_ENDPOINTS=$url
+	start "$client" env PYTHONPATH="$source/sdk/python" "$backend" \
 		python3 -Bu "$source/tests/python/replaced_leader.py" "$client"
 	await_text "$client" '^term 1$'
 done
+start python_http env PYTHONPATH="$source/sdk/python" LOCKD_ENDPOINTS="$url" python3 -Buc "
+import lockd
+for event in lockd.Client().observe('old'):
+    print(event.value)
+    if event.value == 'new':
+        break"
+await_text python_http '^old$'
 check '.waiting == 2' anonymous 'lock?name=old'
 for name in observe top http_observe; do await_text $name old; done
 await_text http_watch '^id: '
@@ -106,7 +115,7 @@ done
 replace_cluster recover
 for name in watch observe top lease; do expect_end $name 69 "lockctl: $name.*restore or forced recovery; a new"; done
 for stream in "${streams[@]}"; do expect_end "python_$stream" 1 'WrongCluster: .*create a new Client'; done
-for client in ${streams:+lockd lockd.aio}; do await_text "$client" '^term 2$'; done
+for client in "${leaders[@]}"; do await_text "$client" '^term 2$'; done
 expect_end http_lease 0 DEADLINE
 expect_end http_watch 0 '^id: 0-0$'
 expect_end http_observe 0 '^id: 1$'
@@ -123,7 +132,7 @@ node_kill 1
 mv node1 node1.old
 replace_cluster restore backup
 expect_end lock 0 '^granted$'
-for client in ${streams:+lockd lockd.aio}; do expect_end "$client" 0 '^term 3$'; done
+for client in "${leaders[@]}"; do expect_end "$client" 0 '^term 3$'; done
 check_sessions_lost
 for user in anonymous bob; do
 	check '.locks' $user 'locks?prefix=old'
@@ -141,4 +150,5 @@ start ahead_observe request bob 'observe?name=old&since=4294901760'
 for name in {last,ahead}_{watch,observe}; do await_text "$name" '^event: gap'; done
 check .held bob lease/acquire '{"name": "old", "value": "new", "wait_ms": 0}'
 for name in {last,ahead}_{watch,observe}; do await_text "$name" '"value":"new"'; done
+expect_end python_http 0 '^new$'
 web_stop || fail "exit $? on SIGTERM: $(cat web.log)"
