@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Load generators. Those for lockd and for the baseline (load-floor) are always available. The generator for another
-# service requires its client library (bench/packages.sh).
+# Load generators. Those for lockd are always available. The generator for another service requires its client library
+# (bench/packages.sh).
 add_library(load-parts STATIC common/blocking_client.c common/latency.c common/options.c common/report.c)
 target_include_directories(load-parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(load-parts PUBLIC m)
@@ -33,10 +33,6 @@ target_compile_definitions(delay-relay PRIVATE _GNU_SOURCE)
 add_executable(sync-delay sync_delay.c)
 target_link_libraries(sync-delay PRIVATE load-parts Threads::Threads)
 target_compile_definitions(sync-delay PRIVATE _GNU_SOURCE)
-
-add_executable(load-floor baseline/floor.c baseline/floor_disk.c baseline/floor_nng.c)
-target_link_libraries(load-floor PRIVATE load-parts nng::nng Threads::Threads)
-target_compile_definitions(load-floor PRIVATE _GNU_SOURCE)
 
 # EXCLUDE_FROM_ALL: the default build and its tests do not need the other services.
 pkg_check_modules(HIREDIS IMPORTED_TARGET hiredis)

@@ -17,7 +17,6 @@ TARGETS = {
     "lockd-tls": "load-lockd",
     "zookeeper": "load-zookeeper",
     "redis": "load-redis",
-    "floor": "load-floor",
 }
 
 
@@ -47,13 +46,13 @@ def build(folder: Path, services: Sequence[str], log: Path) -> None:
         _build_targets(folder, ["lockd-redis"], log)
     if "lockd-tls" in services:
         _build_targets(folder, ["lockctl-cert", "lockd-tls"], log)
-    if "etcd" in services:
+    if {"etcd", "etcd-secured"} & set(services):
         run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
 
 
 def build_forms(folder: Path, languages: Sequence[str], other: Path | None, log: Path) -> None:
     """The generators of the workloads `forms` and `held`, also with the packages of the build `other`."""
-    _build_targets(folder, ["load-forms", "lockctl-cert"], log)
+    _build_targets(folder, ["load-forms", "lockctl-cert", "lockd-tls"], log)
     for language in ("go", "java"):
         if language in languages:
             run(["bench/load/forms/build.sh", str(folder), language], log)

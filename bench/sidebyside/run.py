@@ -17,7 +17,6 @@ from sidebyside.system.background_load import Company, Watch
 from sidebyside.workloads.crowd import Crowd
 from sidebyside.services.etcd import Etcd
 from sidebyside.workloads.expiry import Expiry
-from sidebyside.workloads.floor import Floor, FloorWorkload
 from sidebyside.workloads.forms import Forms
 from sidebyside.workloads.gap import Gap
 from sidebyside.generator import Generator
@@ -40,6 +39,7 @@ from sidebyside.system.ports import Ports
 from sidebyside.system.process import Failure
 from sidebyside.services.redis import Redis
 from sidebyside.results.sample import Samples
+from sidebyside.services.secured import OtherSecuredLockd, SecuredEtcd, SecuredLockd
 from sidebyside.services.service import START_S, Service
 from sidebyside.workloads.tls_overhead import TlsOverhead
 from sidebyside.workloads.waiters import Waiters
@@ -48,7 +48,8 @@ from sidebyside.services.zookeeper import ZooKeeper
 
 SERVICES: dict[str, type[Service]] = {
     service.label(): service
-    for service in (Lockd, OtherLockd, LockdNowait, LockdRedis, LockdTls, OtherLockdTls, Etcd, ZooKeeper, Redis, Floor)
+    for service in (Lockd, OtherLockd, LockdNowait, LockdRedis, LockdTls, OtherLockdTls, SecuredLockd,
+                    OtherSecuredLockd, Etcd, SecuredEtcd, ZooKeeper, Redis)
 }
 WORKLOADS: dict[str, Workload] = {
     workload.name: workload
@@ -61,7 +62,6 @@ WORKLOADS: dict[str, Workload] = {
         PairedDelayedClients(),
         PairedRedisClients(),
         TlsOverhead(),
-        FloorWorkload(),
         Pairs(),
         HttpPairs(),
         Kept(),

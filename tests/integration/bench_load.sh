@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# bench_load.sh BUILD: every workload of load-lockd and load-floor does what bench/README.md says, on a real cluster; what is
+# bench_load.sh BUILD: every workload of load-lockd does what bench/README.md says, on a real cluster; what is
 # asked wrongly is refused. How fast they are is not looked at.
 . "$(dirname "$0")/harness/test.bash"
 cluster_begin "$1" 3
 free_ports 4
-lockd=$bin/bench/load/load-lockd floor=$bin/bench/load/load-floor
+lockd=$bin/bench/load/load-lockd
 
 # expect_line FILTER: the line that the program before printed
 expect_line() {
@@ -38,11 +38,6 @@ refused --api "$lockd" handoff --endpoints "$endpoints" --api blocking
 refused --api "$lockd" pairs --endpoints "$endpoints" --api nowait
 refused --handles "$lockd" flood --endpoints "$endpoints" --sessions 5000 --handles 2
 refused --sessions "$lockd" recall --endpoints "$endpoints"
-refused --endpoints "$floor" acquire --data "$folder" --endpoints "$endpoints"
-refused --data "$floor" acquire
-refused --sessions "$floor" acquire --data "$folder" --sessions 1025
-refused --sessions "$floor" acquire-nng --data "$folder" --sessions 2
-refused --data "$floor" acquire-nng
 
 # Nobody listens there, which it takes some seconds to believe.
 "$lockd" pairs --endpoints "127.0.0.1:${ports[9]}" 2>"$folder/unreachable" &
@@ -153,18 +148,3 @@ wait $pid
 wait $unreachable
 [ $? -eq 1 ] || fail "a cluster that is not there is no failure"
 expect_text "$folder/unreachable" 'opening a session'
-
-mkdir "$folder/floor"
-for workload in "acquire --data $folder/floor" "acquire --data $folder/floor --sessions 100" \
-	"acquire-nng --data $folder/floor" "sync --data $folder/floor --processes 3" roundtrip; do
-	expect_exit 0 "$floor" $workload --warmup 0.1 --seconds 0.3
-	expect_line '.done > 0 and .per_s > 0 and .us.p50 > 0 and .us.p50 <= .us.max'
-done
-expect_exit 1 "$floor" sync --data "$folder/nowhere"
-expect_text "$folder/err" nowhere
-"$floor" sync --data "$folder/floor" --processes 2 --seconds 60 >"$folder/out" 2>"$folder/err" &
-pid=$!
-eventually test -e "$folder/floor/floor.$pid.1.mark" || fail "no files appeared"
-kill $pid
-wait $pid || fail "a signal does not end it well: $(cat "$folder/err")"
-[ -z "$(ls -A "$folder/floor")" ] || fail "files were left behind: $(ls "$folder/floor")"

@@ -24,8 +24,6 @@ static const struct flag {
 	{"--api", "completion|blocking|nowait", "callbacks, a thread per session, or no wait for a release (completion)",
 	 OPTIONS_API},
 	{"--metrics", "HOST:PORT,...", "metrics addresses of the nodes", OPTIONS_METRICS},
-	{"--data", "DIR", "directory for the data files", OPTIONS_DATA},
-	{"--processes", "P", "how many processes write (1)", OPTIONS_PROCESSES},
 };
 
 static const struct flag *find_flag(const struct options_program *program, const char *name) {
@@ -100,9 +98,7 @@ static int take(unsigned bit, const char *text, struct options *options) {
 	case OPTIONS_NAME_BYTES: return take_count(text, OPTIONS_NAME_BYTES_MAX, &options->name_bytes);
 	case OPTIONS_VALUE_BYTES: return take_count(text, OPTIONS_VALUE_BYTES_MAX, &options->value_bytes);
 	case OPTIONS_API: return take_api(text, &options->api);
-	case OPTIONS_METRICS: return take_text(text, SIZE_MAX, &options->metrics);
-	case OPTIONS_DATA: return take_text(text, SIZE_MAX, &options->data);
-	default: return take_count(text, OPTIONS_PROCESSES_MAX, &options->processes);
+	default: return take_text(text, SIZE_MAX, &options->metrics);
 	}
 }
 
@@ -161,7 +157,6 @@ int options_parse(const struct options_program *program, int argc, char **argv, 
 		.ttl_ms = 10000,
 		.renewals = 5,
 		.locks = 1000,
-		.processes = 1,
 		.api = OPTIONS_COMPLETION,
 	};
 

@@ -17,7 +17,6 @@ enum {
 	OPTIONS_SECONDS_MAX = 24 * 60 * 60,
 	OPTIONS_TTL_MS_MAX = 24 * 60 * 60 * 1000,
 	OPTIONS_RENEWALS_MAX = 1000,
-	OPTIONS_PROCESSES_MAX = 64,
 	OPTIONS_PREFIX_BYTES_MAX = 64,
 	OPTIONS_NAME_BYTES_MAX = 512,
 	OPTIONS_VALUE_BYTES_MAX = 4096,
@@ -35,11 +34,9 @@ enum {
 	OPTIONS_LOCKS = 1 << 7,
 	OPTIONS_API = 1 << 8,
 	OPTIONS_METRICS = 1 << 9,
-	OPTIONS_DATA = 1 << 10,
-	OPTIONS_PROCESSES = 1 << 11,
-	OPTIONS_NAME_BYTES = 1 << 12,
-	OPTIONS_VALUE_BYTES = 1 << 13,
-	OPTIONS_RENEWALS = 1 << 14,
+	OPTIONS_NAME_BYTES = 1 << 10,
+	OPTIONS_VALUE_BYTES = 1 << 11,
+	OPTIONS_RENEWALS = 1 << 12,
 	/* What bench/README.md asks of every generator for a service. */
 	OPTIONS_SERVICE = OPTIONS_ENDPOINTS | OPTIONS_SESSIONS | OPTIONS_HANDLES | OPTIONS_SECONDS | OPTIONS_WARMUP |
 			  OPTIONS_TTL | OPTIONS_PREFIX | OPTIONS_LOCKS,
@@ -59,14 +56,12 @@ struct options {
 	const char *endpoints; /* "HOST:PORT,…", not looked into */
 	const char *metrics;   /* likewise; NULL: not given */
 	const char *prefix;
-	const char *data; /* a folder; NULL: not given */
 	int sessions, handles;
 	double seconds, warmup;
 	uint32_t ttl_ms;
 	int renewals; /* per TTL */
 	int locks;
 	int name_bytes, value_bytes; /* 0: not given */
-	int processes;
 	enum options_api api;
 };
 

@@ -172,12 +172,17 @@ var logging = zap.Config{
 }
 
 func (l *load) connect(endpoints []string) error {
+	security, err := clientTLS()
+	if err != nil {
+		return err
+	}
 	for i := 0; i < l.handles; i++ {
 		client, err := v3.New(v3.Config{
 			Endpoints:   endpoints,
 			DialTimeout: stageTimeout,
 			DialOptions: []grpc.DialOption{grpc.WithBlock()}, // DialTimeout has no effect without it
 			LogConfig:   &logging,
+			TLS:         security,
 		})
 		if err != nil {
 			return err

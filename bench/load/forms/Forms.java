@@ -28,7 +28,7 @@ public final class Forms {
         if (arguments[0].startsWith("https:")) {
             builder.caFile(Path.of(System.getenv("SSL_CERT_FILE")));
         }
-        try (LockdClient client = builder.build()) {
+        try (LockdClient client = builder.bearerToken(System.getenv("LOCKD_BEARER_TOKEN")).build()) {
             if (arguments.length > 1) {
                 hold(client, Integer.parseInt(arguments[1]));
             } else {

@@ -18,7 +18,7 @@ async function hold(client, locks) {
 
 async function main(gateway, locks) {
   const tls = gateway.startsWith('https:') ? {ca: fs.readFileSync(process.env.SSL_CERT_FILE)} : undefined;
-  const client = new Client({gateways: [gateway], tls});
+  const client = new Client({gateways: [gateway], tls, bearerToken: process.env.LOCKD_BEARER_TOKEN});
   if (locks)
     await hold(client, Number(locks));
   else

@@ -2,8 +2,12 @@
 // forms_etcd.js ENDPOINT: the generator of the workload `forms` for npm's etcd3, which NODE_PATH must contain.
 /* eslint-env node */
 'use strict';
+const fs = require('node:fs');
 const {Etcd3} = require('etcd3');
 const {serve} = require('./sampling');
 
-const client = new Etcd3({hosts: process.argv[2]});
+const read = (kind) => fs.readFileSync(process.env[`ETCDCTL_${kind}`]);
+const credentials = process.env.ETCDCTL_CERT &&
+  {rootCertificate: read('CACERT'), certChain: read('CERT'), privateKey: read('KEY')};
+const client = new Etcd3({hosts: process.argv[2], credentials});
 serve((name) => client.lock(name).do(() => undefined)).then(() => client.close());

@@ -8,7 +8,7 @@ from pathlib import Path
 from sidebyside.system.process import Failure
 from sidebyside.results.sample import Key, Samples
 
-COLOURS = {"lockd": "#0b6e4f", "lockd-tls": "#6fb98f", "etcd": "#4f81bd", "zookeeper": "#d98324", "redis": "#b03a2e", "floor": "#777777"}
+COLOURS = {"lockd": "#0b6e4f", "lockd-tls": "#6fb98f", "etcd": "#4f81bd", "zookeeper": "#d98324", "redis": "#b03a2e"}
 
 
 @dataclass(frozen=True)

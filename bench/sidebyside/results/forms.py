@@ -2,7 +2,7 @@
 """The results of the workload `forms`, which compares cases with each other instead of services."""
 
 import statistics
-from typing import NamedTuple, Sequence
+from typing import Collection, NamedTuple, Sequence
 
 from sidebyside.results.sample import Key, Samples
 
@@ -31,9 +31,14 @@ def case(form: str, load: Load) -> str:
     return f"{form}, {load}"
 
 
+def compared(services: Collection[str]) -> tuple[str, str]:
+    """The services of the table and the chart. They are either both secured or both unsecured."""
+    return ("lockd-secured", "etcd-secured") if "lockd-secured" in services else ("lockd", "etcd")
+
+
 def _values(samples: Samples, form: str, load: Load, metric: str) -> list[float]:
-    key = Key(WORKLOAD, case(form, load), metric)
-    return [sample.value for sample in samples.all if sample.key == key and sample.service in ("lockd", "etcd")]
+    key, services = Key(WORKLOAD, case(form, load), metric), compared(samples.services())
+    return [sample.value for sample in samples.all if sample.key == key and sample.service in services]
 
 
 def ratio(samples: Samples, form: str, other: str, load: Load) -> float | None:
@@ -57,8 +62,11 @@ def markdown(samples: Samples, loads: Sequence[Load]) -> str:
     for form in ROWS:
         if cpu := _values(samples, form, loads[0], CPU):
             rows.append([form, *(_rate(samples, form, load) for load in loads), f"{statistics.median(cpu):,.0f} µs"])
-        keys = [Key(WORKLOAD, case(form, load), RATE) for load in loads]
-        ratios[f"{form} ÷ other build"] = [samples.ratio(key, "lockd", "other-lockd") for key in keys]
+    ours = compared(samples.services())[0]
+    for title, service, other in (("unsecured", "lockd-secured", "lockd"), ("other build", ours, f"other-{ours}")):
+        for form in ROWS:
+            keys = [Key(WORKLOAD, case(form, load), RATE) for load in loads]
+            ratios[f"{form} ÷ {title}"] = [samples.ratio(key, service, other) for key in keys]
     for title, values in ratios.items():
         if any(values):
             rows.append([title, *(f"{value:.2f}" if value else "" for value in values), ""])

@@ -4,6 +4,7 @@
 import statistics
 from typing import Sequence
 
+from sidebyside.results.forms import compared
 from sidebyside.results.sample import Key, Samples, Summary
 from sidebyside.results.target import Target
 
@@ -55,20 +56,22 @@ def _of_workload(samples: Samples, workload: str) -> str:
     """A row per figure, a column per service that took part, and lockd's ratio to each of the others."""
     keys = [key for key in samples.keys() if key.workload == workload]
     services = [service for service in samples.services() if any(samples.summary(key, service) for key in keys)]
-    peers = [service for service in services if service != OURS] if OURS in services else []
-    rows = [[workload, "figure", "unit", *services, *(f"{OURS}:{peer}" for peer in peers)]]
+    ours = compared(services)[0]
+    peers = [service for service in services if service != ours] if ours in services else []
+    rows = [[workload, "figure", "unit", *services, *(f"{ours}:{peer}" for peer in peers)]]
     for key in keys:
         cells = [with_spread(samples.summary(key, service)) for service in services]
-        rows.append([key.case, key.metric, samples.unit(key), *cells, *(_ratio(samples, key, peer) for peer in peers)])
+        ratios = [_ratio(samples, key, ours, peer) for peer in peers]
+        rows.append([key.case, key.metric, samples.unit(key), *cells, *ratios])
     return align(rows, left=3)
 
 
-def _ratio(samples: Samples, key: Key, peer: str) -> str:
+def _ratio(samples: Samples, key: Key, ours: str, peer: str) -> str:
     """lockd's ratio to a peer, followed by the quartiles if the samples are paired."""
-    ratio = samples.ratio(key, OURS, peer)
+    ratio = samples.ratio(key, ours, peer)
     if ratio is None:
         return "-"
-    ratios = samples.pair_ratios(key, OURS, peer) if key.workload in samples.paired else []
+    ratios = samples.pair_ratios(key, ours, peer) if key.workload in samples.paired else []
     if len(ratios) < 2:
         return f"{number(ratio)}×"
     low, _, high = statistics.quantiles(ratios, method="inclusive")

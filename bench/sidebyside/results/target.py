@@ -53,10 +53,6 @@ def _over(ours: Key, theirs: Key, other: str) -> Callable[[Samples], float | Non
     return value
 
 
-def _over_floor(case: str) -> Callable[[Samples], float | None]:
-    return _over(Key("pairs", "1 session", "acquire p50"), Key("floor", case, "p50"), "floor")
-
-
 def _against(case: str, other: str, key: Callable[[str], Key]) -> Callable[[Samples], float | None]:
     """lockd in one case over lockd in another."""
     return _over(key(case), key(other), "lockd")
@@ -113,6 +109,12 @@ def _form(form: str, other: str, load: forms.Load, bound: float) -> Target:
     return Target(text, bound, True, lambda samples: forms.ratio(samples, form, other, load))
 
 
+def _secured(form: str, load: forms.Load) -> Target:
+    key = Key(forms.WORKLOAD, forms.case(form, load), forms.RATE)
+    text = f"{key.case}: pairs/s relative to an unsecured cluster".replace("`", "")
+    return Target(text, 0.85, True, lambda samples: samples.ratio(key, "lockd-secured", "lockd"))
+
+
 CONTENDED = forms.Load(16, contended=True)
 
 FORMS_TARGETS = [
@@ -126,7 +128,9 @@ FORMS_TARGETS = [
         (forms.NODE, forms.ETCD, (1.0, 1.4, 1.5, 3)),
     )
     for load, bound in zip((*map(forms.Load, forms.CALLERS), CONTENDED), bounds)
-] + [_form(forms.C, forms.ETCD, CONTENDED, 7)]
+] + [_form(forms.C, forms.ETCD, CONTENDED, 7)] + [
+    _secured(form, forms.Load(callers)) for form in forms.LANGUAGES.values() for callers in forms.CALLERS
+]
 
 CLIENT_CASES = ("1 client", "16 clients", "256 clients")
 
@@ -217,8 +221,6 @@ TARGETS = [
         30,
         Key("keepalive", "100,000 sessions, TTL 30 s", "CPU of leader"),
     ),
-    Target("acquire p50 over the floor", 1.5, False, _over_floor("one acquire")),
-    Target("acquire p50 over the floor over nng", None, False, _over_floor("one acquire over nng")),
     _at_most("gap after kill -9 of the leader, ms", 300, Key("gap", "kill -9", "gap")),
     _at_most("gap after SIGTERM to the leader, ms", 50, Key("gap", "SIGTERM", "gap")),
     _at_most("bytes of memory per held lock", 300, Key("million", "1,000,000 locks", "memory per lock")),

@@ -98,13 +98,6 @@ class TargetTest(unittest.TestCase):
             {"pipelined over as many connections": (0.75, "missed"), "a connection per client": (1.5, "met")},
         )
 
-    def test_acquire_is_held_against_both_floors(self) -> None:
-        taken = Samples([Sample(Key("pairs", "1 session", "acquire p50"), "lockd", 1, 800, "µs")])
-        taken.add(Sample(Key("floor", "one acquire", "p50"), "floor", 1, 400, "µs"))
-        taken.add(Sample(Key("floor", "one acquire over nng", "p50"), "floor", 1, 640, "µs"))
-        verdicts = [target.verdict(taken) for target in TARGETS if "over the floor" in target.text]
-        self.assertEqual(verdicts, [(2, "missed"), (1.25, "")])
-
     def test_kept_locks_are_held_against_plain_pairs_and_a_plain_acquire(self) -> None:
         pairs = Key("kept", "1 session", "pairs")
         taken = Samples([Sample(pairs, "lockd", 1, 2e6, "1/s"), Sample(pairs, "etcd", 1, 1000, "1/s")])
@@ -130,20 +123,20 @@ class TableTest(unittest.TestCase):
 
     def test_service_without_samples_has_no_column(self) -> None:
         taken = samples(lockd=[1])
-        taken.add(Sample(Key("floor", "one sync", "rate"), "floor", 1, 5, "1/s"))
-        self.assertNotIn("floor", table.figures(taken).splitlines()[0])
+        taken.add(Sample(Key("disk", "one sync", "rate"), "redis", 1, 5, "1/s"))
+        self.assertNotIn("redis", table.figures(taken).splitlines()[0])
 
     def test_one_table_for_the_page_begins_with_lockd(self) -> None:
-        taken = Samples([Sample(Key("floor", "one sync", "rate"), "floor", 1, 5, "1/s")])
+        taken = Samples([Sample(Key("disk", "one sync", "rate"), "redis", 1, 5, "1/s")])
         taken.all += samples(lockd=[90, 100, 110], etcd=[10]).all
         self.assertEqual(
             table.markdown(taken).splitlines(),
             [
-                "|  | figure | lockd | etcd | floor |",
+                "|  | figure | lockd | etcd | redis |",
                 "| --- | --- | ---: | ---: | ---: |",
                 "| **pairs** |  |  |  |  |",
                 "| 64 sessions | pairs, 1/s | 100 | 10.0 |  |",
-                "| **floor** |  |  |  |  |",
+                "| **disk** |  |  |  |  |",
                 "| one sync | rate, 1/s |  |  | 5.00 |",
             ],
         )

@@ -17,17 +17,19 @@ class Etcd(Service):
 
     name = "etcd"
     program = "etcd"
+    scheme = "http"
 
     def __init__(self, folder: Path, ports: Ports) -> None:
         super().__init__(folder, ports)
         self._peer_port = {node: ports.take() for node in self.ids()}
 
     def command(self, node: int) -> list[str]:
-        client, peer = f"http://127.0.0.1:{self.client_port[node]}", f"http://127.0.0.1:{self._peer_port[node]}"
-        members = ",".join(f"node{i}=http://{self.peer_address(i)}" for i in self.ids())
+        client, peer = (f"{self.scheme}://127.0.0.1:{ports[node]}" for ports in (self.client_port, self._peer_port))
+        advertised = {i: f"{self.scheme}://{self.peer_address(i)}" for i in self.ids()}
+        members = ",".join(f"node{i}={url}" for i, url in advertised.items())
         command = [self.program, "--name", f"node{node}", "--data-dir", str(self.folder / f"node{node}")]
         command += ["--listen-client-urls", client, "--advertise-client-urls", client]
-        command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", f"http://{self.peer_address(node)}"]
+        command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", advertised[node]]
         return command + ["--initial-cluster", members, "--initial-cluster-state", "new"]
 
     def environment(self) -> dict[str, str]:

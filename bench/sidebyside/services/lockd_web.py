@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""lockd with its HTTP gateway, for bench/disturbances and bench/mistakes."""
+"""lockd with its HTTP gateway."""
 
 import re
 

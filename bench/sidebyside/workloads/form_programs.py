@@ -40,6 +40,7 @@ def for_lockd(form: str, service: Lockd, gateway: Gateway) -> Program:
         forms.NODE: ["node", str(SOURCES / "forms.js"), gateway.url],
     }
     environment = {
+        **service.load_environment(),
         "LD_LIBRARY_PATH": str(service.build / "client-lib"),
         "PYTHONPATH": str(find_package(service.build)),
         "LOCKD_BENCH_NODE_PACKAGE": str(build.source_tree(service.build) / "sdk/node"),
@@ -53,8 +54,9 @@ def for_etcd(form: str, service: Service) -> Program:
     """The generator for etcd's client in Python or Node.js."""
     leader = str(service.load_flags()["endpoints"])
     if form == forms.ETCD_PYTHON:
-        return Program([INTERPRETER, "-B", str(SOURCES / "forms_etcd.py"), leader], {})
+        return Program([INTERPRETER, "-B", str(SOURCES / "forms_etcd.py"), leader], service.load_environment())
     modules = output([str(SOURCES / "npm/install.sh"), "--find"]).strip()
     if not modules:
         raise Failure("the npm package etcd3 is not installed; run scripts/packages.sh variants")
-    return Program(["node", str(SOURCES / "forms_etcd.js"), leader], {"NODE_PATH": modules})
+    return Program(["node", str(SOURCES / "forms_etcd.js"), leader],
+                   {**service.load_environment(), "NODE_PATH": modules})

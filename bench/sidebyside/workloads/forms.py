@@ -45,7 +45,7 @@ class Contender(NamedTuple):
 
     def server_cpu(self) -> dict[str, float]:
         gateway = {"CPU of gateway": cpu_seconds(self.gateway.pid)} if self.gateway else {}
-        return {**gateway, "CPU of nodes": self.stage.service.cpu_seconds()}
+        return {**gateway, "CPU of nodes": self.stage.service.cpu_seconds(self.stage.service.ids())}
 
 
 class Forms(PairedWorkload):
@@ -53,7 +53,7 @@ class Forms(PairedWorkload):
 
     name = forms.WORKLOAD
     about = "lockd_run(), Client.lock(), WithLock, withLock and etcd's locks with 1 to 256 callers, in paired samples"
-    services = ("lockd", "etcd")
+    services = ("lockd", "lockd-secured", "etcd", "etcd-secured")
     first_round_only = True
 
     def run_together(self, stages: Sequence[Stage]) -> None:

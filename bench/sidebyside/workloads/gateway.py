@@ -7,7 +7,8 @@ from typing import Iterator, NamedTuple
 
 from sidebyside.build import run
 from sidebyside.services.lockd import Lockd
-from sidebyside.services.service import wait_until
+from sidebyside.services.lockd_web import LockdWeb
+from sidebyside.services.service import GATEWAY, wait_until
 from sidebyside.system.process import end, spawn
 from sidebyside.workloads.workload import Stage
 
@@ -26,7 +27,11 @@ class Gateway(NamedTuple):
 
 @contextmanager
 def run_gateway(stage: Stage, build: Path | None = None, *, https: bool = False) -> Iterator[Gateway]:
-    """Runs the lockd-web of a build, by default this one, in front of the stage's cluster."""
+    """Runs the lockd-web of a build, by default this one, in front of a cluster that has no gateway of its own."""
+    if isinstance(stage.service, LockdWeb):
+        endpoint = stage.service.gateway_url().partition("://")[2]
+        yield Gateway(endpoint, stage.service.pid(GATEWAY), stage.service.folder / "certs/ca.crt")
+        return
     log = stage.service.folder / "web.log"
     log.unlink(missing_ok=True)
     command = [str((build or Lockd.build) / "web/lockd-web"), "--act", "--listen", "127.0.0.1:0"]

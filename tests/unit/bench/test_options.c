@@ -14,7 +14,6 @@
 
 static const char *const workloads[] = {"pairs", "hold", NULL};
 static const struct options_program service = {"load-x", workloads, OPTIONS_SERVICE};
-static const struct options_program floor_like = {"load-y", workloads, OPTIONS_DATA | OPTIONS_PROCESSES};
 
 enum { WORDS_MAX = 32 };
 
@@ -47,8 +46,7 @@ static void test_options__refuses_what_it_does_not_know(void **state) {
 	refuses(&service, "paris --endpoints a:1", "paris");
 	refuses(&service, "pairs --endpoints a:1 --session 3", "--session:");
 	refuses(&service, "pairs --endpoints a:1 more", "more");
-	refuses(&service, "pairs --endpoints a:1 --processes 3", "--processes");
-	refuses(&floor_like, "pairs --data d --sessions 3", "--sessions");
+	refuses(&service, "pairs --endpoints a:1 --renewals 3", "--renewals");
 }
 
 static void test_options__refuses_what_is_missing(void **state) {
@@ -76,7 +74,6 @@ static void test_options__refuses_values_out_of_range(void **state) {
 	}
 	(void)snprintf(line, sizeof line, "pairs --endpoints a:1 --prefix %065d", 0);
 	refuses(&service, line, "--prefix");
-	refuses(&floor_like, "pairs --data d --processes 65", "--processes");
 }
 
 static void test_options__refuses_another_api(void **state) {
@@ -125,15 +122,15 @@ static void test_options__spreads_over_sixteen_handles_at_most(void **state) {
 
 static void test_options__takes_every_flag(void **state) {
 	const struct options_program program = {"load-x", workloads,
-						OPTIONS_SERVICE | OPTIONS_API | OPTIONS_METRICS | OPTIONS_DATA |
-							OPTIONS_PROCESSES | OPTIONS_NAME_BYTES | OPTIONS_VALUE_BYTES};
+						OPTIONS_SERVICE | OPTIONS_API | OPTIONS_METRICS |
+							OPTIONS_NAME_BYTES | OPTIONS_VALUE_BYTES};
 	struct options options;
 	char why[256] = "";
 
 	(void)state;
 	assert_int_equal(parse(&program,
 			       "hold --endpoints a:1 --sessions 9 --handles 3 --seconds 0.5 --warmup 0 --ttl-ms 3000 "
-			       "--prefix p --locks 77 --api blocking --metrics m:1 --data d --processes 3 "
+			       "--prefix p --locks 77 --api blocking --metrics m:1 "
 			       "--name-bytes 512 --value-bytes 4096",
 			       why, &options),
 			 0);
@@ -147,8 +144,6 @@ static void test_options__takes_every_flag(void **state) {
 	assert_int_equal(options.locks, 77);
 	assert_int_equal(options.api, OPTIONS_BLOCKING);
 	assert_string_equal(options.metrics, "m:1");
-	assert_string_equal(options.data, "d");
-	assert_int_equal(options.processes, 3);
 	assert_int_equal(options.name_bytes, 512);
 	assert_int_equal(options.value_bytes, 4096);
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func main() {
-	client, err := lockd.New(lockd.Config{Gateways: os.Args[1:2]})
+	client, err := lockd.New(lockd.Config{Gateways: os.Args[1:2], BearerToken: os.Getenv("LOCKD_BEARER_TOKEN")})
 	check(err)
 	if len(os.Args) > 2 {
 		locks, err := strconv.Atoi(os.Args[2])
