@@ -33,8 +33,8 @@ callbacks of the requests that they end.
 The requests that one batch of callbacks makes are sent together. Any other asynchronous call sends its request at once.
 If a loop is about to make dozens of such calls, it can enable *lockd_set_batching*() before them and disable it
 afterwards, which saves writes and commits. While batching is enabled, a session's acquires, releases and value changes
-wait for up to 2 ms if they have a callback. Disabling it sends them at once, and so does any other request, such as a
-blocking call or a keep-alive.
+wait for up to 2 ms if they have a callback, and so do the calls for leases by name. Disabling it sends them, and so does
+any other request, such as a blocking call or a session's keep-alive.
 
 The setting applies to all threads of the client, and calls do not nest. The function never blocks. It may be called
 from a callback, and without *lockd_poll_fd*().

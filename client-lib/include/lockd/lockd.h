@@ -106,8 +106,9 @@ LOCKD_PUBLIC enum lockd_status lockd_poll_fd(struct lockd_client *client, int *r
  * call back themselves what that ends. MISUSE: from a callback, or without lockd_poll_fd(). */
 LOCKD_PUBLIC enum lockd_status lockd_dispatch(struct lockd_client *client);
 
-/* While batching is enabled, the asynchronous acquires and releases of sessions wait for up to 2 ms, so that they share
- * a write and a commit. Disabling it sends them at once. Enable it for a burst of such calls. Does not block. */
+/* While batching is enabled, the asynchronous acquires and releases of sessions, and the asynchronous calls of
+ * <lockd/lease.h>, wait for up to 2 ms, so that they share a write and a commit. Disabling it sends them. Enable it for
+ * a burst of such calls. Does not block. */
 LOCKD_PUBLIC enum lockd_status lockd_set_batching(struct lockd_client *client, int enabled);
 
 /* ---- Sessions --------------------------------------------------------------------------------------------------- */

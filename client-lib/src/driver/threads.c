@@ -19,9 +19,9 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-/* How long the callback thread reads replies after its callbacks have made requests. The limit returns the role to
- * blocking callers. */
-enum { CALLBACK_READ_US = 20 * 1000 };
+/* Threads that were woken together tend to make their next requests together. Output therefore waits while this many
+ * have yet to run, and one of the last writes it. The delay is limited, because such a thread may be suspended. */
+enum { WOKEN_MIN = 3, WOKEN_DELAY_US = 500 };
 
 struct lockd__sleeper {
 	struct lockd__sleeper *next, **link; /* link is NULL once the sleeper has left the condition */
@@ -124,6 +124,8 @@ static void serve_requests(struct lockd_client *client) {
 		int state = lockd__driver_defer_cancellation();
 		int64_t delay_us = client->output_delayable ? LOCKD__NOWAIT_DELAY_US : client->batch_delay_us;
 
+		if (delay_us == 0 && driver->n_woken >= WOKEN_MIN)
+			delay_us = WOKEN_DELAY_US;
 		if (delay_us == 0 || !lockd__output_timer_start(&driver->output_timer, &driver->poller, delay_us))
 			lockd__sockets_write(client);
 		lockd__driver_restore_cancellation(state);
@@ -170,8 +172,10 @@ static void add_sleeper(struct lockd__condition *condition, struct lockd__sleepe
 }
 
 static void remove_sleeper(struct lockd__sleeper *sleeper) {
-	if (!sleeper->link)
+	if (!sleeper->link) {
+		sleeper->client->driver->n_woken--;
 		return;
+	}
 	*sleeper->link = sleeper->next;
 	if (sleeper->next)
 		sleeper->next->link = sleeper->link;
@@ -181,6 +185,7 @@ static void remove_sleeper(struct lockd__sleeper *sleeper) {
 void lockd__driver_signal(struct lockd__condition *condition) {
 	for (struct lockd__sleeper *sleeper = condition->first; sleeper; sleeper = sleeper->next) {
 		sleeper->link = NULL;
+		sleeper->client->driver->n_woken++;
 		if (sleeper->poller)
 			lockd__poller_wake(sleeper->poller, LOCKD__READER);
 		else
@@ -268,6 +273,8 @@ static void wait_for(struct lockd_client *client, struct lockd__condition *condi
 	int fds[LOCKD__POLLER_EVENTS_MAX], n;
 
 	client->output_delayable = false; /* this thread may be waiting for the reply */
+	if (!idle && condition != &client->driver->callbacks)
+		client->driver->callback_thread_reads = false;
 	begin_wait(&sleeper, !idle && !client->driver->has_reader);
 	if (sleeper.poller)
 		lockd__driver_unlock(client);
@@ -312,7 +319,6 @@ static void wake_cancelled(struct lockd_client *client) {
 static void *run_callbacks(void *arg) {
 	struct lockd_client *client = arg;
 	struct lockd__driver *driver = client->driver;
-	int64_t read_until_us = 0;
 
 	(void)prctl(PR_SET_NAME, "lockd-callback");
 	(void)lockd__driver_defer_cancellation(); /* a callback can reveal this thread's ID to the program */
@@ -323,14 +329,11 @@ static void *run_callbacks(void *arg) {
 			if (client->output_pending)
 				lockd__sockets_write(client);
 			driver->callbacks_wanted = false;
+			driver->callback_thread_reads = true;
 			lockd__callbacks_run(client);
-			if (client->output_pending)
-				read_until_us = lockd__clock_us() + CALLBACK_READ_US;
 			serve_requests(client);
-		} else if (lockd__clock_us() < read_until_us) {
-			lockd__driver_wait(client, &driver->callbacks, read_until_us);
 		} else {
-			wait_for(client, &driver->callbacks, LOCKD__NEVER, NULL, true);
+			wait_for(client, &driver->callbacks, LOCKD__NEVER, NULL, !driver->callback_thread_reads);
 		}
 	}
 	lockd__driver_unlock(client);

@@ -3,7 +3,8 @@
  *
  * The I/O thread runs timers, connects, and reads input that no other thread is waiting for. The first thread that
  * blocks becomes the reader and processes input itself; further ones sleep on a condition variable. Callbacks run on a
- * separate thread, which starts with the first session or callback, so a slow callback delays only other callbacks. */
+ * separate thread, which starts with the first session or callback, so a slow callback delays only other callbacks.
+ * After a callback, that thread becomes the reader until a caller blocks, so that a reply wakes only one thread. */
 #ifndef CLIENT_LIB_DRIVER_THREADS_H
 #define CLIENT_LIB_DRIVER_THREADS_H
 
@@ -28,6 +29,8 @@ struct lockd__driver {
 	pthread_t io_thread, callback_thread;
 	bool io_sleeping, has_reader, has_callback_thread, stopping;
 	bool callbacks_wanted;                   /* the callback thread has work */
+	bool callback_thread_reads;              /* no caller has blocked since that thread last began its work */
+	int n_woken;                             /* sleepers that have been signalled, but have not run yet */
 	struct lockd__condition callbacks;       /* the callback thread waits here */
 	int poll_fd;                             /* eventfd of lockd_poll_fd(), or -1 */
 	int canceller_fd;                        /* the eventfd of canceller.h once the I/O thread polls it, or -1 */

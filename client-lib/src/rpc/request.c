@@ -370,7 +370,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 		lockd__window_add(&session->window, request);
 	lockd__message_send(client, request);
 	lockd__nowait_note_sent(request, alone);
-	if (may_wait && session)
+	if (may_wait && (session || request->kind == LOCKD__LEASE))
 		client->batch_delay_us = find_batch_delay_us(client, request);
 }
 

@@ -7,7 +7,8 @@ target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
 target_link_options(test-client-threads PRIVATE -Wl,--wrap=recv)
 
 unit_test(client-batching driver/test_batching.c harness/fake.c LIBS lockd-parts tls)
-target_link_options(test-client-batching PRIVATE -Wl,--wrap=send,--wrap=lockd__driver_relock_send_delay_us)
+target_link_options(test-client-batching PRIVATE
+                    -Wl,--wrap=send,--wrap=lockd__driver_relock_send_delay_us,--wrap=lockd__clock_wait)
 
 unit_test(client-relock driver/test_relock.c ${PROJECT_SOURCE_DIR}/client-lib/src/driver/relock.c LIBS Threads::Threads)
 target_include_directories(test-client-relock PRIVATE $<TARGET_PROPERTY:lockd-core,INTERFACE_INCLUDE_DIRECTORIES>)

@@ -10,6 +10,9 @@
 #include <cmocka.h>
 #include <lockd/direct.h>
 #include <lockd/hold.h>
+#include <lockd/lease.h>
+#include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -21,11 +24,26 @@ static struct lockd_client *client;
 static struct lockd_session *session;
 static _Thread_local unsigned own_writes;
 static _Atomic int64_t send_delay_us;
+static _Thread_local bool wakes_slowly;
+static sem_t woken, may_run;
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker requires these names. */
 ssize_t __real_send(int fd, const void *bytes, size_t n, int flags);
 ssize_t __wrap_send(int fd, const void *bytes, size_t n, int flags);
 int64_t __wrap_lockd__driver_relock_send_delay_us(void);
+void __real_lockd__clock_wait(pthread_cond_t *cond, pthread_mutex_t *mutex, int64_t deadline_us);
+void __wrap_lockd__clock_wait(pthread_cond_t *cond, pthread_mutex_t *mutex, int64_t deadline_us);
+
+void __wrap_lockd__clock_wait(pthread_cond_t *cond, pthread_mutex_t *mutex, int64_t deadline_us) {
+	__real_lockd__clock_wait(cond, mutex, deadline_us);
+	if (!wakes_slowly)
+		return;
+	wakes_slowly = false;
+	(void)pthread_mutex_unlock(mutex);
+	(void)sem_post(&woken);
+	(void)sem_wait(&may_run);
+	(void)pthread_mutex_lock(mutex);
+}
 
 ssize_t __wrap_send(int fd, const void *bytes, size_t n, int flags) {
 	own_writes++;
@@ -167,6 +185,61 @@ static void test_batching__backlog_delays_the_calls_for_a_hold(void **unused) {
 	expect_requests(1, CLIENT__REQUEST__BODY_GIVE);
 }
 
+static void ignore_lease(void *user, enum lockd_status status, const struct lockd_lease *lease) {
+	(void)user;
+	(void)status;
+	(void)lease;
+}
+
+static void test_batching__includes_asynchronous_lease_calls(void **unused) {
+	(void)unused;
+	assert_int_equal(lockd_set_batching(client, 1), LOCKD_OK);
+	for (int i = 0; i < 10; i++)
+		assert_int_equal(lockd_lease_renew_async(client, "a", TOKEN, LOCKD_FOREVER, ignore_lease, NULL),
+				 LOCKD_OK);
+	expect_requests(10, CLIENT__REQUEST__BODY_LEASE);
+	assert_int_equal(own_writes, 0);
+	assert_int_equal(lockd_lease_release(client, "a", TOKEN, 0, 100), LOCKD_DEADLINE);
+	assert_int_not_equal(own_writes, 0);
+}
+
+static void *release_and_wake_slowly(void *unused) {
+	wakes_slowly = true;
+	(void)lockd_release(session, "a", TOKEN, LOCKD_FOREVER);
+	return unused;
+}
+
+static void test_batching__request_waits_for_woken_threads_but_not_forever(void **unused) {
+	enum { THREADS = 4 };
+	struct fake_request requests[THREADS];
+	pthread_t threads[THREADS];
+
+	(void)unused;
+	(void)sem_init(&woken, 0, 0);
+	(void)sem_init(&may_run, 0, 0);
+	for (int i = 0; i < THREADS; i++) {
+		assert_int_equal(pthread_create(&threads[i], NULL, release_and_wake_slowly, NULL), 0);
+		requests[i] = fake_take_kind(fake, CLIENT__REQUEST__BODY_RELEASE);
+	}
+	for (int i = 0; i < THREADS; i++) {
+		fake_reply_status(fake, &requests[i], LOCKD_OK);
+		fake_request_free(&requests[i]);
+	}
+	for (int i = 1; i < THREADS; i++) /* the reader uses no condition variable */
+		(void)sem_wait(&woken);
+
+	own_writes = 0;
+	acquire_async();
+	expect_requests(1, CLIENT__REQUEST__BODY_ACQUIRE);
+	for (int i = 0; i < THREADS; i++)
+		(void)sem_post(&may_run);
+	for (int i = 0; i < THREADS; i++)
+		assert_int_equal(pthread_join(threads[i], NULL), 0);
+	assert_int_equal(own_writes, 0);
+	acquire_async();
+	assert_int_equal(own_writes, 1);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_batching__request_is_sent_at_once_by_default, start, halt),
@@ -175,6 +248,9 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_batching__disabling_sends_the_batch, start, halt),
 		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_only_direct_calls, start, halt),
 		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_the_calls_for_a_hold, start, halt),
+		cmocka_unit_test_setup_teardown(test_batching__includes_asynchronous_lease_calls, start, halt),
+		cmocka_unit_test_setup_teardown(test_batching__request_waits_for_woken_threads_but_not_forever, start,
+						halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -232,14 +232,35 @@ static void test_threads__are_one_for_input_and_one_for_callbacks(void **test) {
 	fake_free(fake);
 }
 
+static void note_thread(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+	struct caller *caller = user;
+
+	(void)status;
+	(void)grant;
+	caller->has_read = has_read;
+	has_read = false;
+	caller->tid = gettid();
+}
+
 /* The I/O thread reads the reply if it happens to be awake, so most calls must do it, but not all. */
-static void test_threads__a_blocking_caller_reads_its_own_reply(void **test) {
+static void test_threads__a_reply_is_read_by_the_thread_that_needs_it(void **test) {
 	struct fake_request request;
 	struct caller caller;
 	int n = 0;
 
 	(void)test;
 	begin(&fake_leader, 0);
+	for (int i = 0; i < 20; i++) {
+		caller = (struct caller){0};
+		assert_int_equal(lockd_acquire_async(session, "b", NULL, LOCKD_TRY, note_thread, &caller, NULL),
+				 LOCKD_OK);
+		answer(CLIENT__REQUEST__BODY_ACQUIRE, LOCKD_HELD);
+		AWAIT(caller.tid && is_waiting_for_input(&caller))
+		n += caller.has_read;
+	}
+	assert_in_range(n, 11, 20);
+
+	n = 0;
 	for (int i = 0; i < 20; i++) {
 		request = start_call(&caller, ACQUIRE);
 		AWAIT(is_waiting_for_input(&caller))
@@ -351,7 +372,7 @@ static void test_threads__closing_waits_for_a_running_callback(void **test) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_threads__are_one_for_input_and_one_for_callbacks),
-		cmocka_unit_test(test_threads__a_blocking_caller_reads_its_own_reply),
+		cmocka_unit_test(test_threads__a_reply_is_read_by_the_thread_that_needs_it),
 		cmocka_unit_test(test_threads__a_second_caller_is_served_after_the_reader_leaves),
 		cmocka_unit_test(test_threads__a_slow_callback_delays_neither_keep_alives_nor_calls),
 		cmocka_unit_test(test_threads__closing_ends_blocking_calls),
