@@ -275,13 +275,15 @@ void batch_start(struct request *request, const struct route *(*find_action)(con
 	request_watch_connection(request);
 	request->disconnected = request_is_disconnected(request);
 
+	/* The lines share one write to the leader, and so one TLS record and usually one commit. */
+	(void)lockd_set_batching(request->user->client, n_lines > 1);
 	offset = 0;
 	for (struct line *line = batch->lines; (text = next_line(request, &offset, &n)); line++) {
 		assert(line < batch->lines + MIN(n_lines, WEB_BATCH_LINES_MAX));
 		line->request = request_new_in_batch(request);
 		if (!line->request) {
 			batch->out_of_memory = true;
-			return;
+			break;
 		}
 		limit_add(&gateway_limits[USAGE_BATCHED], request->user);
 		if (parse_line(line->request, text, n, find_action) && !scheduler_run(&line->task, line->request))
@@ -289,4 +291,5 @@ void batch_start(struct request *request, const struct route *(*find_action)(con
 		else
 			append_answer(batch, line);
 	}
+	(void)lockd_set_batching(request->user->client, false);
 }

@@ -240,6 +240,23 @@ static bool is_abandoned(const struct execution *execution, const struct key *ke
 	return key->age_ms / 2 <= silence.received_ms;
 }
 
+void executions_flush(struct gateway *gateway) {
+	if (!gateway->writer)
+		return;
+	(void)lockd_set_batching(gateway->writer->client, false);
+	user_unref(gateway->writer);
+	gateway->writer = NULL;
+}
+
+static void set_writer(struct gateway *gateway, struct user *user) {
+	if (gateway->writer == user) {
+		(void)lockd_set_batching(user->client, true);
+	} else {
+		executions_flush(gateway);
+		gateway->writer = user_ref(user);
+	}
+}
+
 static void commit(struct execution *execution, enum key_change change) {
 	const unsigned percent = execution->origin->gateway->options->allowance_percent;
 	const struct key *key = execution->transaction.keys[0];
@@ -247,6 +264,7 @@ static void commit(struct execution *execution, enum key_change change) {
 		change == CHANGE_RELEASE ? 0 : allowance_add(execution->user->client, percent, key->new_ttl_ms);
 
 	execution->change = change;
+	set_writer(execution->origin->gateway, execution->user);
 	if (change == CHANGE_ACQUIRE && key->new_ttl_ms < LIMIT_TTL_MS_MIN * 9 / 10)
 		error_log_short_ttl(key);
 	if (execution->reply.buffer.failed)

@@ -55,6 +55,9 @@ void execution_run(struct execution *execution);
  * polls of many tasks that share a connection then need few reads, and do not delay the holder's release. */
 void execution_share_read(const struct execution *finished, struct execution *next);
 
+/* A user's first change is sent at once. Those that follow it share one write, which this function makes. Call it before
+ * the event loop waits. */
+void executions_flush(struct gateway *gateway);
 void executions_end_pauses(struct gateway *gateway, int64_t now_ms);
 /* Returns INT64_MAX if no execution is paused. */
 int64_t executions_next_pause_end(const struct gateway *gateway);

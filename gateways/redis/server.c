@@ -172,6 +172,7 @@ static void serve(struct server *server) {
 		executions_end_pauses(&server->gateway, now_ms);
 		slow_queue_advance(&server->gateway, now_ms);
 		ready = connections_run_ready(&server->connections);
+		executions_flush(&server->gateway);
 		if (server->stopping && server->gateway.n_connections == 0)
 			return;
 		due_ms = executions_next_pause_end(&server->gateway);

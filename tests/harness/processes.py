@@ -143,6 +143,11 @@ class GatewayProcess:
 
         return eventually(matches, f"{self.log.name} lacks '{pattern}'")
 
+    def segments_to_nodes(self):
+        """The number of TCP segments with data that the gateway has sent on its outgoing connections."""
+        rows = subprocess.check_output(["ss", "-tinpO", f"sport != :{self.port}"], text=True)
+        return sum(map(int, re.findall(rf"pid={self.process.pid},.*data_segs_out:(\d+)", rows)))
+
     def cpu_seconds(self):
         fields = Path(f"/proc/{self.process.pid}/stat").read_text().split()
         return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")

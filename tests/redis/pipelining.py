@@ -44,6 +44,16 @@ def test_acquires_share_commits():
         assert applied() - before < 60
 
 
+def test_acquires_share_writes():
+    with gateway.connect() as redis:
+        before = gateway.segments_to_nodes()
+        for n in range(20):
+            assert redis.pipeline(*(("SET", f"w {n} {i}", "v", "NX", "PX", 60000) for i in range(10))) == ["OK"] * 10
+        segments = gateway.segments_to_nodes() - before
+        redis.pipeline(*(("DEL", f"w {n} {i}") for n in range(20) for i in range(10)))
+        assert 20 <= segments < 120, segments
+
+
 def test_acquire_for_a_minute_takes_one_commit():
     with gateway.connect() as redis:
         for ttl, commits in (60000, 1), (HOUR_MS, 2):

@@ -76,6 +76,13 @@ def test_full_batch_and_its_metrics():
         assert added[f'requests_total{{request="/v1/lease/{action}",code="{status}"}}'] == count, added
 
 
+def test_lines_share_writes():
+    before = web.segments_to_nodes()
+    for _ in range(20):
+        assert statuses(begin(web, [line("release", name=f"writes/{i}", token="1") for i in range(10)])) == [409] * 10
+    assert 20 <= (segments := web.segments_to_nodes() - before) < 120, segments
+
+
 def test_bad_line_fails_alone():
     bad = {b"{\n": "not valid JSON", b'"\xff"\n': "UTF-8", b"\0\n": "not valid JSON", b"[]\n": "action and body",
            b'{"action":"renew","body":{},"id":1}\n': "action and body", b'{"action":"renew","body":1}\n': "object",

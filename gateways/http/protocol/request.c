@@ -84,9 +84,7 @@ bool request_is_disconnected(const struct request *request) {
 static void answer(struct request *request, unsigned http_status, json_t *document) {
 	static const char no_memory[] = "{\"error\": {\"status\": \"NO_MEMORY\"}}\n";
 	struct MHD_Response *response;
-	char *text = NULL;
-	size_t n = 0;
-	FILE *out;
+	char *text;
 
 	assert(!request->response);
 	if (request->batch) {
@@ -94,17 +92,12 @@ static void answer(struct request *request, unsigned http_status, json_t *docume
 		request->document = document;
 		return;
 	}
-	out = document ? open_memstream(&text, &n) : NULL;
-	if (out) {
-		(void)json_dumpf(document, out, JSON_COMPACT | JSON_PRESERVE_ORDER);
-		(void)putc('\n', out); /* for terminal output */
-		if (fclose(out) != 0) {
-			free(text);
-			text = NULL;
-		}
-	}
+	text = json_dumps(document, JSON_COMPACT | JSON_PRESERVE_ORDER);
 	json_decref(document);
 	if (text) {
+		size_t n = strlen(text);
+
+		text[n++] = '\n'; /* for terminal output; it replaces the terminator */
 		response = MHD_create_response_from_buffer(n, text, MHD_RESPMEM_MUST_FREE);
 		if (!response)
 			free(text);

@@ -29,6 +29,7 @@ struct gateway {
 	unsigned n_connections;
 	bool cut_off;                   /* the last read got no answer from the cluster */
 	TAILQ_HEAD(, execution) paused; /* in the order in which their pauses end */
+	struct user *writer;            /* counted reference, or NULL; see executions_flush() */
 	struct {
 		TAILQ_HEAD(, execution) waiting; /* oldest first */
 		int64_t due_ms;                  /* of the next turn */
