@@ -95,8 +95,12 @@ _flags_ is a bitwise OR of the following:
 *LOCKD_CACHE*
 	Caches the lock. After a release, the session keeps it for up to a minute, or until another session requests it.
 	Acquiring a cached lock needs no round trip and still returns a greater token each time. Use this when one
-	client acquires a lock repeatedly. Other sessions need about twice as long to acquire a cached lock as a free
-	one.
+	client acquires a lock repeatedly. Other sessions need longer to acquire a cached lock than a free one, because
+	its holder must release it first.
+
+	If the lock has no waiter, another session's *LOCKD_TRY* waits up to 300 ms for that release. It returns *HELD*
+	as soon as the holder reports that the lock is in use. If the holder does not answer in time, it returns *HELD*
+	even though the lock is idle.
 
 *LOCKD_UNLESS_COOLDOWN*
 	Returns *COOLDOWN* instead of waiting for a cooldown to end.
