@@ -1041,8 +1041,9 @@ See also *ENVIRONMENT* and *FILES*.
 	The cooldown also applies if the command fails, or is stopped by *--max-hold*, *recall* or *revoke*. To let
 	another host run the job, use *--no-cooldown-on-failure* or *wake*.
 
-	With several names, the cooldown applies to every name. To keep a lock available after the job, let the command
-	acquire it: *lockctl lock job --once-per 20h -- lockctl lock table --* _COMMAND_.
+	With *--try*, or when *--wait* ends, the job is skipped if any of its names is held, even if the holder is not
+	that job. The cooldown applies to every name. If other clients also use a lock, let the command acquire it:
+	*lockctl lock job --once-per 20h -- lockctl lock table --* _COMMAND_.
 
 	If the command runs for longer than _DURATION_, there is no cooldown. Clients that were waiting with
 	*--once-per* during such a run still exit with status 75, because the job has just run. A client that arrives

@@ -112,8 +112,8 @@ starts if _fn_ fails or is recalled or cancelled; *lockctl wake* ends it. After 
 call runs the job again. To let another host retry a failed job, _fn_ passes *LOCKD_RELEASE_NO_COOLDOWN* to
 *lockd_hold_set_release_mode*(3).
 
-The cooldown applies to _more_names_ too. To keep a lock available after the job, acquire it in _fn_ with a second
-*lockd_run*().
+The cooldown applies to _more_names_ too, and the job is skipped if any of its names is held, even if the holder is not
+that job. If other clients also use a lock, acquire it in _fn_ with a second *lockd_run*().
 
 Choose a period that is longer than the difference between the hosts' start times, and shorter than the schedule's
 interval by at least that difference: for example, 20 hours for a nightly job. A period that equals the interval skips
