@@ -162,7 +162,7 @@ regardless of the locale.
 	certain, because the threads of a process can be independent, and another holder of a semaphore can release its
 	permits. Locks that the access rules hide are not followed.
 
-	A process is identified by its user, host and process ID. The Go, Java and Node.js packages use the default
+	A process is identified by its user, host and process ID. Go, Java, Node.js and Python over HTTP use the default
 	label "_PROGRAM_ (pid _PID_ on _HOST_)" instead, so a lease with your own label is not followed. Neither are
 	Redis clients and nested *lockctl* commands. Tables show the process ID of a default label, except with *--json*
 	or *--output*.

@@ -237,7 +237,7 @@ Do not use it as a liveness probe, or as the readiness probe of a pod that also 
 
 # LOAD BALANCERS
 
-The packages for Go, Java and Node.js handle the failures of a load balancer as follows:
+The packages for Go, Java, Node.js and Python handle the failures of a load balancer as follows:
 
 Some requests go to a gateway that hangs or is cut off from the cluster
 	A renewal gets about 20 attempts before its lease ends, so holders keep their locks. Other calls are slower and
@@ -247,7 +247,8 @@ Status 404 or another certificate, as during a restart of the load balancer
 	If the URL has worked for this client before, calls continue as in an outage. Otherwise they fail at once.
 
 Status 429
-	The client pauses and combines its requests into batches. It ignores _Retry-After_, which could outlast a lease.
+	The client pauses and, except in Python, combines its requests into batches. It ignores _Retry-After_, which
+	could outlast a lease.
 
 Status 408 or 5xx
 	The client repeats the request.

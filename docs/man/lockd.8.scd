@@ -863,8 +863,8 @@ _ttl_ms_, _renewed_ms_ago_
 
 _connection_, _from_, _idle_ms_, _closed_ms_ago_
 	The connection of that renewal: _open_, _closed_ or _unknown_, its address, and the times since its last request and
-	since it closed. The node remembers the details of the last 1,024 closed connections. For HTTP, Go, Java, Node.js and
-	Redis clients, this is the gateway's connection, which says nothing about the holder's process.
+	since it closed. The node remembers the details of the last 1,024 closed connections. For a client of
+	*lockd-web* or *lockd-redis*, this is the gateway's connection, which says nothing about the holder's process.
 
 _node_paused_ms_
 	This node itself did not run for that long since the renewal.

@@ -239,7 +239,7 @@ except in the following cases. In these, it can last for the requested TTL unles
   it, because the other may have delivered it to the caller.
 - A gateway fails after it has claimed the grant and before it has answered. The lease then expires like that of a
   crashed holder, with its lock-delay. The caller avoids this by repeating or withdrawing the request through another
-  gateway, as the Go, Java and Node.js packages do.
+  gateway, as Go, Java, Node.js and Python over HTTP do.
 
 A copy of the acquire that is delayed by more than a minute can arrive after the nodes have forgotten its withdrawal,
 and acquire the lock again. For an acquire with *LOCKD_LEASE_ONCE*, see *Gateways*.
