@@ -27,7 +27,11 @@ run_silently() {
 build() {
 	printf '\n== build (%s)\n' "$1"
 	run_silently cmake --preset "$1"
-	run_silently cmake --build --preset "$1" --target "${@:2}"
+	if [ -t 1 ] && [ "${TERM:-dumb}" != dumb ]; then # Ninja then shows its progress on one line.
+		cmake --build --preset "$1" --target "${@:2}" || exit 1
+	else
+		run_silently cmake --build --preset "$1" --target "${@:2}"
+	fi
 }
 
 # run_ctest DIRECTORY ARGUMENT...: runs ctest in build/DIRECTORY. A selection that matches no test is an error.

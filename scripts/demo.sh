@@ -16,7 +16,12 @@ step "1/7 packages"
 scripts/packages.sh build
 step "2/7 build"
 cmake --preset release >/dev/null
-cmake --build --preset release --target lockd lockctl counter | tail -n 1
+build() { cmake --build --preset release --target lockd lockctl counter; }
+if [ -t 1 ] && [ "${TERM:-dumb}" != dumb ]; then # Ninja then shows its progress on one line.
+	build
+else
+	build | tail -n 1
+fi
 . scripts/cluster.bash
 cluster_begin "$PWD/build/release" 3
 lockctl=$bin/cli/lockctl
