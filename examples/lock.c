@@ -3,10 +3,11 @@
 #include <lockd/lockd.h>
 #include <stdio.h>
 
-/* Runs while the lock is held. A signal means that the lock was recalled or is being lost. */
+/* Runs under the lock. A signal means that it was recalled or is being lost. */
 static int work(void *user, struct lockd_hold *hold) {
 	(void)user;
-	printf("token %llu\n", (unsigned long long)lockd_hold_token(hold, NULL)); /* pass it to the resource */
+	/* Pass the fencing token to the protected resource. */
+	printf("token %llu\n", (unsigned long long)lockd_hold_token(hold, NULL));
 	for (int step = 1; step <= 3; step++) {
 		if (lockd_hold_signal(hold))
 			return LOCKD_CANCELLED;
@@ -20,7 +21,8 @@ int main(void) {
 	int result = lockd_open(NULL, &client);
 
 	if (result == LOCKD_OK) {
-		result = lockd_run(client, "jobs/nightly", 30000, NULL, work, NULL); /* waits up to 30 s for the lock */
+		/* Waits up to 30 s for the lock. */
+		result = lockd_run(client, "jobs/nightly", 30000, NULL, work, NULL);
 		lockd_close(client);
 	}
 	if (result != LOCKD_OK)

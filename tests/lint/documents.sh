@@ -16,6 +16,9 @@ if [ -e README.md ]; then
 	sed '/SPDX-License-Identifier/d' examples/lock.c | sed '1{/^\/\*.*\*\/$/d}' | diff -u - "${TMPDIR:-/tmp}/readme.$$" ||
 		complain "README.md: the example differs from examples/lock.c"
 	rm -f "${TMPDIR:-/tmp}/readme.$$"
+	# The site's narrowest desktop layout, at 1,220 pixels, wraps code after about 83 columns. Its tabs are 4 wide.
+	wide=$(expand -t 4 README.md | awk '/^```/ {code = !code} code && length > 80 {printf " %d", NR}')
+	[ -z "$wide" ] || complain "README.md: code is wider than 80 columns in lines$wide"
 fi
 
 sources=$(find api net raft lockd client-lib cli gateways tests examples sdk \( -name '*.c' -o -name '*.h' -o -name '*.py' \) 2>/dev/null)
