@@ -52,10 +52,22 @@ for shell in bash zsh; do
 	expect_no_remains
 done
 
-# A user who has started workers twice gives up while C is paused.
+# A user who has started workers twice gives up while one C is paused and another waits. An unrelated process has the
+# command line of a worker, and has reused the ID of one.
 workers=$(block_with 'worker A') pause=$(block_with 'kill -STOP')
-{ cat block1 block2; head -n 2 "block$pause"; echo 'lockctl revoke --now tutorial'; cat "block$workers"{,} "block$blocks"; } >typed
+(exec -a 'lockctl lock tutorial' sleep 3600) &
+unrelated=$!
+{
+	cat block1 block2
+	head -n 3 "block$pause"
+	echo "lockctl revoke --now tutorial; echo $unrelated worker >>pids"
+	cat "block$workers"{,}
+	head -n 2 "block$pause"
+	echo "until lockctl why tutorial | grep -q '4\\. in the queue'; do sleep 0.1; done"
+	cat "block$blocks"
+} >typed
 shell=bash
 timeout $((3 * patience)) bash typed >out 2>&1 </dev/null || fail "the abandoned tutorial ends with $?"
+kill $unrelated || fail "the tutorial has stopped an unrelated process"
 expect_no_remains
 echo ok
