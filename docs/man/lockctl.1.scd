@@ -288,10 +288,10 @@ regardless of the locale.
 
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
-	(the session expired), "broken" (*revoke --now*), "recalled", "resting" (a cooldown or lock-delay began) and
-	"woken" (it ended). A plain *revoke* appears as "recalled", followed by "released" or "lost". The history comes
-	from the Raft leader's memory, which holds the latest 65536 changes of all locks in the group. If older events
-	may be missing, *lockctl* says so, and the JSON field "incomplete" is true.
+	(the session expired), "broken" (*revoke --now* or *session end --now*), "recalled", "resting" (a cooldown or
+	lock-delay began) and "woken" (it ended). A plain *revoke* appears as "recalled", followed by "released" or
+	"lost". The history comes from the Raft leader's memory, which holds the latest 65536 changes of all locks in
+	the group. If older events may be missing, *lockctl* says so, and the JSON field "incomplete" is true.
 
 	A node does not know the time of an event from before it restarted or regained contact with the cluster. A slot
 	move also restarts the times of holders and waiters. All subcommands then show a minimum, such as ">2m05s" or
