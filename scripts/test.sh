@@ -26,7 +26,7 @@ run_linters() {
 # run_kind waiting|packages|computing|other: runs the tests that use the CPU in this way.
 run_kind() (
 	case $1 in
-	waiting) selection=(-j $((2 * $(nproc))) -L waits -LE packages) ;;
+	waiting) selection=(-j $((waiting_per_core * $(nproc))) -L waits -LE packages) ;;
 	packages) selection=(-j $((2 * $(nproc))) -L packages) ;;
 	other) selection=(-j "$(nproc)" -LE 'computes|waits') ;;
 	computing)
@@ -60,7 +60,7 @@ run_tests() {
 failed=0
 case $* in
 '')
-	tiers=quick
+	tiers=quick waiting_per_core=3
 	scripts/packages.sh quick
 	. scripts/ctest.bash
 	build dev quick-tests
@@ -68,7 +68,7 @@ case $* in
 	run_tests computing waiting other || failed=1
 	;;
 --all | '--all --skip-quick')
-	tiers='quick|full'
+	tiers='quick|full' waiting_per_core=2
 	[ $# -eq 1 ] || tiers=full
 	scripts/packages.sh
 	. scripts/ctest.bash
