@@ -41,6 +41,7 @@ class FormsTest(unittest.TestCase):
         rows = bench("--forms --https --callers 2 --contended 2 --work 1 --samples 1 --warmup 0.01")
         for form in (*forms.LANGUAGES.values(), forms.SESSION):
             self.assertEqual([cell[-2:] for cell in rows[form]], ["×)", "×)", "µs"], form)
+            self.assertGreater(float(rows[f"{form} ÷ unsecured"][0]), 0)
         for form in forms.ETCD_CLIENTS.values():
             self.assertEqual([cell[-2:] for cell in rows[form]], ["×)", "", "µs"], form)
         if "chart" in rows:
