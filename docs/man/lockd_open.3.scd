@@ -84,9 +84,13 @@ others, at the cost of one extra network hop. This also works for *lockd_nodes*(
 
 The client falls back to a proxy when a direct connection is refused or is not established within 0.5 s (1 s if the
 address has worked before). After a disconnect, it tries the direct address first again. If that address timed out,
-it does so only after three proxied connections. It also tries the direct address every 5 s while it uses a proxy other
-than a Unix socket, and switches back when the node answers there. It postpones the switch while a backup, a membership
-change or a call with *LOCKD_LEASE_ONCE* is in flight, so a busy *lockd-redis*(1) needs several tries.
+it does so only after three proxied connections. While it uses a proxy other than a Unix socket, it also tries the
+direct address after 0.2 s and then every 5 s, and switches back when the node answers there. It postpones the switch
+while a backup, a membership change or a call with *LOCKD_LEASE_ONCE* is in flight, so a busy *lockd-redis*(1) needs
+several tries.
+
+The client also reconnects to a node, directly or through another proxy, when two reads or status requests time out at
+least 1 s apart and nothing arrives on the connection in between.
 
 To reach a leader, the client first tries each connected node that names that leader. A node whose own link to the
 leader has been broken for a second refuses at once.

@@ -12,7 +12,9 @@ peer_flags+=(--groups 3 --election-ms-min 3200 --election-ms-max 3600)
 
 status() { curl -s --noproxy '*' --max-time "$patience" -o body -w '%{http_code}' "$@" "$url/readyz"; }
 has_status() { [ "$(status "${@:2}")" = "$1" ]; }
-expect_status() { has_status "$@" || fail "the check does not give $*: $(cat body)"; }
+expect_status() {
+	has_status "$@" || fail "the check does not give $*: $(cat body) $(curl -s --noproxy '*' "$url/v1/nodes")"
+}
 haproxy_uses_gateway() { grep -oE 'web1 is (UP|DOWN)' haproxy.log | tail -n 1 | grep -q UP; }
 haproxy_avoids_gateway() { grep -oE 'web1 is (UP|DOWN)' haproxy.log | tail -n 1 | grep -q DOWN; }
 

@@ -247,11 +247,12 @@ static bool is_overdue(const struct lockd__group *group, int64_t now_us) {
 }
 
 /* Nobody waits for the answer: whatever comes shows that the connection lives. */
-static void probe(const struct lockd__group *group, struct lockd__connection *connection, int64_t now_us) {
+static void probe(const struct lockd__group *group, struct lockd__connection *connection,
+		  enum lockd__failure failure, int64_t now_us) {
 	if (now_us - connection->asked_us < SILENT_US)
 		return;
 	if (owes_answer(connection))
-		lockd__connection_fail(connection, "no response for 1 s");
+		lockd__connection_fail_as(connection, failure, "no response for 1 s");
 	else
 		lockd__leader_send_question(group, connection, group->client->next_frame_id++, now_us);
 }
@@ -262,7 +263,19 @@ static void check(struct lockd__group *group, int64_t now_us) {
 	leader->check_us = now_us + CHECK_US;
 	leader->doubted = is_overdue(group, now_us);
 	if (leader->doubted)
-		probe(group, lockd__leader_connection(group), now_us);
+		probe(group, lockd__leader_connection(group), LOCKD__FAILURE_OTHER, now_us);
+}
+
+/* check() does not cover a connection that carries only reads and status requests. */
+static void probe_after_read_timeouts(struct lockd_client *client, int64_t now_us) {
+	struct lockd__connection *connection, *next;
+
+	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next) {
+		if (!connection->read_timed_out)
+			continue;
+		connection->read_timed_out = false;
+		probe(&client->groups[0], connection, LOCKD__FAILURE_REPLACED, now_us);
+	}
 }
 
 void lockd__leader_watch(struct lockd__group *group, int64_t now_us) {
@@ -336,6 +349,7 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 int64_t lockd__leader_tick(struct lockd_client *client, int64_t now_us) {
 	int64_t next_us = LOCKD__NEVER, group_us;
 
+	probe_after_read_timeouts(client, now_us);
 	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++) {
 		group_us = tick(group, now_us);
 		if (group_us < next_us)

@@ -6,7 +6,12 @@
 
 #include <string.h>
 
-enum { PROBE_US = 5 * 1000 * 1000 }; /* the interval of probes, and the timeout of each */
+enum {
+	/* The direct attempt may have failed only because the node was still starting. The delay lets the requests that
+	 * waited for the connection finish. */
+	FIRST_PROBE_US = 200 * 1000,
+	PROBE_US = 5 * 1000 * 1000, /* the interval of further probes, and the timeout of each */
+};
 
 /* A Unix socket determines the client's principal. A node that advertises a load balancer has no other address. */
 static bool can_become_direct(const struct lockd__endpoint *endpoint) {
@@ -17,7 +22,7 @@ static bool can_become_direct(const struct lockd__endpoint *endpoint) {
 static int64_t due_us(const struct lockd__endpoint *endpoint) {
 	int64_t connected_us = endpoint->connection->phase_us;
 
-	return (endpoint->probed_us > connected_us ? endpoint->probed_us : connected_us) + PROBE_US;
+	return endpoint->probed_us > connected_us ? endpoint->probed_us + PROBE_US : connected_us + FIRST_PROBE_US;
 }
 
 int64_t lockd__link_probe_tick(struct lockd_client *client, int64_t now_us) {
@@ -40,7 +45,7 @@ int64_t lockd__link_probe_tick(struct lockd_client *client, int64_t now_us) {
 	return due_us(next);
 }
 
-/* Closing the connection would end a request for one node or a backup, and could leave an outcome unknown. */
+/* Closing the connection would end a backup, and could leave an outcome unknown. */
 static bool is_needed(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	struct lockd__request *request;
 
@@ -49,7 +54,7 @@ static bool is_needed(struct lockd_client *client, const struct lockd__endpoint 
 		    (lockd__request_type(request)->patient ||
 		     (request->kind == LOCKD__LEASE && request->as.lease.once)))
 			return true;
-	return endpoint->pinned > 0;
+	return false;
 }
 
 void lockd__link_probe_answered(struct lockd_client *client, const Client__HelloReply *reply) {
@@ -62,7 +67,7 @@ void lockd__link_probe_answered(struct lockd_client *client, const Client__Hello
 		lockd__connection_fail(direct, "the proxied connection stays in use");
 		return;
 	}
-	lockd__connection_fail(endpoint->connection, "replaced by a direct connection");
+	lockd__connection_fail_as(endpoint->connection, LOCKD__FAILURE_REPLACED, "replaced by a direct connection");
 	client->probe.connection = NULL;
 	direct->endpoint = endpoint;
 	endpoint->connection = direct;

@@ -515,7 +515,7 @@ void lockd__request_put_back(struct lockd_client *client, const struct lockd__gr
 	struct lockd__request *request, *next;
 
 	RB_FOREACH_SAFE (request, lockd__sent, &client->sent, next) {
-		if (request->endpoint || (group && (request->anywhere || request->home != group)))
+		if (group && (request->endpoint || request->anywhere || request->home != group))
 			continue;
 		if (connection ? request->connection != connection : request->connection == leader)
 			continue;
@@ -539,6 +539,7 @@ int64_t lockd__request_tick(struct lockd_client *client, int64_t now_us) {
 			next_us = overdue_us(request) < next_us ? overdue_us(request) : next_us;
 			continue;
 		}
+		request->connection->read_timed_out = true;
 		request->retries++;
 		request->rather = 0;
 		lockd__request_send_again(client, request, 0);
@@ -817,6 +818,10 @@ enum lockd_status lockd__request_abandon(struct lockd_client *client, struct loc
 
 	request->waiter = NULL;
 	forget_earlier_refusal(client, request);
+	if (request->state == LOCKD__SENT && !lockd__request_needs_leader(request)) {
+		request->connection->read_timed_out = true;
+		lockd__client_kick(client);
+	}
 	if (action == LOCKD__CONTINUE)
 		return request->kind == LOCKD__RELEASE ? LOCKD_DEADLINE : status;
 	if (!begun || action == LOCKD__DROP)

@@ -27,6 +27,7 @@ enum lockd__failure {
 	LOCKD__FAILURE_OTHER_CLUSTER, /* the node has another cluster ID */
 	LOCKD__FAILURE_REJECTED,      /* the node has rejected the client's certificate in the TLS handshake */
 	LOCKD__FAILURE_TLS_SETTINGS,  /* the client does not trust the node's CA, or does not meet its TLS requirement */
+	LOCKD__FAILURE_REPLACED,      /* the client reconnects by choice, and repeats the requests for this node too */
 };
 
 struct lockd__connection {
@@ -41,6 +42,7 @@ struct lockd__connection {
 	int64_t phase_us;    /* when the current phase began */
 	int64_t heard_us;    /* when something last came from the node; 0: never */
 	int64_t asked_us;    /* of the first question since then that it must answer at once; before: none */
+	bool read_timed_out; /* the next tick checks whether the connection still works */
 	bool draining;           /* the node may not have read the last requests of a closing client (session/drain.h) */
 	uint64_t drain_frame_id; /* the status request that follows them; 0: not sent */
 	struct lockd__buffer input;  /* an incomplete frame */

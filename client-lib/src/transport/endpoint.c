@@ -391,7 +391,7 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 		endpoint->failure = failure;
 	}
 	/* Requests that ask just this node end when an attempt to reach it does, and there is no other way. */
-	if (was_greeted || !lockd__proxy_next(client, endpoint, now_us))
+	if (failure != LOCKD__FAILURE_REPLACED && (was_greeted || !lockd__proxy_next(client, endpoint, now_us)))
 		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
 	else if (!endpoint->through[0] || endpoint->pinned > 0)
 		lockd__endpoint_hurry(client, endpoint);

@@ -239,6 +239,8 @@ void values_check(const struct claim *claim, uint32_t at_least, uint64_t value, 
 
 /* Lets the leader refuse a burst of requests of one kind, and checks that their retries widen the window again. */
 void slowdown_overload(struct program *program);
+/* Drops the input of a follower's connection, and checks that lockd_nodes() alone makes the library close it. */
+void slowdown_silence_follower(struct program *program);
 /* Returns what still slows the program's client down, or NULL. */
 const char *slowdown_look(const struct program *program);
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks that the library returns to full speed once the faults have ended. */
 #include "client-lib/src/client.h"
+#include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
+#include "tests/sim/library/socket.h"
 #include "tests/sim/sim.h"
 
 #include <limits.h>
@@ -57,6 +59,32 @@ void slowdown_overload(struct program *program) {
 		verdict_fail(VERDICT_LIVENESS, "P12 window-stays-small",
 			     "p%u has a window of %u after %d replies to requests of kind %d", process->id,
 			     group->prompt_max, BURST, (int)kind);
+}
+
+void slowdown_silence_follower(struct program *program) {
+	enum { POLLS = 3 };
+	struct process *process = &program->process;
+	struct lockd_client *client = process->client;
+	const struct lockd__endpoint *follower = lockd__endpoint_for_read(&client->groups[0], 0, false);
+	int64_t connected_us;
+
+	if (!follower || lockd__leader_concerns(client, follower->connection))
+		return;
+	connected_us = follower->connection->phase_us;
+	socket_silence(follower->connection->socket);
+	process->sim->totals.library_followers_silenced++;
+	for (int polls = 0; follower->connection && follower->connection->phase_us == connected_us; polls++) {
+		struct lockd_node_list *nodes = NULL;
+
+		if (polls > POLLS) {
+			verdict_fail(VERDICT_LIVENESS, "P12 connection-stays-silent",
+				     "p%u keeps a silent connection to n%u after %d polls", process->id, follower->node,
+				     polls);
+			return;
+		}
+		checker_status(program, "nodes", lockd_nodes(client, TIMEOUT_MS, &nodes), STATUS_NO_REPLY);
+		lockd_node_list_free(nodes);
+	}
 }
 
 const char *slowdown_look(const struct program *program) {

@@ -370,6 +370,10 @@ void sockets_interrupt(struct process *process, sim_usec until) {
 	}
 }
 
+void socket_silence(struct lockd__socket *socket) {
+	socket->drops_input = true;
+}
+
 /* TCP doubles its retransmission timeout, so a connection can stay silent for twice the length of the outage. */
 void sockets_go_offline(struct process *process, sim_usec until) {
 	sim_usec length = until - process->sim->now;

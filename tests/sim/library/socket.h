@@ -6,6 +6,8 @@
 #include "lockd/node/node.h"
 #include "tests/sim/library/process.h"
 
+struct lockd__socket;
+
 /* The address of a TCP load balancer, which forwards each connection to any running member. */
 #define SOCKET_BALANCER "balancer:7000"
 
@@ -22,6 +24,8 @@ void socket_closed(struct process *process, node_connection id);
 
 /* Makes about half of the connections lose all input, and some of them all output too. They are reset at `until`. */
 void sockets_interrupt(struct process *process, sim_usec until);
+/* Makes one connection lose all input until it is closed. */
+void socket_silence(struct lockd__socket *socket);
 /* Drops all packets until `until`. Connections survive, and deliver their data with TCP's next retransmission. */
 void sockets_go_offline(struct process *process, sim_usec until);
 /* Cuts the process off from some nodes. */

@@ -19,7 +19,8 @@ unit_test(client-connector driver/test_connector.c harness/fake.c ../net/fake_re
 target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
 # The core alone, with simulated time.
-foreach(noun leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice reply_dispatch request_order slowdown)
+foreach(noun follower_links leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice reply_dispatch
+    request_order slowdown)
   unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c LIBS lockd-core api)
   target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
 endforeach()

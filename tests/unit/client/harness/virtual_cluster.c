@@ -19,6 +19,7 @@ struct lockd__socket {
 	uint32_t backend; /* the node that the balancer picked; 0: the address is unreachable */
 	uint32_t node;    /* the node that answers; 0: before the HELLO */
 	int64_t used_us;
+	bool silenced;
 };
 
 static const char *const addresses[VIRTUAL_NODES] = {"node1:7600", "node2:7600", "node3:7600"};
@@ -166,7 +167,7 @@ static bool passes_state(const struct lockd__socket *sock, enum virtual_state st
 static bool is_silent(const struct lockd__socket *sock) {
 	bool proxied = sock->node != 0 && sock->node != sock->backend;
 
-	return sock->backend == 0 || virtual_cluster.unreachable[sock->backend] ||
+	return sock->silenced || sock->backend == 0 || virtual_cluster.unreachable[sock->backend] ||
 	       passes_state(sock, VIRTUAL_VANISHED) || (proxied && passes_state(sock, VIRTUAL_ISOLATED));
 }
 
@@ -279,6 +280,13 @@ void virtual_send_news(uint32_t node, uint32_t leader, uint64_t term) {
 	virtual_cluster.term = term;
 	send_hello_reply(sock);
 	virtual_cluster = present;
+}
+
+void virtual_silence(uint32_t node) {
+	struct lockd__socket *sock;
+
+	LIST_FOREACH (sock, &sockets, link)
+		sock->silenced = sock->silenced || sock->node == node;
 }
 
 void virtual_cut(struct lockd_client *client) {

@@ -65,6 +65,9 @@ void virtual_pause(int ms);
 /* Delivers news in which `node` names `leader` for every group. The client must be connected to that node. */
 void virtual_send_news(uint32_t node, uint32_t leader, uint64_t term);
 
+/* Drops all further packets of the open connections to `node`, like a firewall that has lost its state. */
+void virtual_silence(uint32_t node);
+
 /* Closes all connections, as a restart of the balancer does. */
 void virtual_cut(struct lockd_client *client);
 
