@@ -37,6 +37,7 @@ struct lockd_client {
 	bool output_pending; /* write the output of the connections */
 	bool output_delayable; /* that output may wait up to LOCKD__NOWAIT_DELAY_US for more */
 	int64_t batch_delay_us; /* it may wait for this time, even if a thread waits for the replies */
+	uint64_t frame_id_at_wait; /* next_frame_id when a thread was last about to wait */
 	bool callbacks_due;  /* call lockd__callbacks_run() or, if `polled`, make the descriptor readable */
 
 	bool closing;

@@ -20,7 +20,8 @@
 #include <unistd.h>
 
 /* Threads that were woken together tend to make their next requests together. Output therefore waits while this many
- * have yet to run, and one of the last writes it. The delay is limited, because such a thread may be suspended. */
+ * have yet to run, and one of the last writes it. The delay is limited, because such a thread may be suspended.
+ * It does not apply to a call that returns at once, after which the process may exit. */
 enum { WOKEN_MIN = 3, WOKEN_DELAY_US = 500 };
 
 struct lockd__sleeper {
@@ -124,7 +125,7 @@ static void serve_requests(struct lockd_client *client) {
 		int state = lockd__driver_defer_cancellation();
 		int64_t delay_us = client->output_delayable ? LOCKD__NOWAIT_DELAY_US : client->batch_delay_us;
 
-		if (delay_us == 0 && driver->n_woken >= WOKEN_MIN)
+		if (delay_us == 0 && driver->n_woken >= WOKEN_MIN && client->frame_id_at_wait == client->next_frame_id)
 			delay_us = WOKEN_DELAY_US;
 		if (delay_us == 0 || !lockd__output_timer_start(&driver->output_timer, &driver->poller, delay_us))
 			lockd__sockets_write(client);
@@ -273,6 +274,7 @@ static void wait_for(struct lockd_client *client, struct lockd__condition *condi
 	int fds[LOCKD__POLLER_EVENTS_MAX], n;
 
 	client->output_delayable = false; /* this thread may be waiting for the reply */
+	client->frame_id_at_wait = client->next_frame_id;
 	if (!idle && condition != &client->driver->callbacks)
 		client->driver->callback_thread_reads = false;
 	begin_wait(&sleeper, !idle && !client->driver->has_reader);

@@ -335,8 +335,6 @@ void lockd__requests_resume(struct lockd_session *session) {
 static int64_t find_batch_delay_us(const struct lockd_client *client, const struct lockd__request *request) {
 	enum { BATCHING_DELAY_US = 2000 };
 
-	if (request->kind == LOCKD__RELEASE && request->as.release.completion)
-		request = request->as.release.completion;
 	if (lockd__direct_wait_is_active(request))
 		return lockd__driver_relock_send_delay_us();
 	return client->batching && (request->done || request->hold_done) ? BATCHING_DELAY_US : 0;
@@ -346,6 +344,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 		     int64_t now_us) {
 	const struct lockd__request_type *type = lockd__request_type(request);
 	struct lockd_session *session = request->session;
+	const struct lockd__request *call;
 	bool alone = !client->output_pending, may_wait = alone || client->batch_delay_us > 0;
 
 	RB_REMOVE(lockd__waiting, &request->home->waiting, request);
@@ -370,8 +369,11 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 		lockd__window_add(&session->window, request);
 	lockd__message_send(client, request);
 	lockd__nowait_note_sent(request, alone);
+	call = request->kind == LOCKD__RELEASE && request->as.release.completion ? request->as.release.completion : request;
 	if (may_wait && (session || request->kind == LOCKD__LEASE))
-		client->batch_delay_us = find_batch_delay_us(client, request);
+		client->batch_delay_us = find_batch_delay_us(client, call);
+	if (lockd__direct_wait_is_active(call))
+		client->frame_id_at_wait = client->next_frame_id;
 }
 
 /* What the connection or a busy leader has no room for waits. */

@@ -209,10 +209,17 @@ static void *release_and_wake_slowly(void *unused) {
 	return unused;
 }
 
-static void test_batching__request_waits_for_woken_threads_but_not_forever(void **unused) {
+static void *release_and_count_writes(void *writes) {
+	(void)lockd_release(session, "a", TOKEN, LOCKD_FOREVER);
+	*(unsigned *)writes = own_writes;
+	return NULL;
+}
+
+static void test_batching__only_blocking_calls_wait_for_woken_threads(void **unused) {
 	enum { THREADS = 4 };
 	struct fake_request requests[THREADS];
-	pthread_t threads[THREADS];
+	pthread_t threads[THREADS], blocked;
+	unsigned direct_writes, immediate_writes, blocked_writes;
 
 	(void)unused;
 	(void)sem_init(&woken, 0, 0);
@@ -229,15 +236,31 @@ static void test_batching__request_waits_for_woken_threads_but_not_forever(void 
 		(void)sem_wait(&woken);
 
 	own_writes = 0;
-	acquire_async();
+	acquire_directly();
 	expect_requests(1, CLIENT__REQUEST__BODY_ACQUIRE);
+	direct_writes = own_writes;
+
+	/* The process could exit after a call that does not wait. */
+	assert_int_equal(lockd_lease_release_async(client, "a", TOKEN, 0, LOCKD_FOREVER, ignore_lease, NULL), LOCKD_OK);
+	immediate_writes = own_writes;
+	expect_requests(1, CLIENT__REQUEST__BODY_LEASE);
+
+	assert_int_equal(pthread_create(&blocked, NULL, release_and_count_writes, &blocked_writes), 0);
+	requests[0] = fake_take_kind(fake, CLIENT__REQUEST__BODY_RELEASE);
+	fake_reply_status(fake, &requests[0], LOCKD_OK);
+	fake_request_free(&requests[0]);
+	assert_int_equal(pthread_join(blocked, NULL), 0);
 	for (int i = 0; i < THREADS; i++)
 		(void)sem_post(&may_run);
 	for (int i = 0; i < THREADS; i++)
 		assert_int_equal(pthread_join(threads[i], NULL), 0);
-	assert_int_equal(own_writes, 0);
-	acquire_async();
-	assert_int_equal(own_writes, 1);
+	assert_int_equal(direct_writes, 0);
+	assert_int_equal(immediate_writes, 1);
+	assert_int_equal(blocked_writes, 0);
+
+	own_writes = 0;
+	assert_int_equal(lockd_release(session, "a", TOKEN, 100), LOCKD_DEADLINE);
+	assert_int_not_equal(own_writes, 0);
 }
 
 int main(void) {
@@ -249,8 +272,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_only_direct_calls, start, halt),
 		cmocka_unit_test_setup_teardown(test_batching__backlog_delays_the_calls_for_a_hold, start, halt),
 		cmocka_unit_test_setup_teardown(test_batching__includes_asynchronous_lease_calls, start, halt),
-		cmocka_unit_test_setup_teardown(test_batching__request_waits_for_woken_threads_but_not_forever, start,
-						halt),
+		cmocka_unit_test_setup_teardown(test_batching__only_blocking_calls_wait_for_woken_threads, start, halt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
