@@ -516,6 +516,9 @@ static void leadership_prefer(struct replica *replica) {
 	if (!members_are_settled(replica) || membership_is_busy(replica) || replica->status.transfer_to > 0 ||
 	    raft_configuration_is_joint(raft_members(replica->raft, NULL)))
 		return;
+	/* The next leader would begin the wait for a learner again. */
+	if (replica->membership.n_waits > 0)
+		return;
 	if (leadership->preferred > 0 &&
 	    now - leadership->preferred < LEADERSHIP_RETRY_ELECTIONS * replica->node->config.timing.election_max)
 		return;

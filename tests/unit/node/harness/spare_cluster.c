@@ -38,6 +38,19 @@ int mark(struct fixture *f, uint32_t node) {
 	return change(f, CLIENT__MEMBER_CHANGE__KIND__SPARE, node, -1);
 }
 
+int set_copies(struct fixture *f, uint32_t copies) {
+	node_connection connection = connect_to_leader(f);
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Arrange arrange = CLIENT__ARRANGE__INIT;
+
+	arrange.kind = CLIENT__ARRANGE__KIND__COPIES;
+	arrange.group = copies;
+	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
+	request.arrange = &arrange;
+	cluster_request(&f->cluster, cluster_leader(&f->cluster), connection, f->id, &request);
+	return await_reply(f, connection);
+}
+
 void transfer(struct fixture *f, uint32_t node) {
 	node_connection connection = connect_to_leader(f);
 

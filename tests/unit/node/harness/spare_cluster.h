@@ -24,6 +24,7 @@ node_connection connect_to_leader(struct fixture *f);
 int await_reply(struct fixture *f, node_connection connection);
 int change(struct fixture *f, Client__MemberChange__Kind kind, uint32_t node, int priority);
 int mark(struct fixture *f, uint32_t node);
+int set_copies(struct fixture *f, uint32_t copies);
 
 void transfer(struct fixture *f, uint32_t node);
 void break_link(struct fixture *f, uint32_t a, uint32_t b);
