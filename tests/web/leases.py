@@ -324,9 +324,13 @@ def test_grant_after_a_long_wait_is_usable() -> None:
 def test_wait_ends_on_time_in_an_outage() -> None:
     one.post(ACQUIRE, name="outage", **LONG)
     with frozen(*nodes):
-        for fields in {"request_id": "a"}, {}:
-            sent = time.monotonic()
-            assert error_of(one.post(ACQUIRE, 504, name="outage", wait_ms=100, **fields))[0] == "DEADLINE"
+        # Both start at once. After 1.5 s, the gateway closes the silent connection, and a new request is not sent.
+        sent = time.monotonic()
+        connections = [one.begin(ACQUIRE, name="outage", wait_ms=100, request_id="a"),
+                       one.begin(ACQUIRE, name="outage", wait_ms=100)]
+        for connection in connections:
+            status, document, _ = receive(connection)
+            assert (status, error_of(document)[0]) == (504, "DEADLINE"), document
             expect_fast("a wait of 100 ms with a --timeout of 20 s", (time.monotonic() - sent) * 1000, 20000)
     one.post(RELEASE, name="outage", request_id="a")
 
