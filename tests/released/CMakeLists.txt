@@ -15,14 +15,14 @@ target_link_libraries(group-rule PRIVATE api)
 
 integration_test(0.1.0/data quick WAITS NAME released.data_0.1.0 NEEDS replay)
 integration_test(0.1.0/backup full NAME released.backup_0.1.0)
-foreach(version 0.1.0-2 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0 0.6.1 0.6.2 0.6.3 0.6.4)
+foreach(version 0.1.0-2 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0 0.6.1 0.6.2 0.6.3 0.6.4 0.7.0)
   integration_test(data full NAME released.data_${version} ARGS ${version})
 endforeach()
-foreach(version 0.1.0 0.3.0 0.4.0 0.5.0 0.6.0 0.6.1 0.6.2 0.6.3 0.6.4) # from_history.sh tests the others
+foreach(version 0.1.0 0.3.0 0.4.0 0.5.0 0.6.0 0.6.1 0.6.2 0.6.3 0.6.4 0.7.0) # from_history.sh tests the others
   integration_test(upgrade full NAME released.upgrade_${version} ARGS ${version})
   integration_test(programs full WAITS NAME released.programs_${version} ARGS ${version})
 endforeach()
-foreach(version 0.4.0 0.5.0 0.6.0 0.6.1 0.6.2 0.6.3 0.6.4)
+foreach(version 0.4.0 0.5.0 0.6.0 0.6.1 0.6.2 0.6.3 0.6.4 0.7.0)
   integration_test(setup full WAITS NAME released.setup_${version} ARGS ${version})
   integration_test(swap_back full WAITS NAME released.swap_back_${version} ARGS ${version})
   if(NOT LOCKD_SANITIZE) # A program without sanitizers cannot load the library.
