@@ -546,6 +546,9 @@ void raft__recv_heartbeat_reply(struct raft *raft, const struct raft_message *me
 
 	if (!progress || message->round > raft->round || message->index > raft->trail.last)
 		return;
+	/* A refusal promises nothing. It answers an earlier term, whose process may have used the same round numbers. */
+	if (message->flags & RAFT_FLAG_REJECT)
+		return;
 	/* Heals a lost acknowledgement. */
 	if (message->index > progress->match) {
 		raft__progress_matched(progress, &raft->limits, message->index, raft->trail.base);

@@ -135,6 +135,30 @@ static void test_lease__answers_of_another_term_do_not_count(void **state) {
 	replica_free(&replica);
 }
 
+/* A voter refuses a delayed heartbeat of the leader's previous process. The refusal has the current term, and its round
+ * number can equal a current one, because a process counts its rounds from 1. */
+static void test_lease__a_refused_heartbeat_proves_nothing(void **state) {
+	struct replica replica = replica_new((struct replica_boot){.term = 3, .leader_lease = true});
+	struct raft_message refusal;
+	raft_usec until;
+
+	(void)state;
+	replica_lead(&replica);
+	replica_recv(&replica, answer(&replica, 2, 1));
+	until = replica.fx.lease_until;
+	replica_pass(&replica, 20 * MS);
+	refusal = answer(&replica, 2, prove(&replica));
+	refusal.flags = RAFT_FLAG_REJECT;
+	refusal.index = refusal.hint_index = 0;
+	replica_recv(&replica, refusal);
+	assert_int_equal(replica.fx.lease_until, until);
+	assert_true(replica.fx.proved_round < refusal.round);
+
+	replica_recv(&replica, answer(&replica, 2, refusal.round));
+	assert_int_equal(replica.fx.proved_round, refusal.round);
+	replica_free(&replica);
+}
+
 /* The faster the clocks may differ, the less a promise is worth. */
 static void test_lease__shrinks_with_drift(void **state) {
 	static const struct {
@@ -326,6 +350,7 @@ int main(void) {
 		cmocka_unit_test(test_lease__member_without_a_log_promises_nothing),
 		cmocka_unit_test(test_lease__counts_from_the_send_time_on_the_boot_clock),
 		cmocka_unit_test(test_lease__answers_of_another_term_do_not_count),
+		cmocka_unit_test(test_lease__a_refused_heartbeat_proves_nothing),
 		cmocka_unit_test(test_lease__shrinks_with_drift),
 		cmocka_unit_test(test_lease__needs_both_halves_and_no_learner),
 		cmocka_unit_test(test_lease__lost_store_promises_nothing),
