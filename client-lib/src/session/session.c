@@ -339,6 +339,9 @@ bool lockd__session_begin(struct lockd_session *session, const Client__Reply *re
 		session->ttl_ms = reply->ttl_ms;
 	due_us = sent_us + lockd__keepalive_interval_us(session->ttl_ms);
 	lease_us = lockd__clock_lease_us(sent_us, reply->barred ? reply->ttl_ms : session->ttl_ms, drift_ppm);
+	/* The lookup of a revoked session is no renewal. A node up to 0.7.0 reports time that the next leader can deny. */
+	if (reply->barred && session->lease_us > 0)
+		lease_us = session->lease_us;
 	if (lease_us <= now_us)
 		return false;
 	session->epoch = reply->session->epoch;

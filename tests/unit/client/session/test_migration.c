@@ -142,6 +142,26 @@ static void test_migration__is_not_renewed_by_the_group_that_it_has_left(void **
 	expect_guest(scene, 2, COMMAND__GUEST__WISH__CLOSE);
 }
 
+/* A node up to 0.7.0 can report more time than the next leader grants. */
+static void test_migration__the_lookup_of_a_revoked_session_extends_no_lease(void **test) {
+	struct scene *scene = *test;
+	Client__SessionId id = CLIENT__SESSION_ID__INIT;
+	Client__Reply reply = CLIENT__REPLY__INIT;
+
+	hold(scene);
+	scene->manners[2].drops_keep_alive = true;
+	move_to(scene, 2);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__FIND);
+	id.epoch = 1;
+	id.group = 2;
+	id.opened = GUEST;
+	reply.session = &id;
+	reply.barred = true;
+	reply.ttl_ms = 3600 * 1000;
+	fake_reply(scene->nodes[2], &scene->last, &reply);
+	await_expiry(scene);
+}
+
 static void test_migration__that_has_not_come_along_ends_the_session(void **test) {
 	struct scene *scene = *test;
 
@@ -386,6 +406,8 @@ static void test_migration__gets_all_grants_of_its_slot_and_no_other(void **test
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_migration__is_not_renewed_by_the_group_that_it_has_left, begin,
+						end),
+		cmocka_unit_test_setup_teardown(test_migration__the_lookup_of_a_revoked_session_extends_no_lease, begin,
 						end),
 		cmocka_unit_test_setup_teardown(test_migration__that_has_not_come_along_ends_the_session, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__a_denied_open_does_not_fail_an_entrust, begin, end),
