@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <lockd/status.h>
+#include <string.h>
 
 static const Client__KeepAlive *keepalive_unpack(struct replica *replica, const struct query *query) {
 	const Client__Request *request = node_unpack_request(replica->node, query->body, query->n);
@@ -35,11 +36,6 @@ static uint32_t keepalive_status(const struct lease *lease) {
 	return lease->barred ? LOCKD_RECALLED : LOCKD_OK;
 }
 
-/* What it says of the sessions, in their order. */
-static uint32_t *keepalive_statuses(struct replica *replica, const Client__KeepAlive *request) {
-	return turn_alloc(&replica->node->turn, request->n_sessions * sizeof(uint32_t));
-}
-
 static void keepalive_reply(struct replica *replica, const struct query *query, uint32_t *statuses) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
@@ -51,17 +47,17 @@ static void keepalive_reply(struct replica *replica, const struct query *query, 
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
 }
 
-/* Some may have ended while it waited. */
+/* A session may have ended or been revoked meanwhile. A refusal stays, because it has not restarted the timer. */
 static void keepalive_reply_renewed(struct replica *replica, const struct query *query) {
 	const Client__KeepAlive *request = keepalive_unpack(replica, query);
-	uint32_t *statuses = keepalive_statuses(replica, request);
 	state_session_id session = 0;
 
 	for (size_t i = 0; i < request->n_sessions; i++) {
 		session += request->sessions[i];
-		statuses[i] = keepalive_status(keepalive_find(replica, query, request, session));
+		if (query->statuses[i] == LOCKD_OK)
+			query->statuses[i] = keepalive_status(keepalive_find(replica, query, request, session));
 	}
-	keepalive_reply(replica, query, statuses);
+	keepalive_reply(replica, query, query->statuses);
 }
 
 static uint64_t keepalive_propose_renewed(struct replica *replica, uint64_t *opened, size_t n) {
@@ -129,7 +125,11 @@ static void keepalive_wait(struct replica *replica, struct query *query, uint64_
 		TAILQ_INSERT_HEAD(list, query, link);
 }
 
-static void keepalive_reply_opened(struct replica *replica, const struct asker *asker, state_session_id id) {
+/* The Open has restarted the session's timer, so the reply may promise the whole TTL. */
+#define KEEPALIVE_RENEWED UINT32_MAX
+
+static void keepalive_reply_opened(struct replica *replica, const struct asker *asker, state_session_id id,
+				   uint32_t max_ms) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	Client__SessionId wire = CLIENT__SESSION_ID__INIT;
 	struct state_session session;
@@ -149,11 +149,12 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 	reply.client_hash = session.client_hash;
 	reply.parking = state_get_version(replica->state).current >= STATE_MACHINE_VERSION_PARKING;
 	/* Every library computes its lease from this field, and takes 0 for the full TTL. */
-	if (!session.renewable) {
-		raft_usec left_us = (raft_usec)lease_left_ms(replica, id) * 1000;
+	if (!session.renewable || max_ms != KEEPALIVE_RENEWED) {
+		uint32_t left_ms = lease_left_ms(replica, id);
 
+		left_ms = left_ms < max_ms ? left_ms : max_ms;
 		reply.barred = true;
-		reply.ttl_ms = (uint32_t)(group_clock_left(replica, session.timer, left_us) / 1000);
+		reply.ttl_ms = (uint32_t)(group_clock_left(replica, session.timer, (raft_usec)left_ms * 1000) / 1000);
 		if (reply.ttl_ms == 0) {
 			client_reply_status(replica->node, asker->connection, asker->id, LOCKD_BUSY, NULL);
 			return;
@@ -177,7 +178,8 @@ void keepalive_serve(struct replica *replica, struct query *query) {
 	const Client__KeepAlive *request = keepalive_unpack(replica, query);
 	const struct lease_observation renewal = lease_observation_of(replica, &query->asker, query->arrived);
 	struct queries *queries = &replica->queries;
-	uint32_t *statuses = keepalive_statuses(replica, request);
+	const size_t bytes = request->n_sessions * sizeof(uint32_t);
+	uint32_t *statuses = turn_alloc(&replica->node->turn, bytes);
 	struct keepalive_renewals renewals = {0};
 	state_session_id session = 0;
 
@@ -197,6 +199,7 @@ void keepalive_serve(struct replica *replica, struct query *query) {
 		query_free(replica, &queries->keep_alives, query);
 		return;
 	}
+	query->statuses = memcpy(memory_new(bytes), statuses, bytes);
 	TAILQ_REMOVE(&queries->keep_alives, query, link);
 	keepalive_wait(replica, query, renewals.ticket);
 }
@@ -204,24 +207,32 @@ void keepalive_serve(struct replica *replica, struct query *query) {
 void keepalive_opened(struct replica *replica, const struct pending *pending, state_session_id session) {
 	struct lease *lease = lease_find(&replica->leases, session);
 	struct keepalive_renewals renewals = {0};
+	uint32_t max_ms = KEEPALIVE_RENEWED;
 	struct query *query;
 
-	if (!lease || lease->barred) {
-		/* Not ready yet, closed again by the same entry, or not to be renewed. */
-		keepalive_reply_opened(replica, &pending->asker, session);
-		return;
+	if (!lease) { /* The same entry has closed the session again. */
+		max_ms = 0;
+	} else if (lease->barred) {
+		/* The remaining time is only this leader's reading. It binds later leaders once the log has the RENEWED
+		 * on which it is based, and a Tick that keeps their group clocks from being ahead of ours. */
+		max_ms = lease_left_ms(replica, session);
+		renewals.ticket = group_clock_record(replica);
+		if (renewals.ticket < lease->renewal)
+			renewals.ticket = lease->renewal;
+	} else {
+		lease_observe(lease, lease_observation_of(replica, &pending->asker, pending->arrived));
+		keepalive_hear(replica, lease, pending->arrived, &renewals);
+		keepalive_flush(replica, &renewals);
 	}
-	lease_observe(lease, lease_observation_of(replica, &pending->asker, pending->arrived));
-	keepalive_hear(replica, lease, pending->arrived, &renewals);
-	keepalive_flush(replica, &renewals);
-	if (renewals.ticket == 0) {
-		keepalive_reply_opened(replica, &pending->asker, session);
+	if (renewals.ticket <= replica->pendings.applied) {
+		keepalive_reply_opened(replica, &pending->asker, session, max_ms);
 		return;
 	}
 	query = memory_new(sizeof *query);
 	query->kind = QUERY_OPENED;
 	query->asker = pending->asker;
 	query->session = session;
+	query->ttl_ms = max_ms;
 	keepalive_wait(replica, query, renewals.ticket);
 }
 
@@ -270,7 +281,7 @@ static void keepalive_reply_lease(struct replica *replica, const struct query *q
 
 void keepalive_answer(struct replica *replica, struct query *query) {
 	if (query->kind == QUERY_OPENED)
-		keepalive_reply_opened(replica, &query->asker, query->session);
+		keepalive_reply_opened(replica, &query->asker, query->session, query->ttl_ms);
 	else if (query->kind == QUERY_LEASE)
 		keepalive_reply_lease(replica, query);
 	else

@@ -44,6 +44,7 @@ static void query_list_free(struct query_list *list) {
 	while ((query = TAILQ_FIRST(list))) {
 		TAILQ_REMOVE(list, query, link);
 		read_queue_remove(&query->task);
+		free(query->statuses);
 		free(query);
 	}
 }
@@ -81,6 +82,7 @@ void query_free(struct replica *replica, struct query_list *list, struct query *
 		if (client)
 			client->keep_alives--;
 	}
+	free(query->statuses);
 	free(query);
 }
 

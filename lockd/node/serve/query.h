@@ -27,7 +27,7 @@ enum query_kind {
 	QUERY_READ, /* List, Show, Sessions, the beginning of a Backup */
 	QUERY_OBSERVE,
 	QUERY_KEEP_ALIVE,
-	QUERY_OPENED, /* an Open that found its session again, waiting for a RENEWED */
+	QUERY_OPENED, /* an Open that found its session again, waiting for a RENEWED or a Tick */
 	QUERY_LEASE,  /* the same for a lease by name */
 	QUERY_LEASE_KEEP_ALIVE,
 	QUERY_COMMAND, /* any request for the log, waiting until a new leader is ready */
@@ -47,10 +47,11 @@ struct query {
 	raft_index index;         /* committed when the proof was begun by a leader, or given to a follower */
 	state_revision at_least;  /* session read: applied must have reached it */
 	uint64_t number;          /* orders reads that have the same key */
-	uint64_t ticket;          /* of the RENEWED that it waits for, once it does */
+	uint64_t ticket;          /* of the RENEWED or Tick that it waits for, once it does */
 	state_session_id session; /* QUERY_OPENED, QUERY_LEASE, QUERY_LEASE_KEEP_ALIVE */
-	uint32_t ttl_ms;          /* QUERY_LEASE: when its command was applied */
+	uint32_t ttl_ms;          /* QUERY_OPENED, QUERY_LEASE: the most that the reply may promise */
 	uint32_t sessions;        /* named by a keep-alive */
+	uint32_t *statuses;       /* of these sessions when the keep-alive began to wait for a RENEWED; owned */
 	size_t n;
 	uint8_t body[]; /* packed client.Request */
 };

@@ -72,6 +72,15 @@ void group_clock_tick(struct replica *replica) {
 	command.body_case = COMMAND__COMMAND__BODY_TICK;
 	command.tick = &tick;
 	replica->clock.ticket = pending_push_own(replica, &command);
+	replica->clock.proposed_us = tick.clock_us;
+}
+
+uint64_t group_clock_record(struct replica *replica) {
+	const struct group_clock *clock = &replica->clock;
+
+	if (clock->ticket <= replica->pendings.applied || clock->proposed_us != group_clock_read(replica))
+		group_clock_tick(replica);
+	return clock->ticket;
 }
 
 /* When the next Tick is due, on the group clock. Some timer must be running. */

@@ -21,6 +21,7 @@ struct group_clock {
 	raft_usec received_at; /* monotonic; every Tick in the log had been received by then */
 	/* On the leader. */
 	uint64_t ticket;       /* of the last Tick proposed */
+	uint64_t proposed_us;  /* the reading in that Tick */
 	raft_index wait_index; /* the applied index when a pending wait timeout was noticed */
 	uint64_t wait_due_us;  /* when a Tick starts that timeout, if the waiter is still there */
 };
@@ -39,6 +40,9 @@ void group_clock_applied(struct replica *replica, raft_term term);
 
 /* These functions require a leader that is ready. group_clock_tick() proposes a Tick at once if any timer runs. */
 void group_clock_tick(struct replica *replica);
+/* The same, unless a Tick with the current reading is on its way. Returns the ticket of the last Tick. Once that is
+ * applied, every later leader continues from the current reading, so no timer ends sooner than it shows now. */
+uint64_t group_clock_record(struct replica *replica);
 /* These two also require a running timer. */
 void group_clock_advance(struct replica *replica);
 void group_clock_get_deadline(const struct replica *replica, raft_usec *deadline);

@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A session lasts as long as each reply promises (P4), even if a revocation begins or ends while the reply waits. */
+#include "tests/unit/node/harness/two_group_cluster.h"
+
+#include "api/slot.h"
+#include "lockd/state/shard/move.h"
+
+#include <string.h>
+
+enum { TTL_MS = 10000, CONNECTION = 100000, CONNECTIONS = 4 };
+
+static struct test_session holder;
+static const char *revoked, *kept; /* the holder's locks, in one slot */
+
+static void begin(uint32_t version) {
+	two_groups_begin(version);
+	revoked = name_in(1, 0);
+	kept = name_in(1, 1);
+	assert_int_equal(open_session(1, TTL_MS, 0, &holder), LOCKD_OK);
+	assert_int_equal(acquire(&holder, revoked, NULL, (Command__Take){0}), LOCKD_OK);
+	assert_int_equal(acquire(&holder, kept, NULL, (Command__Take){0}), LOCKD_OK);
+}
+
+static void revoke(void) {
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__SEIZE, revoked, 0), LOCKD_OK);
+}
+
+static uint32_t connect_to_leader(uint32_t group) {
+	uint32_t leader = leader_of(group);
+
+	for (node_connection i = 0; i < CONNECTIONS; i++)
+		cluster_hello(&cluster, leader, CONNECTION + i);
+	return leader;
+}
+
+/* The requests that a test posts before cluster_settle() share a log entry. */
+static void post(uint32_t group, node_connection connection, Client__Request request) {
+	request.base.descriptor = &client__request__descriptor;
+	request.group = group;
+	cluster_request(&cluster, leader_of(group), connection, 1, &request);
+}
+
+static void post_lookup(node_connection connection) {
+	Command__Guest guest = COMMAND__GUEST__INIT;
+	Client__Open open = CLIENT__OPEN__INIT;
+
+	guest.slot = slot_of_name(kept, strlen(kept));
+	open.guest = &guest;
+	open.ttl_ms = TTL_MS;
+	open.nonce = (ProtobufCBinaryData){sizeof holder.nonce, holder.nonce};
+	post(2, connection,
+	     (Client__Request){.stay = state_get_place(state_of(2), guest.slot)->stay,
+			       .body_case = CLIENT__REQUEST__BODY_OPEN,
+			       .open = &open});
+}
+
+static void post_operation(node_connection connection, Command__Order__Kind kind) {
+	Command__Order order = COMMAND__ORDER__INIT;
+
+	order.kind = kind;
+	order.name = cluster_bytes(revoked);
+	order.token = lock_of(revoked).token;
+	post(2, connection, (Client__Request){.body_case = CLIENT__REQUEST__BODY_ORDER, .order = &order});
+}
+
+/* Returns 0 if the lookup has no reply or has failed. */
+static uint32_t take_promised_ms(node_connection connection) {
+	Client__Reply *found = cluster_take_reply(&cluster, connection, 1);
+	uint32_t ms = found && found->status == LOCKD_OK ? found->ttl_ms : 0;
+
+	client__reply__free_unpacked(found, NULL);
+	return ms;
+}
+
+/* The leader stops after it has replied, or with `early` after it has committed only the posted requests. */
+static void stop_leader(uint32_t leader, bool early) {
+	struct cluster_node *node = cluster_node(&cluster, leader);
+
+	node->hold_saves = early;
+	cluster_settle(&cluster);
+	node->hold_saves = false;
+	node->cut = true;
+	cluster_settle(&cluster);
+	cluster_stop(&cluster, leader);
+}
+
+static uint64_t ms_until_free(raft_usec since) {
+	while (lock_of(kept).holder && cluster.now - since < (raft_usec)3 * TTL_MS * CLUSTER_MS)
+		cluster_advance(&cluster, 10 * CLUSTER_MS);
+	return (cluster.now - since) / CLUSTER_MS;
+}
+
+/* The other session has a mark, so the reply waits for a RENEWED. The release in the same entry ends the revocation. */
+static void test_promised_time__a_refused_keep_alive_stays_refused(void **unused) {
+	Client__KeepAlive both = CLIENT__KEEP_ALIVE__INIT;
+	struct test_session other;
+	Client__Reply *statuses;
+	uint32_t leader;
+
+	(void)unused;
+	begin(0);
+	assert_int_equal(open_session(1, TTL_MS, 0, &other), LOCKD_OK);
+	revoke();
+	cluster_advance(&cluster, 7 * SECOND);
+	leader = connect_to_leader(1);
+	both.epoch = cluster.epoch;
+	both.group = 1;
+	both.n_sessions = 2;
+	both.sessions = (uint64_t[]){holder.id, other.id - holder.id};
+	post(1, CONNECTION, (Client__Request){.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE, .keep_alive = &both});
+	cluster_send_release(&cluster, leader, CONNECTION, 2, holder.id, 3, revoked, lock_of(revoked).token);
+	cluster_settle(&cluster);
+
+	assert_int_equal(cluster_take_status(&cluster, CONNECTION, 2), LOCKD_OK);
+	statuses = cluster_take_reply(&cluster, CONNECTION, 1);
+	assert_non_null(statuses);
+	assert_int_equal(statuses->keep_alives[0], LOCKD_RECALLED);
+	assert_int_equal(statuses->keep_alives[1], LOCKD_OK);
+	client__reply__free_unpacked(statuses, NULL);
+	two_groups_end();
+}
+
+static void test_promised_time__a_lookup_before_the_end_of_a_revocation_renews_nothing(void **unused) {
+	uint32_t promised_ms;
+	raft_usec sent;
+
+	(void)unused;
+	begin(0);
+	revoke();
+	cluster_advance(&cluster, 6 * SECOND);
+	move(kept);
+	(void)connect_to_leader(2);
+	sent = cluster.now;
+	post_lookup(CONNECTION);
+	post_operation(CONNECTION + 1, COMMAND__ORDER__KIND__BREAK);
+	cluster_settle(&cluster);
+
+	promised_ms = take_promised_ms(CONNECTION);
+	assert_in_range(promised_ms, 1, ms_until_free(sent));
+	two_groups_end();
+}
+
+/* The first lookup renews the session, and the second one sees that, but the RENEWED is not in the log yet. */
+static void look_up_twice(uint32_t version, bool early) {
+	uint32_t leader, promised_ms;
+	raft_usec sent;
+
+	begin(version);
+	cluster_advance(&cluster, (raft_usec)(TTL_MS * 3 / 4 + 50) * CLUSTER_MS);
+	move(kept);
+	leader = connect_to_leader(2);
+	sent = cluster.now;
+	post_lookup(CONNECTION);
+	post_operation(CONNECTION + 1, COMMAND__ORDER__KIND__SEIZE);
+	post_lookup(CONNECTION + 2);
+	stop_leader(leader, early);
+
+	promised_ms = take_promised_ms(CONNECTION + 2);
+	assert_in_range(promised_ms, !early, ms_until_free(sent));
+	two_groups_end();
+}
+
+static void test_promised_time__a_lookup_relies_on_no_uncommitted_renewal(void **unused) {
+	(void)unused;
+	for (int early = 0; early <= 1; early++) {
+		look_up_twice(0, early);
+		look_up_twice(STATE_MACHINE_VERSION_CLOCK - 1, early);
+	}
+}
+
+/* After a reboot, a node's group clock lags behind those of the others by the time since the last Tick. */
+static void test_promised_time__a_lookup_relies_on_no_lagging_group_clock(void **unused) {
+	Client__TransferLeader transfer = CLIENT__TRANSFER_LEADER__INIT;
+
+	(void)unused;
+	for (int early = 0; early <= 1; early++) {
+		uint32_t promised_ms;
+		raft_usec sent;
+
+		begin(0);
+		revoke();
+		move(kept);
+		transfer.node = 1 + 2 + 3 - leader_of(1) - leader_of(2);
+		cluster_advance(&cluster, 4200 * CLUSTER_MS);
+		cluster_restart(&cluster, transfer.node);
+		cluster_advance(&cluster, 300 * CLUSTER_MS);
+		(void)connect_to_leader(2);
+		post(2, CONNECTION + 1,
+		     (Client__Request){.body_case = CLIENT__REQUEST__BODY_TRANSFER_LEADER,
+				       .transfer_leader = &transfer});
+		cluster_settle(&cluster);
+		assert_int_equal(connect_to_leader(2), transfer.node);
+		sent = cluster.now;
+		post_lookup(CONNECTION);
+		stop_leader(transfer.node, early);
+
+		promised_ms = take_promised_ms(CONNECTION);
+		assert_in_range(promised_ms, !early, ms_until_free(sent));
+		two_groups_end();
+	}
+}
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_promised_time__a_refused_keep_alive_stays_refused),
+		cmocka_unit_test(test_promised_time__a_lookup_before_the_end_of_a_revocation_renews_nothing),
+		cmocka_unit_test(test_promised_time__a_lookup_relies_on_no_uncommitted_renewal),
+		cmocka_unit_test(test_promised_time__a_lookup_relies_on_no_lagging_group_clock),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
