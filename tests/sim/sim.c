@@ -54,6 +54,7 @@ void sim_free(struct sim *sim) {
 		free(sim->clients[client].frames);
 	library_free(sim->library);
 	checker_move_deinit(&sim->checker_move);
+	checker_promise_deinit(&sim->checker_promise);
 	model_move_deinit(&sim->moves);
 	old_copy_deinit(&sim->old_copy);
 	archivist_deinit(&sim->archivist);

@@ -10,6 +10,7 @@
 #include "tests/sim/checkers/checker_lease.h"
 #include "tests/sim/checkers/checker_lock.h"
 #include "tests/sim/checkers/checker_move.h"
+#include "tests/sim/checkers/checker_promise.h"
 #include "tests/sim/checkers/checker_raft.h"
 #include "tests/sim/checkers/checker_session.h"
 #include "tests/sim/checkers/checker_swap_back.h"
@@ -81,6 +82,7 @@ struct sim {
 	uint64_t acknowledged;            /* highest log index that any client has been told of */
 	struct checker_lease checker_lease;
 	struct checker_move checker_move;
+	struct checker_promise checker_promise;
 	struct checker_raft checker_raft;
 	struct checker_session checker_session;
 	struct checker_swap_back checker_swap_back;

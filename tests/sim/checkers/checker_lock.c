@@ -215,8 +215,10 @@ void checker_lock_step(struct sim *sim, uint32_t node) {
 	sim->compared[node - 1] = applied;
 	feed(sim, node, applied);
 	checker_rules_applied(sim, node);
-	if (applied == sim->model.applied)
+	if (applied == sim->model.applied) {
 		compare(sim, node, state);
+		checker_promise_replica(sim, node);
+	}
 	if (applied % 16 == 0)
 		state_check(state);
 }
@@ -270,25 +272,6 @@ static void check_expired(const struct sim *sim, const char *principal, uint64_t
 			     "session %" PRIx64 " lives, its client hears otherwise", id);
 }
 
-/* An acknowledgement of something sent at `sent` keeps the session for a TTL from then, on the fastest clock allowed.
- */
-static void promise(struct sim *sim, uint64_t id, sim_usec sent, const Client__Reply *reply) {
-	struct model_session *session = model_find(&sim->model, id);
-	if (!session)
-		verdict_fail(VERDICT_SAFETY, "P9 acknowledged-unknown", "session %" PRIx64 " is in no log", id);
-	uint32_t ttl_ms = reply->barred ? reply->ttl_ms : session->ttl_ms;
-	sim_usec until = sent + (sim_usec)ttl_ms * 1000 * 1000000 / (1000000 + sim->plan.drift_ppm_real);
-	/* Who ends a session at once takes back what was promised; but nobody acknowledges what is sent behind that. */
-	if (session->expired && session->ended_at < (session->ended_by_order ? sent : until))
-		verdict_fail(VERDICT_SAFETY, "P4 kept-yet-expired",
-			     "session %" PRIx64 " expired at %.6f, and a keep-alive sent at %.6f is acknowledged", id,
-			     (double)session->ended_at / 1e6, (double)sent / 1e6);
-	if (session->keep_until < until)
-		session->keep_until = until;
-	if (!reply->barred && session->renewal_sent < sent)
-		session->renewal_sent = sent;
-}
-
 static void check_barred(const struct sim *sim, uint64_t id) {
 	const struct model_session *session = model_find(&sim->model, id);
 	if (!session || !session->was_barred)
@@ -298,9 +281,6 @@ static void check_barred(const struct sim *sim, uint64_t id) {
 
 static void check_keep_alive(struct sim *sim, const struct client *client, const char *principal,
 			     const struct client_frame *frame, const Client__Reply *reply) {
-	if (reply->n_keep_alives != 1)
-		verdict_fail(VERDICT_SAFETY, "P4 keep-alive-count", "one session asked for, %zu answered",
-			     reply->n_keep_alives);
 	if (reply->keep_alives[0] == LOCKD_SESSION_EXPIRED) {
 		check_expired(sim, principal, frame->request.session);
 		return;
@@ -310,7 +290,6 @@ static void check_keep_alive(struct sim *sim, const struct client *client, const
 		return;
 	}
 	sim->totals.keep_alives++;
-	promise(sim, frame->request.session, frame->sent, reply);
 	nemesis_tempt_ack(sim, client->node, client->id,
 			  frame->sent - client->acked_at > (sim_usec)client->ttl_ms * 250);
 }
@@ -325,7 +304,6 @@ static void check_open(struct sim *sim, const struct client *client, const struc
 	    memcmp(session->nonce, client->nonce, LIMIT_NONCE_BYTES) != 0)
 		verdict_fail(VERDICT_SAFETY, "P8 other-session",
 			     "an OPEN is answered with session %" PRIx64 " of another nonce", session->id);
-	promise(sim, session->id, session->guest.is ? frame->sent : frame->request.begun, reply);
 }
 
 /* ---- Reads ---------------------------------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The service's promises, checked against the reference model: P1 one holder, P2 tokens grow, P3 one believer, P4
- * sessions live as long as promised, P6 reads are linearizable, P7 queue order, P8 exactly once, P9 what is
- * acknowledged is in the log, P11 observers miss nothing, P14 locks rest as long as they should. */
+/* The service's promises, checked against the reference model: P1 one holder, P2 tokens grow, P3 one believer, P6
+ * reads are linearizable, P7 queue order, P8 exactly once, P9 what is acknowledged is in the log, P11 observers miss
+ * nothing, P14 locks rest as long as they should. checker_promise.h has P4. */
 #ifndef TESTS_SIM_CHECKER_LOCK_H
 #define TESTS_SIM_CHECKER_LOCK_H
 

@@ -639,9 +639,11 @@ node_connection network_connect(struct sim *sim, uint32_t client, uint32_t node)
 void network_client_to_node(struct sim *sim, node_connection id, uint8_t type, uint64_t frame_id, const void *body,
 			    size_t n) {
 	struct connection *connection = network_get(sim, id);
-	if (connection && connection->open_at_client)
-		send_message(sim, connection, &(struct message){.to_node = true, .type = type, .id = frame_id, .n = n},
-			     body);
+	if (!connection || !connection->open_at_client)
+		return;
+	if (type == FRAME_REQUEST)
+		checker_promise_request(sim, id, frame_id, body, n);
+	send_message(sim, connection, &(struct message){.to_node = true, .type = type, .id = frame_id, .n = n}, body);
 }
 
 /* What lockd/server/client_connections.c and lockd/peers/proxy.c do together. */

@@ -91,7 +91,8 @@ struct model_session {
 	sim_usec silent_since; /* … there, on its own clock */
 	sim_usec heard_barred; /* heard there while it was not to be renewed; counts once it has given back; 0: not */
 	uint64_t heard_in;     /* term of the leader that heard its client last */
-	sim_usec keep_until;   /* no EXPIRE may be applied before that */
+	sim_usec keep_until;   /* a successor or the caller of a lease by name relies on it until then */
+	sim_usec promised_until; /* by the replies of the nodes; no EXPIRE may be applied before either time */
 	sim_usec renewal_sent; /* of the latest acknowledged keep-alive */
 	uint64_t expired_by;   /* the revision of its EXPIRE */
 	sim_usec ended_at;

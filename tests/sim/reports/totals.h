@@ -91,6 +91,7 @@
 	X(backups_following, "of them of followers")                                                                   \
 	X(backups_broken, "backups broken off")                                                                        \
 	X(keep_alives, "keep-alives acknowledged")                                                                     \
+	X(promises, "promises of time checked")                                                                        \
 	X(client_crashes, "client crashes")                                                                            \
 	X(expiries, "sessions expired")                                                                                \
 	X(expiries_inherited, "sessions expired by the leader before")                                                 \
