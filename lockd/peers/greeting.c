@@ -93,6 +93,18 @@ bool greeting_would_welcome(const struct peers *peers, const struct peer *peer) 
 	return verdict.status == LOCKD_OK;
 }
 
+/* A non-member may send Raft messages, because it may be a leader that this node does not know yet. It must not name
+ * a client's principal. If this node only lags, the client gets LOCKD_UNREACHABLE from the proxy and tries again. */
+static void judge_proxy(const struct peers *peers, const struct hello *theirs, struct hello_verdict *verdict) {
+	if (verdict->status != LOCKD_OK || theirs->purpose != PEER_PURPOSE_CLIENT ||
+	    proxy_is_member(peers, &(struct proxy){theirs->node, theirs->store}))
+		return;
+	verdict->status = LOCKD_WRONG_CLUSTER;
+	snprintf(verdict->text, sizeof verdict->text,
+		 "node %u cannot proxy clients, because node %u does not know it as a member", theirs->node,
+		 peers->own.node);
+}
+
 /* What the process before has sent and nobody has taken yet: heard behind the judgement it would never be held against
  * the disk. */
 static void forget_process(struct peers *peers, const struct hello *theirs, struct events *events) {
@@ -331,6 +343,7 @@ void greeting_answer(struct peers *peers, struct link *link, const struct hello 
 	struct peer *peer = NULL;
 
 	judge(peers, hello, &verdict);
+	judge_proxy(peers, hello, &verdict);
 	judge_memory(peers, hello, &verdict);
 	note_cluster(peers, hello);
 	if (verdict.status == LOCKD_OK && doubt_begin(peers, link, hello))

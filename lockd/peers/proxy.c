@@ -7,6 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+bool proxy_is_member(const struct peers *peers, const struct proxy *proxy) {
+	const struct peer *peer = peer_table_find(&peers->table, proxy->node);
+	struct node_member member;
+
+	for (size_t i = 0; node_get_member(peers->node, i, &member); i++)
+		if (member.node == proxy->node)
+			return memcmp(member.store.bytes, proxy->store.bytes, sizeof member.store.bytes) == 0;
+	return peer && peer->standing == PEER_LISTED;
+}
+
 static void queue_result(struct peers *peers, struct passage *passage) {
 	STAILQ_INSERT_TAIL(&peers->passages, passage, next);
 }
@@ -54,6 +64,7 @@ void passing_arrive(struct peers *peers, struct link *link) {
 void passing_welcome(struct peers *peers, struct link *link, const struct hello_visitor *visitor) {
 	link->passage = fatal_alloc(sizeof *link->passage);
 	link->passage->visitor = *visitor;
+	link->passage->proxy = (struct proxy){link->peer->node, link->store};
 	passing_arrive(peers, link);
 }
 

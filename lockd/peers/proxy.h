@@ -2,12 +2,18 @@
 /* Proxies clients to nodes that they cannot reach directly.
  *
  * The proxying node authenticates the client, connects to the target and sends the client's identity in its HELLO.
- * The target trusts that identity. After the handshake, lockd/server takes over the connection at both ends and
- * uses it for the client's frames. */
+ * The target trusts that identity if the proxying node is a member. After the handshake, lockd/server takes over the
+ * connection at both ends and uses it for the client's frames. */
 #ifndef LOCKD_PEERS_PROXY_H
 #define LOCKD_PEERS_PROXY_H
 
 #include "lockd/peers/link.h"
+
+/* The node that proxies a client to this one. */
+struct proxy {
+	uint32_t node;
+	struct node_uuid store;
+};
 
 /* The result of setting up a proxy connection. */
 struct passage {
@@ -16,8 +22,13 @@ struct passage {
 	struct connection *connection; /* NULL on failure, with the reason in `why`. */
 	node_connection client;        /* The local client, or 0 if a peer proxies `visitor` to this node. */
 	struct hello_visitor visitor;
+	struct proxy proxy; /* if `client` is 0 */
 	char why[320];
 };
+
+/* Returns true for a member of any role in this node's latest configuration. An uninitialized node has no
+ * configuration, and accepts the nodes of its peer lines. */
+bool proxy_is_member(const struct peers *peers, const struct proxy *proxy);
 
 /* Connects to the target node on behalf of a client. passing_next() returns the result. */
 void passing_begin(struct peers *peers, uint32_t target, node_connection client, const struct node_visitor *visitor);

@@ -31,6 +31,7 @@ struct client {
 	bool carrier;                  /* it stands for the other node */
 	struct node_client_frame hello; /* what asks for it, until the other node is reached; its body is owned, or NULL */
 	struct hello_visitor *visitor; /* who it is, as the node says that passes it on to us; NULL: nobody does */
+	struct proxy proxy;            /* that node */
 	TAILQ_ENTRY(client) stranger_next, stalled_next, dirty_next;
 };
 
@@ -305,6 +306,7 @@ bool client_connections_join(struct client_connections *clients, const struct pa
 	}
 	added = passed ? add_carrier(clients, passed) : add_passed(&passage->visitor);
 	added->connection = passage->connection;
+	added->proxy = passage->proxy;
 	connection_give_to_client(added->connection, added, LIMIT_OUTPUT_BYTES_HIGH, CLIENT_CONNECTIONS_INBOX_BYTES_HIGH);
 	take_slot(clients, added);
 	if (passed) {
@@ -486,6 +488,14 @@ void client_connections_check_all(struct client_connections *clients) {
 
 		if (fault)
 			connection_close(clients->slots[i]->connection, fault);
+	}
+}
+void client_connections_check_proxies(struct client_connections *clients, const struct peers *peers) {
+	for (uint32_t i = 0; i < clients->n_max && clients->n > 0; i++) {
+		const struct client *client = clients->slots[i];
+
+		if (client && client->visitor && !proxy_is_member(peers, &client->proxy))
+			connection_close(client->connection, "the proxying node is no longer a member");
 	}
 }
 void client_connections_close(struct client_connections *clients) {

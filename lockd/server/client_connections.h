@@ -66,6 +66,8 @@ void client_connections_deinit(struct client_connections *clients);
 bool client_connections_are_full(const struct client_connections *clients);
 /* struct security has changed: closes those who are not wanted any more. */
 void client_connections_check_all(struct client_connections *clients);
+/* Closes the connections of the clients that a non-member proxies to this node. */
+void client_connections_check_proxies(struct client_connections *clients, const struct peers *peers);
 /* Takes the stream. */
 void client_connections_accept(struct client_connections *clients, nng_stream *stream);
 /* Whether the connection's next `n` frames, or its end if n is 0, must wait for another iteration. */

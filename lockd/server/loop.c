@@ -18,6 +18,8 @@
 enum {
 	SURVEY_MS_MIN = 100,  /* between two surveys, while there is something to do … */
 	SURVEY_MS_MAX = 1000, /* … and while there is not */
+	/* A removed node's proxied clients stay for this long, because one may await the result of the removal. */
+	REMOVED_PROXY_MS = 5000,
 };
 
 /* ---- Input --------------------------------------------------------------------------------------------------------
@@ -201,6 +203,14 @@ static void on_members(struct loop *loop) {
 	if (fit_timing(loop, &error) < 0)
 		fatal_stop("reason=\"%s\"", error.text);
 	peers_follow_members(&loop->peers);
+	loop->proxies_due = loop->clocks.mono + REMOVED_PROXY_MS * 1000;
+}
+
+static void check_proxies(struct loop *loop) {
+	if (loop->proxies_due == 0 || loop->clocks.mono < loop->proxies_due)
+		return;
+	loop->proxies_due = 0;
+	client_connections_check_proxies(&loop->clients, &loop->peers);
 }
 
 static void send_to_client(struct loop *loop, const struct node_client_frame *frame) {
@@ -306,6 +316,7 @@ static void turn(struct loop *loop) {
 	iterations_begin(&loop->iterations, loop->clocks.mono);
 	peers_tick(&loop->peers, loop->clocks.mono, &loop->events);
 	client_connections_tick(&loop->clients, loop->clocks.mono);
+	check_proxies(loop);
 	dispatch(loop, &taken);
 	client_connections_tell_stalled(&loop->clients, &loop->events);
 	if (loop->peers.accusation[0] && loop->peers.copied)
@@ -336,6 +347,8 @@ static void turn(struct loop *loop) {
 		deadline = loop->clocks.mono;
 	deadline = earlier(deadline, peers_deadline(&loop->peers));
 	deadline = earlier(deadline, loop->tls_report.due);
+	if (loop->proxies_due > 0)
+		deadline = earlier(deadline, loop->proxies_due);
 	deadline = earlier(deadline, listener_tick(&loop->peer_listener, loop->clocks.mono));
 	deadline = earlier(deadline, listener_tick(&loop->local_listener, loop->clocks.mono));
 	loop->deadline = earlier(deadline, listener_tick(&loop->client_listener, loop->clocks.mono));

@@ -61,6 +61,7 @@ struct loop {
 	raft_usec deadline; /* of the next iteration */
 	enum stage stage;
 	raft_usec stage_until;
+	raft_usec proxies_due; /* when to check that proxying nodes are still members; 0: no check is pending */
 	bool node_stopped;
 	bool superseded; /* the node has stopped serving for good (superseded.h) */
 	bool ready;

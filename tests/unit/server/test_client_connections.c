@@ -129,6 +129,10 @@ enum security_mode security_get_mode(struct security *security) {
 	(void)security;
 	return mode;
 }
+bool proxy_is_member(const struct peers *peers, const struct proxy *proxy) {
+	(void)peers;
+	return proxy->node == 2;
+}
 void connection_finish(struct connection *c) {
 	c->finished = true;
 }
@@ -303,6 +307,25 @@ static void test_client_connections__believes_a_node_whom_it_brings(void **state
 	mode = SECURITY_OFF;
 	assert_string_equal(c->closed, "this node requires TLS");
 	go(c);
+}
+
+static void test_client_connections__closes_only_the_clients_of_a_removed_proxy(void **state) {
+	struct passage member = {.connection = calloc(1, sizeof(struct connection)), .proxy.node = 2};
+	struct passage removed = {.connection = calloc(1, sizeof(struct connection)), .proxy.node = 3};
+	struct connection *direct = come(), *carrier = reach_another(ask_for_another(direct));
+
+	(void)state;
+	assert_true(client_connections_join(&clients, &member));
+	assert_true(client_connections_join(&clients, &removed));
+	client_connections_check_proxies(&clients, NULL);
+	assert_non_null(removed.connection->closed);
+	assert_null(member.connection->closed);
+	assert_null(direct->closed);
+	assert_null(carrier->closed);
+	go(removed.connection);
+	go(member.connection);
+	go(direct);
+	go(carrier);
 }
 
 /* The connection may be gone before the node hears of it: the texts are the event's own. */
@@ -622,6 +645,7 @@ int main(void) {
 		test(says_that_another_node_is_out_of_reach),
 		test(closes_who_does_not_wait_for_the_other_node),
 		test(believes_a_node_whom_it_brings),
+		test(closes_only_the_clients_of_a_removed_proxy),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
