@@ -457,6 +457,8 @@ static int create(struct reading reading, enum tls_role role, struct tls_identit
 		r = read_files(&reading, role, identity);
 	else
 		r = fail(&reading, "OpenSSL cannot be used: %s", openssl_reason());
+	if (reading.base)
+		memcpy(identity->node_patterns, reading.base->node_patterns, sizeof identity->node_patterns);
 	if (r == 0)
 		*ret = identity;
 	else
@@ -487,6 +489,33 @@ struct tls_identity *tls_identity_copy(const struct tls_identity *base) {
 	struct tls_identity *identity = NULL;
 
 	return create(reading, TLS_NODE, &identity) == 0 ? identity : NULL;
+}
+
+bool identity_accepts_node(const struct tls_identity *identity, const char *principal) {
+	for (const char *pattern = identity->node_patterns, *end; (end = strchr(pattern, '\n')); pattern = end + 1) {
+		bool is_prefix = end > pattern && end[-1] == '*';
+		size_t n = (size_t)(end - pattern) - is_prefix;
+
+		if (strncmp(principal, pattern, n) == 0 && (is_prefix || !principal[n]))
+			return true;
+	}
+	return !*identity->node_patterns;
+}
+
+bool tls_identity_restrict_nodes(struct tls_identity *identity, const char *patterns,
+				 char ret_principal[TLS_PRINCIPAL_BYTES_MAX]) {
+	(void)snprintf(identity->node_patterns, sizeof identity->node_patterns, "%s", patterns);
+	*ret_principal = '\0';
+	if (!exit_guard_enter())
+		return false;
+	if (!certificate_principal(SSL_CTX_get0_certificate(identity->context), ret_principal, TLS_PRINCIPAL_BYTES_MAX))
+		*ret_principal = '\0';
+	exit_guard_leave();
+	return identity_accepts_node(identity, ret_principal);
+}
+
+const char *tls_identity_node_patterns(const struct tls_identity *identity) {
+	return identity->node_patterns;
 }
 
 bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_identity *b) {

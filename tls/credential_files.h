@@ -26,11 +26,14 @@ struct tls_identity {
 	STACK_OF(X509) * issuers;     /* those, and the CAs in the certificate file */
 	STACK_OF(X509_CRL) * crls;    /* of the CRL file */
 	struct trust_chain chain;
+	char node_patterns[TLS_PATTERNS_BYTES_MAX];
 };
 
 /* Acquire and release a reference. Call both inside the exit guard. */
 struct tls_identity *identity_ref(struct tls_identity *identity);
 void identity_unref(struct tls_identity *identity);
+/* Returns true if the principal matches the identity's node patterns. */
+bool identity_accepts_node(const struct tls_identity *identity, const char *principal);
 
 enum { TICKET_SECONDS_MAX = 60 * 60 }; /* a full handshake verifies the chain again after this time */
 

@@ -131,20 +131,31 @@ static BIO *bio_new(struct tls *tls) {
 
 /* ---- Peer authentication ---- */
 
+static bool expects_node(const struct tls *tls) {
+	return tls->address || tls->callers == TLS_NODES_ONLY;
+}
+
 /* Checks the certificate's role, host and principal. Its chain and dates have already been verified. Returns 0, or the
  * X509_V_ERR_ value that determines the alert for the peer. */
 static int judge(struct tls *tls, X509 *certificate) {
 	char principal[TLS_PRINCIPAL_BYTES_MAX];
 	bool is_node = certificate_is_for(certificate, CERTIFICATE_SERVER);
 
+	if (!certificate_principal(certificate, principal, sizeof principal))
+		principal[0] = 0;
+	if (is_node && expects_node(tls) && !identity_accepts_node(tls->identity, principal)) {
+		/* The log puts the reason in double quotes. */
+		snprintf(tls->reason, sizeof tls->reason, "the peer's principal '%.*s' does not match node-principal",
+			 (int)MIN(strcspn(principal, "\"\\"), 128), principal);
+		return X509_V_ERR_CERT_REJECTED;
+	}
 	if (tls->address && !is_node) {
 		snprintf(tls->reason, sizeof tls->reason,
 			 "the peer's certificate is not a node certificate: it lacks serverAuth");
 		return X509_V_ERR_INVALID_PURPOSE;
 	}
 	/* A gateway often runs on a node's host, so its server certificate names that host too. */
-	if (tls->address && certificate_principal(certificate, principal, sizeof principal) &&
-	    strncmp(principal, "gateway:", strlen("gateway:")) == 0) {
+	if (tls->address && strncmp(principal, "gateway:", strlen("gateway:")) == 0) {
 		snprintf(tls->reason, sizeof tls->reason,
 			 "the peer's certificate is not a node certificate: it was issued for a gateway");
 		return X509_V_ERR_INVALID_PURPOSE;
@@ -167,8 +178,7 @@ static int judge(struct tls *tls, X509 *certificate) {
 			 "this port requires a node certificate, but the peer sent a client certificate");
 		return X509_V_ERR_INVALID_PURPOSE;
 	}
-	if (tls->callers == TLS_ANY_CALLER &&
-	    (!certificate_principal(certificate, principal, sizeof principal) || !*principal)) {
+	if (tls->callers == TLS_ANY_CALLER && !*principal) {
 		snprintf(tls->reason, sizeof tls->reason,
 			 "the peer's certificate has no identity: it needs a URI alternative name or a common name "
 			 "of at most %d bytes",
@@ -499,6 +509,8 @@ const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *
 	if (get_chain(SSL_get_session(tls->ssl), &chain))
 		verdict = trust_check(&by->trust, &chain);
 	exit_guard_leave();
+	if (expects_node(tls) && !identity_accepts_node(by, tls->principal))
+		return "the peer's principal no longer matches node-principal";
 	if (verdict == TRUST_VALID)
 		return NULL;
 	return verdict == TRUST_REVOKED ? "the peer's certificate has been revoked"

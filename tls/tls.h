@@ -29,6 +29,7 @@ enum {
 	TLS_HELLO_BYTES = 3,           /* enough to distinguish TLS from plaintext */
 	TLS_PRINCIPAL_BYTES_MAX = 256, /* including the NUL; a client with a longer principal is refused */
 	TLS_REASON_BYTES_MAX = 320,
+	TLS_PATTERNS_BYTES_MAX = 4096, /* for tls_identity_restrict_nodes(), including the NUL */
 };
 
 /* The beginning of tls_reason() if the other end has refused this end's certificate. */
@@ -72,6 +73,12 @@ struct tls_identity *tls_identity_derive(const struct tls_identity *base, const 
 /* Creates a node identity from the files as `base` has read them, without the CRLs of tls_identity_enforce(). Returns
  * NULL if out of memory. */
 struct tls_identity *tls_identity_copy(const struct tls_identity *base);
+/* Makes a node identity, and those that are created from it, accept only matching principals as other nodes. Each
+ * pattern ends in a newline, and is a principal or a prefix followed by '*'. Without patterns, every principal matches.
+ * Call this before the identity is used. Stores the identity's own principal, and returns true if it matches. */
+bool tls_identity_restrict_nodes(struct tls_identity *identity, const char *patterns,
+				 char ret_principal[TLS_PRINCIPAL_BYTES_MAX]);
+const char *tls_identity_node_patterns(const struct tls_identity *identity);
 /* Returns true if the identities have the same CAs and revocations, with the same earliest expiry and the same number of
  * missing revocations. */
 bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_identity *b);
@@ -172,8 +179,8 @@ uint64_t tls_peer_issuer(const struct tls *tls);
  * among the subject alternative names. Wildcards are not supported. */
 bool tls_peer_is_at(const struct tls *tls, const char *address);
 
-/* Checks the peer's chain against the CAs and CRLs of an identity that may be newer than the connection. Returns NULL
- * if the peer is still trusted or the handshake is not complete, or else a static reason. Expiry is not checked. */
+/* Checks the peer against the CAs, CRLs and node patterns of an identity that may be newer than the connection. Returns
+ * NULL if the peer is still trusted or the handshake is incomplete, or else a static reason. Expiry is not checked. */
 const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *by);
 /* For a user's connection. Returns true if `by` has a valid certificate for the same principal from another CA, or with
  * another expiry, the earlier of which is within the warning period. A new connection lets the node warn correctly. */

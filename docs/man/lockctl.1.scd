@@ -1521,6 +1521,9 @@ chain. *lockctl* cannot renew an intermediate CA; ask its issuer to do so.
 With the files that *lockctl cert* generates, a node trusts only the issuing CA. To accept certificates from other CAs
 under the same root, set the nodes' *tls-ca* to the root certificate.
 
+*If a trusted CA also serves other services, first set node-principal on every node*; see *lockd.conf*(5). Otherwise
+their certificates can act as nodes, and thus as any user. The nodes of *lockctl cert* match _node:\*_.
+
 Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
 extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients
 use for the node:

@@ -9,8 +9,8 @@ lockd.conf - configuration of a lockd node
 The file consists of UTF-8 lines of the form _KEY_ = _VALUE_. It has no sections, and values are not quoted. A _#_ or
 _;_ at the start of a line or after a space begins a comment. Durations are in milliseconds.
 
-Each key except *peer* may appear only once. An unknown key or an out-of-range value is an error, reported with its line
-number. Every key is also a flag of *lockd*(8) and an environment variable; see *ENVIRONMENT*.
+Only *peer* and *node-principal* may be repeated. An unknown key or an out-of-range value is an error, reported with its
+line number. Every key is also a flag of *lockd*(8) and an environment variable; see *ENVIRONMENT*.
 
 SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys require a restart.
 
@@ -109,7 +109,7 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	A PEM file with this node's certificate, followed by any intermediate certificates. The subject alternative
 	names must include the hosts of the node's peer and client addresses, as DNS names or IP addresses. Wildcards
 	and the common name are not matched. The extended key usage must include serverAuth and clientAuth. Client
-	certificates must have only clientAuth.
+	certificates must have only clientAuth, unless *node-principal* is set.
 
 	A certificate that is for another host or outside its validity period never replaces a working one, and
 	*lockd --check-config* rejects it. At startup, it causes a warning. Without *peer* lines, a new certificate must
@@ -122,6 +122,18 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	A PEM file with certificate revocation lists (CRLs), each signed by a CA in *tls-ca* or *tls-cert*. Every
 	certificate in a peer's chain is checked. An expired CRL is still enforced. If a CA has no CRL, none of its
 	certificates is considered revoked. The node also enforces the CRLs of *share-revocations*.
+
+*node-principal* (default any)
+	A principal that the certificates of nodes may have, such as _spiffe://corp/lockd_, or a prefix followed by
+	_\*_. The principal is the first URI among the subject alternative names, or else the common name. Repeat the
+	key for more, up to 4 KiB in all. The node refuses other certificates on connections to and from peers, and a
+	reload closes the connections that no longer match.
+
+	Without this key, every certificate with serverAuth and clientAuth from a trusted CA can act as a node, and thus
+	as any client. Set it on every node if the CA also serves other services; _SECURITY.md_ has the steps.
+
+	The key needs *tls = require*, and the node's own certificate must match. Otherwise the node does not start,
+	*lockd --check-config* fails, and a reload keeps the previous list and CAs.
 
 *share-revocations* (default yes)
 	With *yes*, the node enforces every CRL that it has read from *tls-crl* or received from another node, if a CA
@@ -246,6 +258,8 @@ already contains a node's data, for an existing TLS file, and for the existing p
 ```
 LOCKD_CONF_PEER='1 a:7601 a:7600, 2 b:7601 b:7600, 3 c:7601 c:7600'
 ```
+
+*LOCKD_CONF_NODE_PRINCIPAL* is such a list too, so it cannot hold a principal that contains a comma.
 
 The environment of a running node cannot change, so set keys in the file if you want to reload them with SIGHUP.
 

@@ -33,6 +33,7 @@ static void copy_tls(struct config *to, const struct config *from) {
 	memcpy(to->tls_cert, from->tls_cert, sizeof to->tls_cert);
 	memcpy(to->tls_key, from->tls_key, sizeof to->tls_key);
 	memcpy(to->tls_crl, from->tls_crl, sizeof to->tls_crl);
+	memcpy(to->node_principals, from->node_principals, sizeof to->node_principals);
 }
 
 /* A retry logs an error only if its cause has changed. */

@@ -13,9 +13,22 @@ static int load(const struct config *config, char *ret_why, struct tls_identity 
 				  .certificate = config->tls_cert,
 				  .key = config->tls_key,
 				  .crl = *config->tls_crl ? config->tls_crl : NULL};
+	char principal[TLS_PRINCIPAL_BYTES_MAX];
 
 	*ret = NULL;
-	return config->tls == SECURITY_OFF || tls_identity_new(TLS_NODE, &files, ret_why, ret) == 0 ? 0 : -1;
+	if (config->tls == SECURITY_OFF)
+		return 0;
+	if (tls_identity_new(TLS_NODE, &files, ret_why, ret) < 0)
+		return -1;
+	if (tls_identity_restrict_nodes(*ret, config->node_principals, principal))
+		return 0;
+	(void)snprintf(ret_why, TLS_SETUP_REASON_BYTES_MAX,
+		       "%s: the certificate's principal '%s' does not match node-principal; correct node-principal, or "
+		       "issue a certificate with a matching URI or common name",
+		       config->tls_cert, principal);
+	tls_identity_free(*ret);
+	*ret = NULL;
+	return -1;
 }
 
 static const struct config_peer *find_self(const struct config *config) {
@@ -100,11 +113,13 @@ int tls_setup_start(const struct config *config, struct security *security, stru
 }
 
 /* Applies the CA file and the CRLs together with the certificate in use. If the CA file is invalid, or does not cover
- * that certificate, only the CRLs are applied. */
+ * that certificate, only the CRLs are applied. The same holds while a change of node-principal is not in effect,
+ * because a new CA may be safe only with that change. */
 static void reload_trust(const struct config *config, struct security *security, struct shared_revocations *shared) {
 	struct tls_files files = {.ca = config->tls_ca, .crl = *config->tls_crl ? config->tls_crl : NULL};
 	const struct tls_identity *current = security->identity;
-	struct tls_identity *identity = tls_identity_derive(current, &files);
+	bool same_nodes = strcmp(config->node_principals, tls_identity_node_patterns(current)) == 0;
+	struct tls_identity *identity = same_nodes ? tls_identity_derive(current, &files) : NULL;
 
 	if (identity && is_current(current) && !is_current(identity)) { /* the new file has an expired copy of a CA */
 		tls_identity_free(identity);

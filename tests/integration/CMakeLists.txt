@@ -173,6 +173,7 @@ if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   integration_test(security/many_watches full)
 endif()
 integration_test(security/unix_socket_proxy full)
+integration_test(security/node_principal full WAITS)
 integration_test(security/proxy_membership full WAITS)
 integration_test(security/tls_connection_storm full TIMED)
 integration_test(groups/groups_move_stress full)

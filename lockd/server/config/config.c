@@ -3,6 +3,7 @@
 
 #include "api/duration.h"
 #include "api/settings.h"
+#include "api/text.h"
 #include "config_credentials.h"
 #include "lockd/io/network/address.h"
 #include "net/ipv6_hint.h"
@@ -32,6 +33,7 @@ enum key_kind {
 	KEY_PEER,
 	KEY_FILE,
 	KEY_TLS,
+	KEY_PRINCIPALS,
 };
 
 struct key {
@@ -113,6 +115,8 @@ static const struct key keys[] = {
 	 "$CREDENTIALS_DIRECTORY/lockd.node.key or none", "private key of this node"},
 	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none",
 	 "certificate revocation lists"},
+	{"node-principal", KEY_PRINCIPALS, offsetof(struct config, node_principals), 0, 0, 0, "any",
+	 "principal of the nodes' certificates, or a prefix and *; repeat for more"},
 	{"share-revocations", KEY_SWITCH, offsetof(struct config, share_revocations), 0, 0, true, "yes",
 	 "whether to exchange and keep revocation lists (yes or no)"},
 	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
@@ -455,6 +459,21 @@ static int add_peer(struct parse *parse, const struct key *key, const char *valu
 	return 0;
 }
 
+static int add_node_principal(struct parse *parse, const struct key *key, const char *value) {
+	char *list = parse->config->node_principals;
+	size_t n = strlen(value), used = strlen(list);
+	const char *star = strchr(value, '*');
+
+	if (n == 0 || n >= TLS_PRINCIPAL_BYTES_MAX || !text_is_valid(value, n) || settings_find_stray_text(value))
+		return fail_value(parse, key, value, "must be a principal of 1 to 255 bytes, such as node:1");
+	if (star && (star == value || star[1]))
+		return fail_value(parse, key, value, "* is allowed only at the end, after a prefix, as in node:*");
+	if (used + n + 1 >= TLS_PATTERNS_BYTES_MAX)
+		return fail_value(parse, key, value, "the list is too long; use a common prefix followed by *");
+	snprintf(list + used, TLS_PATTERNS_BYTES_MAX - used, "%s\n", value);
+	return 0;
+}
+
 static int set_value(struct parse *parse, const struct key *key, const char *value) {
 	switch (key->kind) {
 	case KEY_NUMBER:
@@ -472,6 +491,7 @@ static int set_value(struct parse *parse, const struct key *key, const char *val
 	case KEY_PROFILE: return set_profile(parse, key, value);
 	case KEY_PEER: return add_peer(parse, key, value);
 	case KEY_TLS: return set_tls(parse, key, value);
+	case KEY_PRINCIPALS: return add_node_principal(parse, key, value);
 	}
 	return 0;
 }
@@ -493,8 +513,10 @@ int config_set(struct parse *parse, const struct key *key, const char *value) {
 	/* Each source replaces the whole peer list, because a mixture would describe a different cluster. */
 	if (key->kind == KEY_PEER && !repeated)
 		parse->config->n_peers = 0;
+	if (key->kind == KEY_PRINCIPALS && !repeated)
+		parse->config->node_principals[0] = '\0';
 	*origin = (struct origin){.source = parse->source, .line = parse->line};
-	if (repeated && key->kind != KEY_PEER)
+	if (repeated && key->kind != KEY_PEER && key->kind != KEY_PRINCIPALS)
 		return fail_value(parse, key, value, "is given twice");
 	if (key->kind != KEY_FOLDER && config_begins_with_quote(value))
 		return fail_value(parse, key, value, "values must not be quoted");
@@ -652,6 +674,9 @@ static int check_tls(struct parse *parse, int outcome) {
 		(void)config_take_credentials(config, CONFIG_CREDENTIAL_STORE);
 	if (parse->recovers || parse->resets)
 		return 0;
+	if (*config->node_principals && config->tls != SECURITY_REQUIRE)
+		return config_fail(parse, "node-principal needs tls = require, because tls = %s admits nodes without a "
+					  "certificate; change tls, or remove node-principal", tls_names[config->tls]);
 	/* An operator's shell does not have them either, so the check looks where the service gets them. */
 	if (outcome == CONFIG_CHECK && config->tls != SECURITY_OFF && !getenv("CREDENTIALS_DIRECTORY"))
 		denied = !config_take_credentials(config, CONFIG_CREDENTIAL_STORE);
@@ -720,6 +745,7 @@ static bool is_equal(const struct key *key, const struct config *a, const struct
 	case KEY_FILE:
 	case KEY_ADDRESS:
 	case KEY_ADDRESS_OR_OFF:
+	case KEY_PRINCIPALS:
 	case KEY_SOCKET_OR_OFF: return strcmp(x, y) == 0;
 	case KEY_LEVEL: return a->log_level == b->log_level;
 	case KEY_LOG_FORMAT: return a->log_format == b->log_format;

@@ -41,6 +41,7 @@ struct config {
 	enum security_mode tls;
 	char tls_ca[CONFIG_TEXT_BYTES_MAX], tls_cert[CONFIG_TEXT_BYTES_MAX], tls_key[CONFIG_TEXT_BYTES_MAX];
 	char tls_crl[CONFIG_TEXT_BYTES_MAX]; /* empty: none */
+	char node_principals[TLS_PATTERNS_BYTES_MAX]; /* as for tls_identity_restrict_nodes() */
 	bool metrics_principals;
 	bool share_revocations;
 	const char *file;                    /* the argument of --config, or NULL; points into argv */

@@ -27,8 +27,8 @@ static bool is_service_link(const char *variable, const char *value) {
 }
 
 /* The entries are separated by commas or newlines. An empty list is an error: it usually comes from a template with an
- * undefined value, and would bootstrap a single-node cluster. */
-static int set_peers(struct parse *parse, const struct key *key, const char *value) {
+ * undefined value, and would bootstrap a single-node cluster or admit every principal as a node. */
+static int set_list(struct parse *parse, const struct key *key, const char *value) {
 	const char *const separators = ", \t\r\n";
 	int r;
 
@@ -56,7 +56,8 @@ static int set_variable(struct parse *parse, const char *variable, const char *v
 		*c = (char)(*c == '_' ? '-' : tolower((unsigned char)*c));
 	key = config_find_key(name);
 	if (key && strcmp(variable, config_variable_name(name, expected)) == 0)
-		return strcmp(name, "peer") == 0 ? set_peers(parse, key, value) : config_set(parse, key, value);
+		return strcmp(name, "peer") == 0 || strcmp(name, "node-principal") == 0 ? set_list(parse, key, value)
+											: config_set(parse, key, value);
 	if (is_service_link(variable, value))
 		return 0;
 	hint = config_nearest(name);

@@ -15,6 +15,8 @@ for line in 'a program without TLS kept its lock' 'a program with TLS kept its l
 	'a client without a certificate is rejected'; do
 	grep -qx "$line" out || fail "not said: $line"
 done
+[ "$(grep -cx 'the configuration is valid' out)" -ge 3 ] || fail "the files with node-principal were not checked"
+! grep -E 'cannot reload the configuration|node-principal' host?/lockd.log || fail "node-principal was not accepted"
 [ "$(grep -cE '^ +[123] require$' out)" = 3 ] || fail "not all nodes require TLS, or somebody is in without"
 for i in 1 2 3; do
 	for _ in $(seq 100); do

@@ -136,6 +136,31 @@ static void test_tls_setup__applies_a_crl_although_the_new_files_are_rejected(vo
 	}
 }
 
+static void test_tls_setup__rejects_patterns_that_the_own_certificate_fails(void **state) {
+	const struct certificate *shared_ca = certificate_make(&(struct certificate_spec){.name = "shared"}, NULL);
+
+	(void)state;
+	install("IP:10.0.0.1,DNS:n1.example,URI:corp:lockd", 0, 0);
+	(void)snprintf(config.node_principals, sizeof config.node_principals, "corp:typo\n");
+	assert_int_equal(tls_setup_check(&config, why), -1);
+	assert_int_equal(tls_setup_start(&config, &security, &shared, why), -1);
+	config.node_principals[0] = '\0';
+	assert_int_equal(tls_setup_start(&config, &security, &shared, why), 0);
+
+	/* The shared CA must not take effect without the patterns. */
+	(void)snprintf(config.tls_ca, sizeof config.tls_ca, "%s", certificates_join(ca->file, shared_ca->file));
+	(void)snprintf(config.node_principals, sizeof config.node_principals, "corp:typo\n");
+	expect_rejected("principal 'corp:lockd' does not match node-principal");
+	(void)snprintf(config.node_principals, sizeof config.node_principals, "corp:lockd\n");
+	assert_int_equal(tls_setup_reload(&config, &security, &shared, why), 0);
+
+	/* A CA file that is applied beside a rejected certificate keeps the patterns. */
+	install("IP:10.0.0.1,DNS:n1.example,URI:corp:wiki", 0, 0);
+	(void)snprintf(config.tls_ca, sizeof config.tls_ca, "%s", ca->file);
+	assert_int_equal(tls_setup_reload(&config, &security, &shared, why), -1);
+	assert_string_equal(tls_identity_node_patterns(security.identity), "corp:lockd\n");
+}
+
 /* Returns what is logged at time `now`. */
 static const char *warnings_at(struct tls_expiry *expiry, const struct tls_validity *validity, int64_t now) {
 	static char text[1024];
@@ -206,6 +231,7 @@ int main(void) {
 		test(test_tls_setup__compares_hosts_with_the_old_certificate_without_a_peer_list),
 		test(test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_faulty),
 		test(test_tls_setup__applies_a_crl_although_the_new_files_are_rejected),
+		test(test_tls_setup__rejects_patterns_that_the_own_certificate_fails),
 		test(test_tls_expiry__warns_daily_for_28_days_and_at_the_expiry),
 	};
 	int failed;

@@ -325,6 +325,70 @@ static void test_tls__resumes_while_the_certificate_is_valid(void **state) {
 	tls_identity_free(called);
 }
 
+static struct tls_identity *node_for(const char *names, const char *patterns) {
+	struct tls_identity *identity = identity_of(TLS_NODE, make(NULL, names, NODE_KEY_USAGE), authority, NULL);
+	char principal[TLS_PRINCIPAL_BYTES_MAX];
+
+	assert_true(tls_identity_restrict_nodes(identity, patterns, principal));
+	return identity;
+}
+
+static void test_tls__accepts_only_matching_principals_as_nodes(void **state) {
+	static const struct {
+		const char *names;
+		bool matches;
+	} cases[] = {
+		{"DNS:n1,URI:corp:lockd", true},
+		{"DNS:n1,URI:node:", true},
+		{"DNS:n1,URI:node:12", true},
+		{"DNS:n1,URI:corp:lock", false},
+		{"DNS:n1,URI:corp:lockd2", false},
+		{"DNS:n1,URI:node", false},
+		{"DNS:n1,URI:corp:wiki,URI:corp:lockd", false},
+		{"DNS:n1", false},
+	};
+	struct tls_identity *original = node_for("DNS:n1,URI:node:1", "corp:lockd\nnode:*\n");
+	struct tls_identity *own = tls_identity_copy(original); /* as after a CRL from a peer */
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct tls_identity *other = node_for(cases[i].names, "");
+
+		/* A client needs only some principal. It gets a session ticket, which the peer port must check too. */
+		if (strstr(cases[i].names, "URI:"))
+			expect_in(meet(other, own, "n1:1", TLS_ANY_CALLER));
+		if (cases[i].matches) {
+			expect_in(meet(other, own, "n1:1", TLS_NODES_ONLY));
+			expect_in(meet(own, other, "n1:1", TLS_NODES_ONLY));
+		} else {
+			expect_out(meet(other, own, "n1:1", TLS_NODES_ONLY), TLS_REASON_REJECTED, "node-principal");
+			expect_out(meet(own, other, "n1:1", TLS_NODES_ONLY), "node-principal", TLS_REASON_REJECTED);
+		}
+		tls_identity_free(other);
+	}
+	tls_identity_free(own);
+	tls_identity_free(original);
+}
+
+static void test_tls__distrusts_a_node_that_no_longer_matches(void **state) {
+	struct tls_identity *wiki = node_for("DNS:n1,URI:corp:wiki", "");
+	struct tls_identity *narrow = node_for("DNS:n1,URI:corp:lockd", "corp:lockd\n");
+	struct tls_identity *wide = node_for("DNS:n1,URI:corp:lockd", "corp:*\n");
+	struct pair peers = meet(wiki, wiki, "n1:1", TLS_NODES_ONLY), client = meet(wiki, wiki, "n1:1", TLS_ANY_CALLER);
+
+	(void)state;
+	assert_null(tls_find_distrust(peers.caller, wide));
+	assert_null(tls_find_distrust(peers.called, wide));
+	assert_non_null(tls_find_distrust(peers.caller, narrow));
+	assert_non_null(tls_find_distrust(peers.called, narrow));
+	assert_null(tls_find_distrust(client.called, narrow));
+	expect_in(peers);
+	expect_in(client);
+	tls_identity_free(wiki);
+	tls_identity_free(narrow);
+	tls_identity_free(wide);
+}
+
 /* A trusted CA can be renewed while the connection is open, so only the CAs that the client sends count. */
 static void test_tls__reports_the_expiry_of_the_certificates_that_the_peer_sent(void **state) {
 	struct certificate_spec spec = {.name = "issuing", .is_ca = true, .from = -DAY, .to = 2L * DAY};
@@ -579,6 +643,8 @@ int main(void) {
 		cmocka_unit_test(test_tls__refuses_everything_below_a_revoked_ca),
 		cmocka_unit_test(test_tls__lets_a_client_distrust_a_node),
 		cmocka_unit_test(test_tls__resumes_while_the_certificate_is_valid),
+		cmocka_unit_test(test_tls__accepts_only_matching_principals_as_nodes),
+		cmocka_unit_test(test_tls__distrusts_a_node_that_no_longer_matches),
 		cmocka_unit_test(test_tls__reports_the_expiry_of_the_certificates_that_the_peer_sent),
 		cmocka_unit_test(test_tls__recognizes_a_usable_renewal_of_an_expiring_certificate),
 		cmocka_unit_test(test_tls__looks_at_the_authorities_again_after_an_hour),

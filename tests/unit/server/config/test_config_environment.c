@@ -192,6 +192,36 @@ static void test_config_environment__takes_the_node_id_from_the_host_name(void *
 					"node; add a peer line for it, or correct the node ID");
 }
 
+static void test_config_environment__takes_a_list_of_node_principals(void **state) {
+	const char **variables = LIST("LOCKD_CONF_TLS=require", "LOCKD_CONF_TLS_CA=a", "LOCKD_CONF_TLS_CERT=b",
+				      "LOCKD_CONF_TLS_KEY=c", "LOCKD_CONF_NODE_PRINCIPAL=node:*, lockd node\n");
+	const char *const invalid[][2] = {
+		{"", "1 to 255 bytes"},          {"a\nb", "newline"},     {"a ", "whitespace"},
+		{"\xff", "principal of"},        {"*", "after a prefix"}, {"a*b", "only at the end"},
+		{"\"a\"", "must not be quoted"},
+	};
+	char list[2 * TLS_PATTERNS_BYTES_MAX] = "LOCKD_CONF_NODE_PRINCIPAL=";
+
+	(void)state;
+	assert_int_equal(parse(variables, NULL), 0);
+	assert_string_equal(config.node_principals, "node:*\nlockd node\n");
+	assert_int_equal(parse(variables, LIST("--node-principal", "a,b", "--node-principal=c", "--node", "1")), 0);
+	assert_string_equal(config.node_principals, "a,b\nc\n");
+	for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+		assert_int_equal(parse(variables, LIST("--node-principal", invalid[i][0])), -1);
+		assert_error_contains(invalid[i][1]);
+	}
+	for (const char **mode = LIST("off", "accept", "dial"); *mode; mode++) {
+		assert_int_equal(parse(variables, LIST("--tls", *mode)), -1);
+		assert_error_contains("node-principal needs tls = require");
+	}
+	assert_int_equal(parse(LIST("LOCKD_CONF_NODE_PRINCIPAL="), NULL), -1);
+	for (size_t i = strlen(list); i < sizeof list - 1; i++)
+		list[i] = i % 2 ? ',' : 'a';
+	assert_int_equal(parse(LIST(list), NULL), -1);
+	assert_error_contains("the list is too long");
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_config_environment__rejects_bad_variables),
@@ -200,6 +230,7 @@ int main(void) {
 		cmocka_unit_test(test_config_environment__ignores_variables_of_clients_and_services),
 		cmocka_unit_test(test_config_environment__overrides_the_file_and_yields_to_flags),
 		cmocka_unit_test(test_config_environment__takes_the_node_id_from_the_host_name),
+		cmocka_unit_test(test_config_environment__takes_a_list_of_node_principals),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
