@@ -45,6 +45,9 @@ tls:
   users: []
   # Optional certificate revocation lists, under the key ca.crl.
   crl: ""
+  # Not secrets, but the values of node-principal in lockd.conf(5), such as spiffe://corp/lockd. Set them if the CA also
+  # serves other services, or else their certificates can act as nodes.
+  nodePrincipals: []
 
 # Admits only this release's pods to the peer port. `clients` has the `from` entries for the client and gateway ports;
 # an empty list admits everybody. The metrics ports stay open.

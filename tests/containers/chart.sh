@@ -58,6 +58,11 @@ expect '{redis: true, networkPolicy: {clients: [{podSelector: {}}]}}' \
 	[.NetworkPolicy.spec.ingress[] | select(.from == null).ports[].port] == [7602, 7681, 7380]'
 expect '{redis: true, podMonitor: {enabled: true, labels: {release: a}}}' '.PodMonitor.metadata.labels.release == "a" and
 	[.PodMonitor.spec.podMetricsEndpoints[].port] == ([pod.containers[].ports[].name | select(endswith("metrics"))] | sort)'
+for secrets in 'setup: a' 'node: a, gatewayServer: b, gatewayClient: c'; do
+	expect "tls: {$secrets, nodePrincipals: ['spiffe://corp/lockd', 'a: b*']}" \
+		'[pod.containers[].args[]? | select(startswith("--node-principal=")) | .[17:]] ==
+		["spiffe://corp/lockd", "a: b*"]'
+done
 
 refuse 'image: ""' 'in your registry'
 refuse 'replicaCount: 3' replicaCount
@@ -66,6 +71,9 @@ refuse 'hosts: [a, b, c, d, e, f]' hosts
 refuse 'hosts: ["https://a"]' hosts
 refuse 'tls: {enabled: true}' enabled
 refuse 'tls: {users: [a]}' 'set tls.node'
+refuse 'tls: {nodePrincipals: [a]}' 'needs TLS'
+refuse 'tls: {setup: a, nodePrincipals: ["*"]}' nodePrincipals
+refuse 'config: {node-principal: a}' 'remove it from config'
 refuse '{tls: {setup: a}, usersSecret: b}' 'remove usersSecret'
 refuse 'config: {data: /a}' 'remove it from config'
 refuse 'podSpec: {containers: []}' 'remove it from podSpec'

@@ -30,6 +30,9 @@
     - --tls=require
     {{- include "lockd.tlsOptions" . | nindent 4 }}
     {{- end }}
+    {{- range $tls.nodePrincipals }}
+    - {{ printf "--node-principal=%s" (replace "$" "$$" .) | quote }}
+    {{- end }}
   {{- end }}
   ports:
     - {name: client, containerPort: 7600}

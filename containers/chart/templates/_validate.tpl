@@ -7,12 +7,14 @@
   {{- fail "tls.setup provides all certificates and users; remove usersSecret and the other values under tls" }}
 {{- else if and $certificates (not (and $tls.node $tls.gatewayServer $tls.gatewayClient)) }}
   {{- fail "the certificates are incomplete; set tls.node, tls.gatewayServer and tls.gatewayClient" }}
+{{- else if and $tls.nodePrincipals (not (or $tls.setup $tls.node)) }}
+  {{- fail "tls.nodePrincipals needs TLS; set tls.setup or tls.node" }}
 {{- end }}
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" (include "lockd.name" .)) }}
   {{- fail "the release's name becomes a host name; use up to 46 letters, digits and hyphens, and begin with a letter" }}
 {{- end }}
 {{- range $key, $_ := .Values.config }}
-  {{- if regexMatch "^(node|peer|data|listen-.*|tls|tls-(ca|cert|key|crl))$" $key }}
+  {{- if regexMatch "^(node|node-principal|peer|data|listen-.*|tls|tls-(ca|cert|key|crl))$" $key }}
     {{- fail (printf "the chart sets %s from its other values; remove it from config" $key) }}
   {{- end }}
 {{- end }}
