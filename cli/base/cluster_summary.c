@@ -406,6 +406,17 @@ static void warn_of_backups(const struct lockd_node_list *list, struct warnings 
 	}
 }
 
+static void warn_of_settings(const struct lockd_node_list *list, struct warnings *warnings) {
+	for (size_t row = 0; row < list->n; row++) {
+		struct lockd_protection report = {.size = sizeof report};
+
+		(void)lockd_node_protection(list, row, &report); /* A failure leaves no text. */
+		for (const char *line = report.ignored_settings, *end; line && (end = strchr(line, '\n'));
+		     line = end + 1)
+			warnings_append(warnings_begin(warnings), "%.*s", (int)(end - line), line);
+	}
+}
+
 /* Returns whether it has warned. A member that is down or slow at present is reported as a problem instead. */
 static bool warn_of_takeovers(const struct lockd_node_list *list, uint32_t group, struct warnings *warnings) {
 	struct lockd_quorum quorum = {.size = sizeof quorum};
@@ -443,6 +454,7 @@ void cluster_collect_warnings(const struct lockd_node_list *list, enum client_na
 	for (uint32_t group = 1; summarize_group(list, group, &first); group++)
 		if (warn_of_takeovers(list, group, ret))
 			break;
+	warn_of_settings(list, ret);
 }
 
 void cluster_summarize(const struct lockd_node_list *list, struct cluster_summary *ret) {

@@ -14,6 +14,13 @@ line number. Every key is also a flag of *lockd*(8) and an environment variable;
 
 SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys require a restart.
 
+After bootstrap, the replicated log overrides *drift-ppm*, *promise-ms*, *groups* and *peer*. In these cases, the node
+runs with the log's value, and warns in its own log and in *lockctl health*, whose exit status does not change:
+
+- *drift-ppm* or *promise-ms* is set to another value, or *groups* to a higher one. SIGHUP checks these keys again.
+- The node's own *peer* line has another client address.
+- A *peer* line has another peer address, and the recorded one does not work.
+
 # NODE AND CLUSTER
 
 *node* (1 to 65535, default 1)

@@ -457,6 +457,7 @@ struct node_cover {
 	bool backup_failed;                 /* as in client.Cover */
 	uint32_t long_iteration_ms;         /* likewise */
 	const char *long_iteration_work;    /* a static text, if long_iteration_ms > 0 */
+	const char *ignored_settings;       /* borrowed; as in client.Cover, or NULL */
 };
 void node_set_cover(struct node *node, const struct node_cover *cover);
 /* What a node says in every HELLO of its disk, as this process found it: a later one would hide what was forgotten behind

@@ -295,11 +295,13 @@ static void tell_cover(struct loop *loop) {
 
 	tls_report_tick(report, &loop->security, loop->node, loop->clocks.mono);
 	backup_status_tick(&loop->backup_status, loop->clocks.mono);
+	ignored_settings_tick(&loop->ignored_settings, loop->node, &loop->peers, loop->clocks.mono);
 	node_set_cover(loop->node, &(struct node_cover){.tls = config_tls_name(mode),
 							.open = loop->reachable && mode != SECURITY_REQUIRE,
 							.backup_failed = loop->backup_status.failed,
 							.long_iteration_ms = loop->iterations.longest_ms,
 							.long_iteration_work = loop->iterations.longest_work,
+							.ignored_settings = loop->ignored_settings.warnings,
 							.plain_nodes = passport_count_open(&loop->peers),
 							.files = report->enabled ? &report->files : NULL});
 }

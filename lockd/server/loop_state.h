@@ -14,6 +14,7 @@
 #include "lockd/peers/founding.h"
 #include "lockd/peers/peers.h"
 #include "lockd/server/monitoring/backup_status.h"
+#include "lockd/server/monitoring/ignored_settings.h"
 #include "lockd/server/monitoring/iterations.h"
 #include "lockd/server/monitoring/quorum_log.h"
 #include "lockd/server/monitoring/systemd_watchdog.h"
@@ -70,6 +71,7 @@ struct loop {
 	raft_usec surveyed_at; /* time of the last metrics snapshot; 0: none yet */
 	size_t labels_logged;  /* the number of principals whose metric label is in the log */
 	struct iterations iterations;
+	struct ignored_settings ignored_settings;
 	struct watchdog watchdog;
 	struct quorum_log quorum_log;
 	struct tls_report tls_report;

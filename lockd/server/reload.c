@@ -98,6 +98,11 @@ void reload_config(struct reload *reload, int argc, char *const argv[], struct l
 	}
 	loop_share_revocations(loop, config.share_revocations);
 	running->share_revocations = config.share_revocations;
+	if (loop_check_bootstrap_keys(loop, &config)) { /* a restart would not apply them either */
+		running->promise_ms = config.promise_ms;
+		running->drift_ppm = config.drift_ppm;
+		running->groups = config.groups;
+	}
 	if (config_list_changes(running, &config, keys, sizeof keys) > 0)
 		log_warning("changes to these keys require a restart: keys=\"%s\"", keys);
 }

@@ -539,6 +539,7 @@ static void fill_protection(struct lockd__pool *pool, const Client__Cover *cover
 	ret->backup_failed = cover->backup_failed;
 	ret->long_iteration_ms = cover->long_iteration_ms;
 	ret->long_iteration_work = lockd__pool_text(pool, &cover->long_iteration_work);
+	ret->ignored_settings = lockd__pool_text(pool, &cover->ignored_settings);
 	ret->plain_nodes = cover->plain_nodes;
 	ret->plain_clients = cover->plain_clients;
 	ret->plain = join(pool, cover->plain_addresses, cover->n_plain_addresses);

@@ -79,6 +79,8 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 	cover->long_iteration_ms = node->cover.long_iteration_ms;
 	if (cover->long_iteration_ms > 0)
 		cover->long_iteration_work = text_of(node->cover.long_iteration_work);
+	if (node->cover.ignored_settings)
+		cover->ignored_settings = text_of(node->cover.ignored_settings);
 	cover->plain_nodes = node->cover.plain_nodes;
 	cover->plain_addresses = turn_alloc(&node->turn, ADDRESSES_MAX * sizeof *cover->plain_addresses);
 	HASH_ITER (hh, node->clients, client, next) {

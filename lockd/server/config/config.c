@@ -715,6 +715,8 @@ int config_parse(int argc, char *const argv[], struct config *ret, struct config
 		return -1;
 	/* Longer than a round trip with its fsync, by the same margin as the heartbeat. */
 	config.node.timing.stagger = config.node.timing.heartbeat / 2;
+	config.sets_promise_ms = origins[config_find_key("promise-ms") - keys].source != SOURCE_DEFAULT;
+	config.sets_drift_ppm = origins[config_find_key("drift-ppm") - keys].source != SOURCE_DEFAULT;
 	*ret = config;
 	return outcome;
 }

@@ -33,6 +33,7 @@ struct config {
 	struct config_peer peers[LIMIT_NODES_MAX]; /* the initial cluster, this node included; none: this node alone */
 	uint32_t n_peers;
 	uint32_t promise_ms, drift_ppm, groups; /* for the founder */
+	bool sets_promise_ms, sets_drift_ppm;   /* the value is not a default */
 	enum config_profile profile;    /* has been applied to the times */
 	uint64_t reserve_bytes;         /* store_keep_reserve() */
 	bool repair;                    /* a damaged folder is set aside, if there are other nodes */

@@ -209,6 +209,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	client_connections_init(&loop->clients, &loop->inbox, &loop->security, fit_connections(&loop->config.node));
 	founding_init(&loop->founding, config->promise_ms, config->drift_ppm);
 	loop->founding.groups = config->groups;
+	ignored_settings_init(&loop->ignored_settings, config);
 
 	if (tls_setup_start(config, &loop->security, &loop->revocations, why) < 0) {
 		(void)loop_fail(error, "%s", why);
@@ -312,6 +313,10 @@ int loop_secure(struct loop *loop, const struct config *config, struct loop_erro
 	return r < 0 ? loop_fail(error, "%s", why) : 0;
 }
 
+bool loop_check_bootstrap_keys(struct loop *loop, const struct config *config) {
+	return ignored_settings_reload(&loop->ignored_settings, config);
+}
+
 void loop_share_revocations(struct loop *loop, bool enabled) {
 	shared_revocations_enable(&loop->revocations, &loop->security, enabled);
 }
@@ -371,6 +376,7 @@ void loop_close(struct loop *loop) {
 	shared_revocations_deinit(&loop->revocations);
 	web_close(loop->web);
 	founding_deinit(&loop->founding);
+	ignored_settings_deinit(&loop->ignored_settings);
 	client_connections_deinit(&loop->clients);
 	events_deinit(&loop->events);
 	inbox_deinit(&loop->inbox);

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Warns of settings that have no effect, because the replicated log has another value. The warnings go to the node's
+ * log and to its status. */
+#ifndef LOCKD_SERVER_MONITORING_IGNORED_SETTINGS_H
+#define LOCKD_SERVER_MONITORING_IGNORED_SETTINGS_H
+
+#include "lockd/peers/peers.h"
+#include "lockd/server/config/config.h"
+
+#include <pthread.h>
+
+enum { IGNORED_SETTINGS_BYTES_MAX = 4096 };
+
+struct ignored_settings {
+	pthread_mutex_t mutex; /* protects `config` and `is_initialised` */
+	struct config config;  /* of the start, with the bootstrap keys of the latest reload */
+	bool is_initialised;   /* the node belongs to a cluster */
+	raft_usec due;
+	raft_usec led_at;                          /* when the node last had a leader, or started */
+	char warnings[IGNORED_SETTINGS_BYTES_MAX]; /* each ends with a newline */
+	char previous[IGNORED_SETTINGS_BYTES_MAX]; /* the warnings of the check before */
+};
+
+void ignored_settings_init(struct ignored_settings *settings, const struct config *config);
+void ignored_settings_deinit(struct ignored_settings *settings);
+/* For the event loop. Updates the warnings once per second, and logs the new ones. */
+void ignored_settings_tick(struct ignored_settings *settings, const struct node *node, const struct peers *peers,
+			   raft_usec now);
+/* For any thread. Takes the bootstrap keys of `reloaded`. Returns whether the node belongs to a cluster. */
+bool ignored_settings_reload(struct ignored_settings *settings, const struct config *reloaded);
+
+#endif
