@@ -9,6 +9,7 @@
 
 /* Properties in the history, with the values "on" and "off". */
 #define FEATURE_METRICS "metrics"
+#define FEATURE_NO_ANONYMOUS "no-anonymous"
 #define FEATURE_ROOT_ACCESS "root-access"
 
 enum { HOST_LIST_MAX = 256, ACTIVE_HOSTS_MAX = 9 /* the `peer` lines that lockd accepts */ };
@@ -24,6 +25,7 @@ struct host_list {
 	struct setup_host hosts[HOST_LIST_MAX];
 	size_t n;
 	bool has_metrics;
+	bool no_anonymous;
 };
 
 /* Whether `lockctl setup hosts` has run for this CA directory. */

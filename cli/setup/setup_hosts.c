@@ -14,10 +14,10 @@
 #include <string.h>
 
 enum { GATEWAY_NAMES_MAX = 16 }; /* the --host options that lockd-web accepts */
-enum { METRICS, ROOT_ACCESS, N_FEATURES };
+enum { METRICS, NO_ANONYMOUS, ROOT_ACCESS, N_FEATURES };
 
 static const char *const feature_names[N_FEATURES + 1] = {
-	[METRICS] = FEATURE_METRICS, [ROOT_ACCESS] = FEATURE_ROOT_ACCESS};
+	[METRICS] = FEATURE_METRICS, [NO_ANONYMOUS] = FEATURE_NO_ANONYMOUS, [ROOT_ACCESS] = FEATURE_ROOT_ACCESS};
 
 enum { N_HOST_KINDS = 3 };
 static const enum holder_kind host_kinds[N_HOST_KINDS] = {HOLDER_GATEWAY, HOLDER_NODE, HOLDER_HOST};
@@ -82,6 +82,7 @@ struct plan {
 	struct hosts shared; /* names for all hosts that the history may not have yet */
 	int days;            /* for the holders of a new host */
 	bool has_root_access;
+	enum feature_choice no_anonymous;
 	bool dry_run; /* only checks the names, so that a refused command changes nothing */
 	bool drops;   /* a certificate has a name of --drop */
 };
@@ -254,6 +255,9 @@ static int record_choices(struct authority *authority, const struct plan *plan, 
 				     plan->has_root_access ? "on" : "off");
 	if (r == 0 && metrics)
 		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_METRICS, metrics == FEATURE_ON ? "on" : "off");
+	if (r == 0 && plan->no_anonymous)
+		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_NO_ANONYMOUS,
+				     plan->no_anonymous == FEATURE_ON ? "on" : "off");
 	return r;
 }
 
@@ -292,6 +296,9 @@ static int make_plan(struct authority *authority, const struct host_list *before
 		root_access ? root_access == FEATURE_ON
 			    : is_new_cluster(authority, before) ||
 				      history_is(&authority->history, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS, "on");
+	plan->no_anonymous = request->features[NO_ANONYMOUS];
+	if (!plan->no_anonymous && is_new_cluster(authority, before))
+		plan->no_anonymous = FEATURE_ON;
 	plan->dry_run = true;
 	if ((r = certify_all(authority, plan, list)))
 		return r;
@@ -315,6 +322,8 @@ static void instruct(const struct authority *authority, const struct plan *plan,
 		instructions_for_root_access();
 	if (before->n > 0 && features[METRICS])
 		instructions_to_restart(list);
+	else if (before->n > 0 && features[NO_ANONYMOUS])
+		puts("\nThen run 'systemctl try-restart lockd-web' on one host at a time.");
 	if (list->has_metrics)
 		instructions_for_metrics(authority->directory);
 }

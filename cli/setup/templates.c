@@ -85,6 +85,8 @@ void template_web(FILE *out, const struct host_list *list, const struct hosts *n
 	begin_options(out, list, "web", "https", PORT_WEB);
 	for (size_t i = 0; i < names->n; i++)
 		(void)fprintf(out, " \\\n  --host %s", names->names[i]);
+	if (list->no_anonymous)
+		(void)fputs(" \\\n  --no-anonymous", out);
 	(void)fputs("\"\n", out);
 }
 

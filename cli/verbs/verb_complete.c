@@ -304,6 +304,7 @@ static void offer_features(const struct typed *typed) {
 		return;
 	}
 	offer(typed, "metrics", NULL);
+	offer(typed, "no-anonymous", NULL);
 	offer(typed, "root-access", NULL);
 }
 

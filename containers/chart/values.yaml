@@ -28,6 +28,9 @@ podAnnotations: {}
 
 # The secret whose key `users` is the gateways' user file. The default is the StatefulSet's name with the suffix -web.
 usersSecret: ""
+# Requires credentials from clients in the pod too. Set this with a service mesh, whose sidecar makes every client look
+# local. The gateways then do not start without users.
+noAnonymous: false
 # Runs lockd-redis beside each node.
 redis: false
 # Up to five further names at which lockd-web answers, such as that of an Ingress.

@@ -722,6 +722,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 	- _metrics_: the node and the gateways serve metrics on the ports 7602, 7681 and 7380 after their next restart.
 	  _prometheus.yml_ in the CA directory is the scrape configuration.
+	- _no-anonymous_: after its next restart, *lockd-web* requires credentials from local clients too. This is the
+	  default only if the CA directory has no node certificates yet.
 	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. Access rules apply to it as
 	  to any principal. This is the default only if the CA directory has no node certificates yet.
 

@@ -30,7 +30,8 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 
 *--users* _FILE_
 	The user file. Unless *--open* is given, every client must then authenticate, also on this host. See *USERS*.
-	Its older name is *--visitors*.
+	Use it behind a proxy or a service mesh's sidecar on this host, whose clients all appear to be local. Its older
+	name is *--visitors*.
 
 *--prefix* _TEXT_
 	The prefix of the lock names, of at most 256 bytes. Default: _redis/_. Instances with different prefixes serve

@@ -34,6 +34,10 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Allows anonymous writes from this host. Every local process can then acquire and revoke locks, with the
 	permissions of *lockd-web*'s own certificate. Its older name is *--act*.
 
+*--no-anonymous*
+	Requires credentials from this host too. Only the page's static files, _/v1/openapi.json_, _/readyz_ and the
+	metrics stay open. It needs *--users*, and conflicts with *--open* and *--allow-writes*.
+
 *--users* _FILE_
 	The user file. These users can read and write from any host. See *USERS*. Its older name is *--visitors*.
 
@@ -441,8 +445,9 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 Unless the cluster has access rules, read access exposes every lock, and write access allows revoking every lock.
 
-Protect bearer tokens on the network with HTTPS, or with a TLS reverse proxy whose name is given to *--host*. Do not use
-*--allow-writes* with a proxy on the same host, because all of the proxy's clients appear to be local. The proxy's own
+Protect bearer tokens on the network with HTTPS, or with a TLS reverse proxy whose name is given to *--host*. Use
+*--no-anonymous* with a proxy or a service mesh's sidecar on the same host. All of its clients appear to be local, so
+they could otherwise read without credentials, and with *--allow-writes* also write. The proxy's own
 credentials (_Basic_, _Digest_ or _Negotiate_) in the _Authorization_ header are ignored.
 
 A holder on another host is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. Like the host

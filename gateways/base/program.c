@@ -51,6 +51,8 @@ int program_run(int argc, char **argv, struct options *options,
 		printf("%s %s\n", program.name, gateway_version);
 	else if (options->help)
 		options_print_help();
+	else if (program.check && (r = program.check(options)))
+		return r;
 	else
 		return start(options, serve);
 	return fflush(stdout) == 0 ? 0 : EXIT_OTHER;

@@ -17,6 +17,8 @@ struct program {
 	const char *tls_prefix;         /* of its options, as in --PREFIX-cert */
 	const struct gateway_option
 		*rows; /* the options besides those of struct options; ends with a row without a name */
+	/* If set, checks the combination of the options. Returns 0, or an exit status after printing an error. */
+	int (*check)(const struct options *options);
 };
 
 /* Each gateway defines this object. */

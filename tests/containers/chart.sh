@@ -51,6 +51,9 @@ expect '{hosts: [a, b, c, d, e], clusterDomain: example}' 'pod.containers[1] | t
 	([scan("--host=")] | length == 16) and contains("svc.example") and (contains("cluster.local") | not)'
 expect '{storage: {className: fast}, usersSecret: "1"}' \
 	'.StatefulSet.spec.volumeClaimTemplates[0].spec.storageClassName == "fast" and pod.volumes[0].secret.secretName == "1"'
+expect '{noAnonymous: true, redis: true}' 'pod.containers[1:] |
+	map(any(.args[]; . == "--no-anonymous")) == [true, false] and all(.command[2] | contains(">&2; exit 64; fi;"))'
+expect '{noAnonymous: true, tls: {setup: a}}' 'any(pod.containers[1].args[]; . == "--no-anonymous")'
 expect 'podSpec: {affinity: {nodeAffinity: {}}, imagePullSecrets: [{name: a}]}' \
 	'pod.affinity == {nodeAffinity: {}} and pod.imagePullSecrets and .Pod.spec.imagePullSecrets'
 expect '{redis: true, networkPolicy: {clients: [{podSelector: {}}]}}' \

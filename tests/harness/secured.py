@@ -47,7 +47,8 @@ class SecuredCluster(Cluster):
         return (self.files / "users" / user / "token").read_text().strip()
 
     def gateway_options(self, kind, serves_tls=True):
-        """Returns the first host's options for the gateway "web" or "redis", without its own address."""
+        """Returns the first host's options for the gateway "web" or "redis", without its own address and
+        without --no-anonymous."""
         host = self.files / "hosts/n1.test"
         omitted = ("listen", "announce") if serves_tls else ("listen", "announce", "https-", "server-")
         options = re.findall(r'--(\S+) ([^\s"]+)', (host / kind / "options").read_text())

@@ -32,6 +32,7 @@ if release_has revocations; then # The node's own CRL predates the revocation.
 	crl=revoked-user/ca.crl expect_admitted "$bin" app
 fi
 ! release_has setup_history || cp "$host/history" history
+anonymous=$(grep -c -e --no-anonymous "$host/web/options")
 sha256sum lockd-certs/{ca.*,hosts/*/node/node.key} $users/app/{token,user.key} >unchanged
 expect_exit 0 lockctl setup hosts n4.example
 expect_text out '^  lockctl cluster add 4$'
@@ -43,6 +44,7 @@ expect_text "$host/web/options" '--host locks.example'
 expect_text lockd-certs/hosts/n4.example/redis/users " app $(<$users/app/token) "
 ! grep -F "$(<revoked-user/token)" lockd-certs/hosts/*/*/users || fail "the revoked user has returned"
 expect_text lockd-certs/hosts/n4.example/web/options '--host locks.example'
+[ "$(grep -c -e --no-anonymous "$host/web/options")" = "$anonymous" ] || fail "the access of local clients has changed"
 openssl x509 -noout -checkend $((3660 * 86400)) -in lockd-certs/nodes/4/node.crt >out || fail "node 4 has another period"
 if release_has setup_history; then
 	! grep -vxFf "$host/history" history || fail "the history has lost these changes"

@@ -52,4 +52,26 @@ for options in '--users users --allow-writes' '--vi users --a'; do
 	expect_text out '"may_act":true'
 	web_stop || fail "exit $? on SIGTERM"
 done
+
+# --no-anonymous closes every path of the API to local clients.
+refused --no-anonymous && expect_text err 'add --users FILE'
+refused --no-anonymous --check-config && expect_text err 'add --users FILE'
+for option in open allow-writes; do
+	refused --no-anonymous --users users --$option && expect_text err "with --$option"
+done
+free_ports 1
+web_start --no-anonymous --users users --listen-metrics "127.0.0.1:${ports[-1]}"
+status() { curl -s --max-time "$patience" -o out -w '%{http_code}' "$@"; }
+is_open() { [ "$(status "$@")" = 200 ]; }
+for path in / /user.js /readyz /v1/openapi.json; do eventually is_open "$url$path" || fail "$path is closed"; done
+paths=$(jq -r '.paths | to_entries[] | "\(if .value.post then "POST" else "GET" end) \(.key)"' out)
+expect_text <(echo "$paths") '^GET /v1/lock$'
+while read -r method path; do
+	case $path in /readyz | /v1/openapi.json) continue ;; esac
+	[ "$(status -X "$method" "$url$path")" = 401 ] || fail "$path needs no credentials: $(<out)"
+done <<<"$paths"
+[ "$(status -u proxy:password "$url/v1/locks")" = 401 ] || fail "a proxy's credentials are accepted"
+eventually is_open --oauth2-bearer $token "$url/v1/locks" || fail "a user is refused: $(<out)"
+is_open "http://127.0.0.1:${ports[-1]}/metrics" || fail "the metrics are closed"
+web_stop || fail "exit $? on SIGTERM"
 echo ok

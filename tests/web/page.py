@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""page.py ACTING LOOKING FOLDER LOCKS PIDS [PICTURE]: tests the page of a writable and a read-only lockd-web."""
+"""page.py ACTING LOOKING CLOSED FOLDER LOCKS PIDS [PICTURE]: tests the page of a writable and a read-only lockd-web,
+and of one with --no-anonymous."""
 import json
 import os
 import signal
@@ -13,9 +14,10 @@ from urllib.parse import quote
 from processes import PATIENCE, eventually, expect_fast
 from webdriver import DOWN, ENTER, ESCAPE, Browser
 
-acting, looking, folder, locks = sys.argv[1], sys.argv[2], Path(sys.argv[3]), int(sys.argv[4])
-pids = [int(pid) for pid in sys.argv[5].split()]
-picture = Path(sys.argv[6]) if len(sys.argv) > 6 and sys.argv[6] else None
+acting, looking, closed = sys.argv[1:4]
+folder, locks = Path(sys.argv[4]), int(sys.argv[5])
+pids = [int(pid) for pid in sys.argv[6].split()]
+picture = Path(sys.argv[7]) if len(sys.argv) > 7 and sys.argv[7] else None
 SCRIPT = "mail/<script>alert('lockd')</script>"
 TURNED = "turned\u202eback"  # U+202E makes a browser render the rest from right to left
 
@@ -180,6 +182,17 @@ def test_orders(browser: Browser) -> None:
     eventually(lambda: browser.text("#visitor") == "Sign in", lambda: browser.text("header"))
 
 
+def test_required_sign_in(browser: Browser) -> None:
+    """The page asks for a bearer token at once, and the button asks again after Escape."""
+    browser.open(f"{closed}/#lock=orders%2F10000074")
+    eventually(lambda: "authentication required" in browser.text("#ask"), lambda: browser.text("body"))
+    browser.press(ESCAPE)
+    browser.click("#visitor")
+    browser.type("#ask input", "0123456789abcdef" + ENTER)
+    eventually(lambda: browser.text("#visitor") == "maria · sign out", lambda: browser.text("header"))
+    eventually(lambda: "nodes reachable" in browser.text("#state"), lambda: browser.text("#state"))
+
+
 browser = Browser(folder)
 try:
     browser.size(1360, 860)
@@ -192,6 +205,7 @@ try:
         time.sleep(8)
         browser.screenshot(picture)
     test_orders(browser)
+    test_required_sign_in(browser)
     faults = [each for each in browser.complaints()
               if "Failed to load resource" not in each and not each.startswith("chrome://")]
     assert not faults, faults  # no Content Security Policy violations and no script errors

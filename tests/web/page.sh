@@ -17,12 +17,13 @@ web_start --act
 acting=$url acting_pid=$web_pid
 echo 'visitor = maria 0123456789abcdef' >"$folder/visitors"
 chmod 600 "$folder/visitors"
+web_start --visitors "$folder/visitors" --no-anonymous
+closed=$url closed_pid=$web_pid
 web_start --visitors "$folder/visitors"
 within 120 grep -q ready "$folder/workload" || fail "the workload: $(cat "$folder/workload")"
 pids=''
 for i in 1 2 3; do pids+="${node_pid[$i]} "; done
-python3 -B "$root/tests/web/page.py" "$acting" "$url" "$folder" "$locks" "$pids" "${4:-}" || fail "the page"
+python3 -B "$root/tests/web/page.py" "$acting" "$url" "$closed" "$folder" "$locks" "$pids" "${4:-}" || fail "the page"
 web_stop || fail "exit $? on SIGTERM"
-web_pid=$acting_pid
-web_stop || fail "exit $? on SIGTERM"
+for web_pid in "$acting_pid" "$closed_pid"; do web_stop || fail "exit $? on SIGTERM"; done
 echo ok

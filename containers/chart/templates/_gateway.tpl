@@ -24,7 +24,8 @@
       if [ -e /etc/lockd-web/users ]; then set -- "$@"
       {{- if $web }} --host={{ $name }}.$(NAMESPACE) --host={{ $name }}-client.$(NAMESPACE){{ end }}
       --users /etc/lockd-web/users;
-      else echo "no users: create the secret {{ include "lockd.usersSecret" . }} with the key users, and restart the pods" >&2; fi;
+      else echo "no users: create the secret {{ include "lockd.usersSecret" . }} with the key users, and restart the pods" >&2;
+      {{- if .Values.noAnonymous }} exit 64;{{ end }} fi;
       exec lockd-{{ .kind }} "$@"
     - sh
   args:
@@ -50,6 +51,9 @@
   {{- end }}
     {{- range ternary .Values.hosts list $web }}
     - --host={{ . }}
+    {{- end }}
+    {{- if and $web .Values.noAnonymous }}
+    - --no-anonymous
     {{- end }}
     - --listen-metrics=*:{{ $metrics }}
   ports:

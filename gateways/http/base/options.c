@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/base/options.h"
+#include "cli/base/report.h"
 #include "gateways/base/program.h"
 
 #include <string.h>
@@ -32,6 +33,19 @@ static int take_host(const struct option_value *value, struct options *common) {
 	return 0;
 }
 
+static int check_anonymous_access(const struct options *common) {
+	const struct web_options *options = web_options_of(common);
+
+	if (options->no_anonymous && (common->open || options->allow_writes))
+		report("--no-anonymous: conflicts with --%s, which admits anonymous clients; remove one of them",
+		       common->open ? "open" : "allow-writes");
+	else if (options->no_anonymous && !common->user_file)
+		report("--no-anonymous: no client could authenticate; add --users FILE (see USERS in lockd-web(1))");
+	else
+		return 0;
+	return EXIT_USAGE;
+}
+
 #define MEMBER(name) .offset = offsetof(struct web_options, name)
 
 static const struct gateway_option rows[] = {
@@ -39,6 +53,7 @@ static const struct gateway_option rows[] = {
 	{"open", NULL, "allow anonymous reads from other hosts", MEMBER(common.open)},
 	{"allow-writes", NULL, "let anonymous local clients acquire and revoke locks", MEMBER(allow_writes),
 	 .older_name = "act"},
+	{"no-anonymous", NULL, "require credentials from local clients too", MEMBER(no_anonymous)},
 	{"https-cert", "FILE", "serve HTTPS with this certificate", MEMBER(common.server_cert)},
 	{"https-key", "FILE", "private key for --https-cert", MEMBER(common.server_key)},
 	{"https-ca", "FILE", "CA that verifies users' client certificates", MEMBER(common.server_ca)},
@@ -56,4 +71,5 @@ const struct program program = {
 	.tls_name = "HTTPS",
 	.tls_prefix = "https",
 	.rows = rows,
+	.check = check_anonymous_access,
 };

@@ -12,6 +12,7 @@ struct web_options {
 	const char *hosts[OPTIONS_HOSTS_MAX]; /* additional names accepted in the Host header */
 	size_t n_hosts;
 	bool allow_writes; /* allow anonymous writes from this host */
+	bool no_anonymous; /* require credentials from this host too */
 };
 
 static inline const struct web_options *web_options_of(const struct options *common) {

@@ -32,6 +32,9 @@ export async function greet() {
 	} catch (error) {
 		if (error.code !== 401) throw error;
 		signIn(null);
+		button.hidden = false; // reopens the dialog after Escape
+		write(button, "Sign in");
+		button.addEventListener("click", () => askToken("Enter your bearer token."));
 		askToken(`Enter your bearer token (${error.message}).`);
 		return;
 	}

@@ -79,6 +79,8 @@ bool user_authenticate(struct request *request) {
 		request->user = found;
 		return true;
 	}
+	if (web_options_of(web->options)->no_anonymous)
+		return refuse(request, "authentication required: send a bearer token or a client certificate");
 	if (web->options->open || is_local(request->connection))
 		return true;
 	return refuse(request,

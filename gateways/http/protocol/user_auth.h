@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Authentication of HTTP requests. A request without credentials runs as the anonymous user. Anonymous clients can
- * read from the local host, or from any host with --open. With --allow-writes, local ones can also write. */
+ * read from the local host, or from any host with --open. With --allow-writes, local ones can also write.
+ * --no-anonymous refuses them all. */
 #ifndef GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
 #define GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
 

@@ -98,6 +98,23 @@ ctl setup user admin --without token
 expect_exit 64 "$lockctl" setup user admin --with metrics
 expect_text err "unknown feature 'metrics'; expected token"
 
+begin "Only a new cluster refuses anonymous clients by default"
+refusing() { [ "$(grep -l -e --no-anonymous $hosts/*/*/options | wc -l)" = "$1" ] || fail "not $1 gateways refuse"; }
+ctl setup hosts n1
+refusing 1
+ctl setup hosts --without no-anonymous
+expect_text out 'try-restart lockd-web'
+ctl setup hosts n2
+refusing 0
+ctl setup hosts --with no-anonymous
+ctl setup hosts n3
+refusing 3
+rm -r lockd-certs
+echo 'peer = 1 n1:7601 n1:7600' >adopted.conf
+ctl cert nodes adopted.conf
+ctl setup hosts n1
+refusing 0
+
 begin "Revoked holders stay revoked, and leave no files"
 ctl setup hosts n1 n2 n3 --with metrics
 ctl setup user app
