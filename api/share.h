@@ -11,8 +11,10 @@
 #include <stddef.h>
 
 /* The limit and its reserve together. */
+#define SHARE_CAPACITY(limit) ((limit) + ((limit) + 7) / 8)
+
 static inline size_t share_capacity(size_t limit) {
-	return limit + (limit + 7) / 8;
+	return SHARE_CAPACITY(limit);
 }
 
 /* Whether a principal that uses `own` of the `used` units may take `more`. */

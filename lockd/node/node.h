@@ -13,6 +13,7 @@
 
 #include "api/limits.h"
 #include "api/quorum.h"
+#include "api/share.h"
 #include "lockd/node/base/latency.h"
 
 #include <raft/raft.h>
@@ -301,7 +302,7 @@ struct node_snapshot {
 	raft_term term;
 };
 
-enum { NODE_BACKUPS_MAX = LIMIT_BACKUPS_MAX + (LIMIT_BACKUPS_MAX + 7) / 8 }; /* as share_capacity() */
+enum { NODE_BACKUPS_MAX = SHARE_CAPACITY(LIMIT_BACKUPS_MAX) }; /* a driver must have room for as many */
 
 /* A backup for a client. CUT: copy the group's last durable checkpoint, as it is now, to where it stays unchanged; READ: `n`
  * bytes of its run at `offset`; each is answered by NODE_BACKUP_DONE, one at a time for a number. DROP: forget it; it is not

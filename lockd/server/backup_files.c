@@ -16,9 +16,9 @@ void backup_files_init(struct backup_files *files, struct checkpointer *checkpoi
 static struct backup_file *find(struct backup_files *files, uint64_t number) {
 	struct backup_file *file = files->files;
 
-	while (file < files->files + LIMIT_BACKUPS_MAX && file->number != number)
+	while (file < files->files + NODE_BACKUPS_MAX && file->number != number)
 		file++;
-	assert(file < files->files + LIMIT_BACKUPS_MAX);
+	assert(file < files->files + NODE_BACKUPS_MAX);
 	return file;
 }
 
@@ -110,7 +110,7 @@ void backup_files_job(struct backup_files *files, struct checkpointer_job *job, 
 }
 
 void backup_files_end_turn(struct backup_files *files) {
-	for (struct backup_file *file = files->files; file < files->files + LIMIT_BACKUPS_MAX; file++) {
+	for (struct backup_file *file = files->files; file < files->files + NODE_BACKUPS_MAX; file++) {
 		if (file->job)
 			free_job(file->job);
 		file->job = NULL;
@@ -127,6 +127,6 @@ void backup_files_drop(struct checkpointer_job *job) {
 
 void backup_files_deinit(struct backup_files *files) {
 	backup_files_end_turn(files);
-	for (struct backup_file *file = files->files; file < files->files + LIMIT_BACKUPS_MAX; file++)
+	for (struct backup_file *file = files->files; file < files->files + NODE_BACKUPS_MAX; file++)
 		forget(file);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the node's backups are handed out from: one file without a name per backup, cut and read by the checkpoint
- * thread. The node says when to cut, to read and to forget, and has at most LIMIT_BACKUPS_MAX of them. Belongs to the
+ * thread. The node says when to cut, to read and to forget, and has at most NODE_BACKUPS_MAX of them. Belongs to the
  * loop's thread. */
 #ifndef LOCKD_SERVER_BACKUP_FILES_H
 #define LOCKD_SERVER_BACKUP_FILES_H
@@ -18,7 +18,7 @@ struct backup_file {
 
 struct backup_files {
 	struct checkpointer *checkpointer;
-	struct backup_file files[LIMIT_BACKUPS_MAX];
+	struct backup_file files[NODE_BACKUPS_MAX];
 };
 
 void backup_files_init(struct backup_files *files, struct checkpointer *checkpointer);
