@@ -370,6 +370,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	assert(clocks->mono >= before.mono);
 
 	turn_begin(&node->turn);
+	node->turn.commands_left = (node->config.pending_requests_max + 127) / 128; /* by default about 4 ms */
 	node->staged_done = node->members_changed = node->stirred = false;
 	node->clocks = *clocks;
 	node_notice_pause(node, &before);

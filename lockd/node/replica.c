@@ -635,6 +635,7 @@ void replica_flush(struct replica *replica) {
 	pendings_propose(replica);
 	/* … which the followers get with what else they lack. */
 	replica_replicate(replica);
+	pendings_redirect(replica);
 	/* A backup may want a checkpoint, and it begins in this turn. */
 	backups_advance(replica);
 	checkpoint_advance(replica);

@@ -30,6 +30,7 @@ struct request {
 	const Client__Request *body;
 	const uint8_t *bytes;
 	size_t n;
+	bool resumed; /* it was postponed, and is the oldest such command */
 };
 
 static void request_reply(const struct request *request, int status, const char *text) {
@@ -585,10 +586,17 @@ static void request_postpone(const struct request *request) {
 	query_push_command(request->replica, &asker, (struct node_bytes){.bytes = request->bytes, .n = request->n});
 }
 
+static bool request_must_wait(const struct request *request) {
+	const struct replica *replica = request->replica;
+
+	return replica->leading && (!replica->ready || !TAILQ_EMPTY(&replica->queries.commands)) && !request->resumed &&
+	       request_is_command(request->body);
+}
+
 static void request_serve(const struct request *request) {
 	if (!request_is_for_us(request))
 		request_reply(request, LOCKD_NOT_LEADER, "the node is not a member of the cluster");
-	else if (!request->replica->ready && request->replica->leading && request_is_command(request->body))
+	else if (request_must_wait(request))
 		request_postpone(request);
 	else if (request_is_ahead(request))
 		request_reply(request, request_status_ahead(request->replica, request->body), NULL);
@@ -600,7 +608,7 @@ void request_resume(struct replica *replica) {
 	struct node *node = replica->node;
 	struct query *query;
 
-	while (replica->ready && (query = TAILQ_FIRST(&replica->queries.commands))) {
+	while (replica->ready && (query = TAILQ_FIRST(&replica->queries.commands)) && turn_take_command(&node->turn)) {
 		const struct request request = {
 			.replica = replica,
 			.client = client_find(node, query->asker.connection),
@@ -608,6 +616,7 @@ void request_resume(struct replica *replica) {
 			.body = node_unpack_request(node, query->body, query->n),
 			.bytes = query->body,
 			.n = query->n,
+			.resumed = true,
 		};
 
 		/* The command must not count twice against the limits of admission. */

@@ -9,7 +9,7 @@
 struct replica;
 
 void request_recv(struct node *node, const struct node_event *event);
-/* Handles the commands that arrived before the leader was ready. Must precede any later request. */
+/* Handles postponed commands in their order, as many as turn_take_command() allows. */
 void request_resume(struct replica *replica);
 
 #endif

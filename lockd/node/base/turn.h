@@ -24,6 +24,7 @@ struct turn {
 	size_t client_bytes; /* in the frames to clients */
 	size_t read_work;    /* spent on reads, in the units of enum state_work */
 	size_t apply_work;   /* spent on applying entries, in units of about 0.1 us */
+	size_t commands_left; /* see turn_take_command() */
 	size_t n_saves, saves_max;
 	size_t n_peer_frames, peer_frames_max;
 	size_t n_client_frames, client_frames_max;
@@ -36,6 +37,15 @@ struct turn {
 /* Takes back all memory of the turn before and begins with no effects. */
 void turn_begin(struct turn *turn);
 void turn_deinit(struct turn *turn);
+
+/* Counts one queued command that is resumed after a takeover, or redirected after a resignation. Returns false if the
+ * budget, which all groups share, is spent. */
+static inline bool turn_take_command(struct turn *turn) {
+	if (turn->commands_left == 0)
+		return false;
+	turn->commands_left--;
+	return true;
+}
 
 void *turn_alloc(struct turn *turn, size_t bytes);
 /* Good until the next call: for what is packed before anybody else wants some, so that many large answers in a turn

@@ -35,6 +35,7 @@ void queries_init(struct queries *queries) {
 	TAILQ_INIT(&queries->due);
 	TAILQ_INIT(&queries->renewing);
 	TAILQ_INIT(&queries->commands);
+	TAILQ_INIT(&queries->resigned);
 	RB_INIT(&queries->by_revision);
 }
 
@@ -56,6 +57,7 @@ void queries_deinit(struct replica *replica) {
 	query_list_free(&replica->queries.due);
 	query_list_free(&replica->queries.renewing);
 	query_list_free(&replica->queries.commands);
+	query_list_free(&replica->queries.resigned);
 }
 
 static void query_unlink(struct replica *replica, struct query_list *list, struct query *query) {
@@ -71,7 +73,7 @@ void query_free(struct replica *replica, struct query_list *list, struct query *
 	read_queue_remove(&query->task);
 	if (query->kind == QUERY_OBSERVE)
 		RB_REMOVE(queries_by_id, &replica->queries.observes, query);
-	if (list == &replica->queries.commands && client)
+	if (query->kind == QUERY_COMMAND && client)
 		client->postponed--;
 	if (query->kind == QUERY_READ || query->kind == QUERY_OBSERVE || query->kind == QUERY_LEASE_KEEP_ALIVE ||
 	    query->kind == QUERY_COMMAND)
@@ -235,6 +237,7 @@ void query_push_command(struct replica *replica, const struct asker *asker, stru
 	struct query *query = query_new(replica, QUERY_COMMAND, asker, body);
 
 	client_find(replica->node, asker->connection)->postponed++;
+	replica->node->turn.commands_left++; /* so that the queue shrinks under any load */
 	TAILQ_INSERT_TAIL(&replica->queries.commands, query, link);
 }
 
@@ -452,6 +455,8 @@ void queries_serve(struct replica *replica) {
 	while ((query = TAILQ_FIRST(&queries->renewing)) && query->ticket <= replica->pendings.applied)
 		keepalive_answer(replica, query);
 
+	while ((query = TAILQ_FIRST(&queries->resigned)) && turn_take_command(&replica->node->turn))
+		query_redirect(replica, &queries->resigned, query);
 	queries_gather(replica);
 	query_list_expire(replica, &queries->reads);
 	query_list_expire(replica, &queries->behind);
@@ -478,6 +483,8 @@ bool queries_due(const struct replica *replica, raft_usec *ret) {
 	    again < due)
 		due = again;
 	if (!TAILQ_EMPTY(&queries->due) && queries_is_stopping(replica))
+		due = replica->node->clocks.mono;
+	if (!TAILQ_EMPTY(&queries->resigned) || (replica->ready && !TAILQ_EMPTY(&queries->commands)))
 		due = replica->node->clocks.mono;
 	*ret = due;
 	return due < UINT64_MAX;
@@ -524,5 +531,5 @@ void queries_resign(struct replica *replica) {
 	}
 	query_list_resign(replica, &replica->queries.keep_alives);
 	query_list_resign(replica, &replica->queries.renewing);
-	query_list_resign(replica, &replica->queries.commands);
+	TAILQ_CONCAT(&replica->queries.resigned, &replica->queries.commands, link);
 }

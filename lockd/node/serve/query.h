@@ -79,6 +79,7 @@ struct queries {
 	struct queries_by_id observes;          /* each QUERY_OBSERVE in `reads` and `due` */
 	struct query_list renewing;             /* in order of ticket */
 	struct query_list commands;             /* in order of arrival; request_resume() takes them out */
+	struct query_list resigned;             /* commands of a leadership that has ended; they get NOT_LEADER */
 	uint64_t round;                         /* the last one begun in this role; 0: none */
 	uint64_t proved;                        /* the last one that has brought its proof */
 	raft_usec asked;                        /* when a follower began it */

@@ -68,3 +68,15 @@ struct pending *backlog_take(struct backlog *backlog) {
 	STAILQ_REMOVE_HEAD(&backlog->own, link);
 	return pending;
 }
+
+void backlog_take_all(struct backlog *backlog, struct pending_list *list) {
+	struct backlog_flow *flow;
+
+	STAILQ_CONCAT(list, &backlog->own);
+	HASH_CLEAR(hh, backlog->by_connection);
+	while ((flow = STAILQ_FIRST(&backlog->flows))) {
+		STAILQ_REMOVE_HEAD(&backlog->flows, link);
+		STAILQ_CONCAT(list, &flow->list);
+		free(flow);
+	}
+}

@@ -15,5 +15,7 @@ void backlog_add(struct backlog *backlog, struct pending *pending);
 struct pending *backlog_next(const struct backlog *backlog);
 /* Gives the one whose turn it is away. */
 struct pending *backlog_take(struct backlog *backlog);
+/* Moves all commands to the end of the list. */
+void backlog_take_all(struct backlog *backlog, struct pending_list *list);
 
 #endif

@@ -404,6 +404,9 @@ bool leases_due(const struct replica *replica, raft_usec *ret) {
 	if (table->n == 0 || table->due == LEASE_NEVER || !replica->ready || leases->unproved ||
 	    leases->marking > replica->pendings.applied || leadership_disk_is_late(replica))
 		return false;
+	/* A postponed command may renew a lease by name. */
+	if (!TAILQ_EMPTY(&replica->queries.commands))
+		return false;
 	/* What a pause has outlived may have been due before this machine started. */
 	due = table->due + leases->paused;
 	*ret = due > LEASES_CLOCK_BASE ? due - LEASES_CLOCK_BASE : 0;

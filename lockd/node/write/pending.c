@@ -20,6 +20,7 @@ void pendings_init(struct pendings *pendings) {
 	STAILQ_INIT(&pendings->backlog.flows);
 	STAILQ_INIT(&pendings->chosen);
 	STAILQ_INIT(&pendings->proposed);
+	STAILQ_INIT(&pendings->resigned);
 }
 
 static void pending_free_first(struct pending_list *list) {
@@ -29,23 +30,18 @@ static void pending_free_first(struct pending_list *list) {
 	free(pending);
 }
 
-/* NULL: nothing waits to be proposed. */
-static struct pending *pendings_take_unproposed(struct pendings *pendings) {
-	struct pending *pending = STAILQ_FIRST(&pendings->chosen);
-
-	if (!pending)
-		return backlog_next(&pendings->backlog) ? backlog_take(&pendings->backlog) : NULL;
-	STAILQ_REMOVE_HEAD(&pendings->chosen, link);
-	pendings->n_chosen--;
-	pendings->chosen_bytes -= pending->n;
-	return pending;
+/* Takes time for each connection, but not for each command. */
+static void pendings_give_up_unproposed(struct pendings *pendings) {
+	STAILQ_CONCAT(&pendings->resigned, &pendings->chosen);
+	pendings->n_chosen = 0;
+	pendings->chosen_bytes = 0;
+	backlog_take_all(&pendings->backlog, &pendings->resigned);
 }
 
 void pendings_deinit(struct replica *replica) {
-	struct pending *pending;
-
-	while ((pending = pendings_take_unproposed(&replica->pendings)))
-		free(pending);
+	pendings_give_up_unproposed(&replica->pendings);
+	while (!STAILQ_EMPTY(&replica->pendings.resigned))
+		pending_free_first(&replica->pendings.resigned);
 	while (!STAILQ_EMPTY(&replica->pendings.proposed))
 		pending_free_first(&replica->pendings.proposed);
 }
@@ -359,16 +355,22 @@ void pendings_pass(struct replica *replica, const struct node_entry *entry) {
 
 void pendings_resign(struct replica *replica) {
 	struct pendings *pendings = &replica->pendings;
-	struct pending *pending;
 
 	while (!STAILQ_EMPTY(&pendings->proposed))
 		pending_settle(replica, NULL, LOCKD_LEADER_CHANGED);
-	while ((pending = pendings_take_unproposed(pendings))) {
+	pendings_give_up_unproposed(pendings);
+	pendings->applied = pendings->issued;
+}
+
+void pendings_redirect(struct replica *replica) {
+	const struct pending *pending;
+
+	while ((pending = STAILQ_FIRST(&replica->pendings.resigned)) && turn_take_command(&replica->node->turn)) {
 		if (pending->kind != PENDING_OWN) {
 			asker_settle(replica->node, &pending->asker);
 			client_redirect(replica, pending->asker.connection, pending->asker.id, NULL);
 		}
-		free(pending);
+		pending_free_first(&replica->pendings.resigned);
 	}
-	pendings->applied = pendings->issued;
+	replica->node->stirred |= pending != NULL;
 }

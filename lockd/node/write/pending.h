@@ -95,6 +95,7 @@ struct pendings {
 	size_t chosen_bytes;
 	struct pending_list proposed;
 	uint32_t n_proposed;
+	struct pending_list resigned; /* unproposed when a leadership ended */
 	raft_usec patient_to; /* when what is chosen is proposed by itself; 0: not a matter of time */
 	uint64_t issued;      /* last ticket given */
 	uint64_t applied;     /* all tickets up to here are applied or void */
@@ -126,5 +127,7 @@ void pendings_pass(struct replica *replica, const struct node_entry *entry);
 
 /* Leadership has ended: whatever is proposed may or may not happen, whatever is queued never will. */
 void pendings_resign(struct replica *replica);
+/* Answers the latter with NOT_LEADER, as many as turn_take_command() allows. */
+void pendings_redirect(struct replica *replica);
 
 #endif

@@ -100,7 +100,8 @@ void checker_held_back_step(const struct sim *sim, const struct node *node, stru
 		const struct replica *replica = node->replicas[i];
 		const struct pending *pending;
 
-		if (!TAILQ_EMPTY(&replica->queries.commands) && (replica->ready || !replica->leading))
+		if (!TAILQ_EMPTY(&replica->queries.commands) && (replica->ready || !replica->leading) &&
+		    (!replica->leading || node->turn.commands_left > 0 || node->deadline > node->clocks.mono))
 			verdict_fail(VERDICT_LIVENESS, "P12 request-held-back",
 				     "a node that is not taking over group %u postpones a command", replica->group);
 		if (!replica->leading || replica->pendings.patient_to == 0 ||

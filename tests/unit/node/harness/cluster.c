@@ -762,21 +762,22 @@ static bool end_probe(struct cluster *cluster, struct cluster_node *at) {
 	return true;
 }
 
+bool cluster_step(struct cluster *cluster) {
+	bool busy = false;
+
+	for (size_t i = 0; i < cluster->n; i++)
+		busy = step(cluster, &cluster->nodes[i]) || busy;
+	for (size_t i = 0; i < cluster->n; i++)
+		busy = saves_write(cluster, &cluster->nodes[i]) || busy;
+	for (size_t i = 0; i < cluster->n; i++)
+		busy = end_probe(cluster, &cluster->nodes[i]) || busy;
+	return busy;
+}
+
 void cluster_settle(struct cluster *cluster) {
-	bool busy = true;
-
 	dial(cluster);
-
-	for (int round = 0; busy; round++) {
+	for (int round = 0; cluster_step(cluster); round++)
 		assert_in_range(round, 0, CLUSTER_ROUNDS_MAX);
-		busy = false;
-		for (size_t i = 0; i < cluster->n; i++)
-			busy = step(cluster, &cluster->nodes[i]) || busy;
-		for (size_t i = 0; i < cluster->n; i++)
-			busy = saves_write(cluster, &cluster->nodes[i]) || busy;
-		for (size_t i = 0; i < cluster->n; i++)
-			busy = end_probe(cluster, &cluster->nodes[i]) || busy;
-	}
 }
 
 void cluster_advance(struct cluster *cluster, raft_usec duration) {

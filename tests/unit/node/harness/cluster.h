@@ -150,6 +150,8 @@ void cluster_init_spare(struct cluster *cluster, size_t founders, size_t n, cons
 /* Passes the founding on, as a driver does for a blank peer. */
 void cluster_bring_in(struct cluster *cluster, uint32_t from, uint32_t to);
 
+/* Runs at most one event loop iteration on each node. Returns false if nothing was left to do. */
+bool cluster_step(struct cluster *cluster);
 /* Steps everybody until nothing is left to do at this moment. */
 void cluster_settle(struct cluster *cluster);
 void cluster_advance(struct cluster *cluster, raft_usec duration);

@@ -5,6 +5,8 @@
 #include "api/command.pb-c.h"
 
 enum { SECOND = 1000 * CLUSTER_MS, NO_REPLY = -1, REQUEST = 1 };
+/* With this limit on requests, an iteration resumes or redirects two commands. */
+enum { REQUESTS_MAX = 256, PER_ITERATION = 2, BURST = 200 };
 
 static struct cluster cluster;
 static node_connection last_connection;
@@ -80,7 +82,7 @@ static int read_stale(uint32_t node, const char *name) {
 
 static int begin(void **unused) {
 	(void)unused;
-	cluster_init(&cluster, 3);
+	cluster_init_with(&cluster, 3, &(struct node_config){.pending_requests_max = REQUESTS_MAX});
 	cluster_found(&cluster);
 	cluster_send_transfer(&cluster, cluster_leader(&cluster), connect_to(cluster_leader(&cluster)), REQUEST, 1);
 	cluster_advance(&cluster, SECOND);
@@ -154,6 +156,134 @@ static void test_temporary_states__a_failed_takeover_redirects_its_commands(void
 	cluster_node(&cluster, leader)->cut = true;
 	cluster_advance(&cluster, 3 * SECOND);
 	assert_int_equal(status_on(acquire), LOCKD_NOT_LEADER);
+}
+
+static void send_acquire(uint32_t node, node_connection connection, uint64_t id, const char *name) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Command__Lease lease = COMMAND__LEASE__INIT;
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {(uint8_t)name[0]};
+
+	lease.action = COMMAND__LEASE__ACTION__ACQUIRE;
+	lease.name = cluster_bytes(name);
+	lease.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	lease.ttl_ms = LIMIT_TTL_MS_MIN;
+	request.body_case = CLIENT__REQUEST__BODY_LEASE;
+	request.lease = &lease;
+	cluster_request(&cluster, node, connection, id, &request);
+}
+
+/* The requests have the IDs 1 to BURST. */
+static node_connection send_burst(uint32_t node, const char *name) {
+	node_connection connection = connect_to(node);
+
+	for (uint64_t id = 1; id <= BURST; id++)
+		send_acquire(node, connection, id, name);
+	cluster_settle(&cluster);
+	cluster_node(&cluster, node)->turn_frames_max = 0;
+	return connection;
+}
+
+/* Lets the takeover continue until the leader has sent its first reply. */
+static void resume_first(uint32_t leader) {
+	cluster_node(&cluster, 2)->hold_saves = cluster_node(&cluster, 3)->hold_saves = false;
+	while (cluster_node(&cluster, leader)->turn_frames_max == 0)
+		assert_true(cluster_step(&cluster));
+}
+
+static void assert_replies_in_order(node_connection connection, uint64_t n, int status) {
+	uint64_t id = 0;
+
+	for (size_t i = 0; i < cluster.n_frames; i++)
+		if (cluster.frames[i].connection == connection && cluster.frames[i].type == FRAME_REPLY)
+			assert_int_equal(cluster.frames[i].id, ++id);
+	assert_int_equal(id, n);
+	assert_int_equal(cluster_take_status(&cluster, connection, n), status);
+}
+
+static void resign(uint32_t leader) {
+	cluster_post(&cluster, leader, &(struct node_event){.kind = NODE_SAVE_BLOCKED});
+	cluster_settle(&cluster);
+}
+
+/* A denied command is answered in the iteration that resumes it. No time passes. */
+static void test_temporary_states__postponed_commands_resume_in_portions_and_in_order(void **unused) {
+	node_connection connection;
+	uint32_t leader;
+
+	(void)unused;
+	permit("hidden", false);
+	leader = begin_takeover();
+	connection = send_burst(leader, "hidden");
+	resume_first(leader);
+	assert_int_equal(cluster_node(&cluster, leader)->turn_frames_max, PER_ITERATION);
+	send_acquire(leader, connection, BURST + 1, "hidden");
+	cluster_settle(&cluster);
+	assert_replies_in_order(connection, BURST + 1, LOCKD_DENIED);
+	assert_int_equal(cluster_node(&cluster, leader)->turn_frames_max, PER_ITERATION + 1);
+}
+
+static void test_temporary_states__postponed_commands_outlive_a_client_that_leaves_halfway(void **unused) {
+	uint32_t leader = begin_takeover();
+	node_connection connection = send_burst(leader, "first");
+
+	(void)unused;
+	send_acquire(leader, connection, BURST + 1, "last");
+	resume_first(leader);
+	cluster_post(&cluster, leader, &(struct node_event){.kind = NODE_CLIENT_GONE, .connection = connection});
+	cluster_settle(&cluster);
+	assert_int_equal(read_stale(leader, "last"), LOCKD_OK);
+}
+
+/* The iterations take longer than the TTL together. */
+static void test_temporary_states__a_lease_does_not_expire_while_its_renewal_is_postponed(void **unused) {
+	node_connection connection = connect_to(1);
+	Client__Reply *before, *after;
+	uint32_t leader;
+
+	(void)unused;
+	permit("hidden", false);
+	send_acquire(1, connection, REQUEST, "lock");
+	cluster_settle(&cluster);
+	before = cluster_take_reply(&cluster, connection, REQUEST);
+	leader = begin_takeover();
+	connection = send_burst(leader, "hidden");
+	send_acquire(leader, connection, BURST + 1, "lock");
+	resume_first(leader);
+	for (int i = 0; !(after = cluster_take_reply(&cluster, connection, BURST + 1)); i++) {
+		assert_in_range(i, 0, BURST);
+		cluster.now += 40 * CLUSTER_MS;
+		(void)cluster_step(&cluster);
+	}
+	assert_int_equal(after->status, LOCKD_OK);
+	assert_int_equal(after->token, before->token);
+	client__reply__free_unpacked(before, NULL);
+	client__reply__free_unpacked(after, NULL);
+}
+
+static void test_temporary_states__a_leader_that_resigns_halfway_redirects_in_portions(void **unused) {
+	node_connection connection;
+	uint32_t leader;
+
+	(void)unused;
+	permit("hidden", false);
+	leader = begin_takeover();
+	connection = send_burst(leader, "hidden");
+	resume_first(leader);
+	resign(leader);
+	assert_replies_in_order(connection, BURST, LOCKD_NOT_LEADER);
+	assert_in_range(cluster_node(&cluster, leader)->turn_frames_max, 1, PER_ITERATION + 1);
+}
+
+static void test_temporary_states__a_leader_that_resigns_redirects_its_backlog_in_portions(void **unused) {
+	node_connection connection;
+
+	(void)unused;
+	cluster_node(&cluster, 1)->hold_saves = true;
+	assert_int_equal(status_on(send_lease(1, COMMAND__LEASE__ACTION__ACQUIRE)), NO_REPLY);
+	connection = send_burst(1, "other");
+	resign(1);
+	assert_replies_in_order(connection, BURST, LOCKD_NOT_LEADER);
+	assert_in_range(cluster_node(&cluster, 1)->turn_frames_max, 1, BURST / 10);
 }
 
 static void test_temporary_states__a_new_leader_calls_no_node_absent(void **unused) {
@@ -254,10 +384,19 @@ static void test_temporary_states__a_lagging_node_catches_up_before_it_denies(vo
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		TEST(a_new_leader_postpones_commands),          TEST(a_postponed_command_outlives_its_connection),
-		TEST(a_failed_takeover_redirects_its_commands), TEST(a_new_leader_calls_no_node_absent),
-		TEST(a_restarted_node_reads_without_a_quorum),  TEST(a_restarted_node_never_reads_with_older_rules),
-		TEST(a_truncated_rule_change_is_not_awaited),   TEST(a_lagging_node_catches_up_before_it_denies),
+		TEST(a_new_leader_postpones_commands),
+		TEST(a_postponed_command_outlives_its_connection),
+		TEST(a_failed_takeover_redirects_its_commands),
+		TEST(a_new_leader_calls_no_node_absent),
+		TEST(a_restarted_node_reads_without_a_quorum),
+		TEST(a_restarted_node_never_reads_with_older_rules),
+		TEST(a_truncated_rule_change_is_not_awaited),
+		TEST(a_lagging_node_catches_up_before_it_denies),
+		TEST(postponed_commands_resume_in_portions_and_in_order),
+		TEST(postponed_commands_outlive_a_client_that_leaves_halfway),
+		TEST(a_lease_does_not_expire_while_its_renewal_is_postponed),
+		TEST(a_leader_that_resigns_halfway_redirects_in_portions),
+		TEST(a_leader_that_resigns_redirects_its_backlog_in_portions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
