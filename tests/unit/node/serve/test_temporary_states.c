@@ -255,7 +255,7 @@ static void test_temporary_states__a_lease_does_not_expire_while_its_renewal_is_
 		(void)cluster_step(&cluster);
 	}
 	assert_int_equal(after->status, LOCKD_OK);
-	assert_int_equal(after->token, before->token);
+	assert_int_equal(after->held[0]->token, before->held[0]->token);
 	client__reply__free_unpacked(before, NULL);
 	client__reply__free_unpacked(after, NULL);
 }
