@@ -5,6 +5,7 @@
 #ifndef CLI_SETUP_HOST_LIST_H
 #define CLI_SETUP_HOST_LIST_H
 
+#include "api/limits.h"
 #include "cli/cert/holder.h"
 
 /* Properties in the history, with the values "on" and "off". */
@@ -12,7 +13,7 @@
 #define FEATURE_NO_ANONYMOUS "no-anonymous"
 #define FEATURE_ROOT_ACCESS "root-access"
 
-enum { HOST_LIST_MAX = 256, ACTIVE_HOSTS_MAX = 9 /* the `peer` lines that lockd accepts */ };
+enum { HOST_LIST_MAX = 256, ACTIVE_HOSTS_MAX = LIMIT_NODES_MAX /* the `peer` lines that lockd accepts */ };
 
 struct setup_host {
 	uint32_t id;

@@ -119,7 +119,7 @@ static void node_fill_limits(struct node_config *config) {
 	node_choose(&config->checkpoint_rows_per_turn, LIMIT_CHECKPOINT_ROWS_PER_TURN);
 	node_choose(&config->pending_requests_max, LIMIT_PENDING_REQUESTS_MAX);
 	node_choose(&config->connections_max, LIMIT_CONNECTIONS_MAX);
-	node_choose(&config->connections_reserve, (config->connections_max + 7) / 8);
+	node_choose(&config->connections_reserve, share_capacity(config->connections_max) - config->connections_max);
 	if (config->machine_version_max == 0)
 		config->machine_version_max = STATE_MACHINE_VERSION_MAX;
 	if (config->state_hash_interval == 0)

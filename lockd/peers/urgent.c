@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "urgent.h"
 
-#include "api/limits.h"
 #include "api/peer.pb-c.h"
 #include "lockd/io/logging/fatal.h"
 
@@ -16,7 +15,6 @@ static struct urgent_frame *slot_of(struct urgent *urgent, uint32_t group, uint3
 	}
 	if (urgent->n == urgent->n_max) {
 		urgent->n_max = urgent->n_max ? 2 * urgent->n_max : URGENT_KINDS;
-		assert(urgent->n_max <= 2 * LIMIT_GROUPS_MAX * URGENT_KINDS);
 		urgent->frames = fatal_realloc(urgent->frames, urgent->n_max * sizeof *urgent->frames);
 	}
 	urgent->frames[urgent->n] = (struct urgent_frame){.group = group, .type = type};

@@ -7,7 +7,9 @@
 #include "api/arena.h"
 #include "lockd/io/network/connection.h"
 
-enum { URGENT_KINDS = 8 }; /* enum raft_message_type */
+#include <raft/raft.h>
+
+enum { URGENT_KINDS = RAFT_READ_REPLY }; /* the last enum raft_message_type */
 
 struct urgent {
 	struct urgent_frame {

@@ -15,6 +15,9 @@
 
 enum { REFUSAL_BYTES_MAX = 512 };
 
+_Static_assert(sizeof((struct passage *)0)->why + 16 <= REFUSAL_BYTES_MAX, "the longest reason fits into a refusal");
+_Static_assert(TLS_PRINCIPAL_BYTES_MAX <= LIMIT_PRINCIPAL_BYTES_MAX + 1, "no certificate's principal is too long");
+
 struct client {
 	struct connection *connection;
 	node_connection number;

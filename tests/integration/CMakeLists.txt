@@ -169,6 +169,7 @@ integration_test(security/tls_dropped_revocations full WAITS)
 integration_test(security/tls_warnings full)
 integration_test(security/user_removal full)
 integration_test(security/leaked_clients full)
+integration_test(security/limits full)
 if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   integration_test(security/many_watches full)
 endif()

@@ -25,8 +25,8 @@ enum {
 	/* Idle connections are closed after this time. */
 	WEB_IDLE_S = 45,
 
-	/* A resume cursor contains one position for each of up to 64 groups. */
-	WEB_RESUME_BYTES_MAX = 64 * 42,
+	/* A resume cursor contains one position for each group. */
+	WEB_RESUME_BYTES_MAX = LIMIT_GROUPS_MAX * 42,
 
 	/* Streams of /v1/watch. Each is a prefix watch, of which a node allows LIMIT_STREAMS_MAX. */
 	WEB_WATCHES_MAX = 256,

@@ -7,6 +7,8 @@
 #include <assert.h>
 #include <lockd/status.h>
 
+_Static_assert((int)LOCKD_DEADLINE <= (int)NODE_STATUSES_MAX, "each status that a node sends has a counter");
+
 void tally_hello(struct node *node, struct usage *usage) {
 	if (usage->counters)
 		return;

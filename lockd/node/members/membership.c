@@ -17,6 +17,8 @@
 
 enum { MEMBERSHIP_TEXT_BYTES_MAX = 320 };
 
+_Static_assert((int)LIMIT_NODES_MAX < (int)RAFT_MEMBERS_MAX, "the largest cluster can replace a member");
+
 /* Why a change cannot be made. */
 struct membership_fault {
 	int status; /* 0: none */

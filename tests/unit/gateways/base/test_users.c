@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When the user table follows a change of the user file. Time is counted in polls. */
 #include "cli/base/text_file.h"
+#include "cli/setup/user_list.h"
 #include "gateways/base/options.h"
+#include "gateways/base/user_file.h"
 #include "gateways/base/users.h"
 
 #include <arpa/inet.h>
@@ -15,6 +17,8 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+
+_Static_assert((int)GATEWAY_USERS_MAX == (int)USER_FILE_ENTRIES_MAX, "a gateway accepts what lockctl setup writes");
 
 #define OLD "old-0123456789abcdef"
 #define NEW "new-0123456789abcdef"

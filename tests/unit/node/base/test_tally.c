@@ -153,6 +153,13 @@ static void test_tally__says_whether_requests_are_refused(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_tally__has_a_counter_for_each_verb(void **unused) {
+	(void)unused;
+	for (unsigned i = 0; i < client__request__descriptor.n_fields; i++)
+		if (client__request__descriptor.fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
+			assert_in_range(client__request__descriptor.fields[i].id, 1, NODE_VERBS_MAX - 1);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_tally__counts_a_request_that_is_refused),
@@ -160,6 +167,7 @@ int main(void) {
 		cmocka_unit_test(test_tally__shows_what_waits_and_leaves_out_answers_to_nobody),
 		cmocka_unit_test(test_tally__counts_sessions_that_fall_silent),
 		cmocka_unit_test(test_tally__counts_leaders),
+		cmocka_unit_test(test_tally__has_a_counter_for_each_verb),
 		cmocka_unit_test(test_tally__says_whether_requests_are_refused),
 	};
 
