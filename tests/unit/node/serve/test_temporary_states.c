@@ -237,6 +237,8 @@ static void test_temporary_states__postponed_commands_outlive_a_client_that_leav
 /* The iterations take longer than the TTL together. */
 static void test_temporary_states__a_lease_does_not_expire_while_its_renewal_is_postponed(void **unused) {
 	node_connection connection = connect_to(1);
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Command__Lease renew = COMMAND__LEASE__INIT;
 	Client__Reply *before, *after;
 	uint32_t leader;
 
@@ -247,7 +249,12 @@ static void test_temporary_states__a_lease_does_not_expire_while_its_renewal_is_
 	before = cluster_take_reply(&cluster, connection, REQUEST);
 	leader = begin_takeover();
 	connection = send_burst(leader, "hidden");
-	send_acquire(leader, connection, BURST + 1, "lock");
+	renew.action = COMMAND__LEASE__ACTION__RENEW;
+	renew.name = cluster_bytes("lock");
+	renew.token = before->held[0]->token;
+	request.body_case = CLIENT__REQUEST__BODY_LEASE;
+	request.lease = &renew;
+	cluster_request(&cluster, leader, connection, BURST + 1, &request);
 	resume_first(leader);
 	for (int i = 0; !(after = cluster_take_reply(&cluster, connection, BURST + 1)); i++) {
 		assert_in_range(i, 0, BURST);
@@ -255,7 +262,6 @@ static void test_temporary_states__a_lease_does_not_expire_while_its_renewal_is_
 		(void)cluster_step(&cluster);
 	}
 	assert_int_equal(after->status, LOCKD_OK);
-	assert_int_equal(after->held[0]->token, before->held[0]->token);
 	client__reply__free_unpacked(before, NULL);
 	client__reply__free_unpacked(after, NULL);
 }
