@@ -301,8 +301,9 @@ A node identifies the clients of its Unix socket by their account, so users neve
 *--endpoints* must include a TCP address.
 
 A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths are relative to the file's directory.
-The file must not be world-readable. A missing certificate is an error at startup, and disables that user at a reload
-until the certificate exists. Remove a user's line after *lockctl cert revoke*, which deletes the user's files.
+The file must not be world-readable. At startup and at a reload, a missing certificate disables its user until it
+exists, sets *lockd_tls_reload_failed*, and fails *--check-config*. Remove a user's line after *lockctl cert revoke*,
+which deletes the user's files.
 
 # TLS FILES
 

@@ -130,7 +130,7 @@ static int refuse_key(const char *path, unsigned line, const char *key) {
 		      ": unknown key; expected 'user = NAME BEARER_TOKEN [CERT KEY]'");
 }
 
-static int parse_user(struct user_file *file, const char *path, unsigned line, char *value, bool reloading) {
+static int parse_user(struct user_file *file, const char *path, unsigned line, char *value) {
 	const char *words[5] = {NULL};
 	struct user_file_entry *entry = &file->entries[file->n];
 	size_t n = 0;
@@ -149,12 +149,13 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 		if (file->on_certificate)
 			file->on_certificate(file->arg, entry);
 	}
-	/* lockctl cert revoke moves a user's files away. That must not prevent the removal of other users. */
-	if (reloading && entry->cert && access(entry->cert, F_OK) < 0 && errno == ENOENT) {
+	/* lockctl cert revoke moves a user's files away. That must not prevent a reload or a start. */
+	if (entry->cert && access(entry->cert, F_OK) < 0 && errno == ENOENT) {
 		report("%s:%u: user %s is disabled, because %s does not exist; correct the path or remove the line",
 		       path, line, strlen(words[0]) < USER_FILE_TOKEN_BYTES_MIN ? words[0] : "on this line",
 		       loggable_path(entry->cert, "CERT (the third field)"));
 		user_file_entry_free(entry);
+		file->has_disabled_users = true;
 		return 0;
 	}
 	r = entry->name && entry->token && !entry->cert == (n == 2) && !entry->key == (n == 2) &&
@@ -175,7 +176,7 @@ static int check_mode(const char *path) {
 	return EXIT_USAGE;
 }
 
-int user_file_read(const char *path, bool reloading, struct user_file *ret) {
+int user_file_read(const char *path, struct user_file *ret) {
 	struct settings settings;
 	struct settings_pair pair;
 	size_t n;
@@ -191,7 +192,7 @@ int user_file_read(const char *path, bool reloading, struct user_file *ret) {
 	settings_init(&settings, text, n);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
 		r = !is_user_key(pair.key) ? refuse_key(path, settings.line, pair.key)
-					   : parse_user(ret, path, settings.line, (char *)pair.value, reloading);
+					   : parse_user(ret, path, settings.line, (char *)pair.value);
 	if (more < 0)
 		r = refuse(path, settings.line,
 			   settings.section ? "sections are not supported; remove this line" : settings.fault, "");

@@ -19,14 +19,14 @@ struct user_file {
 	struct user_file_entry entries[USER_FILE_ENTRIES_MAX];
 	size_t n;
 	bool ends_in_newline;
+	bool has_disabled_users; /* their certificate does not exist, so `entries` omits them */
 	/* Set by the caller, or NULL. Called for each line with a certificate, before its files are accessed. */
 	void (*on_certificate)(void *arg, const struct user_file_entry *entry);
 	void *arg;
 };
 
-/* Returns 0, or an exit status after printing an error. Call user_file_free() in both cases. A reload skips the
- * users whose certificate does not exist. */
-int user_file_read(const char *path, bool reloading, struct user_file *ret);
+/* Returns 0, or an exit status after printing an error. Call user_file_free() in both cases. */
+int user_file_read(const char *path, struct user_file *ret);
 void user_file_free(struct user_file *file);
 /* Returns `name`, or a placeholder if it looks like a bearer token in the wrong column. */
 const char *user_file_loggable_name(const char *name);

@@ -16,7 +16,7 @@
 
 /* The user file must be unchanged for two seconds: users that a partly written file lacks lose their sessions. */
 enum { POLLS_PER_CHECK = 4 };
-enum read_cause { READ_AT_START, READ_ON_SIGNAL, READ_ON_CHANGE };
+enum read_cause { READ_AT_START_OR_SIGNAL, READ_ON_CHANGE };
 enum { STILL_CHANGING = -1 };
 
 /* A line that is not in effect can become valid through a change of its certificate or key. */
@@ -125,6 +125,16 @@ static int check_complete(const struct users *users, const struct user_file *fil
 	return EXIT_USAGE;
 }
 
+/* One entry represents all disabled users. It fails --check-config, and appears in the metrics and on the page. */
+static void note_disabled_users(const struct user_file *file) {
+	static const char name[] = "disabled users"; /* no user's name contains a space */
+
+	if (file->has_disabled_users)
+		tls_status_note(&(struct tls_file){"user", TLS_FILE_CERTIFICATE, name, ""}, TLS_FILE_REJECTED);
+	else
+		tls_status_forget_user(name);
+}
+
 static int read_users(struct users *users, enum read_cause cause) {
 	const char *path = users->options->user_file;
 	struct change *change = calloc(1, sizeof *change);
@@ -139,13 +149,15 @@ static int read_users(struct users *users, enum read_cause cause) {
 	free_lines(users);
 	if (cause != READ_ON_CHANGE)
 		file_watch_reset(&users->file_watch, &path, 1);
-	r = user_file_read(path, cause != READ_AT_START, &file);
+	r = user_file_read(path, &file);
 	if (r == 0 && cause == READ_ON_CHANGE)
 		r = file_watch_confirm(&users->file_watch, &path, 1) ? check_complete(users, &file) : STILL_CHANGING;
 	if (r == 0)
 		r = prepare(users, &file, change);
-	if (r == 0)
+	if (r == 0) {
 		apply_change(users, change);
+		note_disabled_users(&file);
+	}
 	users->file_is_rejected = r != 0;
 	user_records_free(&change->added);
 	for (size_t i = 0; i < change->n_known; i++)
@@ -195,7 +207,7 @@ static int open_at(const struct options *options, const struct user_hooks *hooks
 	users->hooks = *hooks;
 	r = user_record_new(users, NULL, &users->anonymous);
 	if (r == 0 && options->user_file)
-		r = read_users(users, READ_AT_START);
+		r = read_users(users, READ_AT_START_OR_SIGNAL);
 	if (r == 0 && !users_check_files(users, CHECK_ALL) && !users_can_serve(users))
 		r = EXIT_USAGE;
 	if (r == 0)
@@ -220,7 +232,7 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 
 /* The CA and the CRLs are loaded separately, so that a revocation takes effect even if another file is wrong. */
 bool users_reload(struct users *users) {
-	bool loaded = !users->options->user_file || read_users(users, READ_ON_SIGNAL) == 0;
+	bool loaded = !users->options->user_file || read_users(users, READ_AT_START_OR_SIGNAL) == 0;
 
 	loaded = users_check_files(users, CHECK_ALL) && loaded;
 	return users_reload_trust(users) && loaded;

@@ -73,7 +73,7 @@ static void read_as_user_file(const char *path) {
 	int r;
 
 	said[0] = '\0';
-	r = user_file_read(path, true, &users);
+	r = user_file_read(path, &users);
 	REQUIRE(r == 0 || (r == EXIT_USAGE && said[0]));
 	for (size_t i = 0; r == 0 && i < users.n; i++)
 		REQUIRE(strlen(users.entries[i].token) >= USER_FILE_TOKEN_BYTES_MIN);

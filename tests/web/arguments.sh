@@ -17,10 +17,15 @@ refused --listen ::1:7680 && expect_text err 'in brackets: \[::1\]:7680'
 refused --endpoints ::1:7600 && expect_text err 'in brackets: \[::1\]:7600'
 
 for line in "visitor = $token deploy" "$token = deploy" "deploy $token==" "[visitor] deploy $token" \
-	"visitor = deploy certificates/deploy.crt deploy.key $token" "visitor = deploy certificates/deploy.crt $token k" \
 	"visitor = deploy certificates/deploy.crt users $token"; do
 	printf '%s\n' "$line" "visitor = backup $other" >users
 	refused --visitors users && expect_text err 'users:1: '
+	grep -q $token err && fail "the message has the token: $(cat err)"
+done
+# A line whose certificate does not exist only disables its user at startup.
+for files in "deploy.key $token" "$token k"; do
+	echo "visitor = deploy certificates/deploy.crt $files" >users
+	refused --check-config --visitors users && expect_text err 'users:1: '
 	grep -q $token err && fail "the message has the token: $(cat err)"
 done
 

@@ -24,7 +24,7 @@ refused_line() { # TEXT PATTERN
 }
 refused_line 'visitor = eve short' 'the token is shorter than 16'
 refused_line 'visitor = eve 0123456789abcdef eve.crt' 'expected a line of the form .user = NAME BEARER_TOKEN'
-refused_line 'visitor = eve 0123456789abcdef eve.crt eve.key' 'who/eve.crt: cannot be read'
+refused_line 'visitor = eve 0123456789abcdef ../lockd-certs/users/eve/user.crt eve.key' 'who/eve.key: cannot be read'
 refused_line 'guest = eve' 'guest: unknown key'
 
 # Mallory's certificate is self-signed, so the cluster rejects her although her bearer token is valid.
