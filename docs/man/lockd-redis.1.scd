@@ -267,7 +267,7 @@ A user needs the permissions *see* and *lock* for the prefix. With access rules,
 can extend or release it, so give each user a certificate for the same principal on all instances.
 
 Certificates are reloaded within two seconds of a change. The user file is reloaded within five, if it lists at least
-one user and ends in a newline. Replace it atomically, by renaming a new file. CHANGES OF FILES AND RULES in
+one user and is complete. Replace it atomically, by renaming a new file. CHANGES OF FILES AND RULES in
 *lockd-web*(1) has the details, and lists the changes that need SIGHUP or a restart.
 
 Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel

@@ -343,9 +343,10 @@ The HTTPS files and the users' certificates are reloaded within two seconds of a
 If a file is invalid, the error is logged once and its previous contents stay in effect. A server certificate does not
 replace the current one if it has expired, is not valid yet, or has none of its host names.
 
-The user file is reloaded when it has been unchanged for two seconds, lists at least one user, and ends in a newline.
-The effect on users is that of SIGHUP, which has none of these conditions. A rejected file is read again when its
-permissions change, or a certificate or key that it names.
+The user file is reloaded when it has been unchanged for two seconds and lists at least one user. If its last user has
+a new token and no certificate, it must also end in a newline, because that line could be incomplete. SIGHUP and a start
+have none of these conditions. A rejected file is read again when its permissions change, or a certificate or key that
+it names.
 
 Replace the user file atomically: write a new file with the same group and mode, and rename it. *lockctl setup install*
 and Kubernetes secret volumes are atomic too. If a program writes in place and pauses after a line, the users of the
@@ -353,7 +354,7 @@ remaining lines are removed and lose their sessions.
 
 [[ *Change*
 :< *Requires*
-|  Removing the last user, or a user file without a final newline
+|  Removing the last user, or a user file that lacks the required newline
 :  SIGHUP or a restart
 |  A user file that is a pipe
 :  a restart, or SIGHUP if a named pipe has a new writer

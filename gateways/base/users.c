@@ -114,11 +114,18 @@ static void free_lines(struct users *users) {
 	}
 }
 
-/* A line that is cut after its token is valid, and would give the user the gateway's own permissions. */
+/* A line that is cut in or after its token is valid. It would shorten the token, or give the user the gateway's own
+ * permissions. Neither can happen if the line has all four fields, or is in effect already. */
+static bool may_be_cut(const struct users *users, const struct user_file_entry *entry) {
+	const struct user_record *record = find(users, entry);
+
+	return !entry->key && !(record && is_equal(record->credentials.token, entry->token));
+}
+
 static int check_complete(const struct users *users, const struct user_file *file) {
 	if (file->n == 0 && !users->lines)
 		report("%s has no users; to remove all users, send SIGHUP or restart", users->options->user_file);
-	else if (!file->ends_in_newline)
+	else if (!file->ends_in_newline && file->n > 0 && may_be_cut(users, &file->entries[file->n - 1]))
 		report("%s may be incomplete; end its last line with a newline", users->options->user_file);
 	else
 		return 0;

@@ -60,11 +60,12 @@ def expect_largest(gateway: GatewayProcess, limit: str) -> None:
 
 def remove_app(gateway: GatewayProcess, kind: str) -> None:
     path = Path(dict(option.split("=", 1) for option in options(kind))["--visitors"])
-    text = path.read_text()
+    text = path.read_text().rpartition("\n")[0] + "\n"
     path.write_text("".join(line for line in text.splitlines(True) if cluster.bearer_token("app") not in line))
     gateway.process.send_signal(signal.SIGHUP)
     gateway.await_log("reloaded users")
-    path.write_text(text.rstrip())  # for the next gateway; without the final newline, this one does not reload it
+    # The next gateway starts with the complete file. This one does not reload it, because the last line may be cut.
+    path.write_text(f"{text}user = unfinished 0123456789abcdef")
 
 
 @contextlib.contextmanager

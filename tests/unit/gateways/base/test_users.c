@@ -125,6 +125,8 @@ static void test_users__reject_incomplete_and_invalid_files(void **state) {
 		{"user = ann " NEW, "newline"},
 		{"user = ann " NEW "\r", "newline"},
 		{"user = bob " BOB "\nuser = ann " NEW " ", "newline"},
+		{"user = ann old-0123456789abc", "newline"},
+		{"user = ann " OLD "\nuser = bob " BOB, "newline"},
 		{"user = ann " NEW "\nuser = bob\n", "users:2: expected"},
 		{"user = ann " NEW "\ruser = bob " BOB "\r", "CR line endings"},
 		{"\xff\xfeu", "UTF-16"},
@@ -139,6 +141,24 @@ static void test_users__reject_incomplete_and_invalid_files(void **state) {
 	expect_rejection("No such file");
 	replace("users", "\xef\xbb\xbfuser = ann " NEW "\r\n");
 	expect_rotation();
+}
+
+static void test_users__need_no_newline_after_a_line_that_is_complete(void **state) {
+	(void)state;
+	replace("bob.crt", PEM);
+	replace("bob.key", "");
+	replace("users", "user = ann " OLD "\nuser = bob " BOB " bob.crt bob.key");
+	poll_files(RELOAD_POLLS);
+	assert_non_null(find(BOB));
+
+	/* The token is in effect, but not without the certificate. */
+	replace("users", "user = ann " NEW "\nuser = bob " BOB);
+	expect_rejection("newline");
+
+	replace("users", "user = ann " OLD);
+	poll_files(RELOAD_POLLS);
+	assert_null(find(BOB));
+	assert_non_null(find(OLD));
 }
 
 static void test_users__accept_incomplete_files_on_a_signal(void **state) {
@@ -264,6 +284,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		TEST(test_users__follow_a_file_of_the_same_size_and_time),
 		TEST(test_users__reject_incomplete_and_invalid_files),
+		TEST(test_users__need_no_newline_after_a_line_that_is_complete),
 		TEST(test_users__accept_incomplete_files_on_a_signal),
 		TEST(test_users__wait_for_a_slow_writer),
 		TEST(test_users__discard_a_file_that_changes_while_it_is_read),
