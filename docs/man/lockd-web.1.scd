@@ -427,6 +427,9 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 *lockd_tls_reload_failed*
 	1 while the gateway rejects a TLS file.
 
+*lockd_config_reload_failed*
+	1 while the gateway rejects its changed user file, so that the previous users and tokens stay valid.
+
 *lockd_gateway_build_info*{_program_, _version_}
 	Always 1.
 

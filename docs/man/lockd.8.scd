@@ -525,8 +525,9 @@ _backups_
 
 *SIGHUP*
 	The node reloads its configuration and certificates. *log-level*, *share-revocations* and the TLS keys take
-	effect immediately. Other changed keys are logged and take effect after a restart. An invalid configuration is
-	logged and ignored. Changed TLS files are also reloaded without a signal.
+	effect immediately. Other changed keys are logged; only a restart applies them and checks them against the
+	data directory and the network. An invalid configuration is logged and ignored. Changed TLS files are also
+	reloaded without a signal.
 
 # DATA DIRECTORY
 
@@ -1095,6 +1096,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_audit_records_dropped_total* (counter)
 	Audit records among those lines.
+
+*lockd_config_reload_failed* (gauge)
+	1 if the last SIGHUP has rejected the configuration.
 
 *lockd_tls_reload_failed* (gauge)
 	1 while the node rejects changed TLS settings or files and uses the previous ones.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Alert rules for Prometheus. Scrape all nodes of a cluster in one job, and the gateways in another. Give each cluster
-# its own jobs, or its own value of the target label `cluster`. The rules about TLS files also apply to gateways.
+# its own jobs, or its own value of the target label `cluster`. The rules about TLS and reloads also cover gateways.
 groups:
   - name: lockd
     rules:
@@ -272,6 +272,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects its changed TLS files"
           description: Renewals and revocations do not take effect. Its log gives the reason.
+
+      - alert: LockdConfigReloadFailed
+        expr: lockd_config_reload_failed == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejects its changed configuration or user file"
+          description: >-
+            The previous settings and bearer tokens stay in effect, and a restart may fail. Its log gives the reason.
+            Correct the file, and reload.
 
   - name: lockd-gateway
     rules:

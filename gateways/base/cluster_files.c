@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PATHS(paths) (const char *[]){(paths).ca, (paths).certificate, (paths).key, (paths).crl}, 4
+#define PATHS(paths, user) (const char *[]){(paths).ca, (paths).certificate, (paths).key, (paths).crl, user}, 5
 
 struct cluster_files {
 	struct lockd__credentials paths;
@@ -31,7 +31,7 @@ struct cluster_files *cluster_files_new(const struct lockd_access *access, const
 	}
 	files->user = user;
 	files->user_certificate = user ? access->tls_cert : NULL;
-	file_watch_reset(&files->watch, PATHS(files->paths));
+	file_watch_reset(&files->watch, PATHS(files->paths, files->user_certificate));
 	return files;
 }
 
@@ -81,7 +81,7 @@ bool cluster_files_check(struct cluster_files *files) {
 	char text[TLS_REASON_BYTES_MAX];
 	const char *why;
 
-	file_watch_reset(&files->watch, PATHS(*paths));
+	file_watch_reset(&files->watch, PATHS(*paths, files->user_certificate));
 	why = load(paths, text);
 	if (why && files->user)
 		report("user %s cannot connect to the cluster with these TLS files: %s",
@@ -103,5 +103,5 @@ bool cluster_files_check(struct cluster_files *files) {
 bool cluster_files_have_changed(struct cluster_files *files) {
 	const struct lockd__credentials *paths = &files->paths;
 
-	return file_watch_poll(&files->watch, PATHS(*paths));
+	return file_watch_poll(&files->watch, PATHS(*paths, files->user_certificate));
 }

@@ -9,6 +9,7 @@
 #include "gateways/base/prometheus.h"
 #include "gateways/base/request_metrics.h"
 #include "gateways/base/tls_status.h"
+#include "gateways/base/users.h"
 #include "lockd/io/system/process.h"
 
 #include <microhttpd.h>
@@ -44,6 +45,8 @@ static void write_metrics(FILE *out) {
 	request_metrics_write(out);
 	limits_write_metrics(out);
 	tls_status_write_metrics(out);
+	prometheus_write(out, "lockd_config_reload_failed", "gauge", "1 while the changed user file is rejected.",
+			 users_file_is_rejected());
 	write_process(out);
 }
 

@@ -93,9 +93,15 @@ void users_poll_certificates(struct users *users) {
 		struct user_credentials *credentials = &record->credentials;
 		struct certificate certificate, old = credentials->certificate;
 
-		if (!file_watch_poll(&credentials->certificate_watch, (const char *[]){record->entry.cert}, 1) ||
-		    certificate_read(record->entry.cert, &certificate))
+		if (!file_watch_poll(&credentials->certificate_watch, (const char *[]){record->entry.cert}, 1))
 			continue;
+		/* users_check_files() does not read the certificate if the cluster has no TLS. */
+		if (certificate_read(record->entry.cert, &certificate)) {
+			tls_status_note(&(struct tls_file){"user", TLS_FILE_CERTIFICATE, record->entry.name,
+							   record->entry.cert},
+					TLS_FILE_REJECTED);
+			continue;
+		}
 		(void)pthread_mutex_lock(&users->mutex);
 		credentials->certificate = certificate;
 		credentials->verified_until_ms = 0;

@@ -35,7 +35,6 @@ struct users {
 	struct user_hooks hooks;
 	struct file_watch trust_watch, file_watch;
 	struct watched_line *lines;    /* of the user file that was read last */
-	bool file_is_rejected;         /* that file is not in effect */
 	unsigned polls;                /* calls of users_poll_files() */
 	char *endpoints;               /* NULL: the library's default */
 	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */

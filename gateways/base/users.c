@@ -26,6 +26,8 @@ struct watched_line {
 	struct file_watch watch;
 };
 
+static atomic_bool file_is_rejected; /* the user file that was read last is not in effect */
+
 static bool is_equal(const char *a, const char *b) {
 	return a && b ? !strcmp(a, b) : a == b;
 }
@@ -150,6 +152,7 @@ static int read_users(struct users *users, enum read_cause cause) {
 
 	if (!change) {
 		report("cannot read the user file: out of memory");
+		file_is_rejected = true;
 		return r;
 	}
 	TAILQ_INIT(&change->added);
@@ -165,7 +168,8 @@ static int read_users(struct users *users, enum read_cause cause) {
 		apply_change(users, change);
 		note_disabled_users(&file);
 	}
-	users->file_is_rejected = r != 0;
+	if (r != STILL_CHANGING)
+		file_is_rejected = r != 0;
 	user_records_free(&change->added);
 	for (size_t i = 0; i < change->n_known; i++)
 		user_credentials_free(&change->credentials[i]);
@@ -250,7 +254,7 @@ static bool needs_reload(struct users *users, const char *path) {
 	struct stat file;
 
 	for (struct watched_line *line = users->lines; line; line = line->next)
-		if (users->file_is_rejected || !find(users, &line->entry))
+		if (file_is_rejected || !find(users, &line->entry))
 			changed |=
 				file_watch_poll(&line->watch, (const char *[]){line->entry.cert, line->entry.key}, 2);
 	/* Reading a pipe or a terminal again would block. */
@@ -271,6 +275,10 @@ void users_poll_files(struct users *users) {
 	} else if (r != STILL_CHANGING) {
 		report("cannot reload the user file; the previous users and tokens stay valid until you correct it");
 	}
+}
+
+bool users_file_is_rejected(void) {
+	return file_is_rejected;
 }
 
 void users_report_reload(bool complete) {

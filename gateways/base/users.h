@@ -50,6 +50,8 @@ void users_close(struct users *users);
  * their sessions, even if their credentials changed. If a file is invalid, prints an error, keeps its previous contents
  * and returns false. */
 bool users_reload(struct users *users);
+/* Returns whether the last reload has rejected the user file. Any thread may call it. */
+bool users_file_is_rejected(void);
 /* Logs the result of a reload of all files. */
 void users_report_reload(bool complete);
 /* Loads the users' CA and CRLs. On failure, prints an error, changes nothing and returns false. */

@@ -419,6 +419,7 @@ void loop_publish_survey(struct loop *loop) {
 	survey.stopping = loop->stage != STAGE_SERVING;
 	survey.superseded = loop->superseded;
 	survey.backup_failed = loop->backup_status.failed;
+	survey.config_rejected = loop->config_rejected;
 	survey.taken = loop->clocks.mono;
 	survey.full_since = loop->full_since;
 	survey.owed_since = storage_waits_since(loop->storage);

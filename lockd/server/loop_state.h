@@ -76,6 +76,7 @@ struct loop {
 	struct quorum_log quorum_log;
 	struct tls_report tls_report;
 	struct backup_status backup_status;
+	atomic_bool config_rejected; /* by the last reload, which the main thread runs */
 	struct inbox_item stop;
 };
 

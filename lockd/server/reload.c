@@ -83,8 +83,10 @@ void reload_config(struct reload *reload, int argc, char *const argv[], struct l
 
 	if (config_parse(argc, argv, &config, &error) != 0) {
 		log_error("cannot reload the configuration, keeping the previous settings: reason=\"%s\"", error.text);
+		loop_set_config_rejected(loop, true);
 		return;
 	}
+	loop_set_config_rejected(loop, false);
 	change_log_level(running->log_level, config.log_level);
 	running->log_level = config.log_level;
 	/* Sharing starts after the files are loaded, so that a CRL file that is being replaced is not shared. */

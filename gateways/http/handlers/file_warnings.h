@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The warnings of /v1/nodes about the gateway's own TLS files. They contain no paths, and name no other user. */
+/* The warnings of /v1/nodes about the gateway's own files. They contain no paths, and name no other user. */
 #ifndef GATEWAYS_HTTP_HANDLERS_FILE_WARNINGS_H
 #define GATEWAYS_HTTP_HANDLERS_FILE_WARNINGS_H
 

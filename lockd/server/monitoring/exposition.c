@@ -426,6 +426,8 @@ static void write_disk(const struct exposition *from, FILE *out) {
 		    survey->full_since > 0);
 	write_gauge(out, "lockd_backup_failed", "1 if the last scheduled backup on this host has failed.",
 		    survey->backup_failed);
+	write_gauge(out, "lockd_config_reload_failed", "1 if the last reload has rejected the configuration.",
+		    survey->config_rejected);
 	write_gauge(out, "lockd_restoring",
 		    "1 while this node is restoring a corrupt data directory from its peers.",
 		    survey->tally.restoring);

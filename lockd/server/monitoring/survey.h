@@ -56,6 +56,7 @@ struct survey {
 	uint64_t failovers;
 	raft_usec waiting_period; /* the longest time left in the groups that this node leads */
 	bool backup_failed;
+	bool config_rejected;
 	bool names_principals; /* metrics-principals */
 	struct latency iterations;
 	struct raft_status raft;

@@ -328,6 +328,10 @@ void loop_update_revocations(struct loop *loop) {
 	shared_revocations_store(&loop->revocations);
 }
 
+void loop_set_config_rejected(struct loop *loop, bool rejected) {
+	loop->config_rejected = rejected;
+}
+
 bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret) {
 	return security_get_validity(&loop->security, ret);
 }

@@ -74,6 +74,7 @@ CASES: dict[str, tuple[str, Series, Series]] = {
     "CrlOutdated": ("a daily CRL is fetched when it is due", *contrast(CRL, "60x20", f"60x6 {DAY}x13")),
     "CrlBehind": ("a CRL is installed host by host", *contrast("b tls_missing_revocations", "1x20", "1x9 0x10")),
     "TlsReloadFailed": ("a key is copied before its certificate", *contrast("ag tls_reload_failed", "1x20", "1 0x19")),
+    "ConfigReloadFailed": ("a typing error is corrected", *contrast("ag config_reload_failed", "1x20", "1 0x19")),
     "GatewayDown": ("a reboot", {"g up": FAILS, "g gateway_cluster_reachable": VANISHES}, {"g up": RESTARTS}),
     "GatewayCutOff": ("an election", *contrast("g gateway_cluster_reachable", FAILS, BLINKS)),
     "GatewayNearLimit": ("a burst of waiters", {"g gateway_limit_max": "100x20", "g gateway_limit_used": "90x20"},

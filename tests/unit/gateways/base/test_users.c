@@ -3,6 +3,7 @@
 #include "cli/base/text_file.h"
 #include "cli/setup/user_list.h"
 #include "gateways/base/options.h"
+#include "gateways/base/tls_status.h"
 #include "gateways/base/user_file.h"
 #include "gateways/base/users.h"
 
@@ -97,6 +98,7 @@ static void expect_rejection(const char *cause) {
 	if (!strstr(errors, cause) || !strstr(errors, "stay valid"))
 		fail_msg("expected '%s' in '%s'", cause, errors);
 	expect_no_read();
+	assert_true(users_file_is_rejected());
 	assert_non_null(find(OLD));
 	assert_null(find(NEW));
 }
@@ -108,6 +110,7 @@ static void expect_rotation(void) {
 	poll_files(RELOAD_POLLS);
 	assert_ptr_equal(find(NEW), ann);
 	assert_null(find(OLD));
+	assert_false(users_file_is_rejected());
 	expect_no_read();
 }
 
@@ -192,6 +195,7 @@ static void test_users__discard_a_file_that_changes_while_it_is_read(void **stat
 	text_at_next_read = "user = ann " NEW "\n";
 	poll_files(RELOAD_POLLS);
 	assert_int_equal(reads, 1);
+	assert_false(users_file_is_rejected());
 	assert_string_equal(errors, "");
 	expect_rotation();
 }
@@ -239,6 +243,22 @@ static void test_users__enable_a_user_whose_certificate_appears(void **state) {
 	assert_non_null(find(BOB));
 }
 
+static void test_users__report_a_missing_or_invalid_certificate(void **state) {
+	(void)state;
+	replace("bob.key", "");
+	replace("users", "user = bob " BOB " bob.crt bob.key\n");
+	poll_files(RELOAD_POLLS);
+	assert_false(tls_status_is_valid());
+	for (int i = 0; i < 3; i++) {
+		const bool is_valid = i != 1;
+
+		replace("bob.crt", is_valid ? PEM : "");
+		poll_files(RELOAD_POLLS);
+		assert_int_equal(tls_status_is_valid(), is_valid);
+		assert_non_null(find(BOB));
+	}
+}
+
 static void test_users__do_not_read_a_pipe(void **state) {
 	(void)state;
 	assert_int_equal(unlink("users"), 0);
@@ -263,6 +283,7 @@ static int set_up(void **state) {
 static int tear_down(void **state) {
 	(void)state;
 	users_close(users);
+	tls_status_forget_user("bob");
 	(void)unlink("bob.crt");
 	(void)unlink("bob.key");
 	return unlink("users");
@@ -291,6 +312,7 @@ int main(void) {
 		TEST(test_users__follow_a_corrected_mode),
 		TEST(test_users__follow_a_corrected_key_and_certificate),
 		TEST(test_users__enable_a_user_whose_certificate_appears),
+		TEST(test_users__report_a_missing_or_invalid_certificate),
 		TEST(test_users__do_not_read_a_pipe),
 	};
 	char directory[] = "/tmp/lockd-users-XXXXXX";
