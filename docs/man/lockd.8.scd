@@ -525,8 +525,8 @@ _backups_
 
 *SIGHUP*
 	The node reloads its configuration and certificates. *log-level*, *share-revocations* and the TLS keys take
-	effect immediately. Other changed keys are logged; only a restart applies them and checks them against the
-	data directory and the network. An invalid configuration is logged and ignored. Changed TLS files are also
+	effect immediately. Other changed keys are logged and take effect after a restart; only that checks the node
+	ID, directories and addresses. An invalid configuration is logged and ignored. Changed TLS files are also
 	reloaded without a signal.
 
 # DATA DIRECTORY

@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* The heartbeat interval needs no check, because a leader shortens it to half of the stickiness period. */
-static int fit_promise(const struct config *config, uint32_t promise_ms, uint32_t drift_ppm, struct loop_error *error) {
+int fit_promise(const struct config *config, uint32_t promise_ms, uint32_t drift_ppm, struct loop_error *error) {
 	const uint64_t million = 1000000;
 
 	if (promise_ms * 1000ull * (million + drift_ppm) <= config->node.timing.check_quorum * (million - drift_ppm))

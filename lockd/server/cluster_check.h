@@ -8,6 +8,8 @@
 /* Checks this node's timing against the values fixed at bootstrap (see struct raft_timing). Returns 0, or -1 with a
  * message in *error. */
 int fit_timing(const struct loop *loop, struct loop_error *error);
+/* The same for a reloaded configuration and the given values. */
+int fit_promise(const struct config *config, uint32_t promise_ms, uint32_t drift_ppm, struct loop_error *error);
 /* The same for --check-config. It passes if the data directory is empty or unreadable. */
 int fit_stored_timing(const struct config *config, struct loop_error *error);
 /* Checks that the data directory belongs to the configured node ID. Returns 0, or -1 with a message in *error. */

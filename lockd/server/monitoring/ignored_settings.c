@@ -9,6 +9,7 @@
 
 #include "lockd/io/logging/log.h"
 #include "lockd/io/network/address.h"
+#include "lockd/server/cluster_check.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -33,8 +34,12 @@ static __attribute__((format(printf, 2, 3))) void warn(struct ignored_settings *
 
 static void check_timing(struct ignored_settings *settings, const struct raft_configuration *members) {
 	const struct config *config = &settings->config;
+	struct loop_error error;
 	char heartbeat[48] = "";
 
+	if (fit_promise(config, members->promise_ms, members->drift_ppm, &error) < 0)
+		warn(settings, "node %u cannot restart with its reloaded configuration: %s", config->node.node,
+		     error.text);
 	if (config->sets_drift_ppm && config->drift_ppm != members->drift_ppm)
 		warn(settings,
 		     "node %u ignores drift-ppm = %u, because the cluster uses %u; " FIXED
@@ -143,7 +148,7 @@ bool ignored_settings_reload(struct ignored_settings *settings, const struct con
 	config->drift_ppm = reloaded->drift_ppm;
 	config->sets_drift_ppm = reloaded->sets_drift_ppm;
 	config->groups = reloaded->groups;
-	config->node.timing.heartbeat = reloaded->node.timing.heartbeat;
+	config->node.timing = reloaded->node.timing;
 	is_initialised = settings->is_initialised;
 	pthread_mutex_unlock(&settings->mutex);
 	return is_initialised;

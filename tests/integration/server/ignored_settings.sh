@@ -8,7 +8,7 @@ cd "$folder" || exit 1
 
 health() { "$lockctl" health >health.out; }
 warns() { health && grep -qE -- "^warning: $1" health.out; }
-is_quiet() { health && ! grep -E '^warning: .*(ignores|peer line)' health.out; }
+is_quiet() { health && ! grep -E '^warning: .*(ignores|peer line|cannot restart)' health.out; }
 # The second argument is the node whose log must have the warning.
 expect_warning() {
 	eventually warns "$1" || fail "the cluster is unhealthy, or lacks the warning '$1': $(<health.out)"
@@ -37,13 +37,17 @@ restart 2 || fail "the node does not start after the remedy"
 configure 1 'drift-ppm = 100000'
 reload 1
 expect_warning 'node 1 ignores drift-ppm = 100000, because the cluster uses 200000; .* set drift-ppm = 200000' 1
+configure 1 'drift-ppm = 0' 'promise-ms = 100' 'heartbeat-ms = 50' 'check-quorum-ms = 250'
+reload 1
+expect_warning 'node 1 cannot restart with its reloaded configuration: .* check-quorum-ms must be at least 301' 1
 configure 1 'drift-ppm = 200000' 'groups = 2'
+: >node1.log
 reload 1
 expect_warning 'node 1 ignores groups = 2' 1
 run_remedy groups
 expect_quiet "after the remedies"
 ! grep 'require a restart' node1.log || fail "a restart would not apply the keys"
-[ "$(grep -c ignores node1.log)" = 2 ] || fail "a warning is repeated"
+[ "$(grep -c ignores node1.log)" = 1 ] || fail "a warning is repeated"
 
 echo "A joining node, with more groups than at bootstrap and a peer address from lockctl"
 eventually "$lockctl" cluster grow 3 || fail "the cluster does not grow"
