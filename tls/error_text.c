@@ -41,7 +41,7 @@ enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *t
 static const char *describe_rejection(int alert) {
 	switch (alert) {
 	case SSL_AD_CERTIFICATE_EXPIRED: return ", which has expired";
-	case SSL_AD_CERTIFICATE_REVOKED: return ", which has been revoked";
+	case SSL_AD_CERTIFICATE_REVOKED: return TLS_DETAIL_REVOKED;
 	case SSL_AD_UNSUPPORTED_CERTIFICATE: return ", which has the wrong extended key usage";
 	case SSL_AD_UNKNOWN_CA:
 	case SSL_AD_DECRYPT_ERROR: return " because it does not trust the issuing CA";
@@ -61,10 +61,16 @@ static const char *describe_ssl_reason(int reason) {
 	}
 }
 
-enum tls_failure error_text_of_error(unsigned long code, char *text, size_t max) {
+enum tls_failure error_text_of_error(unsigned long code, bool is_usable, char *text, size_t max) {
 	int reason = ERR_GET_LIB(code) == ERR_LIB_SSL ? ERR_GET_REASON(code) : 0;
 	const char *rejection = describe_rejection(reason - SSL_AD_REASON_OFFSET), *words = describe_ssl_reason(reason);
 
+	/* TLS has no alert for a certificate that is not valid yet, so OpenSSL sends bad_certificate. */
+	if (is_usable &&
+	    (reason == SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED || reason == SSL_R_SSLV3_ALERT_BAD_CERTIFICATE)) {
+		snprintf(text, max, TLS_REASON_REJECTED ", although it has not expired; check the clocks");
+		return TLS_FAILURE_OTHER;
+	}
 	if (rejection) {
 		snprintf(text, max, TLS_REASON_REJECTED "%s", rejection);
 		return TLS_FAILURE_REJECTED;

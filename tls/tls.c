@@ -355,6 +355,7 @@ void tls_free(struct tls *tls) {
 /* Handles the unsuccessful `result` of an OpenSSL call. Returns 0 if OpenSSL only needs more input. Otherwise ends the
  * connection, records the reason and returns -1. */
 static int explain(struct tls *tls, int result) {
+	const struct tls_identity *own = tls->identity;
 	int error = SSL_get_error(tls->ssl, result);
 
 	if (error == SSL_ERROR_WANT_READ)
@@ -367,7 +368,9 @@ static int explain(struct tls *tls, int result) {
 	if (error == SSL_ERROR_ZERO_RETURN)
 		snprintf(tls->reason, sizeof tls->reason, "the peer closed the connection");
 	else if (error == SSL_ERROR_SSL)
-		tls->failure = error_text_of_error(ERR_peek_error(), tls->reason, sizeof tls->reason);
+		tls->failure =
+			error_text_of_error(ERR_peek_error(), own->principal[0] && time(NULL) < own->validity.end,
+					    tls->reason, sizeof tls->reason);
 	else
 		snprintf(tls->reason, sizeof tls->reason,
 			 "TLS cannot buffer more data: out of memory, or the peer has stopped reading");

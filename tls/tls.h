@@ -34,13 +34,15 @@ enum {
 
 /* The beginning of tls_reason() if the other end has refused this end's certificate. */
 #define TLS_REASON_REJECTED "the peer rejected our certificate"
+/* The rest of it for a revoked certificate. Older libraries would ignore an additional tls_failure for this. */
+#define TLS_DETAIL_REVOKED ", which has been revoked"
 /* tls_reason() if this end does not trust the issuer of the other end's certificate. */
 #define TLS_REASON_UNTRUSTED "the peer's certificate was not signed by a trusted CA"
 
 /* The causes of a connection's end that callers tell apart. The TLS plug-in passes these values to the library. */
 enum tls_failure {
 	TLS_FAILURE_OTHER = 0,
-	TLS_FAILURE_REJECTED = 1,  /* TLS_REASON_REJECTED */
+	TLS_FAILURE_REJECTED = 1,  /* TLS_REASON_REJECTED, unless a wrong clock explains it */
 	TLS_FAILURE_UNTRUSTED = 2, /* TLS_REASON_UNTRUSTED */
 };
 

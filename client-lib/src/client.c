@@ -367,18 +367,25 @@ static bool is_any_connected(const struct lockd_client *client) {
 	return false;
 }
 
-/* A node that has not been tried yet may still accept the certificate. */
+/* A revocation is signed by the CA, so one node's report is enough. Any other rejection can be a fault of that node, so
+ * it needs a majority. A node that has not been tried yet may still accept the certificate. */
 static bool is_rejected(const struct lockd_client *client) {
-	bool rejected = false;
+	bool rejected = false, revoked = false;
+	unsigned n_refusing = 0, n_unknown = 0;
 
 	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
 		if (!e->used)
 			continue;
 		if (e->greeted || (e->connection && !e->error[0]))
 			return false;
+		revoked = revoked || e->failure == LOCKD__FAILURE_REVOKED;
 		rejected = rejected || e->failure == LOCKD__FAILURE_REJECTED;
+		if (e->failure == LOCKD__FAILURE_REJECTED || e->failure == LOCKD__FAILURE_TLS_SETTINGS)
+			n_refusing++;
+		else if (!e->left && (!e->learned || e->reached)) /* a load balancer hides the learned addresses */
+			n_unknown++;
 	}
-	return rejected;
+	return revoked || (rejected && n_refusing > n_unknown);
 }
 
 int lockd_is_rejected(struct lockd_client *client) {

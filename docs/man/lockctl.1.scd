@@ -1265,8 +1265,8 @@ cluster gets at least one second to respond, however short the wait is. After th
 the queue when the rest of its wait has passed. If it is granted before that, the lock is free again after the TTL.
 
 An explicit *--timeout*, whatever its value, turns these retries off. The cluster then gets that long for each response,
-even after the end of the wait. Only *--forever* retries in spite of *--timeout*. A rejected certificate always ends the
-wait with status 69.
+even after the end of the wait. Only *--forever* retries in spite of *--timeout*. A certificate that is revoked, or that
+most nodes reject, always ends the wait with status 69. A node with a wrong clock counts as an outage.
 
 A restore or forced recovery counts as such an outage, after which *--wait* continues in the new cluster and systemd
 restarts the companion unit of a singleton. *top*, *watch*, *observe* and a waiting *lease acquire* report the new

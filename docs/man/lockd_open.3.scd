@@ -125,7 +125,9 @@ connections are unencrypted. A Unix socket needs no TLS, because the kernel iden
 
 An invalid file or a rejected certificate makes later calls fail with *UNREACHABLE* or *DEADLINE*; *lockd_last_error*()
 gives the cause. Watches and observations then get no events. To detect this, poll *lockd_is_rejected*(), which returns
-1 if no node is connected and a node has rejected the client's certificate, and otherwise 0. It does not block.
+1 if no node is connected, and most nodes reject the client's certificate or one reports it as revoked. It does not
+block. A rejection of the certificate's dates counts only if it has also expired by the client's clock. Otherwise the
+client waits as in an outage, because a node's clock can be wrong after a power failure.
 
 The client checks the files for changes every two seconds, so renewing a certificate needs no restart. It closes its
 connections to nodes that the new files no longer trust, and keeps the previous files while the new ones are invalid.

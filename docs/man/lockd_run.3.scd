@@ -200,7 +200,7 @@ details. An expired wait or a cancellation leaves its text unchanged, except for
 
 *UNREACHABLE*, *DISK_FULL*
 	The cluster did not respond within a limited wait. *UNREACHABLE* also ends an unlimited wait if the TLS files
-	are missing or cannot be loaded, or if either side does not trust the other's certificate.
+	are missing or cannot be loaded, if the client trusts no node, or if *lockd_is_rejected*(3) returns 1.
 
 *WRONG_CLUSTER*
 	The cluster was replaced, and the program must open a new client; see *lockd_is_replaced*(3).

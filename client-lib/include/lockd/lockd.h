@@ -88,8 +88,9 @@ LOCKD_PUBLIC void lockd_close(struct lockd_client *client);
  * if too few voters are up. Copied into `text`, cut to `n` bytes, always terminated; empty when there was none. */
 LOCKD_PUBLIC void lockd_last_error(struct lockd_client *client, char *text, size_t n);
 
-/* Returns 1 if no node is connected and a node has rejected the client's certificate, and otherwise 0. Watches and
- * observations then get no events. Does not block. The client keeps reconnecting. */
+/* Returns 1 if no node is connected, and most nodes reject the client's certificate or one reports it as revoked.
+ * Watches and observations then get no events. A rejection that a wrong clock explains does not count. Does not block.
+ * The client keeps reconnecting. */
 LOCKD_PUBLIC int lockd_is_rejected(struct lockd_client *client);
 
 /* Returns 1 if a restore or forced recovery has replaced the client's cluster, and otherwise 0. A client never changes

@@ -118,6 +118,8 @@ static void fail_tls(struct lockd__socket *sock) {
 								       : LOCKD__FAILURE_OTHER;
 	char reason[LOCKD__ERROR_BYTES_MAX];
 
+	if (strcmp(sock->plugin->reason(sock->tls), TLS_REASON_REJECTED TLS_DETAIL_REVOKED) == 0)
+		failure = LOCKD__FAILURE_REVOKED;
 	(void)snprintf(reason, sizeof reason, "TLS failed: %s", sock->plugin->reason(sock->tls));
 	lockd__connection_fail_as(sock->connection, failure, reason);
 }

@@ -26,6 +26,7 @@ enum lockd__failure {
 	LOCKD__FAILURE_OTHER,
 	LOCKD__FAILURE_OTHER_CLUSTER, /* the node has another cluster ID */
 	LOCKD__FAILURE_REJECTED,      /* the node has rejected the client's certificate in the TLS handshake */
+	LOCKD__FAILURE_REVOKED,       /* the same, because a CRL lists it */
 	LOCKD__FAILURE_TLS_SETTINGS,  /* the client does not trust the node's CA, or does not meet its TLS requirement */
 	LOCKD__FAILURE_REPLACED,      /* the client reconnects by choice, and repeats the requests for this node too */
 };

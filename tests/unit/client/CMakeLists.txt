@@ -20,14 +20,16 @@ target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
 # The core alone, with simulated time.
 foreach(noun follower_links leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice reply_dispatch
-    request_order slowdown)
+    rejection request_order slowdown)
   unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c LIBS lockd-core api)
   target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
 endforeach()
-target_sources(test-client-slowdown PRIVATE ${PROJECT_SOURCE_DIR}/client-lib/src/driver/run.c
-  ${PROJECT_SOURCE_DIR}/client-lib/src/driver/wait_diagnosis.c
-  ${PROJECT_SOURCE_DIR}/client-lib/src/driver/warning.c)
-target_compile_options(test-client-slowdown PRIVATE -fexceptions)
+foreach(noun rejection slowdown)
+  target_sources(test-client-${noun} PRIVATE ${PROJECT_SOURCE_DIR}/client-lib/src/driver/run.c
+    ${PROJECT_SOURCE_DIR}/client-lib/src/driver/wait_diagnosis.c
+    ${PROJECT_SOURCE_DIR}/client-lib/src/driver/warning.c)
+  target_compile_options(test-client-${noun} PRIVATE -fexceptions)
+endforeach()
 
 # A forked child runs the same code. TSan terminates a child that starts threads, and a child can inherit ASan's
 # allocator in a locked state.

@@ -122,6 +122,41 @@ static void test_tls__refuses_callers_and_tells_them_why(void **state) {
 			  "has no identity");
 }
 
+/* Returns how the user classifies the node's rejection. The node's clock is ahead by `node_offset` seconds. */
+static enum tls_failure classify_rejection(const struct certificate_spec *spec, time_t node_offset,
+					   const char *reason) {
+	struct tls_identity *identity = identity_of(TLS_USER, certificate_make(spec, authority), authority, NULL);
+	struct pair pair = {.caller = tls_dial(identity, "n1:1"), .called = tls_accept(node_identity, TLS_ANY_CALLER)};
+	enum tls_failure failure;
+
+	for (int i = 0; i < 4; i++) {
+		clock_offset = node_offset;
+		carry(pair.caller, pair.called, &pair.to_called, 1 << 20);
+		clock_offset = 0;
+		carry(pair.called, pair.caller, &pair.to_caller, 1 << 20);
+	}
+	failure = tls_get_failure(pair.caller);
+	expect_out(pair, reason, "the peer's certificate");
+	tls_identity_free(identity);
+	return failure;
+}
+
+static void test_tls__takes_a_wrong_clock_for_an_outage(void **state) {
+	struct certificate_spec spec = {.name = "alice", .use = USER_KEY_USAGE, .from = -3600, .to = 3600};
+
+	(void)state;
+	assert_int_equal(classify_rejection(&spec, -7200, "check the clocks"), TLS_FAILURE_OTHER);
+	assert_int_equal(classify_rejection(&spec, 7200, "check the clocks"), TLS_FAILURE_OTHER);
+	spec.from = 1800; /* both clocks are behind */
+	assert_int_equal(classify_rejection(&spec, 0, "check the clocks"), TLS_FAILURE_OTHER);
+	spec.from = -3600;
+	spec.to = -1800;
+	assert_int_equal(classify_rejection(&spec, 0, "which has expired"), TLS_FAILURE_REJECTED);
+	/* A certificate without a principal gets the same alert as one that is not valid yet. */
+	spec = (struct certificate_spec){.names = "DNS:n9", .use = USER_KEY_USAGE};
+	assert_int_equal(classify_rejection(&spec, 0, "rejected our certificate"), TLS_FAILURE_REJECTED);
+}
+
 static void test_tls__lets_only_nodes_call_at_the_nodes_port(void **state) {
 	(void)state;
 	expect_out(meet(user_identity, node_identity, "n1:1", TLS_NODES_ONLY), "extended key usage",
@@ -635,6 +670,7 @@ static void test_tls__is_told_by_three_bytes(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_tls__refuses_callers_and_tells_them_why),
+		cmocka_unit_test(test_tls__takes_a_wrong_clock_for_an_outage),
 		cmocka_unit_test(test_tls__lets_only_nodes_call_at_the_nodes_port),
 		cmocka_unit_test(test_tls__dials_only_a_node_and_the_one_it_means),
 		cmocka_unit_test(test_tls__does_not_take_a_user_for_a_node),

@@ -96,6 +96,9 @@ static void test_tls_stream__says_who_refused_whom(void **state) {
 	snprintf(elsewhere.key_file, sizeof elsewhere.key_file, "%s", ann->key_file);
 	expect_failure(fake, &elsewhere, authority, "key does not match", LOCKD__FAILURE_OTHER);
 
+	fake_secure(identity_of(TLS_NODE, node, authority, certificates_revoke(authority, ann, DAY)));
+	expect_failure(fake, ann, authority, "which has been revoked", LOCKD__FAILURE_REVOKED);
+
 	made = certificate_make(&(struct certificate_spec){.names = "IP:127.0.0.2", .use = NODE_KEY_USAGE}, authority);
 	fake_secure(identity_of(TLS_NODE, made, authority, NULL));
 	expect_failure(fake, ann, authority, "does not match the host of 127.0.0.1", LOCKD__FAILURE_OTHER);

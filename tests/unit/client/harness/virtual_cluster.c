@@ -185,6 +185,8 @@ static void serve(struct lockd__socket *sock) {
 		return;
 	if (idle || passes_state(sock, VIRTUAL_STOPPED))
 		lockd__connection_fail(connection, "closed");
+	else if (virtual_cluster.tls_failures[sock->backend] != LOCKD__FAILURE_OTHER)
+		lockd__connection_fail_as(connection, virtual_cluster.tls_failures[sock->backend], "TLS failed");
 	else if (connection->phase == LOCKD__CONNECTING)
 		lockd__connection_advance(connection, LOCKD__CONNECTED);
 	if (n == 0)
@@ -248,6 +250,13 @@ struct lockd_client *virtual_begin(unsigned seed) {
 
 struct lockd_client *virtual_begin_direct(unsigned seed) {
 	struct lockd_client *client = begin(addresses[0], seed);
+
+	virtual_cluster.direct = true;
+	return client;
+}
+
+struct lockd_client *virtual_begin_all(unsigned seed) {
+	struct lockd_client *client = begin("node1:7600,node2:7600,node3:7600", seed);
 
 	virtual_cluster.direct = true;
 	return client;

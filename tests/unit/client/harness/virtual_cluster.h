@@ -5,6 +5,7 @@
 #define TESTS_CLIENT_VIRTUAL_CLUSTER_H
 
 #include "api/client.pb-c.h"
+#include "client-lib/src/transport/connection.h"
 
 #include <lockd/lockd.h>
 #include <setjmp.h>
@@ -41,6 +42,8 @@ struct virtual_cluster {
 	uint64_t term;                                /* of every group */
 	enum lockd_status renewal;                    /* the result of each keep-alive */
 	unsigned redirects;                           /* NOT_LEADER replies so far */
+	/* By node ID: how the TLS handshake fails. It succeeds with LOCKD__FAILURE_OTHER. */
+	enum lockd__failure tls_failures[VIRTUAL_NODES + 1];
 	/* If set, fills a leader's reply to a Lease request. It returns false to send no reply. */
 	bool (*answer_lease)(const Client__Request *request, Client__Reply *reply);
 	/* If set, returns the status of a leader's reply to a Take, Order or ChangeMembers request. */
@@ -55,6 +58,8 @@ extern struct virtual_cluster virtual_cluster;
 struct lockd_client *virtual_begin(unsigned seed);
 /* The same without a balancer. The client is given the address of node 1. */
 struct lockd_client *virtual_begin_direct(unsigned seed);
+/* The same, but the client is given the addresses of all nodes. */
+struct lockd_client *virtual_begin_all(unsigned seed);
 
 /* Applies changes of `virtual_cluster` to the open connections, then lets `ms` pass. */
 void virtual_run(struct lockd_client *client, int ms);
