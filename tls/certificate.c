@@ -162,21 +162,37 @@ uint64_t certificate_replaced_ca(const X509 *certificate) {
 	return digest;
 }
 
-static bool take_common_name(const X509 *certificate, char *ret, size_t max) {
+/* Appends `c` to the text of `*n` bytes. Returns false if it does not fit. */
+static bool append_char(char c, char *text, size_t *n, size_t max) {
+	if (*n + 1 >= max)
+		return false;
+	text[(*n)++] = c;
+	text[*n] = 0;
+	return true;
+}
+
+/* Active Directory issues subjects such as CN=Users, CN=Ann Admin, in which no single name identifies the holder. The
+ * escapes keep different lists of names apart. */
+static bool take_common_names(const X509 *certificate, char *ret, size_t max) {
 	const X509_NAME *subject = X509_get_subject_name(certificate);
 	int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-	unsigned char *text;
-	int n;
-	bool taken;
+	const bool has_several = X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0;
+	bool taken = true;
+	size_t used = 0;
 
 	*ret = 0;
-	if (at < 0)
-		return true;
-	n = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-	if (n < 0)
-		return false;
-	taken = take(text, n, ret, max);
-	OPENSSL_free(text);
+	for (; taken && at >= 0; at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) {
+		unsigned char *text = NULL;
+		int n = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+
+		taken = n > 0 && text_is_valid(text, (size_t)n) && (used == 0 || append_char('/', ret, &used, max));
+		for (int i = 0; taken && i < n; i++) {
+			if (has_several && (text[i] == '/' || text[i] == '\\'))
+				taken = append_char('\\', ret, &used, max);
+			taken = taken && append_char((char)text[i], ret, &used, max);
+		}
+		OPENSSL_free(text);
+	}
 	return taken;
 }
 
@@ -191,7 +207,7 @@ bool certificate_principal(const X509 *certificate, char *ret, size_t max) {
 		if (name->type == GEN_URI)
 			uri = name->d.uniformResourceIdentifier;
 	}
-	taken = uri ? take_string(uri, ret, max) : take_common_name(certificate, ret, max);
+	taken = uri ? take_string(uri, ret, max) : take_common_names(certificate, ret, max);
 	GENERAL_NAMES_free(names);
 	return taken;
 }

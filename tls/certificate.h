@@ -32,8 +32,8 @@ bool certificate_shares_host(const X509 *a, const X509 *b);
 /* Returns the digest of the CA that the certificate names as in api/replaced_ca.h, or 0. */
 uint64_t certificate_replaced_ca(const X509 *certificate);
 
-/* Writes the first URI among the subject alternative names, or else the common name, or else "". Returns false if that
- * name is too long or is not valid single-line text. */
+/* Writes the first URI among the subject alternative names, or else the common names joined by slashes, or else "".
+ * Returns false if the result is too long or is not valid single-line text. */
 bool certificate_principal(const X509 *certificate, char *ret, size_t max);
 
 #endif

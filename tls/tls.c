@@ -180,8 +180,8 @@ static int judge(struct tls *tls, X509 *certificate) {
 	}
 	if (tls->callers == TLS_ANY_CALLER && !*principal) {
 		snprintf(tls->reason, sizeof tls->reason,
-			 "the peer's certificate has no identity: it needs a URI alternative name or a common name "
-			 "of at most %d bytes",
+			 "the peer's certificate has no identity: it needs a URI alternative name or common names "
+			 "of at most %d bytes in all",
 			 TLS_PRINCIPAL_BYTES_MAX - 1);
 		return X509_V_ERR_CERT_REJECTED;
 	}

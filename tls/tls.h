@@ -167,7 +167,7 @@ size_t tls_owed_bytes(const struct tls *tls);
 
 /* Whether the handshake is complete and the peer is authenticated. The next three functions require this. */
 bool tls_is_ready(const struct tls *tls);
-/* Returns the first URI among the subject alternative names of the peer's certificate, or else its common name. A
+/* Returns the first URI among the subject alternative names of the peer's certificate, or else its common names. A
  * node's certificate may have neither, and the result is then "". */
 const char *tls_principal(const struct tls *tls);
 /* Returns the earliest expiry in the peer's chain, in seconds since the Unix epoch. CAs from this end's CA file do not

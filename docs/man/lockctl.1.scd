@@ -1538,7 +1538,9 @@ openssl x509 -req -in node.csr -copy_extensions copyall -CA ca.crt -CAkey ca.key
 ```
 
 A client certificate has only _clientAuth_. The client's principal is the first URI among the subject alternative names,
-or the common name if there is no URI. The URI can have any form; *lockctl cert* uses _user:NAME_:
+or the common name if there is no URI. Several common names are joined by slashes, as in _Users/Ann Admin_, and a slash
+or backslash within them gets a backslash. The rest of the subject is ignored, so the CA must keep these texts unique. A
+principal of more than 255 bytes is rejected. The URI can have any form; *lockctl cert* uses _user:NAME_:
 
 ```
 openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout user.key -out user.csr \

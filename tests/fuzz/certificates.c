@@ -85,6 +85,9 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 		X509_NAME *subject = X509_NAME_new();
 
 		(void)X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const uint8_t *)common, -1, -1, 0);
+		while (prng_chance(prng, 400000))
+			(void)X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const uint8_t *)"a/b", -1, -1,
+							 0);
 		(void)X509_set_subject_name(certificate, subject);
 		X509_NAME_free(subject);
 	}

@@ -3,6 +3,8 @@
  * each end reports. */
 #include "certificate_generator.h"
 
+#include "tls/certificate.h"
+
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
@@ -238,6 +240,42 @@ static void test_tls__names_the_principal(void **state) {
 		tls_identity_free(identity);
 	}
 	expect_caller_out(make("a\nb", NULL, USER_KEY_USAGE), authority, "rejected our certificate", "has no identity");
+}
+
+/* Checks the principal of a subject with the common names in `names`, each of which ends with '|'. */
+static void expect_principal(const char *names, size_t n, int type, const char *expected) {
+	X509 *certificate = X509_new();
+	char principal[16];
+
+	for (const char *name = names, *end; (end = memchr(name, '|', n - (size_t)(name - names))); name = end + 1)
+		assert_true(X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_commonName, type,
+						       (const unsigned char *)name, (int)(end - name), -1, 0));
+	assert_int_equal(certificate_principal(certificate, principal, sizeof principal), expected != NULL);
+	if (expected)
+		assert_string_equal(principal, expected);
+	X509_free(certificate);
+}
+
+static void test_tls__joins_common_names(void **state) {
+	static const char *const cases[][2] = {
+		{"Users|Ann Admin|", "Users/Ann Admin"},
+		{"Users|Ann Admins|", NULL}, /* one byte too long */
+		{"Users|Ann Admi/|", NULL},
+		{"Users/Ann Admin|x|", NULL},
+		{"a/b\\c|", "a/b\\c"},
+		{"a|b|c|", "a/b/c"},
+		{"a|b/c|", "a/b\\/c"},
+		{"a|b\\|c|", "a/b\\\\/c"},
+		{"Users||", NULL},
+		{"Users|a\nb|", NULL},
+		{"Users|\xff|", NULL},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		expect_principal(cases[i][0], strlen(cases[i][0]), V_ASN1_UTF8STRING, cases[i][1]);
+	expect_principal("Users|Ann\0x|", 12, V_ASN1_UTF8STRING, NULL);
+	expect_principal("\0U|\0Z\0o\0\xeb|", 10, V_ASN1_BMPSTRING, "U/Zo\u00eb");
 }
 
 static void test_tls__refuses_the_revoked(void **state) {
@@ -675,6 +713,7 @@ int main(void) {
 		cmocka_unit_test(test_tls__dials_only_a_node_and_the_one_it_means),
 		cmocka_unit_test(test_tls__does_not_take_a_user_for_a_node),
 		cmocka_unit_test(test_tls__names_the_principal),
+		cmocka_unit_test(test_tls__joins_common_names),
 		cmocka_unit_test(test_tls__refuses_the_revoked),
 		cmocka_unit_test(test_tls__refuses_everything_below_a_revoked_ca),
 		cmocka_unit_test(test_tls__lets_a_client_distrust_a_node),
