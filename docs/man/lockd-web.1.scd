@@ -53,7 +53,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Serves HTTPS (TLS 1.2 and later) with this certificate and private key.
 
 *--https-ca* _FILE_
-	The certificate authority (CA) that verifies users' client certificates.
+	The certificate authority (CA) that verifies users' client certificates. A request whose certificate is not
+	valid yet gets status 503, so that clients wait until the gateway's clock is corrected.
 
 *--https-crl* _FILE_
 	Certificate revocation lists (CRLs) in PEM format. A client certificate is rejected if it, or any CA between it

@@ -175,6 +175,17 @@ def test_changed_certificates() -> None:
     install("server")
 
 
+def test_certificate_that_is_not_valid_yet_is_an_outage() -> None:
+    for name, year, status in ("early", 2048, 503), ("late", 2020, 403):
+        issue(name, "root", "extendedKeyUsage=clientAuth", f"-startdate {year}0101000000Z -enddate {year}0102000000Z")
+        concatenate(f"{name}.chain", name)
+        Path("dated").touch(0o600)
+        Path("dated").write_text(f"visitor = {name} {TOKEN} {name}.crt {name}.key\n")
+        with start(*HTTPS, "--visitors", "dated") as web:
+            got, document, _ = receive(web.begin("lease/acquire", on=web.connect(client(name)), name="a"))
+            assert got == status and ("clock" in document["error"]["message"]) == (status == 503), (got, document)
+
+
 def test_revocation() -> None:
     def names() -> list[str | None]:
         """Asks on connections that were opened before the change."""

@@ -6,6 +6,7 @@
 
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 static bool is_local(struct MHD_Connection *connection) {
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
@@ -18,6 +19,12 @@ static gnutls_session_t tls_session(struct MHD_Connection *connection) {
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
 
 	return info ? info->tls_session : NULL;
+}
+
+static bool has_premature_certificate(struct MHD_Connection *connection) {
+	gnutls_session_t session = tls_session(connection);
+
+	return session && gnutls_certificate_activation_time_peers(session) > time(NULL);
 }
 
 static bool refuse(struct request *request, const char *why) {
@@ -74,6 +81,12 @@ bool user_authenticate(struct request *request) {
 
 	if (why_not)
 		return refuse(request, why_not);
+	/* Clients retry after this status. With 401, a gateway whose clock is behind would end their campaigns. */
+	if (!found && has_premature_certificate(request->connection)) {
+		request_fail_with(request, LOCKD_UNREACHABLE, NULL,
+				  "authentication failed: the client certificate is not valid yet; check the clocks");
+		return false;
+	}
 	if (found) {
 		user_unref(request->user);
 		request->user = found;
