@@ -288,6 +288,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(manual/setup_manual full NAME docs.setup ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stops full TIMED)
   add_library(shifted_clock MODULE setup/shifted_clock.c)
+  integration_test(security/tls_wrong_clock full WAITS ARGS ${PROJECT_SOURCE_DIR})
   integration_test(setup/setup_model full NAME integration.setup_model_files ARGS files 1..3)
   integration_test(setup/setup_model search NAME integration.setup_model_hosts ARGS hosts 16..17)
 endif()
