@@ -10,8 +10,8 @@ cd "$folder" || exit 1
 
 # issue NAME SUBJECT OPTION…
 issue() {
-	expect_exit 0 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout "$1.key" -out "$1.crt" \
-		-utf8 -subj "$2" "${@:3}"
+	expect_exit 0 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout "$1.key" \
+		-out "$1.crt" -utf8 -subj "$2" "${@:3}"
 }
 leaf=(-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE)
 issue ca /CN=corp
@@ -22,7 +22,8 @@ tls=(--tls require --tls-ca ca.crt --tls-cert node.crt --tls-key node.key)
 export LOCKD_TLS_CA=ca.crt LOCKD_TLS_CERT=ann.crt LOCKD_TLS_KEY=ann.key
 as_zoe() { LOCKD_TLS_CERT=zoe.crt LOCKD_TLS_KEY=zoe.key "$@"; }
 new_principal() {
-	openssl x509 -in "$1" -noout -subject -nameopt sep_multiline,utf8 | sed -n 's|[/\]|\\&|g; s/^ *CN=//p' | paste -sd/
+	openssl x509 -in "$1" -noout -subject -nameopt sep_multiline,utf8 |
+		sed -n 's|[/\]|\\&|g; s/^ *CN=//p' | paste -sd/
 }
 upgrade() {
 	node_kill "$1" TERM

@@ -15,29 +15,29 @@ node_under=()
 cause='rejected our certificate, although it has not expired; check the clocks'
 python=(env "PYTHONPATH=$source/sdk/python" "LD_LIBRARY_PATH=$bin/client-lib" python3 -Bc)
 declare -A pid
-"$lockctl" campaign all a --forever --ttl 3s --timeout 1s -- sleep 600 2>all &
+"$lockctl" campaign all a --forever --ttl 3s --timeout 1s -- sleep 600 2>all.log &
 pid[all]=$!
-"$lockctl" --endpoints "127.0.0.1:${client_port[3]}" campaign one a --forever --timeout 1s -- sleep 600 2>one &
+"$lockctl" --endpoints "127.0.0.1:${client_port[3]}" campaign one a --forever --timeout 1s -- sleep 600 2>one.log &
 pid[one]=$!
-"${python[@]}" 'import lockd; lockd.Client().lead("python", lambda guard: guard.wait_stop())' 2>python &
+"${python[@]}" 'import lockd; lockd.Client().lead("python", lambda guard: guard.wait_stop())' 2>python.log &
 pid[python]=$!
 for name in "${!pid[@]}"; do
-	eventually grep -q 'rejected our certificate' "$name" || fail "$name does not report the rejection: $(cat "$name")"
+	eventually grep -q 'rejected our certificate' "$name.log" || fail "no rejection: $(cat "$name.log")"
 done
 expect_exit 69 "$lockctl" lock limited --wait 2s -- true
 expect_text err "$cause"
 expect_exit 1 "${python[@]}" 'import lockd; lockd.Client().lock("limited", timeout=2).__enter__()'
 expect_text err "lockd.errors.*$cause"
-for name in "${!pid[@]}"; do ! has_ended "${pid[$name]}" || fail "$name has ended: $(cat "$name")"; done
+for name in "${!pid[@]}"; do ! has_ended "${pid[$name]}" || fail "$name has ended: $(cat "$name.log")"; done
 
 node_kill 3
 for i in 1 2 3; do node_start $i || fail "node $i does not start"; done
-for name in "${!pid[@]}"; do eventually "$lockctl" leader "$name" || fail "$name is not elected: $(cat "$name")"; done
+for name in "${!pid[@]}"; do eventually "$lockctl" leader "$name" || fail "no leader: $(cat "$name.log")"; done
 kill "${pid[one]}" "${pid[python]}"
 
 for i in 1 2 3; do node_kill $i; done
 expect_exit 0 "$lockctl" cert revoke user:app --dir "$ca_directory"
 node_start 3 --tls-crl "$ca_directory/ca.crl" || fail "node 3 does not start"
-eventually has_ended "${pid[all]}" || fail "the revocation does not end the campaign: $(cat all)"
-expect_text all 'which has been revoked'
+eventually has_ended "${pid[all]}" || fail "the revocation does not end the campaign: $(cat all.log)"
+expect_text all.log 'which has been revoked'
 echo ok
