@@ -56,10 +56,10 @@ eventually lockctl show job && eventually lockctl leader service || fail "the ho
 upgrade 3
 expect_principal 3 'Users/Zoë, R\/D'
 eventually has_ended $job || fail "the holder is not stopped"
-is_elected_anew() {
+is_elected_again() {
 	lockctl session ls --json | jq -e '[.. | .principal? // empty] == ["Users/Ann Admin"]' && lockctl leader service
 }
-eventually is_elected_anew || fail "the campaign does not continue: $(cat service.log)"
+eventually is_elected_again || fail "the campaign does not continue: $(cat service.log)"
 expect_principal 2 Users
 upgrade 1
 upgrade 2
