@@ -207,6 +207,12 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 	finish_with(client, request, reply);
 }
 
+static void handle_release(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	if (request->session)
+		lockd__keepalive_released(request->session);
+	finish_with(client, request, reply);
+}
+
 static void handle_order(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	if (request->waiter)
 		request->waiter->propagated = reply->propagated;
@@ -277,7 +283,7 @@ static void (*const handlers[LOCKD__REQUEST_KINDS])(struct lockd_client *, struc
 						    const Client__Reply *) = {
 	[LOCKD__OPEN] = handle_open,    [LOCKD__INHERIT] = handle_open,    [LOCKD__CLOSE] = handle_close,
 	[LOCKD__DETACH] = handle_close, [LOCKD__ACQUIRE] = handle_acquire, [LOCKD__CANCEL] = handle_cancel,
-	[LOCKD__ORDER] = handle_order,
+	[LOCKD__ORDER] = handle_order,  [LOCKD__RELEASE] = handle_release,
 };
 
 static void handle_result(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,

@@ -157,6 +157,23 @@ static void fetch(const struct lockd__keepalive *keepalive, size_t i) {
 		__builtin_prefetch(keepalive->roll->places[keepalive->places[i]].session, 1);
 }
 
+static void retry_refused(struct lockd_session *session) {
+	lockd__keepalive_due(session->client, session->roll, 0);
+	lockd__client_kick(session->client);
+}
+
+void lockd__keepalive_released(struct lockd_session *session) {
+	session->released_frame_id = session->client->next_frame_id;
+	if (session->renewal_blocked && session->roll)
+		retry_refused(session);
+}
+
+static void note_refusal(struct lockd_session *session, const struct lockd__keepalive *keepalive) {
+	session->renewal_blocked = true;
+	if (keepalive->frame_id < session->released_frame_id) /* the confirmation has overtaken this reply */
+		retry_refused(session);
+}
+
 static void renew(const struct lockd__keepalive *keepalive, const Client__Reply *reply, uint32_t drift_ppm) {
 	int64_t now_us = lockd__clock_us(), lease_us = 0;
 	uint32_t ttl_ms = 0;
@@ -176,7 +193,7 @@ static void renew(const struct lockd__keepalive *keepalive, const Client__Reply 
 		else if (reply->keep_alives[i] == LOCKD_SESSION_EXPIRED)
 			lockd__session_expire(session);
 		else if (reply->keep_alives[i] == LOCKD_RECALLED)
-			session->renewal_blocked = true;
+			note_refusal(session, keepalive);
 	}
 }
 

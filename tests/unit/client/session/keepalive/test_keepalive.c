@@ -200,6 +200,42 @@ static void test_keepalive__goes_to_a_new_connection_at_once(void **test) {
 	fake_free(fake);
 }
 
+/* The regular interval is ten minutes, so only a new connection or the release causes a keep-alive. */
+static void test_keepalive__follows_a_release_after_a_refusal(void **test) {
+	struct fake_manner manner = fake_leader;
+
+	(void)test;
+	manner.takes_keep_alive = true;
+	for (int overtakes = 0; overtakes <= 1; overtakes++) {
+		struct fake *fake = fake_new(&manner);
+		struct lockd_client *client = fake_client(fake_address(fake));
+		struct lockd_session *session = fake_session(client, 3600000);
+		struct fake_request refused, release, repeated;
+		struct fake_result result = {0};
+
+		fake_cut(fake);
+		refused = fake_take_kind(fake, CLIENT__REQUEST__BODY_KEEP_ALIVE);
+		assert_int_equal(lockd_release_async(session, "a", 1, fake_done, &result, NULL), LOCKD_OK);
+		release = fake_take_kind(fake, CLIENT__REQUEST__BODY_RELEASE);
+		if (!overtakes)
+			reply_all(fake, &refused, 1, LOCKD_RECALLED);
+		fake_reply_status(fake, &release, LOCKD_OK);
+		if (overtakes)
+			reply_all(fake, &refused, 1, LOCKD_RECALLED);
+		repeated = fake_take_kind(fake, CLIENT__REQUEST__BODY_KEEP_ALIVE);
+
+		/* Another lock is still revoked, which must not start a loop. */
+		reply_all(fake, &repeated, 1, LOCKD_RECALLED);
+		assert_false(fake_has(fake, 100));
+		fake_await(&result);
+		fake_request_free(&refused);
+		fake_request_free(&release);
+		fake_request_free(&repeated);
+		lockd_close(client);
+		fake_free(fake);
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_keepalive__lies_well_inside_a_quarter),
@@ -209,6 +245,7 @@ int main(void) {
 		cmocka_unit_test(test_keepalive__means_whom_it_named),
 		cmocka_unit_test(test_keepalive__takes_no_answer_of_another_size),
 		cmocka_unit_test(test_keepalive__goes_to_a_new_connection_at_once),
+		cmocka_unit_test(test_keepalive__follows_a_release_after_a_refusal),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
