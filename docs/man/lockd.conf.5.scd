@@ -131,10 +131,10 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	certificate in a peer's chain is checked. An expired CRL is still enforced. If a CA has no CRL, none of its
 	certificates is considered revoked. The node also enforces the CRLs of *share-revocations*.
 
-*node-principal* (default any)
+*node-principal* (default none)
 	A principal that the certificates of nodes may have, such as _spiffe://corp/lockd_, or a prefix followed by
-	_\*_. The principal is the first URI among the subject alternative names, or else the common name. Repeat the
-	key for more, up to 4 KiB in all. The node refuses other certificates on connections to and from peers, and a
+	_\*_. The principal is the first URI among the subject alternative names, or else the common names. Repeat
+	the key for more, up to 4 KiB in all. The node refuses other certificates on connections to and from peers, and a
 	reload closes the connections that no longer match.
 
 	Without this key, every certificate with serverAuth and clientAuth from a trusted CA can act as a node, and thus

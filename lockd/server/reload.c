@@ -44,7 +44,8 @@ static void load_tls(struct reload *reload, struct loop *loop, const char *trigg
 	reload->polls = 0;
 	if (loop_secure(loop, &reload->wanted, &error) == 0) {
 		copy_tls(reload->running, &reload->wanted);
-		log_info("TLS: mode=%s trigger=%s", config_tls_name(reload->wanted.tls), trigger);
+		log_info("TLS: mode=%s trigger=%s%s", config_tls_name(reload->wanted.tls), trigger,
+			 *reload->wanted.node_principals ? " nodes=restricted" : "");
 	} else if (!retry || strcmp(error.text, reload->error.text) != 0) {
 		log_error("cannot reload TLS, keeping the previous certificate: reason=\"%s\"", error.text);
 	}

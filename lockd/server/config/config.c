@@ -115,7 +115,7 @@ static const struct key keys[] = {
 	 "$CREDENTIALS_DIRECTORY/lockd.node.key or none", "private key of this node"},
 	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none",
 	 "certificate revocation lists"},
-	{"node-principal", KEY_PRINCIPALS, offsetof(struct config, node_principals), 0, 0, 0, "any",
+	{"node-principal", KEY_PRINCIPALS, offsetof(struct config, node_principals), 0, 0, 0, "none",
 	 "principal of the nodes' certificates, or a prefix and *; repeat for more"},
 	{"share-revocations", KEY_SWITCH, offsetof(struct config, share_revocations), 0, 0, true, "yes",
 	 "whether to exchange and keep revocation lists (yes or no)"},

@@ -44,6 +44,7 @@ await_log 2 'the peer rejected our certificate'
 candidates_are '' || fail "a node with another principal waits to join"
 
 reload node:1 node:2
+await_log 1 'trigger=signal nodes=restricted'
 eventually "$lockctl" cluster add 2 --learner || fail "a node with a listed principal cannot join"
 "${through_2[@]}" lock held -- sh -c 'touch "$0"; exec sleep 600' "$folder/held" 2>/dev/null &
 eventually test -e "$folder/held" || fail "node 2 cannot proxy a client"
