@@ -17,13 +17,12 @@ leaf=(-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE)
 issue ca /CN=corp
 issue node /CN=node "${leaf[@]}" -addext extendedKeyUsage=serverAuth,clientAuth -addext subjectAltName=IP:127.0.0.1
 issue ann '/DC=corp/CN=Users/CN=Ann Admin' "${leaf[@]}" -addext extendedKeyUsage=clientAuth
-issue zoe '/DC=corp/CN=Users/CN=Zoë, R\/D' "${leaf[@]}" -addext extendedKeyUsage=clientAuth
+issue zoe '/DC=corp/CN=Users/CN=Zoë, R\/D+UID=zoe' "${leaf[@]}" -addext extendedKeyUsage=clientAuth
 tls=(--tls require --tls-ca ca.crt --tls-cert node.crt --tls-key node.key)
 export LOCKD_TLS_CA=ca.crt LOCKD_TLS_CERT=ann.crt LOCKD_TLS_KEY=ann.key
 as_zoe() { LOCKD_TLS_CERT=zoe.crt LOCKD_TLS_KEY=zoe.key "$@"; }
 new_principal() {
-	openssl x509 -in "$1" -noout -subject -nameopt sep_multiline,utf8 |
-		sed -n 's|[/\]|\\&|g; s/^ *CN=//p' | paste -sd/
+	bash -c "$(sed -n '/^ *openssl x509 -in FILE .*sep_multiline/{s/FILE/"$0"/; N; p}' "$released/../../CHANGELOG.md")" "$1"
 }
 upgrade() {
 	node_kill "$1" TERM
