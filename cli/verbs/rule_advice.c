@@ -70,10 +70,10 @@ static void warn_of_spelling(const char *verb, const struct lockd_rule *rule, co
 		report("%s: warning: '%s' is taken literally as the name of one principal; set a separate rule for "
 		       "each principal, in the form user:NAME",
 		       verb, rule->principal);
-	/* A name without a scheme is correct for certificates that have only a common name. */
+	/* A name without a scheme is correct for certificates that have only common names, which slashes join. */
 	for (size_t i = 0; i < stored->n; i++)
 		uses_user_names = uses_user_names || starts_with(stored->rules[i]->principal, "user:", strlen("user:"));
-	if (uses_user_names && !star && !is_anybody(rule) && !strchr(rule->principal, ':'))
+	if (uses_user_names && !star && !is_anybody(rule) && !strpbrk(rule->principal, ":/"))
 		report("%s: warning: the principal '%s' matches only a certificate with that common name and no URI; "
 		       "for a local user or a certificate from 'lockctl cert', use 'user:%s'",
 		       verb, rule->principal, rule->principal);

@@ -131,6 +131,9 @@ warns 'the rule for user:50002 does not restrict that principal.* rule for anybo
 warns "a literal '\*'" user:50001 all 'a/*/b'
 warns "'\*' is a wildcard only as the last character" 'user:*-prod' all
 warns "use 'user:bob'" bob all
+expect_exit 0 ann rule set 'Users/Ann Admin' all
+! grep 'common name' "$folder/err" || fail "joined common names are taken for a user name"
+expect_exit 0 ann rule remove 'Users/Ann Admin'
 warns 'is taken literally' user:50001,user:50002 all
 expect_exit 64 ann rule set '*' see
 expect_exit 0 ann rule set user:50002 lock short/ --max-hold 1s
