@@ -135,6 +135,17 @@ static void testimony_forget_words(struct node *node, const struct testimony *te
 		node->replicas[i]->heard[testimony - node->testimonies.all] = (struct testimony_words){0};
 }
 
+/* The least recently heard caller gives way. A member behind a relay is known only as a caller, and if copies of its
+ * directory displaced it, it would be judged again, against its own later messages. */
+static void testimony_note_caller(struct testimony *testimony, uint64_t boot) {
+	size_t i = 0;
+
+	while (i < TESTIMONY_CALLERS - 1 && testimony->callers[i] != boot)
+		i++;
+	memmove(testimony->callers + 1, testimony->callers, i * sizeof *testimony->callers);
+	testimony->callers[0] = boot;
+}
+
 /* A caller may use a copy of the folder while the member is down for a moment. If its boot count counted, the member
  * would be taken for an old copy when it is back. */
 static struct testimony *testimony_meet(struct node *node, uint32_t peer, const struct node_uuid *store,
@@ -152,8 +163,8 @@ static struct testimony *testimony_meet(struct node *node, uint32_t peer, const 
 	if (meeting == NODE_HAS_ANSWERED) {
 		testimony->boot = memory->boot;
 		testimony->boot_count = memory->boot_count;
-	} else if (!testimony_knows(testimony, memory->boot)) {
-		testimony->callers[testimony->next_caller++ % TESTIMONY_CALLERS] = memory->boot;
+	} else if (memory->boot != testimony->boot) {
+		testimony_note_caller(testimony, memory->boot);
 	}
 	testimony->latest_boot_count = memory->boot_count;
 	testimony->latest_at = node->clocks.mono;

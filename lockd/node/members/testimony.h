@@ -22,8 +22,7 @@ struct testimony {
 	uint32_t node; /* 0: unused */
 	struct node_uuid store;
 	uint64_t boot_count, boot;           /* of the latest process that has answered at the member's address */
-	uint64_t callers[TESTIMONY_CALLERS]; /* processes that have called and passed, and may run elsewhere */
-	uint32_t next_caller;
+	uint64_t callers[TESTIMONY_CALLERS]; /* processes that have called and passed, the latest first */
 	struct node_memory greeted;  /* of the process in the latest handshake; boot 0: none */
 	uint64_t latest_boot_count;  /* of the process in the latest handshake or relayed message */
 	raft_usec latest_at;         /* mono */

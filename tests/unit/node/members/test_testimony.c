@@ -168,6 +168,27 @@ static void test_testimony__a_copy_that_calls_does_not_count_as_the_node(void **
 	cluster_deinit(&cluster);
 }
 
+/* A member behind a relay only ever calls. Its own messages contradict the state with which it started, so it must
+ * not be forgotten and judged again. */
+static void test_testimony__copies_do_not_displace_a_node_that_keeps_calling(void **unused) {
+	struct cluster cluster;
+	struct node_memory member, copy;
+
+	(void)unused;
+	begin(&cluster);
+	member = sound(&cluster);
+	assert_null(judge_met(&cluster, &member, follower(&cluster), NODE_HAS_CALLED));
+	cluster_hello(&cluster, cluster_leader(&cluster), 5);
+	(void)cluster_open(&cluster, cluster_leader(&cluster), 5, "nonce", 10000);
+	copy = sound(&cluster);
+	assert_true(copy.last > member.last);
+	for (copy.boot = 300; copy.boot < 320; copy.boot++) {
+		assert_null(judge_met(&cluster, &copy, follower(&cluster), NODE_HAS_CALLED));
+		assert_null(judge_met(&cluster, &member, follower(&cluster), NODE_HAS_CALLED));
+	}
+	cluster_deinit(&cluster);
+}
+
 /* A later term may have cut what was acknowledged in the one before. */
 static void test_testimony__entries_of_an_earlier_term_are_not_asked_for(void **unused) {
 	struct cluster cluster;
@@ -216,6 +237,7 @@ int main(void) {
 		cmocka_unit_test(test_testimony__a_boot_count_that_went_back_is_found_out),
 		cmocka_unit_test(test_testimony__a_sound_disk_and_the_same_process_pass),
 		cmocka_unit_test(test_testimony__a_copy_that_calls_does_not_count_as_the_node),
+		cmocka_unit_test(test_testimony__copies_do_not_displace_a_node_that_keeps_calling),
 		cmocka_unit_test(test_testimony__entries_of_an_earlier_term_are_not_asked_for),
 		cmocka_unit_test(test_testimony__a_new_store_under_an_old_id_begins_anew),
 		cmocka_unit_test(test_testimony__is_not_heard_from_the_store_before),
