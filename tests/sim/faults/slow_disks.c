@@ -49,8 +49,27 @@ static void begin_stall(struct sim *sim, void *item) {
 		disk_stall(sim, stall->node, stall->until);
 }
 
-/* A slot that is in transit stays there for the whole stall, so P17 then covers only a short one. */
+static bool is_changing_leaders(struct sim *sim) {
+	for (uint32_t node = 1; node <= sim->plan.nodes; node++)
+		for (uint32_t group = 1; group <= plan_groups(&sim->plan) && sim_host(sim, node)->up; group++) {
+			const struct raft *raft = node_raft(sim_host(sim, node)->node, group);
+			struct raft_status status;
+
+			if (!raft)
+				continue;
+			raft_get_status(raft, &status);
+			if (status.role == RAFT_CANDIDATE ||
+			    (status.role == RAFT_LEADER && (status.transfer_to || status.commit < status.term_start)))
+				return true;
+		}
+	return false;
+}
+
+/* A slot that is in transit stays there for the whole stall, so P17 then covers only a short one. A leader change
+ * cannot end without a disk either, and P17 excludes it. */
 sim_usec slow_disks_stall_all(struct sim *sim, struct prng *prng) {
+	if (sim->plan.covered && is_changing_leaders(sim))
+		return 0;
 	sim_usec longest = sim->plan.covered && sim->plan.moves ? ttl_of(sim) / 3 : ttl_of(sim) * 3 / 2;
 	sim_usec until = sim->now + prng_range(prng, longest / 3, longest);
 
