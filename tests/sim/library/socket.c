@@ -99,6 +99,7 @@ static bool refuse(struct lockd__socket *socket, const struct frame *frame) {
 
 struct delayed_copy {
 	node_connection connection;
+	uint64_t id;
 	size_t n;
 	uint8_t body[];
 };
@@ -107,7 +108,7 @@ struct delayed_copy {
 static void send_copy(struct sim *sim, void *item) {
 	const struct delayed_copy *copy = item;
 
-	network_client_to_node(sim, copy->connection, FRAME_REQUEST, UINT64_MAX, copy->body, copy->n);
+	network_client_to_node(sim, copy->connection, FRAME_REQUEST, copy->id, copy->body, copy->n);
 }
 
 /* A transmission rarely arrives after its call has ended, so the socket repeats some acquires later. */
@@ -122,7 +123,7 @@ static void delay_copy(const struct lockd__socket *socket, const struct frame *f
 	request = client__request__unpack(NULL, frame->body_bytes, frame->body);
 	if (request->lease_once.len > 0 && request->lease_version == 0 && prng_chance(&process->prng, 300000)) {
 		copy = memory_new(sizeof *copy + frame->body_bytes);
-		*copy = (struct delayed_copy){.connection = socket->id, .n = frame->body_bytes};
+		*copy = (struct delayed_copy){.connection = socket->id, .id = ~frame->id, .n = frame->body_bytes};
 		memcpy(copy->body, frame->body, copy->n);
 		queue_push(&sim->queue, sim->now + prng_range(&process->prng, 1, COPY_DELAY_US_MAX), send_copy, copy);
 	}
