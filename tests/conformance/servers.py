@@ -93,9 +93,10 @@ class ClusterWithGateways(SecuredCluster):
             server.kill()
 
     def second_gateway(self, program=None):
-        """Returns the context of another gateway for plain HTTP."""
+        """Returns the context of another gateway for plain HTTP. `program` is that of an earlier release."""
         port = self._spare_ports[0]
-        command = [program or self._gateway_command[0], *self._gateway_command[1:], f"--listen=127.0.0.1:{port}"]
+        options = [option for option in self._gateway_command[1:] if not program or option != "--no-anonymous"]
+        command = [program or self._gateway_command[0], *options, f"--listen=127.0.0.1:{port}"]
         return self._running(command, port, "second")
 
     def released_gateway_program(self):

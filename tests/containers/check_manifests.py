@@ -51,6 +51,7 @@ def overlay() -> None:
     space = Namespace("overlay")
     client = space.client
     create, replace = space.blocks("TLS from lockctl setup")
+    create = create.replace("--without ", "--without no-anonymous,")  # The released gateway lacks the option.
     space.run(create.replace(f",{space.service}", ""))
     client.use_certificate("lockd-certs/users/app", "user")
     check_update(space, command(space, "The same with TLS"), space.blocks("TLS")[0])

@@ -21,7 +21,8 @@ def start_cluster(*options: str) -> Cluster:
 
 
 def start_web(*options: str, files: int | None = None) -> Instance:
-    return Instance(str(BUILD), FOLDER / "web.log", METRICS, "--act", "--timeout=20s", *options, files=files)
+    writes = [] if "--no-anonymous" in options else ["--act"]
+    return Instance(str(BUILD), FOLDER / "web.log", METRICS, *writes, "--timeout=20s", *options, files=files)
 
 
 def start_redis(*options: str, files: int | None = None) -> GatewayProcess:
