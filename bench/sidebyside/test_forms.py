@@ -34,8 +34,7 @@ class FormsTest(unittest.TestCase):
     def setUpClass(cls) -> None:
         for language in ("go", "java"):
             subprocess.check_call([SOURCES / "build.sh", BUILD, language])
-        subprocess.check_call([ROOT / "bench/load/etcd/build-etcd.sh", BUILD / "bench/load/load-etcd"],
-                              env={**os.environ, "GOCACHE": str(BUILD / "go-cache")})
+        subprocess.check_call([ROOT / "bench/load/etcd/build-etcd.sh", BUILD / "bench/load/load-etcd"])
 
     def test_each_form_has_a_rate_relative_to_etcd(self) -> None:
         rows = bench("--forms --https --callers 2 --contended 2 --work 1 --samples 1 --warmup 0.01")

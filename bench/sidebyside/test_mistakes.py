@@ -38,8 +38,7 @@ class MistakesTest(unittest.TestCase):
                          and Path("/usr/share/gocode/src/go.etcd.io/etcd").exists(), "needs etcd and its Go client")
     def test_etcd_gets_those_of_its_operations(self) -> None:
         with tempfile.TemporaryDirectory() as build:
-            subprocess.check_call([ROOT / "bench/load/etcd/build-etcd.sh", f"{build}/bench/load/load-etcd"],
-                                  env={**os.environ, "GOCACHE": str(BUILD / "go-cache")})
+            subprocess.check_call([ROOT / "bench/load/etcd/build-etcd.sh", f"{build}/bench/load/load-etcd"])
             rows = counted("etcd", Path(build))
         self.assertEqual(list(rows), ["none", "reads", "watches", "observers", "lists"])
         self.assertEqual(rows["watches"], "50 watches; 50 notified")

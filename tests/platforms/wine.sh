@@ -42,7 +42,7 @@ expect_exit 0 diff -r --strip-trailing-cr --exclude __pycache__ from-sdist/lockd
 run_recommended_forms "$windows" python.exe
 echo "Python: the source distribution, the pure wheel and the recommended forms"
 
-expect_exit 0 env -C "$source" GOOS=windows GOCACHE="$bin/go-cache" GOPROXY=off \
+expect_exit 0 env -C "$source" GOOS=windows GOPROXY=off \
 	go build -buildvcs=false -o "$drive/driver.exe" ./tests/conformance/drivers/go
 expect_exit 0 "$source/tests/sdk/build_programs.sh" "$bin" java
 expect_exit 0 jar --create --file "$drive/Program Files/tests.jar" --main-class LabelProgram -C "$bin/tests/sdk/java" .

@@ -18,8 +18,6 @@ set_tests_properties(sdk.kinds PROPERTIES FIXTURES_REQUIRED "go_programs;java_pr
 set_tests_properties(sdk.java_unit sdk.java_label sdk.java_gateway sdk.java_faults
                      PROPERTIES FIXTURES_REQUIRED java_programs)
 set_tests_properties(sdk.go PROPERTIES FIXTURES_REQUIRED go_programs)
-lockd_test(sdk.go_clock full COMPUTES
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_clock.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
-lockd_test(lint.go full COMPUTES
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_lint.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+lockd_test(sdk.go_clock full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_clock.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.go full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_lint.sh ${PROJECT_SOURCE_DIR})
 lockd_test(lint.typescript full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/node_types.sh ${PROJECT_SOURCE_DIR})

@@ -10,7 +10,7 @@ prefix=$build/bench/load/${3:+other-}
 
 case ${2:-} in
 go)
-	export GOCACHE=$build/go-cache GOPROXY=off GOFLAGS=-buildvcs=false GOWORK=off
+	export GOPROXY=off GOFLAGS=-buildvcs=false GOWORK=off
 	cd "$here/go"
 	go mod edit -replace "lockd=$sdk/go" -print >"${prefix}forms.mod"
 	go build -modfile "${prefix}forms.mod" -o "${prefix}load-forms-go" .
