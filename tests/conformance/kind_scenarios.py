@@ -246,7 +246,7 @@ def once_per_period(run: Run) -> None:
         complete(jobs[1:], "skipped")
         send(revoked, "finish")
         for job in revoked:
-            eventually(lambda: job.process.poll() is not None, f"{job.id} does not exit")
+            eventually(job.has_ended, f"{job.id} does not exit")
         for job in jobs:
             length_ms = cooldown_ms(run, job.name)
             longest_run_ms = (time.monotonic() - began) * 1000

@@ -27,20 +27,22 @@ def scenario(part, languages=LANGUAGES):
 class Run(contextlib.ExitStack):
     """One execution of a scenario. Its end kills the drivers."""
 
-    def __init__(self, name, cluster, commands, directory):
+    def __init__(self, name, cluster, commands, directory, idle):
+        """`idle` has the IdleProcesses of the languages whose processes are reused."""
         super().__init__()
-        self.name, self.cluster, self.commands = name, cluster, commands
+        self.name, self.cluster, self.commands, self._idle = name, cluster, commands, idle
         self.languages = list(commands)
-        self.transcript = Transcript(directory / f"{name}.transcript")
+        self.transcript = Transcript(directory / "transcript")
         self.drivers = []
 
     def start(self, language, form, name, *arguments, urls=None, wrapper=(), **settings):
         addresses = ",".join(urls or self.cluster.urls) if language in OVER_HTTP else self.cluster.endpoints
-        identifier = f"{language}{len(self.drivers)}"
-        command = [*wrapper, *self.cluster.as_user("app"), *self.commands[language], identifier, addresses, form, name,
-                   *map(str, arguments)]
+        program = [*wrapper, *self.cluster.as_user("app"), *self.commands[language]]
+        # A proxy must see the connections end with the driver, and some warnings appear once per process.
+        needs_own_process = urls or wrapper or settings.get("stay") or settings.get("log")
         settings = {"ca": self.cluster.ca, "token": self.cluster.token, **settings}
-        driver = Driver(identifier, command, self.transcript, **settings)
+        driver = Driver(language, program, [addresses, form, name, *map(str, arguments)], self.transcript,
+                        None if needs_own_process else self._idle.get(language), **settings)
         self.callback(driver.kill)
         driver.name = name
         self.drivers.append(driver)

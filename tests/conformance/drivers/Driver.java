@@ -7,11 +7,14 @@ import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
+import java.net.URLDecoder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -32,7 +35,11 @@ import lockd.SkippedException;
 
 /** The conformance driver of the Java package. Java decodes arguments by the locale, which must use UTF-8. */
 public final class Driver {
-    private final FileOutputStream output = new FileOutputStream(FileDescriptor.out);
+    private static final BufferedReader INPUT = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    private static final FileOutputStream OUTPUT = new FileOutputStream(FileDescriptor.out);
+    private static final BlockingQueue<String> NEXT = new LinkedBlockingQueue<>();
+    private static volatile Map<String, String> settings = System.getenv();
+
     private final BlockingQueue<String> commands = new LinkedBlockingQueue<>();
     private final Thread caller = Thread.currentThread();
     private final String id;
@@ -51,14 +58,33 @@ public final class Driver {
     }
 
     public static void main(String[] arguments) throws InterruptedException {
-        VirtualThreads.runMain(() -> connectAndRun(arguments));
+        for (String[] next = arguments; next.length > 0;) {
+            String[] own = next;
+            VirtualThreads.runMain(() -> connectAndRun(own));
+            next = isSet("CONFORMANCE_REUSE") ? awaitNext(own[0]) : new String[0];
+        }
+    }
+
+    /** Takes the settings from the command "next", and returns its arguments. */
+    private static String[] awaitNext(String id) throws InterruptedException {
+        printLine("idle " + id);
+        List<String> words = new ArrayList<>(List.of(NEXT.take().split(" ", -1)));
+        words.remove(0);
+        words.replaceAll(word -> URLDecoder.decode(word, UTF_8));
+        Map<String, String> variables = new HashMap<>();
+        while (!words.isEmpty() && words.get(0).startsWith("CONFORMANCE_")) {
+            String[] pair = words.remove(0).split("=", 2);
+            variables.put(pair[0], pair[1]);
+        }
+        settings = variables;
+        return words.toArray(new String[0]);
     }
 
     private static void connectAndRun(String[] arguments) {
         LockdClient.Builder builder =
-                LockdClient.builder(arguments[1].split(",")).bearerToken(System.getenv("CONFORMANCE_TOKEN"));
+                LockdClient.builder(arguments[1].split(",")).bearerToken(settings.get("CONFORMANCE_TOKEN"));
         if (isSet("CONFORMANCE_CA")) {
-            builder.caFile(Path.of(System.getenv("CONFORMANCE_CA")));
+            builder.caFile(Path.of(settings.get("CONFORMANCE_CA")));
         }
         if (!isSet("CONFORMANCE_LOG")) {
             builder.onError(error -> { });
@@ -79,7 +105,7 @@ public final class Driver {
     }
 
     private static boolean isSet(String variable) {
-        return !System.getenv().getOrDefault(variable, "").isEmpty();
+        return !settings.getOrDefault(variable, "").isEmpty();
     }
 
     private static CompletableFuture<Void> start(Runnable action) {
@@ -223,17 +249,17 @@ public final class Driver {
 
     private static LockOptions withKind(LockOptions plain) {
         LockOptions options = plain;
-        String[] mode = System.getenv().getOrDefault("CONFORMANCE_MODE", "").split("/");
+        String[] mode = settings.getOrDefault("CONFORMANCE_MODE", "").split("/");
         if (mode.length == 2) {
             options = options.permits(Integer.parseInt(mode[0]), Integer.parseInt(mode[1]));
         } else if (mode[0].equals("shared")) {
             options = options.shared();
         }
         if (isSet("CONFORMANCE_MORE_NAMES")) {
-            options = options.moreNames(System.getenv("CONFORMANCE_MORE_NAMES").split(" "));
+            options = options.moreNames(settings.get("CONFORMANCE_MORE_NAMES").split(" "));
         }
         if (isSet("CONFORMANCE_ONCE_PER_MS")) {
-            options = options.oncePer(Duration.ofMillis(Long.parseLong(System.getenv("CONFORMANCE_ONCE_PER_MS"))));
+            options = options.oncePer(Duration.ofMillis(Long.parseLong(settings.get("CONFORMANCE_ONCE_PER_MS"))));
         }
         return options;
     }
@@ -331,9 +357,12 @@ public final class Driver {
     }
 
     private void readCommands() {
-        try (BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8))) {
-            for (String line = input.readLine(); line != null; line = input.readLine()) {
-                if (line.equals("cancel")) {
+        try {
+            for (String line = INPUT.readLine(); line != null; line = INPUT.readLine()) {
+                if (line.startsWith("next")) {
+                    NEXT.add(line);
+                    return;
+                } else if (line.equals("cancel")) {
                     cancelled = true;
                     caller.interrupt();
                 } else if (line.equals("close")) {
@@ -358,8 +387,12 @@ public final class Driver {
     }
 
     private void print(String event) {
+        printLine(id + " " + event);
+    }
+
+    private static void printLine(String line) {
         try {
-            output.write((id + " " + event + "\n").getBytes(UTF_8));
+            OUTPUT.write((line + "\n").getBytes(UTF_8));
         } catch (IOException error) {
             throw new UncheckedIOException(error);
         }

@@ -7,11 +7,9 @@ const {readFileSync, writeSync} = require('node:fs');
 const {createInterface} = require('node:readline');
 const {Client, LockdError} = require('../../../sdk/node');
 
-const [id, addresses, form, name, ...parameters] = process.argv.slice(2);
-const {CONFORMANCE_CA, CONFORMANCE_LOG, CONFORMANCE_STAY, CONFORMANCE_TOKEN} = process.env;
-const cancellation = new AbortController();
-const commands = [];
-const arrivals = new EventEmitter();
+let id, name, commands, arrivals;
+let settings = process.env;
+const input = createInterface({input: process.stdin}).on('close', () => process.exit(0));
 
 const say = text => writeSync(1, `${id} ${text}\n`);
 
@@ -73,7 +71,7 @@ async function observe(client, signal) {
 }
 
 function kind() {
-  const {CONFORMANCE_MODE: mode, CONFORMANCE_MORE_NAMES: names, CONFORMANCE_ONCE_PER_MS: period} = process.env;
+  const {CONFORMANCE_MODE: mode, CONFORMANCE_MORE_NAMES: names, CONFORMANCE_ONCE_PER_MS: period} = settings;
   const [permits, of] = mode?.includes('/') ? mode.split('/').map(Number) : [];
   const moreNames = names ? names.split(' ') : [];
   return {shared: mode === 'shared', permits, of, moreNames, oncePerMs: Number(period ?? 0)};
@@ -106,7 +104,10 @@ async function makeCall(client, ttlMs, text, finished) {
   }
 }
 
-async function main() {
+async function connectAndRun([ownId, addresses, form, ownName, ...parameters]) {
+  [id, name, commands, arrivals] = [ownId, ownName, [], new EventEmitter()];
+  const {CONFORMANCE_CA, CONFORMANCE_LOG, CONFORMANCE_STAY, CONFORMANCE_TOKEN} = settings;
+  const cancellation = new AbortController();
   const {signal} = cancellation;
   const client = new Client({
     gateways: addresses.split(','),
@@ -114,7 +115,7 @@ async function main() {
     tls: CONFORMANCE_CA ? {ca: readFileSync(CONFORMANCE_CA)} : undefined,
     onError: CONFORMANCE_LOG ? undefined : () => {},
   });
-  createInterface({input: process.stdin}).on('close', () => process.exit(0)).on('line', line => {
+  input.removeAllListeners('line').on('line', line => {
     if (line === 'cancel') return cancellation.abort();
     if (line === 'close') return client.close().then(() => say('closed'));
     commands.push(line);
@@ -140,9 +141,27 @@ async function main() {
   } else {
     await done(observe(client, signal));
   }
-  if (CONFORMANCE_STAY) return;
-  await client.close();
-  process.stdin.unref(); // the process must exit by itself
+  if (!CONFORMANCE_STAY) await client.close();
+}
+
+// Takes the settings from the command "next", and returns its arguments.
+async function awaitNext() {
+  writeSync(1, `idle ${id}\n`);
+  let line;
+  do line = await nextCommand(); while (!line.startsWith('next'));
+  const words = line.split(' ').slice(1).map(decodeURIComponent);
+  settings = {};
+  while (words[0]?.startsWith('CONFORMANCE_')) {
+    const [variable, value] = words.shift().split(/=(.*)/s);
+    settings[variable] = value;
+  }
+  return words;
+}
+
+async function main() {
+  for (let words = process.argv.slice(2); words.length > 0; words = settings.CONFORMANCE_REUSE ? await awaitNext() : [])
+    await connectAndRun(words);
+  if (!settings.CONFORMANCE_STAY) process.stdin.unref(); // the process must exit by itself
 }
 
 main();

@@ -10,6 +10,7 @@ import os
 import queue
 import sys
 import threading
+from urllib.parse import unquote
 
 import lockd
 import lockd.aio
@@ -18,6 +19,7 @@ USES_ASYNCIO = sys.argv[1] == "--asyncio"
 IDENTIFIER, ENDPOINTS, FORM, NAME, *ARGUMENTS = sys.argv[1 + USES_ASYNCIO:]
 STAYS = "CONFORMANCE_STAY" in os.environ
 OVER_HTTP = ENDPOINTS.startswith("http")
+NEXT = queue.SimpleQueue()
 
 
 def report(*words):
@@ -38,6 +40,8 @@ def read_commands(cancel, close, deliver):
         with open(0, "rb", buffering=0, closefd=False) as lines:
             for line in lines:
                 command, _, text = line.decode().removesuffix("\n").partition(" ")
+                if command == "next":
+                    return NEXT.put([unquote(word) for word in text.split(" ")] if text else [])
                 if command == "cancel":
                     cancel()
                 elif command == "close":
@@ -46,7 +50,7 @@ def read_commands(cancel, close, deliver):
                     deliver((command, text))
         os._exit(0)
 
-    threading.Thread(target=read, daemon=True).start()
+    threading.Thread(target=read, name="reader", daemon=True).start()
 
 
 @contextlib.contextmanager
@@ -398,7 +402,7 @@ async def main_with_asyncio():
             await asyncio.Event().wait()
 
 
-def main():
+def connect_and_run():
     if OVER_HTTP:
         os.environ.update(LOCKD_BEARER_TOKEN=os.getenv("CONFORMANCE_TOKEN", ""),
                           LOCKD_TLS_CA=os.getenv("CONFORMANCE_CA", ""))
@@ -414,4 +418,20 @@ def main():
             threading.Event().wait()
 
 
-main()
+def await_next():
+    """Takes the settings from the command "next", and returns its arguments."""
+    if not any(thread.name == "reader" for thread in threading.enumerate()):
+        read_commands(None, None, None)
+    os.write(1, f"idle {IDENTIFIER}\n".encode())
+    words = NEXT.get()
+    for variable in [variable for variable in os.environ if variable.startswith("CONFORMANCE_")]:
+        del os.environ[variable]
+    while words and words[0].startswith("CONFORMANCE_"):
+        os.environ.update([words.pop(0).split("=", 1)])
+    return words
+
+
+connect_and_run()
+while "CONFORMANCE_REUSE" in os.environ and (arguments := await_next()):
+    IDENTIFIER, ENDPOINTS, FORM, NAME, *ARGUMENTS = arguments
+    connect_and_run()
