@@ -4,6 +4,14 @@ if(LOCKD_SANITIZE)
   set(timeout 900)
 endif()
 
+# Compiling and linking these tests takes longer than running them.
+add_compile_options($<$<CONFIG:Debug>:-O0>)
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=gold HAVE_GOLD)
+if(HAVE_GOLD AND NOT LOCKD_SANITIZE)
+  add_link_options(-fuse-ld=gold)
+endif()
+
 add_library(case-filter OBJECT harness/case_filter.c)
 target_link_libraries(case-filter PUBLIC PkgConfig::CMOCKA)
 target_link_options(case-filter INTERFACE -Wl,--wrap=_cmocka_run_group_tests)
