@@ -17,27 +17,38 @@ set(LOCKD_TEST_COSTS
   unit.store-store_flips=25
   web.api=20)
 
-# lockd_test(NAME quick|full|search [WAITS|COMPUTES] [TIMED] [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...]
-#            [LABELS label...] [ENVIRONMENT variable=value...] [WORKING_DIRECTORY directory]
-#            COMMAND program argument...)
+# lockd_test(NAME quick|full|search [WAITS|ALONE|COMPUTES|PREPARES fixture] [TIMED] [ON_CHANGE pathspec...]
+#            [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...] [LABELS label...] [ENVIRONMENT variable=value...]
+#            [WORKING_DIRECTORY directory] COMMAND program argument...)
 function(lockd_test name tier)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;COMPUTES;TIMED" "TIMEOUT;PROCESSORS;WORKING_DIRECTORY"
-                        "NEEDS;LABELS;ENVIRONMENT;COMMAND")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;ALONE;COMPUTES;TIMED" "PREPARES;TIMEOUT;PROCESSORS;WORKING_DIRECTORY"
+                        "ON_CHANGE;NEEDS;LABELS;ENVIRONMENT;COMMAND")
   if(NOT tier MATCHES "^(quick|full|search)$")
     message(FATAL_ERROR "The test ${name} has no tier: its second argument must be quick, full or search, "
                         "not '${tier}'. See \"Declaring a test\" in docs/internals/DEVELOPING.md.")
   endif()
-  if(arg_UNPARSED_ARGUMENTS OR NOT arg_COMMAND OR (arg_WAITS AND arg_COMPUTES))
+  if(arg_PREPARES)
+    set(arg_COMPUTES TRUE)
+    set(arg_FIXTURES_SETUP ${arg_PREPARES})
+  endif()
+  if(arg_UNPARSED_ARGUMENTS OR NOT arg_COMMAND OR "${arg_WAITS};${arg_ALONE};${arg_COMPUTES}" MATCHES "TRUE.*TRUE" OR
+     (arg_COMPUTES AND (arg_TIMED OR arg_TIMEOUT)) OR (tier STREQUAL quick AND (arg_ALONE OR arg_PREPARES)))
     message(FATAL_ERROR "The test ${name} has wrong arguments. See cmake/Tests.cmake for the right ones.")
   endif()
 
   list(APPEND arg_LABELS ${tier})
-  foreach(option WAITS COMPUTES TIMED)
+  foreach(option WAITS ALONE COMPUTES PREPARES TIMED)
     if(arg_${option})
       string(TOLOWER ${option} label)
       list(APPEND arg_LABELS ${label})
     endif()
   endforeach()
+  set(kind deadlines)
+  if(arg_COMPUTES)
+    set(kind computes)
+    set(arg_TIMEOUT 5400) # The test may get no CPU time until all tests with deadlines have finished.
+  endif()
+  set(arg_RUN_SERIAL ${arg_ALONE})
   if(arg_WAITS AND tier STREQUAL full AND name MATCHES "^(conformance|sdk)\\.")
     list(APPEND arg_LABELS packages)
   endif()
@@ -50,9 +61,17 @@ function(lockd_test name tier)
   elseif(arg_WAITS AND arg_PROCESSORS)
     set(arg_COST 1000) # Otherwise, smaller tests would take each free slot, and these would all run at the end.
   endif()
-  add_test(NAME ${name} COMMAND ${arg_COMMAND} COMMAND_EXPAND_LISTS)
+  list(POP_FRONT arg_COMMAND program)
+  if(TARGET ${program})
+    set(program ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${program}>)
+  endif()
+  list(PREPEND arg_COMMAND ${program})
+  cmake_path(GET PROJECT_BINARY_DIR STEM preset)
+  list(JOIN arg_ON_CHANGE " " paths)
+  add_test(NAME ${name} COMMAND_EXPAND_LISTS
+           COMMAND ${PROJECT_SOURCE_DIR}/tests/harness/launch.sh ${preset}.${name} ${kind} " ${paths}" ${arg_COMMAND})
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
-  foreach(property COST LABELS TIMEOUT PROCESSORS ENVIRONMENT WORKING_DIRECTORY)
+  foreach(property COST LABELS TIMEOUT PROCESSORS RUN_SERIAL FIXTURES_SETUP ENVIRONMENT WORKING_DIRECTORY)
     if(DEFINED arg_${property})
       set_property(TEST ${name} PROPERTY ${property} ${arg_${property}})
     endif()
@@ -60,10 +79,6 @@ function(lockd_test name tier)
   set_property(GLOBAL APPEND PROPERTY LOCKD_DECLARED_TESTS ${name})
 
   if(tier STREQUAL quick)
-    list(GET arg_COMMAND 0 program)
-    if(TARGET ${program})
-      list(APPEND arg_NEEDS ${program})
-    endif()
     string(REGEX MATCHALL "<TARGET_FILE:[^>]+" files "${arg_COMMAND};${arg_ENVIRONMENT}")
     list(TRANSFORM files REPLACE "<TARGET_FILE:" "")
     set_property(GLOBAL APPEND PROPERTY LOCKD_QUICK_TARGETS ${arg_NEEDS} ${files})
@@ -73,21 +88,26 @@ endfunction()
 # integration_test(SCRIPT quick|full|search [NAME name] [ARGS argument...] [options of lockd_test()...])
 # Runs SCRIPT.sh with the build directory as its first argument. The default name consists of the current directory's
 # name and the script's name, as in web.api. The timeout only ends a test that hangs, so all scripts have the same one.
+# ON_CHANGE includes the script.
 function(integration_test script tier)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;TIMED" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;ALONE;TIMED" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT;ON_CHANGE")
   if(NOT arg_NAME)
     cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME directory)
     cmake_path(GET script FILENAME name)
     set(arg_NAME ${directory}.${name})
   endif()
   set(options ${arg_UNPARSED_ARGUMENTS})
-  foreach(option WAITS TIMED)
+  foreach(option WAITS ALONE TIMED)
     if(arg_${option})
       list(APPEND options ${option})
     endif()
   endforeach()
   if(arg_PROCESSORS)
     list(APPEND options PROCESSORS ${arg_PROCESSORS})
+  endif()
+  if(arg_ON_CHANGE)
+    file(RELATIVE_PATH own_path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh)
+    list(APPEND options ON_CHANGE ${own_path} ${arg_ON_CHANGE})
   endif()
   lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT 1200 LABELS integration
              ENVIRONMENT ${arg_ENVIRONMENT} NEEDS lockd lockctl ${arg_NEEDS}

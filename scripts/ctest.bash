@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by the scripts that run tests. The outermost script lists the slowest, skipped and failed tests at its end.
+# Sourced by the scripts that run tests. The outermost script lists the costs and the skipped and failed tests at
+# its end.
 
 summarize_reports() {
-	scripts/slowest.py "$LOCKD_TEST_REPORTS"
+	scripts/costs.py "$LOCKD_TEST_REPORTS"
 	scripts/skipped.py "$LOCKD_TEST_REPORTS"
 	scripts/failed.py "$LOCKD_TEST_REPORTS"
 	rm -rf "$LOCKD_TEST_REPORTS"
@@ -23,21 +24,24 @@ run_silently() {
 	}
 }
 
-# build PRESET TARGET...
+# build PRESET TARGET...: exits after a failure.
 build() {
 	printf '\n== build (%s)\n' "$1"
-	run_silently cmake --preset "$1"
-	if [ -t 1 ] && [ "${TERM:-dumb}" != dumb ]; then # Ninja then shows its progress on one line.
-		cmake --build --preset "$1" --target "${@:2}" || exit 1
-	else
-		run_silently cmake --build --preset "$1" --target "${@:2}"
-	fi
+	(
+		run_silently cmake --preset "$1"
+		if [ -t 1 ] && [ "${TERM:-dumb}" != dumb ]; then # Ninja then shows its progress on one line.
+			cmake --build --preset "$1" --target "${@:2}" || exit 1
+		else
+			run_silently cmake --build --preset "$1" --target "${@:2}"
+		fi
+		times >>"$LOCKD_TEST_REPORTS/$1.build.cpu"
+	) || exit 1
 }
 
 # run_ctest DIRECTORY ARGUMENT...: runs ctest in build/DIRECTORY. A selection that matches no test is an error.
 run_ctest() {
-	ctest --test-dir "build/$1" --output-on-failure --no-tests=error --test-output-size-passed 1000000 \
-		--output-junit "$(mktemp "$LOCKD_TEST_REPORTS/${1%%/*}.XXXXXX.xml")" "${@:2}"
+	"${ctest_under:-env}" ctest --test-dir "build/$1" --output-on-failure --no-tests=error \
+		--test-output-size-passed 1000000 --output-junit "$(mktemp "$LOCKD_TEST_REPORTS/${1%%/*}.XXXXXX.xml")" "${@:2}"
 }
 
 # run_test PROGRAM ARGUMENT...: runs a test without ctest. Exit status 77 means that the test was skipped.

@@ -4,10 +4,11 @@
 #   scripts/sanitize.sh                                all tests under ASan and UBSan, then under TSan
 #   scripts/sanitize.sh asan|tsan [CTEST ARGUMENT...]  one preset; asan includes UBSan
 #   scripts/sanitize.sh sample                         the library's unit tests and a few integration tests under asan
+#   scripts/sanitize.sh build-sample                   only the build for that sample
 set -euo pipefail
 cd "$(dirname "$0")/.."
-[[ ${1:-} =~ ^(|asan|tsan|sample)$ ]] || {
-	echo "usage: scripts/sanitize.sh [sample|asan|tsan [CTEST ARGUMENT...]]" >&2
+[[ ${1:-} =~ ^(|asan|tsan|sample|build-sample)$ ]] || {
+	echo "usage: scripts/sanitize.sh [sample|build-sample|asan|tsan [CTEST ARGUMENT...]]" >&2
 	exit 64
 }
 . scripts/ctest.bash
@@ -40,7 +41,7 @@ check_all() {
 }
 
 case ${1:-} in
-sample)
+sample | build-sample)
 	units=()
 	shopt -s globstar
 	for source in tests/unit/client/**/test_*.c; do
@@ -48,6 +49,7 @@ sample)
 		units+=("client-${name%.c}")
 	done
 	build asan-quick lockd lockctl lockctl-cert lockd-tls lock_modes library_stress "${units[@]/#/test-}"
+	[ "$1" = sample ] || exit 0
 	check asan-quick -j 4 -R "^unit\.($(IFS='|' && echo "${units[*]}"))$|^integration\.(single|lock_modes|groups|library_stress)$" "${@:2}"
 	;;
 '')

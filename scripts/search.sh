@@ -5,13 +5,14 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_parts=(variants release current platforms packages clusters gitea services models simulator faults mutants fuzzers
-	sanitizers coverage busy timing)
+all_parts=(tests variants release current platforms packages clusters gitea services models simulator faults mutants
+	fuzzers sanitizers coverage busy timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
 
 Runs the given parts, or all of them:
+  tests       scripts/test.sh --all, which includes what CI omits
   variants    the search tier: variants of tests, and the benchmark runner
   release     the unit tests in the release build
   current     the newest compilers, libraries, runtimes and Redis clients; needs
@@ -74,6 +75,10 @@ share() {
 	local from=$((10#${seeds%..*})) to=$((10#${seeds#*..}))
 	[ $# -eq 0 ] || [ $((to - from)) -lt "$1" ] || to=$((from + $1 - 1))
 	echo "$from..$((from + (to - from) * percent / 100))"
+}
+
+part_tests() {
+	step env -u LOCKD_TEST_SINCE scripts/test.sh --all
 }
 
 part_variants() {
@@ -194,8 +199,8 @@ part_busy() {
 	local failed=$LOCKD_TEST_REPORTS/busy last=build/dev/Testing/Temporary/LastTestsFailed.log part=$BASHPID i
 	prepare all
 	build dev all tests
-	# The loops end with this part, even if it is killed.
-	for ((i = 0; i < jobs; i++)); do while [ -e "/proc/$part" ]; do :; done & done
+	# Like the tests, each loop has a session. The loops end with this part, even if it is killed.
+	for ((i = 0; i < jobs; i++)); do setsid sh -c 'while [ -e "/proc/$0" ]; do :; done' "$part" & done
 	: >"$failed"
 	for ((i = 1; i <= rounds; i++)); do
 		printf '\n== round %d of %d\n' "$i" "$rounds"

@@ -3,8 +3,10 @@
 """skipped.py DIRECTORY: lists the skipped tests, with reasons, from the reports that ctest.bash has collected.
 
 A test that omits some or all of its checks prints "skipped: REASON". If a test exits with status 77 without such a
-line, its last line of output is the reason.
+line, its last line of output is the reason. The checks of unchanged paths are listed apart, from the lines
+"omitted: WHAT".
 """
+import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -25,6 +27,17 @@ def reasons(output: str) -> Iterator[str]:
             yield case + "no reason given"
 
 
+def omissions(output: str) -> list[str]:
+    return [line.removeprefix("omitted: ") for line in output.splitlines() if line.startswith("omitted: ")]
+
+
+def omitted(directory: Path) -> set[str]:
+    return {f"{test.get('name')}: {what}"
+            for report in directory.glob("*.xml") if report.stat().st_size > 0
+            for test in ElementTree.parse(report).iter("testcase")
+            for what in omissions(test.findtext("system-out", ""))}
+
+
 def skipped(directory: Path) -> Iterator[str]:
     for log in directory.glob("*.log"):
         yield from (f"{log.stem}: {reason}" for reason in reasons(log.read_text(errors="replace")))
@@ -36,11 +49,13 @@ def skipped(directory: Path) -> Iterator[str]:
         for test in ElementTree.parse(report).iter("testcase"):
             output = test.findtext("system-out", "").strip()
             found = list(reasons(output))
-            if not found and test.get("status") in ("notrun", "disabled"):
+            if not found and test.get("status") in ("notrun", "disabled") and not omissions(output):
                 found = output.splitlines()[-1:] or ["no reason given"]
             yield from (f"{test.get('name')} ({preset}): {reason}" for reason in found)
 
 
 if __name__ == "__main__":
+    if lines := sorted(omitted(Path(sys.argv[1]))):
+        print(f"\n== omitted, because no path has changed since {os.environ['LOCKD_TEST_SINCE']}", *lines, sep="\n")
     lines = sorted(skipped(Path(sys.argv[1])))
     print(f"\n== skipped: {len(lines) or 'nothing'}", *lines, sep="\n")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs missing packages, builds, runs tests and lists the slowest and the skipped ones.
+# Installs missing packages, builds, runs tests and lists their costs and the skipped ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,6 +11,8 @@ usage: scripts/test.sh                      the quick tier
                                             sanitizer sample
        scripts/test.sh --all --skip-quick   the same without the quick tier
        scripts/test.sh CTEST_ARGUMENT...    tests of any tier, as in -R unit
+With LOCKD_TEST_SINCE=COMMIT, the linters and some expensive tests omit what has
+not changed since that commit.
 END
 }
 
@@ -23,38 +25,38 @@ run_linters() {
 	}
 }
 
-# run_kind waiting|packages|computing|other: runs the tests that use the CPU in this way.
-run_kind() (
-	case $1 in
-	waiting) selection=(-j $((waiting_per_core * $(nproc))) -L waits -LE packages) ;;
-	packages) selection=(-j $((2 * $(nproc))) -L packages) ;;
-	other) selection=(-j "$(nproc)" -LE 'computes|waits') ;;
-	computing)
-		selection=(-j "$(nproc)" -L computes)
-		# The lowest priority would starve these tests on a busy machine.
-		renice -n 5 -p $BASHPID >/dev/null
-		;;
-	esac
-	# Each run of ctest needs its own directory for its records.
+# run_kind KIND CTEST_ARGUMENT...: each run of ctest needs its own directory for its records.
+run_kind() {
 	mkdir -p "build/dev/$1"
 	echo 'subdirs(..)' >"build/dev/$1/CTestTestfile.cmake"
-	run_ctest "dev/$1" "${selection[@]}" -L "$tiers" -E '^lint\.' </dev/null
-)
+	run_ctest "dev/$1" "${@:2}" -L "$tiers" -E '^lint\.'
+}
+run_preparing() { run_kind preparing -j "$(nproc)" -L prepares; }
+run_computing() { ctest_under=scripts/background.sh run_kind computing -j "$(nproc)" -L computes -LE prepares; }
+run_alone() { run_kind alone -L alone; }
+run_packages() { run_kind packages -j $((2 * $(nproc))) -L packages; }
+run_waiting() { run_kind waiting -j $((waiting_per_core * $(nproc))) -L waits -LE packages </dev/null; }
+run_other() { run_kind other -j "$(nproc)" -LE 'computes|waits|alone'; }
+run_waiting_and_other() { run_beside run_waiting run_other; }
+run_computing_and_build() {
+	local status=0
+	run_computing || status=$?
+	scripts/background.sh scripts/sanitize.sh build-sample && return $status
+}
 
-# run_tests BACKGROUND_KIND KIND...: runs the kinds of tests in turn, and the background kind beside them. The pipe
-# holds its output back until the others finish.
-run_tests() {
-	printf '\n== tests\n'
+# run_beside BACKGROUND FUNCTION...: runs the functions in turn, and BACKGROUND beside them. The input of BACKGROUND
+# ends when they have finished, and its output follows theirs.
+run_beside() {
+	local log step status=0
+	log=$(mktemp "$LOCKD_TEST_REPORTS/output.XXXXXX")
 	{
-		output=$(run_kind "$1" 2>&1) && status=0 || status=$?
-		echo "$output"
-		exit "$status"
-	} | {
-		status=0
-		for kind in "${@:2}"; do run_kind "$kind" || status=$?; done
-		cat
-		exit "$status"
-	}
+		{
+			for step in "${@:2}"; do "$step" </dev/null >&3 3>&- || status=$?; done
+			exit $status
+		} | "$1" >"$log" 2>&1 3>&- || status=$?
+	} 3>&1
+	cat "$log"
+	return $status
 }
 
 failed=0
@@ -65,7 +67,8 @@ case $* in
 	. scripts/ctest.bash
 	build dev quick-tests
 	run_linters
-	run_tests computing waiting other || failed=1
+	printf '\n== tests\n'
+	run_beside run_computing run_waiting run_other || failed=1
 	;;
 --all | '--all --skip-quick')
 	tiers='quick|full' waiting_per_core=2
@@ -74,9 +77,9 @@ case $* in
 	. scripts/ctest.bash
 	build dev all tests
 	run_linters
-	# Beside the tests that boot containers, the packages get too little CPU time to renew hundreds of leases.
-	run_tests computing packages || failed=1
-	run_tests waiting other || failed=1
+	printf '\n== tests\n'
+	run_preparing </dev/null || failed=1
+	run_beside run_computing_and_build run_packages run_alone run_waiting_and_other || failed=1
 	scripts/sanitize.sh sample || failed=1
 	;;
 -h | --help) usage ;;

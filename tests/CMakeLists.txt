@@ -6,6 +6,8 @@ if(HAVE_UNTERMINATED_STRING_WARNING)
   add_compile_options($<$<COMPILE_LANGUAGE:C>:-Wno-unterminated-string-initialization>)
 endif()
 
+lockd_test(harness.scheduling full WAITS TIMEOUT 300 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/harness/scheduling.sh)
+
 add_subdirectory(unit)
 add_subdirectory(sim)
 add_subdirectory(fault)

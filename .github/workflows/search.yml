@@ -21,8 +21,8 @@ jobs:
       matrix:
         part: >-
           ${{ fromJSON(github.event.schedule == '23 1 * * 1-6' && '["simulator"]' ||
-          '["variants", "release", "current", "platforms", "packages", "clusters", "gitea", "services", "models",
-          "simulator", "faults", "mutants", "fuzzers", "sanitizers", "coverage", "busy"]') }}
+          '["tests", "variants", "release", "current", "platforms", "packages", "clusters", "gitea", "services",
+          "models", "simulator", "faults", "mutants", "fuzzers", "sanitizers", "coverage", "busy"]') }}
     container:
       image: debian:12
       # Tests create namespaces and boot systemd, and some wait until orphaned processes have been reaped.

@@ -34,6 +34,7 @@ jobs:
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0 # .ci/run compares the tree with the latest release
           persist-credentials: false
       - name: Test
         run: |

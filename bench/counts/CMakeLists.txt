@@ -36,7 +36,7 @@ target_link_options(counts-core PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=r
 lockd_test(bench.counts_planted full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
            COMMAND python3 -B -m unittest test_counts)
 if(NOT LOCKD_SANITIZE)
-  lockd_test(bench.counts full COMPUTES TIMEOUT 1500 LABELS bench
+  lockd_test(bench.counts full COMPUTES LABELS bench
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.py --build ${PROJECT_BINARY_DIR}
                      --only core_one,core_many,core_keepalive,hold)
 endif()

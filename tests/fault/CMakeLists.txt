@@ -17,7 +17,7 @@ add_executable(lockd-fault fault_sweeps/cuts.c fault_sweeps/damage.c fault_sweep
 target_include_directories(lockd-fault PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockd-fault PRIVATE store medium PkgConfig::XXHASH)
 target_compile_definitions(lockd-fault PRIVATE _GNU_SOURCE)
-lockd_test(fault.sample full COMPUTES TIMEOUT 1500 COMMAND lockd-fault --sample --stride 67)
+lockd_test(fault.sample full COMPUTES COMMAND lockd-fault --sample --stride 67)
 
 # Checks that the store makes the same calls on that disk and on a real one.
 add_executable(same-calls memory_disk/same_calls.c oracle/ledger.c)
@@ -52,7 +52,7 @@ if(LOCKD_SANITIZE)
 else()
   set(cluster_seeds 1..40)
 endif()
-lockd_test(fault.cluster full COMPUTES TIMEOUT 1500 PROCESSORS 2
+lockd_test(fault.cluster full COMPUTES PROCESSORS 2
            COMMAND lockd-sim-store --seeds ${cluster_seeds} --points 50 --jobs 2)
 lockd_test(fault.same_world full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sim_with_real_store/same_world.sh
            $<TARGET_FILE:lockd-sim> $<TARGET_FILE:lockd-sim-store> 2 3 5 8 1000001)

@@ -192,7 +192,8 @@ integration_test(network/lost_site full WAITS)
 integration_test(network/load_balancer full WAITS TIMED)
 integration_test(server/member_probe full WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(server/metrics full TIMED)
-integration_test(server/monitoring full ARGS ${PROJECT_SOURCE_DIR})
+integration_test(server/monitoring full ARGS ${PROJECT_SOURCE_DIR}
+                 ON_CHANGE examples/monitoring lockd/io/metrics.c tests/integration/server/alert*)
 integration_test(storage/disk_full full TIMED)
 integration_test(storage/disk_error full)
 integration_test(storage/disk_broken full)
@@ -275,37 +276,47 @@ integration_test(snapshots/lagging_follower full)
 integration_test(packaging/install full ARGS ${PROJECT_SOURCE_DIR})
 lockd_test(docs.installed_links quick TIMEOUT 1200 LABELS integration NEEDS manual
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packaging/installed_links.py ${PROJECT_BINARY_DIR})
-integration_test(packaging/cmake_consumer full ARGS ${PROJECT_SOURCE_DIR})
+integration_test(packaging/cmake_consumer full ALONE ARGS ${PROJECT_SOURCE_DIR}
+                 ON_CHANGE cmake/Dependencies.cmake cmake/Embedded.cmake api/CMakeLists.txt client-lib/CMakeLists.txt
+                           client-lib/*cmake* api/*.cmake net/CMakeLists.txt tls/CMakeLists.txt)
 integration_test(packaging/pure_wheel full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/version full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/debian_metadata full ARGS ${PROJECT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with sanitizers.
   integration_test(failover/every_interface quick WAITS NEEDS lockctl-cert lockd-web ARGS ${PROJECT_SOURCE_DIR})
   integration_test(library/python full WAITS TIMED ARGS ${PROJECT_SOURCE_DIR})
-  integration_test(singleton/singleton_failover full ARGS ${PROJECT_SOURCE_DIR})
-  integration_test(singleton/singleton_stock_units full)
-  integration_test(manual/operations_manual full NAME docs.operations ARGS ${PROJECT_SOURCE_DIR})
+  set(singleton systemd cli/singleton cli/*/*singleton* tests/integration/singleton)
+  integration_test(singleton/singleton_failover full ALONE ARGS ${PROJECT_SOURCE_DIR}
+                   ON_CHANGE ${singleton} commands:docs/INSTALL.md commands:docs/SECURITY.md)
+  integration_test(singleton/singleton_stock_units full ALONE ON_CHANGE ${singleton})
+  integration_test(manual/operations_manual full ALONE NAME docs.operations ARGS ${PROJECT_SOURCE_DIR}
+                   ON_CHANGE systemd commands:docs/OPERATIONS.md commands:docs/SHARDING.md
+                             commands:docs/man/lockd.8.scd)
   integration_test(manual/troubleshooting full WAITS NAME docs.troubleshooting ARGS ${PROJECT_SOURCE_DIR})
   integration_test(manual/site full NAME docs.site ARGS ${PROJECT_SOURCE_DIR})
-  integration_test(lockctl/setup_install full)
-  integration_test(manual/setup_manual full NAME docs.setup ARGS ${PROJECT_SOURCE_DIR})
-  integration_test(singleton/singleton_stops full TIMED)
+  integration_test(lockctl/setup_install full ALONE ON_CHANGE systemd cli/setup cli/cert)
+  integration_test(manual/setup_manual full ALONE NAME docs.setup ARGS ${PROJECT_SOURCE_DIR})
+  integration_test(singleton/singleton_stops full ALONE TIMED ON_CHANGE ${singleton})
   add_library(shifted_clock MODULE setup/shifted_clock.c)
   integration_test(security/tls_wrong_clock full WAITS ARGS ${PROJECT_SOURCE_DIR})
-  integration_test(setup/setup_model full NAME integration.setup_model_files ARGS files 1..3)
-  integration_test(setup/setup_model search NAME integration.setup_model_hosts ARGS hosts 16..17)
+  integration_test(setup/setup_model full NAME integration.setup_model_files ARGS files 1..3
+                   ON_CHANGE cli/setup cli/cert tests/integration/setup)
+  integration_test(setup/setup_model search ALONE NAME integration.setup_model_hosts ARGS hosts 16..17)
 endif()
 integration_test(manual/readme full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/tutorial full WAITS NAME docs.tutorial ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/recipes full WAITS NAME docs.recipes ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/redis_manual full WAITS NAME docs.redis ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/security_manual full WAITS NAME docs.secure ARGS ${PROJECT_SOURCE_DIR})
-# Builds the demo's programs as a separate test, so that the build is timed on its own and skipped when up to date.
-lockd_test(integration.release_build full TIMEOUT 1800 LABELS integration WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+# The demo's programs are built by a separate test, so that the compiler runs beside no test with deadlines.
+set(demo scripts/demo.sh scripts/cluster.bash examples/counter.c CMakePresets.json tests/integration/manual/demo.sh)
+lockd_test(integration.release_build full PREPARES release_build ON_CHANGE ${demo} PROCESSORS 2
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
            COMMAND sh -c "cmake --preset release && cmake --build --preset release --target lockd lockctl counter")
-set_tests_properties(integration.release_build PROPERTIES PROCESSORS 2 FIXTURES_SETUP release_build)
-integration_test(manual/demo full ARGS ${PROJECT_SOURCE_DIR})
-if(NOT LOCKD_SANITIZE) # The test makes a build of its own.
-  integration_test(manual/contributing full NAME docs.contributing ARGS ${PROJECT_SOURCE_DIR})
-endif()
+integration_test(manual/demo full ARGS ${PROJECT_SOURCE_DIR} ON_CHANGE ${demo})
 set_tests_properties(integration.demo PROPERTIES FIXTURES_REQUIRED release_build)
+if(NOT LOCKD_SANITIZE) # The test makes a build of its own.
+  lockd_test(docs.contributing full COMPUTES
+             ON_CHANGE CONTRIBUTING.md CMakePresets.json tests/unit/harness tests/integration/manual/contributing.sh
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual/contributing.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+endif()

@@ -5,6 +5,8 @@
 set -euo pipefail
 root=${1:?usage: scripts.sh ROOT shellcheck|flake8|mypy|eslint} tool=${2:?name a tool}
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=tests/harness/changed.bash
+. "$here/../harness/changed.bash"
 cd "$root"
 
 # select_files EXTENSIONS INTERPRETERS: sets `files` to the files with such an extension or such a #! line.
@@ -26,6 +28,10 @@ select_files() {
 case $tool in
 shellcheck)
 	select_files 'sh|bash' 'sh|bash'
+	if [ . -ef "$changed_root" ] && omits "the unchanged files" .shellcheckrc; then
+		mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -xFf <(changed_files))
+		[ ${#files[@]} -gt 0 ] || exit 0
+	fi
 	printf '%s\0' "${files[@]}" | xargs -0 -n 8 -P "$(nproc)" shellcheck --format gcc
 	;;
 flake8)

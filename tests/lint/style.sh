@@ -6,6 +6,8 @@ set -u
 . "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: style.sh ROOT [BUILD]} build=${2:-}
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=tests/harness/changed.bash
+. "$here/../harness/changed.bash"
 cd "$root" || exit 1
 files=() sources=() headers=''
 while read -r path; do
@@ -25,6 +27,25 @@ for tool in clang-format clang-tidy; do
 done
 failed=0
 
+# Prints the sources among the files, and for each header among them one source that includes it. Fails if the build
+# has not compiled a header. Ninja lists each object file, then its source, and then what that includes.
+sources_to_check() {
+	ninja -C "$build" -t deps | sed -E "s,^ +($PWD|$(realpath --relative-to="$build" .))/,," | awk '
+		FILENAME == ARGV[1] {is_linted[$0] = 1; next}
+		FILENAME == ARGV[2] {if ($0 in is_linted) print; else headers[$0] = unseen[$0] = 1; next}
+		/: #deps/ {getline source; next}
+		$0 in headers {delete unseen[$0]; if (source in is_linted) {print source; delete headers[$0]}}
+		END {for (header in unseen) exit 1}' <(printf '%s\n' "${sources[@]}") <(printf '%s\n' "${files[@]}") -
+}
+if [ . -ef "$changed_root" ] && is_unchanged .clang-format .clang-tidy; then
+	mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -xFf <(changed_files))
+	[ ${#files[@]} -gt 0 ] || { echo "omitted: the unchanged files"; exit 0; }
+	if selected=$(sources_to_check); then
+		echo "omitted: the unchanged files"
+		mapfile -t sources < <(sort -u <<<"$selected" | grep .)
+	fi
+fi
+
 clang-format --style="file:$here/../../.clang-format" --dry-run -Werror "${files[@]}" || { echo "^ clang-format -i FILE"; failed=1; }
 [ ${#sources[@]} -gt 0 ] || exit $failed
 # Prints a hash of clang-tidy's input: its configuration and the preprocessed file. Comments are included, because they
@@ -37,6 +58,9 @@ declare -A compile
 unread=() readings=()
 if [ -n "$build" ] && [ -e "$build/compile_commands.json" ]; then
 	mkdir -p "$build/tidy"
+	# clang-tidy checks a file once for each of its commands, but only other macros can give another result.
+	jq 'unique_by([.file, (.command | scan(" -D[^ ]+"))])' "$build/compile_commands.json" \
+		>"$build/tidy/compile_commands.json" || exit 1
 	while read -r path command; do
 		compile[$path]=$command
 	done < <(jq -r --arg root "$PWD/" '.[] | (.file | ltrimstr($root)) + " cd " + (.directory | @sh) + " && "
@@ -53,7 +77,7 @@ done
 set -o pipefail
 if printf '%s\0' "${unread[@]}" |
 	xargs -0 -n 4 -P "$(nproc)" clang-tidy --quiet --config-file="$here/../../.clang-tidy" --header-filter="/($headers)$" \
-		${build:+-p "$build"} 2>/dev/null | { grep -A 2 'error: ' || true; }; then
+		${build:+-p "$build/tidy"} 2>/dev/null | { grep -A 2 'error: ' || true; }; then
 	[ ${#readings[@]} -eq 0 ] || touch "${readings[@]}"
 else
 	echo "^ clang-tidy -p BUILD FILE says more"

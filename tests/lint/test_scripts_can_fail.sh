@@ -4,7 +4,7 @@
 # tests are listed.
 set -euo pipefail
 cd "${1:?usage: test_scripts_can_fail.sh ROOT}"
-work=$(mktemp -d)
+root=$PWD work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 must_fail() {
@@ -32,6 +32,8 @@ for harness in test doc_commands; do
 	done
 done
 diff /dev/null <(grep -rLE --include '*.sh' '^set -e|^\. .*\.bash"' tests)
+
+must_fail tests/mutants/apply.sh "$work"
 
 cp -R scripts "$work/scripts"
 cd "$work"
@@ -79,16 +81,18 @@ fuzzers     passed
 
 END
 
-# A failure in any of the four runs of ctest fails the quick tier, and a test of the full tier does not run in it.
+# A failure in any run of ctest fails the script, and a test of the full tier does not run in the quick tier.
 stub scripts/sanitize.sh true
-for failing in none lint.a computes waits other packages full; do
+for failing in none lint.a computes waits other packages alone prepares full; do
 	for label in lint.a computes waits other full; do
 		echo "add_test($label test $label != $failing)"
 		echo "set_tests_properties($label PROPERTIES LABELS \"$label$([ $label = full ] || echo ';quick')\")"
 	done >build/dev/CTestTestfile.cmake
-	printf '%s\n' "add_test(packages test packages != $failing)" \
-		'set_tests_properties(packages PROPERTIES LABELS "full;waits;packages")' >>build/dev/CTestTestfile.cmake
-	if [[ $failing =~ none|full|packages ]]; then scripts/test.sh >/dev/null; else must_fail scripts/test.sh; fi
+	for labels in 'waits;packages' alone 'computes;prepares'; do
+		echo "add_test(${labels#*;} test ${labels#*;} != $failing)"
+		echo "set_tests_properties(${labels#*;} PROPERTIES LABELS \"full;$labels\")"
+	done >>build/dev/CTestTestfile.cmake
+	if [[ $failing =~ none|full|packages|alone|prepares ]]; then scripts/test.sh >/dev/null; else must_fail scripts/test.sh; fi
 	if [ $failing = none ]; then scripts/test.sh --all >/dev/null; else must_fail scripts/test.sh --all; fi
 done
 must_fail scripts/test.sh --all --skip-quick
@@ -103,17 +107,17 @@ diff <(calls_of -R misspelt) - <<<'packages quick,failed'
 
 # declare_test NAME LABELS [STATUS]: adds a test that records its run.
 declare_test() {
-	echo "add_test($1 sh -c \"touch $work/ran/$1; exit ${3:-0}\")"
+	echo "add_test($1 $root/tests/harness/launch.sh dev.$1 computes \"\" sh -c \"touch $work/ran/$1; exit ${3:-0}\")"
 	echo "set_tests_properties($1 PROPERTIES LABELS \"$2\")"
 } >>build/dev/CTestTestfile.cmake
 
-# The full tier omits the other tiers, and ends with its slowest tests.
+# The full tier omits the other tiers, and ends with its most expensive tests.
 mkdir ran
 rm build/dev/CTestTestfile.cmake
-for name in lint.a computes waits packages other{1..20}; do declare_test "$name" "full;$name"; done
+for name in lint.a computes waits packages alone prepares other{1..20}; do declare_test "$name" "full;$name"; done
 for tier in quick search; do declare_test $tier $tier 1; done
 scripts/test.sh --all --skip-quick >out
-[ "$(grep -cE '^ +[0-9]+ s  \S+ \(dev\)$' out)" = 20 ]
+[ "$(grep -cE '^ +[0-9.]+ +[0-9.]*  \S+ \(dev\)$' out)" = 20 ]
 diff <(calls_of -R search) - <<<'packages quick,packages variants,build all tests,failed'
 
 # No other test runs after a linter has failed.

@@ -3,5 +3,5 @@
 add_executable(model-moves lock.c move_commands.c main.c leader.c client.c search.c)
 target_include_directories(model-moves PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(model-moves PRIVATE PkgConfig::XXHASH)
-lockd_test(model.moves search COMPUTES TIMEOUT 1500
+lockd_test(model.moves search COMPUTES
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/moves.sh $<TARGET_FILE:model-moves>)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests of the packages in sdk/, beyond what the conformance suite covers.
 foreach(language go java) # also for tests/conformance and tests/web
-  integration_test(build_programs full NAME sdk.build_${language} PROCESSORS 2 ARGS ${language})
-  set_tests_properties(sdk.build_${language} PROPERTIES FIXTURES_SETUP ${language}_programs)
+  lockd_test(sdk.build_${language} full PREPARES ${language}_programs
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build_programs.sh ${PROJECT_BINARY_DIR} ${language})
 endforeach()
 lockd_test(lint.java full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java_lint.sh)
 integration_test(java_unit full)

@@ -22,15 +22,16 @@ if(LOCKD_SANITIZE MATCHES thread)
   set(sim_options --set programs=0)
 endif()
 function(seeds_test name tier seeds)
-  lockd_test(sim.${name} ${tier} COMPUTES TIMEOUT 1500 PROCESSORS 2
+  lockd_test(sim.${name} ${tier} COMPUTES PROCESSORS 2
              COMMAND lockd-sim --seeds ${seeds} --jobs 2 ${sim_options})
 endfunction()
 seeds_test(seeds quick 1..200)
 # Sanitizers make a step ten times slower: fewer seeds there, and no mutants.
 if(NOT LOCKD_SANITIZE)
   seeds_test(more_seeds full 201..1200)
-  lockd_test(sim.rare_events full COMPUTES TIMEOUT 1500 COMMAND lockd-sim --rare-events --seeds 1..5000)
-  lockd_test(sim.mutants full COMPUTES TIMEOUT 3000 PROCESSORS 2
-             COMMAND ${PROJECT_SOURCE_DIR}/tests/mutants/run.sh --sample ${PROJECT_SOURCE_DIR}
-                     ${CMAKE_CURRENT_BINARY_DIR}/mutants)
+  lockd_test(sim.rare_events full COMPUTES COMMAND lockd-sim --rare-events --seeds 1..5000)
+  set(mutants ${PROJECT_SOURCE_DIR}/tests/mutants)
+  lockd_test(sim.mutants_apply full COMPUTES COMMAND ${mutants}/apply.sh ${PROJECT_SOURCE_DIR})
+  lockd_test(sim.mutants full COMPUTES PROCESSORS 2 ON_CHANGE tests/mutants/run.sh tests/sim/checkers
+             COMMAND ${mutants}/run.sh --sample ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/mutants)
 endif()

@@ -4,6 +4,12 @@
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "${BASH_SOURCE[0]}")/test.bash"
 
+# Nobody waits for the containers' processes, so tests/harness/launch.sh does not see their CPU time.
+record_cpu_time() {
+	cat "${cgroups[@]/%//cpu.stat}" 2>/dev/null |
+		awk '$1 == "usage_usec" {printf "0m%.1fs\n", $2 / 1e6}' >>"${LOCKD_TEST_CPU:-/dev/null}"
+}
+
 # hosts_begin BUILD ARGUMENT...: runs the calling script again with these arguments in namespaces of its own, and
 # returns only there. If the test sets $host_image to a root directory, the containers show that instead of this machine
 # and the build.
@@ -21,7 +27,7 @@ hosts_begin() {
 			[ -e "$hierarchy/cgroup.procs" ] && cgroups+=("$hierarchy/${work##*/}")
 		done
 		# The containers end with the first process of the namespace; their control groups are empty a moment later.
-		trap 'eventually find "${cgroups[@]}" -depth -type d -exec rmdir {} +; rm -rf "$work"' EXIT
+		trap 'record_cpu_time; eventually find "${cgroups[@]}" -depth -type d -exec rmdir {} +; rm -rf "$work"' EXIT
 		mkdir "${cgroups[@]}" || { echo "skipped: cannot create control groups"; exit 77; }
 		HOSTS_WORK=$work unshare --mount --net --pid --fork --kill-child --mount-proc "$0" "$@"
 		exit

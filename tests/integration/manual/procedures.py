@@ -5,6 +5,8 @@
 procedures.py extract DIRECTORY DOCUMENT...
     Writes each code block to DIRECTORY/NAME/HEADING.N, where NAME is the document's file name up to its first dot and N
     counts the blocks under that heading from 1.
+procedures.py list DOCUMENT
+    Reads a version of the document from standard input, and prints the parts of it that the other actions depend on.
 procedures.py verify LOG DOCUMENT...
     Fails unless LOG has a line "block NAME/HEADING.N" for each block, and each command in the running text is the
     beginning of a line of a block or of a line "command ..." in LOG. An upper-case word stands for any argument.
@@ -15,11 +17,11 @@ import re
 import sys
 
 
-def parse(path):
+def parse(path, content=None):
     """Returns the code blocks by name, and the text outside them."""
     blocks, text, counts = {}, [], collections.Counter()
     heading, block = "", None
-    for line in path.read_text().splitlines():
+    for line in (path.read_text() if content is None else content).splitlines():
         if line.lstrip().startswith("```"):
             if block is None:
                 counts[heading] += 1
@@ -43,6 +45,10 @@ def inline_commands(path, text):
         yield ["lockctl", *words] if words[0] == "cluster" else words
 
 
+def numbered_steps(text):
+    return re.findall(r"^\d*\. .*", text, re.MULTILINE)
+
+
 def problems(paths, log):
     commands = [line.split()[1:] for line in log if line.startswith("command ")]
     for path in paths:
@@ -62,12 +68,17 @@ def problems_in_text(path, commands):
             for command in commands
         ):
             yield f"the test does not run '{' '.join(words)}' of {path.name}"
-    for step in re.findall(r"^\d*\. .*", text, re.MULTILINE):
+    for step in numbered_steps(text):
         yield f"{path.name} has a step that the test cannot run; print it as a code block: {step}"
 
 
 def main(action, target, *documents):
     paths = [pathlib.Path(document) for document in documents]
+    if action == "list":
+        path = pathlib.Path(target)
+        blocks, text = parse(path, sys.stdin.read())
+        print(blocks, sorted(inline_commands(path, text)), numbered_steps(text))
+        return None
     if action == "extract":
         for path in paths:
             for name, block in parse(path)[0].items():

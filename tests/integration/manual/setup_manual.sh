@@ -6,6 +6,8 @@
 # installation refuses.
 # shellcheck source=tests/integration/harness/systemd_hosts.bash
 . "$(dirname "$0")/../harness/systemd_hosts.bash"
+# shellcheck source=tests/harness/changed.bash
+. "$(dirname "$0")/../../harness/changed.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 for program in /usr/sbin/sshd /usr/bin/{scp,javac,curl,promtool}; do
 	[ -x "$program" ] || { echo "skipped: needs $program"; exit 77; }
@@ -172,6 +174,10 @@ ask n1.example '' '' | grep -q '<title>' || fail "no page"
 is_refused n1.example wrong-wrong-wrong-wrong v1/locks || fail "a wrong token is accepted"
 await answers n1.example "$token" v1/nodes '.health == "ok" and (.nodes | length) == 3'
 await answers n1.example "$token" v1/sessions '.sessions'
+
+# The sections above always run, because any change of the services can conflict with the restrictions of their units.
+! omits "the changes of a running cluster" commands:docs/SETUP.md cli/setup cli/cert systemd \
+	tests/integration/manual/setup_manual.sh || exit 0
 
 section "Add, replace, remove and reinstate a user, and keep an edited file"
 pids=$(main_pids)

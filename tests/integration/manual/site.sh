@@ -3,6 +3,7 @@
 # site.sh BUILD SOURCE [DIRECTORY]: builds the manual's site and uses it in Chromium, and checks that faults in the
 # sources stop the build. With DIRECTORY, it also saves screenshots there.
 . "$(dirname "$0")/../harness/test.bash"
+. "$(dirname "$0")/../../harness/changed.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 for program in mkdocs mandoc go javadoc chromium chromedriver; do
 	command -v $program >/dev/null || { echo "skipped: $program is not installed"; exit 77; }
@@ -12,6 +13,7 @@ trap 'rm -rf "$folder"' EXIT
 build_site() { LD_LIBRARY_PATH=$build/client-lib /usr/bin/python3 -B "$1/scripts/site/build_site.py" "$2"; }
 
 expect_exit 0 build_site "$source" "$folder/site"
+! omits "all but the build" docs/README.md 'scripts/site*' 'tests/integration/manual/site*' || exit 0
 PYTHONPATH=$source/tests/web python3 -B "$(dirname "$0")/site_browser.py" "$folder" "${3:-}" || fail "the site in Chromium"
 
 # The site has every link of the sources, so the copy needs all files.

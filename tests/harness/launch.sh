@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# launch.sh NAME computes|deadlines 'PATHSPEC...' COMMAND...: CTest runs every test through this script.
+# It omits a test whose paths are unchanged, and records the CPU time of the test's processes for scripts/costs.py.
+set -eu
+name=$1 kind=$2
+read -ra paths <<<"$3"
+shift 3
+
+if [ ${#paths[@]} -gt 0 ]; then
+	# shellcheck source=tests/harness/changed.bash
+	. "${0%/*}/changed.bash"
+	! omits 'the whole test' "${paths[@]}" || exit 77
+fi
+
+# A test that runs CTest itself must not count those tests twice.
+export LOCKD_TEST_CPU=/dev/null
+[ -z "${LOCKD_TEST_REPORTS:-}" ] || LOCKD_TEST_CPU=$LOCKD_TEST_REPORTS/$name.cpu
+unset LOCKD_TEST_REPORTS
+trap 'times >>"$LOCKD_TEST_CPU"' EXIT
+
+if [ "$kind" = computes ]; then
+	"$@"
+else
+	# Linux divides the CPU among sessions first (autogroup in sched(7)). In a session of its own, the test keeps its
+	# share beside one with many busy threads. It gets no signals from the terminal, so this script forwards them.
+	setsid env --default-signal=INT,QUIT "$@" <&0 &
+	trap 'kill -- -$! && wait $!; exit 130' HUP INT TERM
+	wait $!
+fi
