@@ -16,7 +16,7 @@ add_library(case-filter OBJECT harness/case_filter.c)
 target_link_libraries(case-filter PUBLIC PkgConfig::CMOCKA)
 target_link_options(case-filter INTERFACE -Wl,--wrap=_cmocka_run_group_tests)
 
-# unit_test(name sources… LIBS libraries…): one cmocka program, one ctest case in the quick tier.
+# unit_test(name sources… LIBS libraries…): one cmocka program, one ctest case.
 # The subdirectories of a component's tests mirror those of its source. A source that is given without a directory may
 # be in any of them.
 function(unit_test name)
@@ -35,11 +35,13 @@ function(unit_test name)
   add_executable(test-${name} ${sources})
   target_include_directories(test-${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(test-${name} PRIVATE ${arg_LIBS} case-filter)
-  set(scheduling)
+  set(options quick TIMEOUT ${timeout})
   if(name MATCHES ^client-) # These tests wait for the library's timeouts.
-    set(scheduling WAITS)
+    list(APPEND options WAITS)
+  elseif(name MATCHES "^(node-avoidance|store-store_flips)$") # These take more than 10 CPU seconds.
+    set(options full COMPUTES)
   endif()
-  lockd_test(unit.${name} quick ${scheduling} TIMEOUT ${timeout} COMMAND test-${name})
+  lockd_test(unit.${name} ${options} COMMAND test-${name})
 endfunction()
 
 foreach(room api net raft tls state node store io peers offline server client cli gateways bench)
