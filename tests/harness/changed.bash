@@ -36,3 +36,13 @@ is_unchanged() {
 
 # omits WHAT PATHSPEC...: succeeds if the paths are unchanged, and then names the omitted checks for the summary.
 omits() { is_unchanged "${@:2}" && echo "omitted: $1"; }
+
+# keep_changed_files CONFIGURATION...: for a linter in the tree's root. Removes the unchanged paths from the array
+# `files`, unless its configuration has changed, and ends the script if none remains.
+keep_changed_files() {
+	local changed
+	[ . -ef "$changed_root" ] && omits "the unchanged files" "$@" || return 0
+	changed=$(changed_files) || exit 1
+	mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -xF -e "$changed")
+	[ ${#files[@]} -gt 0 ] || exit 0
+}

@@ -3,13 +3,16 @@
 # Every header compiles alone, and twice in a row; the public ones as C++ too.
 set -u
 . "$(dirname "$0")/../harness/unknown_commands.bash"
+. "$(dirname "$0")/../harness/changed.bash"
 root=${1:?usage: headers.sh ROOT BUILD CC CXX} build=$2 cc=$3 cxx=$4
 cd "$root" || exit 1
 failed=0 checked=0
 flags="-fsyntax-only -Wall -Wextra -Werror -I. -Iapi/include -Iraft/include -Iclient-lib/include -I$build/api"
 flags+=" $(pkg-config --cflags-only-I lua5.1)"
 
-for header in $(find api net raft tls lockd client-lib cli gateways tests -name '*.h' | sort); do
+mapfile -t files < <(find api net raft tls lockd client-lib cli gateways tests -name '*.h' | sort)
+keep_changed_files client-lib/include api/include
+for header in "${files[@]}"; do
 	private=
 	case $header in
 	tests/unit/* | tests/sim/*) private="-I$(dirname "$header") -include setjmp.h -include stdarg.h -include stddef.h -include stdint.h -include cmocka.h" ;;

@@ -28,14 +28,12 @@ select_files() {
 case $tool in
 shellcheck)
 	select_files 'sh|bash' 'sh|bash'
-	if [ . -ef "$changed_root" ] && omits "the unchanged files" .shellcheckrc; then
-		mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -xFf <(changed_files))
-		[ ${#files[@]} -gt 0 ] || exit 0
-	fi
+	keep_changed_files .shellcheckrc
 	printf '%s\0' "${files[@]}" | xargs -0 -n 8 -P "$(nproc)" shellcheck --format gcc
 	;;
 flake8)
 	select_files py python3
+	keep_changed_files .flake8
 	flake8 --config "$here/../../.flake8" "${files[@]}"
 	;;
 mypy)
@@ -49,6 +47,7 @@ mypy)
 	;;
 eslint)
 	select_files js node
+	keep_changed_files .eslintrc.json
 	# A Node.js from outside Debian does not search Debian's module directory.
 	NODE_PATH=/usr/share/nodejs eslint --no-eslintrc --config "$here/../../.eslintrc.json" --format unix "${files[@]}"
 	;;

@@ -37,13 +37,10 @@ sources_to_check() {
 		$0 in headers {delete unseen[$0]; if (source in is_linted) {print source; delete headers[$0]}}
 		END {for (header in unseen) exit 1}' <(printf '%s\n' "${sources[@]}") <(printf '%s\n' "${files[@]}") -
 }
-if [ . -ef "$changed_root" ] && is_unchanged .clang-format .clang-tidy; then
-	mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -xFf <(changed_files))
-	[ ${#files[@]} -gt 0 ] || { echo "omitted: the unchanged files"; exit 0; }
-	if selected=$(sources_to_check); then
-		echo "omitted: the unchanged files"
-		mapfile -t sources < <(sort -u <<<"$selected" | grep .)
-	fi
+count=${#files[@]}
+keep_changed_files .clang-format .clang-tidy
+if [ ${#files[@]} -lt "$count" ] && selected=$(sources_to_check); then
+	mapfile -t sources < <(sort -u <<<"$selected" | grep .)
 fi
 
 clang-format --style="file:$here/../../.clang-format" --dry-run -Werror "${files[@]}" || { echo "^ clang-format -i FILE"; failed=1; }

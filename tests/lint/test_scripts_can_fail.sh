@@ -7,6 +7,13 @@ cd "${1:?usage: test_scripts_can_fail.sh ROOT}"
 root=$PWD work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# Every script stops at an error, or loads a harness.
+diff /dev/null <(grep -rLE --include '*.sh' '^set -e|^\. .*\.bash"' tests)
+
+. tests/harness/changed.bash
+! omits "the checks of the scripts" scripts tests/lint tests/harness tests/integration/harness 'tests/fault/*.sh' \
+	'tests/mutants/*.sh' || exit 0
+
 must_fail() {
 	[ -x "$(command -v "$1")" ] && ! "$@" >/dev/null 2>&1 </dev/null || {
 		echo "missing, or succeeded unexpectedly: $*"
@@ -23,7 +30,7 @@ printf '#!/bin/sh\necho "1.000000 crash"\nexit 1\n' >"$work/simulator"
 chmod +x "$work/simulator"
 must_fail tests/fault/sim_with_real_store/same_world.sh "$work/simulator" "$work/simulator" 1
 
-# A misspelt assertion fails a test wherever it stands. Every script stops at an error, or loads a harness.
+# A misspelt assertion fails a test wherever it stands.
 for harness in test doc_commands; do
 	for form in 'CALL' '! CALL || true' 'CALL 2>/dev/null | cat' 'echo "$(CALL)"' '(CALL) & wait'; do
 		script=". tests/integration/harness/$harness.bash; $form; echo ok"
@@ -31,7 +38,6 @@ for harness in test doc_commands; do
 		must_fail bash -c "${script/CALL/expect_txt}"
 	done
 done
-diff /dev/null <(grep -rLE --include '*.sh' '^set -e|^\. .*\.bash"' tests)
 
 must_fail tests/mutants/apply.sh "$work"
 

@@ -4,7 +4,8 @@ foreach(language go java) # also for tests/conformance and tests/web
   lockd_test(sdk.build_${language} full PREPARES ${language}_programs
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build_programs.sh ${PROJECT_BINARY_DIR} ${language})
 endforeach()
-lockd_test(lint.java full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java_lint.sh)
+lockd_test(lint.java full COMPUTES ON_CHANGE *.java sdk/java/checkstyle.xml tests/sdk/java_lint.sh
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java_lint.sh)
 integration_test(java_unit full)
 integration_test(java_label full)
 integration_test(java_gateway full WAITS)
@@ -20,4 +21,6 @@ set_tests_properties(sdk.java_unit sdk.java_label sdk.java_gateway sdk.java_faul
 set_tests_properties(sdk.go PROPERTIES FIXTURES_REQUIRED go_programs)
 lockd_test(sdk.go_clock full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_clock.sh ${PROJECT_SOURCE_DIR})
 lockd_test(lint.go full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_lint.sh ${PROJECT_SOURCE_DIR})
-lockd_test(lint.typescript full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/node_types.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.typescript full COMPUTES
+           ON_CHANGE *.ts sdk/node/*.js gateways/http/page/*.js tests/sdk/npm tests/sdk/node_types.sh
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/node_types.sh ${PROJECT_SOURCE_DIR})
