@@ -135,12 +135,15 @@ cluster_wait_leader() {
 }
 
 cluster_kill_all() {
-	local job jobs=$(jobs -p) commands=''
+	local i job jobs=$(jobs -p) commands=''
 	# A lockctl of the first release leaves its command running, in a group of its own.
 	for job in $jobs; do commands+=" $(ps -o pid= --ppid "$job" | sed 's/^ */-/' || true)"; done
 	# bash prints "Killed" for a job at some later point, unless a wait has named that job.
 	{
-		kill -KILL "${node_pid[@]}" $jobs $commands || true
+		kill -KILL "${node_pid[@]}" || true
+		# The CPU time of a node is counted only if its shell collects it before that is killed too.
+		for ((i = 0; i < 100; i++)); do kill -0 "${node_pid[@]}" && sleep 0.01 || break; done
+		kill -KILL $jobs $commands || true
 		wait $jobs || true
 		wait
 	} 2>/dev/null
