@@ -35,7 +35,7 @@ run_preparing() { run_kind preparing -j "$(nproc)" -L prepares; }
 run_computing() { ctest_under=scripts/background.sh run_kind computing -j "$(nproc)" -L computes -LE prepares; }
 run_alone() { run_kind alone -L alone; }
 run_packages() { run_kind packages -j $((2 * $(nproc))) -L packages; }
-run_waiting() { run_kind waiting -j $((waiting_per_core * $(nproc))) -L waits -LE packages </dev/null; }
+run_waiting() { run_kind waiting -j $((3 * $(nproc))) -L waits -LE packages </dev/null; }
 run_other() { run_kind other -j "$(nproc)" -LE 'computes|waits|alone'; }
 run_waiting_and_other() { run_beside run_waiting run_other; }
 run_computing_and_build() {
@@ -59,10 +59,11 @@ run_beside() {
 	return $status
 }
 
+trap 'exit 130' INT
 failed=0
 case $* in
 '')
-	tiers=quick waiting_per_core=3
+	tiers=quick
 	scripts/packages.sh quick
 	. scripts/ctest.bash
 	build dev quick-tests
@@ -71,7 +72,7 @@ case $* in
 	run_beside run_computing run_waiting run_other || failed=1
 	;;
 --all | '--all --skip-quick')
-	tiers='quick|full' waiting_per_core=2
+	tiers='quick|full'
 	[ $# -eq 1 ] || tiers=full
 	scripts/packages.sh
 	. scripts/ctest.bash
