@@ -3,18 +3,17 @@
 
 # The approximate seconds of the slowest tests. CTest starts them first, also in a new build directory.
 set(LOCKD_TEST_COSTS
-  docs.setup=270
-  lint.style=250
-  lint.shellcheck=200
   integration.python=200
+  lint.go=190
+  lint.style=180
+  lint.shellcheck=170
+  sim.more_seeds=110
   sim.mutants=100
-  docs.operations=90
+  docs.site=100
   docs.recipes=90
+  integration.soak_options=80
   integration.lockctl_stopping=75
   web.failover=70
-  integration.cmake_consumer=60
-  integration.setup_install=60
-  unit.store-store_flips=25
   web.api=20)
 
 # lockd_test(NAME quick|full|search [WAITS|ALONE|COMPUTES|PREPARES fixture] [TIMED] [ON_CHANGE pathspec...]
@@ -31,9 +30,17 @@ function(lockd_test name tier)
     set(arg_COMPUTES TRUE)
     set(arg_FIXTURES_SETUP ${arg_PREPARES})
   endif()
-  if(arg_UNPARSED_ARGUMENTS OR NOT arg_COMMAND OR "${arg_WAITS};${arg_ALONE};${arg_COMPUTES}" MATCHES "TRUE.*TRUE" OR
-     (arg_COMPUTES AND (arg_TIMED OR arg_TIMEOUT)) OR (tier STREQUAL quick AND (arg_ALONE OR arg_PREPARES)))
-    message(FATAL_ERROR "The test ${name} has wrong arguments. See cmake/Tests.cmake for the right ones.")
+  set(wrong ${arg_UNPARSED_ARGUMENTS} ${arg_KEYWORDS_MISSING_VALUES})
+  list(REMOVE_ITEM wrong ENVIRONMENT NEEDS)
+  if(wrong OR NOT arg_COMMAND)
+    message(FATAL_ERROR "The test ${name} lacks a COMMAND, or has these unknown or incomplete arguments: '${wrong}'. "
+                        "See cmake/Tests.cmake for the right ones.")
+  elseif("${arg_WAITS};${arg_ALONE};${arg_COMPUTES}" MATCHES "TRUE.*TRUE")
+    message(FATAL_ERROR "The test ${name} can have only one of WAITS, ALONE, COMPUTES and PREPARES.")
+  elseif(arg_COMPUTES AND (arg_TIMED OR arg_TIMEOUT))
+    message(FATAL_ERROR "The test ${name} only computes, so it can have neither TIMED nor TIMEOUT.")
+  elseif(tier STREQUAL quick AND (arg_ALONE OR arg_PREPARES))
+    message(FATAL_ERROR "The test ${name} has ALONE or PREPARES, which the quick tier does not support. Use full.")
   endif()
 
   list(APPEND arg_LABELS ${tier})
@@ -87,10 +94,10 @@ endfunction()
 
 # integration_test(SCRIPT quick|full|search [NAME name] [ARGS argument...] [options of lockd_test()...])
 # Runs SCRIPT.sh with the build directory as its first argument. The default name consists of the current directory's
-# name and the script's name, as in web.api. The timeout only ends a test that hangs, so all scripts have the same one.
+# name and the script's name, as in web.api. The timeout only ends a test that hangs, so the default suits most scripts.
 # ON_CHANGE includes the script.
 function(integration_test script tier)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;ALONE;TIMED" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT;ON_CHANGE")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;ALONE;TIMED" "NAME;PROCESSORS;TIMEOUT" "ARGS;NEEDS;ENVIRONMENT;ON_CHANGE")
   if(NOT arg_NAME)
     cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME directory)
     cmake_path(GET script FILENAME name)
@@ -105,11 +112,14 @@ function(integration_test script tier)
   if(arg_PROCESSORS)
     list(APPEND options PROCESSORS ${arg_PROCESSORS})
   endif()
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 1200)
+  endif()
   if(arg_ON_CHANGE)
     file(RELATIVE_PATH own_path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh)
     list(APPEND options ON_CHANGE ${own_path} ${arg_ON_CHANGE})
   endif()
-  lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT 1200 LABELS integration
+  lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT ${arg_TIMEOUT} LABELS integration
              ENVIRONMENT ${arg_ENVIRONMENT} NEEDS lockd lockctl ${arg_NEEDS}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${PROJECT_BINARY_DIR} ${arg_ARGS})
 endfunction()

@@ -9,5 +9,5 @@ setsid sh -c '
 	set_session_nice 19
 	{ sleep 0.2; cat <&3; set_session_nice 0; } >/dev/null 2>&1 & # Without root, Linux allows one change in 0.1 s.
 	exec nice -n 10 "$@" 3<&-' - "$@" 3<&0 </dev/null &
-trap 'kill -- -$! && wait $!; exit 130' HUP INT TERM
+trap 'trap "" HUP INT TERM; kill -- -$! && wait $!; exit 130' HUP INT TERM
 wait $!

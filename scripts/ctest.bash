@@ -13,6 +13,8 @@ if [ -z "${LOCKD_TEST_REPORTS:-}" ]; then
 	LOCKD_TEST_REPORTS=$(mktemp -d)
 	export LOCKD_TEST_REPORTS
 	trap summarize_reports EXIT
+	[ -z "${LOCKD_TEST_SINCE:-}" ] || git cat-file -e "$LOCKD_TEST_SINCE^{commit}" 2>/dev/null ||
+		echo "$0: Git does not find the commit '$LOCKD_TEST_SINCE' of LOCKD_TEST_SINCE, so no check is omitted" >&2
 fi
 
 # run_silently COMMAND...: prints the output only after a failure, and then exits.

@@ -56,6 +56,6 @@ def skipped(directory: Path) -> Iterator[str]:
 
 if __name__ == "__main__":
     if lines := sorted(omitted(Path(sys.argv[1]))):
-        print(f"\n== omitted, because no path has changed since {os.environ['LOCKD_TEST_SINCE']}", *lines, sep="\n")
+        print(f"\n== omitted as unchanged since {os.environ['LOCKD_TEST_SINCE']}", *lines, sep="\n")
     lines = sorted(skipped(Path(sys.argv[1])))
     print(f"\n== skipped: {len(lines) or 'nothing'}", *lines, sep="\n")

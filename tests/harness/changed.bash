@@ -44,5 +44,6 @@ keep_changed_files() {
 	[ . -ef "$changed_root" ] && omits "the unchanged files" "$@" || return 0
 	changed=$(changed_files) || exit 1
 	mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -xF -e "$changed")
+	echo "${#files[@]} of the files have changed"
 	[ ${#files[@]} -gt 0 ] || exit 0
 }

@@ -9,19 +9,21 @@ session_of() { ps -o sid= -p "$1" | tr -d ' '; }
 LOCKD_TEST_REPORTS=$folder expect_exit 3 "$launch" dev.a deadlines '' bash -c '(ulimit -t 1; while :; do :; done); exit 3'
 expect_text "$folder/dev.a.cpu" '0m(0\.[4-9]|1\.)'
 expect_exit 130 "$launch" dev.a deadlines '' sh -c 'kill -INT $$'
+expect_exit 0 "$launch" dev.a deadlines '' sh -c 'sleep 600 & echo $!'
+eventually has_ended "$(<"$folder/out")" || fail "a process outlives its test"
 
-# The command has its own session, and ends when its wrapper is terminated.
+# The command has its own session, and finishes its clean-up when its wrapper is terminated repeatedly.
 for wrapper in "$launch" "$background"; do
 	arguments=()
 	[ "$wrapper" = "$background" ] || arguments=(dev.a deadlines '')
-	"$wrapper" "${arguments[@]}" sh -c 'echo $$ >"$0"; exec sleep 600' "$folder/pid" &
+	"$wrapper" "${arguments[@]}" sh -c 'trap "trap - TERM; sleep 0.5; rm $0; exit" TERM; echo $$ >$0; sleep 600' \
+		"$folder/pid" &
 	eventually test -s "$folder/pid" || fail "$wrapper starts no command"
 	pid=$(<"$folder/pid")
-	rm "$folder/pid"
 	[ "$(session_of "$pid")" = "$pid" ] || fail "$wrapper starts no session"
-	kill $!
-	wait $!
+	while kill $! 2>/dev/null; do sleep 0.1; done
 	has_ended "$pid" || fail "$wrapper leaves its command running"
+	[ ! -e "$folder/pid" ] || fail "$wrapper has interrupted the clean-up"
 done
 
 if [ ! -w /proc/self/autogroup ] || [ "$(id -u)" -ne 0 ]; then # Linux can refuse the changes of other users.

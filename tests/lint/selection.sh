@@ -83,6 +83,7 @@ latest=$(grep -oP '^\| [0-9.]+ \| \K[0-9a-f]{7}(?= )' "$root/docs/COMPATIBILITY.
 unset LOCKD_TEST_REPORTS
 COST=28.000 expect_exit 0 .ci/run
 [ "$(grep -cx "since $latest" "$folder/out")" = 2 ] || fail "the latest release is $latest: $(cat "$folder/out")"
+expect_text "$folder/err" "does not find the commit '$latest'"
 expect_text "$folder/out" '^== cost: 19.9 units'
 ! grep warning "$folder/out" || fail "a warning within the budget"
 COST=29.000 expect_exit 0 .ci/run
