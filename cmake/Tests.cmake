@@ -7,6 +7,9 @@ set(LOCKD_TEST_COSTS
   lint.go=190
   lint.style=180
   lint.shellcheck=170
+  conformance.virtual_java=150
+  conformance.virtual_python=120
+  conformance.virtual_node=120
   sim.more_seeds=110
   sim.mutants=100
   docs.site=100

@@ -25,7 +25,7 @@ foreach(part waits faults outage kinds options batches intermediaries balancers 
 endforeach()
 
 foreach(language go java node python)
-  lockd_test(conformance.virtual_${language} full TIMEOUT 1200
+  lockd_test(conformance.virtual_${language} full COMPUTES
              COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/virtual_time/rules.py ${PROJECT_BINARY_DIR} ${language})
   set_tests_properties(conformance.virtual_${language} PROPERTIES FIXTURES_REQUIRED ${language}_programs)
 endforeach()
