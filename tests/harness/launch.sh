@@ -29,5 +29,5 @@ else
 	trap 'trap "" HUP INT TERM; kill -- -$! && wait $!; exit 130' HUP INT TERM
 	wait $! && status=0 || status=$?
 	kill -KILL -- -$! 2>/dev/null || true # CTest would wait for a remaining process that has the output open.
-	exit $status
+	exit "$status"
 fi
