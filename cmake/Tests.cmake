@@ -34,7 +34,7 @@ function(lockd_test name tier)
     set(arg_FIXTURES_SETUP ${arg_PREPARES})
   endif()
   set(wrong ${arg_UNPARSED_ARGUMENTS} ${arg_KEYWORDS_MISSING_VALUES})
-  list(REMOVE_ITEM wrong ENVIRONMENT NEEDS)
+  list(REMOVE_ITEM wrong ENVIRONMENT NEEDS) # These lists may be empty.
   if(wrong OR NOT arg_COMMAND)
     message(FATAL_ERROR "The test ${name} lacks a COMMAND, or has these unknown or incomplete arguments: '${wrong}'. "
                         "See cmake/Tests.cmake for the right ones.")
@@ -78,6 +78,7 @@ function(lockd_test name tier)
   list(PREPEND arg_COMMAND ${program})
   cmake_path(GET PROJECT_BINARY_DIR STEM preset)
   list(JOIN arg_ON_CHANGE " " paths)
+  # The space before the paths keeps CMake from dropping an empty argument.
   add_test(NAME ${name} COMMAND_EXPAND_LISTS
            COMMAND ${PROJECT_SOURCE_DIR}/tests/harness/launch.sh ${preset}.${name} ${kind} " ${paths}" ${arg_COMMAND})
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
