@@ -26,7 +26,7 @@ case ${1:-} in
 	packages+=(golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
-	packages+=(clang libclang-rt-dev)
+	packages+=(clang libclang-rt-dev spin)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron supervisor iputils-arping)
 	packages+=(checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
