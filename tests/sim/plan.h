@@ -82,6 +82,7 @@ struct plan {
 	sim_usec strand_every;     /* the leader is cut off together with some of the clients */
 	sim_usec desert_every;     /* half of the clients die together, sometimes with the leader */
 	uint32_t crash_on_ack_ppm; /* of acknowledged keep-alives: leader and client die behind it */
+	uint32_t race_ppm;         /* of the occasions for a race around one session (races.h) */
 	sim_usec break_every;      /* client connections */
 	sim_usec old_copy_every; /* a data folder is copied, and put back later if the rest of the cluster allows it */
 

@@ -119,6 +119,7 @@ void sim_run(uint64_t seed, const struct plan *plan, char *const *replay, struct
 	library_start(sim, prng_fork(&sim->prng));
 	disturbances_start(sim, prng_fork(&sim->prng));
 	stop_drill_start(sim, prng_fork(&sim->prng));
+	prng_init(&sim->races.prng, ~seed);
 	dead_voters_start(sim);
 	slow_under_load_start(sim);
 	while (!liveness_is_reached(sim))

@@ -32,6 +32,7 @@
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/environment/network.h"
 #include "tests/sim/faults/old_copy.h"
+#include "tests/sim/faults/races.h"
 #include "tests/sim/faults/slow_under_load.h"
 #include "tests/sim/faults/stop_drill.h"
 #include "tests/sim/plan.h"
@@ -53,6 +54,7 @@ struct sim {
 	uint32_t epoch;
 	struct network network;
 	struct nemesis nemesis;
+	struct races races;
 	struct stop_drill stop_drill;
 	struct disturbances disturbances;
 	struct old_copy old_copy;

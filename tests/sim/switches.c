@@ -95,6 +95,7 @@ const struct plan_switch switches[] = {
 	FAULT(crash_on_save_ppm, 40, 10000, 150000, NULL),
 	FAULT(crash_on_move_ppm, 40, 10000, 100000, "move_every"),
 	FAULT(crash_on_ack_ppm, 40, 1000, 30000, "clients"),
+	FAULT(race_ppm, 30, 100000, 1000000, NULL),
 	FAULT(cut_every, 45, 700 * MS, 8 * SECOND, NULL),
 	FAULT(pause_every, 35, SECOND, 10 * SECOND, NULL),
 	FAULT(suspend_every, 35, 2 * SECOND, 15 * SECOND, NULL),

@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <lockd/status.h>
 
-static void hello(struct sim *sim, struct caller *caller) {
+void caller_send_hello(struct sim *sim, node_connection connection, uint64_t frame) {
 	Client__Hello hello = CLIENT__HELLO__INIT;
 	uint8_t packed[64];
 
@@ -15,8 +15,7 @@ static void hello(struct sim *sim, struct caller *caller) {
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
 	hello.follows = plan_groups(&sim->plan) > 1;
 	hello.status_max = hello.follows ? LOCKD_MOVED : LOCKD_LOCKED_OUT;
-	network_client_to_node(sim, caller->connection, FRAME_HELLO, ++caller->frame, packed,
-			       client__hello__pack(&hello, packed));
+	network_client_to_node(sim, connection, FRAME_HELLO, frame, packed, client__hello__pack(&hello, packed));
 }
 
 void caller_hang_up(struct sim *sim, struct caller *caller) {
@@ -31,7 +30,7 @@ static void connect(struct sim *sim, struct caller *caller) {
 	caller->since = sim->now;
 	caller->connection = network_connect(sim, caller->id, caller->node);
 	if (caller->connection)
-		hello(sim, caller);
+		caller_send_hello(sim, caller->connection, ++caller->frame);
 }
 
 bool caller_is_ready(struct sim *sim, struct caller *caller, sim_usec patience) {
@@ -71,6 +70,8 @@ void caller_received(struct sim *sim, uint32_t owner, node_connection connection
 		library_received(sim, owner - CALLER_PROCESS, connection, type, frame, body, n);
 		return;
 	}
+	if (owner == CALLER_RACES)
+		return;
 	struct caller *caller = caller_of(sim, owner);
 	struct arena *arena = &sim->client_arena;
 
@@ -106,6 +107,8 @@ void caller_closed(struct sim *sim, uint32_t owner, node_connection connection) 
 		library_closed(sim, owner - CALLER_PROCESS, connection);
 		return;
 	}
+	if (owner == CALLER_RACES)
+		return;
 	struct caller *caller = caller_of(sim, owner);
 	if (caller->connection != connection)
 		return;

@@ -18,6 +18,7 @@ enum {
 	CALLER_RULER,
 	CALLER_MOVER,
 	CALLER_MAJORITY,
+	CALLER_RACES,
 	CALLER_PROCESS, /* plus the ID of a process that uses the client library */
 	CALLER_PATIENCE_US = 1500000, /* without an answer it goes elsewhere */
 };
@@ -34,6 +35,7 @@ struct caller {
 	uint64_t floor; /* highest log index acknowledged to anybody when it was sent */
 };
 
+void caller_send_hello(struct sim *sim, node_connection connection, uint64_t frame);
 /* Connects to `hint`, or to any machine, and greets it; hangs up where no answer comes in `patience`. True: a question
  * can be asked. */
 bool caller_is_ready(struct sim *sim, struct caller *caller, sim_usec patience);

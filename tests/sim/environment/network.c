@@ -641,8 +641,10 @@ void network_client_to_node(struct sim *sim, node_connection id, uint8_t type, u
 	struct connection *connection = network_get(sim, id);
 	if (!connection || !connection->open_at_client)
 		return;
-	if (type == FRAME_REQUEST)
+	if (type == FRAME_REQUEST) {
 		checker_promise_request(sim, id, frame_id, body, n);
+		races_see_request(sim, body, n);
+	}
 	send_message(sim, connection, &(struct message){.to_node = true, .type = type, .id = frame_id, .n = n}, body);
 }
 

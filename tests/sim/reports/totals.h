@@ -36,6 +36,7 @@
 	X(strandings, "leaders cut off with clients")                                                                  \
 	X(deserters, "clients lost together")                                                                          \
 	X(crashes_on_ack, "crashes behind a keep-alive")                                                               \
+	X(race_operations, "operations in races around one session")                                                   \
 	X(isolations, "isolations")                                                                                    \
 	X(frames, "peer frames")                                                                                       \
 	X(drops, "peer frames lost")                                                                                   \
