@@ -56,6 +56,8 @@ static void keepalive_reply_renewed(struct replica *replica, const struct query 
 		session += request->sessions[i];
 		if (query->statuses[i] == LOCKD_OK)
 			query->statuses[i] = keepalive_status(keepalive_find(replica, query, request, session));
+		if (query->statuses[i] == LOCKD_OK)
+			lease_assert_promise(replica, session, query->arrived, false);
 	}
 	keepalive_reply(replica, query, query->statuses);
 }
@@ -83,6 +85,7 @@ static void keepalive_flush(struct replica *replica, struct keepalive_renewals *
 	if (renewals->n == 0)
 		return;
 	renewals->ticket = keepalive_propose_renewed(replica, renewals->opened, renewals->n);
+	assert(lease_find(&replica->leases, renewals->opened[0])->renewal == renewals->ticket);
 	renewals->n = 0;
 }
 
@@ -129,7 +132,7 @@ static void keepalive_wait(struct replica *replica, struct query *query, uint64_
 #define KEEPALIVE_RENEWED UINT32_MAX
 
 static void keepalive_reply_opened(struct replica *replica, const struct asker *asker, state_session_id id,
-				   uint32_t max_ms) {
+				   raft_usec arrived, uint32_t max_ms) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	Client__SessionId wire = CLIENT__SESSION_ID__INIT;
 	struct state_session session;
@@ -159,6 +162,8 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 			client_reply_status(replica->node, asker->connection, asker->id, LOCKD_BUSY, NULL);
 			return;
 		}
+	} else {
+		lease_assert_promise(replica, id, arrived, false);
 	}
 	/* An heir begins with what it has taken over. */
 	if (session.floor > 1 && !session.guest) {
@@ -225,12 +230,13 @@ void keepalive_opened(struct replica *replica, const struct pending *pending, st
 		keepalive_flush(replica, &renewals);
 	}
 	if (renewals.ticket <= replica->pendings.applied) {
-		keepalive_reply_opened(replica, &pending->asker, session, max_ms);
+		keepalive_reply_opened(replica, &pending->asker, session, pending->arrived, max_ms);
 		return;
 	}
 	query = memory_new(sizeof *query);
 	query->kind = QUERY_OPENED;
 	query->asker = pending->asker;
+	query->arrived = pending->arrived;
 	query->session = session;
 	query->ttl_ms = max_ms;
 	keepalive_wait(replica, query, renewals.ticket);
@@ -258,11 +264,12 @@ void keepalive_lease(struct replica *replica, const struct pending *pending, con
 	if (outcome->status == LOCKD_QUEUED) {
 		named_lease_reply_queued(replica, &pending->asker, outcome, session.ttl_ms);
 	} else if (renewals.ticket == 0) {
-		named_lease_reply(replica, &pending->asker, outcome->session);
+		named_lease_reply(replica, &pending->asker, outcome->session, pending->arrived);
 	} else {
 		query = memory_new(sizeof *query);
 		query->kind = QUERY_LEASE;
 		query->asker = pending->asker;
+		query->arrived = pending->arrived;
 		query->session = outcome->session;
 		query->ttl_ms = session.ttl_ms;
 		keepalive_wait(replica, query, renewals.ticket);
@@ -276,12 +283,12 @@ static void keepalive_reply_lease(struct replica *replica, const struct query *q
 	if (state_get_session(replica->state, query->session, &session) && session.ttl_ms > query->ttl_ms)
 		named_lease_retry(replica, &query->asker);
 	else
-		named_lease_reply(replica, &query->asker, query->session);
+		named_lease_reply(replica, &query->asker, query->session, query->arrived);
 }
 
 void keepalive_answer(struct replica *replica, struct query *query) {
 	if (query->kind == QUERY_OPENED)
-		keepalive_reply_opened(replica, &query->asker, query->session, query->ttl_ms);
+		keepalive_reply_opened(replica, &query->asker, query->session, query->arrived, query->ttl_ms);
 	else if (query->kind == QUERY_LEASE)
 		keepalive_reply_lease(replica, query);
 	else

@@ -159,7 +159,7 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 	replica->node->tally.kept_alive++;
 	lease_observe(lease, lease_observation_of(replica, &query->asker, query->arrived));
 	lease->observed.by_name = true;
-	named_lease_reply(replica, &query->asker, query->session);
+	named_lease_reply(replica, &query->asker, query->session, query->arrived);
 }
 
 /* A pending command ends with the leadership, or with its slot's generation, so the key includes both. */
@@ -298,7 +298,7 @@ void named_lease_retry(struct replica *replica, const struct asker *asker) {
 	client_reply_status(replica->node, asker->connection, asker->id, LOCKD_MOVED, NULL);
 }
 
-void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id) {
+void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id, raft_usec arrived) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	struct state_session session;
 	struct state_grant grant;
@@ -314,6 +314,7 @@ void named_lease_reply(struct replica *replica, const struct asker *asker, state
 	reply.revision = replica_revision(replica);
 	if (!asker->promises_nothing && !session.unclaimed &&
 	    state_next_held(replica->state, id, 1, (struct state_text){0}, &grant)) {
+		lease_assert_promise(replica, id, arrived, true);
 		reply.ttl_ms = session.ttl_ms;
 		reply.ttl_version = session.ttl_version;
 		if (session.ttl_version > 0)

@@ -32,7 +32,7 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 bool named_lease_restarts_timer(struct replica *replica, const Client__Request *request, struct asker *asker);
 
 /* Replies after the timer of a lease that holds its lock has been restarted. */
-void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id);
+void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id, raft_usec arrived);
 void named_lease_reply_queued(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome,
 			      uint32_t ttl_ms);
 /* Replies for a lease that has ended or moved since the command. Repeating the request shows which. */

@@ -3,6 +3,8 @@
 
 #include "lockd/node/replica.h"
 
+#include <assert.h>
+
 /* Intervals between Ticks. A group without timers has no Ticks. */
 enum {
 	/* While timers are pending. This bounds the delay before a timer starts. */
@@ -68,6 +70,7 @@ void group_clock_tick(struct replica *replica) {
 		return;
 	tick.term = replica->status.term;
 	tick.clock_us = group_clock_read(replica);
+	assert(tick.clock_us >= state_get_group(replica->state)->clock_us); /* or the Tick would be ignored */
 	tick.applied = state_applied(replica->state);
 	command.body_case = COMMAND__COMMAND__BODY_TICK;
 	command.tick = &tick;

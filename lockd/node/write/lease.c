@@ -64,10 +64,8 @@ void leases_take_over(struct replica *replica) {
 
 /* The session clock goes on: keep-alives that arrived before the take-over carry its readings. */
 void leases_clear(struct leases *leases) {
-	raft_usec paused = leases->paused;
-
 	lease_table_clear(&leases->table);
-	*leases = (struct leases){.paused = paused};
+	*leases = (struct leases){.paused = leases->paused, .interrupted = leases->interrupted};
 }
 
 struct lease *lease_find(const struct leases *leases, state_session_id session) {
@@ -151,6 +149,24 @@ void lease_renew(struct leases *leases, struct lease *lease, raft_usec arrived, 
 	lease->renewal = ticket;
 	lease_hear(lease, arrived);
 	lease_table_schedule(&leases->table, lease);
+}
+
+void lease_assert_promise(const struct replica *replica, state_session_id session, raft_usec arrived, bool by_name) {
+	const struct lease *lease = lease_find(&replica->leases, session);
+	struct state_session found;
+	bool live = state_get_session(replica->state, session, &found);
+
+	assert(live && lease && found.renewable);
+	/* The pause may have used up the promise, but the session clock does not show that. */
+	if (arrived <= replica->leases.interrupted)
+		return;
+	assert(lease->heard >= arrived);
+	/* A client can put the ID of a lease by name into a keep-alive, which is promised no particular TTL. */
+	if (found.guest && !by_name)
+		return;
+	raft_usec ttl_us = (raft_usec)found.ttl_ms * 1000;
+	assert(lease->ttl_us >= ttl_us);
+	assert(arrived + ttl_us * found.quarters / LEASE_QUARTERS <= leases_clock(replica));
 }
 
 /* ---- Leases by name -----------------------------------------------------------------------------------------------
@@ -439,6 +455,7 @@ void leases_outlive(struct replica *replica, raft_usec away) {
 	const struct lease_table *table = &replica->leases.table;
 	raft_usec now = leases_clock(replica);
 
+	replica->leases.interrupted = now + away;
 	/* Where not even a quarter of a TTL has passed nobody is over. */
 	for (size_t i = 0; i < table->n_blocks; i++)
 		if (table->blocks[i].n > 0 && table->blocks[i].due <= now + away)

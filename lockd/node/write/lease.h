@@ -29,6 +29,7 @@ struct leases {
 	bool unproved;    /* after a pause: nobody expires before leadership is proved again, by its lease … */
 	uint64_t round;   /* … or by this round; 0: not started yet */
 	bool outlived;    /* the pause has ended some: they are marked before a late keep-alive of theirs is heard */
+	raft_usec interrupted; /* a request that arrived before this time may have waited through a pause */
 };
 
 raft_usec leases_clock(const struct replica *replica);
@@ -61,6 +62,8 @@ static inline void lease_observe(struct lease *lease, struct lease_observation r
 bool lease_is_marked(const struct lease *lease, uint64_t applied);
 /* A RENEWED with that ticket will stand behind the mark. */
 void lease_renew(struct leases *leases, struct lease *lease, raft_usec arrived, uint64_t ticket);
+/* Asserts the invariant of docs/internals/LEASES.md before a reply promises the session's TTL to a request. */
+void lease_assert_promise(const struct replica *replica, state_session_id session, raft_usec arrived, bool by_name);
 
 /* ---- Leases by name ---- */
 
