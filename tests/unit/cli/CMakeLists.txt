@@ -36,3 +36,8 @@ unit_test(cli-process_sessions test_process_sessions.c ${PROJECT_SOURCE_DIR}/cli
 target_compile_definitions(test-cli-process_sessions PRIVATE _GNU_SOURCE)
 
 unit_test(cli-environment_file test_environment_file.c ${PROJECT_SOURCE_DIR}/cli/setup/environment_file.c)
+
+unit_test(cli-lease_keeper test_lease_keeper.c ${PROJECT_SOURCE_DIR}/cli/run/lease_keeper.c
+  ${PROJECT_SOURCE_DIR}/cli/run/async_call.c LIBS Threads::Threads)
+target_include_directories(test-cli-lease_keeper PRIVATE $<TARGET_PROPERTY:lockd-core,INTERFACE_INCLUDE_DIRECTORIES>)
+target_compile_definitions(test-cli-lease_keeper PRIVATE _GNU_SOURCE)

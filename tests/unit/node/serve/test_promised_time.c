@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A session lasts as long as each reply promises (P4), even if a revocation begins or ends while the reply waits. */
+/* A session or a lease by name lasts as long as each reply promises (P4), across revocations, slot moves and leader
+ * changes. */
 #include "tests/unit/node/harness/two_group_cluster.h"
 
 #include "api/slot.h"
@@ -200,12 +201,173 @@ static void test_promised_time__a_lookup_relies_on_no_lagging_group_clock(void *
 	}
 }
 
+/* Returns the status of the holder's session in group 1. */
+static uint32_t keep_alive(void) {
+	Client__KeepAlive body = CLIENT__KEEP_ALIVE__INIT;
+	Client__Request request = {.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE, .keep_alive = &body};
+
+	body.epoch = cluster.epoch;
+	body.group = 1;
+	body.n_sessions = 1;
+	body.sessions = &holder.id;
+	assert_int_equal(send_request(1, &request), LOCKD_OK);
+	return reply->keep_alives[0];
+}
+
+/* Stops the leader and waits for the lock, which was promised for a whole TTL at `renewed`. */
+static void expect_ttl_under_next_leader(raft_usec renewed) {
+	stop_leader(leader_of(group_of(kept)), false);
+	assert_in_range(ms_until_free(renewed), TTL_MS, 2 * TTL_MS);
+}
+
+static void hold_follower_saves(uint32_t leader, bool hold) {
+	for (uint32_t node = 1; node <= 3; node++)
+		cluster_node(&cluster, node)->hold_saves = hold && node != leader;
+}
+
+static void test_promised_time__a_revoked_session_is_not_renewed(void **unused) {
+	raft_usec opened;
+
+	(void)unused;
+	begin(0);
+	opened = cluster.now;
+	revoke();
+	cluster_advance(&cluster, 6 * SECOND);
+	assert_int_equal(keep_alive(), LOCKD_RECALLED);
+	assert_in_range(ms_until_free(opened), TTL_MS, TTL_MS + 10);
+	two_groups_end();
+}
+
+/* The Tick follows the revocation in the log, but its clock was read before the last successful keep-alive. */
+static void test_promised_time__a_revocation_does_not_count_from_a_tick_in_flight(void **unused) {
+	struct test_session other;
+	raft_usec renewed;
+	uint32_t leader;
+
+	(void)unused;
+	begin(0);
+	/* With a running timer, the next Tick is due one second after the last one if the log has grown. */
+	assert_int_equal(open_session(1, 10 * TTL_MS, 0, &other), LOCKD_OK);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__EVICT, "", other.id), LOCKD_OK);
+	assert_int_equal(open_session(1, 10 * TTL_MS, 0, &other), LOCKD_OK);
+	cluster_advance(&cluster, 990 * CLUSTER_MS);
+
+	leader = leader_of(1);
+	hold_follower_saves(leader, true);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__SEIZE, revoked, 0), -1);
+	cluster_advance(&cluster, 200 * CLUSTER_MS);
+	renewed = cluster.now;
+	assert_int_equal(keep_alive(), LOCKD_OK);
+	hold_follower_saves(leader, false);
+	cluster_advance(&cluster, 3 * SECOND); /* a further Tick brings the followers' group clocks up to date */
+	expect_ttl_under_next_leader(renewed);
+	two_groups_end();
+}
+
+static void test_promised_time__an_ended_revocation_does_not_limit_a_later_renewal(void **unused) {
+	(void)unused;
+	begin(0);
+	revoke();
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__BREAK, revoked, 0), LOCKD_OK);
+	cluster_advance(&cluster, 6 * SECOND);
+	assert_int_equal(keep_alive(), LOCKD_OK);
+	expect_ttl_under_next_leader(cluster.now);
+	two_groups_end();
+}
+
+/* Completes saves only while group 1 has no leader, so the new leader cannot commit its no-op. */
+static uint32_t elect_without_commit(void) {
+	for (int ms = 0; cluster_leader(&cluster) == 0; ms++) {
+		assert_in_range(ms, 0, TTL_MS);
+		hold_follower_saves(0, false);
+		(void)cluster_step(&cluster);
+		hold_follower_saves(0, true);
+		cluster_advance(&cluster, CLUSTER_MS);
+	}
+	return cluster_leader(&cluster);
+}
+
+/* The next leader has a LATE in its log, and can prove its leadership before it can apply that entry. */
+static void test_promised_time__a_new_leader_applies_its_log_before_it_renews(void **unused) {
+	raft_usec renewed;
+	uint32_t leader;
+
+	(void)unused;
+	begin(0);
+	leader = leader_of(1);
+	cluster_advance(&cluster, (raft_usec)(TTL_MS / 4 - 10) * CLUSTER_MS);
+	hold_follower_saves(leader, true);
+	cluster_advance(&cluster, 20 * CLUSTER_MS);
+	cluster_stop(&cluster, leader);
+	leader = elect_without_commit();
+	renewed = cluster.now;
+	cluster_hello(&cluster, leader, CONNECTION);
+	cluster_send_keep_alive(&cluster, leader, CONNECTION, 1, holder.id);
+	cluster_settle(&cluster);
+	hold_follower_saves(leader, false);
+	cluster_settle(&cluster);
+
+	assert_int_equal(cluster_take_status(&cluster, CONNECTION, 1), LOCKD_OK);
+	assert_in_range(ms_until_free(renewed), TTL_MS, 2 * TTL_MS);
+	two_groups_end();
+}
+
+/* Asserts that the reply promises a whole TTL. */
+static void send_lease(Command__Lease lease, bool is_keep_alive) {
+	Client__Request request = {.body_case = CLIENT__REQUEST__BODY_LEASE, .lease = &lease};
+
+	lease.base.descriptor = &command__lease__descriptor;
+	lease.name = cluster_bytes(kept);
+	request.lease_keep_alive = is_keep_alive;
+	assert_int_equal(send_request(group_of(kept), &request), LOCKD_OK);
+	assert_int_equal(reply->ttl_ms, TTL_MS);
+}
+
+static void begin_named_lease(void) {
+	two_groups_begin(0);
+	kept = name_in(1, 0);
+	send_lease((Command__Lease){.action = COMMAND__LEASE__ACTION__ACQUIRE,
+				    .nonce = cluster_bytes("0123456789abcdef"),
+				    .ttl_ms = TTL_MS},
+		   false);
+}
+
+static void keep_named_lease_alive(void) {
+	send_lease((Command__Lease){.action = COMMAND__LEASE__ACTION__RENEW, .token = lock_of(kept).token}, true);
+}
+
+static void test_promised_time__the_keep_alive_of_a_named_lease_clears_its_marks(void **unused) {
+	(void)unused;
+	begin_named_lease();
+	cluster_advance(&cluster, 8 * SECOND);
+	keep_named_lease_alive();
+	expect_ttl_under_next_leader(cluster.now);
+	two_groups_end();
+}
+
+/* Less than a quarter of the TTL passes, so the lease has no mark. */
+static void test_promised_time__the_keep_alive_of_a_named_lease_stops_its_import_timer(void **unused) {
+	(void)unused;
+	begin_named_lease();
+	move(kept);
+	cluster_advance(&cluster, 2 * SECOND);
+	keep_named_lease_alive();
+	expect_ttl_under_next_leader(cluster.now);
+	two_groups_end();
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_promised_time__a_refused_keep_alive_stays_refused),
 		cmocka_unit_test(test_promised_time__a_lookup_before_the_end_of_a_revocation_renews_nothing),
 		cmocka_unit_test(test_promised_time__a_lookup_relies_on_no_uncommitted_renewal),
 		cmocka_unit_test(test_promised_time__a_lookup_relies_on_no_lagging_group_clock),
+		cmocka_unit_test(test_promised_time__a_revoked_session_is_not_renewed),
+		cmocka_unit_test(test_promised_time__a_revocation_does_not_count_from_a_tick_in_flight),
+		cmocka_unit_test(test_promised_time__an_ended_revocation_does_not_limit_a_later_renewal),
+		cmocka_unit_test(test_promised_time__a_new_leader_applies_its_log_before_it_renews),
+		cmocka_unit_test(test_promised_time__the_keep_alive_of_a_named_lease_clears_its_marks),
+		cmocka_unit_test(test_promised_time__the_keep_alive_of_a_named_lease_stops_its_import_timer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
