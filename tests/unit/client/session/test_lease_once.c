@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the library sends and reports for calls with LOCKD_LEASE_ONCE. */
+/* What the library sends and reports for calls with LOCKD_LEASE_ONCE, and which failed acquires it undoes. */
 #include "tests/unit/client/harness/virtual_cluster.h"
 
 #include "api/command.pb-c.h"
@@ -186,6 +186,15 @@ static void test_lease_once__acquire_is_not_undone_after_a_timeout(void **unused
 	assert_true(was_undone());
 }
 
+/* The caller may have repeated the acquire through another handle, and rely on the grant. */
+static void test_lease_once__acquire_with_an_id_is_only_abandoned(void **unused) {
+	(void)unused;
+	script(SILENCE, LOCKD_NOT_HOLDER);
+	assert_int_equal(acquire((struct lockd_lease_request){.request_id = "id"}), LOCKD_DEADLINE);
+	assert_false(was_undone());
+	assert_int_equal(sent[n_sent - 1].action, COMMAND__LEASE__ACTION__ABANDON);
+}
+
 /* A revoked lease lasts for the rest of its TTL, on which another caller may rely. */
 static void test_lease_once__acquire_is_not_undone_after_a_revocation(void **unused) {
 	(void)unused;
@@ -222,6 +231,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_lease_once__nonce_identifies_the_call, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__refusal_is_definite_only_without_a_doubt, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_timeout, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_once__acquire_with_an_id_is_only_abandoned, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_revocation, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_when_its_thread_is_cancelled,
 						start, halt),
