@@ -24,6 +24,8 @@ foreach(noun follower_links leader_news lease_modes lease_once load_balancer los
   unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c LIBS lockd-core api)
   target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
 endforeach()
+unit_test(client-hold test_hold.c harness/virtual_cluster.c ../state/harness/replica.c LIBS lockd-core state api)
+target_compile_definitions(test-client-hold PRIVATE _GNU_SOURCE)
 foreach(noun rejection slowdown)
   target_sources(test-client-${noun} PRIVATE ${PROJECT_SOURCE_DIR}/client-lib/src/driver/run.c
     ${PROJECT_SOURCE_DIR}/client-lib/src/driver/wait_diagnosis.c

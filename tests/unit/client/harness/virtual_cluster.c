@@ -146,6 +146,8 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 		reply.n_keep_alives = 1;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_LEASE && virtual_cluster.answer_lease) {
 		replies = virtual_cluster.answer_lease(request, &reply);
+	} else if (request->session && virtual_cluster.answer_session) {
+		virtual_cluster.answer_session(request, &reply);
 	} else if (virtual_cluster.answer_command && (request->body_case == CLIENT__REQUEST__BODY_TAKE ||
 						      request->body_case == CLIENT__REQUEST__BODY_ORDER ||
 						      request->body_case == CLIENT__REQUEST__BODY_CHANGE_MEMBERS)) {

@@ -46,6 +46,8 @@ struct virtual_cluster {
 	enum lockd__failure tls_failures[VIRTUAL_NODES + 1];
 	/* If set, fills a leader's reply to a Lease request. It returns false to send no reply. */
 	bool (*answer_lease)(const Client__Request *request, Client__Reply *reply);
+	/* If set, fills a leader's reply to a session's other requests than Open and KeepAlive. */
+	void (*answer_session)(const Client__Request *request, Client__Reply *reply);
 	/* If set, returns the status of a leader's reply to a Take, Order or ChangeMembers request. */
 	enum lockd_status (*answer_command)(void);
 	/* If set, the thread is cancelled in its next cancellable wait that ends, and continues here. */

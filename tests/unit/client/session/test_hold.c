@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* While the program relies on a cached or shared hold, another session cannot acquire its lock exclusively. The library
+ * runs in virtual time, and the server's state machine answers its requests. */
+#include "tests/unit/client/harness/virtual_cluster.h"
+#include "tests/unit/state/harness/replica.h"
+
+#include <lockd/hold.h>
+
+enum { TTL_MS = 10000, TIMEOUT_MS = 300, RETRY_MS = 3000, HELD_MAX = 8 };
+
+static struct replica replica;
+static state_session_id holder, rival;
+static uint64_t rival_sequence;
+static Client__Request__BodyCase refused; /* the leader answers requests of this kind with BUSY */
+static struct lockd_client *client;
+static struct lockd_session *session;
+
+/* ---- The leader ---- */
+
+static void list_grants(uint64_t first, uint64_t last, Client__Reply *reply) {
+	static Client__Held rows[HELD_MAX], *list[HELD_MAX];
+	struct state_grant grant = {.sequence = first};
+
+	reply->held = list;
+	while (state_next_held(replica.state, holder, grant.sequence, grant.name, &grant) && grant.sequence <= last) {
+		Client__Held *row = &rows[reply->n_held];
+
+		client__held__init(row);
+		row->name = (ProtobufCBinaryData){grant.name.n, (uint8_t *)grant.name.bytes};
+		row->token = grant.token;
+		row->sequence = grant.sequence;
+		row->tokens = grant.terms.keep ? LIMIT_TOKENS_PER_KEEP : 0;
+		list[reply->n_held++] = row;
+	}
+}
+
+/* Returns false for a request that these tests do not apply. */
+static bool translate(const Client__Request *request, struct script *ret) {
+	switch (request->body_case) {
+	case CLIENT__REQUEST__BODY_TAKE:
+		script_take(ret, holder, request->sequence, 0);
+		ret->command.take = request->take;
+		return true;
+	case CLIENT__REQUEST__BODY_RELEASE:
+		script_release(ret, holder, request->sequence, "", request->release->token);
+		ret->body.release.name = request->release->name;
+		return true;
+	case CLIENT__REQUEST__BODY_GIVE:
+		script_give(ret, holder, request->sequence, request->give->target, 0);
+		return true;
+	case CLIENT__REQUEST__BODY_CANCEL:
+		script_cancel(ret, holder, request->sequence, request->cancel->target);
+		return true;
+	case CLIENT__REQUEST__BODY_DOWNGRADE:
+		script_downgrade(ret, holder, request->sequence, request->downgrade->target);
+		return true;
+	default: return false;
+	}
+}
+
+/* There are no events and no second replies. The library learns of a change when it reconnects. */
+static void answer(const Client__Request *request, Client__Reply *reply) {
+	struct script script;
+
+	if (request->body_case == refused) {
+		reply->status = LOCKD_BUSY;
+	} else if (request->body_case == CLIENT__REQUEST__BODY_ATTEND) {
+		reply->listed = true;
+		list_grants(1, UINT64_MAX, reply);
+	} else if (translate(request, &script)) {
+		reply->status = (uint32_t)replica_request(&replica, &script);
+		reply->token = replica_only(&replica, STATE_ANSWERED)->token;
+		reply->revision = replica_only(&replica, STATE_ANSWERED)->revision;
+		if (reply->status == LOCKD_OK)
+			list_grants(request->sequence, request->sequence, reply);
+	}
+}
+
+static void reconnect(void) {
+	virtual_cut(client);
+	virtual_run(client, RETRY_MS);
+}
+
+/* ---- The other session ---- */
+
+static int rival_try_lock(const char *name) {
+	return replica_acquire(&replica, rival, ++rival_sequence, name, 0);
+}
+
+static int rival_share(const char *name) {
+	struct script script;
+
+	script_take(&script, rival, ++rival_sequence, 0);
+	script_part(&script, name, 1, STATE_OF_MANY);
+	return replica_request(&replica, &script);
+}
+
+/* ---- The program ---- */
+
+/* `second` may be NULL. */
+static enum lockd_status try_lock(const char *first, const char *second, unsigned flags, struct lockd_hold **ret) {
+	const char *names[] = {first, second};
+	struct lockd_with with = {.size = sizeof with, .names = names, .n_names = second ? 2 : 1, .flags = flags};
+
+	return lockd_acquire_with(session, &with, TIMEOUT_MS, ret);
+}
+
+static struct lockd_hold *acquire(const char *first, const char *second, unsigned flags) {
+	struct lockd_hold *hold;
+
+	assert_int_equal(try_lock(first, second, flags, &hold), LOCKD_OK);
+	return hold;
+}
+
+static int start(void **unused) {
+	(void)unused;
+	replica_init_latest(&replica);
+	holder = replica_open(&replica, 1);
+	rival = replica_open(&replica, 2);
+	rival_sequence = 0;
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	client = virtual_begin_direct(0);
+	virtual_cluster.answer_session = answer;
+	return (int)lockd_session_open(client, &(struct lockd_session_options){.ttl_ms = TTL_MS}, RETRY_MS, &session);
+}
+
+static int halt(void **unused) {
+	(void)unused;
+	lockd_close(client);
+	replica_deinit(&replica);
+	return 0;
+}
+
+/* ---- Cached locks ---- */
+
+/* Returns the fencing token of this use. */
+static uint64_t use_and_cache(void) {
+	struct lockd_hold *hold = acquire("lock", NULL, LOCKD_CACHE);
+	uint64_t token = lockd_hold_token(hold, NULL);
+
+	assert_int_equal(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_OK);
+	return token;
+}
+
+static void test_hold__cache_is_not_used_after_a_pause_beyond_the_lease(void **unused) {
+	struct lockd_hold *hold;
+
+	(void)unused;
+	use_and_cache();
+	virtual_pause(TTL_MS);
+	replica_expire(&replica, holder);
+	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
+	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_SESSION_EXPIRED);
+}
+
+static void test_hold__is_not_cached_during_a_downgrade(void **unused) {
+	struct lockd_hold *hold = acquire("lock", NULL, LOCKD_CACHE);
+
+	(void)unused;
+	assert_int_equal(lockd_hold_share(hold, 0), LOCKD_DEADLINE);
+	assert_int_equal(lockd_hold_release_async(hold, 0), LOCKD_OK);
+	acquire("lock", NULL, LOCKD_CACHE);
+	virtual_run(client, TIMEOUT_MS);
+	assert_int_not_equal(rival_share("lock"), LOCKD_OK);
+}
+
+static void test_hold__leaves_the_cache_after_a_lost_revocation(void **unused) {
+	struct lockd_hold *hold;
+	struct script script;
+
+	(void)unused;
+	script_order(&script, COMMAND__ORDER__KIND__BREAK, "lock", use_and_cache(), 0);
+	virtual_run(client, TIMEOUT_MS);
+	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
+	reconnect();
+	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_HELD);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, halt)
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		TEST(test_hold__cache_is_not_used_after_a_pause_beyond_the_lease),
+		TEST(test_hold__is_not_cached_during_a_downgrade),
+		TEST(test_hold__leaves_the_cache_after_a_lost_revocation),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
