@@ -266,10 +266,23 @@ static bool awaits_value_change(const struct lockd__request *request) {
 	return false;
 }
 
+static bool awaits_release(const struct lockd__request *request) {
+	const struct lockd__request *other = request;
+
+	if (request->kind != LOCKD__RELEASE || !request->session->whole->orders_releases)
+		return false;
+	while ((other = TAILQ_PREV(other, lockd__requests, member)))
+		if (other->kind == LOCKD__RELEASE && other->order < request->order &&
+		    (other->as.release.ordered || request->as.release.ordered))
+			return true;
+	return false;
+}
+
 static bool is_admitted(const struct lockd__request *request) {
 	if (!request->session || lockd__request_type(request)->opens)
 		return true;
 	return request->session->opened > 0 && !awaits_entrust(request) && !awaits_value_change(request) &&
+	       !awaits_release(request) &&
 	       (request->sequence || lockd__window_admits(&request->session->window, request));
 }
 

@@ -76,6 +76,7 @@ union lockd__arguments {
 	} cancel;
 	struct {
 		uint64_t token; /* of a plain lock */
+		bool ordered;   /* it neither overtakes another release of its sub-session nor is overtaken by one */
 		/* The release of a hold in several slots has one request per stage. Each points to an unsubmitted
 		 * request, which carries the callback and counts the stages that have not ended. */
 		struct lockd__request *completion;

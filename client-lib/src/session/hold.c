@@ -77,6 +77,7 @@ static void enter(struct lockd_hold *hold, uint64_t sequence) {
 	hold->sequence = sequence;
 	hold->granted_us = lockd__clock_us();
 	hold->listing = session->attention.listing;
+	session->whole->has_had_holds = true;
 	lockd__session_granted(session);
 	TAILQ_INSERT_TAIL(&session->holds, hold, link);
 	RB_INSERT(lockd__holds_by_sequence, &session->by_sequence, hold);
@@ -224,12 +225,30 @@ struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *n
 	return NULL;
 }
 
+static void order_release(struct lockd__request *release) {
+	release->as.release.ordered = release->session->whole->orders_releases = true;
+}
+
+/* The program holds nothing with this token, but the cluster could match it with a later use of a cached lock, or with
+ * a later shared grant. No grant has the substitute, because tokens have 63 bits. The request may repeat an unconfirmed
+ * release, so its NOT_HOLDER must come after that. */
+static void release_nothing(struct lockd__request *release) {
+	const struct lockd_session *session = release->session;
+
+	if (!session->whole->has_had_holds || session->whole->state == LOCKD_EXPIRED || session->grants.incomplete)
+		return;
+	release->as.release.token = UINT64_MAX;
+	order_release(release);
+}
+
 void lockd__hold_release_by_name(struct lockd__request *release) {
 	struct lockd_hold *hold = lockd__hold_find(release->session, release->name, release->as.release.token);
 
 	lockd__cache_stop(release->session, release->name);
-	if (!hold)
+	if (!hold) {
+		release_nothing(release);
 		return;
+	}
 	find_lock(hold, release->name, release->as.release.token)->released = true;
 	lockd__signal_update(hold->first);
 	/* The cluster does not know which token a cached lock has reached, or whether a downgrade is still in flight. */

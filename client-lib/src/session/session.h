@@ -117,6 +117,8 @@ struct lockd_session {
 	struct lockd__attention attention;
 	bool left_to_expire; /* of the whole: a migrated session may have locks whose release was never confirmed */
 	bool tracks_recalls; /* of the whole: the program asks about recalls of locks from lockd_acquire() */
+	bool has_had_holds;   /* of the whole: a token may identify more than one use of a lock */
+	bool orders_releases; /* of the whole: there has been an ordered release */
 	lockd_grant_recall_fn *on_recall;
 	void *recall_user;
 	struct lockd__run_settings run; /* of the whole */

@@ -95,6 +95,11 @@ static int rival_share(const char *name) {
 	return replica_request(&replica, &script);
 }
 
+static void rival_release(const char *name) {
+	assert_int_equal(replica_release(&replica, rival, ++rival_sequence, name, replica_token(&replica, name)),
+			 LOCKD_OK);
+}
+
 /* ---- The program ---- */
 
 /* `second` may be NULL. */
@@ -110,6 +115,11 @@ static struct lockd_hold *acquire(const char *first, const char *second, unsigne
 
 	assert_int_equal(try_lock(first, second, flags, &hold), LOCKD_OK);
 	return hold;
+}
+
+static void assert_excludes_rival(struct lockd_hold *hold, const char *name) {
+	assert_int_equal(lockd_hold_signal(hold), LOCKD_SIGNAL_NONE);
+	assert_int_not_equal(rival_try_lock(name), LOCKD_OK);
 }
 
 static int start(void **unused) {
@@ -177,6 +187,49 @@ static void test_hold__leaves_the_cache_after_a_lost_revocation(void **unused) {
 	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_HELD);
 }
 
+/* ---- Releases by token ---- */
+
+/* The cluster knows a cached lock by the first token of its range. */
+static void test_hold__survives_a_release_with_the_token_of_an_earlier_use(void **unused) {
+	uint64_t token = use_and_cache();
+	struct lockd_hold *hold = acquire("lock", NULL, LOCKD_CACHE);
+	enum lockd_status status = lockd_release(session, "lock", token, TIMEOUT_MS);
+
+	(void)unused;
+	assert_excludes_rival(hold, "lock");
+	assert_int_equal(status, LOCKD_NOT_HOLDER);
+}
+
+/* The rival's shared grant keeps the token in use. */
+static void test_hold__survives_the_repeated_release_of_an_earlier_shared_hold(void **unused) {
+	struct lockd_hold *hold;
+	uint64_t token;
+
+	(void)unused;
+	assert_int_equal(rival_share("lock"), LOCKD_OK);
+	token = lockd_hold_token(acquire("lock", NULL, LOCKD_SHARED), NULL);
+	assert_int_equal(lockd_release(session, "lock", token, 0), LOCKD_DEADLINE);
+	refused = CLIENT__REQUEST__BODY_RELEASE;
+	assert_int_equal(lockd_release(session, "lock", token, TIMEOUT_MS), LOCKD_DEADLINE);
+	hold = acquire("lock", NULL, LOCKD_SHARED);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	virtual_run(client, RETRY_MS);
+	rival_release("lock");
+	assert_excludes_rival(hold, "lock");
+}
+
+static void test_hold__repeated_release_waits_for_the_first(void **unused) {
+	uint64_t token = lockd_hold_token(acquire("lock", NULL, LOCKD_SHARED), NULL);
+
+	(void)unused;
+	refused = CLIENT__REQUEST__BODY_GIVE;
+	assert_int_equal(lockd_release(session, "lock", token, TIMEOUT_MS), LOCKD_DEADLINE);
+	assert_int_equal(lockd_release(session, "lock", token, TIMEOUT_MS), LOCKD_DEADLINE);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	assert_int_equal(lockd_release(session, "lock", token, RETRY_MS), LOCKD_NOT_HOLDER);
+	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, halt)
 
 int main(void) {
@@ -184,6 +237,9 @@ int main(void) {
 		TEST(test_hold__cache_is_not_used_after_a_pause_beyond_the_lease),
 		TEST(test_hold__is_not_cached_during_a_downgrade),
 		TEST(test_hold__leaves_the_cache_after_a_lost_revocation),
+		TEST(test_hold__survives_a_release_with_the_token_of_an_earlier_use),
+		TEST(test_hold__survives_the_repeated_release_of_an_earlier_shared_hold),
+		TEST(test_hold__repeated_release_waits_for_the_first),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
