@@ -140,7 +140,7 @@ static bool inherit_one(struct lockd_session *session, Client__Held *const *held
 		free(names[--copied]);
 	if (!hold)
 		return false;
-	hold->alone = !held[0]->terms || held[0]->terms->of == 0;
+	hold->shared = held[0]->terms && held[0]->terms->of == UINT32_MAX;
 	enter(hold, held[0]->sequence);
 	hold->revision = held[0]->granted;
 	for (size_t i = 0; i < n; i++) {
@@ -241,6 +241,29 @@ static void release_nothing(struct lockd__request *release) {
 	order_release(release);
 }
 
+/* The cluster ends the session's oldest grant with the token. That can be one whose token the library does not know
+ * yet, because its acquire or downgrade is unfinished. The program must not rely on such a grant. */
+static void give_up_older_grants(const struct lockd_hold *hold, const char *name) {
+	struct lockd__request *request, *next;
+	struct lockd_hold *older;
+
+	TAILQ_FOREACH (older, &hold->session->holds, link) {
+		if (older->downgrade && older->sequence < hold->sequence && strcmp(older->locks[0].name, name) == 0) {
+			older->locks[0].released = true;
+			lockd__signal_update(older);
+		}
+	}
+	TAILQ_FOREACH_SAFE (request, &hold->session->requests, member, next) {
+		older = request->kind == LOCKD__ACQUIRE ? request->as.acquire.hold : NULL;
+		if (!older || !older->shared || request->sequence == 0 || request->sequence > hold->sequence ||
+		    !find_lock(older, name, 0))
+			continue;
+		/* The grant can overtake the cancellation. */
+		request->as.acquire.recalled = request->as.acquire.taken = true;
+		lockd__request_cancel(hold->client, request);
+	}
+}
+
 void lockd__hold_release_by_name(struct lockd__request *release) {
 	struct lockd_hold *hold = lockd__hold_find(release->session, release->name, release->as.release.token);
 
@@ -252,8 +275,13 @@ void lockd__hold_release_by_name(struct lockd__request *release) {
 	find_lock(hold, release->name, release->as.release.token)->released = true;
 	lockd__signal_update(hold->first);
 	/* The cluster does not know which token a cached lock has reached, or whether a downgrade is still in flight. */
-	if (hold->n == 1)
+	if (hold->n == 1) {
 		release->command = lockd__command_release_hold(hold->sequence, 0);
+	} else if (hold->shared) {
+		/* If the release of the whole hold came first, this one would end the grant of a later hold. */
+		order_release(release);
+		give_up_older_grants(hold, release->name);
+	}
 }
 
 bool lockd__holds_any(const struct lockd_session *session) {

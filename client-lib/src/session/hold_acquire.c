@@ -71,7 +71,7 @@ bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_se
 	request->wait_ms = with->wait_ms == LOCKD_FOREVER ? UINT32_MAX : (uint32_t)with->wait_ms;
 	request->slot = request->as.acquire.spare->slot = hold->slot;
 	hold->keep = (with->flags & LOCKD_CACHE) != 0;
-	hold->alone = !(with->flags & LOCKD_SHARED) && with->of <= 1;
+	hold->shared = (with->flags & LOCKD_SHARED) || with->of == UINT32_MAX;
 	hold->on_recall = with->on_recall;
 	hold->user = with->user;
 	if (request->as.acquire.stages)

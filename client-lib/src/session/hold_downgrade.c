@@ -18,7 +18,8 @@ static void end_downgrade(struct lockd__request *request, enum lockd_status stat
 	if (!request->waiter)
 		hold->unreported_from = hold->locks[0].token;
 	hold->locks[0].token = request->grant.token;
-	hold->keep = hold->alone = false;
+	hold->keep = false;
+	hold->shared = true;
 }
 
 static enum lockd_status downgrade(struct lockd_hold *hold, int timeout_ms) {

@@ -230,6 +230,63 @@ static void test_hold__repeated_release_waits_for_the_first(void **unused) {
 	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
 }
 
+static void test_hold__survives_a_delayed_partial_release_of_another_shared_hold(void **unused) {
+	struct lockd_hold *first = acquire("a", "b", LOCKD_SHARED), *second = acquire("a", NULL, LOCKD_SHARED);
+
+	(void)unused;
+	refused = CLIENT__REQUEST__BODY_RELEASE;
+	assert_int_equal(lockd_release(session, "a", lockd_hold_token(first, "a"), TIMEOUT_MS), LOCKD_DEADLINE);
+	assert_int_equal(lockd_hold_release_async(first, 0), LOCKD_OK);
+	virtual_run(client, TIMEOUT_MS);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	virtual_run(client, RETRY_MS);
+	assert_excludes_rival(second, "a");
+	assert_int_equal(rival_try_lock("b"), LOCKD_OK);
+}
+
+static void note_status(void *user, enum lockd_status status, struct lockd_hold *hold) {
+	(void)hold;
+	*(enum lockd_status *)user = status;
+}
+
+/* The request holds "a" while it waits for "b". Its grant is the older one, so the release ends that. */
+static void test_hold__is_not_granted_with_a_lock_that_a_partial_release_has_ended(void **unused) {
+	const char *names[] = {"a", "b"};
+	struct lockd_with with = {
+		.size = sizeof with, .names = names, .n_names = 2, .flags = LOCKD_SHARED, .wait_ms = LOCKD_FOREVER};
+	enum lockd_status status = LOCKD_QUEUED;
+	struct lockd_hold *hold;
+
+	(void)unused;
+	assert_int_equal(rival_try_lock("b"), LOCKD_OK);
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	hold = acquire("a", "c", LOCKD_SHARED);
+	assert_int_equal(lockd_release(session, "a", lockd_hold_token(hold, "a"), TIMEOUT_MS), LOCKD_OK);
+	assert_int_equal(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_OK);
+	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
+	rival_release("b");
+	reconnect();
+	assert_int_equal(status, LOCKD_CANCELLED);
+}
+
+/* The cluster has applied the downgrade, but the library has no reply yet and does not know the new token. */
+static void test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant(void **unused) {
+	enum { ACQUIRE_SEQUENCE = 1, DOWNGRADE_SEQUENCE };
+	struct lockd_hold *first = acquire("a", NULL, 0), *second;
+	struct script script;
+
+	(void)unused;
+	refused = CLIENT__REQUEST__BODY_DOWNGRADE;
+	assert_int_equal(lockd_hold_share(first, 0), LOCKD_DEADLINE);
+	script_downgrade(&script, holder, DOWNGRADE_SEQUENCE, ACQUIRE_SEQUENCE);
+	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+	second = acquire("a", "b", LOCKD_SHARED);
+	assert_int_equal(lockd_release(session, "a", lockd_hold_token(second, "a"), TIMEOUT_MS), LOCKD_OK);
+	assert_int_equal(lockd_hold_release(second, 0, TIMEOUT_MS), LOCKD_OK);
+	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
+	assert_int_equal(lockd_hold_signal(first), LOCKD_SIGNAL_LOST);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, halt)
 
 int main(void) {
@@ -240,6 +297,9 @@ int main(void) {
 		TEST(test_hold__survives_a_release_with_the_token_of_an_earlier_use),
 		TEST(test_hold__survives_the_repeated_release_of_an_earlier_shared_hold),
 		TEST(test_hold__repeated_release_waits_for_the_first),
+		TEST(test_hold__survives_a_delayed_partial_release_of_another_shared_hold),
+		TEST(test_hold__is_not_granted_with_a_lock_that_a_partial_release_has_ended),
+		TEST(test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
