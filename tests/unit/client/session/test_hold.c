@@ -54,6 +54,10 @@ static bool translate(const Client__Request *request, struct script *ret) {
 	case CLIENT__REQUEST__BODY_DOWNGRADE:
 		script_downgrade(ret, holder, request->sequence, request->downgrade->target);
 		return true;
+	case CLIENT__REQUEST__BODY_SET_VALUE:
+		script_set_value(ret, holder, request->sequence, "", 0, "");
+		ret->command.set_value = request->set_value;
+		return true;
 	default: return false;
 	}
 }
@@ -200,6 +204,15 @@ static void test_hold__survives_a_release_with_the_token_of_an_earlier_use(void 
 	assert_int_equal(status, LOCKD_NOT_HOLDER);
 }
 
+static void test_hold__keeps_its_value_against_the_token_of_an_earlier_use(void **unused) {
+	uint64_t token = use_and_cache();
+	struct lockd_hold *hold = acquire("lock", NULL, LOCKD_CACHE);
+
+	(void)unused;
+	assert_int_equal(lockd_set_value(session, "lock", token, "old", TIMEOUT_MS), LOCKD_NOT_HOLDER);
+	assert_int_equal(lockd_set_value(session, "lock", lockd_hold_token(hold, NULL), "new", TIMEOUT_MS), LOCKD_OK);
+}
+
 /* The rival's shared grant keeps the token in use. */
 static void test_hold__survives_the_repeated_release_of_an_earlier_shared_hold(void **unused) {
 	struct lockd_hold *hold;
@@ -295,6 +308,7 @@ int main(void) {
 		TEST(test_hold__is_not_cached_during_a_downgrade),
 		TEST(test_hold__leaves_the_cache_after_a_lost_revocation),
 		TEST(test_hold__survives_a_release_with_the_token_of_an_earlier_use),
+		TEST(test_hold__keeps_its_value_against_the_token_of_an_earlier_use),
 		TEST(test_hold__survives_the_repeated_release_of_an_earlier_shared_hold),
 		TEST(test_hold__repeated_release_waits_for_the_first),
 		TEST(test_hold__survives_a_delayed_partial_release_of_another_shared_hold),

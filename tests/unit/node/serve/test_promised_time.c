@@ -201,6 +201,35 @@ static void test_promised_time__a_lookup_relies_on_no_lagging_group_clock(void *
 	}
 }
 
+/* While the first lookup waits for its Tick, the revocation ends and a second one restarts the leader's timer. The
+ * RENEWED for that is lost. */
+static void test_promised_time__a_waiting_lookup_gains_no_time(void **unused) {
+	struct cluster_node *leader;
+	uint32_t promised_ms;
+	raft_usec sent;
+
+	(void)unused;
+	begin(0);
+	revoke();
+	cluster_advance(&cluster, 8 * SECOND);
+	move(kept);
+	leader = cluster_node(&cluster, connect_to_leader(2));
+	sent = cluster.now;
+	leader->hold_saves = true;
+	post_lookup(CONNECTION);
+	cluster_settle(&cluster);
+	leader->hold_saves = false;
+	(void)cluster_step(&cluster);
+	leader->hold_saves = true;
+	post_operation(CONNECTION + 1, COMMAND__ORDER__KIND__BREAK);
+	post_lookup(CONNECTION + 2);
+	stop_leader(leader->id, true);
+
+	promised_ms = take_promised_ms(CONNECTION);
+	assert_in_range(promised_ms, 1, ms_until_free(sent));
+	two_groups_end();
+}
+
 /* Returns the status of the holder's session in group 1. */
 static uint32_t keep_alive(void) {
 	Client__KeepAlive body = CLIENT__KEEP_ALIVE__INIT;
@@ -362,6 +391,7 @@ int main(void) {
 		cmocka_unit_test(test_promised_time__a_lookup_before_the_end_of_a_revocation_renews_nothing),
 		cmocka_unit_test(test_promised_time__a_lookup_relies_on_no_uncommitted_renewal),
 		cmocka_unit_test(test_promised_time__a_lookup_relies_on_no_lagging_group_clock),
+		cmocka_unit_test(test_promised_time__a_waiting_lookup_gains_no_time),
 		cmocka_unit_test(test_promised_time__a_revoked_session_is_not_renewed),
 		cmocka_unit_test(test_promised_time__a_revocation_does_not_count_from_a_tick_in_flight),
 		cmocka_unit_test(test_promised_time__an_ended_revocation_does_not_limit_a_later_renewal),
