@@ -347,6 +347,19 @@ static void acquire_cached(struct program_session *session, uint32_t locks) {
 	acquire_with(claim, (struct lockd_with){.flags = LOCKD_KEEP}, program_draw_timeout_ms(session->program));
 }
 
+/* Repeating the release of an exclusive hold must not affect the next use of the lock. */
+static void release_again(const struct claim *released) {
+	struct program_session *session = released->session;
+
+	if (released->of > 0 || !session->handle || !program_chance(session->program, 15))
+		return;
+	checker_session_status(session, "repeated release",
+			       lockd_release(session->handle, first_name(released),
+					     released->tokens[first_lock(released)],
+					     program_draw_timeout_ms(session->program)),
+			       STATUS(DEADLINE) | STATUS(NOT_HOLDER));
+}
+
 /* The next call after a release without waiting, while that release is still in flight. */
 static void follow_release(const struct claim *released) {
 	struct program_session *session = released->session;
@@ -454,11 +467,13 @@ static void work(struct program *program) {
 		values_change(claim);
 	} else if (program_chance(program, 80) && (claim = pick(program, is_due, NULL))) {
 		release(claim, true);
-		if (claim->nowait_number && claim->session->handle && program_is_working(program))
+		if (claim->nowait_number && claim->session->handle && program_is_working(program)) {
 			follow_release(claim);
-		else if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim) &&
-			 claim->session->handle && program_is_working(program))
+		} else if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim) &&
+			   claim->session->handle && program_is_working(program)) {
 			acquire_cached(claim->session, claim->locks);
+			release_again(claim);
+		}
 	} else if (program_chance(program, n_requested >= REQUESTS_MAX ? 50 : 10) &&
 		   (claim = pick(program, is_cancellable, NULL))) {
 		cancel(claim);
