@@ -382,6 +382,12 @@ static int dispatch(struct raft *raft, const struct raft_event *event, struct ra
 		if (raft->role != RAFT_FOLLOWER)
 			raft__step_down(raft);
 		return 0;
+	case RAFT_RAISE_TERM:
+		if (raft__saves_full(&raft->saves))
+			return RAFT_E_FULL;
+		if (event->term > raft->term)
+			raft__adopt(raft, fx, event->term);
+		return 0;
 	case RAFT_READ_INDEX: return raft__read_ask(raft, fx);
 	case RAFT_TRANSFER: return raft__transfer(raft, event->peer, fx);
 	case RAFT_FITNESS: raft__set_fitness(raft, event->ok); return 0;

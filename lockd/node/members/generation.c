@@ -27,6 +27,17 @@ bool generation_is_pending(const struct node *node, uint32_t group) {
 	return state_get_recovery(node->replicas[0]->state, group)->phase != STATE_RECOVERY_DONE;
 }
 
+bool generation_terms_are_stored(const struct node *node) {
+	for (size_t i = 1; i < node->n_replicas; i++) {
+		const struct replica *replica = node->replicas[i];
+
+		if (generation_is_pending(node, replica->group) &&
+		    generation_of(replica->status.durable_term) < generation_plan(replica)->generation)
+			return false;
+	}
+	return true;
+}
+
 bool generation_blocks_moves(const struct replica *replica) {
 	return generation_is_pending(replica->node, replica->group) || generation_is_obsolete(replica) ||
 	       state_waiting_period_ms(replica->state) > 0;

@@ -28,6 +28,9 @@ bool generation_forbids_leading(const struct replica *replica);
 
 /* Whether a recovery of the group has begun and the group does not have a quorum again yet. */
 bool generation_is_pending(const struct node *node, uint32_t group);
+/* Whether this node has stored a term of the new generation for each pending recovery. It then neither elects nor
+ * follows a leader of an earlier generation, even after a restart. */
+bool generation_terms_are_stored(const struct node *node);
 /* Whether slots may not move into or out of the group, because it is being recovered or is in its waiting period. */
 bool generation_blocks_moves(const struct replica *replica);
 

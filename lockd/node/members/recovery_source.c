@@ -2,6 +2,7 @@
 #include "lockd/node/members/recovery_source.h"
 
 #include "lockd/node/base/configuration.h"
+#include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
 #include "lockd/state/shard/recovery.h"
 
@@ -26,13 +27,16 @@ void survivor_pack(struct node *node, Peer__Message *out) {
 	for (uint32_t group = NODE_GROUP_MEMBERS + 1; group <= node->n_replicas; group++)
 		if (state_get_recovery(node->replicas[0]->state, group)->phase == STATE_RECOVERY_FENCING)
 			out->n_log_ends = group;
-	if (out->n_log_ends > 0)
-		out->log_ends = turn_alloc(&node->turn, out->n_log_ends * sizeof *out->log_ends);
-	for (size_t i = 0; i < out->n_log_ends; i++)
+	if (out->n_log_ends == 0)
+		return;
+	out->log_ends = turn_alloc(&node->turn, out->n_log_ends * sizeof *out->log_ends);
+	out->log_ends[0] = generation_terms_are_stored(node) ? state_applied(node->replicas[0]->state) : 0;
+	for (size_t i = 1; i < out->n_log_ends; i++)
 		out->log_ends[i] = node->replicas[i]->status.last;
 }
 
 void survivor_hear(struct node *node, const Peer__Message *in) {
+	group_recovery_note_fenced(node->replicas[0], in->from, in->log_ends[0]);
 	for (size_t i = 1; node->replicas[0]->leading && i < in->n_log_ends && i < node->n_replicas; i++)
 		survivor_consider(node->replicas[i], in->from, in->log_ends[i]);
 }

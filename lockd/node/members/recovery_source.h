@@ -14,7 +14,8 @@ struct group_survivor {
 	raft_index last;
 };
 
-/* Heartbeat replies in group 1 report the ends of the sender's logs while any group is being fenced. */
+/* Heartbeat replies in group 1 report the ends of the sender's logs while any group is being fenced. For group 1
+ * itself, they report the applied index if generation_terms_are_stored(), and otherwise 0. */
 void survivor_pack(struct node *node, Peer__Message *out);
 void survivor_hear(struct node *node, const Peer__Message *in);
 

@@ -67,6 +67,7 @@ static bool rebuild_is_ours(const struct replica *replica, const struct state_re
 
 void group_rebuild_advance(struct replica *replica) {
 	const struct state_recovery *plan = state_get_recovery(replica->node->replicas[0]->state, replica->group);
+	raft_term first_term = generation_first_term(plan->generation);
 
 	if (replica->status.role != RAFT_FOLLOWER && generation_forbids_leading(replica)) {
 		if (replica->leading)
@@ -75,6 +76,9 @@ void group_rebuild_advance(struct replica *replica) {
 								   : "this node has lost contact with group 1");
 		(void)replica_raft(replica, &(struct raft_event){.kind = RAFT_STEP_DOWN}, NULL);
 	}
+	if (generation_is_pending(replica->node, replica->group) && replica->status.term < first_term &&
+	    !replica_is_blank(replica))
+		(void)replica_raft(replica, &(struct raft_event){.kind = RAFT_RAISE_TERM, .term = first_term}, NULL);
 	if (rebuild_is_ours(replica, plan) && !replica_is_blank(replica) && !replica->snapshot.staged &&
 	    replica->last_seq == replica->saved_seq)
 		rebuild_install(replica, plan->generation);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/shard/group_recovery.h"
 
+#include "lockd/node/base/configuration.h"
 #include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
 #include "lockd/state/shard/recovery.h"
@@ -93,6 +94,31 @@ static void recovery_end_move(struct replica *first, const struct state_move *op
 	}
 }
 
+static bool recovery_has_fenced(const struct replica *first, uint32_t node) {
+	for (size_t i = 0; i < first->recovery.n_fenced; i++)
+		if (first->recovery.fenced[i] == node)
+			return true;
+	return node == first->node->id && generation_terms_are_stored(first->node);
+}
+
+void group_recovery_note_fenced(struct replica *first, uint32_t node, raft_index index) {
+	struct group_recovery *recovery = &first->recovery;
+
+	if (index >= recovery->recorded && recovery->n_fenced < RAFT_MEMBERS_MAX && !recovery_has_fenced(first, node))
+		recovery->fenced[recovery->n_fenced++] = node;
+}
+
+/* A group that runs on all voters has no cluster lease, and the leader of group 1 cannot know whether the lost nodes
+ * have returned to that. Such a group stops once a majority refuses its terms. */
+static bool recovery_has_fenced_majority(const struct replica *first, uint8_t role) {
+	const struct raft_configuration *members = raft_members(first->raft, NULL);
+	uint32_t voters = configuration_count(members, role), fenced = 0;
+
+	for (uint16_t i = 0; i < members->n; i++)
+		fenced += (members->members[i].roles & role) && recovery_has_fenced(first, members->members[i].node);
+	return voters == 0 || fenced > voters / 2;
+}
+
 static void recovery_finish_fencing(struct replica *first, struct replica *lost) {
 	const struct raft_member *builder;
 	struct state_move open;
@@ -104,7 +130,9 @@ static void recovery_finish_fencing(struct replica *first, struct replica *lost)
 	}
 	survivor_consider(lost, first->node->id, lost->status.last);
 	builder = survivor_find_builder(first, lost->survivor.node);
-	if (builder && first->node->clocks.mono >= first->recovery.leases_end)
+	if (builder && first->node->clocks.mono >= first->recovery.leases_end &&
+	    recovery_has_fenced_majority(first, RAFT_ROLE_VOTER) &&
+	    recovery_has_fenced_majority(first, RAFT_ROLE_VOTER_OUTGOING))
 		recovery_enter(lost, STATE_RECOVERY_REBUILDING, builder);
 }
 
@@ -131,6 +159,8 @@ static void recovery_control(struct replica *first) {
 	if (generations != first->recovery.generations) {
 		first->recovery.generations = generations;
 		first->recovery.leases_end = node->clocks.mono + cluster_lease_expiry_time(node);
+		first->recovery.recorded = state_applied(first->state);
+		first->recovery.n_fenced = 0;
 	}
 	for (size_t i = 1; generations > 0 && i < node->n_replicas; i++) {
 		struct replica *other = node->replicas[i];

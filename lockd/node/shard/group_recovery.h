@@ -16,9 +16,15 @@ struct group_recovery {
 	raft_usec wait_ends;  /* the end of the waiting period */
 	uint32_t generations; /* group 1: the sum over all records, which rises whenever a group is fenced */
 	raft_usec leases_end; /* group 1: all nodes know of these generations by then, or have lost their lease */
+	raft_index recorded;  /* group 1: an index at which all these generations are on record */
+	/* Group 1: the voters that have stored the terms of these generations. */
+	uint32_t fenced[RAFT_MEMBERS_MAX];
+	size_t n_fenced;
 };
 
 /* Requires a leader that has applied its first entry. The heartbeat interval is the resolution of the timers. */
 void group_recovery_advance(struct replica *replica);
+/* Records that `node` has stored the terms of all recoveries that were pending at `index` of group 1. */
+void group_recovery_note_fenced(struct replica *first, uint32_t node, raft_index index);
 
 #endif

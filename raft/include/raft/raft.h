@@ -217,6 +217,7 @@ enum raft_event_kind {
 			       * with `configuration` waits to be installed */
 	RAFT_SNAPSHOT_SENT,   /* leader: the transfer to `peer` up to `index` has ended, well if `ok` */
 	RAFT_STEP_DOWN,       /* leader: give up leadership (full disk, graceful stop); a candidate gives up too */
+	RAFT_RAISE_TERM,      /* adopt `term` if it is higher, and so refuse all leaders and candidates below it */
 };
 
 struct raft_event {

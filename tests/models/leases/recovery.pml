@@ -5,10 +5,13 @@
  * With a reduced replication factor, a group runs on a few nodes, while group 1 runs on all. If the group loses its
  * quorum, an operator has it rebuilt without its sessions and locks, as a new generation. The lost nodes may only be
  * disconnected, and may still have a quorum and clients. A node therefore leads the group only under the cluster lease,
- * which lasts for D from a linearizable read of group 1. A recovery has three steps:
+ * which lasts for D from a linearizable read of group 1. A group that runs on all voters needs no cluster lease
+ * (ALL_VOTERS), because it cannot work without a majority of them. A recovery has three steps:
  *
  *   1. Group 1 commits a record with the new generation. A node that has applied it does not lead an earlier one.
- *   2. The leader of group 1 waits until all earlier cluster leases have ended, and then has the group rebuilt.
+ *      It also stores a Raft term of the new generation, and so refuses the leaders of the earlier ones.
+ *   2. The leader of group 1 waits until a majority has done so and all earlier cluster leases have ended. It then has
+ *      the group rebuilt.
  *   3. The new generation grants nothing during the waiting period, which is the longest TTL in group 1 after step 2.
  *      Every client has a session in group 1, and relies on no lock without it.
  *
@@ -17,7 +20,7 @@
  * The clocks of these nodes and of the clients are the slowest, and the clocks that measure a wait are the fastest. Any
  * message can be delayed or lost. The model assumes that reads of group 1 are linearizable (leader.pml), and that a
  * session lasts as long as its client relies on it (lease.pml). It omits slot moves, fencing tokens, leases by name,
- * `lockctl cluster resume`, and changes of the replication factor. */
+ * `lockctl cluster resume`, and changes of the voters. */
 #include "macros.inc"
 
 mtype:rule = {
@@ -25,6 +28,7 @@ mtype:rule = {
 	RECOVERY_FROM_ASK, /* The cluster lease counts from when the node asked for the read index. */
 	RECOVERY_APPLIED,  /* The cluster lease begins only when the node has applied group 1 up to the read index. */
 	RECOVERY_DRIFT,    /* The leader of group 1 lengthens D by the greatest difference between clock rates. */
+	RECOVERY_MAJORITY, /* The group is rebuilt only when a majority has stored a term of the new generation. */
 	RECOVERY_WAIT      /* The new generation grants nothing for the longest TTL in group 1. */
 }
 
@@ -70,13 +74,18 @@ Generation g[GENERATIONS];
 
 byte recorded; /* the generation in the last record that group 1 has committed */
 byte built;    /* the last generation that exists */
+byte stored;   /* the last generation of which a majority of all voters has stored a term */
 byte fencing;  /* the rest of the wait for the cluster leases, on the clock of the leader of group 1 */
 byte i;        /* a loop counter, which is 0 between steps */
 
 /* cluster_lease_expiry_time() */
 #define LEASES_END (HAS(RECOVERY_DRIFT) -> D * FAST / SLOW : D)
 /* generation_forbids_leading() */
-#define MAY_LEAD(x, y) (n[x].applied <= y && (n[x].lease > 0 || !HAS(RECOVERY_LEASE)))
+#ifdef ALL_VOTERS
+#define MAY_LEAD(x, y) (n[x].applied <= y && stored == y)
+#else
+#define MAY_LEAD(x, y) (n[x].applied <= y && stored >= y && (n[x].lease > 0 || !HAS(RECOVERY_LEASE)))
+#endif
 #define HOLDS(y) (g[y].relies > 0)
 
 inline pass_time() {
@@ -125,8 +134,8 @@ inline generation(y) {
 		g[y].reply = g[y].ttl * SLOW / FAST }
 	:: d_step { g[y].reply > 0 -> g[y].relies = MAX(g[y].relies, g[y].reply); g[y].reply = 0 }
 
-	/* The leader logs the rest of the waiting period, and a new leader continues from there: recovery_count_down(). */
-	:: d_step { g[y].waiting < g[y].logged -> g[y].logged = g[y].waiting }
+	/* The leader logs the rest of the waiting period, and a new leader starts there: recovery_count_down(). */
+	:: d_step { g[y].waiting < g[y].logged && stored >= y -> g[y].logged = g[y].waiting }
 	:: d_step { g[y].waiting < g[y].logged -> g[y].waiting = g[y].logged }
 	fi
 }
@@ -147,7 +156,11 @@ active proctype cluster() {
 	:: d_step { recorded < RECOVERIES && recorded == built -> recorded++; fencing = LEASES_END }
 	/* A new leader of group 1 waits from the start: recovery_control(). */
 	:: d_step { built < recorded -> fencing = LEASES_END }
-	:: d_step { built < recorded && fencing == 0 -> rebuild() }
+	/* A majority stores the term: group_rebuild_advance(). At the latest, it does so to elect the first leader. */
+	:: d_step { stored < (HAS(RECOVERY_MAJORITY) -> recorded : built) ->
+		stored++; g[stored].waiting = g[stored].logged }
+	/* recovery_finish_fencing() */
+	:: d_step { built < recorded && fencing == 0 && (stored == recorded || !HAS(RECOVERY_MAJORITY)) -> rebuild() }
 	:: node(0)
 #if NODES > 1
 	:: node(1)

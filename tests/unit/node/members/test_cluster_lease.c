@@ -7,6 +7,8 @@
 #include "lockd/node/replica.h"
 #include "lockd/state/shard/recovery.h"
 
+#include <string.h>
+
 enum {
 	NODES = 5,
 	LOST = 1 << 2 | 1 << 3,
@@ -86,6 +88,9 @@ static void set_replication_factor(uint32_t copies) {
 
 static void begin(void) {
 	only_reads = false;
+	relies_until = 0;
+	root = (struct test_session){.group = 1};
+	holder = (struct test_session){.group = 2};
 	cluster_init(&cluster, NODES);
 	cluster.groups = 2;
 	cluster_found(&cluster);
@@ -231,12 +236,56 @@ static void test_cluster_lease__counts_from_the_request(void **state) {
 	assert_one_holder();
 }
 
+/* The partition interrupts a return to the full replication factor, so the lost nodes need no cluster lease. After the
+ * waiting period has been chosen, a client opens a session with a longer TTL, and a third node joins the lost ones. */
+static void test_cluster_lease__group_on_all_nodes_stays_stopped(void **state) {
+	uint32_t joins;
+
+	(void)state;
+	begin();
+	set_replication_factor(0);
+	while (node_find_replica(cluster_node(&cluster, 3)->node, 2)->following.copies > 0)
+		if (!cluster_step(&cluster))
+			cluster.now += CLUSTER_MS;
+	split(LOST);
+	recover();
+	renew_until(STATE_RECOVERY_REBUILDING);
+	assert_int_equal(open_session(1, 60000, 0, &root), LOCKD_OK);
+	joins = plan()->node == 5 ? 4 : 5;
+	split(LOST | 1u << joins);
+	for (int i = 0; i < 200 && cluster_leader_of(&cluster, 2) == 0; i++)
+		pass_10_ms();
+	if (cluster_leader_of(&cluster, 2) > 0)
+		hold_lock(60000);
+	split(0);
+	assert_one_holder();
+}
+
+/* Node 5 has stored the record of the recovery, but would still support the lost nodes after a restart. */
+static void test_cluster_lease__rebuilding_waits_for_a_majority_of_stored_terms(void **state) {
+	char *traces;
+
+	(void)state;
+	begin_with_holder();
+	split(LOST);
+	recover();
+	cluster_node(&cluster, 5)->hold_saves = true;
+	traces = cluster_node(&cluster, 1)->traces;
+	traces[0] = 0;
+	cluster_advance(&cluster, 8 * SECOND);
+	assert_null(strstr(traces, "phase=rebuilding"));
+	cluster_node(&cluster, 5)->hold_saves = false;
+	assert_one_holder();
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_cluster_lease__stops_the_lost_nodes),
 		cmocka_unit_test(test_cluster_lease__is_awaited_on_the_slowest_clock),
 		cmocka_unit_test(test_cluster_lease__needs_the_entries_up_to_the_read_index),
 		cmocka_unit_test(test_cluster_lease__counts_from_the_request),
+		cmocka_unit_test(test_cluster_lease__group_on_all_nodes_stays_stopped),
+		cmocka_unit_test(test_cluster_lease__rebuilding_waits_for_a_majority_of_stored_terms),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
