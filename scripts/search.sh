@@ -26,7 +26,8 @@ Runs the given parts, or all of them:
   gitea       Gitea from conda-forge, with its global lock on lockd-redis
   services    the recipes for Redis, Celery, PostgreSQL, a virtual IP and CTDB;
               needs root
-  models      the model checker and the largest log entries, with wider bounds
+  models      the models of leases and slot moves, and the largest log entries,
+              with wider bounds
   simulator   simulated clusters from many seeds
   faults      disk faults, bit flips and a kill at every disk system call
   mutants     every deliberate bug must be detected
@@ -147,7 +148,9 @@ part_services() {
 }
 
 part_models() {
-	prepare quick test-state-max_size_entries model-moves
+	prepare all test-state-max_size_entries model-moves
+	step tests/models/leases/check.sh all
+	step tests/models/leases/check.sh wide
 	step build/release/tests/unit/state/test-state-max_size_entries 300
 	step build/release/tests/models/model-moves --long
 }

@@ -8,6 +8,7 @@ lockd_test(lint.headers full COMPUTES
            COMMAND ${here}/headers.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER}
                    ${CMAKE_CXX_COMPILER})
 lockd_test(lint.documents full COMPUTES COMMAND ${here}/documents.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.lease_rules quick COMPUTES COMMAND ${here}/lease_rules.py ${PROJECT_SOURCE_DIR})
 lockd_test(lint.style full COMPUTES COMMAND ${here}/style.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 foreach(tool shellcheck flake8 mypy eslint)
   lockd_test(lint.${tool} full COMPUTES COMMAND ${here}/scripts.sh ${PROJECT_SOURCE_DIR} ${tool})

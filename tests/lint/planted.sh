@@ -14,7 +14,13 @@ fresh() {
 	printf '/* SPDX-License-Identifier: Apache-2.0 */\n#include <string.h>\n' | tee "$tree"/{api,raft/src,tls,lockd/{state,node,store,io,peers,offline,server},cli,tests/unit/raft}/a.c >/dev/null
 	mkdir -p "$tree"/{docs,net,examples,gateways/{base,http,redis},client-lib/src,sdk/python/lockd}
 	printf '#!/bin/bash\nset -e\n' >"$tree/tests/a"
-	touch "$tree"/{sdk/python/lockd/a.py,gateways/http/a.js}
+	touch "$tree/gateways/http/a.js"
+	mkdir -p "$tree"/{docs/internals,tests/models/leases,tests/mutants}
+	printf '**a.pml** |||\nWait | `WAIT` | `wait_first()` | no-wait\n' >"$tree/docs/internals/LEASES.md"
+	printf 'mtype:rule = { WAIT /* first */ }\n' >"$tree/tests/models/leases/a.pml"
+	printf 'sample\nall WITHOUT=WAIT\n' >"$tree/tests/models/leases/a.cases"
+	printf '# unit: a\n+++ b/sdk/python/lockd/a.py\n' >"$tree/tests/mutants/no-wait.patch"
+	printf 'def wait_first() -> None:\n    pass\n' >"$tree/sdk/python/lockd/a.py"
 	printf 'See `a.c` in api/a.c.\n**P1** One holder.\n' >"$tree/docs/A.md"
 	printf '/* SPDX-License-Identifier: Apache-2.0 */\n#ifndef A_H\n#define A_H\n#endif\n' | tee "$tree"/{api,raft/src,lockd/node}/a.h >"$tree/client-lib/include/lockd/a.h"
 }
@@ -80,6 +86,24 @@ expect documents.sh docs/A.md 'See `test_lock__is_frobnicated`.'
 expect documents.sh docs/A.md 'The mutant frobnicated-lock shows it.'
 expect documents.sh docs/A.md 'Run q99_frobnicate.'
 expect documents.sh docs/a.1.scd 'Exits 128+_N_.'
+expect lease_rules.py tests/models/leases/a.pml 'mtype:rule = { UNLISTED }'
+expect lease_rules.py docs/internals/LEASES.md 'Other | `OTHER` | `wait_first()` | no-wait'
+expect lease_rules.py docs/internals/LEASES.md 'Wait | `WAIT` | no-wait'
+expect lease_rules.py docs/internals/LEASES.md '**b.pml** |||'
+# lease_rule_edit FILE SED_SCRIPT: lease_rules.py fails after the edit.
+lease_rule_edit() {
+	fresh
+	sed -i "$2" "$tree/$1"
+	planted=$((planted + 1))
+	if "$lint/lease_rules.py" "$tree" >/dev/null; then
+		echo "lease_rules.py accepts $1 after $2"
+		failed=1
+	fi
+}
+lease_rule_edit sdk/python/lockd/a.py s/wait_first/renamed/
+lease_rule_edit docs/internals/LEASES.md s/no-wait/renamed/
+lease_rule_edit tests/mutants/no-wait.patch s/unit/seeds/
+lease_rule_edit tests/models/leases/a.cases /WITHOUT/d
 fresh
 echo 'extern int f;' >"$tree/cli/a.h"
 if ! "$lint/style.sh" "$tree" | grep '^skipped: '; then

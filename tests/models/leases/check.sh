@@ -45,7 +45,7 @@ check() {
 	{ spin "${@/#/-D}" -a "$model.pml" &&
 		cc "$optimization" -w ${trail:+-DBFS} -DSAFETY -DNOREDUCE -DNOFAIR -DMEMLIM="$megabytes" -o pan pan.c; } >log 2>&1 ||
 		fail "cannot compile $model${*:+ $*}: $(cat log)"
-	(ulimit -t "$seconds" && exec ./pan -n -w"$hash_bits" -m"$depth") >log 2>&1 || true
+	(ulimit -t "$seconds" && ./pan -n -w"$hash_bits" -m"$depth" || true) >log 2>&1
 
 	if grep -q '^pan:1: assertion violated  *[^- ]' log; then # "violated - …" would be an error in the model
 		result=violated
@@ -79,12 +79,14 @@ all) tiers='sample|all' ;;
 	;;
 esac
 shift
+models=("$@")
 [ $# -gt 0 ] || mapfile -t models < <(basename -s .pml ./*.pml)
 status=0
-for model in "$@" "${models[@]}"; do
+for model in "${models[@]}"; do
 	need_model "$model"
+	cases=$(grep -E "^($tiers)( |$)" "$here/$model.cases") || fail "$model.cases has no configuration for this tier"
 	while read -r -a words; do
 		check "$model" "${words[@]:1}" || status=1
-	done < <(grep -E "^($tiers)( |$)" "$here/$model.cases")
+	done <<<"$cases"
 done
 exit $status
