@@ -81,7 +81,11 @@ signal, so its holder must track recalls and the lease by itself.
 as in *lockd_acquire_with*(3).
 
 *lockd_release*() releases the grant identified by _name_ and _token_. The next waiter is granted the lock in the same
-atomic step.
+atomic step. The token of an earlier use of a cached lock gives *NOT_HOLDER*.
+
+Shared holds of one session can have the same token, and *lockd_release*() then releases the oldest. If that hold has
+further locks, the session's earlier acquires and downgrades of this lock must have finished. Otherwise such an acquire
+returns *CANCELLED*, and such a downgraded hold is lost. *lockd_hold_release*(3) has no such conditions.
 
 *lockd_campaign*() and *lockd_resign*() are aliases of these two calls for leader election. An election is a lock whose
 holder is the leader and publishes a value, such as its address.

@@ -154,7 +154,7 @@ without a renewal, so renewing less often saves little.
 *lockd_lease_update*() is a renewal that also changes the TTL, the value or both. A _ttl_ms_ of 0 and a NULL _value_ mean
 unchanged. The fencing token stays the same, and observers see the new value. A shorter TTL can take effect even if the
 call fails. Adopt the earlier deadline before the call, in every process that relies on the lease; half of the new TTL
-is safe with any drift bound. The _lease_ms_ of the next successful renewal or update is always valid.
+is safe with any drift bound. The _lease_ms_ of a renewal or update that begins after the call has ended is valid.
 
 *lockd_lease_keep_alive*() is a renewal that the leader answers from memory, unless the lease has been silent for a
 quarter of its TTL. Called every fifth of the TTL, it costs no disk write and keeps the lease while the cluster's storage
@@ -165,7 +165,8 @@ failed update that shortens the TTL, therefore send no keep-alive until a renewa
 request again, it also returns *LOCKD_OK* for a lease that had already ended, unless the requested cooldown is missing.
 
 Without access rules, any client that knows the token can renew, update or release the lease. With rules, only the
-principal that acquired it can.
+principal that acquired it can. Rely only on a token that an acquire has returned. A token that you read from the lock
+can belong to a failed acquire, which its library may still undo.
 
 ## Shared leases
 

@@ -110,7 +110,7 @@ struct lockd_lease_change {
 
 /* Renews the lease like lockd_lease_renew(), and changes its TTL, its value or both. The fencing token stays the same.
  * A shorter TTL can take effect even if the call fails, so the caller must adopt the earlier deadline before the call.
- * The result of the next successful renewal or update is always valid. */
+ * The result of a renewal or update that begins after the call has ended is valid. */
 LOCKD_PUBLIC enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,
 						  int timeout_ms, struct lockd_lease *ret);
 
