@@ -81,11 +81,12 @@ signal, so its holder must track recalls and the lease by itself.
 as in *lockd_acquire_with*(3).
 
 *lockd_release*() releases the grant identified by _name_ and _token_. The next waiter is granted the lock in the same
-atomic step. The token of an earlier use of a cached lock gives *NOT_HOLDER*.
+atomic step. If the lock belongs to a hold, the whole hold signals a loss, but keeps its other locks until
+*lockd_hold_release*(3) frees it. The token of an earlier use of a cached lock gives *NOT_HOLDER*.
 
-Shared holds of one session can have the same token, and *lockd_release*() then releases the oldest. If that hold has
-further locks, the session's earlier acquires and downgrades of this lock must have finished. Otherwise such an acquire
-returns *CANCELLED*, and such a downgraded hold is lost. *lockd_hold_release*(3) has no such conditions.
+Prefer *lockd_hold_release*(3) for shared holds. They can have the same token, so each call of *lockd_release*() releases
+the session's oldest one, which may be another thread's. If that hold has further locks, an earlier shared acquire of
+this lock that is still pending returns *CANCELLED*, and an earlier hold whose downgrade is unconfirmed is lost.
 
 *lockd_campaign*() and *lockd_resign*() are aliases of these two calls for leader election. An election is a lock whose
 holder is the leader and publishes a value, such as its address.
@@ -107,7 +108,7 @@ After an acquire returns *DEADLINE*, the library cancels it in the background an
 
 After a release returns *DEADLINE*, the library retries it until the cluster confirms it or the session ends. Stop using
 the lock in either case. To wait for the confirmation, repeat the call. Both *OK* and *NOT_HOLDER* mean that the grant
-has ended.
+has ended. Do not repeat it if the session may have another shared hold of the lock.
 
 *lockd_resolve*() waits for the final result of the request with the given sequence number. For a timed-out acquire,
 *CANCELLED* confirms that the request neither holds the lock nor waits for it.

@@ -30,7 +30,7 @@ def check_model(model: Path, listed: list[str]) -> Iterator[str]:
             yield f"{PAGE}: {model.name} has no switch {switch}"
 
 
-def check_code(root: Path, function: str, mutant: str) -> Iterator[str]:
+def check_code(root: Path, function: str, mutant: str, unit_tests: set[str]) -> Iterator[str]:
     path = root / f"tests/mutants/{mutant}.patch"
     if not path.exists():
         yield f"{PAGE}: there is no mutant {mutant}"
@@ -38,6 +38,8 @@ def check_code(root: Path, function: str, mutant: str) -> Iterator[str]:
     patch = path.read_text()
     if not re.search(r"^# (unit|scenario|script): ", patch, flags=re.M):
         yield f"{path.name}: name a deterministic test with '# unit:', '# scenario:' or '# script:'"
+    if "\n# unit: " in patch and unit_tests.isdisjoint(re.findall(r"\w+", patch.partition("\n--- ")[0])):
+        yield f"{path.name}: '# expect:' names no test in tests/unit"
     definition = re.compile(rf"^(\w[^(;]*[ *]| *def ){function}\([^;]*?[{{:]$", flags=re.M)
     sources = [root / name for name in re.findall(r"^\+\+\+ b/(\S+)", patch, flags=re.M)]
     if not any(source.exists() and definition.search(source.read_text()) for source in sources):
@@ -45,6 +47,8 @@ def check_code(root: Path, function: str, mutant: str) -> Iterator[str]:
 
 
 def check(root: Path) -> Iterator[str]:
+    sources = "".join(path.read_text(errors="replace") for path in (root / "tests/unit").rglob("test_*.c"))
+    unit_tests = set(re.findall(r"^static void (test_\w+)", sources, flags=re.M))
     listed: dict[str, list[str]] = {}
     switches: list[str] = []
     for line in (root / PAGE).read_text().splitlines():
@@ -52,7 +56,7 @@ def check(root: Path) -> Iterator[str]:
             switches = listed.setdefault(heading[1], [])
         elif row := re.fullmatch(r"[^|]+ \| `(\w+)` \| `(\w+)\(\)` \| ([\w-]+)", line):
             switches.append(row[1])
-            yield from check_code(root, row[2], row[3])
+            yield from check_code(root, row[2], row[3], unit_tests)
         elif listed and "|" in line:
             yield f"{PAGE}: write this row as 'rule | `SWITCH` | `function()` | mutant': {line}"
     for model in sorted((root / MODELS).glob("*.pml")):

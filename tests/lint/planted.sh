@@ -19,7 +19,8 @@ fresh() {
 	printf '**a.pml** |||\nWait | `WAIT` | `wait_first()` | no-wait\n' >"$tree/docs/internals/LEASES.md"
 	printf 'mtype:rule = { WAIT /* first */ }\n' >"$tree/tests/models/leases/a.pml"
 	printf 'sample\nall WITHOUT=WAIT\n' >"$tree/tests/models/leases/a.cases"
-	printf '# unit: a\n+++ b/sdk/python/lockd/a.py\n' >"$tree/tests/mutants/no-wait.patch"
+	printf 'static void test_a(void);\n' | cat "$tree/api/a.c" - >"$tree/tests/unit/raft/test_a.c"
+	printf '# expect: test_a\n# unit: a\n+++ b/sdk/python/lockd/a.py\n' >"$tree/tests/mutants/no-wait.patch"
 	printf 'def wait_first() -> None:\n    pass\n' >"$tree/sdk/python/lockd/a.py"
 	printf 'See `a.c` in api/a.c.\n**P1** One holder.\n' >"$tree/docs/A.md"
 	printf '/* SPDX-License-Identifier: Apache-2.0 */\n#ifndef A_H\n#define A_H\n#endif\n' | tee "$tree"/{api,raft/src,lockd/node}/a.h >"$tree/client-lib/include/lockd/a.h"
@@ -103,6 +104,7 @@ lease_rule_edit() {
 lease_rule_edit sdk/python/lockd/a.py s/wait_first/renamed/
 lease_rule_edit docs/internals/LEASES.md s/no-wait/renamed/
 lease_rule_edit tests/mutants/no-wait.patch s/unit/seeds/
+lease_rule_edit tests/unit/raft/test_a.c s/test_a/test_b/
 lease_rule_edit tests/models/leases/a.cases /WITHOUT/d
 fresh
 echo 'extern int f;' >"$tree/cli/a.h"

@@ -211,7 +211,7 @@ LOCKD_PUBLIC enum lockd_status lockd_acquire_async(struct lockd_session *session
 
 /* Gives the lock back. NOT_HOLDER: it was not held under this token any more. After DEADLINE the library goes on
  * asking until the cluster confirms the release; the same release again finds out: OK or NOT_HOLDER, either way it is not
- * held under this token. */
+ * held under this token. Shared holds can have the same token, and each call then releases another of them. */
 LOCKD_PUBLIC enum lockd_status lockd_release(struct lockd_session *session, const char *name, uint64_t token,
 					     int timeout_ms);
 LOCKD_PUBLIC enum lockd_status lockd_release_async(struct lockd_session *session, const char *name, uint64_t token,

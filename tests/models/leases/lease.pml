@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The lease of one holder: the holder never relies on a lease that the cluster has ended.
+/* The lease of one holder: the holder never relies on a lease that the cluster has ended. After this comment,
+ * read the steps at the end of the file. Each is a part of one node_step().
  *
  * A holder has a session with a TTL, and renews it with keep-alives. A keep-alive is not logged. The leader restarts a
  * timer in its memory, and its reply promises the holder one TTL. So that the next leader knows of a silent holder, the
@@ -19,7 +20,7 @@
  * Raft is reduced to the leader's log, of which the next leader has any prefix. leader.pml checks that a leader knows
  * whether it still leads. Requests and replies arrive at once or never: the holder counts from when it sent the
  * request, so a delay would only weaken a promise. All times are ages or countdowns, so the search needs no limit on
- * time, leader changes or moves. Read the steps at the end of the file first. Each is a part of one node_step(). */
+ * time, leader changes or moves. */
 #include "macros.inc"
 
 mtype:rule = {
@@ -78,6 +79,10 @@ mtype:rule = {
 #endif
 #ifndef DELAY
 #define DELAY 1 /* steps of time for which a request can stay in the leader */
+#endif
+
+#if !defined(NAMED) && (defined(UPDATES) || defined(CLAIMS))
+#error UPDATES and CLAIMS need NAMED
 #endif
 
 #define CLAIM_PERIOD (TTL / 2)

@@ -8,7 +8,9 @@ trap 'rm -rf "$work"' EXIT
 cp "$here"/{check.sh,macros.inc} "$work"
 cat >"$work/counter.pml" <<'END'
 #include "macros.inc"
-mtype:rule = { UNNECESSARY }
+mtype:rule = {
+	UNNECESSARY
+}
 #ifndef STEPS
 #define STEPS 100
 #endif
@@ -48,6 +50,9 @@ refuses 'did not finish' MAX_SECONDS=1 "$work/check.sh" counter ENDLESS STEPS=10
 refuses 'did not finish' "$work/check.sh" counter OVERFLOW WITHOUT=UNNECESSARY
 refuses 'does not need the omitted rule' "$work/check.sh" counter WITHOUT=UNNECESSARY
 refuses "has no switch 'BROKE'" "$work/check.sh" counter BROKE
+refuses "has no bound 'BROKEN'" "$work/check.sh" counter BROKEN=0
+refuses "has no rule 'STEPS'" "$work/check.sh" counter WITHOUT=STEPS
+refuses 'line 12: n < STEPS -> n++' "$work/check.sh" --trail counter BROKEN STEPS=2
 echo 'all BROKEN' >"$work/counter.cases"
 refuses 'see the counterexample' "$work/check.sh" all
 refuses 'has no configuration' "$work/check.sh" wide

@@ -27,6 +27,12 @@ mtype:rule = {
 #ifndef NODES
 #define NODES 4
 #endif
+#ifndef OLD
+#define OLD 0
+#endif
+#ifndef NEW
+#define NEW 0
+#endif
 
 /* ---- State ---- */
 
@@ -72,7 +78,7 @@ bool elected;         /* a successor exists */
 #define FOLLOWS(x) IN((old | new) & ~departed, x)
 
 inline choose_change() {
-#if defined(OLD) && defined(NEW)
+#if OLD > 0 && NEW > 0
 	old = OLD; new = NEW
 #else
 	if
