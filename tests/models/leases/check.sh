@@ -47,7 +47,7 @@ need_switch() {
 	fi
 }
 
-# print_trail MODEL SWITCH…: a model without printf() is described by the first line and the plain assignments of each step.
+# print_trail MODEL SWITCH…: unless the model has printf(), prints the first line and the plain assignments of each step.
 print_trail() {
 	local model=$1.pml
 	shift
@@ -59,7 +59,10 @@ print_trail() {
 		FNR == NR { sub(/^[ \t]*(:: )?/, ""); source[FNR] = $0; next }
 		/^spin: .*Error/ { print }
 		!match($2, /pml:[0-9]+/) { next }
-		$1 + 0 != step { step = $1 + 0; line = substr($2, RSTART + 4, RLENGTH - 4); print step ". line " line ": " source[line] }
+		$1 + 0 != step {
+			step = $1 + 0; line = substr($2, RSTART + 4, RLENGTH - 4)
+			print step ". line " line ": " source[line]
+		}
 		$3 ~ /^\[[a-z][^ (]+ = / && $3 !~ /->/ { print "\t" substr($3, 2, length($3) - 2) }' "$model" -
 }
 
