@@ -68,7 +68,7 @@ static void promise(struct sim *sim, uint32_t node, struct model_session *sessio
 			     session->id, (double)session->ended_at / 1e6, (double)sent / 1e6);
 	if (node_timers_lease_left(sim_host(sim, node)->node, sim->group, session->id, &left_us))
 		expect_covered(sim, "P4 promise-without-timer", node, session, until, left_us);
-	session->promised_id = session->id;
+	session->id_is_known = true;
 	if (session->promised_until < until)
 		session->promised_until = until;
 	for (uint32_t other = 1; other <= sim->plan.nodes; other++) {

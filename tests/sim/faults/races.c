@@ -64,7 +64,7 @@ static void send_to_leader(struct sim *sim, uint32_t group, Client__Request requ
 
 /* A client learns the ID of a migrated session only from its lookup, which stops the import timer. */
 static bool can_be_kept_alive(const struct model_session *session) {
-	return session->promised_id == session->id && !model_is_lease(session);
+	return session->id_is_known && !model_is_lease(session);
 }
 
 /* Like a process with several sessions, the request names some others too. */

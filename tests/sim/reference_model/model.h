@@ -93,7 +93,7 @@ struct model_session {
 	uint64_t heard_in;     /* term of the leader that heard its client last */
 	sim_usec keep_until;   /* a successor or the caller of a lease by name relies on it until then */
 	sim_usec promised_until; /* by the replies of the nodes; no EXPIRE may be applied before either time */
-	uint64_t promised_id;    /* its ID in the latest such reply; a move gives it another */
+	bool id_is_known;        /* it has had such a reply since its last move */
 	sim_usec renewal_sent; /* of the latest acknowledged keep-alive */
 	uint64_t expired_by;   /* the revision of its EXPIRE */
 	sim_usec ended_at;

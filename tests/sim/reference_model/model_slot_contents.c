@@ -207,6 +207,7 @@ void model_slot_contents_unload(struct sim *sim, struct model_move *move) {
 	}
 	for (size_t i = 0; i < cargo->n_sessions; i++) {
 		cargo->sessions[i]->id = first + i;
+		cargo->sessions[i]->id_is_known = false;
 		sim->totals.guests_marked += cargo->sessions[i]->marks > 0;
 		model_add_session(model, cargo->sessions[i]);
 		checker_session_arrived(sim, cargo->sessions[i]);
