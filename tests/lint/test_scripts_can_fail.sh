@@ -71,6 +71,7 @@ stub scripts/packages.sh true
 stub bin/cmake 'case $* in *lockd-sim*) exit 1 ;; esac'
 stub build/release/tests/unit/state/test-state-max_size_entries false
 stub build/release/tests/models/model-moves 'touch model-checked'
+stub tests/models/leases/check.sh true
 stub tests/fuzz/run.sh true
 PATH=$work/bin:$PATH
 must_fail scripts/search.sh models

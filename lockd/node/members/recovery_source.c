@@ -35,8 +35,19 @@ void survivor_pack(struct node *node, Peer__Message *out) {
 		out->log_ends[i] = node->replicas[i]->status.last;
 }
 
+bool survivor_is_fenced(const struct replica *first, uint32_t node) {
+	for (size_t i = 0; i < first->recovery.n_fenced; i++)
+		if (first->recovery.fenced[i] == node)
+			return true;
+	return node == first->node->id && generation_terms_are_stored(first->node);
+}
+
 void survivor_hear(struct node *node, const Peer__Message *in) {
-	group_recovery_note_fenced(node->replicas[0], in->from, in->log_ends[0]);
+	struct group_recovery *recovery = &node->replicas[0]->recovery;
+
+	if (in->log_ends[0] >= recovery->recorded && recovery->n_fenced < RAFT_MEMBERS_MAX &&
+	    !survivor_is_fenced(node->replicas[0], in->from))
+		recovery->fenced[recovery->n_fenced++] = in->from;
 	for (size_t i = 1; node->replicas[0]->leading && i < in->n_log_ends && i < node->n_replicas; i++)
 		survivor_consider(node->replicas[i], in->from, in->log_ends[i]);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the node that rebuilds a lost group. */
+/* What the surviving nodes report about a lost group, and the choice of the node that rebuilds it. */
 #ifndef LOCKD_NODE_MEMBERS_RECOVERY_SOURCE_H
 #define LOCKD_NODE_MEMBERS_RECOVERY_SOURCE_H
 
@@ -18,6 +18,8 @@ struct group_survivor {
  * itself, they report the applied index if generation_terms_are_stored(), and otherwise 0. */
 void survivor_pack(struct node *node, Peer__Message *out);
 void survivor_hear(struct node *node, const Peer__Message *in);
+/* Whether the node has reported that it has stored the terms of all pending recoveries. */
+bool survivor_is_fenced(const struct replica *first, uint32_t node);
 
 /* Returns NULL unless the node is a responding voter of the cluster that is eligible to lead. */
 const struct raft_member *survivor_find_builder(const struct replica *first, uint32_t node);

@@ -94,20 +94,6 @@ static void recovery_end_move(struct replica *first, const struct state_move *op
 	}
 }
 
-static bool recovery_has_fenced(const struct replica *first, uint32_t node) {
-	for (size_t i = 0; i < first->recovery.n_fenced; i++)
-		if (first->recovery.fenced[i] == node)
-			return true;
-	return node == first->node->id && generation_terms_are_stored(first->node);
-}
-
-void group_recovery_note_fenced(struct replica *first, uint32_t node, raft_index index) {
-	struct group_recovery *recovery = &first->recovery;
-
-	if (index >= recovery->recorded && recovery->n_fenced < RAFT_MEMBERS_MAX && !recovery_has_fenced(first, node))
-		recovery->fenced[recovery->n_fenced++] = node;
-}
-
 /* A group that runs on all voters has no cluster lease, and the leader of group 1 cannot know whether the lost nodes
  * have returned to that. Such a group stops once a majority refuses its terms. */
 static bool recovery_has_fenced_majority(const struct replica *first, uint8_t role) {
@@ -115,7 +101,7 @@ static bool recovery_has_fenced_majority(const struct replica *first, uint8_t ro
 	uint32_t voters = configuration_count(members, role), fenced = 0;
 
 	for (uint16_t i = 0; i < members->n; i++)
-		fenced += (members->members[i].roles & role) && recovery_has_fenced(first, members->members[i].node);
+		fenced += (members->members[i].roles & role) && survivor_is_fenced(first, members->members[i].node);
 	return voters == 0 || fenced > voters / 2;
 }
 

@@ -24,7 +24,5 @@ struct group_recovery {
 
 /* Requires a leader that has applied its first entry. The heartbeat interval is the resolution of the timers. */
 void group_recovery_advance(struct replica *replica);
-/* Records that `node` has stored the terms of all recoveries that were pending at `index` of group 1. */
-void group_recovery_note_fenced(struct replica *first, uint32_t node, raft_index index);
 
 #endif

@@ -228,8 +228,8 @@ void races_see_request(struct sim *sim, const void *body, size_t n) {
 
 	if (!request)
 		return;
-	uint32_t group = request->body_case == CLIENT__REQUEST__BODY_KEEP_ALIVE ? request->keep_alive->group
-										: request->group;
+	uint32_t group =
+		request->body_case == CLIENT__REQUEST__BODY_KEEP_ALIVE ? request->keep_alive->group : request->group;
 	uint32_t before = groups_turn_to(sim, group ? group : SIM_GROUP);
 	uint64_t id = 0;
 
