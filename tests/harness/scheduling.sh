@@ -3,7 +3,8 @@
 # Checks the sessions, priorities, signals and CPU times of launch.sh and scripts/background.sh.
 . "$(dirname "$0")/../integration/harness/test.bash"
 launch=$(dirname "$0")/launch.sh background=$(dirname "$0")/../../scripts/background.sh folder=$(mktemp -d)
-trap 'kill $(jobs -p) 2>/dev/null; rm -rf "$folder"' EXIT
+# launch.sh kills what remains of this test, which could keep background.sh from ending its own session.
+trap 'kill $(jobs -p) 2>/dev/null; wait; rm -rf "$folder"' EXIT
 session_of() { ps -o sid= -p "$1" | tr -d ' '; }
 
 LOCKD_TEST_REPORTS=$folder expect_exit 3 "$launch" dev.a deadlines '' bash -c '(ulimit -t 1; while :; do :; done); exit 3'
