@@ -9,10 +9,7 @@ lockd_test(model.moves search COMPUTES
 set(leases ${CMAKE_CURRENT_SOURCE_DIR}/leases)
 lockd_test(model.leases_sample full COMPUTES COMMAND ${leases}/check.sh sample)
 lockd_test(model.leases full COMPUTES
-           ON_CHANGE tests/models/leases raft/src lockd/state/locks lockd/state/sessions lockd/state/shard
-                     lockd/node/serve/keepalive.c lockd/node/replica.c lockd/node/base/client.c
-                     lockd/node/serve/named_lease.c lockd/node/serve/query.c lockd/node/write/lease.c
-                     lockd/node/write/group_clock.c lockd/node/members/cluster_lease.c lockd/node/members/generation.c
-                     lockd/node/shard/group_re*.c client-lib/src/session client-lib/src/base/clock.c
+           ON_CHANGE tests/models/leases raft/src lockd/state lockd/node client-lib/src/session client-lib/src/rpc
+                     client-lib/src/base/clock.c cli/run/lease_keeper.c sdk/python/lockd/core/named_lease.py
            COMMAND ${leases}/check.sh all)
 lockd_test(model.leases_can_fail full COMPUTES ON_CHANGE tests/models/leases/*.sh COMMAND ${leases}/test_check.sh)

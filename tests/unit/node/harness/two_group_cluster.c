@@ -148,6 +148,18 @@ int set_rule(uint32_t group, const char *prefix, Record__Rule values) {
 	return send_request(group, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_SET_RULE, .set_rule = &body});
 }
 
+uint32_t renew_session(struct test_session *session) {
+	Client__KeepAlive body = CLIENT__KEEP_ALIVE__INIT;
+	Client__Request request = {.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE, .keep_alive = &body};
+
+	body.epoch = cluster.epoch;
+	body.group = session->group;
+	body.n_sessions = 1;
+	body.sessions = &session->id;
+	assert_int_equal(send_request(session->group, &request), LOCKD_OK);
+	return reply->keep_alives[0];
+}
+
 void enable_handover(struct test_session *session, uint32_t linger_ms) {
 	Command__Entrust body = COMMAND__ENTRUST__INIT;
 	uint8_t digest[SHA256_DIGEST_LENGTH];

@@ -42,6 +42,8 @@ int release(struct test_session *session, uint64_t target, uint32_t cooldown_ms)
 int admin_operation(uint32_t group, Command__Order__Kind kind, const char *name, uint64_t session);
 int set_rule(uint32_t group, const char *prefix, Record__Rule values);
 
+/* Sends a keep-alive, and returns the session's status in the reply. */
+uint32_t renew_session(struct test_session *session);
 /* Enables session handover with the secret "s". */
 void enable_handover(struct test_session *session, uint32_t linger_ms);
 void detach(struct test_session *session);

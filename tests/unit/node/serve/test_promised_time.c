@@ -230,19 +230,6 @@ static void test_promised_time__a_waiting_lookup_gains_no_time(void **unused) {
 	two_groups_end();
 }
 
-/* Returns the status of the holder's session in group 1. */
-static uint32_t keep_alive(void) {
-	Client__KeepAlive body = CLIENT__KEEP_ALIVE__INIT;
-	Client__Request request = {.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE, .keep_alive = &body};
-
-	body.epoch = cluster.epoch;
-	body.group = 1;
-	body.n_sessions = 1;
-	body.sessions = &holder.id;
-	assert_int_equal(send_request(1, &request), LOCKD_OK);
-	return reply->keep_alives[0];
-}
-
 /* Stops the leader and waits for the lock, which was promised for a whole TTL at `renewed`. */
 static void expect_ttl_under_next_leader(raft_usec renewed) {
 	stop_leader(leader_of(group_of(kept)), false);
@@ -262,7 +249,7 @@ static void test_promised_time__a_revoked_session_is_not_renewed(void **unused) 
 	opened = cluster.now;
 	revoke();
 	cluster_advance(&cluster, 6 * SECOND);
-	assert_int_equal(keep_alive(), LOCKD_RECALLED);
+	assert_int_equal(renew_session(&holder), LOCKD_RECALLED);
 	assert_in_range(ms_until_free(opened), TTL_MS, TTL_MS + 10);
 	two_groups_end();
 }
@@ -286,7 +273,7 @@ static void test_promised_time__a_revocation_does_not_count_from_a_tick_in_fligh
 	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__SEIZE, revoked, 0), -1);
 	cluster_advance(&cluster, 200 * CLUSTER_MS);
 	renewed = cluster.now;
-	assert_int_equal(keep_alive(), LOCKD_OK);
+	assert_int_equal(renew_session(&holder), LOCKD_OK);
 	hold_follower_saves(leader, false);
 	cluster_advance(&cluster, 3 * SECOND); /* a further Tick brings the followers' group clocks up to date */
 	expect_ttl_under_next_leader(renewed);
@@ -299,7 +286,7 @@ static void test_promised_time__an_ended_revocation_does_not_limit_a_later_renew
 	revoke();
 	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__BREAK, revoked, 0), LOCKD_OK);
 	cluster_advance(&cluster, 6 * SECOND);
-	assert_int_equal(keep_alive(), LOCKD_OK);
+	assert_int_equal(renew_session(&holder), LOCKD_OK);
 	expect_ttl_under_next_leader(cluster.now);
 	two_groups_end();
 }

@@ -43,26 +43,14 @@ static int inherit_as(uint8_t successor) {
 	return send_request(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_INHERIT, .inherit = &inherit});
 }
 
-static uint32_t keep_predecessor_alive(void) {
-	Client__KeepAlive body = CLIENT__KEEP_ALIVE__INIT;
-	Client__Request request = {.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE, .keep_alive = &body};
-
-	body.epoch = cluster.epoch;
-	body.group = 1;
-	body.n_sessions = 1;
-	body.sessions = &predecessor.id;
-	assert_int_equal(send_request(1, &request), LOCKD_OK);
-	return reply->keep_alives[0];
-}
-
 static void test_successor__expired_predecessor_is_not_renewed(void **unused) {
 	(void)unused;
-	assert_int_equal(keep_predecessor_alive(), LOCKD_OK);
+	assert_int_equal(renew_session(&predecessor), LOCKD_OK);
 	advance_ms(TTL_MS + 1);
-	assert_int_equal(keep_predecessor_alive(), LOCKD_SESSION_EXPIRED);
+	assert_int_equal(renew_session(&predecessor), LOCKD_SESSION_EXPIRED);
 	cluster_restart(&cluster, leader_of(1));
 	advance_ms(TTL_MS);
-	assert_int_equal(keep_predecessor_alive(), LOCKD_SESSION_EXPIRED);
+	assert_int_equal(renew_session(&predecessor), LOCKD_SESSION_EXPIRED);
 	assert_int_equal(inherit_as(1), LOCKD_OK);
 }
 
