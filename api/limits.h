@@ -100,6 +100,8 @@ enum {
 	/* The work for reads and watches in one event loop iteration, about 4 ms (lockd/node/base/read_queue.h). The rest
 	 * continues in the next iteration. */
 	LIMIT_READ_WORK_PER_TURN = 400000,
+	/* Clients that one iteration tells of a new leader, about 8 ms. Thousands at once would delay the heartbeats. */
+	LIMIT_NEWS_PER_TURN = 128,
 
 	/* History of holder changes kept for observers. An observer that resumes from before it gets an explicit gap. */
 	LIMIT_HISTORY_CHANGES_MAX = 1 << 16,
@@ -110,7 +112,8 @@ enum {
 	/* Admission of a node. Beyond any of them: BUSY. */
 	LIMIT_PENDING_REQUESTS_MAX = 1 << 17,
 	LIMIT_PENDING_BYTES_MAX = 16 << 20,
-	LIMIT_CONNECTIONS_MAX = 8192,
+	LIMIT_CONNECTIONS_DEFAULT = 8192,
+	LIMIT_CONNECTIONS_MAX = 1 << 17, /* of the setting max-connections */
 	LIMIT_REQUESTS_PER_CONNECTION_MAX = 1 << 16,
 	/* Who has fewer under way finds room although others have filled it. */
 	LIMIT_REQUESTS_PER_CONNECTION_MODEST = 16,
@@ -162,6 +165,8 @@ enum {
 	/* A connection that has not sent a valid HELLO by then is closed. */
 	LIMIT_HELLO_MS = 5000,
 	LIMIT_UNGREETED_CONNECTIONS_MAX = 256,
+	/* Both ends close a connection that has not answered for this long. */
+	LIMIT_SILENCE_MS = 30000,
 };
 
 /* A snapshot or backup that announces more is rejected. With 64-bit addresses, this exceeds the largest state that the

@@ -33,11 +33,12 @@ enum quorum_takeover { QUORUM_TAKEOVER_UNHINDERED, QUORUM_TAKEOVER_UNSTEADY, QUO
 struct quorum_member {
 	uint32_t node;
 	uint8_t roles;
-	uint8_t condition;      /* enum quorum_condition */
-	uint16_t unheard;       /* bit i: this member does not hear member i */
-	uint32_t confirmed_ms;  /* age of the oldest evidence for `condition`; UINT32_MAX: none */
-	uint32_t slow_write_ms; /* the time for a write if its disk is slow, which does not exclude it; otherwise 0 */
-	uint32_t takeover;      /* enum quorum_takeover */
+	uint8_t condition;        /* enum quorum_condition */
+	uint16_t unheard;         /* bit i: this member does not hear member i */
+	uint32_t confirmed_ms;    /* age of the oldest evidence for `condition`; UINT32_MAX: none */
+	uint32_t slow_write_ms;   /* the time for a write if its disk is slow, which does not exclude it; otherwise 0 */
+	uint32_t takeover;        /* enum quorum_takeover */
+	uint32_t missing_clients; /* the leader's clients that are still reconnecting to it; 0 if they are few */
 };
 
 struct quorum {

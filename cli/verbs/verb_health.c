@@ -18,6 +18,8 @@ enum {
 	RETRY_MS = 100,
 	/* An idle node probes its disk every 2 s, and reports a stall 4 s later. */
 	CONFIRMATION_MS_MAX = 7000,
+	/* The wait for reconnecting clients without --wait. With the default max-connections, the leader ends it sooner. */
+	CLIENTS_MS_MAX = 120000,
 };
 
 struct examination {
@@ -28,6 +30,7 @@ struct examination {
 	uint32_t needed_by;   /* a group that has no quorum without the node; 0: none */
 	bool leads;           /* the node leads that group, and cannot reach a voter that is up */
 	uint32_t unconfirmed; /* a voter that is needed, but has given no evidence since the command began; 0: none */
+	uint32_t incomplete, missing_clients; /* another voter to which that many clients are still reconnecting */
 };
 
 /* The nodes notice a failure only after some seconds. An approval therefore rests on evidence that is at most
@@ -49,6 +52,11 @@ static void examine_stop(const struct lockd_node_list *list, uint32_t node, uint
 			if (!confirmed && m->node != node && m->condition == LOCKD_CONDITION_OK &&
 			    m->confirmed_ms > within_ms)
 				result->unconfirmed = m->node;
+			if (m->node != node && (m->roles & LOCKD_ROLE_VOTER) &&
+			    quorum.missing_clients[m - quorum.members] > result->missing_clients) {
+				result->incomplete = m->node;
+				result->missing_clients = quorum.missing_clients[m - quorum.members];
+			}
 		}
 	}
 }
@@ -81,7 +89,7 @@ static int exit_status_for(const struct examination *result, const struct argume
 		return result->summary.health == CLUSTER_OK ? 0 : EXIT_DEGRADED;
 	if (!result->is_member)
 		return EXIT_USAGE;
-	return result->needed_by || result->unconfirmed ? EXIT_DEGRADED : 0;
+	return result->needed_by || result->unconfirmed || result->incomplete ? EXIT_DEGRADED : 0;
 }
 
 /* Whether an election, or the return of a node, may be about to end. Neither is worth reporting. */
@@ -108,6 +116,8 @@ static int64_t find_time_limit_ms(const struct examination *result, const struct
 		limit_ms = arguments->timeout_ms;
 	if (result->unconfirmed && !result->needed_by)
 		limit_ms = CONFIRMATION_MS_MAX + result->election_ms;
+	if (result->incomplete && !result->needed_by && !arguments_given(arguments, OPTION_WAIT))
+		limit_ms = CLIENTS_MS_MAX;
 	return arguments_given(arguments, OPTION_WAIT) && arguments->wait_ms > limit_ms ? arguments->wait_ms : limit_ms;
 }
 
@@ -153,6 +163,11 @@ static void describe_stop(const struct examination *result, uint64_t node, char 
 		(void)snprintf(text + used, n - (size_t)used,
 			       "node %" PRIu32 " has not confirmed that its disk and connections work",
 			       result->unconfirmed);
+	else if (result->incomplete)
+		(void)snprintf(text + used, n - (size_t)used,
+			       "about %" PRIu32 " clients are still reconnecting to node %" PRIu32
+			       "; use a longer --wait",
+			       result->missing_clients, result->incomplete);
 	else
 		(void)snprintf(text, n, "node %" PRIu64 " can be stopped", node);
 }

@@ -423,8 +423,8 @@ crashed. The setting is as safe as the default, because the leader lease shrinks
 ## After a client's link to the leader breaks
 
 The client reconnects through a node that still reaches the leader. If the link drops packets silently, this takes about
-3 s: 1.6 s to give up the old connection, 1 s for a direct attempt, and a round trip for each node that refuses to
-proxy. After the link is repaired, the client returns to it; see PROXYING in *lockd_open*(3).
+3 s: 1.6 s of silence on the old connection, 1 s for a direct attempt, and a round trip for each node that refuses to
+proxy. With hundreds of clients, a client waits up to a fifth of its remaining lease longer. After the link is repaired, the client returns to it; see PROXYING in *lockd_open*(3).
 
 A load balancer can delay the switch until a lease ends, because it may keep picking nodes that are also cut off. A port
 forwarder that accepts connections for the unreachable leader delays the switch by 4 s.
@@ -498,8 +498,9 @@ event=limit-reached resource=connections limit=8192 who="user:app" largest="user
 _who_ is the refused principal, and _largest_ the principal that uses the most. The resources are:
 
 _connections_
-	8192, or 384 less than the hard limit on open files if that is lower. A connection that the node proxies to
-	another node counts twice. The full reserve needs 14336 open files; with 768 it is 48 connections.
+	*max-connections* (8192), or 384 less than the hard limit on open files if that is lower. A connection that the
+	node proxies to another node counts twice. The default's full reserve needs 14336 open files; with 768 it is 48
+	connections.
 
 _requests_, _request-bytes_
 	131072 reads and commands in progress, with 16 MiB. Waiters in lock queues do not count.
@@ -710,7 +711,8 @@ as *LoadCredentialEncrypted=*, changes only with a restart.
 
 In the last sixth of a certificate's lifetime, but for at most 28 days, the node logs a daily warning. This covers its
 own files and connected clients. A CRL causes a warning once it is outdated.
-After an expiring client's certificate file is renewed, the client reconnects and keeps its sessions.
+After an expiring client's certificate file is renewed, the client reconnects and keeps its sessions. With thousands of
+clients, that takes up to a few minutes.
 
 Access rules (ACLs) restrict what each client may do; see *rule set* in *lockctl*(1). A client is identified by its
 certificate or, on the Unix socket (*listen-local*), by its user ID. Clients on plain TCP are anonymous.

@@ -65,6 +65,11 @@ runs with the log's value, and warns in its own log and in *lockctl health*, who
 	Whether the *lockd_principal* metrics have the name of each principal as their label. Any client of
 	*listen-metrics* can then read these names. With *no*, the label is a number, which the node's log explains.
 
+*max-connections* (16 to 131072, default 8192)
+	The number of client connections that the node admits; see SHARED LIMITS in *lockd*(8). Every native client
+	connects to every node, so give all nodes the same value. The limit on open files should be 1.75 times as high.
+	If it does not allow a value other than the default, the node logs a warning at startup.
+
 *peer* (default: none, for a single-node cluster)
 	_ID PEER_ADDRESS CLIENT_ADDRESS_. Repeat the key for each node, including this one, up to 9 times. Other nodes
 	connect to the peer address, and the client address is advertised to clients.

@@ -33,6 +33,7 @@ static void client_remove(struct node *node, struct client *client) {
 	queries_forget_client(client);
 	expiry_log_note_closed(node, client);
 	seats_forget_client(client);
+	hello_forget_client(node, client);
 	client_free(node, client);
 }
 
@@ -118,8 +119,11 @@ static void node_fill_limits(struct node_config *config) {
 	node_choose(&config->held_rows_per_page, LIMIT_LIST_ROWS_MAX);
 	node_choose(&config->checkpoint_rows_per_turn, LIMIT_CHECKPOINT_ROWS_PER_TURN);
 	node_choose(&config->pending_requests_max, LIMIT_PENDING_REQUESTS_MAX);
-	node_choose(&config->connections_max, LIMIT_CONNECTIONS_MAX);
+	node_choose(&config->connections_max, LIMIT_CONNECTIONS_DEFAULT);
 	node_choose(&config->connections_reserve, share_capacity(config->connections_max) - config->connections_max);
+	node_choose(&config->news_per_turn, LIMIT_NEWS_PER_TURN);
+	if (config->handshake == 0)
+		config->handshake = CLIENT_LOAD_HANDSHAKE_US;
 	if (config->machine_version_max == 0)
 		config->machine_version_max = STATE_MACHINE_VERSION_MAX;
 	if (config->state_hash_interval == 0)

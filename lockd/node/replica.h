@@ -39,6 +39,7 @@
 #include "lockd/node/members/route.h"
 #include "lockd/node/write/seat.h"
 #include "lockd/node/serve/sighting.h"
+#include "lockd/node/serve/tls_status.h"
 #include "lockd/node/log/snapshot.h"
 #include "lockd/node/write/expiry_log.h"
 #include "lockd/node/write/group_clock.h"
@@ -186,6 +187,7 @@ struct node {
 	struct cluster_lease cluster_lease;
 	struct census census;
 	struct expiry_log expiries;
+	struct cover_clients cover_clients;
 };
 
 /* ---- Node ---------------------------------------------------------------------------------------------------------

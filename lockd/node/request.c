@@ -324,7 +324,7 @@ static void request_query(const struct request *request) {
 			(struct node_bytes){.bytes = request->bytes, .n = request->n});
 }
 
-/* The status examines every connection. A node that serves no reads always reports it at once. */
+/* The status may examine every connection. A node that serves no reads always reports it at once. */
 static void request_status(const struct request *request) {
 	struct node *node = request->replica->node;
 	const char *text;

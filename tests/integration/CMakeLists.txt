@@ -190,6 +190,7 @@ endforeach()
 integration_test(network/broken_site_link search WAITS NAME integration.site_link_tls ARGS tls)
 integration_test(network/lost_site full WAITS)
 integration_test(network/load_balancer full WAITS TIMED)
+integration_test(network/many_clients full)
 integration_test(server/member_probe full WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(server/metrics full TIMED)
 integration_test(server/monitoring full ARGS ${PROJECT_SOURCE_DIR}

@@ -68,6 +68,8 @@ struct lockd_quorum {
 	/* For each of `members`: the time for a write if a quorum of the other voters is clearly faster; otherwise 0. */
 	uint32_t slow_write_ms[LOCKD_QUORUM_MEMBERS_MAX];
 	enum lockd_takeover takeover[LOCKD_QUORUM_MEMBERS_MAX]; /* for each of `members` */
+	/* For each of `members`: about how many of the leader's clients are still reconnecting to it; 0 if they are few. */
+	uint32_t missing_clients[LOCKD_QUORUM_MEMBERS_MAX];
 };
 
 /* Gets the failure tolerance of a group from a result of lockd_nodes(). Returns NOT_FOUND if no responding node leads

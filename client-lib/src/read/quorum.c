@@ -28,13 +28,15 @@ void lockd__node_health_fill(struct lockd__pool *pool, const Client__NodeStatus 
 		while (quorum->n < report->n_members && quorum->n < QUORUM_MEMBERS_MAX) {
 			const Client__QuorumMember *member = report->members[quorum->n];
 
-			quorum->members[quorum->n++] = (struct quorum_member){.node = member->node,
-									      .roles = (uint8_t)member->roles,
-									      .condition = (uint8_t)member->condition,
-									      .unheard = (uint16_t)member->unheard,
-									      .confirmed_ms = member->confirmed_ms,
-									      .slow_write_ms = member->slow_write_ms,
-									      .takeover = member->takeover};
+			quorum->members[quorum->n++] =
+				(struct quorum_member){.node = member->node,
+						       .roles = (uint8_t)member->roles,
+						       .condition = (uint8_t)member->condition,
+						       .unheard = (uint16_t)member->unheard,
+						       .confirmed_ms = member->confirmed_ms,
+						       .slow_write_ms = member->slow_write_ms,
+						       .takeover = member->takeover,
+						       .missing_clients = member->missing_clients};
 		}
 	}
 }
@@ -184,6 +186,7 @@ enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_
 		member->confirmed_ms = quorum.members[i].confirmed_ms;
 		result.slow_write_ms[i] = quorum.members[i].slow_write_ms;
 		result.takeover[i] = (enum lockd_takeover)quorum.members[i].takeover;
+		result.missing_clients[i] = quorum.members[i].missing_clients;
 	}
 	memcpy(ret, &result, result.size < sizeof result ? result.size : sizeof result);
 	return LOCKD_OK;

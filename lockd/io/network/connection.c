@@ -497,15 +497,34 @@ void connection_take_drained(struct connection *c) {
 	pthread_mutex_unlock(&c->lock);
 }
 
+/* Whether the other end has closed the connection while its first message waited. Further input is added to `raw`. As in
+ * try_send(), the aio has no callback, and is cancelled if it would block. */
+static bool is_abandoned(struct connection *c) {
+	nng_iov iov = {.iov_buf = c->raw.bytes + c->raw.n, .iov_len = c->raw.max - c->raw.n};
+	int r;
+
+	if (iov.iov_len == 0)
+		return false;
+	nng_aio_set_iov(c->try_aio, 1, &iov);
+	nng_stream_recv(c->stream, c->try_aio);
+	nng_aio_cancel(c->try_aio);
+	nng_aio_wait(c->try_aio);
+	r = nng_aio_result(c->try_aio);
+	if (r == 0)
+		c->raw.n += nng_aio_count(c->try_aio);
+	return r != 0 && r != NNG_ECANCELED;
+}
+
 /* One step of a handshake, with what has arrived since the last one. */
 static void go_on(struct handshake *handshake) {
 	struct connection *c = (struct connection *)((char *)handshake - offsetof(struct connection, handshake));
 	enum tls_callers callers = c->kind == FRAME_PEER ? TLS_NODES_ONLY : TLS_ANY_CALLER;
 	struct inbox *inbox = c->inbox;
+	bool abandoned = !c->tls && !c->address && is_abandoned(c);
 	const char *distrust;
 	int r = -1;
 
-	if (!c->tls)
+	if (!c->tls && !abandoned)
 		c->tls = c->address ? security_dial(c->security, c->address) : security_accept(c->security, callers);
 	if (c->tls)
 		r = decrypt(c);
@@ -519,6 +538,8 @@ static void go_on(struct handshake *handshake) {
 	distrust = c->tls && r == 0 ? security_find_distrust(c->security, c->tls) : NULL;
 	if (distrust) {
 		die(c, distrust);
+	} else if (abandoned) {
+		die(c, "the peer closed the connection before its handshake began");
 	} else if (!c->tls) {
 		die(c, "cannot start the TLS handshake: TLS has just been disabled, or the node is out of memory");
 	} else if (r < 0) {

@@ -80,7 +80,11 @@ void handshakes_add(struct handshakes *handshakes, struct handshake *handshake) 
 	struct handshake_list *list = handshake->between_nodes ? &handshakes->nodes : &handshakes->clients;
 
 	pthread_mutex_lock(&handshakes->lock);
-	STAILQ_INSERT_TAIL(list, handshake, next);
+	if (!handshake->between_nodes && handshake->steps > 0 && handshake->steps <= HANDSHAKES_PREFERRED_STEPS_MAX)
+		STAILQ_INSERT_HEAD(list, handshake, next);
+	else
+		STAILQ_INSERT_TAIL(list, handshake, next);
+	handshake->steps++;
 	pthread_mutex_unlock(&handshakes->lock);
 	pthread_cond_signal(&handshakes->wake);
 }

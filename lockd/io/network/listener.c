@@ -3,15 +3,18 @@
 
 #include "lockd/io/logging/log.h"
 #include "net/error.h"
+#include "net/tcp_options.h"
 #include "net/url.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 static void on_accept(void *arg) {
 	struct listener_accept *accept = arg;
@@ -38,13 +41,17 @@ static void name_address(struct listener *listener, const char *address) {
 }
 
 static bool is_bound_to(int fd, const nng_sockaddr *address) {
-	struct sockaddr_storage bound;
+	struct sockaddr_storage bound = {0};
 	socklen_t n = sizeof bound;
 	const struct sockaddr_in *in = (const struct sockaddr_in *)&bound;
 	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)&bound;
+	const struct sockaddr_un *path = (const struct sockaddr_un *)&bound;
 
 	if (getsockname(fd, (struct sockaddr *)&bound, &n) < 0)
 		return false;
+	if (bound.ss_family == AF_UNIX)
+		return address->s_family == NNG_AF_IPC &&
+		       strncmp(path->sun_path, address->s_ipc.sa_path, sizeof path->sun_path) == 0;
 	if (bound.ss_family == AF_INET)
 		return address->s_family == NNG_AF_INET && in->sin_port == address->s_in.sa_port &&
 		       in->sin_addr.s_addr == address->s_in.sa_addr;
@@ -75,7 +82,7 @@ static int find_socket(const struct listener *listener) {
 /* A machine that vanished sends no end of its connections. The kernel can ask, but nng only lets it do so after its
  * default of two hours, and a place among the connections would be taken for as long. Accepted sockets inherit the
  * times of the listening one. */
-static void notice_silence(const struct listener *listener) {
+static void notice_silence(const struct listener *listener, int fd) {
 	static const struct {
 		int option, value;
 	} times[] = {{TCP_KEEPIDLE, LISTENER_SILENCE_S / 2},
@@ -83,8 +90,8 @@ static void notice_silence(const struct listener *listener) {
 		     {TCP_KEEPCNT, 3},
 		     /* Of what we sent without an answer: by default it is sent again for a quarter of an hour. */
 		     {TCP_USER_TIMEOUT, LISTENER_SILENCE_S * 1000}};
-	int fd = find_socket(listener);
 
+	tcp_limit_retransmission_pause(fd);
 	for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
 		if (setsockopt(fd, IPPROTO_TCP, times[i].option, &times[i].value, sizeof times[i].value) == 0)
 			continue;
@@ -151,7 +158,7 @@ static int listen_on(struct listener *listener, const char *address) {
 
 int listener_open(struct listener *listener, const char *address, struct inbox *inbox) {
 	char buffer[ADDRESS_BYTES_MAX];
-	int r;
+	int fd, r;
 
 	*listener = (struct listener){.inbox = inbox};
 	address = address_to_bind(address, buffer);
@@ -167,8 +174,11 @@ int listener_open(struct listener *listener, const char *address, struct inbox *
 		return r;
 	}
 	name_address(listener, address);
+	/* nng's backlog is 128, and a client that finds it full retries only after a second. The kernel caps this one. */
+	fd = find_socket(listener);
+	(void)listen(fd, INT_MAX);
 	if (address[0] != '/')
-		notice_silence(listener);
+		notice_silence(listener, fd);
 	return 0;
 }
 

@@ -4,6 +4,7 @@
 #ifndef LOCKD_IO_LISTENER_H
 #define LOCKD_IO_LISTENER_H
 
+#include "api/limits.h"
 #include "lockd/io/network/address.h"
 #include "lockd/io/event_loop/inbox.h"
 #include "net/url.h"
@@ -17,7 +18,7 @@ enum {
 	/* For a name, until the start fails: name servers may keep one waiting for a minute. */
 	LISTENER_LOOKUP_S = 10,
 	/* The connections of a machine are closed when not even its kernel has answered for so long. */
-	LISTENER_SILENCE_S = 30,
+	LISTENER_SILENCE_S = LIMIT_SILENCE_MS / 1000,
 };
 
 struct listener;

@@ -219,7 +219,8 @@ bool node_get_quorum(const struct node *node, uint32_t group, struct quorum *ret
 						       .condition = (uint8_t)assess_member(replica, i, member->node),
 						       .confirmed_ms = find_confirmed_ms(replica, i, member->node),
 						       .slow_write_ms = find_slow_write_ms(node, member->node),
-						       .takeover = leadership_get_takeover(replica, i)};
+						       .takeover = leadership_get_takeover(replica, i),
+						       .missing_clients = client_load_find_missing(node, member->node)};
 	}
 	for (uint16_t i = 0; i < ret->n; i++)
 		ret->members[i].unheard = find_unheard(node, ret, ret->members[i].node);
@@ -244,6 +245,7 @@ static Client__Quorum *pack_quorum(struct turn *turn, uint32_t group, const stru
 		rows[i].confirmed_ms = member->confirmed_ms;
 		rows[i].slow_write_ms = member->slow_write_ms;
 		rows[i].takeover = member->takeover;
+		rows[i].missing_clients = member->missing_clients;
 		out->members[out->n_members++] = &rows[i];
 	}
 	return out;

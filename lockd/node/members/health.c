@@ -187,6 +187,7 @@ static void note_reporter(struct node *node, struct health_peer *peer) {
 static void take_report(struct node *node, struct health_peer *peer, const Peer__Health *report) {
 	raft_usec now = node->clocks.mono;
 
+	client_load_note_report(node, &peer->load, report->clients, !health_hears(node, peer));
 	if (!health_hears(node, peer)) {
 		node->health.report_at = now; /* the other members learn of the link without delay */
 		peer->heard_since = now;
@@ -253,6 +254,7 @@ static void send_report(struct node *node, struct health_peer *to) {
 	report.avoided = avoidance_applies(node, node->id);
 	report.spares = report.swap_back = true;
 	report.caught_up = is_displaced(node) && node_get_learner_verdict(node) == QUORUM_OK;
+	report.clients = 1 + client_load_count(node);
 	report.hears = hears;
 	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
 		if (health_hears(node, &node->health.peers[i]))

@@ -10,6 +10,7 @@
 
 #include "api/peer.pb-c.h"
 #include "lockd/node/members/avoidance.h"
+#include "lockd/node/members/client_load.h"
 #include "lockd/node/members/disk_speed.h"
 #include "lockd/node/node.h"
 
@@ -37,6 +38,7 @@ struct health_peer {
 	bool slow, avoided;   /* disk_speed.h, avoidance.h */
 	bool caught_up;       /* it is a displaced voter (swap.h), and has caught up in every group */
 	uint8_t condition;
+	struct client_load load;
 	uint16_t n_hears;
 	uint32_t hears[RAFT_MEMBERS_MAX];
 };

@@ -209,12 +209,30 @@ static bool leadership_is_alone(const struct replica *replica) {
 	return true;
 }
 
+static bool leadership_may_succeed(const struct replica *replica, const struct raft_member *member);
+
+/* Returns a voter that has its clients, if another one lacks them. Otherwise returns 0, and Raft chooses. */
+static uint32_t leadership_find_connected(const struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct raft_member *best = NULL;
+	bool any_lacks = false;
+
+	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
+		if (client_load_find_missing(replica->node, member->node) > 0)
+			any_lacks = true;
+		else if (leadership_may_succeed(replica, member) && (!best || member->priority > best->priority))
+			best = member;
+	}
+	return any_lacks && best ? best->node : 0;
+}
+
 /* Hands over, and steps down if nobody took it. */
 static void leadership_leave_for_stop(struct replica *replica) {
 	struct leadership *leadership = &replica->leadership;
 	struct raft_event step_down = {.kind = RAFT_STEP_DOWN};
 
-	if (!leadership_is_alone(replica) && !leadership->gave_up && leadership_transfer(replica, 0, "stop") == 0)
+	if (!leadership_is_alone(replica) && !leadership->gave_up &&
+	    leadership_transfer(replica, leadership_find_connected(replica), "stop") == 0)
 		leadership->gave_up = true;
 	else
 		(void)replica_raft(replica, &step_down, NULL);
@@ -527,7 +545,8 @@ static void leadership_prefer(struct replica *replica) {
 		preferred = replica->following.copies > 0 ? leadership_find_home(replica) : leadership_find_idle(replica);
 		reason = "spread";
 	}
-	if (preferred == 0 || leadership_would_block_snapshot(replica, preferred))
+	if (preferred == 0 || leadership_would_block_snapshot(replica, preferred) ||
+	    client_load_find_missing(replica->node, preferred) > 0)
 		return;
 	leadership->preferred = now;
 	(void)leadership_transfer(replica, preferred, reason);

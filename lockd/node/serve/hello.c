@@ -68,6 +68,7 @@ static void hello_fill(struct node *node, Client__HelloReply *reply) {
 	reply->term = replica->status.term;
 	reply->disk_full = node->blocked;
 	reply->ttl_ms_min = field_ttl_ms_min(&node->config.timing);
+	reply->spread_ms = client_load_spread_ms(node);
 	reply->passes = true;
 	reply->dealt = node->map.dealt > 1 ? node->map.dealt : 0;
 	if (members)
@@ -92,6 +93,15 @@ static bool hello_has_new_leaders(const struct node *node) {
 	return false;
 }
 
+/* Only a change by a factor is news, so the cost of a growing number of clients stays linear. */
+static bool hello_has_new_spread(const struct node *node) {
+	uint64_t spread_ms = client_load_spread_ms(node), told_ms = node->news.spread_ms;
+
+	if (spread_ms == 0) /* the number of clients may vary around the threshold */
+		return 2 * client_load_count(node) * node->config.handshake < told_ms * 1000;
+	return 2 * spread_ms > 3 * told_ms || 2 * spread_ms < told_ms;
+}
+
 /* Counts the news when there are any. */
 static void hello_take_news(struct node *node) {
 	const struct replica *replica = node_find_replica(node, NODE_GROUP_MEMBERS);
@@ -99,11 +109,12 @@ static void hello_take_news(struct node *node) {
 	bool blank = node_is_blank(node);
 
 	if (!news->members && news->leader == replica->status.leader && news->blank == blank &&
-	    news->disk_full == node->blocked && !hello_has_new_leaders(node))
+	    news->disk_full == node->blocked && !hello_has_new_leaders(node) && !hello_has_new_spread(node))
 		return;
 	for (size_t i = 1; i < node->n_replicas; i++)
 		node->replicas[i]->told_leader = bystander_find_leader(node->replicas[i]);
 	news->members = false;
+	news->spread_ms = client_load_spread_ms(node);
 	news->leader = replica->status.leader;
 	news->blank = blank;
 	news->disk_full = node->blocked;
@@ -125,22 +136,33 @@ void hello_again(struct node *node, struct client *client) {
 }
 
 void hello_repeat(struct node *node) {
+	struct hello_news *news = &node->news;
+	size_t left = node->config.news_per_turn;
 	Client__HelloReply reply;
-	uint64_t told = node->news.told;
-	struct client *client, *next;
 
 	hello_take_news(node);
-	node->news.told = node->news.number;
-	if (node->news.number == told)
+	if (news->told != news->number)
+		news->next = node->clients;
+	news->told = news->number;
+	if (!news->next)
 		return;
 	client__hello_reply__init(&reply);
 	hello_fill(node, &reply);
-	HASH_ITER (hh, node->clients, client, next) {
-		if (!client->greeted || client->closing || client->news == node->news.number)
+	for (; news->next && left > 0; news->next = news->next->hh.next) {
+		struct client *client = news->next;
+
+		if (!client->greeted || client->closing || client->news == news->number)
 			continue;
 		reply.protocol = client->protocol;
 		hello_send(node, client, 0, &reply);
+		left--;
 	}
+	node->stirred = node->stirred || news->next;
+}
+
+void hello_forget_client(struct node *node, const struct client *client) {
+	if (node->news.next == client)
+		node->news.next = client->hh.next;
 }
 
 /* ---- Greeting -----------------------------------------------------------------------------------------------------

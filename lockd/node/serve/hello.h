@@ -9,7 +9,9 @@
 
 /* What clients are told again when it changes. */
 struct hello_news {
-	uint64_t number, told; /* the latest, the one that everybody was told */
+	uint64_t number, told; /* the latest, the one that is being told */
+	struct client *next;   /* the next client to be told; NULL: all have been */
+	uint32_t spread_ms;
 	uint32_t leader;
 	bool blank, disk_full;
 	bool members; /* have changed since the latest */
@@ -19,7 +21,9 @@ struct hello_news {
 void hello_recv(struct node *node, struct client *client, const struct node_event *event);
 /* At once, for one who has to hear of the map before what comes next. */
 void hello_again(struct node *node, struct client *client);
-/* Ends a turn: repeats the HELLO_REPLY for everybody whose latest one is out of date. */
+/* Ends a turn: repeats the HELLO_REPLY for some of the clients whose latest one is out of date. */
 void hello_repeat(struct node *node);
+/* The client is about to be freed. */
+void hello_forget_client(struct node *node, const struct client *client);
 
 #endif

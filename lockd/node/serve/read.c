@@ -18,7 +18,7 @@
 #include <assert.h>
 #include <lockd/status.h>
 
-enum { READ_WORK_PER_REQUEST = 200, READ_WORK_PER_CONNECTION = 10 };
+enum { READ_WORK_PER_REQUEST = 200 };
 enum { READ_WAITS_MAX = 16 }; /* names that a holder waits for */
 enum { READ_WAIT_ROWS_MAX = 4096 }; /* waiting requests that one List examines */
 /* The holders of a lock share one frame with a page of waiters and the lock itself. */
@@ -718,7 +718,6 @@ void read_status(struct replica *replica, node_connection connection, uint64_t i
 	Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
 	uint8_t hash[16];
 
-	node->reads.examined += READ_WORK_PER_CONNECTION * HASH_COUNT(node->clients);
 	replica_pack_hash(state_get_hash(replica->state), hash);
 	status.node = node->id;
 	status.group = replica->group;

@@ -2,11 +2,11 @@
 #include "lockd/node/serve/tls_status.h"
 
 #include "lockd/node/replica.h"
-#include "lockd/node/serve/client_expiry.h"
 
+#include <stdio.h>
 #include <string.h>
 
-enum { ADDRESSES_MAX = 8 }; /* a sample is enough to identify the clients */
+enum { WORK_PER_CLIENT = 10, VALID_US = 1000 * 1000 };
 
 static ProtobufCBinaryData text_of(const char *text) {
 	return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
@@ -25,24 +25,42 @@ static void fill_expiring(struct node *node, const struct client_expiry *clients
 	}
 }
 
-static void fill_replacement(const struct node *node, bool names_clients, Client__TlsFiles *ret) {
-	const uint64_t replaced_ca = node->cover.files->replaced_ca;
+/* All clients may ask for the status at once, so they share the result. Otherwise the work would be quadratic. */
+static void examine_clients(struct node *node) {
+	const struct node_tls_files *files = node->cover.files;
+	const uint64_t replaced_ca = files ? files->replaced_ca : 0;
+	struct cover_clients *found = &node->cover_clients;
 
-	ret->trusts_old_ca = replaced_ca != 0;
-	for (const struct client *client = node->clients; replaced_ca && client; client = client->hh.next) {
-		if (client->certificate_issuer != replaced_ca || !client->principal)
-			continue;
-		ret->old_ca_connections++;
-		if (names_clients) {
-			ret->old_ca_client = text_of(client->principal);
-			ret->old_ca_address = text_of(client->address ? client->address : "");
+	*found = (struct cover_clients){.valid_until = client_load_spread_ms(node) ? node->clocks.mono + VALID_US : 0};
+	node->reads.examined += WORK_PER_CLIENT * HASH_COUNT(node->clients);
+	for (const struct client *client = node->clients; client; client = client->hh.next) {
+		const char *address = client->address ? client->address : "";
+
+		if (client->plain && client->greeted && found->n_plain++ < COVER_ADDRESSES_MAX)
+			(void)snprintf(found->plain[found->n_plain - 1], sizeof *found->plain, "%s", address);
+		if (replaced_ca && client->certificate_issuer == replaced_ca && client->principal &&
+		    found->n_old_ca++ == 0) {
+			(void)snprintf(found->old_ca.principal, sizeof found->old_ca.principal, "%s",
+				       client->principal);
+			(void)snprintf(found->old_ca.address, sizeof found->old_ca.address, "%s", address);
 		}
+	}
+	if (files)
+		client_expiry_collect(node, files->now, &found->expiry);
+}
+
+static void fill_replacement(const struct node *node, bool names_clients, Client__TlsFiles *ret) {
+	ret->trusts_old_ca = node->cover.files->replaced_ca != 0;
+	ret->old_ca_connections = node->cover_clients.n_old_ca;
+	if (names_clients) {
+		ret->old_ca_client = text_of(node->cover_clients.old_ca.principal);
+		ret->old_ca_address = text_of(node->cover_clients.old_ca.address);
 	}
 }
 
 static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 	const struct node_tls_files *from = node->cover.files;
-	struct client_expiry *clients = turn_alloc(&node->turn, sizeof *clients);
+	const struct client_expiry *clients = &node->cover_clients.expiry;
 	Client__TlsFiles *files = turn_alloc(&node->turn, sizeof *files);
 
 	client__tls_files__init(files);
@@ -58,7 +76,6 @@ static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 	files->issuer = from->issuer;
 	fill_replacement(node, names_clients, files);
 
-	client_expiry_collect(node, from->now, clients);
 	files->expiring_connections = clients->expiring_connections;
 	files->client_end = clients->n > 0 ? (uint64_t)clients->first[0].end : 0;
 	if (names_clients)
@@ -68,10 +85,12 @@ static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 
 void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) {
 	Client__Cover *cover = turn_alloc(&node->turn, sizeof *cover);
-	const struct client *client, *next;
+	const struct cover_clients *clients = &node->cover_clients;
 
 	if (!node->cover.tls)
 		return;
+	if (clients->valid_until <= node->clocks.mono)
+		examine_clients(node);
 	client__cover__init(cover);
 	cover->tls = text_of(node->cover.tls);
 	cover->open = node->cover.open;
@@ -82,14 +101,10 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 	if (node->cover.ignored_settings)
 		cover->ignored_settings = text_of(node->cover.ignored_settings);
 	cover->plain_nodes = node->cover.plain_nodes;
-	cover->plain_addresses = turn_alloc(&node->turn, ADDRESSES_MAX * sizeof *cover->plain_addresses);
-	HASH_ITER (hh, node->clients, client, next) {
-		if (!client->plain || !client->greeted)
-			continue;
-		if (cover->n_plain_addresses < ADDRESSES_MAX)
-			cover->plain_addresses[cover->n_plain_addresses++] = text_of(client->address);
-		cover->plain_clients++;
-	}
+	cover->plain_clients = clients->n_plain;
+	cover->plain_addresses = turn_alloc(&node->turn, COVER_ADDRESSES_MAX * sizeof *cover->plain_addresses);
+	for (uint32_t i = 0; i < clients->n_plain && i < COVER_ADDRESSES_MAX; i++)
+		cover->plain_addresses[cover->n_plain_addresses++] = text_of(clients->plain[i]);
 	if (node->cover.files)
 		cover->files = describe_files(node, names_clients);
 	ret->cover = cover;

@@ -72,6 +72,8 @@ static const struct key keys[] = {
 	 "host:port for /metrics and the health checks (unauthenticated); or off"},
 	{"metrics-principals", KEY_SWITCH, offsetof(struct config, metrics_principals), 0, 0, false, "no",
 	 "whether metrics label principals by name instead of by number (yes or no)"},
+	SIZE("max-connections", node.connections_max, 16, LIMIT_CONNECTIONS_MAX, LIMIT_CONNECTIONS_DEFAULT,
+	     "maximum number of client connections to this node"),
 	{"peer", KEY_PEER, 0, 0, 0, 0, "none (a single-node cluster)",
 	 "\"ID PEER_ADDRESS CLIENT_ADDRESS\"; repeat for each node, including this one"},
 	NUMBER("groups", groups, 1, LIMIT_GROUPS_MAX, 1,

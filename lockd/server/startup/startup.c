@@ -178,15 +178,19 @@ static int restore(struct loop *loop, struct loop_error *error) {
  * reserve and the handshakes take at most a third of the descriptors above the limit. */
 static uint32_t fit_connections(struct node_config *config) {
 	struct rlimit files = {.rlim_cur = RLIM_INFINITY};
-	rlim_t max, extra;
+	rlim_t wanted = config->connections_max, max, extra;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files); /* The next line reads the effective limit. */
 		(void)getrlimit(RLIMIT_NOFILE, &files);
 	}
-	max = MIN(MAX(files.rlim_cur, 2 * DESCRIPTORS_RESERVED) - DESCRIPTORS_RESERVED, LIMIT_CONNECTIONS_MAX);
-	extra = MIN((MAX(files.rlim_cur, max) - max) / 3, LIMIT_CONNECTIONS_MAX / 4);
+	max = MIN(MAX(files.rlim_cur, 2 * DESCRIPTORS_RESERVED) - DESCRIPTORS_RESERVED, wanted);
+	extra = MIN((MAX(files.rlim_cur, max) - max) / 3, MAX(wanted / 4, 8 * LISTENER_ACCEPTS));
+	if (max < wanted && wanted != LIMIT_CONNECTIONS_DEFAULT)
+		log_warning("the limit on open files is too low for max-connections; raise it, for example with "
+			    "LimitNOFILE: connections=%llu max-connections=%llu open_files=%llu",
+			    (unsigned long long)max, (unsigned long long)wanted, (unsigned long long)files.rlim_cur);
 	config->connections_max = (size_t)max;
 	config->connections_reserve = (size_t)MIN(max / 8, extra / 2);
 	return (uint32_t)(max + extra);

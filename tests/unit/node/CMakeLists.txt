@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(unit access assessment audit avoidance backup boot cache candidate checkpoint churn configuration disk_speed field found groups hello keepalive leadership lease lease_table members membership named_lease outbox peer pending proxy_refusal query read recover replacement request seat sighting snapshot tally temporary_states testimony upgrade watch)
+foreach(unit access assessment audit avoidance backup boot cache candidate checkpoint churn client_load configuration disk_speed field found groups hello keepalive leadership lease lease_table members membership named_lease outbox peer pending proxy_refusal query read recover replacement request seat sighting snapshot tally temporary_states testimony upgrade watch)
   unit_test(node-${unit} test_${unit}.c harness/cluster.c LIBS node)
 endforeach()
 foreach(unit handover message_limits prefix_watch read_queue recall)

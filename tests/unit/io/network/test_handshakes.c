@@ -24,12 +24,12 @@ static void block(struct handshake *handshake) {
 }
 
 static void record(struct handshake *handshake) {
-	order[n_done++] = handshake->between_nodes ? 'n' : 'c';
+	order[n_done++] = handshake->between_nodes ? 'n' : (char)('0' + handshake->steps - 1);
 	sem_post(&done);
 }
 
-/* Queues a step for each letter ('n' for a node, 'c' for a client) while all threads are busy. Then releases one
- * thread, and returns the order in which it ran them. */
+/* Queues a step for each letter ('n' for a node; a digit for a client that has had that many steps) while all threads
+ * are busy. Then releases one thread, and returns the order in which it ran them. */
 static const char *run(const char *arrivals) {
 	struct handshake blockers[HANDSHAKES_THREADS_MAX], steps[STEPS_MAX];
 	struct handshakes handshakes;
@@ -48,6 +48,7 @@ static const char *run(const char *arrivals) {
 	}
 	for (size_t i = 0; arrivals[i]; i++) {
 		steps[i] = (struct handshake){.go_on = record, .between_nodes = arrivals[i] == 'n'};
+		steps[i].steps = steps[i].between_nodes ? 0 : (unsigned)(arrivals[i] - '0');
 		handshakes_add(&handshakes, &steps[i]);
 	}
 	sem_post(&released);
@@ -61,18 +62,24 @@ static const char *run(const char *arrivals) {
 
 static void test_handshakes__nodes_go_first(void **state) {
 	(void)state;
-	assert_string_equal(run("cccnccn"), "nnccccc");
+	assert_string_equal(run("000n00n"), "nn00000");
 }
 
 static void test_handshakes__nodes_do_not_starve_clients(void **state) {
 	(void)state;
-	assert_string_equal(run("ccnnnnnnnnnnnnnnnnnn"), "nnnnnnnnnnnnnnnncnnc");
+	assert_string_equal(run("00nnnnnnnnnnnnnnnnnn"), "nnnnnnnnnnnnnnnn0nn0");
+}
+
+static void test_handshakes__begun_ones_go_first_for_a_few_steps(void **state) {
+	(void)state;
+	assert_string_equal(run("00143n"), "n31004");
 }
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_handshakes__nodes_go_first),
 		cmocka_unit_test(test_handshakes__nodes_do_not_starve_clients),
+		cmocka_unit_test(test_handshakes__begun_ones_go_first_for_a_few_steps),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
