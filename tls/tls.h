@@ -32,6 +32,8 @@ enum {
 	TLS_PATTERNS_BYTES_MAX = 4096, /* for tls_identity_restrict_nodes(), including the NUL */
 };
 
+/* What the library's plug-in reports for tls_is_renewed(). */
+#define TLS_REASON_RENEWED "reconnecting with the renewed certificate"
 /* The beginning of tls_reason() if the other end has refused this end's certificate. */
 #define TLS_REASON_REJECTED "the peer rejected our certificate"
 /* The rest of it for a revoked certificate. Older libraries would ignore an additional tls_failure for this. */

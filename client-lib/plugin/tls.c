@@ -70,9 +70,9 @@ static enum tls_failure get_failure(const void *tls) {
 
 /* The library reconnects after either reason. A node warns about a certificate for as long as a connection uses it. */
 static const char *find_distrust(const void *tls, const void *identity) {
-	if (tls_is_renewed(tls, identity))
-		return "reconnecting with the renewed certificate";
-	return tls_find_distrust(tls, identity);
+	const char *distrust = tls_find_distrust(tls, identity);
+
+	return !distrust && tls_is_renewed(tls, identity) ? TLS_REASON_RENEWED : distrust;
 }
 
 extern const struct lockd__plugin lockd_tls_plugin;

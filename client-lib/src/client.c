@@ -360,13 +360,6 @@ static const char *complaint(const struct lockd_client *client, const struct loc
 	return NULL;
 }
 
-static bool is_any_connected(const struct lockd_client *client) {
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
-		if (e->used && e->greeted)
-			return true;
-	return false;
-}
-
 /* A revocation is signed by the CA, so one node's report is enough. Any other rejection can be a fault of that node, so
  * it needs a majority. A node that has not been tried yet may still accept the certificate. */
 static bool is_rejected(const struct lockd_client *client) {
@@ -428,7 +421,7 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 
 void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at) {
 	char loss[LOCKD__ERROR_BYTES_MAX];
-	const bool greeted = is_any_connected(client);
+	const bool greeted = lockd__endpoint_is_any_greeted(client);
 	const struct lockd__group *lost = greeted ? find_quorum_loss(client, loss, sizeof loss) : NULL;
 
 	if (lost)

@@ -68,6 +68,7 @@ struct lockd_client {
 	uint32_t members[LOCKD__MEMBERS_MAX]; /* as the leader last named them */
 	size_t n_members;                     /* 0: not known */
 	struct lockd__connections connections;
+	int64_t spread_us; /* the largest that a connected node reports (transport/pacing.h) */
 
 	struct lockd__group groups[LIMIT_GROUPS_MAX];
 	size_t n_groups; /* of them, that the cluster has; 1 until a node has said */

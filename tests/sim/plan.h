@@ -67,7 +67,8 @@ struct plan {
 	bool priorities;     /* founders have some */
 	bool founding_chaos; /* faults strike while the cluster is founded; some join when its log is trimmed already */
 	uint32_t checkpoint_entries, trailing_entries, checkpoint_rows, append_entries, pending_requests, held_rows;
-	uint32_t read_work;
+	uint32_t read_work, news_per_turn;
+	sim_usec handshake; /* a long one makes a few clients behave like thousands (client_load.h) */
 
 	/* Faults: mean time between two of them, 0 = never; mean time until it is mended. */
 	sim_usec crash_every, crash_for;

@@ -43,6 +43,8 @@ const struct plan_switch switches[] = {
 	SIZE(append_entries, 40, 1, 4),
 	SIZE(held_rows, 60, 1, 2),
 	SIZE(read_work, 40, 1, 600),
+	SIZE(news_per_turn, 30, 1, 2),
+	SIZE(handshake, 30, 100 * MS, 5 * SECOND),
 	SIZE(state_hash_interval, 100, 4, 64),
 	SIZE(lazy_trim_ppm, 50, 500000, 500000),
 	SIZE(reorder_delay, 100, 10 * MS, 300 * MS),

@@ -4,6 +4,7 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/threads.h"
+#include "net/tcp_options.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -59,6 +60,7 @@ static int start_connect(struct lockd__connector *connector, const struct sockad
 		/* A caller waits for each small request, so Nagle's algorithm would delay all of them. */
 		(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 		(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+		tcp_limit_retransmission_pause(fd);
 	}
 	if (fd >= 0 && (connect(fd, to, bytes) == 0 || errno == EINPROGRESS) &&
 	    lockd__poller_add_connecting(&connector->connection->client->driver->poller, fd))

@@ -270,7 +270,11 @@ static void check_trust(struct lockd_client *client) {
 		const char *reason =
 			sock->tls ? lockd__credentials_find_distrust(&driver->credentials, sock->tls) : NULL;
 
-		if (reason && !sock->connection->dead)
+		if (!reason || sock->connection->dead)
+			continue;
+		if (strcmp(reason, TLS_REASON_RENEWED) == 0)
+			lockd__connection_renew(sock->connection);
+		else
 			fail(sock, "TLS failed", reason);
 	}
 }

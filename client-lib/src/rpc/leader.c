@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/transport/pacing.h"
+#include "client-lib/src/transport/silence.h"
 
 #include "api/frame.h"
 
@@ -15,6 +17,8 @@ enum {
 	ASK_US_MAX = 400 * 1000,
 	/* Questions without a result, about half a second, after which nodes behind a proxy are asked too. */
 	ASKS_SEARCH = 16,
+	/* In a large cluster, questions are rare, and the search begins after this time instead. */
+	SEARCH_US = 1500 * 1000,
 	/* While the leader is known, but may hang, or its silence says nothing. */
 	ASK_DOUBTED_US = 250 * 1000,
 	ASK_PATIENT_US = 2 * 1000 * 1000,
@@ -22,7 +26,7 @@ enum {
 	/* An answer that needs no waiting is overdue after that long; looked for that often. */
 	OVERDUE_US = 500 * 1000,
 	CHECK_US = 100 * 1000,
-	/* A leader that was asked for a sign of life and gives none for that long is connected anew. */
+	/* A leader that was asked for a sign of life and gives none for that long is dialled anew. */
 	SILENT_US = 1000 * 1000,
 	/* Hints followed at once before a node answers as leader. */
 	HOPS_MAX = 3,
@@ -53,7 +57,7 @@ bool lockd__leader_lacks_space(const struct lockd__group *group) {
 static int64_t ask_backoff_us(const struct lockd__group *group) {
 	int64_t range_us = group->leader.asks < ASKS_QUICK ? ASK_US_QUICK : ASK_US_MAX;
 
-	return ASK_US_MIN + lockd__client_jitter_us(group->client, range_us);
+	return ASK_US_MIN + lockd__client_jitter_us(group->client, range_us) + group->leader.pause_us;
 }
 
 /* The thread sleeps until the answer to the last question is overdue: it must hear of the earlier time. */
@@ -86,7 +90,9 @@ void lockd__leader_hint(struct lockd__group *group, uint32_t node) {
 	client->foreign_us = 0;
 	group->prompt_max = UINT_MAX;
 	stop_asking(&group->leader);
-	lockd__client_requeue(client, group, NULL);
+	if (endpoint->connection != group->leader.suspended)
+		lockd__client_requeue(client, group, NULL);
+	group->leader.suspended = NULL;
 	lockd__keepalive_now(group);
 	lockd__client_kick(client);
 }
@@ -96,9 +102,22 @@ void lockd__leader_lost(struct lockd__group *group) {
 		return;
 	group->leader.node = 0;
 	group->leader.asks = 0;
-	group->leader.ask_us = lockd__clock_us() + lockd__client_jitter_us(group->client, ASK_US_MIN);
-	lockd__client_requeue(group->client, group, NULL);
+	group->leader.lost_us = lockd__clock_us();
+	group->leader.pause_us = lockd__pacing_retry_us(group->client);
+	group->leader.ask_us =
+		group->leader.lost_us + lockd__client_jitter_us(group->client, ASK_US_MIN) + group->leader.pause_us;
+	if (!group->leader.suspended)
+		lockd__client_requeue(group->client, group, NULL);
 	lockd__client_kick(group->client);
+}
+
+/* Each attempt through a proxy would cost the other nodes a handshake, just while they hold an election. */
+void lockd__leader_note_election(struct lockd__group *group) {
+	uint32_t node = group->leader.expected;
+	const struct lockd__endpoint *endpoint = node ? lockd__endpoint_of_node(group->client, node) : NULL;
+
+	if (endpoint && endpoint->reached && !lockd__endpoint_is_named_leader(group, node))
+		group->leader.expected = 0;
 }
 
 void lockd__leader_refused(struct lockd__group *group, struct lockd__connection *connection,
@@ -107,8 +126,13 @@ void lockd__leader_refused(struct lockd__group *group, struct lockd__connection 
 
 	if (group->leader.node == node)
 		lockd__leader_lost(group);
-	if (group->leader.node != 0 || reply->leader == node)
+	if (group->leader.node != 0)
 		return;
+	if (reply->leader == node) { /* no news will follow */
+		group->leader.ask_us -= group->leader.pause_us;
+		group->leader.pause_us = 0;
+		return;
+	}
 	/* Nodes that send us in circles are asked with a back-off instead. */
 	if (group->leader.hops == HOPS_MAX) {
 		ask_later(group);
@@ -125,13 +149,18 @@ void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *c
 			group->leader.ask_us = 0;
 			lockd__client_kick(client);
 		}
-		if (node != group->leader.node || lockd__leader_connection(group))
+		if (group->leader.suspended == connection)
+			group->leader.suspended = NULL;
+		if (node == 0 || node != group->leader.node || lockd__leader_connection(group))
 			continue;
-		if (node != 0)
-			lockd__endpoint_retry_all(client);
+		if (!connection->dead)
+			group->leader.suspended = connection;
+		lockd__endpoint_retry_all(client);
 		lockd__leader_lost(group);
-		/* The proxy may have failed rather than the leader, and no other node may be left to name it. */
-		if (node != 0 && group->leader.expected == 0 && lockd__endpoint_of_node(client, node)->through[0])
+		/* The connection or its proxy may have failed rather than the leader. After a proxy's failure, no other
+		 * node may be left to name the leader. */
+		if (group->leader.expected == 0 &&
+		    (lockd__endpoint_is_named_leader(group, node) || lockd__endpoint_of_node(client, node)->through[0]))
 			group->leader.expected = node;
 	}
 }
@@ -197,6 +226,7 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 
 	leader->asks++;
 	leader->asked_us = now_us;
+	leader->pause_us = lockd__pacing_retry_us(client);
 	leader->ask_us = now_us + ask_backoff_us(group);
 	for (unsigned i = 0; i < LOCKD__ENDPOINTS_MAX; i++) {
 		struct lockd__endpoint *endpoint = &client->endpoints[leader->turn++ % LOCKD__ENDPOINTS_MAX];
@@ -205,7 +235,7 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 		/* Behind a load balancer this can be the only connection, and a new one can reach another node. */
 		if (leader->node == 0 && owes_answer(endpoint->connection) &&
 		    now_us - endpoint->connection->asked_us >= SILENT_US) {
-			lockd__connection_fail(endpoint->connection, "no response for 1 s");
+			lockd__silence_begin(endpoint->connection, LOCKD__FAILURE_OTHER);
 			continue;
 		}
 		leader->asked = endpoint->connection;
@@ -252,7 +282,7 @@ static void probe(const struct lockd__group *group, struct lockd__connection *co
 	if (now_us - connection->asked_us < SILENT_US)
 		return;
 	if (owes_answer(connection))
-		lockd__connection_fail_as(connection, failure, "no response for 1 s");
+		lockd__silence_begin(connection, failure);
 	else
 		lockd__leader_send_question(group, connection, group->client->next_frame_id++, now_us);
 }
@@ -274,7 +304,8 @@ static void probe_after_read_timeouts(struct lockd_client *client, int64_t now_u
 		if (!connection->read_timed_out)
 			continue;
 		connection->read_timed_out = false;
-		probe(&client->groups[0], connection, LOCKD__FAILURE_REPLACED, now_us);
+		if (!connection->silent)
+			probe(&client->groups[0], connection, LOCKD__FAILURE_REPLACED, now_us);
 	}
 }
 
@@ -288,12 +319,13 @@ void lockd__leader_watch(struct lockd__group *group, int64_t now_us) {
 
 static int64_t ask_interval_us(const struct lockd__group *group) {
 	if (group->leader.doubted)
-		return ASK_DOUBTED_US;
+		return ASK_DOUBTED_US + group->leader.pause_us;
 	return !lockd__observe_any(group) && group->patient == 0 ? LOCKD__NEVER : ASK_PATIENT_US;
 }
 
 static bool needs_leader(const struct lockd__group *group) {
-	return !RB_EMPTY(&group->waiting) || lockd__session_any(group) || lockd__observe_any(group);
+	return !RB_EMPTY(&group->waiting) || (group->leader.suspended && group->sent > 0) ||
+	       lockd__session_any(group) || lockd__observe_any(group);
 }
 
 /* A node that has not joined a cluster names no members. Behind a load balancer, a new connection can reach one. */
@@ -303,26 +335,35 @@ static void leave_blank_nodes(struct lockd_client *client) {
 			lockd__connection_fail(e->connection, "the node has not joined a cluster");
 }
 
+static int64_t tick_leaderless(struct lockd__group *group, int64_t now_us) {
+	struct lockd__leader *leader = &group->leader;
+	int64_t search_us;
+
+	if (!needs_leader(group))
+		return LOCKD__NEVER;
+	if (leader->lost_us == 0)
+		leader->lost_us = now_us;
+	search_us = group->client->spread_us > 0 ? leader->lost_us + SEARCH_US : LOCKD__NEVER;
+	if (leader->ask_us <= now_us) {
+		if (group->number != LOCKD__GROUP_MEMBERS)
+			lockd__parts_give_up(group, now_us);
+		ask(group, now_us);
+		if (leader->asks % ASKS_SEARCH == 0)
+			leave_blank_nodes(group->client);
+	}
+	if (!leader->searching && (leader->asks >= ASKS_SEARCH || search_us <= now_us)) {
+		leader->searching = true;
+		lockd__endpoint_search(group->client);
+	}
+	return leader->searching || leader->ask_us < search_us ? leader->ask_us : search_us;
+}
+
 static int64_t tick(struct lockd__group *group, int64_t now_us) {
 	struct lockd__leader *leader = &group->leader;
 	int64_t interval_us;
 
-	if (leader->node == 0) {
-		if (!needs_leader(group))
-			return LOCKD__NEVER;
-		if (leader->ask_us > now_us)
-			return leader->ask_us;
-		if (group->number != LOCKD__GROUP_MEMBERS)
-			lockd__parts_give_up(group, now_us);
-		ask(group, now_us);
-		if (leader->asks >= ASKS_SEARCH && !leader->searching) {
-			leader->searching = true;
-			lockd__endpoint_search(group->client);
-		}
-		if (leader->asks % ASKS_SEARCH == 0)
-			leave_blank_nodes(group->client);
-		return leader->ask_us;
-	}
+	if (leader->node == 0)
+		return tick_leaderless(group, now_us);
 	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group)) {
 		/* check() no longer runs, and a doubt would keep the client dialling the nodes that have left. */
 		leader->doubted = leader->doubted && owes_answer(lockd__leader_connection(group));

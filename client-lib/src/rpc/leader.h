@@ -2,7 +2,8 @@
 /* Who leads a group, as far as this handle knows. Requests go to the leader only; everybody else would refuse them.
  *
  * A refusal or a HELLO_REPLY may name the leader. While it is not known the connected nodes are asked in turn, with a
- * short back-off: nodes say by themselves who leads when that changes, but one may be cut off from the others. While it
+ * back-off that grows with the number of clients (transport/pacing.h): nodes say by themselves who leads when that
+ * changes, but one may be cut off from the others. While it
  * is known, but answers are overdue or only observations and changes of members are running (whose silence says
  * nothing), the nodes are asked as well, less often: a leader that hangs keeps its connections open. When answers are
  * overdue the leader is asked for a sign of life, too: a connection that died without a word (a firewall forgot it, a
@@ -27,6 +28,10 @@ struct lockd__leader {
 	uint64_t term_max; /* the greatest term that a node has told of */
 	/* The term of the last leader that a node has named in its greeting or news. */
 	uint64_t named_term;
+	/* The last leader's silent connection, which still has the group's requests; NULL if `node` is set. */
+	const struct lockd__connection *suspended;
+	int64_t lost_us;  /* when `node` last became 0, or was first needed */
+	int64_t pause_us; /* is added to the pause before the next question */
 	/* The question on its way: at most one. */
 	struct lockd__connection *asked;
 	uint64_t ask_id;
@@ -54,6 +59,9 @@ void lockd__leader_hint(struct lockd__group *group, uint32_t node);
 /* The leader is not the leader any more, or is out of reach. */
 void lockd__leader_lost(struct lockd__group *group);
 
+/* A node has reported that it knows no leader. Stops dialling a former leader that no connected node names any more. */
+void lockd__leader_note_election(struct lockd__group *group);
+
 /* Handles the statuses by which a node says that it does not lead: NOT_LEADER and LEADER_CHANGED. */
 void lockd__leader_refused(struct lockd__group *group, struct lockd__connection *connection,
 			   const Client__Reply *reply);
@@ -65,7 +73,7 @@ void lockd__leader_watch(struct lockd__group *group, int64_t now_us);
 void lockd__leader_send_question(const struct lockd__group *group, struct lockd__connection *connection,
 				 uint64_t frame_id, int64_t now_us);
 
-/* The connection is gone. */
+/* The connection to `node` is gone or silent. `node` is 0 when a silent one is closed. */
 void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *connection, uint32_t node);
 
 bool lockd__leader_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,

@@ -292,6 +292,8 @@ static void handle_granted(struct lockd__lease_call *call, const Client__Reply *
 		.recalled = reply->held[0]->terms && reply->held[0]->terms->recalled,
 	};
 	call->ttl_version = reply->ttl_version;
+	if (end_us > call->client->leases.held_until_us)
+		call->client->leases.held_until_us = end_us;
 	lockd__request_finish(call->client, request, LOCKD_OK, call->lease.token, call->lease.revision);
 }
 

@@ -14,9 +14,10 @@ RB_HEAD(lockd__leases_by_number, lockd__lease_call);
 struct lockd__leases {
 	struct lockd__leases_by_due by_due;
 	struct lockd__leases_by_number by_number;
-	int64_t tick_us; /* the driver calls lockd__leases_tick() at this time or earlier */
-	uint64_t salt;   /* random; makes call numbers unique among handles. 0: not drawn yet */
-	bool declaring;  /* a DECLARE is outstanding */
+	int64_t tick_us;       /* the driver calls lockd__leases_tick() at this time or earlier */
+	int64_t held_until_us; /* the latest end of a lease that a call has returned */
+	uint64_t salt;         /* random; makes call numbers unique among handles. 0: not drawn yet */
+	bool declaring;        /* a DECLARE is outstanding */
 };
 
 /* All functions require the client's mutex. */

@@ -142,14 +142,24 @@ struct lockd_session *lockd__part_holding(struct lockd_session *whole, const cha
 	return NULL;
 }
 
-void lockd__parts_give_up(struct lockd__group *group, int64_t now_us) {
-	struct lockd__request *request = RB_MIN(lockd__waiting, &group->waiting);
+static bool is_due_to_give_up(const struct lockd__request *request, int64_t now_us) {
+	return lockd__request_type(request)->opens && request->as.open.give_up_us != 0 &&
+	       request->as.open.give_up_us <= now_us;
+}
 
+void lockd__parts_give_up(struct lockd__group *group, int64_t now_us) {
+	struct lockd__request *request, *next;
+
+	/* The request may still be on a silent connection. */
+	if (group->leader.suspended)
+		RB_FOREACH_SAFE (request, lockd__sent, &group->client->sent, next)
+			if (request->home == group && is_due_to_give_up(request, now_us))
+				lockd__request_send_again(group->client, request, 0);
+	request = RB_MIN(lockd__waiting, &group->waiting);
 	while (request) {
 		struct lockd__request position;
 
-		if (!lockd__request_type(request)->opens || request->as.open.give_up_us == 0 ||
-		    request->as.open.give_up_us > now_us) {
+		if (!is_due_to_give_up(request, now_us)) {
 			request = RB_NEXT(lockd__waiting, &group->waiting, request);
 			continue;
 		}

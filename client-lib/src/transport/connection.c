@@ -2,6 +2,8 @@
 #include "client-lib/src/client.h"
 
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/transport/pacing.h"
+#include "client-lib/src/transport/silence.h"
 
 #include "api/frame.h"
 #include "api/wire.h"
@@ -14,6 +16,9 @@
 /* Time allowed for a TLS handshake. Thousands of clients connect to a restarted node at once, and each one that gives
  * up wastes the node's work. */
 enum { HANDSHAKE_US = 20 * 1000 * 1000 };
+
+/* A renewal replaces the connections to all nodes, and is never urgent. It takes this many spreads (pacing.h). */
+enum { RENEWAL_FACTOR = 4 };
 
 /* ---- Sending ---------------------------------------------------------------------------------------------------- */
 
@@ -111,6 +116,8 @@ void lockd__connection_received(struct lockd__connection *connection, const uint
 	size_t taken = 0;
 
 	connection->heard_us = lockd__clock_us();
+	if (connection->silent && n > 0)
+		lockd__silence_end(connection);
 	if (input->n == 0)
 		taken = take_frames(connection, bytes, n);
 	if (taken == n || connection->dead)
@@ -181,10 +188,20 @@ void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd_
 		return;
 	}
 
-	lockd__endpoint_failed(client, endpoint, failure, reason);
+	if (!connection->silent)
+		lockd__endpoint_failed(client, endpoint, failure, reason);
+	else if (endpoint->silence.connection == connection)
+		endpoint->silence.connection = NULL;
 	lockd__client_requeue(client, NULL, connection);
-	lockd__leader_gone(client, connection, endpoint->node);
+	lockd__leader_gone(client, connection, connection->silent ? 0 : endpoint->node);
 	lockd__client_kick(client);
+}
+
+void lockd__connection_renew(struct lockd__connection *connection) {
+	if (connection->renew_us > 0)
+		return;
+	connection->renew_us = lockd__clock_us() + RENEWAL_FACTOR * lockd__pacing_draw_us(connection->client);
+	lockd__client_kick(connection->client);
 }
 
 struct lockd__connection *lockd__connection_dial(struct lockd_client *client, struct lockd__endpoint *endpoint,

@@ -38,11 +38,13 @@ struct lockd__connection {
 	struct lockd__socket *socket;     /* belongs to the driver */
 	enum lockd__phase phase;
 	bool dead;
+	bool silent;         /* see silence.h; the endpoint may have another connection meanwhile */
 	bool broken;         /* a frame could not be queued, so the next tick fails the connection */
 	int64_t greet_by_us; /* the HELLO_REPLY must have come by then */
 	int64_t phase_us;    /* when the current phase began */
 	int64_t heard_us;    /* when something last came from the node; 0: never */
 	int64_t asked_us;    /* of the first question since then that it must answer at once; before: none */
+	int64_t renew_us;    /* when a connection with the client's new certificate replaces it; 0: not planned */
 	bool read_timed_out; /* the next tick checks whether the connection still works */
 	bool draining;           /* the node may not have read the last requests of a closing client (session/drain.h) */
 	uint64_t drain_frame_id; /* the status request that follows them; 0: not sent */
@@ -76,6 +78,9 @@ const char *lockd__connection_silence(const struct lockd__connection *connection
 void lockd__connection_fail(struct lockd__connection *connection, const char *reason);
 /* The same, for a cause other than LOCKD__FAILURE_OTHER. */
 void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd__failure failure, const char *reason);
+
+/* The client's certificate has been renewed. Replaces the connection, in a large cluster after a random delay. */
+void lockd__connection_renew(struct lockd__connection *connection);
 
 void lockd__connection_free(struct lockd__connection *connection);
 

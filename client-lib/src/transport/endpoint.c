@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/transport/pacing.h"
 #include "client-lib/src/transport/proxy.h"
+#include "client-lib/src/transport/silence.h"
 
 #include "api/frame.h"
 #include "api/text.h"
@@ -318,12 +320,23 @@ static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, 
 
 /* Leaked clients must not keep a full node busy with handshakes, because other users need them too. */
 static bool waits_for_use(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	return endpoint->full && client->requests == 0 && client->callers == 0 && RB_EMPTY(&client->sessions) &&
-	       TAILQ_EMPTY(&client->observations) && TAILQ_EMPTY(&client->watches);
+	return endpoint->full && lockd__pacing_is_idle(client);
+}
+
+/* Returns when the greeted connection is due for renewal. */
+static int64_t renew_if_due(struct lockd__endpoint *endpoint, int64_t now_us) {
+	int64_t due_us = endpoint->connection->renew_us;
+
+	if (due_us == 0 || due_us > now_us)
+		return due_us == 0 ? LOCKD__NEVER : due_us;
+	lockd__connection_fail_as(endpoint->connection, LOCKD__FAILURE_REPLACED,
+				  "reconnecting with the renewed certificate");
+	endpoint->spread_us = 0; /* the renewal has had its own delay */
+	return LOCKD__NEVER;
 }
 
 int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
-	int64_t next_us = LOCKD__NEVER, due_us;
+	int64_t next_us = lockd__silence_tick(client, now_us), due_us;
 
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
 		if (e->used && e->connection && e->connection->broken)
@@ -335,6 +348,8 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 		}
 		if (e->used && is_duplicate(client, e))
 			e->used = false;
+		if (e->used && e->greeted && (due_us = renew_if_due(e, now_us)) < next_us)
+			next_us = due_us;
 		if (!e->used || e->greeted)
 			continue;
 		if (e->connection && reach_by_us(client, e) <= now_us) {
@@ -346,9 +361,9 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 			continue;
 		if (waits_for_use(client, e))
 			continue;
-		if (!e->connection && e->dial_us <= now_us)
+		if (!e->connection && lockd__pacing_dial_us(client, e) <= now_us)
 			dial(client, e, now_us);
-		due_us = e->connection ? reach_by_us(client, e) : e->dial_us;
+		due_us = e->connection ? reach_by_us(client, e) : lockd__pacing_dial_us(client, e);
 		if (due_us < next_us)
 			next_us = due_us;
 	}
@@ -384,6 +399,9 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	endpoint->tried = true;
 	endpoint->failures++;
 	endpoint->dial_us = now_us + 1 + lockd__client_jitter_us(client, endpoint->backoff_us);
+	if (!was_greeted) /* the first attempt is quick, because the fault may be that of one connection */
+		endpoint->dial_us += lockd__pacing_retry_us(client);
+	endpoint->spread_us = lockd__pacing_draw_us(client);
 	endpoint->wanted_us = now_us + 1 + lockd__client_jitter_us(client, BACKOFF_US_EAGER);
 	/* What is wrong at its own address says more than that another node cannot reach it either. */
 	if (!endpoint->through[0] || !endpoint->error[0]) {
@@ -410,7 +428,24 @@ void lockd__endpoint_hurry(struct lockd_client *client, struct lockd__endpoint *
 	lockd__client_kick(client);
 }
 
-static bool is_any_greeted(const struct lockd_client *client) {
+void lockd__endpoint_note_working(struct lockd__endpoint *endpoint) {
+	endpoint->greeted = endpoint->tried = true;
+	endpoint->refused = endpoint->full = false;
+	endpoint->failures = 0;
+	endpoint->proxies_tried = 0;
+	clear_error(endpoint);
+}
+
+bool lockd__endpoint_is_named_leader(const struct lockd__group *group, uint32_t node) {
+	const struct lockd_client *client = group->client;
+
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->greeted && e->leaders[group->number - 1] == node)
+			return true;
+	return false;
+}
+
+bool lockd__endpoint_is_any_greeted(const struct lockd_client *client) {
 	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
 		if (e->used && e->greeted)
 			return true;
@@ -418,7 +453,7 @@ static bool is_any_greeted(const struct lockd_client *client) {
 }
 
 void lockd__endpoint_want(struct lockd_client *client) {
-	if (is_any_greeted(client))
+	if (lockd__endpoint_is_any_greeted(client))
 		return;
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
 		if (!e->used || e->connection || (e->dial_us <= e->wanted_us && !e->full))
@@ -632,6 +667,10 @@ static void learn_node(struct lockd_client *client, const Client__HelloReply *re
 	*endpoint =
 		(struct lockd__endpoint){.used = true, .learned = true, .node = node->node, .pinned = endpoint->pinned};
 	memcpy(endpoint->address, address, sizeof address);
+	/* All clients learn of a new member at the same moment. No call waits for such a delayed attempt. */
+	endpoint->dial_us = lockd__clock_us();
+	endpoint->spread_us = client->settled ? lockd__pacing_draw_us(client) : 0;
+	endpoint->tried = endpoint->spread_us > 0;
 }
 
 /* The leader's list is the membership. */
@@ -679,6 +718,11 @@ static void take_cluster(struct lockd_client *client, struct lockd__endpoint *en
 	endpoint->led = reply->leader != 0;
 	endpoint->drift_ppm = reply->drift_ppm ? reply->drift_ppm : DRIFT_PPM_UNSAID;
 	endpoint->ttl_ms_min = reply->ttl_ms_min;
+	endpoint->spread_ms = reply->spread_ms;
+	client->spread_us = 0; /* a node that has just restarted reports too little */
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->greeted)
+			client->spread_us = MAX(client->spread_us, (int64_t)e->spread_ms * 1000);
 	endpoint->disk_full = reply->disk_full;
 	endpoint->bystander = 0;
 	for (size_t i = 0; i < reply->n_groups && i + 1 < LIMIT_GROUPS_MAX; i++)
@@ -714,6 +758,8 @@ static void take_leaders(struct lockd_client *client, struct lockd__endpoint *en
 
 		endpoint->leaders[i] = named.leader;
 		take_leader(&client->groups[i], reply->node, named, is_news);
+		if (is_news && named.leader == 0)
+			lockd__leader_note_election(&client->groups[i]);
 	}
 	if (reply->leader == reply->node && client->groups[0].leader.node == reply->node && names(reply, reply->node))
 		take_members(client, reply);
@@ -766,7 +812,9 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	endpoint->passes = reply->passes;
 	if (!endpoint->through[0])
 		endpoint->reached = true;
-	if (!is_any_greeted(client))
+	if (endpoint->silence.connection)
+		lockd__connection_fail(endpoint->silence.connection, "replaced");
+	if (!lockd__endpoint_is_any_greeted(client))
 		hurry_all(client);
 	endpoint->greeted = true;
 	take_nodes(client, reply);
@@ -777,10 +825,7 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 		clear_error(endpoint); /* nothing is wrong with it */
 		return;
 	}
-	endpoint->tried = true;
-	endpoint->failures = 0;
-	endpoint->proxies_tried = 0;
-	clear_error(endpoint);
+	lockd__endpoint_note_working(endpoint);
 	take_cluster(client, endpoint, reply);
 	take_leaders(client, endpoint, reply, false);
 }

@@ -33,6 +33,15 @@ enum {
 	LOCKD__REFUSAL_BYTES_MAX = 512,
 };
 
+/* An endpoint's silent connection (silence.h), and the fields that later attempts may overwrite. */
+struct lockd__silence {
+	struct lockd__connection *connection; /* NULL: none, and the other fields are unused */
+	int64_t since_us, wait_us;            /* the endpoint is not dialled for `wait_us` */
+	uint32_t node;
+	uint64_t process;
+	char through[LOCKD__ADDRESS_BYTES_MAX];
+};
+
 struct lockd__endpoint {
 	bool used;                              /* an unused one is a free place in the client's array */
 	bool learned;                           /* named by a node rather than by the user */
@@ -56,9 +65,12 @@ struct lockd__endpoint {
 	uint32_t leaders[LIMIT_GROUPS_MAX];     /* of each group, as its node has last named them; 0: none */
 	uint32_t drift_ppm;
 	uint32_t ttl_ms_min; /* 0: the node does not report it */
+	uint32_t spread_ms;  /* as its node has last reported it (pacing.h) */
+	struct lockd__silence silence;
 	struct lockd__connection *connection; /* being dialled, or open */
 	int64_t dial_us;                      /* not before, while there is no connection … */
 	int64_t wanted_us;                    /* … or then, if a call needs the cluster and no node is connected */
+	int64_t spread_us;                    /* a further delay, unless the client needs this node (pacing.h) */
 	int64_t backoff_us;                   /* the longest pause before the next dial */
 	int64_t probed_us;                    /* while it is proxied: when its own address was last tried */
 	unsigned failures;                    /* in a row … */
@@ -97,6 +109,11 @@ bool lockd__endpoint_is_new(const struct lockd__endpoint *endpoint);
 /* Another endpoint is connected to the process that this one leads to. */
 bool lockd__endpoint_is_covered(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
 
+bool lockd__endpoint_is_any_greeted(const struct lockd_client *client);
+
+/* Whether a connected node has last named `node` as the group's leader. */
+bool lockd__endpoint_is_named_leader(const struct lockd__group *group, uint32_t node);
+
 /* Every endpoint has been dialled, well or in vain: who is not known by now is named by nobody. */
 bool lockd__endpoint_all_tried(const struct lockd_client *client);
 
@@ -114,6 +131,9 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us);
 /* The endpoint's connection is gone, for that reason; it is dialled again after a back-off. */
 void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
 			    const char *reason);
+
+/* The endpoint's connection is greeted, so its earlier failures no longer count. */
+void lockd__endpoint_note_working(struct lockd__endpoint *endpoint);
 
 /* A call begins. If no node is connected, the long pauses end that were made while nobody asked. */
 void lockd__endpoint_want(struct lockd_client *client);

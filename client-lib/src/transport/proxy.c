@@ -111,7 +111,9 @@ const struct lockd__endpoint *lockd__proxy_next(const struct lockd_client *clien
 
 	if (target->failures == 0 || target->refused || !lockd__proxy_is_wanted(client, target))
 		return NULL;
-	if (target->reached && now_us - target->failing_us < DIRECT_ONLY_US)
+	/* Pacing can delay the first attempt beyond that time. A proxied connection costs three handshakes in the end. */
+	if (target->reached && (now_us - target->failing_us < DIRECT_ONLY_US ||
+				(target->failures == 1 && client->spread_us > 0 && !target->through[0])))
 		return NULL;
 	follower = lockd__proxy_find_follower(client, target);
 	/* After a failed attempt, a direct one before the next follower would cost a second of the lease. */

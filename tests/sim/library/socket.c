@@ -224,6 +224,22 @@ void socket_closed(struct process *process, node_connection id) {
 	process_wake_io(process, process->sim->now);
 }
 
+/* Input that the library accepts must come from a node's only connection in use, or two orders of events would mix. */
+static void receive_first(struct lockd__socket *socket, size_t n) {
+	const struct lockd__connection *connection = socket->connection;
+	bool was_silent = connection->silent;
+
+	lockd__connection_received(socket->connection, socket->input, n);
+	if (!was_silent || connection->dead)
+		return;
+	socket->process->sim->totals.library_silences_ended++;
+	if (connection->silent || connection->endpoint->connection != connection ||
+	    lockd__endpoint_is_covered(connection->client, connection->endpoint))
+		verdict_fail(VERDICT_SAFETY, "P12 superseded-connection-used",
+			     "p%u takes input from a silent connection to n%u that it has replaced",
+			     socket->process->id, connection->endpoint->node);
+}
+
 /* Input arrives in two pieces, which can split a frame anywhere. */
 void sockets_read(struct process *process) {
 	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next) {
@@ -238,7 +254,7 @@ void sockets_read(struct process *process) {
 		first = n > 0 ? prng_range(&process->prng, 1, n) : 0;
 		socket->n_input = 0;
 		if (first > 0 && !socket->connection->dead)
-			lockd__connection_received(socket->connection, socket->input, first);
+			receive_first(socket, first);
 		if (first < n && !socket->connection->dead)
 			lockd__connection_received(socket->connection, socket->input + first, n - first);
 		if (socket->reset_at <= process->sim->now)

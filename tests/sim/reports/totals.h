@@ -170,6 +170,7 @@
 	X(library_cancelled, "acquires that were cancelled")                                                           \
 	X(library_releases_timed_out, "releases that timed out")                                                       \
 	X(library_downgrades_timed_out, "downgrades that timed out")                                                   \
+	X(library_silences_ended, "silent connections that answered again")                                             \
 	X(library_followers_silenced, "connections to followers silenced")                                             \
 	X(library_windows_widened, "windows widened after an overload")                                                \
 	X(library_value_changes, "value changes")                                                                      \

@@ -20,12 +20,15 @@ target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
 # The core alone, with simulated time.
 foreach(noun follower_links leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice reply_dispatch
-    rejection request_order slowdown)
-  unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c LIBS lockd-core api)
+    rejection request_order silence slowdown)
+  unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c harness/single_thread.c LIBS lockd-core api)
   target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
 endforeach()
-unit_test(client-hold test_hold.c harness/virtual_cluster.c ../state/harness/replica.c LIBS lockd-core state api)
+unit_test(client-hold test_hold.c harness/virtual_cluster.c harness/single_thread.c ../state/harness/replica.c
+  LIBS lockd-core state api)
 target_compile_definitions(test-client-hold PRIVATE _GNU_SOURCE)
+unit_test(client-pacing test_pacing.c harness/virtual_fleet.c harness/single_thread.c LIBS lockd-core api)
+target_compile_definitions(test-client-pacing PRIVATE _GNU_SOURCE)
 foreach(noun rejection slowdown)
   target_sources(test-client-${noun} PRIVATE ${PROJECT_SOURCE_DIR}/client-lib/src/driver/run.c
     ${PROJECT_SOURCE_DIR}/client-lib/src/driver/wait_diagnosis.c

@@ -84,6 +84,7 @@ static void send_hello_reply(struct lockd__socket *sock) {
 	reply.leader = known_leader(sock->node, 1);
 	reply.term = virtual_cluster.term;
 	reply.passes = true;
+	reply.spread_ms = virtual_cluster.spread_ms;
 	if (virtual_cluster.states[sock->node] == VIRTUAL_BLANK)
 		reply.n_nodes = reply.n_groups = reply.incarnation.len = reply.dealt = 0;
 	send_frame(sock, FRAME_HELLO_REPLY, 0, &reply.base);
@@ -350,45 +351,12 @@ void lockd__driver_stop(struct lockd_client *client) {
 	free_closed_sockets();
 }
 
-/* There is only one thread, which also runs the callbacks. */
-
-const void *lockd__driver_thread(void) {
-	return &now_us;
-}
-
-bool lockd__driver_is_forked(const struct lockd_client *client) {
-	(void)client;
-	return false;
-}
-
-void lockd__driver_lock(struct lockd_client *client) {
-	(void)client;
-}
-
-void lockd__driver_unlock(struct lockd_client *client) {
-	(void)client;
-}
-
 void lockd__driver_signal(struct lockd__condition *condition) {
 	signalled = condition;
 }
 
 void lockd__driver_disconnect(struct lockd__connection *connection) {
 	(void)connection;
-}
-
-bool lockd__driver_prepare_callbacks(struct lockd_client *client) {
-	(void)client;
-	return true;
-}
-
-int lockd__driver_poll_fd(struct lockd_client *client) {
-	(void)client;
-	return -1;
-}
-
-void lockd__driver_poll_reset(struct lockd_client *client) {
-	(void)client;
 }
 
 void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
@@ -399,34 +367,4 @@ void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__c
 		cancellation->unwind(cancellation->arg);
 		longjmp(*virtual_cluster.cancelled, 1);
 	}
-}
-
-int lockd__driver_defer_cancellation(void) {
-	return 0;
-}
-
-void lockd__driver_restore_cancellation(int state) {
-	(void)state;
-}
-
-void lockd__driver_relock(void (*relock)(void *state), void *state) {
-	relock(state);
-}
-
-int64_t lockd__driver_relock_send_delay_us(void) {
-	return 0;
-}
-
-/* There are no descriptors. */
-
-int lockd__driver_event_open(void) {
-	return -1;
-}
-
-void lockd__driver_event_post(int fd) {
-	(void)fd;
-}
-
-void lockd__driver_event_close(int fd) {
-	(void)fd;
 }

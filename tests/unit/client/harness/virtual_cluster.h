@@ -42,6 +42,7 @@ struct virtual_cluster {
 	uint64_t term;                                /* of every group */
 	enum lockd_status renewal;                    /* the result of each keep-alive */
 	unsigned redirects;                           /* NOT_LEADER replies so far */
+	uint32_t spread_ms;                           /* that every node reports */
 	/* By node ID: how the TLS handshake fails. It succeeds with LOCKD__FAILURE_OTHER. */
 	enum lockd__failure tls_failures[VIRTUAL_NODES + 1];
 	/* If set, fills a leader's reply to a Lease request. It returns false to send no reply. */
