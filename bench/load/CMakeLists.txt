@@ -18,6 +18,11 @@ add_executable(load-forms forms/forms.c)
 target_link_libraries(load-forms PRIVATE load-parts lockd-shared Threads::Threads)
 target_link_options(load-forms PRIVATE LINKER:--enable-new-dtags)
 
+add_executable(load-fleet
+  fleet/buffer.c fleet/driver.c fleet/driver_system.c fleet/fleet.c fleet/timers.c fleet/tls_client.c fleet/tls_keys.c)
+target_link_libraries(load-fleet PRIVATE lockd-core PkgConfig::OPENSSL)
+target_compile_definitions(load-fleet PRIVATE _GNU_SOURCE)
+
 add_executable(load-http http/pairs.c http/connection.c)
 target_link_libraries(load-http PRIVATE load-parts resolv)
 target_compile_definitions(load-http PRIVATE _GNU_SOURCE)
