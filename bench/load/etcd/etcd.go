@@ -47,6 +47,7 @@ type options struct {
 	ttl       time.Duration
 	prefix    string
 	locks     int
+	first     int
 }
 
 // load is the state that all workloads use: the clients, the sessions and the measurement interval.
@@ -80,6 +81,7 @@ var workloads = map[string]func(*load) (fields, error){
 	"idle":      (*load).idle,
 	"holder":    (*load).holder,
 	"probe":     (*load).probe,
+	"fleet":     (*load).fleet,
 	"steady":    (*load).steady,
 	"fill":      (*load).fill,
 	"watches":   (*load).watches,
@@ -120,6 +122,7 @@ func parse(args []string) (options, error) {
 	f.IntVar(&ttlMs, "ttl-ms", 10000, "lease TTL in milliseconds, rounded up to whole seconds for etcd")
 	f.StringVar(&o.prefix, "prefix", "bench", "prefix of all lock names")
 	f.IntVar(&o.locks, "locks", 1000, "number of locks in the hold workload")
+	f.IntVar(&o.first, "first", 0, "number of the first client in the fleet workload")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -150,8 +153,10 @@ func parse(args []string) (options, error) {
 func run(o options) error {
 	l := &load{options: o}
 	defer l.close()
-	if err := l.connect(o.endpoints); err != nil {
-		return err
+	if o.workload != "fleet" { // It connects each client when it starts it.
+		if err := l.connect(o.endpoints); err != nil {
+			return err
+		}
 	}
 	result, err := workloads[o.workload](l)
 	if err != nil || result == nil {
