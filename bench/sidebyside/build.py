@@ -82,6 +82,18 @@ def build_mistakes(folder: Path, services: Sequence[str], log: Path) -> None:
     _build_targets(folder, ["lockd-redis"], log)
 
 
+def build_fleet(folder: Path, services: Sequence[str], with_nodes: bool, log: Path) -> None:
+    """The programs of bench/fleet."""
+    _build_targets(folder, ["load-fleet", *(["lockd", "lockctl", "lockctl-cert"] if with_nodes else [])], log)
+    if "etcd" in services:
+        run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
+
+
+def build_other_fleet(other: Path, program: Path, log: Path) -> None:
+    """load-fleet with the library core of the build `other`."""
+    run(["bench/load/fleet/build.sh", str(source_tree(other)), str(other), str(program)], log)
+
+
 def build_counts(folder: Path, log: Path) -> None:
     """What the counts are taken of."""
     _build_targets(folder, ["lockd", "lockctl", "counts-core", "counts-load"], log)

@@ -18,6 +18,12 @@ class LockdWeb(Lockd):
     users: tuple[str, ...] = ("app",)
 
     def start(self) -> None:
+        self.start_cluster()
+        self.start_node(GATEWAY)
+        wait_until(lambda: bool(self.gateway_url()), "lockd-web listens")
+
+    def start_cluster(self) -> None:
+        """Starts the nodes without the gateway."""
         if self.secured:
             hosts = [f"127.0.0.{node}" for node in self.ids()]
             self._lockctl("setup", "hosts", *hosts, "--also", "127.0.0.1", "--dir", f"{self.folder}/certs")
@@ -27,8 +33,6 @@ class LockdWeb(Lockd):
         if self.secured:
             for principal, permissions in RULES.items():
                 self.administer("rule", "set", principal, permissions)
-        self.start_node(GATEWAY)
-        wait_until(lambda: bool(self.gateway_url()), "lockd-web listens")
 
     def command(self, node: int) -> list[str]:
         if node == GATEWAY:

@@ -47,6 +47,10 @@ class Firewall:
         origin = "" if node is None else f"ct mark {node}"
         self._change(f"add rule inet bench input meta l4proto tcp ct original proto-dst {port} {origin} drop")
 
+    def isolate(self, network: str) -> None:
+        """Drops all packets from and to a range of addresses. Unlike block(), it needs no connection tracking."""
+        self._change(*(f"add rule inet bench input ip {side} {network} drop" for side in ("saddr", "daddr")))
+
     def unblock(self) -> None:
         """Lets all packets pass again."""
         self._change("flush chain inet bench input")
