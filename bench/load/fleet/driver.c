@@ -6,6 +6,9 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#if __has_include("net/tcp_options.h") /* The library of 0.7.0 lacks it. */
+#include "net/tcp_options.h"
+#endif
 
 #include <arpa/inet.h>
 #include <err.h>
@@ -63,6 +66,9 @@ static void set_tcp_options(int fd) {
 
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+#if __has_include("net/tcp_options.h")
+	tcp_limit_retransmission_pause(fd);
+#endif
 }
 
 static void register_events(struct lockd__socket *sock, int operation) {
