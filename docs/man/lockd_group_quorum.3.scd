@@ -44,6 +44,10 @@ _takeover_
 	*LOCKD_TAKEOVER_UNSTEADY* if its replies are repeatedly late or lost, or *LOCKD_TAKEOVER_AVOIDED* if its disk has
 	recently been slow. Otherwise it is *LOCKD_TAKEOVER_UNHINDERED*. Later versions may add values.
 
+_missing_clients_
+	For each of _members_, about how many of the leader's clients are still reconnecting to it after its restart. It
+	is 0 if they are fewer than 128 or have stopped arriving, and if either node runs release 0.7.2 or older.
+
 *lockd_group_can_stop*() checks whether the group keeps a quorum without _node_. A voter counts only if its
 _confirmed_ms_ is at most _within_ms_. Nodes take several seconds to notice a failure. To exclude every failure that
 began before some moment, pass the time from that moment to the call of *lockd_nodes*(3), and repeat both calls until

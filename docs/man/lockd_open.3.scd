@@ -37,7 +37,9 @@ int lockd_is_replaced(struct lockd_client *client);
 # DESCRIPTION
 
 *lockd_open*() creates a client and returns without waiting for a connection. If the cluster is unreachable, the first
-call that needs it reports the error. The client keeps reconnecting in the background, with a backoff of up to 8 s.
+call that needs it reports the error. The client keeps reconnecting in the background, with a backoff of up to 8 s. In a
+cluster with 128 clients or more, it delays the connections that it does not need yet, by up to 4 ms for each client. It
+waits 25 times as long while it has no session, lease, call or watch.
 
 _options_ and each of its members may be NULL.
 
@@ -90,7 +92,8 @@ while a backup, a membership change or a call with *LOCKD_LEASE_ONCE* is in flig
 several tries.
 
 The client also reconnects to a node, directly or through another proxy, when two reads or status requests time out at
-least 1 s apart and nothing arrives on the connection in between.
+least 1 s apart and nothing arrives on the connection in between. A silent connection stays open for up to 30 s, and is
+used again if it answers before its replacement.
 
 To reach a leader, the client first tries each connected node that names that leader. A node whose own link to the
 leader has been broken for a second refuses at once.

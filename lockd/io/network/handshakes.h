@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A thread pool for TLS handshakes. A handshake takes about a millisecond, so 3,000 clients that reconnect at once
- * cause three seconds of work. That work must not occupy nng's few threads, which also deliver heartbeats and run the
+/* A thread pool for TLS handshakes. A handshake takes about 2 ms, so 3,000 clients that reconnect at once
+ * cause six seconds of work. That work must not occupy nng's few threads, which also deliver heartbeats and run the
  * event loop.
  *
  * Handshakes between nodes go first, because no client can be served until the nodes have elected a leader. A
