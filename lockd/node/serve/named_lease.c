@@ -329,7 +329,7 @@ void named_lease_reply_queued(struct replica *replica, const struct asker *asker
 			      uint32_t ttl_ms) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
-	seat_wait(replica, asker, outcome);
+	seat_wait(replica, asker, outcome, LOCKD_MOVED);
 	reply.status = LOCKD_QUEUED;
 	reply.ttl_ms = ttl_ms;
 	/* A try-lock waits only for the recall of a cached lock. */

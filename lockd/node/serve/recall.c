@@ -83,6 +83,9 @@ static void subscription_new(struct replica *replica, const struct asker *asker,
 	struct attentions *attentions = &replica->attentions;
 	struct subscription *subscription = subscription_find(attentions, session);
 
+	/* As in seat_wait(), this may be a late copy. The client then has to subscribe again. */
+	if (subscription && subscription->connection != asker->connection && asker->id < subscription->id)
+		client_reply_status(replica->node, subscription->connection, subscription->id, LOCKD_BUSY, NULL);
 	if (subscription)
 		subscription_free(attentions, subscription);
 	subscription = memory_new(sizeof *subscription);

@@ -282,7 +282,7 @@ static void pending_reply(struct replica *replica, const struct pending *pending
 		denial_log_command(replica, pending->asker.connection,
 				   (struct node_bytes){.bytes = pending->batch, .n = pending->n});
 	switch (outcome->status) {
-	case LOCKD_QUEUED: seat_wait(replica, &pending->asker, outcome); break;
+	case LOCKD_QUEUED: seat_wait(replica, &pending->asker, outcome, LOCKD_LEADER_CHANGED); break;
 	case LOCKD_OK:
 		if (pending->kind == PENDING_OPEN) {
 			replica_session_opened(replica, pending, outcome->session);

@@ -130,14 +130,18 @@ void seats_upgrade(struct replica *replica) {
 		seat_retry_parking(replica, seat);
 }
 
-void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome) {
+void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome,
+	       int retry_status) {
 	struct client *client = client_find(replica->node, asker->connection);
 	struct seats *seats = &replica->seats;
 	struct seat *seat = seat_have(replica, outcome->session, outcome->sequence, outcome->wait_ms);
 
-	/* QUEUED tells the earlier one the truth: the seat waits. The outcome goes to whoever asked last. */
+	/* QUEUED tells the earlier one the truth: the seat waits. The outcome goes to whoever asked last.
+	 * A lower frame ID suggests a late copy from a connection that the library has left, so the earlier requester
+	 * must ask again. */
 	if (client && seat->client)
-		client_reply_status(replica->node, seat->client->connection, seat->id, LOCKD_QUEUED, NULL);
+		client_reply_status(replica->node, seat->client->connection, seat->id,
+				    client != seat->client && asker->id < seat->id ? retry_status : LOCKD_QUEUED, NULL);
 	if (!client)
 		return;
 	seat_leave_client(seat);

@@ -49,8 +49,10 @@ void seats_take_over(struct replica *replica);
 void seats_resign(struct replica *replica);
 void seats_clear(struct seats *seats);
 
-/* A request was answered QUEUED: it takes the place of an earlier requester of the same seat. */
-void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome);
+/* A request was answered QUEUED: it takes the place of an earlier requester of the same seat. That one gets
+ * `retry_status` if it has to ask again. */
+void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome,
+	       int retry_status);
 /* The state machine version was raised. Requests that could not be parked before are retried by their clients. */
 void seats_upgrade(struct replica *replica);
 /* It has come with its slot, and begins its wait again. */
