@@ -168,6 +168,7 @@ struct node *node_free(struct node *node) {
 	recent_nonces_deinit(&node->withdrawals);
 	recent_nonces_deinit(&node->executed);
 	recent_nonces_deinit(&node->refused);
+	recent_nonces_deinit(&node->retired);
 	recent_nonces_deinit(&node->admitted);
 	free((char *)node->config.version);
 	free((char *)node->config.damage);

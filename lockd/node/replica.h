@@ -157,6 +157,7 @@ struct node {
 	struct recent_nonces withdrawals; /* of lease requests */
 	struct recent_nonces executed;    /* Lease commands that must not take effect again */
 	struct recent_nonces refused;     /* acquires that found their lock unavailable */
+	struct recent_nonces retired;     /* released leases and abandoned calls */
 	struct recent_nonces admitted;    /* acquires with Request.lease_once that this node has queued as a leader */
 
 	bool blocked; /* a save is being retried: the disk is full */

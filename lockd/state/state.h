@@ -131,8 +131,9 @@ enum state_outcome_kind {
 	STATE_STEPPED,  /* move `index` of `slot` has made the step `status` (command.Move.Step) */
 	STATE_TERMINATED, /* the group has applied a further termination (session_end_sync.h) */
 	STATE_WITHDRAWN,  /* the lease request whose nonce is in `value` was withdrawn, whether or not it existed */
-	STATE_EXECUTED,   /* the acquire, update or release of a lease with the nonce in `value` was executed */
-	STATE_REFUSED,    /* the acquire of a lease with the nonce in `value` found the lock unavailable */
+	STATE_EXECUTED,   /* the acquire, update or release of a lease with the call key or nonce in `value` was executed */
+	STATE_REFUSED,    /* the acquire of a lease with the call key in `value` found the lock unavailable */
+	STATE_RETIRED,    /* `value` is the nonce of a released lease, or the state_lease_call_key() of an ABANDON */
 };
 
 struct state_outcome {

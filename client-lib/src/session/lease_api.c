@@ -167,7 +167,7 @@ static void fill_acquire(struct lockd__lease_call *call, const struct lockd_leas
 		call->body.of = acquire->of;
 	}
 	call->sets_value = call->has_id && acquire->value && call->body.of == 0;
-	call->request->as.lease.call = call->has_id ? call_id(call->client, call->number) : 0;
+	call->request->as.lease.call = call->request->as.lease.once ? 0 : call_id(call->client, call->number);
 	call->wait_end_us = lockd__clock_deadline_us(call->started_us, acquire->wait_ms);
 	call->request->wait_ms = (uint32_t)acquire->wait_ms;
 	call->body.ttl_ms = acquire->ttl_ms;

@@ -366,6 +366,10 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 			lockd__request_finish(client, request, LOCKD_STALE, 0, reply->revision);
 		else
 			withdraw(call, LOCKD_RECALLED);
+	} else if (action == COMMAND__LEASE__ACTION__ACQUIRE && request->in_doubt && !request->as.lease.once &&
+		   (reply->status == LOCKD_HELD || reply->status == LOCKD_RESTING)) {
+		/* An earlier transmission may still be on its way, and find the lock free. */
+		leave(call, (enum lockd_status)reply->status);
 	} else {
 		return false;
 	}

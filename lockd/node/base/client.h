@@ -73,6 +73,7 @@ struct asker {
 	bool promises_nothing; /* it is deferred or an ABANDON, so the reply must not report a lease */
 	bool clears_marks;     /* applying it resets the session's LATE marks */
 	bool once;             /* it takes effect at most once */
+	bool releases;         /* it is a release or withdrawal */
 	bool may_claim;        /* it is an acquire whose repetition would claim a grant in the same entry */
 	uint64_t renews;       /* the session whose timer counts this renewal as waiting; 0: none */
 	uint64_t changes;      /* the session whose timer counts this command as pending; 0: none */

@@ -236,6 +236,21 @@ static int check_mode(const struct replica *replica, const Client__Request *requ
 	return LOCKD_OK;
 }
 
+/* Whether the acquire's call was abandoned, or has already found a lease that was then released. A new call may reuse the
+ * request ID of a released lease. */
+static bool is_late_acquire(const struct replica *replica, const Command__Lease *lease) {
+	struct node *node = replica->node;
+	uint8_t key[LIMIT_NONCE_BYTES];
+
+	if (lease->call == 0)
+		return false;
+	state_lease_call_key(lease, key);
+	return recent_nonces_contain(&node->retired, key, node->clocks.mono) ||
+	       (recent_nonces_contain(&node->retired, lease->nonce.data, node->clocks.mono) &&
+		recent_nonces_contain(&node->executed, key, node->clocks.mono) &&
+		state_find_lease(replica->state, lease) == 0);
+}
+
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
 		       const Client__Request *request) {
 	const Command__Lease *lease = request->lease;
@@ -253,7 +268,8 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
 		recent_nonces_add(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono);
 	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
-	    recent_nonces_contain(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono)) {
+	    (recent_nonces_contain(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono) ||
+	     is_late_acquire(replica, lease))) {
 		client_reply_status(replica->node, connection, id, LOCKD_CANCELLED, NULL);
 		return false;
 	}
@@ -278,6 +294,7 @@ bool named_lease_restarts_timer(struct replica *replica, const Client__Request *
 	state_session_id session = state_find_lease(replica->state, lease);
 
 	asker->once = is_once(request);
+	asker->releases = lease->action == COMMAND__LEASE__ACTION__RELEASE;
 	if (is_once(request) && lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
 		note_admitted(replica, request);
 	if (session > 0 && lease_expect_command(replica, session))

@@ -44,7 +44,8 @@ struct lease {
 	bool detached : 1; /* over: what it held waits for its heir */
 	unsigned commands : 6; /* for a lease by name, admitted and not applied yet; at most LEASE_COMMANDS_MAX */
 	uint8_t waiting;   /* renewals and conditional changes of a lease by name, admitted and not applied yet */
-	uint8_t quarters; /* last mark put into the log, applied or not: LATE 1–3, EXPIRE 4, RENEWED 0 */
+	uint8_t quarters : 7; /* last mark put into the log, applied or not: LATE 1–3, EXPIRE 4, RENEWED 0 */
+	bool releasing : 1;   /* a release of this lease by name has left the backlog, and is not applied yet */
 	uint8_t batch;    /* leases.batch of the last LATE or EXPIRE */
 	struct lease_observation observed;
 };

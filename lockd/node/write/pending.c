@@ -108,7 +108,15 @@ uint64_t pending_push_own(struct replica *replica, const Command__Command *comma
 /* ---- Into the log -------------------------------------------------------------------------------------------------
  */
 
+static void pending_note_release(struct replica *replica, const struct pending *pending, bool releasing) {
+	struct lease *lease = pending->asker.releases ? lease_find(&replica->leases, pending->asker.changes) : NULL;
+
+	if (lease)
+		lease->releasing = releasing;
+}
+
 static void pending_settle_asker(struct replica *replica, struct pending *pending) {
+	pending_note_release(replica, pending, false);
 	asker_settle(replica->node, &pending->asker);
 	if (pending->asker.changes)
 		lease_settle_command(replica, pending->asker.changes);
@@ -122,6 +130,16 @@ static bool pending_is_withdrawn(const struct replica *replica, const struct pen
 	       recent_nonces_contain(&replica->node->withdrawals, pending->batch + pending->n, replica->node->clocks.mono);
 }
 
+/* An acquire that found its lease on arrival would create another after the release. If it is sent again, admission can
+ * tell whether it is a late copy. */
+static bool pending_follows_release(const struct replica *replica, const struct pending *pending) {
+	if (pending->kind != PENDING_LEASE || pending->note_n < LIMIT_NONCE_BYTES || pending->asker.changes == 0)
+		return false;
+	const struct lease *lease = lease_find(&replica->leases, pending->asker.changes);
+
+	return !lease || lease->releasing;
+}
+
 /* As many as fit into one entry; what was chosen before and not proposed stays. */
 static void pendings_choose(struct replica *replica, uint32_t version) {
 	struct pendings *pendings = &replica->pendings;
@@ -133,12 +151,14 @@ static void pendings_choose(struct replica *replica, uint32_t version) {
 	while (pendings->n_chosen < n_max && (pending = backlog_next(&pendings->backlog)) &&
 	       (pendings->n_chosen == 0 || pendings->chosen_bytes + pending->n <= bytes_max)) {
 		pending = backlog_take(&pendings->backlog);
-		if (pending_is_withdrawn(replica, pending)) {
+		if (pending_is_withdrawn(replica, pending) || pending_follows_release(replica, pending)) {
 			pending_settle_asker(replica, pending);
-			client_reply_status(replica->node, pending->asker.connection, pending->asker.id, LOCKD_CANCELLED, NULL);
+			client_reply_status(replica->node, pending->asker.connection, pending->asker.id,
+					    pending_is_withdrawn(replica, pending) ? LOCKD_CANCELLED : LOCKD_MOVED, NULL);
 			free(pending);
 			continue;
 		}
+		pending_note_release(replica, pending, true);
 		STAILQ_INSERT_TAIL(&pendings->chosen, pending, link);
 		pendings->n_chosen++;
 		pendings->chosen_bytes += pending->n;

@@ -147,6 +147,20 @@ static void named_lease_restart(struct state *state, struct session *session) {
 		session_mark(state, session->id, 0);
 }
 
+void state_lease_call_key(const Command__Lease *lease, uint8_t *ret_key) {
+	uint64_t mixed = lease->call * UINT64_C(0x9e3779b97f4a7c15); /* in case nonces and calls are both counters */
+
+	for (size_t i = 0; i < LIMIT_NONCE_BYTES; i++)
+		ret_key[i] = lease->nonce.data[i] ^ (uint8_t)(mixed >> i % 8 * 8);
+}
+
+static void named_lease_report_call(struct state *state, enum state_outcome_kind kind, const Command__Lease *lease) {
+	uint8_t key[LIMIT_NONCE_BYTES];
+
+	state_lease_call_key(lease, key);
+	outcome_nonce(state, kind, (struct state_text){key, sizeof key});
+}
+
 static void named_lease_repeat(struct state *state, struct session *session, const Command__Lease *lease) {
 	if (!named_lease_has_mode(session, lease)) {
 		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
@@ -156,6 +170,7 @@ static void named_lease_repeat(struct state *state, struct session *session, con
 		outcome_answer(state, 0, 0, LOCKD_CANCELLED, state->revision); /* a delayed copy */
 		return;
 	}
+	named_lease_report_call(state, STATE_EXECUTED, lease);
 	named_lease_claim(state, session, lease);
 	named_lease_restart(state, session);
 	outcome_answer_result(state, result_find(session, LEASE_SEQUENCE));
@@ -249,8 +264,8 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	take.hold_ms = lease->hold_ms;
 	take.decline_rest = lease->decline_rest;
 	take_run(state, session, LEASE_SEQUENCE, RESULT_DIGEST_ANY, &take);
-	outcome_nonce(state, session->n_held + session->n_waiting > 0 ? STATE_EXECUTED : STATE_REFUSED,
-		      text_of(lease->nonce));
+	named_lease_report_call(state, session->n_held + session->n_waiting > 0 ? STATE_EXECUTED : STATE_REFUSED,
+				lease);
 	named_lease_claim(state, session, lease);
 	named_lease_note_end(state, session);
 }
@@ -260,6 +275,7 @@ static void named_lease_release(struct state *state, struct session *session, co
 	if (lease->holder.len > 0 && named_lease_is_shared(session))
 		outcome_nonce(state, STATE_WITHDRAWN, text_of(lease->holder));
 	named_lease_note_executed(state, lease);
+	outcome_nonce(state, STATE_RETIRED, (struct state_text){session->nonce, LIMIT_NONCE_BYTES});
 	outcome_answer(state, session->id, 0, LOCKD_OK, state->revision);
 	lock_let_go_all(state, session, LEASE_SEQUENCE, lease->rest_ms);
 	session_end_now(state, session);
@@ -271,6 +287,8 @@ void named_lease_apply(struct state *state, struct state_text principal, const C
 
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
 		outcome_nonce(state, STATE_WITHDRAWN, text_of(lease->nonce));
+	if (lease->action == COMMAND__LEASE__ACTION__ABANDON)
+		named_lease_report_call(state, STATE_RETIRED, lease);
 	/* Version 10 also recorded the TTL of an acquire that was never granted. */
 	if (lease->action == COMMAND__LEASE__ACTION__DECLARE ||
 	    (lease->action == COMMAND__LEASE__ACTION__ACQUIRE && state->version < STATE_MACHINE_VERSION_UPDATES))

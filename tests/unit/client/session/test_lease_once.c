@@ -146,6 +146,20 @@ static void test_lease_once__ignores_the_bytes_after_an_older_structure(void **u
 	}
 }
 
+/* The first transmission could still arrive, and find the lock free. */
+static void test_lease_once__ordinary_acquire_is_undone_if_its_repetition_is_refused(void **unused) {
+	(void)unused;
+	script(LOCKD_HELD, LOCKD_OK);
+	assert_int_equal(try_lock(0), LOCKD_HELD);
+	assert_false(was_undone());
+	script(LOCKD_LEADER_CHANGED, LOCKD_HELD);
+	assert_int_equal(try_lock(LOCKD_LEASE_ONCE), LOCKD_HELD);
+	assert_false(was_undone());
+	script(LOCKD_LEADER_CHANGED, LOCKD_HELD);
+	assert_int_equal(try_lock(0), LOCKD_HELD);
+	assert_true(was_undone());
+}
+
 static void test_lease_once__nonce_identifies_the_call(void **unused) {
 	(void)unused;
 	script(LOCKD_LEADER_CHANGED, LOCKD_OK);
@@ -228,6 +242,8 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_lease_once__rejects_invalid_arguments, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__ignores_the_bytes_after_an_older_structure, start,
 						halt),
+		cmocka_unit_test_setup_teardown(
+			test_lease_once__ordinary_acquire_is_undone_if_its_repetition_is_refused, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__nonce_identifies_the_call, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__refusal_is_definite_only_without_a_doubt, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_timeout, start, halt),

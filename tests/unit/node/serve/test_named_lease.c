@@ -479,11 +479,11 @@ static void test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl
 	assert_int_equal(take(renewal).status, RETRY);
 }
 
+/* The withdrawal finds no lease, so the nodes know the request only from the withdrawal. */
 static void test_named_lease__next_leader_refuses_a_withdrawn_request(void **unused) {
 	(void)unused;
 	start(3);
-	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_OK);
-	withdraw(1);
+	assert_int_equal(take(send_as(1, COMMAND__LEASE__ACTION__RELEASE, 0)).status, LOCKD_NOT_HOLDER);
 	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_CANCELLED);
 
 	advance_ms(1000);
