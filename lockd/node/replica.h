@@ -159,6 +159,10 @@ struct node {
 	struct recent_nonces refused;     /* acquires that found their lock unavailable */
 	struct recent_nonces retired;     /* released leases and abandoned calls */
 	struct recent_nonces admitted;    /* acquires with Request.lease_once that this node has queued as a leader */
+	/* The latest frame of each Request.handle. Handles with the same index replace each other. */
+	struct handle_frame {
+		uint64_t handle, id;
+	} handle_frames[1024];
 
 	bool blocked; /* a save is being retried: the disk is full */
 	bool stalled; /* a save of some group is outstanding, and none has become durable for config.stall */

@@ -628,6 +628,17 @@ void request_resume(struct replica *replica) {
 	}
 }
 
+/* An admin request has no sequence number, so a late copy from an old connection could undo a later change. */
+static bool request_is_overtaken(struct node *node, uint64_t handle, uint64_t id) {
+	struct handle_frame *latest =
+		&node->handle_frames[handle % (sizeof node->handle_frames / sizeof *node->handle_frames)];
+
+	if (latest->handle == handle && latest->id > id)
+		return true;
+	*latest = (struct handle_frame){handle, id};
+	return false;
+}
+
 static void request_handle(struct node *node, struct client *client, const struct node_event *event) {
 	struct request request = {
 		.client = client,
@@ -644,6 +655,10 @@ static void request_handle(struct node *node, struct client *client, const struc
 		return;
 	}
 	tally_request(node, client->usage, request.body->body_case);
+	if (request.body->handle != 0 && request_is_overtaken(node, request.body->handle, event->id)) {
+		client_reply_status(node, client->connection, event->id, LOCKD_BUSY, NULL);
+		return;
+	}
 	if (!field_find_fault(request.body, &node->config.timing, &fault))
 		status = destination_find(node, client, request.body, &request.replica, &fault);
 	if (status != LOCKD_OK) {

@@ -106,6 +106,28 @@ static void answer(struct fake *fake, Client__Request__BodyCase kind, enum lockd
 	fake_request_free(&request);
 }
 
+/* A node orders the transmissions of a handle by their frame IDs. */
+static void test_admin__repetition_has_the_same_handle_and_a_later_frame(void **test) {
+	struct fake_request first, second;
+	struct scene scene;
+	struct call call;
+
+	(void)test;
+	begin(&scene);
+	begin_change(&scene, &call, &adds_four, 1);
+	first = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_CHANGE_MEMBERS);
+	fake_cut(scene.nodes[0]);
+	second = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_CHANGE_MEMBERS);
+	assert_int_not_equal(first.message->handle, 0);
+	assert_int_equal(second.message->handle, first.message->handle);
+	assert_true(second.id > first.id);
+	fake_reply_status(scene.nodes[0], &second, LOCKD_OK);
+	pthread_join(call.thread, NULL);
+	fake_request_free(&first);
+	fake_request_free(&second);
+	end(&scene);
+}
+
 static void test_admin__refuses_bad_arguments(void **test) {
 	const struct lockd_member_change bad[] = {
 		{.kind = LOCKD_MEMBER_VOTER},
@@ -358,6 +380,7 @@ static void test_admin__transfer_to_another_node_than_leads_is_repeated(void **t
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_admin__repetition_has_the_same_handle_and_a_later_frame),
 		cmocka_unit_test(test_admin__refuses_bad_arguments),
 		cmocka_unit_test(test_admin__sends_all_changes_as_they_are),
 		cmocka_unit_test(test_admin__a_refusal_is_told_with_the_leaders_words),
