@@ -2,7 +2,7 @@
 foreach(unit access assessment audit avoidance backup boot cache candidate checkpoint churn client_load configuration disk_speed field found groups hello keepalive leadership lease lease_table members membership named_lease outbox peer pending proxy_refusal query read recover replacement request seat sighting snapshot tally temporary_states testimony upgrade watch)
   unit_test(node-${unit} test_${unit}.c harness/cluster.c LIBS node)
 endforeach()
-foreach(unit handover message_limits prefix_watch read_queue recall)
+foreach(unit handover late_requests message_limits prefix_watch read_queue recall)
   unit_test(node-${unit} test_${unit}.c harness/cluster.c harness/lock_request_senders.c LIBS node)
 endforeach()
 foreach(unit cluster_lease expiry_log group_sync lease_modes promised_time renewal_cost route timers)
