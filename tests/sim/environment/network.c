@@ -701,6 +701,13 @@ void network_hang_up(struct sim *sim, node_connection id, bool silent) {
 	forget_if_closed(connection);
 }
 
+void network_delay_to_node(struct sim *sim, node_connection id, sim_usec until) {
+	struct connection *connection = network_get(sim, id);
+
+	if (connection && connection->to_node_at < until)
+		connection->to_node_at = until;
+}
+
 /* Both ends notice, each in its own time; what is on its way in the meantime may still arrive. */
 void network_break(struct sim *sim, node_connection id) {
 	struct connection *connection = network_get(sim, id);

@@ -78,6 +78,8 @@ void network_crash(struct sim *sim, uint32_t node);
 node_connection network_connect(struct sim *sim, uint32_t client, uint32_t node);
 /* The client closes its end; the node hears of it, unless `silent` (the client's machine is lost). */
 void network_hang_up(struct sim *sim, node_connection id, bool silent);
+/* Nothing that the client sends from now on, including its close, reaches the node before `until`. */
+void network_delay_to_node(struct sim *sim, node_connection id, sim_usec until);
 /* Something between the two fails. */
 void network_break(struct sim *sim, node_connection id);
 void network_client_to_node(struct sim *sim, node_connection id, uint8_t type, uint64_t frame_id, const void *body,

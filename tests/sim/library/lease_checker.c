@@ -113,6 +113,52 @@ void lease_checker_shorten(const struct lease_call *call, uint32_t ttl_ms) {
 		grant->session->keep_until = until;
 }
 
+/* ---- Late requests ---------------------------------------------------------------------------------------------- */
+
+/* After a slot move, the leader of the new group may have yet to apply the nonce in the old one. */
+static bool nonces_are_kept(const struct sim *sim, const struct named_lease *lease) {
+	return !sim->plan.moves && lease->nonce_losses == lease_checker_nonce_losses(sim);
+}
+
+/* The nodes recognize only the copies of an acquire that they have applied, and only if the lease was released before it
+ * could expire. They cannot tell another acquire from a new attempt with the same ID. */
+static void note_released(const struct lease_call *call) {
+	struct named_lease *lease = call->lease;
+
+	if (call->status == LOCKD_OK && lease->valid_until > sim_of(call)->now && !lease->unanswered &&
+	    lease->n_acquiring == 0 && !is_revoked(library_of(call), lease, false) &&
+	    !sim_of(call)->plan.versions_behind)
+		lease->removed = true;
+}
+
+static void check_removed(const struct sim *sim, const struct named_lease *lease) {
+	if (lease->removed && nonces_are_kept(sim, lease) && holds_or_waits(sim, lease))
+		verdict_fail(VERDICT_SAFETY, "P16 removal-undone",
+			     "lease %s was released or withdrawn, and holds or waits for lock-%u again", lease->label,
+			     lease->lock);
+}
+
+static void note_updated(const struct lease_call *call, const struct lockd_lease_change *change) {
+	struct named_lease *lease = call->lease;
+
+	lease->update.session = grant_of(sim_of(call), lease)->session->id;
+	lease->update.value = change->value ? model_value(change->value, strlen(change->value)) : 0;
+	lease->update.ttl_ms = change->ttl_ms;
+}
+
+/* An update that finds nothing to change is a plain renewal, after which an acquire can still raise the TTL. */
+static void check_update_stays(const struct sim *sim, const struct named_lease *lease) {
+	const struct model_grant *grant = grant_of(sim, lease);
+	uint32_t ttl_ms = lease->update.ttl_ms;
+
+	if (!grant || grant->session->id != lease->update.session || grant->session->undelivered)
+		return;
+	if ((lease->update.value != 0 && grant->value != lease->update.value) || grant->session->ttl_ms < ttl_ms ||
+	    (ttl_ms > 0 && grant->session->ttl_ms > ttl_ms && grant->session->updated))
+		verdict_fail(VERDICT_SAFETY, "P16 update-undone",
+			     "lease %s has lost the TTL or value of its last update", lease->label);
+}
+
 /* ---- Results ---------------------------------------------------------------------------------------------------- */
 
 /* The statuses of a call on a lease that has ended. Only the owner of an existing lease needs no permission. */
@@ -182,6 +228,8 @@ void lease_checker_refused(const struct lease_call *call) {
 	allowed |= checker_rule_statuses(call->program, STATE_MAY_LOCK, 1U << lease->lock, call->begun);
 	call->lease->refused = call->status == LOCKD_HELD || call->status == LOCKD_RESTING;
 	checker_status(call->program, "lease_acquire", call->status, allowed | (revoked ? STATUS(RECALLED) : 0));
+	if (call->status == LOCKD_WAIT_EXPIRED && !lease->has_id)
+		call->lease->removed = true;
 	if (!is_alone(call) || revoked || lease->releasing)
 		return;
 	/* The claim period can pass before a callback runs. A cooldown can remove the waiter as its wait ends. */
@@ -262,6 +310,7 @@ void lease_checker_updated(const struct lease_call *call, const struct lockd_lea
 		verdict_fail(VERDICT_SAFETY, "P16 update-not-in-force",
 			     "lease %s is updated to %u ms and '%s', but has %u ms or another value", lease->label,
 			     change->ttl_ms, change->value ? change->value : "", grant->session->ttl_ms);
+	note_updated(call, change);
 }
 
 void lease_checker_released(const struct lease_call *call, bool repeated) {
@@ -274,16 +323,18 @@ void lease_checker_released(const struct lease_call *call, bool repeated) {
 	if ((call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER) && still_holds(call))
 		verdict_fail(VERDICT_SAFETY, "P16 released-yet-held", "lease %s is released and still holds lock-%u",
 			     lease->label, lease->lock);
+	note_released(call);
 }
 
 void lease_checker_withdrawn(const struct lease_call *call) {
-	const struct named_lease *lease = call->lease;
+	struct named_lease *lease = call->lease;
 
 	checker_status(call->program, "lease_withdraw", call->status,
 		       STATUS_NO_REPLY | (still_holds(call) ? 0 : statuses_of_ended(call) & STATUS(DENIED)));
 	if (call->status == LOCKD_OK && (still_holds(call) || (is_alone(call) && holds_or_waits(sim_of(call), lease))))
 		verdict_fail(VERDICT_SAFETY, "P16 withdrawn-yet-there", "lease %s is withdrawn and still has lock-%u",
 			     lease->label, lease->lock);
+	lease->removed = lease->removed || call->status == LOCKD_OK;
 }
 
 /* ---- Calls that take effect at most once ------------------------------------------------------------------------ */
@@ -304,7 +355,6 @@ void lease_checker_resolve_doubt(struct lease_call *call) {
 	call->done = true;
 }
 
-/* After a slot move, the leader of the new group may have yet to apply the nonce in the old one. */
 static void check_once(const struct sim *sim, struct named_lease *lease) {
 	const struct model_grant *grant = grant_of(sim, lease);
 
@@ -315,8 +365,7 @@ static void check_once(const struct sim *sim, struct named_lease *lease) {
 			     lease->label);
 	if (lease->claimed_token == 0)
 		lease->claimed_token = lease->token > 0 ? lease->token : grant->token;
-	if (!sim->plan.moves && lease->nonce_losses == lease_checker_nonce_losses(sim) &&
-	    (lease->refused || lease->claimed_token != grant->token))
+	if (nonces_are_kept(sim, lease) && (lease->refused || lease->claimed_token != grant->token))
 		verdict_fail(VERDICT_SAFETY, "P16 acquired-twice",
 			     "a copy of the acquire of lease %s has taken lock-%u", lease->label, lease->lock);
 }
@@ -342,6 +391,8 @@ void lease_checker_changed_once(const struct lease_call *call, const struct lock
 			     lease->label, lease->lock);
 	if (change->value && (call->status == LOCKD_MISMATCH || call->status == LOCKD_NOT_HOLDER))
 		lease->refused_value = model_value(change->value, strlen(change->value));
+	if (!releases && call->status == LOCKD_OK && is_believed(library_of(call), lease))
+		note_updated(call, change);
 	check_once(sim_of(call), lease);
 }
 
@@ -416,6 +467,8 @@ static void look(struct sim *sim, void *item) {
 		check_belief(library, lease);
 		check_retained(library, lease);
 		check_once(sim, lease);
+		check_removed(sim, lease);
+		check_update_stays(sim, lease);
 		if (!grant)
 			lease->sampled_token = 0;
 		if (grant && sim->plan.calm && library->phase < PHASE_CLOSING)

@@ -153,6 +153,22 @@ static void inject_fault(struct sim *sim, void *item) {
 	}
 }
 
+/* Unlike the other faults, this one also strikes the operator's program. */
+static void inject_stall(struct sim *sim, void *item) {
+	struct library *library = sim->library;
+	struct program *program = library->programs[prng_range(&library->prng, 0, library->n_programs - 1)];
+
+	(void)item;
+	if (sim->healed)
+		return;
+	queue_push(&sim->queue, sim->now + prng_exponential(&library->prng, 2 * sim->plan.program_fault_every),
+		   inject_stall, NULL);
+	if (program->exiting)
+		return;
+	TRACE("p%u has stalled connections", program->process.id);
+	sockets_stall(&program->process);
+}
+
 void library_start(struct sim *sim, struct prng prng) {
 	struct library *library;
 
@@ -166,8 +182,10 @@ void library_start(struct sim *sim, struct prng prng) {
 		(void)model_name_of(lock, library->names[lock], sizeof library->names[lock]);
 	while (library->n_programs < 1 + sim->plan.programs)
 		start_program(library);
-	if (sim->plan.program_fault_every)
+	if (sim->plan.program_fault_every) {
 		queue_push(&sim->queue, SECOND, inject_fault, NULL);
+		queue_push(&sim->queue, SECOND, inject_stall, NULL);
+	}
 	if (sim->plan.leases)
 		lease_checker_start(sim);
 }

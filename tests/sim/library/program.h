@@ -110,12 +110,20 @@ struct named_lease {
 	bool steady;       /* it renews many times and never updates */
 	bool giving_up;    /* it withdraws its request next */
 	bool releasing, ended;
+	bool unanswered; /* an acquire has ended without a grant or a place in the queue */
+	bool removed;    /* a confirmed release or withdrawal has ended it, and no late request may bring it back */
+	/* The latest update, if it was confirmed. */
+	struct {
+		uint64_t session; /* in the model; 0: none */
+		uint64_t value;   /* model_value(); 0: unchanged */
+		uint32_t ttl_ms;  /* 0: unchanged */
+	} update;
+	uint64_t nonce_losses; /* lease_checker_nonce_losses() before the first acquire */
 	/* With LOCKD_LEASE_ONCE. */
 	bool refused;           /* the caller was told that the lock is not available */
 	uint64_t claimed_token; /* of the first claimed grant that the checker has seen */
 	uint64_t spent_version; /* no change may succeed with this version or an earlier one */
 	uint64_t refused_value; /* model_value() of the latest update that had no effect; 0: none */
-	uint64_t nonce_losses;  /* lease_checker_nonce_losses() before the acquire */
 	bool busy;              /* a call other than an acquire is running */
 	/* Its current grant, as lease_checker.c has sampled it. */
 	uint64_t sampled_token;

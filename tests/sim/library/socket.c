@@ -11,8 +11,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum { SYN_RETRY_US = 1000000, RETRANSMIT_US_MIN = 200000, COPY_DELAY_US_MAX = 1500000 };
+enum { LATE_US_SHORT = 2000000, LATE_US_MAX = 30000000 };
 
 static const sim_usec NEVER = UINT64_MAX;
 
@@ -111,17 +113,19 @@ static void send_copy(struct sim *sim, void *item) {
 	network_client_to_node(sim, copy->connection, FRAME_REQUEST, copy->id, copy->body, copy->n);
 }
 
-/* A transmission rarely arrives after its call has ended, so the socket repeats some acquires later. */
+/* Few transmissions are stalled at the right moment, so the socket also repeats some lease requests later. It omits
+ * changes with LOCKD_LEASE_ONCE, whose refusal is final only if the library knows of no other transmission. */
 static void delay_copy(const struct lockd__socket *socket, const struct frame *frame) {
 	struct process *process = socket->process;
 	struct sim *sim = process->sim;
 	struct delayed_copy *copy;
 	Client__Request *request;
 
-	if (!sim->plan.once || sim->plan.level != LEVEL_UNRESTRICTED || sim->healed || frame->type != FRAME_REQUEST)
+	if (!sim->plan.leases || sim->plan.level != LEVEL_UNRESTRICTED || sim->healed || frame->type != FRAME_REQUEST)
 		return;
 	request = client__request__unpack(NULL, frame->body_bytes, frame->body);
-	if (request->lease_once.len > 0 && request->lease_version == 0 && prng_chance(&process->prng, 300000)) {
+	if (request->body_case == CLIENT__REQUEST__BODY_LEASE && request->lease_version == 0 &&
+	    prng_chance(&process->prng, 300000)) {
 		copy = memory_new(sizeof *copy + frame->body_bytes);
 		*copy = (struct delayed_copy){.connection = socket->id, .id = ~frame->id, .n = frame->body_bytes};
 		memcpy(copy->body, frame->body, copy->n);
@@ -157,12 +161,34 @@ void sockets_write(struct process *process) {
 			write_output(socket);
 }
 
+/* Returns when a stalled path delivers again. Most delays are short, because most runs are. Like every fault, a delay
+ * ends when the faults are healed. */
+static sim_usec draw_stall_end(struct process *process) {
+	const struct sim *sim = process->sim;
+	sim_usec limit = prng_chance(&process->prng, 750000) ? LATE_US_SHORT : LATE_US_MAX;
+
+	return MIN(sim->now + prng_range(&process->prng, 1, limit), MAX(sim->now, sim->plan.chaos));
+}
+
+/* The kernel goes on retransmitting after close(), so the output of a stalled socket can arrive after the library has
+ * repeated it elsewhere. */
+static void close_stalled(struct lockd__socket *socket) {
+	struct process *process = socket->process;
+
+	socket->drops_output = socket->drops_output || process->crashed || prng_chance(&process->prng, 200000);
+	if (socket->drops_output)
+		return;
+	process->sim->totals.library_late_outputs += socket->connection->output.n > 0;
+	network_delay_to_node(process->sim, socket->id, draw_stall_end(process));
+}
+
 void lockd__driver_disconnect(struct lockd__connection *connection) {
 	struct lockd__socket *socket = connection->socket;
 
 	if (!socket->id)
 		return;
-	socket->drops_output = socket->drops_output || socket->stalled_until;
+	if (socket->stalled_until)
+		close_stalled(socket);
 	write_output(socket);
 	network_hang_up(socket->process->sim, socket->id, socket->drops_output);
 	socket->id = 0;
@@ -243,7 +269,7 @@ static void receive_first(struct lockd__socket *socket, size_t n) {
 /* Input arrives in two pieces, which can split a frame anywhere. */
 void sockets_read(struct process *process) {
 	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next) {
-		size_t n = socket->n_input, first;
+		size_t n, first;
 
 		if (socket->stalled_until > process->sim->now)
 			continue;
@@ -251,6 +277,7 @@ void sockets_read(struct process *process) {
 			socket->stalled_until = 0;
 			write_output(socket);
 		}
+		n = socket->n_input; /* with the refusals that write_output() has added */
 		first = n > 0 ? prng_range(&process->prng, 1, n) : 0;
 		socket->n_input = 0;
 		if (first > 0 && !socket->connection->dead)
@@ -385,6 +412,13 @@ void sockets_interrupt(struct process *process, sim_usec until) {
 		socket->reset_at = until;
 		process_wake_io(process, until);
 	}
+}
+
+void sockets_stall(struct process *process) {
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
+		if (socket->id && !socket->stalled_until && prng_chance(&process->prng, 600000))
+			socket->stalled_until = draw_stall_end(process) + prng_range(&process->prng, 0, LATE_US_SHORT);
+	process_wake_io(process, process->sim->now);
 }
 
 void socket_silence(struct lockd__socket *socket) {

@@ -24,6 +24,9 @@ void socket_closed(struct process *process, node_connection id);
 
 /* Makes about half of the connections lose all input, and some of them all output too. They are reset at `until`. */
 void sockets_interrupt(struct process *process, sim_usec until);
+/* Stops the data of about half of the connections, while new connections work. If the library closes a stalled
+ * connection, its output usually still arrives, up to 30 s later. */
+void sockets_stall(struct process *process);
 /* Makes one connection lose all input until it is closed. */
 void socket_silence(struct lockd__socket *socket);
 /* Drops all packets until `until`. Connections survive, and deliver their data with TCP's next retransmission. */

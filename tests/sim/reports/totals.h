@@ -188,6 +188,7 @@
 	X(library_watched, "grants seen by watches")                                                                   \
 	X(library_behind_balancer, "programs behind a load balancer")                                                  \
 	X(library_interruptions, "interruptions of connections")                                                       \
+	X(library_late_outputs, "stalled connections that deliver after their close")                                  \
 	X(library_pauses, "programs paused")                                                                           \
 	X(library_clients_closed, "sessions checked after their client was closed")                                    \
 	X(library_crashes, "programs crashed")
