@@ -19,6 +19,10 @@
  * applied any number of times, in any order and after its call has ended, and any reply can be lost. This includes all
  * effects of a leader change. It also means that safety does not depend on the nonces that nodes remember.
  *
+ * LATE adds that memory, without its bounds, and two properties that do depend on it. A copy of an acquire does not bring
+ * back a released lease, unless a new call has reused the ID. A call with LOCKD_LEASE_ONCE takes effect at most once.
+ * LATE assumes that no copy stays in the leader's backlog from before its lease exists until after the release.
+ *
  * The lock is exclusive. CALLS, 2 or 3, bounds the calls with messages in flight. Time and grants are unlimited. */
 #include "macros.inc"
 
@@ -27,6 +31,9 @@ mtype:rule = {
 	CALLERS_SECOND_CALL,   /* Once a second call has found a claimed grant, no call can abandon it. */
 	CALLERS_DEFERRED,      /* The reply to a deferred acquire promises nothing, even if another call has claimed. */
 	CALLERS_ONCE_STAYS,    /* The library does not undo a failed acquire with LOCKD_LEASE_ONCE. */
+	CALLERS_RETIRED,       /* The leader refuses the acquire of a call that found a lease, once that is released. */
+	CALLERS_RELEASE_LAST,  /* An acquire that was admitted before a release does not follow it into the log. */
+	CALLERS_ONCE_KNOWN,    /* The leader answers a copy of an acquire with LOCKD_LEASE_ONCE from its memory. */
 	CALLERS_TOKEN          /* A renewal or release affects only the lease with its fencing token. */
 }
 
@@ -50,7 +57,9 @@ typedef Call {
 	mtype action, stage;
 	byte ttl;            /* that it asks for */
 	bool token, version; /* it has the current one */
-	bool deferred        /* the leader has admitted a copy as deferred, and not applied it yet */
+	bool deferred;       /* the leader has admitted a copy as deferred, and not applied it yet */
+	bool executed;       /* LATE: the nodes remember that they have applied a copy */
+	bool spent           /* LATE: no further copy may take effect; only the assertions read this */
 }
 Call call[CALLS];
 
@@ -60,6 +69,7 @@ byte ttl, left; /* `left`: the time before which a claimed lease cannot expire *
 byte claimant;  /* 1 + the call that may abandon the lease; 0: none */
 bool abandoned, updated;
 bool rival_holds;
+bool retired; /* LATE: the nodes remember a release of a lease with this nonce */
 
 /* The callers. */
 bool once;     /* they use LOCKD_LEASE_ONCE in place of a request ID */
@@ -77,6 +87,28 @@ byte i = CALLS; /* a loop counter */
 #else
 #define MAY_KEEP_ALIVE (!in_doubt && (told || once))
 #endif
+
+/* ---- The nodes' memory of nonces ---- */
+
+#ifdef LATE
+#define REMEMBERS true
+#else
+#define REMEMBERS false
+#endif
+
+/* is_late_acquire(), and answers_once(), which also makes a copy wait for a pending one. */
+#define IS_COPY(x) \
+	(lease == 0 && call[x].executed && (once -> HAS(CALLERS_ONCE_KNOWN) : retired && HAS(CALLERS_RETIRED)))
+#define ADMITS(x) (call[x].action == ACQUIRE && !IS_COPY(x) && !(REMEMBERS && once && call[x].deferred))
+
+inline note_release() { /* named_lease_release(), pending_follows_release() */
+	retired = REMEMBERS;
+	EACH(i, CALLS) {
+		call[i].spent = call[i].spent || call[i].executed;
+		WHEN(REMEMBERS && HAS(CALLERS_RELEASE_LAST)) call[i].deferred = false END
+	}
+	skip
+}
 
 /* ---- The state machine ---- */
 
@@ -103,7 +135,12 @@ inline deliver(x) { /* named_lease_deliver() */
 }
 
 inline acquire(x, is_deferred) { /* named_lease_open(), named_lease_repeat() */
-	WHEN(lease == 0 && !(once && rival_holds)) lease = (rival_holds -> WAITING : UNCLAIMED); ttl = SHORT END;
+	WHEN(lease == 0 && !(once && rival_holds))
+		assert(!call[x].spent);
+		EACH(i, CALLS) { call[i].spent = call[i].spent && once }
+		lease = (rival_holds -> WAITING : UNCLAIMED); ttl = SHORT
+	END;
+	call[x].executed = REMEMBERS; call[x].spent = REMEMBERS && once;
 	if
 	:: lease == 0 || (abandoned && claimant == x + 1)
 	:: else ->
@@ -122,8 +159,9 @@ inline change(x) { /* named_lease_renew(), named_lease_release() */
 	if
 	:: call[x].action == RENEW -> note_call(0); deliver(x)
 	:: call[x].action == UPDATE && (call[x].version || call[x].ttl == ttl) ->
+		assert(!call[x].spent || call[x].ttl == ttl); call[x].spent = REMEMBERS && once;
 		note_call(0); ttl = call[x].ttl; deliver(x); updated = true
-	:: call[x].action == RELEASE -> end_lease()
+	:: call[x].action == RELEASE -> note_release(); end_lease()
 	:: else
 	fi
 }
@@ -152,10 +190,10 @@ inline steps(x) {
 	:: d_step { IS_FREE(x) && GRANTED -> begin(x, RELEASE, 0); trust = 0; released = true }
 
 	/* The leader admits a copy of an acquire as deferred (named_lease_complete()), and applies it later. */
-	:: d_step { call[x].action == ACQUIRE && !GRANTED -> call[x].deferred = true }
+	:: d_step { ADMITS(x) && !GRANTED -> call[x].deferred = true }
 	:: d_step { call[x].deferred -> call[x].deferred = false; acquire(x, true) }
 	/* Any other copy of a request is applied. */
-	:: d_step { call[x].action == ACQUIRE -> acquire(x, false) }
+	:: d_step { ADMITS(x) -> acquire(x, false) }
 	:: d_step { GRANTED && (call[x].token || !HAS(CALLERS_TOKEN)) -> change(x) }
 	:: d_step { rival_holds && call[x].action == RELEASE && !HAS(CALLERS_TOKEN) -> end_rival() }
 
@@ -173,6 +211,7 @@ inline steps(x) {
 	/* The call's last message has arrived or is lost. */
 	:: d_step { !IS_FREE(x) ->
 		begin(x, 0, 0); call[x].stage = 0; call[x].token = false; call[x].deferred = false;
+		call[x].executed = false; call[x].spent = false;
 		WHEN(claimant == x + 1) claimant = 0 END }
 	fi
 }
