@@ -242,8 +242,18 @@ except in the following cases. In these, it can last for the requested TTL unles
   crashed holder, with its lock-delay. The caller avoids this by repeating or withdrawing the request through another
   gateway, as Go, Java, Node.js and Python over HTTP do.
 
-A copy of the acquire that is delayed by more than a minute can arrive after the nodes have forgotten its withdrawal,
-and acquire the lock again. For an acquire with *LOCKD_LEASE_ONCE*, see *Gateways*.
+A copy of an acquire can arrive late, for example on a connection that had stalled. The leader refuses it if the request
+was withdrawn, or if the same call had found a lease that was then released. The copy can still acquire the lock again,
+usually for the queue TTL, in these cases:
+
+- The lease expired or was revoked instead of being released.
+- The call never reached the leader, and another call with the same ID obtained the lease. To prevent this, withdraw the
+  request after the release.
+- The leader no longer remembers the request. Its memory covers a minute or 32,768 requests, and can have gaps after a
+  restart, a snapshot or a slot move.
+
+A call that reuses the ID of a lease that was released in the last two minutes gets *LOCKD_CANCELLED* if its own waiter
+or grant expires during the call. For an acquire with *LOCKD_LEASE_ONCE*, see *Gateways*.
 
 # RETURN VALUE
 
