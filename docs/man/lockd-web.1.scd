@@ -438,8 +438,8 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 *SIGHUP*, *systemctl reload lockd-web*
 	Reloads the user file, the users' certificates and the HTTPS files, and checks the files for the cluster. Users
-	keep their sessions if their name and file paths are unchanged. Event streams may end, and clients can resume
-	them. An invalid file is logged and not applied.
+	keep their sessions if their name and file paths are unchanged. Connections and event streams stay open, and
+	only new ones get a new server certificate. An invalid file is logged and not applied.
 
 	A removed user is rejected from then on, and the gateway ends its waits, streams, idle connections and sessions.
 	Its locks, and the sessions that hold them, last until their TTL has passed.

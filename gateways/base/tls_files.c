@@ -75,6 +75,29 @@ void tls_files_free(struct tls_files *files) {
 	*files = (struct tls_files){0};
 }
 
+int credentials_load(const struct options *options, struct credentials **ret) {
+	struct credentials *credentials = calloc(1, sizeof *credentials);
+	int r;
+
+	if (!credentials) {
+		report("cannot load the TLS certificate: out of memory");
+		return EXIT_OTHER;
+	}
+	credentials->refs = 1;
+	r = tls_files_read(options, &credentials->files);
+	*ret = r == 0 && credentials->files.cert ? credentials : NULL;
+	if (!*ret)
+		credentials_unref(credentials);
+	return r;
+}
+
+void credentials_unref(struct credentials *credentials) {
+	if (!credentials || --credentials->refs > 0)
+		return;
+	tls_files_free(&credentials->files);
+	free(credentials);
+}
+
 /* Returns NULL unless the text begins with a certificate. */
 static gnutls_x509_crt_t parse_first(char *pem) {
 	const gnutls_datum_t text = datum_of(pem);

@@ -30,6 +30,17 @@ void tls_files_note_loaded(const struct options *options, bool loaded);
  * because it is not valid at this time or has none of the old one's host names. */
 bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *new, const char *path);
 
+/* The server's certificate. A connection keeps a reference, so a reload does not affect it. */
+struct credentials {
+	struct tls_files files;
+	unsigned refs;
+};
+
+/* Returns 0, or an exit status after printing an error. *ret is NULL if the options ask for no TLS. */
+int credentials_load(const struct options *options, struct credentials **ret);
+/* NULL is ignored. */
+void credentials_unref(struct credentials *credentials);
+
 /* A DER-encoded certificate. */
 struct certificate {
 	unsigned char *bytes; /* NULL: none */

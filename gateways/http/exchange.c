@@ -179,7 +179,7 @@ static void count(const struct exchange *exchange) {
 			    exchange->began_us);
 }
 
-static enum MHD_Result respond(const struct exchange_source *source, const struct exchange *exchange) {
+static enum MHD_Result respond(const struct exchange *exchange) {
 	const struct request *request = exchange->request;
 
 	if (!request->response)
@@ -187,15 +187,15 @@ static enum MHD_Result respond(const struct exchange_source *source, const struc
 	if (!exchange->is_check)
 		count(exchange);
 	add_headers(request->response);
-	if (source->closing || source->web->stopping)
+	if (request->web->stopping)
 		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONNECTION, "close");
 	return MHD_queue_response(request->connection, request->status, request->response);
 }
 
-static enum MHD_Result begin(const struct exchange_source *source, struct MHD_Connection *connection, const char *path,
-			     const char *method, void **state) {
+static enum MHD_Result begin(struct web *web, struct MHD_Connection *connection, const char *path, const char *method,
+			     void **state) {
 	struct exchange *exchange = calloc(1, sizeof *exchange);
-	struct request *request = exchange ? request_new(source->web, connection) : NULL;
+	struct request *request = exchange ? request_new(web, connection) : NULL;
 
 	if (!request) {
 		free(exchange);
@@ -208,8 +208,8 @@ static enum MHD_Result begin(const struct exchange_source *source, struct MHD_Co
 	exchange->unread = announces_large_body(request);
 	if (admit(exchange, path, method) && exchange->unread)
 		refuse_body(request);
-	connections_set_idle(source->web->connections, connection, request->user); /* marks it as recently used */
-	return exchange->unread ? respond(source, exchange) : MHD_YES;
+	connections_set_idle(web->connections, connection, request->user); /* marks it as recently used */
+	return exchange->unread ? respond(exchange) : MHD_YES;
 }
 
 enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection, const char *path, const char *method,
@@ -226,11 +226,11 @@ enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection,
 	}
 	if ((exchange->task.request || prepare(exchange)) && !scheduler_run(&exchange->task, exchange->request))
 		return MHD_YES;
-	return respond(user, exchange);
+	return respond(exchange);
 }
 
 void exchange_end(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code) {
-	const struct exchange_source *source = user;
+	const struct web *web = user;
 	struct exchange *exchange = *state;
 
 	if (!exchange)
@@ -238,9 +238,9 @@ void exchange_end(void *user, struct MHD_Connection *connection, void **state, e
 	scheduler_end(&exchange->task);
 	if (code != MHD_REQUEST_TERMINATED_COMPLETED_OK && exchange->request->on_unsent)
 		exchange->request->on_unsent(exchange->request);
-	connections_set_idle(source->web->connections, connection, exchange->request->user);
+	connections_set_idle(web->connections, connection, exchange->request->user);
 	if (exchange->unread)
-		connections_linger(source->web->connections, connection);
+		connections_linger(web->connections, connection);
 	if (exchange->request->response)
 		MHD_destroy_response(exchange->request->response);
 	request_unref(exchange->request);

@@ -8,14 +8,8 @@
 
 #include <microhttpd.h>
 
-/* The `user` argument of the callbacks. */
-struct exchange_source {
-	struct web *web;
-	atomic_bool closing; /* each connection is closed after its next response */
-};
-
 /* libmicrohttpd calls this after the headers, for each chunk of the body, at the end of the request, and after each
- * suspension. */
+ * suspension. In both callbacks, `user` is the struct web. */
 enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection, const char *path, const char *method,
 				  const char *version, const char *piece, size_t *n, void **state);
 /* The callback for MHD_OPTION_NOTIFY_COMPLETED. */

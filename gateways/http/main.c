@@ -57,7 +57,6 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 		users_poll_files(web->users);
 		users_follow_cluster(web->users);
 		node_poller_use(web->poller, users_ref_for_polling(web->users));
-		server_sweep(server);
 		connections_sweep(web->connections);
 		users_sweep(web->users);
 	} while (number != SIGTERM && number != SIGINT);

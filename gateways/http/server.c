@@ -10,8 +10,6 @@
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/scheduler.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,29 +17,20 @@
 
 enum { CLOSING_CONNECTIONS_MAX = 32 }; /* replaced connections that libmicrohttpd has yet to close */
 
-/* An HTTP daemon with one set of certificates. Each HTTPS reload starts a new one. */
-struct listener {
-	struct exchange_source source;
-	struct MHD_Daemon *daemon;
-	struct tls_files https;
-	int fd; /* the socket of a quiesced daemon; -1 while the daemon owns it */
-	struct listener *older;
-};
-
 struct server {
 	struct web *web;
-	struct listener *listener;
-	struct file_watch listener_watch;
+	struct MHD_Daemon *daemon;
+	struct credentials *first;        /* counted reference, for the daemon's options; NULL: no TLS */
+	const struct credentials *latest; /* owned by web->connections */
+	struct file_watch credentials_watch;
 	char address[NI_MAXHOST + 24];
 };
 
 /* The PEM strings must outlive the daemon. */
 static void add_https(const struct tls_files *https, struct MHD_OptionItem *items) {
-	if (https->cert) {
-		*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0, https->cert};
-		*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, https->key};
-		*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)TLS_PRIORITIES};
-	}
+	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0, https->cert};
+	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, https->key};
+	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)TLS_PRIORITIES};
 	if (https->ca)
 		*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_TRUST, 0, https->ca};
 	*items = (struct MHD_OptionItem){MHD_OPTION_END, 0, NULL};
@@ -59,78 +48,46 @@ static size_t unescape(void *user, struct MHD_Connection *connection, char *text
 	return n;
 }
 
-static struct MHD_Daemon *start_daemon(struct listener *listener, int fd) {
+static struct MHD_Daemon *start_daemon(const struct server *server, int fd) {
 	const unsigned flags =
-		MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | (listener->https.cert ? MHD_USE_TLS : 0);
-	struct connections *connections = listener->source.web->connections;
-	struct MHD_OptionItem items[5];
+		MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | (server->first ? MHD_USE_TLS : 0);
+	struct connections *connections = server->web->connections;
+	struct MHD_OptionItem items[5] = {{MHD_OPTION_END, 0, NULL}};
 
-	add_https(&listener->https, items);
-	return MHD_start_daemon(flags, 0, NULL, NULL, exchange_continue, &listener->source, MHD_OPTION_LISTEN_SOCKET,
-				fd, MHD_OPTION_CONNECTION_LIMIT, connections_max(connections) + CLOSING_CONNECTIONS_MAX,
+	if (server->first)
+		add_https(&server->first->files, items);
+	return MHD_start_daemon(flags, 0, NULL, NULL, exchange_continue, server->web, MHD_OPTION_LISTEN_SOCKET, fd,
+				MHD_OPTION_CONNECTION_LIMIT, connections_max(connections) + CLOSING_CONNECTIONS_MAX,
 				MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)WEB_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
 				(size_t)WEB_HEAD_BYTES_MAX, MHD_OPTION_THREAD_STACK_SIZE, (size_t)WEB_STACK_BYTES,
-				MHD_OPTION_NOTIFY_COMPLETED, exchange_end, &listener->source,
-				MHD_OPTION_NOTIFY_CONNECTION, connections_notify, connections, MHD_OPTION_ARRAY, items,
-				MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_END);
-}
-
-/* No connection of the listener may be suspended. */
-static void listener_free(struct listener *listener) {
-	if (listener->daemon)
-		MHD_stop_daemon(listener->daemon);
-	if (listener->fd >= 0)
-		(void)close(listener->fd);
-	tls_files_free(&listener->https);
-	free(listener);
-}
-
-/* Reads the certificate files. Returns 0, or an exit status after printing an error. */
-static int listener_new(struct web *web, struct listener **ret) {
-	struct listener *listener = calloc(1, sizeof *listener);
-	int r;
-
-	if (!listener) {
-		report("cannot start the HTTP listener: out of memory");
-		return EXIT_OTHER;
-	}
-	listener->source.web = web;
-	listener->fd = -1;
-	r = tls_files_read(web->options, &listener->https);
-	if (r == 0)
-		*ret = listener;
-	else
-		listener_free(listener);
-	return r;
-}
-
-/* Takes ownership of the socket. Returns 0, or an exit status after printing an error. */
-static int listener_open(struct listener *listener, int fd) {
-	listener->daemon = start_daemon(listener, fd);
-	if (listener->daemon)
-		return 0;
-	(void)close(fd);
-	report(listener->https.cert ? "cannot start HTTPS: check that the key matches the certificate"
-				    : "cannot start HTTP: out of memory");
-	return listener->https.cert ? EXIT_USAGE : EXIT_OTHER;
+				MHD_OPTION_NOTIFY_COMPLETED, exchange_end, server->web, MHD_OPTION_NOTIFY_CONNECTION,
+				connections_notify, connections, MHD_OPTION_ARRAY, items, MHD_OPTION_UNESCAPE_CALLBACK,
+				unescape, NULL, MHD_OPTION_END);
 }
 
 static int start(struct web *web, struct server *server) {
 	int r, fd;
 
 	server->web = web;
-	file_watch_reset(&server->listener_watch, TLS_SERVER_FILES(web->options));
-	r = listener_new(web, &server->listener);
+	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(web->options));
+	r = credentials_load(web->options, &server->first);
 	if (r)
 		return r;
+	server->latest = server->first;
 	tls_files_note_loaded(web->options, true);
 	if (!users_reload_trust(web->users))
 		return EXIT_USAGE;
 	r = listen_socket_open("listen", web->options->listen, &fd);
 	if (r)
 		return r;
-	listen_socket_url(fd, server->listener->https.cert ? "https" : "http", server->address, sizeof server->address);
-	return listener_open(server->listener, fd);
+	listen_socket_url(fd, server->first ? "https" : "http", server->address, sizeof server->address);
+	server->daemon = start_daemon(server, fd);
+	if (server->daemon)
+		return 0;
+	(void)close(fd);
+	report(server->first ? "cannot start HTTPS: check that the key matches the certificate"
+			     : "cannot start HTTP: out of memory");
+	return server->first ? EXIT_USAGE : EXIT_OTHER;
 }
 
 int server_start(struct web *web, struct server **ret) {
@@ -144,61 +101,47 @@ int server_start(struct web *web, struct server **ret) {
 	return r;
 }
 
-/* The old and new listeners overlap briefly, so that no connection is refused. */
-static bool replace_listener(struct server *server) {
-	struct listener *old = server->listener, *new;
-	int fd;
+/* The handshake names the CAs, so that a browser offers only their certificates. */
+static bool add_client_cas(const struct tls_files *files, const char *path) {
+	const gnutls_datum_t text = {(unsigned char *)files->ca, files->ca ? (unsigned)strlen(files->ca) : 0};
 
-	if (!old->https.cert)
+	if (!files->ca || gnutls_certificate_set_x509_trust_mem(files->credentials, &text, GNUTLS_X509_FMT_PEM) >= 0)
 		return true;
-	if (listener_new(server->web, &new))
+	report("cannot load %s: expected CA certificates in PEM format", path);
+	return false;
+}
+
+/* Open connections keep the previous certificate. */
+static bool replace_credentials(struct server *server) {
+	const struct options *options = server->web->options;
+	struct credentials *loaded;
+
+	if (!server->latest)
+		return true;
+	if (credentials_load(options, &loaded))
 		return false;
-	if (!tls_files_may_replace(&old->https, &new->https, server->web->options->server_cert)) {
-		listener_free(new);
+	if (!tls_files_may_replace(&server->latest->files, &loaded->files, options->server_cert) ||
+	    !add_client_cas(&loaded->files, options->server_ca)) {
+		credentials_unref(loaded);
 		return false;
 	}
-	fd = fcntl(MHD_get_daemon_info(old->daemon, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd, F_DUPFD_CLOEXEC, 0);
-	if (fd < 0)
-		report("cannot duplicate the listening socket for the reload: %s", strerror(errno));
-	if (fd < 0 || listener_open(new, fd)) {
-		listener_free(new);
-		return false;
-	}
-	old->source.closing = true;
-	old->fd = MHD_quiesce_daemon(old->daemon);
-	new->older = old;
-	server->listener = new;
-	server->web->reloads++;
+	server->latest = loaded;
+	connections_set_credentials(server->web->connections, loaded);
 	return true;
 }
 
 bool server_reload(struct server *server) {
 	bool loaded;
 
-	file_watch_reset(&server->listener_watch, TLS_SERVER_FILES(server->web->options));
-	loaded = replace_listener(server);
+	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->web->options));
+	loaded = replace_credentials(server);
 	tls_files_note_loaded(server->web->options, loaded);
 	return loaded;
 }
 
 void server_poll_files(struct server *server) {
-	if (file_watch_poll(&server->listener_watch, TLS_SERVER_FILES(server->web->options)))
+	if (file_watch_poll(&server->credentials_watch, TLS_SERVER_FILES(server->web->options)))
 		file_watch_report(server_reload(server), "certificate");
-}
-
-void server_sweep(struct server *server) {
-	struct listener **at = &server->listener->older;
-
-	while (*at) {
-		struct listener *old = *at;
-
-		if (MHD_get_daemon_info(old->daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS)->num_connections > 0) {
-			at = &old->older;
-			continue;
-		}
-		*at = old->older;
-		listener_free(old);
-	}
 }
 
 const char *server_address(const struct server *server) {
@@ -206,14 +149,11 @@ const char *server_address(const struct server *server) {
 }
 
 void server_stop(struct server *server) {
-	struct listener *listener;
-
 	server->web->stopping = true;
 	suspensions_interrupt(server->web->suspensions);
 	scheduler_drain(server->web->scheduler);
-	while ((listener = server->listener)) {
-		server->listener = listener->older;
-		listener_free(listener);
-	}
+	if (server->daemon)
+		MHD_stop_daemon(server->daemon);
+	credentials_unref(server->first);
 	free(server);
 }

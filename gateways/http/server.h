@@ -9,13 +9,11 @@ struct server;
 
 /* Starts serving on options->listen. Returns 0, or an exit status after printing an error. */
 int server_start(struct web *web, struct server **ret);
-/* Reloads the HTTPS files. Existing connections close after their next response. If a file is invalid, prints an error,
- * keeps its previous contents and returns false. */
+/* Reloads the HTTPS files for new connections. If a file is invalid, prints an error, keeps its previous contents and
+ * returns false. */
 bool server_reload(struct server *server);
 /* Reloads the HTTPS files that have changed. Call it periodically. */
 void server_poll_files(struct server *server);
-/* Frees replaced listeners that have no connections. */
-void server_sweep(struct server *server);
 
 /* Returns the bound address as "http://HOST:PORT". */
 const char *server_address(const struct server *server);

@@ -1,41 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/stream.h"
-#include "cli/base/report.h"
-#include "gateways/base/options.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { TLS_HANDSHAKE_RECORD = 0x16 };
-
-int credentials_load(const struct options *options, struct credentials **ret) {
-	struct credentials *credentials = calloc(1, sizeof *credentials);
-	int r;
-
-	if (!credentials) {
-		report("cannot load the TLS certificate: out of memory");
-		return EXIT_OTHER;
-	}
-	credentials->refs = 1;
-	r = tls_files_read(options, &credentials->files);
-	*ret = r == 0 && credentials->files.cert ? credentials : NULL;
-	if (!*ret)
-		credentials_unref(credentials);
-	return r;
-}
-
-void credentials_unref(struct credentials *credentials) {
-	if (!credentials || --credentials->refs > 0)
-		return;
-	tls_files_free(&credentials->files);
-	free(credentials);
-}
 
 bool stream_init(struct stream *stream, int fd, struct credentials *credentials) {
 	*stream =

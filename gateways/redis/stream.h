@@ -7,17 +7,6 @@
 
 #include <sys/types.h>
 
-/* The server's certificate. A stream keeps a reference, so a reload does not affect it. */
-struct credentials {
-	struct tls_files files;
-	unsigned refs;
-};
-
-/* Returns 0, or an exit status after printing an error. *ret is NULL if the options ask for no TLS. */
-int credentials_load(const struct options *options, struct credentials **ret);
-/* NULL is ignored. */
-void credentials_unref(struct credentials *credentials);
-
 struct stream {
 	int fd;
 	struct credentials *credentials;

@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks of TLS files at startup, at a reload and with --check-config, and gateways that cannot poll."""
+import contextlib
 import os
 import shutil
 import signal
+import socket
+import ssl
 import subprocess
 import time
 from pathlib import Path
 
 from fixture import BUILD, REDIS, SELECTED, WEB, await_metric, scrape, start_cluster, start_redis, start_web
+from harness import read_until, receive
 from processes import PATIENCE, eventually, killed, run_tests
 from resp import Connection
 
@@ -132,6 +136,66 @@ def test_expiry_and_reload() -> None:
             users()
             gateway.process.send_signal(signal.SIGHUP)
             await_metric(gateway, user, None)
+
+
+def test_reloads_keep_connections() -> None:
+    """One connection has a bearer token, and one a client certificate. lockd-web also has an event stream."""
+    def connect(certificate: str | None = None) -> ssl.SSLSocket:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(CA)
+        if certificate:
+            context.load_cert_chain(f"{certificate}.crt", f"{certificate}.key")
+        connection = socket.create_connection(("127.0.0.1", gateway.port), PATIENCE)
+        return stack.enter_context(context.wrap_socket(connection, server_hostname="127.0.0.1"))
+
+    def serves_latest() -> bool:
+        with connect() as connection:
+            return connection.getpeercert(True) == ssl.PEM_cert_to_DER_cert(Path("renewed.crt").read_text())
+
+    def check(step: str) -> None:
+        for connection, headers in (ann, [bearer]), (bob, []):
+            if program == WEB:
+                status, _, got = receive(gateway.send("GET /v1/locks HTTP/1.1", *headers, on=connection))
+                assert (status, got["Connection"]) == (200, None), (step, status, got["Connection"])
+            else:
+                connection.sendall(b"GET absent\r\n")
+                assert connection.recv(100) == b"$-1\r\n", step
+        assert serves_latest(), step
+
+    bearer = f"Authorization: Bearer {TOKEN}0"
+    for program, start, prefix in GATEWAYS:
+        issue("renewed", "serverAuth")
+        issue("ann", "clientAuth")
+        shutil.copy(CA, "clients.crt")
+        shutil.copy("ca.crl", "clients.crl")
+        options = *served(prefix, "renewed"), f"--{prefix}-ca=clients.crt", f"--{prefix}-crl=clients.crl"
+        with start(*users(ann="ann", bob="good"), *options) as gateway, contextlib.ExitStack() as stack:
+            ann, bob = connect(), connect("good")
+            if program == WEB:
+                stream = gateway.send("GET /v1/observe?name=office HTTP/1.1", bearer, on=connect())
+                read_until(stream, b"event: vacant")
+            else:
+                ann.sendall(f"AUTH {TOKEN}0\r\n".encode())
+                read_until(ann, b"+OK\r\n")
+            for count, (step, change) in enumerate({
+                "nothing": lambda: None,
+                "the user file": lambda: users(ann="ann", bob="good", cyd="good"),
+                "the server's certificate": lambda: issue("renewed", "serverAuth"),
+                "the CA": lambda: Path("clients.crt").write_text(Path(CA).read_text() + Path("old.crt").read_text()),
+                "the CRL": lambda: authority("-gencrl -out clients.crl"),
+                "a certificate for the cluster": lambda: issue("ann", "clientAuth"),
+            }.items(), 1):
+                change()
+                gateway.process.send_signal(signal.SIGHUP)
+                gateway.await_log("reloaded users and certificates", count)
+                check(step)
+            issue("renewed", "serverAuth")
+            eventually(serves_latest, "the gateway does not notice the file")
+            check("the server's certificate, without a signal")
+            if program == WEB:
+                receive(gateway.send("POST /v1/lease/acquire HTTP/1.1", bearer, "Content-Type: application/json",
+                                     "Content-Length: 17", body=b'{"name":"office"}', on=ann))
+                read_until(stream, b"event: leader")
 
 
 def test_expiry_while_running() -> None:

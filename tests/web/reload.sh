@@ -42,7 +42,7 @@ for name in maria bob; do
 done
 stream=$!
 
-# An open connection survives the reload, and is closed after its next response.
+# An open connection survives the reload.
 visitors maria other cyd cyd
 put new
 timeout "$patience" python3 - "${url#https://}" "$web_pid" web.log <<'END' || fail "an open connection: $(cat web.log)"
@@ -56,7 +56,7 @@ while "reloaded users" not in open(log).read():
     time.sleep(0.05)
 connection.request("GET", "/v1/visitor")
 answer = connection.getresponse()
-assert (answer.status, answer.getheader("Connection")) == (200, "close"), answer.getheaders()
+assert (answer.status, answer.getheader("Connection")) == (200, None), answer.getheaders()
 END
 wait $stream || fail "Bob's stream goes on"
 second=$(shown)

@@ -39,9 +39,8 @@ struct stream {
 	struct web *web;
 	struct request *request; /* counted reference */
 	int64_t written_ms;
-	bool failed;      /* the error has been written */
-	bool reset;       /* the ID that forces a gap has been written */
-	unsigned reloads; /* web->reloads when the stream started */
+	bool failed; /* the error has been written */
+	bool reset;  /* the ID that forces a gap has been written */
 	bool counts_as_watch;
 	struct lockd_watcher *watcher; /* NULL: the stream observes an election */
 	struct election_subscriber subscriber;
@@ -149,7 +148,7 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 
 /* Returns whether the stream ends once the queued events are written. */
 static bool ends(const struct stream *stream) {
-	return stream->overrun || stream->refusal || stream->web->stopping || stream->web->reloads != stream->reloads;
+	return stream->overrun || stream->refusal || stream->web->stopping;
 }
 
 static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {
@@ -250,7 +249,6 @@ static struct stream *stream_new(struct request *request) {
 	}
 	stream->web = request->web;
 	stream->request = request_ref(request);
-	stream->reloads = request->web->reloads;
 	(void)pthread_mutex_init(&stream->mutex, NULL);
 	clock_cond_init(&stream->changed);
 	STAILQ_INIT(&stream->events);

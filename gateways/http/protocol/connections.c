@@ -3,6 +3,7 @@
 #include "api/share.h"
 #include "gateways/base/clock.h"
 #include "gateways/base/program.h"
+#include "gateways/base/tls_files.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/usage.h"
 #include "gateways/http/base/workers.h"
@@ -26,6 +27,7 @@ struct connection {
 	int fd;
 	struct user *idle_user; /* counted reference; NULL: the connection is not in the idle list */
 	bool replaced;
+	struct credentials *credentials; /* counted reference; NULL: the daemon's */
 	struct tls_transport transport;
 };
 
@@ -34,8 +36,9 @@ struct connections {
 	struct workers *drainers;
 	atomic_uint n_lingering;
 
-	pthread_mutex_t mutex;         /* protects the members below and all connections */
-	TAILQ_HEAD(, connection) idle; /* least recently used first */
+	pthread_mutex_t mutex;           /* protects the members below and all connections */
+	TAILQ_HEAD(, connection) idle;   /* least recently used first */
+	struct credentials *credentials; /* counted reference; NULL before the first reload */
 };
 
 struct connections *connections_new(void) {
@@ -60,12 +63,31 @@ void connections_free(struct connections *connections) {
 	if (!connections)
 		return;
 	workers_free(connections->drainers);
+	credentials_unref(connections->credentials);
 	(void)pthread_mutex_destroy(&connections->mutex);
 	free(connections);
 }
 
 unsigned connections_max(const struct connections *connections) {
 	return (unsigned)share_capacity(connections->limit->max) - connections->limit->unavailable;
+}
+
+void connections_set_credentials(struct connections *connections, struct credentials *credentials) {
+	(void)pthread_mutex_lock(&connections->mutex);
+	credentials_unref(connections->credentials);
+	connections->credentials = credentials;
+	(void)pthread_mutex_unlock(&connections->mutex);
+}
+
+/* libmicrohttpd cannot change a daemon's certificate, but it reports a connection before its handshake. */
+static void use_credentials(struct connection *connection, struct MHD_Connection *handle,
+			    struct credentials *credentials) {
+	gnutls_session_t tls = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
+
+	connection->credentials = credentials;
+	credentials->refs++;
+	/* Replacing the credentials of a type allocates nothing, so it cannot fail. */
+	(void)gnutls_credentials_set(tls, GNUTLS_CRD_CERTIFICATE, credentials->files.credentials);
 }
 
 static int socket_of(struct MHD_Connection *handle) {
@@ -117,10 +139,13 @@ void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 		*state = connection = add(connections, socket_of(handle));
 		if (connection)
 			tls_transport_attach(&connection->transport, handle);
+		if (connection && connections->credentials)
+			use_credentials(connection, handle, connections->credentials);
 	} else if (connection) {
 		set_idle(connections, connection, NULL);
 		if (!connection->replaced)
 			connections->limit->used--;
+		credentials_unref(connection->credentials);
 		free(connection);
 		*state = NULL;
 	}

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 struct connections;
+struct credentials;
 struct user;
 
 /* Raises the process's limit on open files, and logs a warning if that allows fewer than WEB_CONNECTIONS_MAX
@@ -19,6 +20,9 @@ void connections_free(struct connections *connections);
 
 /* Includes the reserve. */
 unsigned connections_max(const struct connections *connections);
+
+/* New HTTPS connections use these credentials instead of the daemon's. Takes over the reference. */
+void connections_set_credentials(struct connections *connections, struct credentials *credentials);
 
 /* The callback for MHD_OPTION_NOTIFY_CONNECTION, with the struct connections as `user`. */
 void connections_notify(void *user, struct MHD_Connection *handle, void **state,

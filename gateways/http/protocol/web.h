@@ -17,7 +17,6 @@ struct web {
 	struct scheduler *scheduler;
 	struct suspensions *suspensions;
 	atomic_bool stopping; /* new requests are rejected, and event streams end */
-	atomic_uint reloads;  /* number of HTTPS reloads; streams opened before the last one end */
 };
 
 #endif
