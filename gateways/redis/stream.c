@@ -63,6 +63,9 @@ static ssize_t shake_hands(struct stream *stream) {
 			end_tls(stream);
 			return STREAM_NOT_TLS;
 		}
+		/* A client that has given up in the listen queue gets no handshake, which would delay the others. */
+		if (stream_is_closed(stream, &(struct silence){0}))
+			return STREAM_FAILED;
 		stream->state = STREAM_HANDSHAKE;
 	}
 	r = gnutls_handshake(stream->tls);

@@ -2,6 +2,7 @@
 """The checks of TLS files at startup, at a reload and with --check-config, and gateways that cannot poll."""
 import contextlib
 import os
+import resource
 import shutil
 import signal
 import socket
@@ -12,7 +13,7 @@ from pathlib import Path
 
 from fixture import BUILD, REDIS, SELECTED, WEB, await_metric, scrape, start_cluster, start_redis, start_web
 from harness import read_until, receive
-from processes import PATIENCE, eventually, killed, run_tests
+from processes import PATIENCE, eventually, frozen, killed, run_tests
 from resp import Connection
 
 CA = "lockd-certs/ca.crt"
@@ -196,6 +197,29 @@ def test_reloads_keep_connections() -> None:
                 receive(gateway.send("POST /v1/lease/acquire HTTP/1.1", bearer, "Content-Type: application/json",
                                      "Content-Length: 17", body=b'{"name":"office"}', on=ann))
                 read_until(stream, b"event: leader")
+
+
+def test_backlog_of_departed_clients() -> None:
+    """1,000 connections wait for the gateway. Their clients give up, but can still see whether it answers."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    hello = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
+    message = hello.read()
+    for program, start, prefix in GATEWAYS:
+        with start(*own("good"), *served(prefix, "server")) as gateway, contextlib.ExitStack() as stack:
+            address = "127.0.0.1", gateway.port
+            with frozen(gateway):
+                staying, *departed = (stack.enter_context(socket.create_connection(address, PATIENCE))
+                                      for _ in range(1000))
+                staying.sendall(message)
+                for connection in departed:
+                    connection.sendall(message)
+                    connection.shutdown(socket.SHUT_WR)
+            assert staying.recv(1) == message[:1]
+            for connection in departed:
+                with contextlib.suppress(ConnectionResetError):
+                    assert connection.recv(1) != message[:1], f"{program.name} begins a handshake"
 
 
 def test_expiry_while_running() -> None:

@@ -33,8 +33,14 @@ static ssize_t note_result(struct tls_transport *transport, ssize_t result) {
 
 static ssize_t pull(gnutls_transport_ptr_t user, void *data, size_t bytes) {
 	struct tls_transport *transport = user;
+	const ssize_t n = recv(transport->fd, data, bytes, 0);
 
-	return note_result(transport, recv(transport->fd, data, bytes, 0));
+	/* A client that has given up in the listen queue gets no handshake, which would delay those behind it. */
+	if (n > 0 && !transport->has_received &&
+	    poll(&(struct pollfd){.fd = transport->fd, .events = POLLRDHUP}, 1, 0) > 0)
+		return note_result(transport, 0);
+	transport->has_received |= n > 0;
+	return note_result(transport, n);
 }
 
 static ssize_t push(gnutls_transport_ptr_t user, const giovec_t *parts, int n) {

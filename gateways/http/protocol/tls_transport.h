@@ -8,10 +8,12 @@
 #define GATEWAYS_HTTP_PROTOCOL_TLS_TRANSPORT_H
 
 #include <microhttpd.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct tls_transport {
 	int fd, epoll_fd;
+	bool has_received;
 	uint64_t progress; /* the event thread's count at this connection's last failed attempt */
 	unsigned attempts; /* failed attempts at that count */
 };
