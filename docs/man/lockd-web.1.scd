@@ -245,8 +245,9 @@ Do not use it as a liveness probe, or as the readiness probe of a pod that also 
 The packages for Go, Java, Node.js and Python handle the failures of a load balancer as follows:
 
 Some requests go to a gateway that hangs or is cut off from the cluster
-	A renewal gets about 20 attempts before its lease ends, so holders keep their locks. Other calls are slower and
-	can time out, a waiter can lose its position, and an observer on a gateway that is cut off sees no changes.
+	A renewal gets about 20 attempts before its lease ends, or 10 if TLS handshakes hang, so holders keep their
+	locks. Other calls are slower and can time out, a waiter can lose its position, and an observer on a gateway
+	that is cut off sees no changes.
 
 Status 404 or another certificate, as during a restart of the load balancer
 	If the URL has worked for this client before, calls continue as in an outage. Otherwise they fail at once.

@@ -73,6 +73,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		// A load balancer can repeat a single request on another gateway, but not a line of a batch.
 		prefersSingle := latest != nil && latest.wasAcknowledged() && attempts >= len(c.gateways.targets())
 		switch {
+		case !hasSlot && c.awaitsConnection(a, attempts): // it is not sent, and becomes overdue
 		case prefersSingle && (hasSlot || window.tryEnter()):
 			a.startSingle(window)
 		case a.batcher != nil && a.batcher.add(a):
@@ -115,7 +116,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 				}
 				latestFailed = true
 				failures.add(latest.target, errNoResponse)
-				latest.pool().closeIfSilent(latest.sent)
+				latest.pool().closeIfSilent(latest.target, latest.sent)
 			}
 			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {
 				r.hedgeDelay = shorter(2*r.hedgeDelay, maxHedgeDelay)
@@ -152,6 +153,17 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		}
 	}
 	return response{repeated: attempts > 0}, because(ErrUnavailable, failures.last)
+}
+
+// awaitsConnection reports whether the attempt would repeat a renewal at a target to which the client is still
+// connecting. Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a
+// hung gateway, so it is left for the end of the lease.
+func (c *Client) awaitsConnection(a *attempt, attempts int) bool {
+	if !a.request.persistent || !a.pool().isConnecting(a.target) || attempts < len(c.gateways.targets()) {
+		return false
+	}
+	left := a.request.validUntil - now()
+	return left <= 0 || left > 2*a.request.hedgeDelay
 }
 
 // hedgeDelayAfter is short for a renewal whose lease is about to end. A load balancer can send every second attempt to

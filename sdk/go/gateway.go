@@ -95,6 +95,7 @@ func (router) RoundTrip(message *http.Request) (*http.Response, error) {
 	reply, err := r.pool.RoundTrip(message)
 	if err == nil {
 		r.pool.answered.Store(int64(now()))
+		r.pool.connecting.Delete(r.address)
 	}
 	return reply, err
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -21,7 +22,8 @@ const (
 // end of another.
 type pool struct {
 	*http.Transport
-	answered atomic.Int64 // when the latest response arrived
+	answered   atomic.Int64 // when the latest response arrived
+	connecting sync.Map     // the addresses of the targets whose latest event is the start of a dial
 }
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -54,16 +56,26 @@ func detached(dial dialFunc, handshakes *window) dialFunc {
 		case <-request.Done():
 			return nil, request.Err()
 		}
+		if r, ok := request.Value(routeKey{}).(route); ok {
+			r.pool.connecting.Store(r.address, nil)
+			defer r.pool.connecting.Delete(r.address)
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
 		defer cancel()
 		return dial(ctx, network, address)
 	}
 }
 
+func (p *pool) isConnecting(t target) bool {
+	_, found := p.connecting.Load(t.address)
+	return found
+}
+
 // closeIfSilent closes the idle connections unless the pool has had a response since the time. A network fault may have
 // broken all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
-func (p *pool) closeIfSilent(since time.Duration) {
-	if time.Duration(p.answered.Load()) < since {
+// The transport would also close a connection that is still being opened, after its first response.
+func (p *pool) closeIfSilent(t target, since time.Duration) {
+	if time.Duration(p.answered.Load()) < since && !p.isConnecting(t) {
 		p.CloseIdleConnections()
 	}
 }

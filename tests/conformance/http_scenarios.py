@@ -7,9 +7,10 @@ import threading
 import time
 
 from driver import OVER_HTTP, PYTHON_OVER_HTTP
-from processes import PATIENCE, eventually, expect_fast, frozen, killed
-from proxy import Proxy
-from scenario import LONG_TTL_MS, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
+from processes import PATIENCE, TIMING, eventually, expect_fast, frozen, killed
+from proxy import Proxy, SlowHandshakes
+from scenario import (LONG_TTL_MS, NO_LIMIT, TTL_MS, await_renewals, complete, expect, finish, outlast_ttl,
+                      scenario, send)
 
 
 def start_proxy(run, **rules):
@@ -145,6 +146,45 @@ def dead_connections(run):
     time.sleep(2)  # the cluster lets a lease outlast its TTL by a little
     for driver in drivers:
         assert run.cluster.is_held(f"{driver.name}/0"), f"{driver.id} has lost its lock"
+
+
+def hold_through_relays(run, ttl_ms):
+    """Returns a holder for each language, which has renewed its lease over HTTPS, and the relay of each."""
+    relays = [run.enter_context(SlowHandshakes(run.cluster.gateways[1].port, per_second=150)) for _ in run.languages]
+    holders = [run.start(language, "lock", f"{run.name}/{language}", ttl_ms, NO_LIMIT, "value", 1, urls=[relay.url])
+               for language, relay in zip(run.languages, relays)]
+    expect(holders, "ready")
+    expect(holders, "started")
+    await_renewals(run, [holder.name for holder in holders])
+    return holders, relays
+
+
+@scenario("renewals", OVER_HTTP)
+def busy_gateway(run):
+    """A new connection waits for several hedge delays, as at a gateway to which thousands of clients return. The
+    renewal after it needs no other."""
+    holders, relays = hold_through_relays(run, 2 * TTL_MS)
+    before = [relay.connections for relay in relays]
+    for relay in relays:
+        relay.restart(delay=3.5)
+    for _ in range(2):
+        await_renewals(run, [holder.name for holder in holders])
+    counts = {holder.id: relay.connections - count for holder, relay, count in zip(holders, relays, before)}
+    # On a busy machine, a renewal can become overdue after the handshake too.
+    assert max(counts.values()) <= (1 if TIMING else 2), f"new connections: {counts}"
+    finish(holders)
+    complete(holders, "ok")
+
+
+@scenario("renewals", OVER_HTTP)
+def hung_handshakes(run):
+    """A TCP load balancer sends the open connections and the next three to a frozen gateway."""
+    holders, relays = hold_through_relays(run, TTL_MS)
+    for relay in relays:
+        relay.freeze(hangs=3)
+    outlast_ttl()
+    finish(holders)
+    complete(holders, "ok")
 
 
 @scenario("requests", OVER_HTTP)

@@ -9,7 +9,8 @@ import time
 from driver import OVER_HTTP, PYTHON_OVER_HTTP
 from processes import TIMING, eventually, expect_fast, frozen, killed
 from proxy import SlowHandshakes
-from scenario import LONG_TTL_MS, NO_LIMIT, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
+from scenario import (LONG_TTL_MS, NO_LIMIT, TTL_MS, await_renewals, complete, expect, finish, outlast_ttl,
+                      scenario, send)
 
 HEDGE_SECONDS = 0.3  # no package repeats an unanswered request sooner
 HOUR_MS = 3_600_000
@@ -405,18 +406,6 @@ def cooldown_in_outage(run):
         expect(holders, "unconfirmed")
         time.sleep(62)
     await_cooldown(run, holders)
-
-
-def await_renewals(run, names):
-    """Waits until the end of each lease has moved."""
-    def seconds_left(name):
-        holders = run.cluster.http("lock", name=name).get("holders")
-        assert holders, f"{name} is lost"
-        return (holders[0]["lease_ms"] or 0) / 1000
-
-    latest_ends = {name: seconds_left(name) + time.monotonic() for name in names}
-    for name, end in latest_ends.items():
-        eventually(lambda: time.monotonic() + seconds_left(name) > end + 0.5, f"{name} is not renewed", interval=0.2)
 
 
 @scenario("burst")

@@ -130,6 +130,8 @@ class SlowHandshakes:
     def __init__(self, gateway, per_second):
         self._gateway, self._interval, self._next_turn = gateway, 1 / per_second, 0
         self.connections = 0
+        self._generation = self._hangs = self._delay = 0
+        self._clients = []
         listener = socket.create_server(("127.0.0.1", 0))
         self.url = f"https://127.0.0.1:{listener.getsockname()[1]}"
         self._stopping = threading.Event()
@@ -143,7 +145,19 @@ class SlowHandshakes:
         self._stopping.set()
         self._thread.join()
 
+    def freeze(self, hangs):
+        """The open connections relay nothing more, and neither do the next `hangs` ones."""
+        self._hangs = hangs
+        self._generation += 1
+
+    def restart(self, delay):
+        """Closes the open connections. New ones wait for the delay in seconds, which counts from the first of them."""
+        self._delay = delay
+        for client in list(self._clients):
+            self._loop.call_soon_threadsafe(client.close)
+
     async def _serve(self, listener):
+        self._loop = asyncio.get_running_loop()
         server = await asyncio.start_server(self._relay, sock=listener, backlog=4096)
         while not self._stopping.is_set():
             await asyncio.sleep(0.1)
@@ -152,14 +166,19 @@ class SlowHandshakes:
     async def _relay(self, from_client, to_client):
         now = asyncio.get_running_loop().time()
         self.connections += 1
-        self._next_turn = max(self._next_turn + self._interval, now)
+        self._clients.append(to_client)
+        self._hangs -= 1
         with contextlib.suppress(asyncio.CancelledError), contextlib.closing(to_client):
+            if self._hangs >= 0:
+                await asyncio.Event().wait()
+            self._next_turn, self._delay = max(self._next_turn + self._interval, now + self._delay), 0
             await asyncio.sleep(self._next_turn - now)
             from_gateway, to_gateway = await asyncio.open_connection("127.0.0.1", self._gateway)
             await asyncio.gather(self._copy(from_client, to_gateway), self._copy(from_gateway, to_client))
 
-    @staticmethod
-    async def _copy(source, destination):
+    async def _copy(self, source, destination):
+        generation = self._generation
         with contextlib.suppress(ConnectionError), contextlib.closing(destination):
             while data := await source.read(65536):
-                destination.write(data)
+                if generation == self._generation:
+                    destination.write(data)

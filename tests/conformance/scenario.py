@@ -115,5 +115,17 @@ def complete(drivers, *results):
     return messages
 
 
+def await_renewals(run, names):
+    """Waits until the end of each lease has moved."""
+    def seconds_left(name):
+        holders = run.cluster.http("lock", name=name).get("holders")
+        assert holders, f"{name} is lost"
+        return (holders[0]["lease_ms"] or 0) / 1000
+
+    latest_ends = {name: seconds_left(name) + time.monotonic() for name in names}
+    for name, end in latest_ends.items():
+        eventually(lambda: time.monotonic() + seconds_left(name) > end + 0.5, f"{name} is not renewed", interval=0.2)
+
+
 def outlast_ttl(ttl_ms=TTL_MS):
     time.sleep(ttl_ms / 1000 + 1)

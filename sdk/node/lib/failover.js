@@ -92,6 +92,11 @@ class Call {
     const {cluster, request, latest} = this;
     const {targets} = cluster;
     const target = latest ? targets.after(latest.target) : targets.first();
+    if (this.awaitsConnection(target)) { // the attempt is not sent, and becomes overdue
+      this.attempts++;
+      this.hedge(this.latest = {target, batcher: undefined, line: undefined, overdue: false}, now());
+      return undefined;
+    }
     // A long poll would keep the connection of a batch for seconds.
     const canBeBatched = !request.get && !request.single && (request.waitMs ?? 0) <= SHORT_POLL_MS;
     const batcher = canBeBatched ? cluster.batcherFor(target) : undefined;
@@ -110,6 +115,19 @@ class Call {
     line.response.then(response => response ? this.succeed(attempt, response) : this.sendAfterRefusal(attempt),
       error => this.fail(attempt, error));
     return undefined;
+  }
+
+  /**
+   * Whether an attempt would repeat a renewal at a target to which the client is still connecting. Another handshake
+   * would delay a busy gateway further. It can help only if a load balancer has chosen a hung gateway, so it is left
+   * for the end of the lease.
+   * @param {Target} target
+   */
+  awaitsConnection({gateway, address}) {
+    const {request} = this;
+    if (!request.persistent || !gateway.poolFor(request, address).connecting.has(address)) return false;
+    const leftMs = (request.validUntil ?? 0) - now();
+    return this.attempts >= this.cluster.targets.all().length && (leftMs <= 0 || leftMs > 2 * this.hedgeDelayMs);
   }
 
   /**

@@ -220,6 +220,7 @@ class Gateway {
         path: this.prefix + path,
         headers: this.#headers[type],
       });
+      if (!outgoing.reusedSocket) outgoing.on('socket', socket => pool.noteSocket(socket, address));
       if (onSocket) outgoing.on('socket', onSocket);
       // The request is written right after this event.
       if (renews && outgoing.reusedSocket && wasBlockedRecently())
@@ -231,6 +232,7 @@ class Gateway {
       });
       outgoing.on('error', reject).on('close', forget).on('response', response => {
         pool.answered = now();
+        pool.connecting.delete(address);
         resolve(response.setEncoding('utf8').on('end', forget));
       });
       outgoing.end(body);

@@ -14,6 +14,19 @@ class Pool {
     // Without a connection limit, no request waits for the connection of another.
     this.agent = new protocol.Agent({...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS});
     this.answered = -Infinity; // when the latest response arrived
+    /** @type {Set<string | undefined>} the addresses of the targets whose latest event is the start of a connection */
+    this.connecting = new Set();
+  }
+
+  /**
+   * @param {import('node:net').Socket} socket
+   * @param {string | undefined} address
+   */
+  noteSocket(socket, address) {
+    if (!socket.connecting) return;
+    const end = () => this.connecting.delete(address);
+    this.connecting.add(address);
+    socket.once('encrypted' in socket ? 'secureConnect' : 'connect', end).once('close', end);
   }
 
   /** @param {string} host */

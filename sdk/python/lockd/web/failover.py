@@ -181,7 +181,21 @@ class Call:
                 self._is_at_limit, self._turn = False, object()
                 self._engine.retries.enter(self._turn, self._enter_window)
                 return
-        self._enter_window()
+        if self._awaits_connection(target := self._engine.gateways.after(self._target)):
+            self._target, self._attempts = target, self._attempts + 1  # the attempt is not sent
+            self._set_timer(self._current_hedge_delay(), self._retry)
+        else:
+            self._enter_window()
+
+    def _awaits_connection(self, target: Target) -> bool:
+        """Whether an attempt would repeat a renewal at a target to which the client is still connecting.
+
+        Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a hung
+        gateway, so it is left for the end of the lease.
+        """
+        return (self._valid_until is not None and self._pool(target).is_connecting
+                and self._attempts >= len(self._engine.gateways.targets())
+                and not 0 < self._valid_until - now() <= 2 * self._hedge_delay)
 
     async def _attempt(self, number: int, target: Target, wait: float) -> None:
         limit: asyncio.TimerHandle | None = None

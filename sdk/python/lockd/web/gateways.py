@@ -102,6 +102,7 @@ class Pool:
         self.is_for_holders = is_for_holders
         self._idle: collections.deque[tuple[Connection, float]] = collections.deque()
         self.answered = now()
+        self.is_connecting = False  # the latest event is the start of a connection
         self.handshakes = Window(4, 0.25 if is_for_holders else 2, backs_off=False)
 
     def take(self) -> Connection | None:
@@ -113,7 +114,7 @@ class Pool:
         return None
 
     def put(self, connection: Connection) -> None:
-        self.answered = now()
+        self.answered, self.is_connecting = now(), False
         self._idle.append((connection, self.answered))
 
     def close(self, idle_seconds: float = 0) -> None:
@@ -163,30 +164,33 @@ class Gateways:
         """
         if (connection := pool.take()) or not target.gateway.uses_tls:
             on_turn()
-            return connection or await self._dial(target)
+            return connection or await self._dial(target, pool)
         turn, pause = asyncio.Event(), 0.0
         try:
             pool.handshakes.enter(turn, turn.set)
             await turn.wait()
             on_turn()
             began = now()
-            connection = pool.take() or await self._dial(target)
+            connection = pool.take() or await self._dial(target, pool)
             pause = 0 if pool.is_for_holders else now() - began
             return connection
         finally:
             asyncio.get_running_loop().call_later(pause, pool.handshakes.leave, turn)
 
-    async def _dial(self, target: Target) -> Connection:
+    async def _dial(self, target: Target, pool: Pool) -> Connection:
         gateway, loop = target.gateway, asyncio.get_running_loop()
         tls, name = (self._tls, gateway.host.rstrip(".")) if gateway.uses_tls else (None, None)
         addresses = [target.address] if target.address else list(await gateway.resolve())
         while True:
             try:
+                pool.is_connecting = True
                 return (await loop.create_connection(
                     Connection, addresses.pop(0), gateway.port, ssl=tls, server_hostname=name))[1]
             except OSError as error:
                 if not addresses or isinstance(error, ssl.SSLError):
                     raise
+            finally:
+                pool.is_connecting = False
 
     def format_request(self, gateway: Gateway, path: str, fields: Document) -> bytes:
         headers = f"HTTP/1.1\r\nHost: {gateway.authority}\r\nUser-Agent: lockd-python\r\n{self._authorization}"

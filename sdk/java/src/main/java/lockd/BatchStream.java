@@ -87,7 +87,7 @@ final class BatchStream implements BodySubscriber<String> {
         try {
             HttpRequest.Builder message = HttpRequest.newBuilder(URI.create(target.url() + "/v1/lease/batch" + query))
                     .header("Content-Type", "application/jsonl").POST(HttpRequest.BodyPublishers.ofByteArray(body));
-            int code = target.gateway().forBatches.send(target.gateway().withHeaders(target, message),
+            int code = target.gateway().forBatches.send(target, target.gateway().withHeaders(target, message),
                     response -> response.statusCode() == Reply.OK ? this : BodySubscribers.replacing("")).statusCode();
             if (code != Reply.OK) {
                 Threads.LOOP.execute(() -> end(code, () -> Reply.failure("UNREACHABLE",

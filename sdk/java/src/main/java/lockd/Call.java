@@ -201,12 +201,27 @@ final class Call {
         boolean staysSingle = latest != null && latest.wasAcknowledged() && attempts >= gateways.targets().size()
                 && window.hasRoom();
         Attempt attempt = newAttempt();
-        if (!staysSingle && attempt.joinBatch()) {
+        if (awaitsConnection(attempt.target)) {
+            attempt.ended = true; // it is not sent, and becomes overdue
+            track(attempt);
+        } else if (!staysSingle && attempt.joinBatch()) {
             track(attempt);
         } else {
             slot = window.newSlot();
             slot.enter(() -> attemptWithSlot(staysSingle));
         }
+    }
+
+    /**
+     * Returns whether an attempt would repeat a renewal at a target to which the client is still connecting. Another
+     * handshake would delay a busy gateway further. It can help only if a load balancer has chosen a hung gateway, so
+     * it is left for the end of the lease.
+     */
+    private boolean awaitsConnection(Target target) {
+        Gateway gateway = target.gateway();
+        long leftMs = validUntilMs - Time.now();
+        return isRenewal && (gateway.poolFor(request).isConnecting(target) || gateway.forBatches.isConnecting(target))
+                && attempts >= gateways.targets().size() && (leftMs <= 0 || leftMs > 2 * request.hedgeMs());
     }
 
     /** The target may have changed during the wait, or its probe may have succeeded. */
@@ -251,7 +266,7 @@ final class Call {
         }
         latest.failed = true;
         failures.add(latest.target, request, Reply.silence(latest.target));
-        latest.pool().discardIfSilent(latest.startedMs);
+        latest.pool().discardIfSilent(latest.target, latest.startedMs);
         retry();
     }
 

@@ -109,7 +109,7 @@ final class Gateway {
         long sentMs = Time.now();
         HttpResponse<String> response;
         try {
-            response = poolFor(request).send(withHeaders(target, request.toHttp(target.url())), handler);
+            response = poolFor(request).send(target, withHeaders(target, request.toHttp(target.url())), handler);
         } catch (IOException | InterruptedException | RuntimeException | Error error) {
             return Reply.of(target, error);
         }

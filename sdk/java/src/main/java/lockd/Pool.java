@@ -4,12 +4,19 @@ package lockd;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublisher;
+import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Connections to a gateway, which an HttpClient keeps. */
 final class Pool {
     private static final long REPLACEMENT_INTERVAL_MS = 1000;
+    private static final long IDLE_CONNECTION_MS_MAX = 50; // for a request to get one
 
+    /** Since when the requests for a target have been waiting, while none has got a connection or has ended. */
+    private final Map<Target, Long> waitingSinceMs = new ConcurrentHashMap<>();
     private final HttpClients clients; // protected by this object's monitor
     private volatile boolean unused; // the client is closed, and has no call or lease left
     private volatile HttpClient http; // null until it is needed
@@ -34,11 +41,11 @@ final class Pool {
     }
 
     /** This blocks, because the future of sendAsync() is completed in the common pool. An interrupt cancels it. */
-    HttpResponse<String> send(HttpRequest request, HttpResponse.BodyHandler<String> handler)
+    HttpResponse<String> send(Target target, HttpRequest request, HttpResponse.BodyHandler<String> handler)
             throws IOException, InterruptedException {
         HttpClient used = http();
         try {
-            HttpResponse<String> response = used.send(request, handler);
+            HttpResponse<String> response = used.send(watched(target, request), handler);
             noteResponse();
             return response;
         } catch (IOException error) {
@@ -47,7 +54,26 @@ final class Pool {
                 http = null;
             }
             throw error;
+        } finally {
+            waitingSinceMs.remove(target);
         }
+    }
+
+    boolean isConnecting(Target target) {
+        return Time.now() - waitingSinceMs.getOrDefault(target, Time.FOREVER_MS) > IDLE_CONNECTION_MS_MAX;
+    }
+
+    /** An HttpClient does not report its handshakes, but it asks for the body only once it has a connection. */
+    private HttpRequest watched(Target target, HttpRequest request) {
+        BodyPublisher body = request.bodyPublisher().orElseGet(BodyPublishers::noBody);
+        if (body.contentLength() <= 0) {
+            return request;
+        }
+        waitingSinceMs.putIfAbsent(target, Time.now());
+        return HttpRequest.newBuilder(request, (name, value) -> true).POST(BodyPublishers.fromPublisher(subscriber -> {
+            waitingSinceMs.remove(target);
+            body.subscribe(subscriber);
+        }, body.contentLength())).build();
     }
 
     /** An unused pool closes its connections. It is used again if a holder releases its lease after that. */
@@ -74,10 +100,11 @@ final class Pool {
      * all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
      *
      * <p>An HttpClient cannot close its idle connections. It is replaced instead, and closes them when it is garbage
-     * collected. One that has had no response has none.
+     * collected. One that has had no response has none. One that is connecting stays, or its handshake would be wasted.
      */
-    void discardIfSilent(long sinceMs) {
-        if (answeredMs < sinceMs && answeredMs > replacedMs && Time.now() >= nextReplacementMs) {
+    void discardIfSilent(Target target, long sinceMs) {
+        if (answeredMs < sinceMs && answeredMs > replacedMs && Time.now() >= nextReplacementMs
+                && !isConnecting(target)) {
             replacedMs = Time.now();
             nextReplacementMs = replacedMs + REPLACEMENT_INTERVAL_MS;
             http = null;
