@@ -583,6 +583,7 @@ static bool choose_wire(struct connection *c, const struct connection_config *co
 	c->security = config->security;
 	c->handshake.go_on = go_on;
 	c->handshake.between_nodes = config->kind == FRAME_PEER && !config->proxies_client;
+	c->handshake.steps = config->proxies_client; /* it continues the client's own handshake */
 	c->heard_at = clock_mono();
 	if (!c->security || c->local)
 		return true;
