@@ -252,8 +252,9 @@ regardless of the locale.
 	nothing, so check and stop one node at a time.
 
 	The check also waits while 128 or more clients are still reconnecting to another voter, which takes up to 4 ms
-	for each client of the cluster. It stops waiting for them when they have stopped arriving for 5 s. It fails if they
-	are still arriving at the end of *--wait*, or after 2 minutes without that option.
+	for each client of the cluster. It stops waiting when fewer than 128 arrive in 5 s, so it does not wait for idle
+	or departed clients. It fails if clients are still arriving at the end of *--wait*, or after 2 minutes without
+	that option.
 
 	If nodes of different clusters respond, as when old nodes run after a recovery, the exit status is never 0,
 	also with *--can-stop*. A node that has stopped serving because it is superseded does not count as responding.

@@ -424,7 +424,7 @@ crashed. The setting is as safe as the default, because the leader lease shrinks
 
 The client reconnects through a node that still reaches the leader. If the link drops packets silently, this takes about
 3 s: 1.6 s of silence on the old connection, 1 s for a direct attempt, and a round trip for each node that refuses to
-proxy. With hundreds of clients, a client waits up to a fifth of its remaining lease longer. After the link is repaired, the client returns to it; see PROXYING in *lockd_open*(3).
+proxy. Each switch costs the nodes three TLS handshakes, so hundreds of clients behind the same link take longer. After the link is repaired, the client returns to it; see PROXYING in *lockd_open*(3).
 
 A load balancer can delay the switch until a lease ends, because it may keep picking nodes that are also cut off. A port
 forwarder that accepts connections for the unreachable leader delays the switch by 4 s.

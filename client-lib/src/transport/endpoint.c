@@ -399,7 +399,8 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	endpoint->tried = true;
 	endpoint->failures++;
 	endpoint->dial_us = now_us + 1 + lockd__client_jitter_us(client, endpoint->backoff_us);
-	if (!was_greeted) /* the first attempt is quick, because the fault may be that of one connection */
+	/* The first attempt is quick, because the fault may be that of one connection. So is the next proxy. */
+	if (!was_greeted && !(endpoint->through[0] && lockd__proxy_find_follower(client, endpoint)))
 		endpoint->dial_us += lockd__pacing_retry_us(client);
 	endpoint->spread_us = lockd__pacing_draw_us(client);
 	endpoint->wanted_us = now_us + 1 + lockd__client_jitter_us(client, BACKOFF_US_EAGER);

@@ -12,9 +12,9 @@ enum {
 	/* Idle clients take this many spreads, so they use little of a node's capacity for handshakes. */
 	IDLE_FACTOR = 25,
 	/* The time left for a client without a session: about that of a default lease when its connection falls silent. */
-	SESSIONLESS_US = 5000 * 1000,
+	SESSIONLESS_US = 3000 * 1000,
 	/* The same for a client that goes first, because it has many sessions or may be a gateway. */
-	PREFERRED_US = 1500 * 1000,
+	PREFERRED_US = 1000 * 1000,
 	SESSIONS_MANY = 32,
 	/* A silent connection delays a call by at most this time, however long the client's leases are. */
 	CALL_DELAY_US_MAX = 2500 * 1000,
@@ -28,7 +28,12 @@ int64_t lockd__pacing_draw_us(struct lockd_client *client) {
 	return draw_us(client, client->spread_us);
 }
 
-/* Returns the time until the first lease ends. */
+/* A holder stops this long before its lease ends. A fifth of the TTL covers the defaults of the library and lockctl. */
+static int64_t margin_us(const struct lockd_session *session) {
+	return (int64_t)MAX(session->whole->run.margin_ms, session->ttl_ms / 5) * 1000;
+}
+
+/* Returns the time until the first holder has to stop. */
 static int64_t find_time_left_us(struct lockd_client *client) {
 	int64_t now_us = lockd__clock_us(), left_us = LOCKD__NEVER;
 	struct lockd_session *session;
@@ -38,8 +43,9 @@ static int64_t find_time_left_us(struct lockd_client *client) {
 		if (++n > SESSIONS_MANY)
 			break;
 		if (session->lease_us > now_us)
-			left_us = MIN(left_us, session->lease_us - now_us);
+			left_us = MIN(left_us, session->lease_us - margin_us(session) - now_us);
 	}
+	left_us = MAX(left_us, 0);
 	if (n > SESSIONS_MANY || !RB_EMPTY(&client->leases.by_number))
 		return MIN(left_us, PREFERRED_US);
 	return left_us == LOCKD__NEVER ? SESSIONLESS_US : left_us;
@@ -51,13 +57,12 @@ int64_t lockd__pacing_retry_us(struct lockd_client *client) {
 	return draw_us(client, MIN(client->spread_us / RETRY_DIVISOR, find_time_left_us(client) / 4));
 }
 
-/* If all connections are silent, the network is probably down, and they will recover with TCP's next retransmission.
- * The pauses between retransmissions double, so the client waits as long as it can. It keeps two fifths of the time for
- * a new connection. A connection that is silent alone may also need a proxy, so the client keeps more. */
-int64_t lockd__pacing_silence_us(struct lockd_client *client, bool is_alone) {
-	int64_t max_us = MIN(MIN(client->spread_us, LIMIT_SILENCE_MS * 1000), find_time_left_us(client) / 5 * 3);
+/* The network is probably down, and the connections will recover with TCP's next retransmission. The pauses between
+ * retransmissions double, so the client waits as long as it can, and keeps a sixth of the time for a new connection. */
+int64_t lockd__pacing_outage_us(struct lockd_client *client) {
+	int64_t max_us = MIN(MIN(client->spread_us, LIMIT_SILENCE_MS * 1000), find_time_left_us(client) / 6 * 5);
 
-	return is_alone ? draw_us(client, max_us / 3) : max_us - draw_us(client, max_us / 3);
+	return max_us - draw_us(client, max_us / 5);
 }
 
 bool lockd__pacing_is_idle(const struct lockd_client *client) {

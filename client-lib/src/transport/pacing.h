@@ -20,9 +20,8 @@ int64_t lockd__pacing_draw_us(struct lockd_client *client);
 /* Returns a pause before the client repeats something cheap: a status request, or dialling a node that is down. */
 int64_t lockd__pacing_retry_us(struct lockd_client *client);
 
-/* Returns how long a silent connection may recover before the client dials a replacement. `is_alone` means that
- * another connection still answers. */
-int64_t lockd__pacing_silence_us(struct lockd_client *client, bool is_alone);
+/* Returns how long the client waits before it dials a replacement, when all its connections are silent. */
+int64_t lockd__pacing_outage_us(struct lockd_client *client);
 
 /* Returns when to dial an endpoint that has no connection. The result changes with the client's needs. */
 int64_t lockd__pacing_dial_us(const struct lockd_client *client, const struct lockd__endpoint *endpoint);

@@ -11,6 +11,7 @@
 
 static const char reason[] = "no response for 1 s";
 
+/* Then its own path is at fault, and the search for a proxy needs all the time that the lease has left. */
 static bool is_silent_alone(const struct lockd__connection *connection) {
 	const struct lockd__connection *other;
 
@@ -34,7 +35,7 @@ void lockd__silence_begin(struct lockd__connection *connection, enum lockd__fail
 	endpoint->silence = (struct lockd__silence){
 		.connection = connection,
 		.since_us = lockd__clock_us(),
-		.wait_us = lockd__pacing_silence_us(client, is_silent_alone(connection)),
+		.wait_us = is_silent_alone(connection) ? 0 : lockd__pacing_outage_us(client),
 		.node = endpoint->node,
 		.process = endpoint->process,
 	};

@@ -237,7 +237,8 @@ static void hello_refuse_at_limit(struct node *node, struct client *client, uint
 	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
 
 	refusal.status = LOCKD_BUSY;
-	refusal.text = hello_text("too many connections; close unused clients (the node's log names the largest user)");
+	refusal.text = hello_text("too many connections; close unused clients (the node's log names the largest user), "
+				  "or raise max-connections");
 	client_greet(node, client, id, &refusal);
 }
 

@@ -135,9 +135,29 @@ static void test_silence__a_large_cluster_leaves_time_for_the_faults_of_one_clie
 			if (lockd_session_remaining_ms(session) < least_ms)
 				least_ms = lockd_session_remaining_ms(session);
 		}
-		assert_in_range(least_ms, 1500, 10000);
+		assert_in_range(least_ms, 2300, 10000); /* lockctl stops its command with 2 s left */
 		lockd_close(client);
 	}
+}
+
+static int64_t time_switch_to_proxy_ms(unsigned seed, uint32_t spread_ms) {
+	struct lockd_grant held;
+	int64_t began_us, took_us;
+
+	begin(seed, spread_ms, 10000);
+	break_link();
+	began_us = lockd__clock_us();
+	assert_int_equal(lockd_acquire(session, "a", NULL, LOCKD_TRY, 5000, &held), LOCKD_OK);
+	took_us = lockd__clock_us() - began_us;
+	lockd_close(client);
+	return took_us / 1000;
+}
+
+static void test_silence__a_large_cluster_does_not_delay_the_switch_to_a_proxy(void **unused) {
+	(void)unused;
+	for (unsigned seed = 0; seed < SEEDS; seed++)
+		assert_in_range(time_switch_to_proxy_ms(seed, LARGE_SPREAD_MS), 0,
+				time_switch_to_proxy_ms(seed, 0) + 50);
 }
 
 static void test_silence__a_long_lease_does_not_delay_a_call(void **unused) {
@@ -171,6 +191,7 @@ int main(void) {
 		cmocka_unit_test(test_silence__a_replacement_closes_the_connection_and_takes_its_requests),
 		cmocka_unit_test(test_silence__ends_at_its_bound),
 		cmocka_unit_test(test_silence__a_large_cluster_leaves_time_for_the_faults_of_one_client),
+		cmocka_unit_test(test_silence__a_large_cluster_does_not_delay_the_switch_to_a_proxy),
 		cmocka_unit_test(test_silence__a_long_lease_does_not_delay_a_call),
 		cmocka_unit_test(test_silence__the_holder_of_a_lease_by_name_is_not_idle),
 	};
