@@ -39,7 +39,7 @@ check lockd/io      'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|i
 check lockd/peers   'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers)/|lockd/status\.h'         'sqlite3'
 check lockd/offline 'api/|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h' 'nng'
 check lockd/server  'api/|net/|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h'  'sqlite3'
-check client-lib 'api/|net/(address_queue|lookup)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
+check client-lib 'api/|net/(address_queue|lookup|tcp_options)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
 check cli        'api/(duration|limits|replaced_ca|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 # The gateways share cli/base with lockctl, and the log with lockd.
 gateway='api/(limits|log_quote|settings|share|text)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|gateways/base/'

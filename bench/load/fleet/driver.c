@@ -67,7 +67,7 @@ static void set_tcp_options(int fd) {
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
 #if __has_include("net/tcp_options.h")
-	tcp_limit_retransmission_pause(fd);
+	tcp_limit_retransmission_pause(fd, LIMIT_SILENCE_MS);
 #endif
 }
 

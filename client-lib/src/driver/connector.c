@@ -60,7 +60,7 @@ static int start_connect(struct lockd__connector *connector, const struct sockad
 		/* A caller waits for each small request, so Nagle's algorithm would delay all of them. */
 		(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 		(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-		tcp_limit_retransmission_pause(fd);
+		tcp_limit_retransmission_pause(fd, LIMIT_SILENCE_MS);
 	}
 	if (fd >= 0 && (connect(fd, to, bytes) == 0 || errno == EINPROGRESS) &&
 	    lockd__poller_add_connecting(&connector->connection->client->driver->poller, fd))

@@ -220,6 +220,12 @@ void lockd__leader_send_question(const struct lockd__group *group, struct lockd_
 	lockd__connection_send(connection, FRAME_REQUEST, frame_id, &request.base);
 }
 
+static void set_aside(struct lockd__connection *connection, enum lockd__failure failure) {
+	lockd__silence_begin(connection, failure);
+	if (!connection->dead)
+		lockd__leader_gone(connection->client, connection, connection->endpoint->node);
+}
+
 static void ask(struct lockd__group *group, int64_t now_us) {
 	struct lockd_client *client = group->client;
 	struct lockd__leader *leader = &group->leader;
@@ -235,7 +241,7 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 		/* Behind a load balancer this can be the only connection, and a new one can reach another node. */
 		if (leader->node == 0 && owes_answer(endpoint->connection) &&
 		    now_us - endpoint->connection->asked_us >= SILENT_US) {
-			lockd__silence_begin(endpoint->connection, LOCKD__FAILURE_OTHER);
+			set_aside(endpoint->connection, LOCKD__FAILURE_OTHER);
 			continue;
 		}
 		leader->asked = endpoint->connection;
@@ -282,7 +288,7 @@ static void probe(const struct lockd__group *group, struct lockd__connection *co
 	if (now_us - connection->asked_us < SILENT_US)
 		return;
 	if (owes_answer(connection))
-		lockd__silence_begin(connection, failure);
+		set_aside(connection, failure);
 	else
 		lockd__leader_send_question(group, connection, group->client->next_frame_id++, now_us);
 }

@@ -429,12 +429,21 @@ void lockd__endpoint_hurry(struct lockd_client *client, struct lockd__endpoint *
 	lockd__client_kick(client);
 }
 
-void lockd__endpoint_note_working(struct lockd__endpoint *endpoint) {
+static void note_working(struct lockd__endpoint *endpoint) {
 	endpoint->greeted = endpoint->tried = true;
 	endpoint->refused = endpoint->full = false;
 	endpoint->failures = 0;
 	endpoint->proxies_tried = 0;
 	clear_error(endpoint);
+}
+
+void lockd__endpoint_resume(struct lockd_client *client, struct lockd__endpoint *endpoint) {
+	note_working(endpoint);
+	for (size_t i = 0; i < client->n_groups; i++)
+		if (client->groups[i].leader.node == 0)
+			lockd__leader_hint(&client->groups[i], endpoint->leaders[i]);
+	lockd__driver_signal(&client->left);
+	lockd__client_kick(client);
 }
 
 bool lockd__endpoint_is_named_leader(const struct lockd__group *group, uint32_t node) {
@@ -826,7 +835,7 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 		clear_error(endpoint); /* nothing is wrong with it */
 		return;
 	}
-	lockd__endpoint_note_working(endpoint);
+	note_working(endpoint);
 	take_cluster(client, endpoint, reply);
 	take_leaders(client, endpoint, reply, false);
 }

@@ -132,8 +132,8 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us);
 void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
 			    const char *reason);
 
-/* The endpoint's connection is greeted, so its earlier failures no longer count. */
-void lockd__endpoint_note_working(struct lockd__endpoint *endpoint);
+/* The endpoint has its silent connection back (silence.h). Undoes the failure, and returns to the node's leaders. */
+void lockd__endpoint_resume(struct lockd_client *client, struct lockd__endpoint *endpoint);
 
 /* A call begins. If no node is connected, the long pauses end that were made while nobody asked. */
 void lockd__endpoint_want(struct lockd_client *client);

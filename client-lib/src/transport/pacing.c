@@ -34,16 +34,19 @@ static int64_t margin_us(const struct lockd_session *session) {
 }
 
 /* Returns the time until the first holder has to stop. */
-static int64_t find_time_left_us(struct lockd_client *client) {
+static int64_t find_time_left_us(const struct lockd_client *client) {
 	int64_t now_us = lockd__clock_us(), left_us = LOCKD__NEVER;
-	struct lockd_session *session;
+	const struct lockd__roll *roll;
 	unsigned n = 0;
 
-	RB_FOREACH (session, lockd__sessions, &client->sessions) {
-		if (++n > SESSIONS_MANY)
-			break;
-		if (session->lease_us > now_us)
-			left_us = MIN(left_us, session->lease_us - margin_us(session) - now_us);
+	TAILQ_FOREACH (roll, &client->rolls, link) {
+		n += roll->n - roll->gone;
+		for (uint32_t i = 0; i < roll->n && n <= SESSIONS_MANY; i++) {
+			const struct lockd_session *session = roll->places[i].session;
+
+			if (session && session->lease_us > now_us)
+				left_us = MIN(left_us, session->lease_us - margin_us(session) - now_us);
+		}
 	}
 	left_us = MAX(left_us, 0);
 	if (n > SESSIONS_MANY || !RB_EMPTY(&client->leases.by_number))

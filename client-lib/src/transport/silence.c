@@ -41,7 +41,6 @@ void lockd__silence_begin(struct lockd__connection *connection, enum lockd__fail
 	};
 	memcpy(endpoint->silence.through, endpoint->through, sizeof endpoint->through);
 	lockd__endpoint_failed(client, endpoint, failure, reason);
-	lockd__leader_gone(client, connection, endpoint->node);
 }
 
 /* A refusal of a new connection resets the endpoint's node to 0. */
@@ -69,12 +68,7 @@ void lockd__silence_end(struct lockd__connection *connection) {
 	endpoint->node = endpoint->silence.node;
 	endpoint->process = endpoint->silence.process;
 	memcpy(endpoint->through, endpoint->silence.through, sizeof endpoint->through);
-	lockd__endpoint_note_working(endpoint);
-	for (size_t i = 0; i < client->n_groups; i++)
-		if (client->groups[i].leader.node == 0)
-			lockd__leader_hint(&client->groups[i], endpoint->leaders[i]);
-	lockd__driver_signal(&client->left);
-	lockd__client_kick(client);
+	lockd__endpoint_resume(client, endpoint);
 }
 
 int64_t lockd__silence_tick(struct lockd_client *client, int64_t now_us) {

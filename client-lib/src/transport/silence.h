@@ -9,7 +9,7 @@
 
 #include "client-lib/src/transport/connection.h"
 
-/* Sets a greeted connection aside. `failure` is what its endpoint reports. */
+/* Sets a greeted connection aside, or closes it. `failure` is what its endpoint reports. */
 void lockd__silence_begin(struct lockd__connection *connection, enum lockd__failure failure);
 
 /* A silent connection has input. Makes it its endpoint's connection again, or closes it if it has been superseded. */

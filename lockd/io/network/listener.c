@@ -91,7 +91,7 @@ static void notice_silence(const struct listener *listener, int fd) {
 		     /* Of what we sent without an answer: by default it is sent again for a quarter of an hour. */
 		     {TCP_USER_TIMEOUT, LISTENER_SILENCE_S * 1000}};
 
-	tcp_limit_retransmission_pause(fd);
+	tcp_limit_retransmission_pause(fd, LIMIT_SILENCE_MS);
 	for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
 		if (setsockopt(fd, IPPROTO_TCP, times[i].option, &times[i].value, sizeof times[i].value) == 0)
 			continue;

@@ -36,7 +36,7 @@ void fleet_end(void);
 void fleet_run(int ms);
 
 /* The running nodes send news of this leader, which may be 0. */
-void fleet_elect(uint32_t leader);
+void fleet_elect(uint32_t node);
 
 /* Returns how many of the clients from `first` to before `end` are connected to the node. */
 unsigned fleet_count_connected(uint32_t node, unsigned first, unsigned end);
