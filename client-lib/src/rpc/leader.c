@@ -26,7 +26,7 @@ enum {
 	/* An answer that needs no waiting is overdue after that long; looked for that often. */
 	OVERDUE_US = 500 * 1000,
 	CHECK_US = 100 * 1000,
-	/* A leader that was asked for a sign of life and gives none for that long is dialled anew. */
+	/* A connection that leaves a status request unanswered for this long is silent (transport/silence.h). */
 	SILENT_US = 1000 * 1000,
 	/* Hints followed at once before a node answers as leader. */
 	HOPS_MAX = 3,

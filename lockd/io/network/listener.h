@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 enum {
-	LISTENER_ACCEPTS = 16, /* 1 → 16: 241 → about 600 accepts per second in a flood, with nng's backlog of 128 */
+	LISTENER_ACCEPTS = 16, /* outstanding at once; with one, a flood is accepted at less than half the rate */
 	LISTENER_RETRY_MS = 100, /* after an accept failed, for want of descriptors say */
 	/* For a name, until the start fails: name servers may keep one waiting for a minute. */
 	LISTENER_LOOKUP_S = 10,

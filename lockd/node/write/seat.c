@@ -136,7 +136,7 @@ void seat_wait(struct replica *replica, const struct asker *asker, const struct 
 	struct seats *seats = &replica->seats;
 	struct seat *seat = seat_have(replica, outcome->session, outcome->sequence, outcome->wait_ms);
 
-	/* QUEUED tells the earlier one the truth: the seat waits. The outcome goes to whoever asked last.
+	/* The outcome goes to the latest requester, and the earlier one gets QUEUED, because the waiter stays.
 	 * A lower frame ID suggests a late copy from a connection that the library has left, so the earlier requester
 	 * must ask again. */
 	if (client && seat->client)
