@@ -53,6 +53,7 @@ probe_of() {
 	libsqlite3-dev) echo module sqlite3 ;;
 	libsmartcols-dev) echo module smartcols ;;
 	libncurses-dev) echo module ncursesw ;;
+	libcjose-dev) echo module cjose ;;
 	libjansson-dev) echo module jansson ;;
 	liblua5.1-0-dev) echo module 'lua5.1|lua-5.1|lua51' ;;
 	libssl-dev) echo module openssl ;;

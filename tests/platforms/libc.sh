@@ -44,7 +44,7 @@ esac
 mkdir "$work/include" "$work/objects"
 for name in asm asm-generic linux bsd nng openssl protobuf-c libsmartcols systemd gnutls sqlite3.h xxhash.h sha2.h \
 	sha256.h uthash.h utlist.h curses.h ncurses.h ncurses_dll.h unctrl.h term.h jansson{,_config}.h microhttpd.h \
-	sha1.h lua5.1-deb-multiarch.h; do
+	cjose sha1.h lua5.1-deb-multiarch.h; do
 	for directory in /usr/include "/usr/include/$triplet"; do
 		[ ! -e "$directory/$name" ] || cp -rL "$directory/$name" "$work/include"
 	done

@@ -52,7 +52,7 @@ for file in "$root$prefix"/lib/*.so* "$root$prefix"/lib/lockd/*.so*; do
 	readelf --dynamic "$file" | grep -qE 'soname: \[(liblockd|.*-lockd\.so)' || fail "$file can shadow a library"
 done
 notice=$root$prefix/lib/lockd/NOTICE
-for package in libssl3 libgnutls30 libsqlite3-0 libnng1 libprotobuf-c-dev libc6; do
+for package in libssl3 libgnutls30 libcjose0 libsqlite3-0 libnng1 libprotobuf-c-dev libc6; do
 	expect_text "$notice" "^$package [0-9]"
 	expect_text "$notice" "^======== /usr/share/doc/$package/copyright$"
 done
