@@ -186,4 +186,7 @@ _Static_assert(LIMIT_BACKUP_PART_BYTES < LIMIT_FRAME_BYTES_MAX, "a part fits int
 /* The request ID of a lease by name. The client library returns MISUSE for a longer one. */
 #define LIMIT_REQUEST_ID_BYTES_MAX 256
 
+/* In the user file of a gateway. Each user costs two threads, and connections to the nodes. */
+#define LIMIT_GATEWAY_USERS_MAX 256
+
 #endif

@@ -11,7 +11,7 @@ add_library(gateway-base STATIC ${sources} ${shared})
 target_compile_definitions(gateway-base PUBLIC _GNU_SOURCE)
 target_include_directories(gateway-base PUBLIC ${PROJECT_SOURCE_DIR} PRIVATE ${PROJECT_SOURCE_DIR}/raft/include)
 target_link_libraries(gateway-base PUBLIC version lockd-client PkgConfig::GNUTLS Threads::Threads
-  PRIVATE tls PkgConfig::MICROHTTPD)
+  PRIVATE tls PkgConfig::MICROHTTPD PkgConfig::CJOSE PkgConfig::JANSSON)
 
 # add_gateway(NAME LIBRARY): the program NAME, from main.c and the object library that has the other sources.
 function(add_gateway name library)

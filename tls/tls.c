@@ -481,6 +481,20 @@ const char *tls_principal(const struct tls *tls) {
 	return tls->principal;
 }
 
+void tls_client_principal(const unsigned char *der, size_t n, char ret[TLS_PRINCIPAL_BYTES_MAX]) {
+	X509 *certificate;
+
+	*ret = '\0';
+	if (!exit_guard_enter())
+		return;
+	certificate = d2i_X509(NULL, &der, (long)n);
+	if (certificate && certificate_is_for(certificate, CERTIFICATE_CLIENT) &&
+	    !certificate_principal(certificate, ret, TLS_PRINCIPAL_BYTES_MAX))
+		*ret = '\0';
+	X509_free(certificate);
+	exit_guard_leave();
+}
+
 int64_t tls_peer_end(const struct tls *tls) {
 	return tls->peer_end;
 }

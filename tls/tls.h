@@ -172,6 +172,8 @@ bool tls_is_ready(const struct tls *tls);
 /* Returns the first URI among the subject alternative names of the peer's certificate, or else its common names. A
  * node's certificate may have neither, and the result is then "". */
 const char *tls_principal(const struct tls *tls);
+/* Stores the principal of a DER certificate without verifying it, or "" if it has none or lacks clientAuth. */
+void tls_client_principal(const unsigned char *der, size_t n, char ret[TLS_PRINCIPAL_BYTES_MAX]);
 /* Returns the earliest expiry in the peer's chain, in seconds since the Unix epoch. CAs from this end's CA file do not
  * count: they can be renewed while the connection is open, and tls_identity_validity() reports them. */
 int64_t tls_peer_end(const struct tls *tls);

@@ -46,6 +46,7 @@ struct holder_process holder_process(const struct lockd_person *holder) {
 	struct holder_process shown = {0};
 	struct labelled_process process;
 	const bool labelled = holder_process_parse(holder, &process);
+	const char *workload = labelled ? strstr(holder->host, " [") : NULL; /* a gateway adds it to the address */
 	char pid[sizeof "pid 4294967295"] = "lease";
 
 	if (labelled || holder->pid > 0)
@@ -53,7 +54,8 @@ struct holder_process holder_process(const struct lockd_person *holder) {
 	(void)snprintf(shown.text, sizeof shown.text, "%s on %s, %s", labelled ? process.program : holder->owner,
 		       labelled ? process.host : holder->host, pid);
 	if (labelled)
-		(void)snprintf(shown.note, sizeof shown.note, "gateway user %s", holder->owner);
+		(void)snprintf(shown.note, sizeof shown.note, "gateway user %s%s", holder->owner,
+			       workload ? workload : "");
 	else if (holder->label && strcmp(holder->label, pid) != 0) /* "lease" is the default label of lockctl lease */
 		(void)snprintf(shown.note, sizeof shown.note, "%s", holder->label);
 	(void)snprintf(shown.full, sizeof shown.full, "%s%s%s%s", shown.text, *shown.note ? " (" : "", shown.note,

@@ -22,9 +22,9 @@ bool holder_process_is_same(const struct lockd_person *a, const struct lockd_per
 
 /* The texts are not escaped. */
 struct holder_process {
-	char text[600]; /* "alice on build1, pid 4242", "alice on build1, lease" or "worker.js on build1, pid 4242" */
-	char note[300]; /* the label, or "gateway user alice" if `text` comes from the label; may be empty */
-	char full[904]; /* `text`, and `note` in parentheses */
+	char text[600];  /* "alice on build1, pid 4242", "alice on build1, lease" or "worker.js on build1, pid 4242" */
+	char note[360];  /* the label, or "gateway user alice" if `text` comes from the label; may be empty */
+	char full[964]; /* `text`, and `note` in parentheses */
 };
 
 struct holder_process holder_process(const struct lockd_person *holder);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { FILE_BYTES_MAX = 64 << 10 };
+enum { FILE_BYTES_MAX = 1 << 20 };
 
 static char *read_stream(FILE *stream, size_t *ret_n) {
 	char *text = malloc(FILE_BYTES_MAX + 1);

@@ -18,11 +18,11 @@ static int check_capacity(const struct authority *authority, const char *name) {
 	for (size_t i = 0; i < list.n; i++)
 		others += list.users[i].token && strcmp(list.users[i].name, name) != 0;
 	user_list_free(&list);
-	if (r || others < GATEWAY_USERS_MAX)
+	if (r || others < LIMIT_GATEWAY_USERS_MAX)
 		return r;
 	report("setup user: cannot add %s: a gateway has at most %d users; remove one with 'lockctl cert revoke "
 	       "user:NAME', or use 'lockctl cert user' for a client that needs no gateway",
-	       name, GATEWAY_USERS_MAX);
+	       name, LIMIT_GATEWAY_USERS_MAX);
 	return EXIT_USAGE;
 }
 

@@ -10,8 +10,6 @@
 /* A user's property in the history. Its value is "off", or "on" and the beginning of a hash of the token. */
 #define FEATURE_TOKEN "token"
 
-enum { GATEWAY_USERS_MAX = 64 /* the lines that a gateway accepts in its user file */ };
-
 struct setup_user {
 	char *name;
 	char *token; /* NULL: the user has only a certificate, and the gateways do not get its key */

@@ -3,6 +3,7 @@
 #include "cli/base/report.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
+#include "tls/tls.h"
 
 #include <errno.h>
 #include <gnutls/x509.h>
@@ -124,23 +125,45 @@ static bool is_revoked(const struct client_trust *trust, gnutls_x509_crt_t certi
 	return false;
 }
 
-enum client_verdict client_trust_verify(const struct client_trust *trust, const gnutls_datum_t *chain, unsigned n) {
+/* Returns the first expiry from `now` on, or `until` if that is earlier. */
+static int64_t next_expiry(const gnutls_x509_crt_t *certificates, unsigned n, int64_t now, int64_t until) {
+	for (unsigned i = 0; i < n; i++) {
+		const int64_t expired = (int64_t)gnutls_x509_crt_get_expiration_time(certificates[i]) + 1;
+
+		if (now < expired && expired < until)
+			until = expired;
+	}
+	return until;
+}
+
+struct identity client_trust_verify(const struct client_trust *trust, const gnutls_datum_t *chain, unsigned n,
+				    int64_t now) {
 	gnutls_x509_crt_t certificates[CHAIN_MAX];
-	enum client_verdict verdict = CLIENT_UNTRUSTED;
-	unsigned n_parsed = 0, faults;
+	struct identity identity = {.until = next_expiry(trust->cas, trust->n_cas, now, INT64_MAX)};
+	unsigned n_parsed = 0, faults = 0;
 	bool valid = n <= CHAIN_MAX;
 
 	for (; valid && n_parsed < n && gnutls_x509_crt_init(&certificates[n_parsed]) == 0; n_parsed++)
 		valid = gnutls_x509_crt_import(certificates[n_parsed], &chain[n_parsed], GNUTLS_X509_FMT_DER) == 0;
-	if (valid && n_parsed == n &&
-	    gnutls_x509_trust_list_verify_crt(trust->list, certificates, n, 0, &faults, NULL) == 0 && faults == 0)
-		verdict = CLIENT_TRUSTED;
+	identity.is_premature = valid && n_parsed > 0 && gnutls_x509_crt_get_activation_time(certificates[0]) > now;
+	valid = valid && n_parsed == n &&
+		gnutls_x509_trust_list_verify_crt(trust->list, certificates, n, 0, &faults, NULL) == 0 && faults == 0;
+	identity.until = next_expiry(certificates, valid ? n : 0, now, identity.until);
 	for (unsigned i = 0; i < n_parsed; i++) {
-		if (verdict == CLIENT_TRUSTED && is_revoked(trust, certificates[i]))
-			verdict = CLIENT_REVOKED;
+		identity.is_revoked |= valid && is_revoked(trust, certificates[i]);
 		gnutls_x509_crt_deinit(certificates[i]);
 	}
-	return verdict;
+	if (identity.is_revoked)
+		identity.refusal = "the client certificate or its CA is revoked";
+	else if (identity.is_premature)
+		identity.refusal = "the client certificate is not valid yet; check the clocks";
+	else if (faults & GNUTLS_CERT_EXPIRED)
+		identity.refusal = "the client certificate or its CA has expired; connect with a new one";
+	else if (!valid)
+		identity.refusal =
+			"no trusted CA has issued the client certificate; check its chain and the gateway's CA file";
+	tls_client_principal(chain->data, chain->size, identity.name);
+	return identity;
 }
 
 bool client_trust_file_is_revoked(const char *path, const char *ca_path, const char *crl_path) {

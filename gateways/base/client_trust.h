@@ -4,6 +4,8 @@
 #ifndef GATEWAYS_BASE_CLIENT_TRUST_H
 #define GATEWAYS_BASE_CLIENT_TRUST_H
 
+#include "gateways/base/identity.h"
+
 #include <gnutls/gnutls.h>
 #include <stdbool.h>
 
@@ -14,14 +16,10 @@ int client_trust_read(const char *ca_path, const char *crl_path, struct client_t
 /* NULL is ignored. */
 void client_trust_free(struct client_trust *trust);
 
-enum client_verdict {
-	CLIENT_TRUSTED,
-	CLIENT_UNTRUSTED, /* not issued by the CA, or not valid at this time */
-	CLIENT_REVOKED,   /* a CRL lists the certificate, or any CA between it and the root */
-};
-
-/* `chain` contains DER certificates, beginning with the client's own. */
-enum client_verdict client_trust_verify(const struct client_trust *trust, const gnutls_datum_t *chain, unsigned n);
+/* `chain` contains DER certificates, beginning with the client's own. The result has a name even after a refusal, but
+ * not without the key usage clientAuth. A revocation of any CA in the chain counts. */
+struct identity client_trust_verify(const struct client_trust *trust, const gnutls_datum_t *chain, unsigned n,
+				    int64_t now);
 /* Returns whether the CRLs revoke a certificate in the PEM file `path`, or a CA above it. */
 bool client_trust_file_is_revoked(const char *path, const char *ca_path, const char *crl_path);
 

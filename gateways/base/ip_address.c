@@ -2,6 +2,7 @@
 #include "gateways/base/ip_address.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -49,4 +50,12 @@ const char *ip_address_holder_host(int fd, const struct in6_addr *address, char 
 			return NULL;
 	}
 	return ip_address_format(address, text);
+}
+
+const char *ip_address_workload_host(const struct in6_addr *address, const char *workload,
+				     char text[LIMIT_HOST_BYTES_MAX]) {
+	const size_t n = strlen(ip_address_format(address, text));
+
+	(void)snprintf(text + n, LIMIT_HOST_BYTES_MAX - n, " [%s]", workload);
+	return text;
 }

@@ -3,6 +3,8 @@
 #ifndef GATEWAYS_BASE_IP_ADDRESS_H
 #define GATEWAYS_BASE_IP_ADDRESS_H
 
+#include "api/limits.h"
+
 #include <netinet/in.h>
 #include <stdbool.h>
 
@@ -14,5 +16,8 @@ bool ip_address_is_loopback(const struct in6_addr *address);
 /* Returns the host to show with the locks of a client at `address`: the address in `text`, or NULL if it is the local
  * address of the connection `fd`. */
 const char *ip_address_holder_host(int fd, const struct in6_addr *address, char text[INET6_ADDRSTRLEN]);
+/* Returns the host to show with the locks of a workload, "ADDRESS [WORKLOAD]", in `text`. */
+const char *ip_address_workload_host(const struct in6_addr *address, const char *workload,
+				     char text[LIMIT_HOST_BYTES_MAX]);
 
 #endif

@@ -20,6 +20,8 @@ struct options {
 	const char *server_cert, *server_key;    /* NULL: clients connect without TLS */
 	const char *server_ca;                   /* CA for users' certificates; NULL: bearer tokens only */
 	const char *server_crl;                  /* revocation lists for users' certificates; NULL: none */
+	const char *jwt_keys, *jwt_issuer;       /* NULL: no signed tokens */
+	const char *jwt_audience;                /* NULL: the default */
 	int timeout_ms;                          /* for requests to the cluster */
 	bool open;                               /* serve anonymous clients on other hosts */
 	enum log_format log_format;

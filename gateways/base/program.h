@@ -15,6 +15,7 @@ struct program {
 	const char *listen;             /* the default of --listen */
 	const char *tls_name;           /* of the clients' encrypted protocol, for messages */
 	const char *tls_prefix;         /* of its options, as in --PREFIX-cert */
+	bool verifies_tokens;           /* it has the option --jwt-keys */
 	const struct gateway_option
 		*rows; /* the options besides those of struct options; ends with a row without a name */
 	/* If set, checks the combination of the options. Returns 0, or an exit status after printing an error. */

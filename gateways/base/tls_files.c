@@ -207,16 +207,20 @@ int certificate_read(const char *path, struct certificate *ret) {
 		report("cannot load %s: expected a certificate in PEM format", path);
 		return EXIT_USAGE;
 	}
-	*ret = (struct certificate){.bytes = bare.data, .n = bare.size};
+	*ret = certificate_of(&bare);
+	gnutls_free(bare.data);
 	return 0;
 }
 
-void certificate_free(struct certificate *certificate) {
-	gnutls_free(certificate->bytes);
-	*certificate = (struct certificate){0};
-}
+struct certificate certificate_of(const gnutls_datum_t *der) {
+	struct certificate certificate = {0};
+	gnutls_x509_crt_t parsed = NULL;
+	size_t n = DIGEST_BYTES;
 
-bool certificate_equals(const struct certificate *certificate, const gnutls_datum_t *der) {
-	return certificate->bytes && der->size == certificate->n &&
-	       !memcmp(der->data, certificate->bytes, certificate->n);
+	certificate.is_parsed = gnutls_fingerprint(GNUTLS_DIG_SHA256, der, certificate.digest, &n) == 0 &&
+				gnutls_x509_crt_init(&parsed) == 0 &&
+				gnutls_x509_crt_import(parsed, der, GNUTLS_X509_FMT_DER) == 0 &&
+				gnutls_x509_crt_get_key_id(parsed, GNUTLS_KEYID_USE_SHA256, certificate.key, &n) == 0;
+	gnutls_x509_crt_deinit(parsed);
+	return certificate;
 }

@@ -41,15 +41,16 @@ int credentials_load(const struct options *options, struct credentials **ret);
 /* NULL is ignored. */
 void credentials_unref(struct credentials *credentials);
 
-/* A DER-encoded certificate. */
+enum { DIGEST_BYTES = 32 };
+
+/* The SHA-256 digests of a certificate and of its public key. */
 struct certificate {
-	unsigned char *bytes; /* NULL: none */
-	size_t n;
+	unsigned char digest[DIGEST_BYTES], key[DIGEST_BYTES];
+	bool is_parsed;
 };
 
 /* Reads the first certificate of a PEM file. Returns 0, or an exit status after printing an error. */
 int certificate_read(const char *path, struct certificate *ret);
-void certificate_free(struct certificate *certificate);
-bool certificate_equals(const struct certificate *certificate, const gnutls_datum_t *der);
+struct certificate certificate_of(const gnutls_datum_t *der);
 
 #endif

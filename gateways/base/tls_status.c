@@ -13,7 +13,7 @@
 #include <time.h>
 
 /* A reload can replace all users, and each side of the gateway has three files. */
-enum { ENTRIES_MAX = 2 * USER_FILE_ENTRIES_MAX + 6, HOUR_S = 60 * 60 };
+enum { ENTRIES_MAX = 2 * LIMIT_GATEWAY_USERS_MAX + 6, HOUR_S = 60 * 60 };
 
 struct entry {
 	char label[16]; /* such as "tls-ca"; empty: the entry is unused */

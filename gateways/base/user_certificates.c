@@ -58,11 +58,10 @@ bool users_can_serve(const struct users *users) {
 
 #define TRUST_FILES(options) (const char *[]){(options)->server_ca, (options)->server_crl}, 2
 
-bool users_reload_trust(struct users *users) {
+bool users_reload_cas(struct users *users) {
 	const struct options *options = users->options;
 	struct client_trust *trust, *old = users->trust;
 	enum tls_file_state state;
-	struct user_record *record;
 
 	file_watch_reset(&users->trust_watch, TRUST_FILES(users->options));
 	if (!users->options->server_ca)
@@ -75,8 +74,7 @@ bool users_reload_trust(struct users *users) {
 		return false;
 	(void)pthread_mutex_lock(&users->mutex);
 	users->trust = trust;
-	TAILQ_FOREACH (record, &users->active, next)
-		record->credentials.verified_until_ms = 0;
+	users_forget_verifications(IDENTITY_CERTIFICATE);
 	(void)pthread_mutex_unlock(&users->mutex);
 	client_trust_free(old);
 	return true;
@@ -88,10 +86,10 @@ void users_poll_certificates(struct users *users) {
 	(void)users_check_files(users, CHECK_CHANGED);
 	tls_status_warn();
 	if (file_watch_poll(&users->trust_watch, TRUST_FILES(users->options)))
-		file_watch_report(users_reload_trust(users), "CA and revocation lists");
+		file_watch_report(users_reload_cas(users), "CA and revocation lists");
 	TAILQ_FOREACH (record, &users->active, next) {
 		struct user_credentials *credentials = &record->credentials;
-		struct certificate certificate, old = credentials->certificate;
+		struct certificate certificate;
 
 		if (!file_watch_poll(&credentials->certificate_watch, (const char *[]){record->entry.cert}, 1))
 			continue;
@@ -104,9 +102,7 @@ void users_poll_certificates(struct users *users) {
 		}
 		(void)pthread_mutex_lock(&users->mutex);
 		credentials->certificate = certificate;
-		credentials->verified_until_ms = 0;
 		(void)pthread_mutex_unlock(&users->mutex);
-		certificate_free(&old);
 		gateway_log(LOG_LEVEL_INFO, "reloaded the certificate of user %s",
 			    user_file_loggable_name(record->entry.name));
 	}

@@ -9,7 +9,8 @@ struct users;
 
 enum check_scope { CHECK_ALL, CHECK_CHANGED };
 
-/* Returns false after printing an error. */
+/* These return false after printing an error. */
+bool users_reload_cas(struct users *users);
 bool users_check_files(struct users *users, enum check_scope scope);
 /* Files that affect only some clients must not keep the gateway from serving the others. A Unix socket needs none. */
 bool users_can_serve(const struct users *users);

@@ -58,18 +58,24 @@ static bool is_quote(char c) {
 	return c == '"' || c == '\'';
 }
 
-static bool is_same_token(const char *a, const char *b) {
-	return a && b && !strcmp(a, b);
+static bool is_equal(const char *a, const char *b) {
+	return a && b ? !strcmp(a, b) : a == b;
 }
 
-static bool conflicts(const struct user_file_entry *a, const struct user_file_entry *b) {
-	return !strcmp(a->name, b->name) || is_same_token(a->token, b->token) ||
-	       is_same_token(a->token, b->quoted_token) || is_same_token(a->quoted_token, b->token);
+bool user_file_is_same_user(const struct user_file_entry *a, const struct user_file_entry *b) {
+	return is_equal(a->name, b->name) && is_equal(a->cert, b->cert) && is_equal(a->key, b->key);
+}
+
+static bool conflicts(const struct user_file_entry *earlier, const struct user_file_entry *entry) {
+	for (char *const *token = earlier->tokens; token < earlier->tokens + USER_FILE_TOKENS_MAX; token++)
+		if (*token && (is_equal(*token, entry->tokens[0]) || is_equal(*token, entry->tokens[1])))
+			return true;
+	return !strcmp(earlier->name, entry->name) && (earlier->tokens[2] || !user_file_is_same_user(earlier, entry));
 }
 
 /* Quotes around the token, or around the whole value, are not part of the token. Returns false if out of memory. */
 static bool unquote_token(struct user_file_entry *entry, const char *path, unsigned line) {
-	char *token = entry->token;
+	char *token = entry->tokens[0];
 	size_t n = strlen(token), opening = is_quote(*token);
 
 	if (n < 2 || !is_quote(token[n - 1]) || token[n - 1] != (opening ? *token : *entry->name)) {
@@ -89,14 +95,14 @@ static bool unquote_token(struct user_file_entry *entry, const char *path, unsig
 		    "%s:%u: the token is quoted, and is accepted with and without its quotes; write the line as "
 		    "'user = NAME BEARER_TOKEN [CERT KEY]', without any quotes",
 		    path, line);
-	entry->quoted_token = token;
-	entry->token = strndup(token + opening, n - 1 - opening);
-	return entry->token != NULL;
+	entry->tokens[1] = token;
+	entry->tokens[0] = strndup(token + opening, n - 1 - opening);
+	return entry->tokens[0] != NULL;
 }
 
 static int check_entry(const struct user_file *file, const struct user_file_entry *entry, const char *path,
 		       unsigned line) {
-	if (strlen(entry->token) < USER_FILE_TOKEN_BYTES_MIN)
+	if (strlen(entry->tokens[0]) < USER_FILE_TOKEN_BYTES_MIN)
 		return refuse(path, line, "the token is shorter than 16 bytes; ",
 			      strlen(entry->name) >= USER_FILE_TOKEN_BYTES_MIN
 				      ? "if the columns are swapped, write 'user = NAME BEARER_TOKEN'; otherwise "
@@ -104,9 +110,10 @@ static int check_entry(const struct user_file *file, const struct user_file_entr
 				      : "generate one with 'openssl rand -hex 16'");
 	for (size_t i = 0; i < file->n; i++)
 		if (conflicts(&file->entries[i], entry))
-			return refuse(path, line, "another user has the same name or bearer token; both must be unique",
-				      "");
-	if (looks_like_token(entry->name) && !looks_like_token(entry->token))
+			return refuse(
+				path, line, "another user has the same name or bearer token; both must be unique",
+				", except that a second line with the same name and files gives a user a second token");
+	if (looks_like_token(entry->name) && !looks_like_token(entry->tokens[0]))
 		gateway_log(LOG_LEVEL_WARNING,
 			    "%s:%u: the name looks like a bearer token, and the token like a name; if the columns are "
 			    "swapped, write 'user = NAME BEARER_TOKEN'",
@@ -127,12 +134,55 @@ static bool is_user_key(const char *key) {
 
 static int refuse_key(const char *path, unsigned line, const char *key) {
 	return refuse(path, line, strlen(key) < USER_FILE_TOKEN_BYTES_MIN ? key : "the text before '='",
-		      ": unknown key; expected 'user = NAME BEARER_TOKEN [CERT KEY]'");
+		      ": unknown key; expected 'user = NAME BEARER_TOKEN [CERT KEY]', "
+		      "'certificate = NAME PATTERN' or 'subject = NAME PATTERN'");
+}
+
+/* The pattern is the rest of the line, because a common name can contain spaces. */
+static int parse_pattern(struct user_file *file, const char *path, unsigned line, enum identity_kind kind, char *user) {
+	char *end = user + strcspn(user, " \t");
+	const char *text = end + strspn(end, " \t"), *star = strchr(text, '*');
+	const struct pattern *pattern;
+
+	if (!*text || is_quote(*user) || is_quote(*text) || star == text || (star && star[1]))
+		return refuse(path, line, "expected a user's name and one pattern, without quotes; ",
+			      "a pattern is a workload's name, or a prefix followed by '*'");
+	*end = '\0';
+	file->last = NULL;
+	pattern = patterns_add(&file->patterns, kind, user, text, line);
+	if (!pattern)
+		return refuse(path, line, "cannot store the pattern: out of memory", "");
+	if (pattern->line == line)
+		return 0;
+	report("%s:%u: the pattern overlaps that of line %u; narrow or remove one of them", path, line, pattern->line);
+	return EXIT_USAGE;
+}
+
+/* Moves the entry into the file. If it is a user's second line, the remains of the first take its place. */
+static int add_entry(struct user_file *file, const char *path, unsigned line, struct user_file_entry *entry) {
+	struct user_file_entry first;
+	size_t i = 0;
+
+	while (i < file->n && !user_file_is_same_user(&file->entries[i], entry))
+		i++;
+	if (i == LIMIT_GATEWAY_USERS_MAX) {
+		report("%s:%u: too many users; the maximum is %d, so let the workloads of a team share one", path, line,
+		       LIMIT_GATEWAY_USERS_MAX);
+		return EXIT_USAGE;
+	}
+	first = file->entries[i];
+	entry->tokens[2] = first.tokens[0];
+	entry->tokens[3] = first.tokens[1];
+	file->entries[i] = *entry;
+	file->last = &file->entries[i];
+	file->n += i == file->n;
+	*entry = (struct user_file_entry){.name = first.name, .cert = first.cert, .key = first.key};
+	return 0;
 }
 
 static int parse_user(struct user_file *file, const char *path, unsigned line, char *value) {
 	const char *words[5] = {NULL};
-	struct user_file_entry *entry = &file->entries[file->n];
+	struct user_file_entry *entry = &(struct user_file_entry){0};
 	size_t n = 0;
 	int r;
 
@@ -140,9 +190,7 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 		words[n++] = word;
 	if (n != 2 && n != 4)
 		return refuse(path, line, "expected a line of the form 'user = NAME BEARER_TOKEN [CERT KEY]'", "");
-	if (file->n == USER_FILE_ENTRIES_MAX)
-		return refuse(path, line, "too many users; the maximum is 64", "");
-	*entry = (struct user_file_entry){.name = strdup(words[0]), .token = strdup(words[1])};
+	*entry = (struct user_file_entry){.name = strdup(words[0]), .tokens = {strdup(words[1])}};
 	if (n == 4) {
 		entry->cert = resolve_path(path, words[2]);
 		entry->key = resolve_path(path, words[3]);
@@ -158,11 +206,13 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 		file->has_disabled_users = true;
 		return 0;
 	}
-	r = entry->name && entry->token && !entry->cert == (n == 2) && !entry->key == (n == 2) &&
+	r = entry->name && entry->tokens[0] && !entry->cert == (n == 2) && !entry->key == (n == 2) &&
 			    unquote_token(entry, path, line)
 		    ? check_entry(file, entry, path, line)
 		    : refuse(path, line, "cannot store the user: out of memory", "");
-	file->n++; /* counted even on error, so that it is freed */
+	if (r == 0)
+		r = add_entry(file, path, line, entry);
+	user_file_entry_free(entry);
 	return r;
 }
 
@@ -191,8 +241,14 @@ int user_file_read(const char *path, struct user_file *ret) {
 	ret->ends_in_newline = n > 0 && text[n - 1] == '\n';
 	settings_init(&settings, text, n);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
-		r = !is_user_key(pair.key) ? refuse_key(path, settings.line, pair.key)
-					   : parse_user(ret, path, settings.line, (char *)pair.value);
+		if (is_user_key(pair.key))
+			r = parse_user(ret, path, settings.line, (char *)pair.value);
+		else if (!strcmp(pair.key, "certificate"))
+			r = parse_pattern(ret, path, settings.line, IDENTITY_CERTIFICATE, (char *)pair.value);
+		else if (!strcmp(pair.key, "subject"))
+			r = parse_pattern(ret, path, settings.line, IDENTITY_TOKEN, (char *)pair.value);
+		else
+			r = refuse_key(path, settings.line, pair.key);
 	if (more < 0)
 		r = refuse(path, settings.line,
 			   settings.section ? "sections are not supported; remove this line" : settings.fault, "");
@@ -215,8 +271,8 @@ bool user_file_entry_copy(const struct user_file_entry *entry, struct user_file_
 
 void user_file_entry_free(struct user_file_entry *entry) {
 	free(entry->name);
-	free(entry->token);
-	free(entry->quoted_token);
+	for (size_t i = 0; i < USER_FILE_TOKENS_MAX; i++)
+		free(entry->tokens[i]);
 	free(entry->cert);
 	free(entry->key);
 	*entry = (struct user_file_entry){0};
@@ -226,4 +282,5 @@ void user_file_free(struct user_file *file) {
 	for (size_t i = 0; i < file->n; i++)
 		user_file_entry_free(&file->entries[i]);
 	file->n = 0;
+	patterns_deinit(&file->patterns);
 }

@@ -1,23 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the user file (--users). Each line is `user = NAME TOKEN CERT KEY`. CERT and KEY are omitted if the
- * cluster does not use TLS. */
+/* Parses the user file (--users). A user has one or two lines `user = NAME TOKEN CERT KEY`, without CERT and KEY if the
+ * cluster does not use TLS. The lines `certificate = NAME PATTERN` and `subject = NAME PATTERN` add workloads. */
 #ifndef GATEWAYS_BASE_USER_FILE_H
 #define GATEWAYS_BASE_USER_FILE_H
+
+#include "gateways/base/patterns.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { USER_FILE_ENTRIES_MAX = 64, USER_FILE_TOKEN_BYTES_MIN = 16 };
+enum { USER_FILE_TOKEN_BYTES_MIN = 16, USER_FILE_TOKENS_MAX = 4 };
 
 struct user_file_entry {
-	char *name, *token;
-	char *quoted_token; /* the token with its quotes, which existing clients may send; NULL if it has none */
-	char *cert, *key;   /* paths, resolved against the file's directory; NULL if omitted */
+	char *name;
+	/* For each line, the latest first: its token, and the token with its quotes, which existing clients may send.
+	 * All but the first can be NULL. */
+	char *tokens[USER_FILE_TOKENS_MAX];
+	char *cert, *key; /* paths, resolved against the file's directory; NULL if omitted */
 };
 
 struct user_file {
-	struct user_file_entry entries[USER_FILE_ENTRIES_MAX];
+	struct user_file_entry entries[LIMIT_GATEWAY_USERS_MAX];
 	size_t n;
+	struct patterns patterns;
+	const struct user_file_entry *last; /* the user on the last line; NULL if that line has a pattern */
 	bool ends_in_newline;
 	bool has_disabled_users; /* their certificate does not exist, so `entries` omits them */
 	/* Set by the caller, or NULL. Called for each line with a certificate, before its files are accessed. */
@@ -30,7 +36,9 @@ int user_file_read(const char *path, struct user_file *ret);
 void user_file_free(struct user_file *file);
 /* Returns `name`, or a placeholder if it looks like a bearer token in the wrong column. */
 const char *user_file_loggable_name(const char *name);
-/* Copies the entry without its token. Returns false if out of memory. */
+/* Returns whether the names and the paths are equal. */
+bool user_file_is_same_user(const struct user_file_entry *a, const struct user_file_entry *b);
+/* Copies the entry without its tokens. Returns false if out of memory. */
 bool user_file_entry_copy(const struct user_file_entry *entry, struct user_file_entry *ret);
 void user_file_entry_free(struct user_file_entry *entry);
 

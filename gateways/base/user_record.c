@@ -12,19 +12,16 @@
 #include <string.h>
 
 void user_credentials_free(struct user_credentials *credentials) {
-	free(credentials->token);
-	free(credentials->quoted_token);
-	certificate_free(&credentials->certificate);
+	for (size_t i = 0; i < USER_FILE_TOKENS_MAX; i++)
+		free(credentials->tokens[i]);
 }
 
-int user_credentials_make(const struct user_file_entry *entry, struct user_credentials *ret) {
-	*ret = (struct user_credentials){.token = strdup(entry->token),
-					 .quoted_token = entry->quoted_token ? strdup(entry->quoted_token) : NULL};
+int user_credentials_make(struct user_file_entry *entry, struct user_credentials *ret) {
+	*ret = (struct user_credentials){0};
+	memcpy(ret->tokens, entry->tokens, sizeof ret->tokens);
+	memset(entry->tokens, 0, sizeof entry->tokens);
 	file_watch_reset(&ret->certificate_watch, (const char *[]){entry->cert}, 1);
-	if (ret->token && !ret->quoted_token == !entry->quoted_token)
-		return entry->cert ? certificate_read(entry->cert, &ret->certificate) : 0;
-	report("cannot store a user's bearer token: out of memory");
-	return EXIT_OTHER;
+	return entry->cert ? certificate_read(entry->cert, &ret->certificate) : 0;
 }
 
 void user_record_free(struct user_record *record) {
@@ -115,9 +112,6 @@ int user_record_new(const struct users *users, struct user_file_entry *entry, st
 	}
 	r = entry ? user_credentials_make(entry, &record->credentials) : 0;
 	if (entry) {
-		free(entry->token);
-		free(entry->quoted_token);
-		entry->token = entry->quoted_token = NULL;
 		record->entry = *entry;
 		*entry = (struct user_file_entry){0};
 	}

@@ -13,17 +13,16 @@
 
 /* A reload can replace a user's credentials without closing the user's client handle. */
 struct user_credentials {
-	char *token, *quoted_token;
+	char *tokens[USER_FILE_TOKENS_MAX];
 	struct certificate certificate;
 	struct file_watch certificate_watch;
-	int64_t verified_until_ms;
 };
 
 struct user_record {
 	struct user user;
 	const struct user_hooks *hooks; /* NULL until the user is attached */
 	TAILQ_ENTRY(user_record) next;
-	struct user_file_entry entry; /* its token has moved to `credentials` */
+	struct user_file_entry entry; /* its tokens have moved to `credentials` */
 	struct user_credentials credentials;
 	struct cluster_files *files; /* NULL for a user who connects with the gateway's own certificate */
 };
@@ -33,19 +32,26 @@ TAILQ_HEAD(user_record_list, user_record);
 struct users {
 	const struct options *options;
 	struct user_hooks hooks;
-	struct file_watch trust_watch, file_watch;
+	struct file_watch trust_watch, keys_watch, file_watch;
 	struct watched_line *lines;    /* of the user file that was read last */
 	unsigned polls;                /* calls of users_poll_files() */
 	char *endpoints;               /* NULL: the library's default */
 	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */
 	struct user_record *anonymous; /* not in either list */
-	pthread_mutex_t mutex;         /* protects the lists, `anonymous`, the credentials and `trust` */
+	pthread_mutex_t mutex;         /* protects `anonymous`, the credentials and the members below */
 	struct client_trust *trust;    /* NULL without a CA for the users */
+	struct jwt_keys *keys;         /* NULL without --jwt-keys */
+	struct patterns patterns;
 	struct user_record_list active, removed;
 };
 
-/* Returns 0, or an exit status after printing an error. */
-int user_credentials_make(const struct user_file_entry *entry, struct user_credentials *ret);
+struct user_record *users_find_by_name(const struct users *users, const char *name);
+/* Call with the mutex, when `trust` or `keys` changes. */
+void users_forget_verifications(enum identity_kind kind);
+
+/* Takes the entry's tokens. Returns 0, or an exit status after printing an error. */
+int user_credentials_make(struct user_file_entry *entry, struct user_credentials *ret);
+bool user_credentials_have(const struct user_credentials *credentials, const char *token, size_t n);
 void user_credentials_free(struct user_credentials *credentials);
 
 /* Takes ownership of the strings in `entry`, which is NULL for the anonymous user. Returns 0, or an exit status after

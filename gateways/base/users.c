@@ -4,8 +4,9 @@
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
 #include "gateways/base/client_trust.h"
+#include "gateways/base/jwt.h"
 #include "gateways/base/log.h"
-#include "gateways/base/options.h"
+#include "gateways/base/program.h"
 #include "gateways/base/tls_status.h"
 #include "gateways/base/user_certificates.h"
 #include "gateways/base/user_record.h"
@@ -27,18 +28,13 @@ struct watched_line {
 };
 
 static atomic_bool file_is_rejected; /* the user file that was read last is not in effect */
+static atomic_bool keys_are_rejected;
 
-static bool is_equal(const char *a, const char *b) {
-	return a && b ? !strcmp(a, b) : a == b;
-}
-
-/* Finds the user with the same name and the same certificate and key paths. */
 static struct user_record *find(const struct users *users, const struct user_file_entry *entry) {
 	struct user_record *record;
 
 	TAILQ_FOREACH (record, &users->active, next)
-		if (is_equal(record->entry.name, entry->name) && is_equal(record->entry.cert, entry->cert) &&
-		    is_equal(record->entry.key, entry->key))
+		if (user_file_is_same_user(&record->entry, entry))
 			return record;
 	return NULL;
 }
@@ -46,8 +42,8 @@ static struct user_record *find(const struct users *users, const struct user_fil
 /* A prepared reload: the users to add, and new credentials for the existing users. */
 struct change {
 	struct user_record_list added;
-	struct user_record *known[USER_FILE_ENTRIES_MAX];
-	struct user_credentials credentials[USER_FILE_ENTRIES_MAX];
+	struct user_record *known[LIMIT_GATEWAY_USERS_MAX];
+	struct user_credentials credentials[LIMIT_GATEWAY_USERS_MAX];
 	size_t n_known;
 };
 
@@ -72,11 +68,14 @@ static int prepare(const struct users *users, struct user_file *file, struct cha
 }
 
 /* Removes users that are no longer in the file. Their waits and streams end, and their other requests complete. */
-static void apply_change(struct users *users, struct change *change) {
+static void apply_change(struct users *users, struct change *change, struct patterns *patterns) {
+	const struct patterns previous = users->patterns;
 	struct user_record_list stay = TAILQ_HEAD_INITIALIZER(stay);
 	struct user_record *gone;
 
 	(void)pthread_mutex_lock(&users->mutex);
+	users->patterns = *patterns;
+	*patterns = previous;
 	for (size_t i = 0; i < change->n_known; i++) {
 		struct user_credentials old = change->known[i]->credentials;
 
@@ -117,17 +116,23 @@ static void free_lines(struct users *users) {
 }
 
 /* A line that is cut in or after its token is valid. It would shorten the token, or give the user the gateway's own
- * permissions. Neither can happen if the line has all four fields, or is in effect already. */
-static bool may_be_cut(const struct users *users, const struct user_file_entry *entry) {
-	const struct user_record *record = find(users, entry);
+ * permissions. Neither can happen if the line has all four fields, or is in effect already. A pattern that is cut names
+ * another workload. */
+static bool may_be_cut(const struct users *users, const struct user_file *file) {
+	const struct pattern *pattern = file->patterns.list;
+	const struct user_file_entry *entry = file->last;
+	const struct user_record *record = entry ? find(users, entry) : NULL;
 
-	return !entry->key && !(record && is_equal(record->credentials.token, entry->token));
+	if (!entry)
+		return !strchr(pattern->text, '*');
+	return !entry->key &&
+	       !(record && user_credentials_have(&record->credentials, entry->tokens[0], strlen(entry->tokens[0])));
 }
 
 static int check_complete(const struct users *users, const struct user_file *file) {
 	if (file->n == 0 && !users->lines)
 		report("%s has no users; to remove all users, send SIGHUP or restart", users->options->user_file);
-	else if (!file->ends_in_newline && file->n > 0 && may_be_cut(users, &file->entries[file->n - 1]))
+	else if (!file->ends_in_newline && file->n > 0 && may_be_cut(users, file))
 		report("%s may be incomplete; end its last line with a newline", users->options->user_file);
 	else
 		return 0;
@@ -142,6 +147,27 @@ static void note_disabled_users(const struct user_file *file) {
 		tls_status_note(&(struct tls_file){"user", TLS_FILE_CERTIFICATE, name, ""}, TLS_FILE_REJECTED);
 	else
 		tls_status_forget_user(name);
+}
+
+/* These are not errors, because a remaining pattern must not prevent the removal of its user, and because both
+ * gateways can share the file. */
+static void warn_of_unused_patterns(const struct users *users) {
+	const struct options *options = users->options;
+	bool has_kind[IDENTITY_KINDS] = {false};
+
+	for (const struct pattern *pattern = users->patterns.list; pattern; pattern = pattern->next) {
+		has_kind[pattern->kind] = true;
+		if (!users_find_by_name(users, pattern->user))
+			gateway_log(LOG_LEVEL_WARNING,
+				    "%s:%u: the pattern has no effect, because its user is missing or "
+				    "disabled; correct the name or remove the line",
+				    options->user_file, pattern->line);
+	}
+	if (has_kind[IDENTITY_CERTIFICATE] && !options->server_ca)
+		gateway_log(LOG_LEVEL_WARNING, "%s: 'certificate' lines need --%s-ca", options->user_file,
+			    program.tls_prefix);
+	if (has_kind[IDENTITY_TOKEN] && !options->jwt_keys && program.verifies_tokens)
+		gateway_log(LOG_LEVEL_WARNING, "%s: 'subject' lines need --jwt-keys", options->user_file);
 }
 
 static int read_users(struct users *users, enum read_cause cause) {
@@ -165,7 +191,8 @@ static int read_users(struct users *users, enum read_cause cause) {
 	if (r == 0)
 		r = prepare(users, &file, change);
 	if (r == 0) {
-		apply_change(users, change);
+		apply_change(users, change, &file.patterns);
+		warn_of_unused_patterns(users);
 		note_disabled_users(&file);
 	}
 	if (r != STILL_CHANGING)
@@ -241,6 +268,31 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 	return r;
 }
 
+static bool reload_keys(struct users *users) {
+	struct jwt_keys *keys, *old = users->keys;
+
+	file_watch_reset(&users->keys_watch, &users->options->jwt_keys, 1);
+	if (!users->options->jwt_keys)
+		return true;
+	keys = jwt_keys_read(users->options);
+	keys_are_rejected = !keys;
+	if (!keys)
+		return false;
+	(void)pthread_mutex_lock(&users->mutex);
+	users->keys = keys;
+	users_forget_verifications(IDENTITY_TOKEN);
+	(void)pthread_mutex_unlock(&users->mutex);
+	jwt_keys_free(old);
+	gateway_log(LOG_LEVEL_INFO, "loaded the keys for tokens from %s", users->options->jwt_keys);
+	return true;
+}
+
+bool users_reload_trust(struct users *users) {
+	const bool loaded = reload_keys(users);
+
+	return users_reload_cas(users) && loaded;
+}
+
 /* The CA and the CRLs are loaded separately, so that a revocation takes effect even if another file is wrong. */
 bool users_reload(struct users *users) {
 	bool loaded = !users->options->user_file || read_users(users, READ_AT_START_OR_SIGNAL) == 0;
@@ -266,6 +318,8 @@ void users_poll_files(struct users *users) {
 	int r;
 
 	users_poll_certificates(users);
+	if (file_watch_poll(&users->keys_watch, &users->options->jwt_keys, 1) && !reload_keys(users))
+		report("the previous keys for tokens stay valid until you correct the file");
 	if (!path || ++users->polls % POLLS_PER_CHECK != 0 || !needs_reload(users, path))
 		return;
 	r = read_users(users, READ_ON_CHANGE);
@@ -278,7 +332,7 @@ void users_poll_files(struct users *users) {
 }
 
 bool users_file_is_rejected(void) {
-	return file_is_rejected;
+	return file_is_rejected || keys_are_rejected;
 }
 
 void users_report_reload(bool complete) {
@@ -349,6 +403,8 @@ void users_close(struct users *users) {
 		user_record_free(users->anonymous);
 	free_lines(users);
 	client_trust_free(users->trust);
+	jwt_keys_free(users->keys);
+	patterns_deinit(&users->patterns);
 	(void)pthread_mutex_destroy(&users->mutex);
 	free(users->endpoints);
 	free(users->tcp_endpoints);

@@ -14,7 +14,7 @@
 struct options;
 struct users;
 
-enum { USER_LIMITS_MAX = 12 };
+enum { USER_LIMITS_MAX = 12, WORKLOAD_BYTES_MAX = 208 /* fits beside an address into the host of a holder */ };
 
 struct user {
 	const char *name; /* NULL: the anonymous user */
@@ -50,11 +50,12 @@ void users_close(struct users *users);
  * their sessions, even if their credentials changed. If a file is invalid, prints an error, keeps its previous contents
  * and returns false. */
 bool users_reload(struct users *users);
-/* Returns whether the last reload has rejected the user file. Any thread may call it. */
+/* Returns whether the last reload has rejected the user file or the keys for tokens. Any thread may call it. */
 bool users_file_is_rejected(void);
 /* Logs the result of a reload of all files. */
 void users_report_reload(bool complete);
-/* Loads the users' CA and CRLs. On failure, prints an error, changes nothing and returns false. */
+/* Loads the users' CA and CRLs, and the keys for tokens. Returns false after printing an error about either, whose
+ * previous contents then stay in effect. */
 bool users_reload_trust(struct users *users);
 /* Reloads the user file and the TLS files if they have changed, and warns about expiry. Call it twice a second. */
 void users_poll_files(struct users *users);
@@ -86,8 +87,16 @@ static inline void user_unref(struct user *user) {
 	user->refs--;
 }
 
+struct sign_in {
+	const char *refusal; /* a static text; NULL: the credential is accepted, or there is none */
+	bool is_final;       /* after a refusal, the client may not continue anonymously */
+	bool is_premature;   /* the credential is not valid yet */
+	int64_t until;       /* when the credential is verified again, in seconds since the Unix epoch; 0: never */
+	char workload[WORKLOAD_BYTES_MAX]; /* its name, escaped by log_quote(); empty for a listed credential */
+};
+
 /* Finds the user by bearer token or, if `token` is NULL, by the client certificate of `session`, which may be NULL too.
- * Returns a new reference or NULL. */
-struct user *users_find(struct users *users, const char *token, gnutls_session_t session, bool *ret_revoked);
+ * Returns a new reference or NULL, and fills *ret in both cases. */
+struct user *users_find(struct users *users, const char *token, gnutls_session_t session, struct sign_in *ret);
 
 #endif

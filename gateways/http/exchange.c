@@ -187,7 +187,7 @@ static enum MHD_Result respond(const struct exchange *exchange) {
 	if (!exchange->is_check)
 		count(exchange);
 	add_headers(request->response);
-	if (request->web->stopping)
+	if (request->web->stopping || user_needs_handshake(request))
 		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONNECTION, "close");
 	return MHD_queue_response(request->connection, request->status, request->response);
 }

@@ -340,7 +340,12 @@ void connections_expire(struct connections *connections) {
 	struct connection *connection;
 
 	TAILQ_FOREACH (connection, &connections->all, in_all) {
-		if (connection->origin.client.user->removed && !identify(connection)) {
+		const struct client *client = &connection->origin.client;
+		/* Only a new connection can present a renewed certificate. */
+		const bool is_due = client->user != &limit_no_user && client->user->name && client->sign_in.until &&
+				    client->sign_in.until <= time(NULL);
+
+		if ((client->user->removed || is_due) && !identify(connection)) {
 			connection->origin.client.closing = true;
 			connection->deadline_ms = now_ms + LINGER_MS;
 			make_ready(connection);

@@ -193,7 +193,8 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
  * found its value in the key, and then relies on the TTL. */
 static enum lockd_status acquire(struct execution *execution, const struct key *key, uint32_t ttl_ms) {
 	const struct origin *origin = execution->origin;
-	char value[LIMIT_VALUE_BYTES_MAX + 1];
+	const char *workload = origin->client.sign_in.refusal ? "" : origin->client.sign_in.workload;
+	char value[LIMIT_VALUE_BYTES_MAX + 1], host[LIMIT_HOST_BYTES_MAX];
 	const struct lockd_lease_request request = {
 		.size = sizeof request,
 		.name = key->name,
@@ -202,7 +203,7 @@ static enum lockd_status acquire(struct execution *execution, const struct key *
 		.ttl_ms = ttl_ms,
 		.wait_ms = LOCKD_TRY,
 		.flags = LOCKD_LEASE_ONCE,
-		.host = origin->host,
+		.host = *workload ? ip_address_workload_host(&origin->client.address, workload, host) : origin->host,
 	};
 
 	(void)percent_encode(key_value(key), value, sizeof value); /* transaction_set() has checked the length */
@@ -442,15 +443,14 @@ static void step(struct execution *execution, const struct request *request) {
 		read_or_pause(execution);
 }
 
-struct user *origin_find_user(const struct origin *origin) {
+struct user *origin_find_user(struct origin *origin) {
 	const struct options *options = &origin->gateway->options->common;
-	const struct client *client = &origin->client;
+	struct client *client = &origin->client;
 	struct users *users = origin->gateway->users;
-	bool revoked = false;
 	struct user *user =
-		client->token || client->tls ? users_find(users, client->token, client->tls, &revoked) : NULL;
+		client->token || client->tls ? users_find(users, client->token, client->tls, &client->sign_in) : NULL;
 
-	if (user || client->token || revoked)
+	if (user || client->sign_in.is_final)
 		return user;
 	if (options->open || (!options->user_file && ip_address_is_loopback(&client->address)))
 		return users_ref_anonymous(users);

@@ -63,6 +63,6 @@ void executions_end_pauses(struct gateway *gateway, int64_t now_ms);
 int64_t executions_next_pause_end(const struct gateway *gateway);
 
 /* Returns a reference to the user for whom the client acts, or NULL if it is not authorized. */
-struct user *origin_find_user(const struct origin *origin);
+struct user *origin_find_user(struct origin *origin);
 
 #endif

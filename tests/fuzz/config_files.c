@@ -76,7 +76,7 @@ static void read_as_user_file(const char *path) {
 	r = user_file_read(path, &users);
 	REQUIRE(r == 0 || (r == EXIT_USAGE && said[0]));
 	for (size_t i = 0; r == 0 && i < users.n; i++)
-		REQUIRE(strlen(users.entries[i].token) >= USER_FILE_TOKEN_BYTES_MIN);
+		REQUIRE(strlen(users.entries[i].tokens[0]) >= USER_FILE_TOKEN_BYTES_MIN);
 	user_file_free(&users);
 }
 
@@ -94,10 +94,10 @@ void target_run(const uint8_t *bytes, size_t n) {
 }
 
 size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
-	static const char *const keys[] = {"node",          "data",           "peer",      "listen-peer",
-					   "listen-client", "listen-metrics", "profile",   "heartbeat-ms",
-					   "election-ms",   "promise-ms",     "log-level", "reserve-mib",
-					   "endpoints",     "no-such-key",    "[section]", "visitor"};
+	static const char *const keys[] = {
+		"node",      "data",         "peer",        "listen-peer", "listen-client", "listen-metrics",
+		"profile",   "heartbeat-ms", "election-ms", "promise-ms",  "log-level",     "reserve-mib",
+		"endpoints", "no-such-key",  "[section]",   "visitor",     "subject",       "certificate"};
 	static const char *const values[] = {"1",
 					     "0",
 					     "4294967296",
@@ -112,6 +112,9 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 					     "~/x",
 					     "50 ms",
 					     "ann 0123456789abcdef",
+					     "ann 0123456789abcdeh",
+					     "ann spiffe://corp/*",
+					     "bob spiffe://corp/app",
 					     "bob 0123456789abcdeg b.crt b.key"};
 	static const char *const middles[] = {"=", " = ", ":", " ", "\t=\t"};
 	static const char *const ends[] = {"\n", "\r\n", " # why\n", " ;x\n", "\n\n"};

@@ -15,14 +15,14 @@
 #include <string.h>
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl*): the linker prescribes this name */
-struct user *__wrap_users_find(struct users *users, const char *token, gnutls_session_t session, bool *ret_revoked);
+struct user *__wrap_users_find(struct users *users, const char *token, gnutls_session_t session, struct sign_in *ret);
 
-struct user *__wrap_users_find(struct users *users, const char *token, gnutls_session_t session, bool *ret_revoked) {
+struct user *__wrap_users_find(struct users *users, const char *token, gnutls_session_t session, struct sign_in *ret) {
 	static struct user user = {.name = "ann"};
 
 	(void)users;
 	(void)session;
-	*ret_revoked = false;
+	*ret = (struct sign_in){0};
 	return strcmp(token, "secret") == 0 ? user_ref(&user) : NULL;
 }
 /* NOLINTEND(*-reserved-identifier,cert-dcl*) */

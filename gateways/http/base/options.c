@@ -33,7 +33,7 @@ static int take_host(const struct option_value *value, struct options *common) {
 	return 0;
 }
 
-static int check_anonymous_access(const struct options *common) {
+static int check_access(const struct options *common) {
 	const struct web_options *options = web_options_of(common);
 
 	if (options->no_anonymous && (common->open || options->allow_writes))
@@ -41,6 +41,12 @@ static int check_anonymous_access(const struct options *common) {
 		       common->open ? "open" : "allow-writes");
 	else if (options->no_anonymous && !common->user_file)
 		report("--no-anonymous: no client could authenticate; add --users FILE (see USERS in lockd-web(1))");
+	else if ((common->jwt_keys || common->jwt_issuer || common->jwt_audience) &&
+		 !(common->jwt_keys && common->jwt_issuer && *common->jwt_issuer && common->user_file))
+		report("signed tokens need --jwt-keys, --jwt-issuer and --users; add the missing options");
+	else if (common->jwt_audience && (!*common->jwt_audience || !strcmp(common->jwt_audience, common->jwt_issuer) ||
+					  strstr(common->jwt_audience, "kubernetes.default.svc")))
+		report("--jwt-audience: tokens for other services would be accepted; choose a name that only lockd uses");
 	else
 		return 0;
 	return EXIT_USAGE;
@@ -58,6 +64,9 @@ static const struct gateway_option rows[] = {
 	{"https-key", "FILE", "private key for --https-cert", MEMBER(common.server_key)},
 	{"https-ca", "FILE", "CA that verifies users' client certificates", MEMBER(common.server_ca)},
 	{"https-crl", "FILE", "revocation lists for users' client certificates", MEMBER(common.server_crl)},
+	{"jwt-keys", "FILE", "JWKS with the keys that verify signed tokens", MEMBER(common.jwt_keys)},
+	{"jwt-issuer", "ISSUER", "required issuer of signed tokens", MEMBER(common.jwt_issuer)},
+	{"jwt-audience", "NAME", "required audience of signed tokens (default lockd)", MEMBER(common.jwt_audience)},
 	{"host", "NAME", "also accept this Host header; may be repeated", .take = take_host, .repeatable = true},
 	{0},
 };
@@ -70,6 +79,7 @@ const struct program program = {
 	.listen = "127.0.0.1:7680",
 	.tls_name = "HTTPS",
 	.tls_prefix = "https",
+	.verifies_tokens = true,
 	.rows = rows,
-	.check = check_anonymous_access,
+	.check = check_access,
 };

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FRESH_MS = 5000, TIMEOUT_MS = 1000, ENTRIES_MAX = USER_FILE_ENTRIES_MAX + 1 };
+enum { FRESH_MS = 5000, TIMEOUT_MS = 1000, ENTRIES_MAX = LIMIT_GATEWAY_USERS_MAX + 1 };
 
 struct entry {
 	char *name;       /* empty: the anonymous user; NULL: the entry is unused */

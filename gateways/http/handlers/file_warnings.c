@@ -59,7 +59,7 @@ void file_warnings_append(json_t *warnings, const char *reader) {
 	tls_status_visit(reader, collect, &collection);
 	warn(&collection, "the certificate of a user of this gateway, whom its log names,", &collection.others);
 	if (users_file_is_rejected())
-		(void)json_array_append_new(warnings,
-					    json_string("this gateway rejects its changed user file and keeps the "
-							"previous users; see the gateway's log, and correct the file"));
+		(void)json_array_append_new(
+			warnings, json_string("this gateway rejects its changed user file or JWKS, and keeps the "
+					      "previous one; see the gateway's log, and correct the file"));
 }

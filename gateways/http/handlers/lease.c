@@ -211,7 +211,7 @@ static int acquire_timeout_ms(const struct request *request, int wait_ms) {
 }
 
 void post_lease_acquire(struct request *request) {
-	char address[INET6_ADDRSTRLEN];
+	char address[LIMIT_HOST_BYTES_MAX];
 	const struct lockd_lease_request acquire = {
 		.size = sizeof acquire,
 		.name = request_text(request, "name"),
@@ -223,7 +223,7 @@ void post_lease_acquire(struct request *request) {
 		.flags = acquire_flags(request),
 		.delay_ms = (uint32_t)request_number(request, "delay_ms", 0),
 		.hold_ms = (uint32_t)request_number(request, "hold_ms", 0),
-		.host = client_address(request->connection, address),
+		.host = client_address(request->connection, request->sign_in.workload, address),
 		.permits = (uint32_t)request_number(request, "permits", 0),
 		.of = (uint32_t)request_number(request, "of", 0),
 	};

@@ -37,9 +37,10 @@ void get_terms(struct request *request) {
 void get_user(struct request *request) {
 	const char *why_not = user_write_denial(request);
 
-	request_reply(request, json_pack("{s:o, s:b, s:b, s:o, s:s}", "name", to_json_text(request->user->name),
+	request_reply(request, json_pack("{s:o, s:b, s:b, s:o, s:s, s:s*}", "name", to_json_text(request->user->name),
 					 "has_visitors", users_configured(request->web->users), "may_act", !why_not,
-					 "why_not", to_json_text(why_not), "version", gateway_version));
+					 "why_not", to_json_text(why_not), "version", gateway_version, "workload",
+					 *request->sign_in.workload ? request->sign_in.workload : NULL));
 }
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */

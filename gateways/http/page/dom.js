@@ -106,7 +106,8 @@ export function pidText(person) {
 
 /** Returns the text that follows who(), or null. */
 export function labelText(person) {
-	return labelledProcess(person) ? `${pidText(person)}, gateway user ${person.owner}` : person.label;
+	const workload = / \[.*/.exec(person.host ?? "")?.[0] ?? "";
+	return labelledProcess(person) ? `${pidText(person)}, gateway user ${person.owner}${workload}` : person.label;
 }
 
 /** Formats a duration that may be only a lower bound. */

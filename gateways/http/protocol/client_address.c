@@ -17,12 +17,18 @@ static bool read_forwarded(struct MHD_Connection *connection, struct in6_addr *r
 	return ip_address_parse(first, ret);
 }
 
-const char *client_address(struct MHD_Connection *connection, char text[INET6_ADDRSTRLEN]) {
+struct in6_addr client_peer(struct MHD_Connection *connection) {
+	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+
+	return info && info->client_addr ? ip_address_of(info->client_addr) : in6addr_any;
+}
+
+const char *client_address(struct MHD_Connection *connection, const char *workload, char text[LIMIT_HOST_BYTES_MAX]) {
 	int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 	struct in6_addr address;
 
 	if (!read_forwarded(connection, &address))
-		address = ip_address_of(
-			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
-	return ip_address_holder_host(fd, &address, text);
+		address = client_peer(connection);
+	return *workload ? ip_address_workload_host(&address, workload, text)
+			 : ip_address_holder_host(fd, &address, text);
 }

@@ -3,11 +3,16 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_CLIENT_ADDRESS_H
 #define GATEWAYS_HTTP_PROTOCOL_CLIENT_ADDRESS_H
 
+#include "api/limits.h"
+
 #include <microhttpd.h>
 #include <netinet/in.h>
 
-/* Returns the client's IP address in `text`, or NULL if the client runs on this host. A proxy can name the client in
- * X-Forwarded-For. Any client can send that header, so the result must not be used for access control. */
-const char *client_address(struct MHD_Connection *connection, char text[INET6_ADDRSTRLEN]);
+/* Returns the address of the connection's other end. */
+struct in6_addr client_peer(struct MHD_Connection *connection);
+/* Returns the client's IP address and any workload in `text`, or NULL for a client on this host without a workload. A
+ * proxy can name the client in X-Forwarded-For. Any client can send that header, so the result must not be used for
+ * access control. */
+const char *client_address(struct MHD_Connection *connection, const char *workload, char text[LIMIT_HOST_BYTES_MAX]);
 
 #endif

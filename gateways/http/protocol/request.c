@@ -2,8 +2,10 @@
 #include "gateways/http/protocol/request.h"
 #include "gateways/base/clock.h"
 #include "gateways/base/options.h"
+#include "gateways/base/refusal_log.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/cache/node_poller.h"
+#include "gateways/http/protocol/client_address.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -32,6 +34,7 @@ struct request *request_new_in_batch(struct request *batch) {
 	request->web = batch->web;
 	request->connection = batch->connection;
 	request->user = batch->user; /* the batch has the reference */
+	request->sign_in = batch->sign_in;
 	request->batch = request_ref(batch);
 	return request_ref(request);
 }
@@ -148,6 +151,10 @@ static void refuse(struct request *request, unsigned http_status, enum lockd_sta
 					       [LOCKD_OUTCOME_NOT_DONE] = "NOT_DONE",
 					       [LOCKD_OUTCOME_UNKNOWN] = "UNKNOWN"};
 
+	/* The node logs the denial too, but knows only the user. */
+	if (status == LOCKD_DENIED && *request->sign_in.workload)
+		refusal_log_write("denied", client_peer(request->connection), request->sign_in.workload,
+				  lockd_status_text(status));
 	answer(request, http_status,
 	       json_pack("{s:{s:s, s:s, s:o, s:o}}", "error", "status", lockd_status_name(status), "outcome",
 			 outcomes[lockd_status_outcome(status)], "field", field ? json_string(field) : json_null(),

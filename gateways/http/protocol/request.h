@@ -19,6 +19,7 @@ struct request {
 	struct MHD_Connection *connection; /* valid only in the handler and its `resume` function */
 	const struct route *route;
 	struct user *user; /* counted reference; the request uses this user's client handle */
+	struct sign_in sign_in;
 	json_t *arguments; /* checked against the route's fields */
 	bool head;         /* the method is HEAD */
 	char *body;

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/user_auth.h"
 #include "gateways/base/ip_address.h"
+#include "gateways/base/refusal_log.h"
 #include "gateways/http/base/options.h"
+#include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/request.h"
 
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 static bool is_local(struct MHD_Connection *connection) {
-	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-	struct in6_addr address = info && info->client_addr ? ip_address_of(info->client_addr) : in6addr_any;
+	const struct in6_addr address = client_peer(connection);
 
 	return ip_address_is_loopback(&address);
 }
@@ -21,14 +21,11 @@ static gnutls_session_t tls_session(struct MHD_Connection *connection) {
 	return info ? info->tls_session : NULL;
 }
 
-static bool has_premature_certificate(struct MHD_Connection *connection) {
-	gnutls_session_t session = tls_session(connection);
-
-	return session && gnutls_certificate_activation_time_peers(session) > time(NULL);
-}
-
+/* `why` applies if the client has sent no credentials. */
 static bool refuse(struct request *request, const char *why) {
-	request_refuse(request, MHD_HTTP_UNAUTHORIZED, NULL, "%s", why);
+	request_refuse(request, MHD_HTTP_UNAUTHORIZED, NULL, "%s%s",
+		       request->sign_in.refusal ? "authentication failed: " : "",
+		       request->sign_in.refusal ? request->sign_in.refusal : why);
 	if (request->response)
 		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
 	return false;
@@ -44,23 +41,16 @@ static bool is_for_proxy(const char *authorization) {
 	return false;
 }
 
-/* Stores a new reference to the user in *ret, or NULL for an anonymous client. Returns NULL, or the reason why the
- * credentials are rejected. */
-static const char *identify(const struct request *request, struct user **ret) {
+/* Returns a new reference to the user, or NULL. */
+static struct user *identify(const struct request *request, struct sign_in *ret) {
 	static const char scheme[] = "Bearer ";
 	const char *given =
 		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
-	bool has_bearer = given && !strncasecmp(given, scheme, sizeof scheme - 1), revoked = false;
 
-	*ret = NULL;
-	if (given && is_for_proxy(given))
-		given = NULL;
-	if (!given || has_bearer)
-		*ret = users_find(request->web->users, has_bearer ? given + sizeof scheme - 1 : NULL,
-				  tls_session(request->connection), &revoked);
-	if (revoked)
-		return "authentication failed: the client certificate or its CA is revoked";
-	return given && !*ret ? "authentication failed: unknown bearer token" : NULL;
+	if (!given || is_for_proxy(given))
+		return users_find(request->web->users, NULL, tls_session(request->connection), ret);
+	return users_find(request->web->users,
+			  strncasecmp(given, scheme, sizeof scheme - 1) ? "" : given + sizeof scheme - 1, NULL, ret);
 }
 
 bool user_is_still_authenticated(const struct request *request) {
@@ -68,7 +58,7 @@ bool user_is_still_authenticated(const struct request *request) {
 
 	if (!request->user->name)
 		return true;
-	(void)identify(request, &found);
+	found = identify(request, &(struct sign_in){0});
 	if (found)
 		user_unref(found);
 	return found == request->user;
@@ -76,28 +66,35 @@ bool user_is_still_authenticated(const struct request *request) {
 
 bool user_authenticate(struct request *request) {
 	struct web *web = request->web;
-	struct user *found;
-	const char *why_not = identify(request, &found);
+	struct sign_in *sign_in = &request->sign_in;
+	struct user *found = identify(request, sign_in);
 
-	if (why_not)
-		return refuse(request, why_not);
-	/* Clients retry after this status. With 401, a gateway whose clock is behind would end their campaigns. */
-	if (!found && has_premature_certificate(request->connection)) {
-		request_fail_with(request, LOCKD_UNREACHABLE, NULL,
-				  "authentication failed: the client certificate is not valid yet; check the clocks");
-		return false;
-	}
 	if (found) {
 		user_unref(request->user);
 		request->user = found;
 		return true;
 	}
-	if (web_options_of(web->options)->no_anonymous)
+	if (sign_in->refusal)
+		refusal_log_write("sign-in-failed", client_peer(request->connection), sign_in->workload,
+				  sign_in->refusal);
+	*sign_in->workload = '\0'; /* an anonymous client must not appear under the name that it has claimed */
+	/* Clients retry after this status. With 401, a gateway whose clock is behind would end their campaigns. */
+	if (sign_in->is_premature) {
+		request_fail_with(request, LOCKD_UNREACHABLE, NULL, "authentication failed: %s", sign_in->refusal);
+		return false;
+	}
+	if (sign_in->is_final || web_options_of(web->options)->no_anonymous)
 		return refuse(request, "authentication required: send a bearer token or a client certificate");
 	if (web->options->open || is_local(request->connection))
 		return true;
 	return refuse(request,
 		      "authentication required for remote clients: send a bearer token or a client certificate");
+}
+
+bool user_needs_handshake(const struct request *request) {
+	return (request->status == MHD_HTTP_UNAUTHORIZED || request->status == MHD_HTTP_FORBIDDEN) &&
+	       !request->user->name && request->web->options->server_ca &&
+	       !MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
 }
 
 const char *user_write_denial(const struct request *request) {

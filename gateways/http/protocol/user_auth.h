@@ -14,6 +14,9 @@ struct request;
 bool user_authenticate(struct request *request);
 /* Returns whether the credentials of an authenticated request are still valid. */
 bool user_is_still_authenticated(const struct request *request);
+/* Returns whether the response refuses a client for its certificate, which only a new connection can change. A refused
+ * token keeps its connection, or a late key set would cost a handshake for each retry of each client. */
+bool user_needs_handshake(const struct request *request);
 /* Returns the reason why the request may not write, or NULL if it may. */
 const char *user_write_denial(const struct request *request);
 

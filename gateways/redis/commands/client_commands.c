@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands with which clients set up and check a connection. */
 #include "gateways/base/program.h"
+#include "gateways/base/refusal_log.h"
 #include "gateways/base/users.h"
 #include "gateways/redis/commands/command.h"
 #include "gateways/redis/protocol/percent.h"
@@ -33,8 +34,9 @@ bool client_admit(struct client *client, struct user *user, struct reply *reply)
 /* Returns false after replying with an error. */
 static bool authenticate(const struct call *call, struct slice name, struct slice password) {
 	char *token = memchr(password.bytes, '\0', password.n) ? NULL : strndup(password.bytes, password.n);
-	bool revoked, known, admitted;
-	struct user *user = token ? users_find(call->gateway->users, token, NULL, &revoked) : NULL;
+	struct sign_in sign_in;
+	bool known, admitted;
+	struct user *user = token ? users_find(call->gateway->users, token, NULL, &sign_in) : NULL;
 
 	known = user && (slice_equals(name, slice_of("default")) || slice_equals(name, slice_of(user->name)));
 	admitted = known && client_admit(call->client, user, call->reply);
@@ -48,6 +50,7 @@ static bool authenticate(const struct call *call, struct slice name, struct slic
 	free(token);
 	if (known)
 		return false;
+	refusal_log_write("sign-in-failed", call->client->address, "", "unknown bearer token or user name");
 	if (call->gateway->options->common.user_file)
 		reply_error(call->reply,
 			    "WRONGPASS invalid username-password pair: the password must be a bearer token of "

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/commands/command.h"
+#include "gateways/base/refusal_log.h"
 #include "gateways/redis/commands/multi.h"
 #include "gateways/redis/protocol/percent.h"
 
@@ -62,6 +63,10 @@ bool command_get_integer(const struct call *call, size_t index, int64_t *ret) {
 }
 
 void command_refuse_anonymous(const struct call *call) {
+	const struct client *client = call->client;
+
+	if (client->sign_in.refusal)
+		refusal_log_write("sign-in-failed", client->address, client->sign_in.workload, client->sign_in.refusal);
 	if (call->gateway->options->common.user_file)
 		reply_error(call->reply, "NOAUTH Authentication required. Use a bearer token of the user file as the "
 					 "password.");

@@ -4,6 +4,7 @@
 #define GATEWAYS_REDIS_COMMANDS_COMMAND_H
 
 #include "gateways/base/options.h"
+#include "gateways/base/users.h"
 #include "gateways/redis/commands/transaction.h"
 #include "gateways/redis/protocol/reply.h"
 #include "gateways/redis/protocol/request.h"
@@ -65,9 +66,10 @@ struct client {
 	struct user *user; /* referenced; the connection counts for this user, who is limit_no_user at first */
 	struct in6_addr address, local_address;
 	unsigned local_port;
-	gnutls_session_t tls; /* NULL: no TLS */
-	char *token;          /* of the last successful AUTH, or NULL */
-	char *name;           /* of CLIENT SETNAME, as a valid label, or NULL */
+	gnutls_session_t tls;   /* NULL: no TLS */
+	char *token;            /* of the last successful AUTH, or NULL */
+	struct sign_in sign_in; /* of the latest command */
+	char *name;             /* of CLIENT SETNAME, as a valid label, or NULL */
 	unsigned database, subscriptions;
 	struct multi multi;
 	bool resp3;

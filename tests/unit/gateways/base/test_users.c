@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When the user table follows a change of the user file. Time is counted in polls. */
 #include "cli/base/text_file.h"
-#include "cli/setup/user_list.h"
 #include "gateways/base/options.h"
 #include "gateways/base/tls_status.h"
 #include "gateways/base/user_file.h"
@@ -18,8 +17,6 @@
 #include <unistd.h>
 
 #include <cmocka.h>
-
-_Static_assert((int)GATEWAY_USERS_MAX == (int)USER_FILE_ENTRIES_MAX, "a gateway accepts what lockctl setup writes");
 
 #define OLD "old-0123456789abcdef"
 #define NEW "new-0123456789abcdef"
@@ -79,8 +76,8 @@ static void poll_files(int n) {
 }
 
 static struct user *find(const char *token) {
-	bool revoked;
-	struct user *user = users_find(users, token, NULL, &revoked);
+	struct sign_in sign_in;
+	struct user *user = users_find(users, token, NULL, &sign_in);
 
 	if (user)
 		user_unref(user);
