@@ -52,6 +52,14 @@ tls:
   # serves other services, or else their certificates can act as nodes.
   nodePrincipals: []
 
+# Workload identities, which lines of the user file map to users. Running gateways follow changes of both ConfigMaps.
+# Signed tokens, such as those of service accounts. The ConfigMap has the issuer's public keys under the key jwks.json.
+# lockd-web then does not start without users.
+jwt: {configMap: "", issuer: "", audience: lockd}
+# Client certificates of another CA, which only the gateways trust; this needs `tls`. The ConfigMap has the CA's bundle
+# under `key`, and optionally its revocation lists under `crlKey`.
+clientCa: {configMap: "", key: ca.crt, crlKey: ""}
+
 # Admits only this release's pods to the peer port. `clients` has the `from` entries for the client and gateway ports;
 # an empty list admits everybody. The metrics ports stay open.
 networkPolicy: {enabled: true, clients: []}

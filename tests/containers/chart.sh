@@ -20,11 +20,19 @@ fail() {
 }
 render() { helm template "${RELEASE:-lockd}" containers/chart -f <(echo 'image: a') -f - <<<"$1"; }
 
-# expect VALUES CONDITION: the condition is a jq filter on the objects by kind. `pod` is the StatefulSet's pod.
+# `file` resolves an option's path to CONFIGMAP/KEY. It ignores a mount with a subPath, which the kubelet never updates.
+# shellcheck disable=SC2016 # These are jq's variables.
+definitions='def pod: .StatefulSet.spec.template.spec;
+def option($name): .args[]? | select(startswith("--\($name)=")) | ltrimstr("--\($name)=");
+def file($name): pod | .volumes[] as $volume | .containers[] | option($name) as $path | .volumeMounts[] |
+	select(.name == $volume.name and .subPath == null).mountPath as $mount |
+	$path | select(startswith($mount + "/")) | $volume.configMap.name + ltrimstr($mount);'
+
+# expect VALUES CONDITION: the condition is a jq filter on the objects by kind.
 expect() {
 	render "$1" | /usr/bin/python3 -c 'import json, sys, yaml
 json.dump({o["kind"]: o for o in yaml.safe_load_all(sys.stdin)}, sys.stdout)' |
-		jq -e "def pod: .StatefulSet.spec.template.spec; $2" >/dev/null || fail "with $1, this is false: $2"
+		jq -e "$definitions $2" >/dev/null || fail "with $1, this is false: $2"
 }
 
 # refuse VALUES TEXT
@@ -65,7 +73,21 @@ for secrets in 'setup: a' 'node: a, gatewayServer: b, gatewayClient: c'; do
 	expect "tls: {$secrets, nodePrincipals: ['spiffe://corp/lockd', 'a: b*']}" \
 		'[pod.containers[].args[]? | select(startswith("--node-principal=")) | .[17:]] ==
 		["spiffe://corp/lockd", "a: b*"]'
+	expect "{tls: {$secrets}, redis: true, clientCa: {configMap: '1', key: a.pem, crlKey: b.pem}}" \
+		'[file("https-ca", "https-crl", "server-ca", "server-crl")] == ["1/a.pem", "1/b.pem", "1/a.pem", "1/b.pem"]'
 done
+for secrets in '' 'setup: a' 'node: a, gatewayServer: b, gatewayClient: c'; do
+	expect "{tls: {$secrets}, redis: true, jwt: {configMap: k, issuer: 'a: \$b', audience: c}}" \
+		"[file(\"jwt-keys\"), (pod.containers[] | option(\"jwt-issuer\", \"jwt-audience\"))] ==
+		[\"k/jwks.json\", \"a: \$\$b\", \"c\"]"
+done
+for identity in 'jwt: {configMap: a, issuer: b}' 'clientCa: {configMap: a}'; do
+	expect "{tls: {setup: a}, $identity}" 'pod.containers[-1].name == "update-users"'
+done
+# After `helm upgrade --reuse-values`, a release lacks the defaults that its earlier chart did not have.
+[ "$(render '{jwt: null, clientCa: null}')" = "$(render '{}')" ] || fail "the chart needs the defaults of jwt or clientCa"
+expect '{tls: {setup: a}, jwt: {configMap: a, issuer: b, audience: null}, clientCa: {configMap: c, key: null}}' \
+	'[file("https-ca"), (pod.containers[] | option("jwt-audience"))] == ["c/ca.crt"]'
 
 refuse 'image: ""' 'in your registry'
 refuse 'replicaCount: 3' replicaCount
@@ -78,6 +100,13 @@ refuse 'tls: {nodePrincipals: [a]}' 'needs TLS'
 refuse 'tls: {setup: a, nodePrincipals: ["*"]}' nodePrincipals
 refuse 'config: {node-principal: a}' 'remove it from config'
 refuse '{tls: {setup: a}, usersSecret: b}' 'remove usersSecret'
+for value in configMap issuer; do refuse "jwt: {$value: a}" 'set both'; done
+refuse 'jwt: {configMap: a, issuer: b, audience: ""}' audience
+for name in b kubernetes.default.svc; do refuse "jwt: {configMap: a, issuer: b, audience: $name}" 'default token'; done
+refuse 'jwt: {url: a}' url
+refuse 'clientCa: {configMap: a}' 'needs TLS'
+refuse 'clientCa: {crlKey: a}' 'set clientCa.configMap'
+refuse '{tls: {setup: a}, clientCa: {configMap: a, key: ../b}}' key
 refuse 'config: {data: /a}' 'remove it from config'
 refuse 'podSpec: {containers: []}' 'remove it from podSpec'
 RELEASE=a.b refuse '{}' 'host name'

@@ -2,6 +2,8 @@
 {{- /* The argument is the context with the further key kind, which is web or redis. */}}
 {{- define "lockd.gateway" }}
 {{- $tls := .Values.tls }}
+{{- $jwt := default dict .Values.jwt }}
+{{- $clientCa := default dict .Values.clientCa }}
 {{- $name := include "lockd.name" . }}
 {{- $domain := include "lockd.domain" . }}
 {{- $web := eq .kind "web" }}
@@ -55,6 +57,18 @@
     {{- if and $web .Values.noAnonymous }}
     - --no-anonymous
     {{- end }}
+    {{- if and $web $jwt.configMap }}
+    - --jwt-keys=/etc/lockd/jwt/jwks.json
+    {{- range $option, $value := pick $jwt "issuer" "audience" }}
+    - {{ printf "--jwt-%s=%s" $option (replace "$" "$$" $value) | quote }}
+    {{- end }}
+    {{- end }}
+    {{- if $clientCa.configMap }}
+    - --{{ ternary "https" "server" $web }}-ca=/etc/lockd/client-ca/{{ $clientCa.key | default "ca.crt" }}
+    {{- with $clientCa.crlKey }}
+    - --{{ ternary "https" "server" $web }}-crl=/etc/lockd/client-ca/{{ . }}
+    {{- end }}
+    {{- end }}
     - --listen-metrics=*:{{ $metrics }}
   ports:
     - {name: {{ ternary "http" "redis" $web }}, containerPort: {{ $port }}}
@@ -77,5 +91,11 @@
     {{- if $tls.node }}
     - {name: gateway-client, mountPath: /etc/lockd/tls, readOnly: true}
     - {name: gateway-server, mountPath: /etc/lockd/server, readOnly: true}
+    {{- end }}
+    {{- if and $web $jwt.configMap }}
+    - {name: jwt, mountPath: /etc/lockd/jwt, readOnly: true}
+    {{- end }}
+    {{- if $clientCa.configMap }}
+    - {name: client-ca, mountPath: /etc/lockd/client-ca, readOnly: true}
     {{- end }}
 {{- end }}

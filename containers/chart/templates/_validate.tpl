@@ -2,6 +2,8 @@
 {{- /* The checks that the schema cannot express or explain. */}}
 {{- define "lockd.validate" }}
 {{- $tls := .Values.tls }}
+{{- $jwt := default dict .Values.jwt }}
+{{- $clientCa := default dict .Values.clientCa }}
 {{- $certificates := or $tls.node $tls.gatewayServer $tls.gatewayClient $tls.users $tls.crl }}
 {{- if and $tls.setup (or $certificates .Values.usersSecret) }}
   {{- fail "tls.setup provides all certificates and users; remove usersSecret and the other values under tls" }}
@@ -9,6 +11,17 @@
   {{- fail "the certificates are incomplete; set tls.node, tls.gatewayServer and tls.gatewayClient" }}
 {{- else if and $tls.nodePrincipals (not (or $tls.setup $tls.node)) }}
   {{- fail "tls.nodePrincipals needs TLS; set tls.setup or tls.node" }}
+{{- end }}
+{{- $audience := default "" $jwt.audience }}
+{{- if ne (empty $jwt.configMap) (empty $jwt.issuer) }}
+  {{- fail "signed tokens need their keys and their issuer; set both jwt.configMap and jwt.issuer" }}
+{{- else if and $audience (or (eq $audience (default "" $jwt.issuer)) (contains "kubernetes.default.svc" $audience)) }}
+  {{- fail "with this jwt.audience, every pod's default token would be accepted; use a name such as lockd" }}
+{{- end }}
+{{- if and $clientCa.configMap (not (or $tls.setup $tls.node)) }}
+  {{- fail "clientCa needs TLS; set tls.setup or tls.node" }}
+{{- else if and $clientCa.crlKey (not $clientCa.configMap) }}
+  {{- fail "clientCa.crlKey names a key of a ConfigMap; set clientCa.configMap" }}
 {{- end }}
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" (include "lockd.name" .)) }}
   {{- fail "the release's name becomes a host name; use up to 46 letters, digits and hyphens, and begin with a letter" }}

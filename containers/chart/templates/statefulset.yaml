@@ -1,6 +1,8 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- include "lockd.validate" . }}
 {{- $tls := .Values.tls }}
+{{- $jwt := default dict .Values.jwt }}
+{{- $clientCa := default dict .Values.clientCa }}
 {{- $name := include "lockd.name" . }}
 {{- $labels := include "lockd.labels" . }}
 {{- $users := include "lockd.usersSecret" . | toYaml -}}
@@ -62,6 +64,9 @@ spec:
         {{- if .Values.redis }}
         {{- include "lockd.gateway" (dict "kind" "redis" "Values" .Values "Release" .Release) | nindent 8 }}
         {{- end }}
+        {{- if and $tls.setup (or $jwt.configMap $clientCa.configMap) }}
+        {{- include "lockd.updateUsers" . | nindent 8 }}
+        {{- end }}
       # The programs refuse keys and user files that are world-readable. They read these through fsGroup.
       volumes:
         {{- if $tls.setup }}
@@ -97,6 +102,13 @@ spec:
         {{- else }}
         - name: users
           secret: {secretName: {{ $users }}, optional: true, defaultMode: 0440}
+        {{- end }}
+        {{- range $volume, $configMap := dict "jwt" $jwt.configMap "client-ca" $clientCa.configMap }}
+        {{- if $configMap }}
+        # Without the ConfigMap, a gateway does not start, but the node does.
+        - name: {{ $volume }}
+          configMap: {name: {{ quote $configMap }}, optional: true}
+        {{- end }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
