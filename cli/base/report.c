@@ -90,7 +90,7 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 	if (client && concerns_connection(status))
 		lockd_last_error(client, reason, sizeof reason);
 	/* The cluster's own sentence, with whom it takes us for. */
-	if (client && status == LOCKD_DENIED)
+	if (client && (status == LOCKD_DENIED || status == LOCKD_LIMIT))
 		lockd_last_error(client, reason, sizeof reason);
 	if (*reason && (status == LOCKD_DENIED || (status == LOCKD_UNREACHABLE && is_quorum_loss(reason))))
 		report("%s: %s", what, reason);
@@ -100,6 +100,8 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 		       what, *reason ? reason : lockd_status_text(status));
 	else if (status == LOCKD_LIMIT && (!strcmp(what, "watch") || !strcmp(what, "observe")))
 		report("%s: the cluster has too many watches or observers; stop those that you no longer need", what);
+	else if (status == LOCKD_LIMIT && strstr(reason, "been reached: ")) /* an older node names no limit */
+		report("%s: %s", what, reason);
 	else if (status == LOCKD_LIMIT)
 		report("%s: %s; check the session, lock and waiter limits in 'lockctl rule ls'", what,
 		       lockd_status_text(status));

@@ -24,6 +24,7 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 	status = request->status;
 	opened = request->session_done != NULL;
 	TAILQ_REMOVE(&client->finished, request, link);
+	client->callback_limit = request->limit;
 	lockd__driver_unlock(client);
 	if (opened)
 		request->session_done(request->user, status, status == LOCKD_OK ? session : NULL);
@@ -33,6 +34,7 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 		request->done(request->user, status, &request->grant);
 	lockd__request_free(request);
 	lockd__driver_lock(client);
+	client->callback_limit = NULL;
 	if (!session)
 		return true;
 	session->callbacks--;

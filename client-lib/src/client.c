@@ -415,7 +415,10 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 	text[0] = '\0';
 	if (!client || lockd__client_enter(client) != LOCKD_OK)
 		return;
-	lockd__client_describe_nodes(client, text, n, append(text, n, 0, "%s%s", client->error, ""));
+	if (lockd__client_is_caller(client) && client->callback_limit)
+		(void)snprintf(text, n, "%s", client->callback_limit);
+	else
+		lockd__client_describe_nodes(client, text, n, append(text, n, 0, "%s%s", client->error, ""));
 	lockd__client_leave(client);
 }
 

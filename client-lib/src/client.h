@@ -58,6 +58,7 @@ struct lockd_client {
 	struct arena arena;                   /* for the frame being read */
 	char error[LOCKD__REFUSAL_BYTES_MAX]; /* what the cluster said when it last refused a request */
 	uint64_t error_order;                 /* `next_order` at that time */
+	const char *callback_limit;           /* `limit` of the request whose callback is running, or NULL */
 	unsigned read_turn;                   /* whom to ask next what any node can answer */
 
 	uint8_t incarnation[LIMIT_UUID_BYTES]; /* of the cluster that was met first; all nodes must be of it */

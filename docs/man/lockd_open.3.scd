@@ -69,6 +69,9 @@ expires.
 *lockd_run*(3) has lost into _text_. The result is truncated to _n_ bytes and always NUL-terminated. It is empty if there
 has been no error.
 
+After *LIMIT*, the text names the limit or quota, unless the node is older than 0.7.4 or has repeated a lost reply. All
+threads share the text, but a completion callback that receives *LIMIT* always gets that of its own request.
+
 # RESTORE AND FORCED RECOVERY
 
 A client stays with the first cluster in which it finds a leader. After *lockd restore* or *lockd recover*, its sessions

@@ -206,7 +206,7 @@ details. An expired wait or a cancellation leaves its text unchanged, except for
 	The cluster was replaced, and the program must open a new client; see *lockd_is_replaced*(3).
 
 *LIMIT*, *NO_MEMORY*
-	A resource is exhausted. *lockd_lead*() retries instead, once it has started.
+	A resource is exhausted; *lockd_last_error*(3) names a limit. *lockd_lead*() retries instead, once it has started.
 
 *DENIED*, *INVALID*, *TOO_OLD*
 	The access rules forbid the request, _ttl_ms_ is out of range, or a node is too old.

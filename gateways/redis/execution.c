@@ -185,6 +185,8 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
 		key->state = KEY_UNREAD;
 	} else {
 		execution->failure = status;
+		if (status == LOCKD_LIMIT)
+			lockd_last_error(execution->user->client, execution->limit, sizeof execution->limit);
 	}
 	end_call(execution);
 }
@@ -304,6 +306,9 @@ static void describe_failure(struct execution *execution) {
 				   *detail ? detail : lockd_status_text(status));
 	else if (status == LOCKD_DENIED)
 		transaction_refuse(transaction, "NOPERM %s; see 'lockctl rule ls'", lockd_status_text(status));
+	else if (status == LOCKD_LIMIT)
+		transaction_refuse(transaction, "REFUSED nothing was changed: %s",
+				   *execution->limit ? execution->limit : "too many requests are pending; retry later");
 	else if (status == LOCKD_CANCELLED)
 		transaction_refuse(transaction, "REFUSED the command was cancelled because the client closed the "
 						"connection; keep it open until the reply arrives");

@@ -39,6 +39,7 @@ struct execution {
 	uint64_t uncertain_token; /* of a lease that this execution may have released; 0: none */
 	bool committed;
 	enum lockd_status failure;
+	char limit[192];                  /* the message for LIMIT; empty if the library has not started the call */
 	bool has_slow_turn;               /* see slow_queue.h */
 	int64_t received_us;              /* for the metrics */
 	TAILQ_ENTRY(execution) in_paused; /* also used by the slow queue */

@@ -236,6 +236,7 @@ static void request_propose(const struct request *request) {
 	enum pending_kind kind = request_opens(request->body) ? PENDING_OPEN : PENDING_REQUEST;
 	struct request_command command;
 	uint8_t batch[PENDING_REQUEST_BYTES_MAX];
+	const char *limit = NULL;
 	state_session_id claimant;
 	struct node_bytes note;
 	struct asker asker;
@@ -261,13 +262,13 @@ static void request_propose(const struct request *request) {
 	if (status == LOCKD_OK)
 		status = admission_check_command(request->replica, request->client, request->body, bytes, &reserved);
 	if (status == LOCKD_OK)
-		status = access_check_command(request->replica, request->client, &command.command);
+		status = access_check_command(request->replica, request->client, &command.command, &limit);
 	if (status == LOCKD_DENIED) {
 		access_deny(request->replica, request->client->connection, request->id, request->body);
 		return;
 	}
 	if (status != LOCKD_OK) {
-		request_reply(request, status, NULL);
+		request_reply(request, status, limit);
 		return;
 	}
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ACQUIRE || request->body->body_case == CLIENT__REQUEST__BODY_TAKE)

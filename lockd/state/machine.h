@@ -12,6 +12,7 @@
 #include "lockd/state/alloc/pool.h"
 #include "lockd/state/shard/recovery.h"
 #include "lockd/state/sessions/roster.h"
+#include "limit_text.h"
 #include "state.h"
 #include "lockd/state/sessions/session_end_sync.h"
 #include "lockd/state/locks/timer.h"
@@ -376,6 +377,7 @@ struct outcome_list {
 	size_t n_ended, ended_max;
 	struct state_expiry *expiries;
 	size_t n_expiries, expiries_max;
+	const char *limit; /* the last one that the current command has reached, or NULL */
 };
 
 /* ---- State ---- */
@@ -670,6 +672,8 @@ void outcome_deinit(struct outcome_list *list);
 void outcome_answer(struct state *state, state_session_id session, uint64_t sequence, int status,
 		    state_revision revision);
 void outcome_answer_result(struct state *state, const struct result *result);
+int outcome_limit(const char *text, const char **ret_limit);
+#define GROUP_LIMIT(state, what) outcome_limit(LIMIT_TEXT_GROUP(what), &(state)->outcomes.limit)
 void outcome_park(struct state *state);
 void outcome_detail(struct state *state);
 void outcome_answer_heir(struct state *state, const struct session *heir, int status);

@@ -94,6 +94,7 @@ int state_apply(struct state *state, uint64_t index, uint64_t term, const void *
 	for (size_t i = 0; i < batch->n_commands; i++) {
 		state->revision = index << REVISION_INDEX_SHIFT | i;
 		state->position = (uint32_t)i;
+		state->outcomes.limit = NULL;
 		state->ending = STATE_RELEASED;
 		state->budget = state->config.grants_per_command;
 		command_apply(state, term, batch->commands[i]);

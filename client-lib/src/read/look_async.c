@@ -67,7 +67,7 @@ static enum lockd_status start(const struct lockd__look *call, const char *name)
 	struct lockd__look *look;
 
 	if (client->requests >= LOCKD__REQUESTS_MAX)
-		return LOCKD_LIMIT;
+		return lockd__requests_refuse(client);
 	look = malloc(sizeof *look);
 	request = look ? lockd__request_new(client, NULL, LOCKD__SHOW, name, NULL) : NULL;
 	if (!request) {

@@ -7,6 +7,7 @@
 
 #include <assert.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -113,7 +114,15 @@ void lockd__request_free(struct lockd__request *request) {
 	if (lockd__request_type(request)->deinit)
 		lockd__request_type(request)->deinit(request);
 	free(request->command.body);
+	free(request->limit);
 	free(request);
+}
+
+enum lockd_status lockd__requests_refuse(struct lockd_client *client) {
+	client->error_order = client->next_order;
+	(void)snprintf(client->error, sizeof client->error, "%s: the client's %d pending requests; let some finish",
+		       lockd_status_text(LOCKD_LIMIT), LOCKD__REQUESTS_MAX);
+	return LOCKD_LIMIT;
 }
 
 /* Of a session all requests go to its group. */
@@ -711,6 +720,8 @@ void lockd__request_call_back(struct lockd_client *client, struct lockd__request
 		lockd__request_free(request);
 		return;
 	}
+	if (request->status == LOCKD_LIMIT)
+		request->limit = strdup(client->error);
 	if (request->session)
 		request->session->callbacks++;
 	TAILQ_INSERT_TAIL(&client->finished, request, link);

@@ -105,6 +105,7 @@ struct lockd__request {
 	lockd_session_done_fn *session_done; /* in its place, of an OPEN */
 	void *user;
 	enum lockd_status status; /* FINISHED: for the callback */
+	char *limit;              /* owned; the refusal if that status is LIMIT, or NULL */
 	struct lockd_grant grant;
 	char texts[];
 };
@@ -178,6 +179,8 @@ void lockd__requests_place(struct lockd_client *client);
 
 /* Remembers a refusal that says something about the cluster or the program, rather than about a lock. */
 void lockd__note_error(struct lockd_client *client, const Client__Reply *reply);
+/* Makes lockd_last_error() name LOCKD__REQUESTS_MAX, and returns LIMIT. */
+enum lockd_status lockd__requests_refuse(struct lockd_client *client);
 
 /* Ends it: tells whoever wants to know, remembers the outcome, frees it. */
 void lockd__request_finish(struct lockd_client *client, struct lockd__request *request, enum lockd_status status,

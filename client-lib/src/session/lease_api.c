@@ -185,7 +185,7 @@ static enum lockd_status start(struct lockd_client *client, const struct argumen
 	struct lockd__lease_call *call;
 
 	if (acquire && client->requests >= LOCKD__REQUESTS_MAX)
-		return LOCKD_LIMIT;
+		return lockd__requests_refuse(client);
 	call = lockd__lease_call_new(client, arguments->action, arguments->name, acquire ? acquire->value : new_value,
 				     acquire ? acquire->label : NULL, acquire ? host_of(acquire) : NULL);
 	if (!call)

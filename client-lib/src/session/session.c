@@ -258,7 +258,7 @@ enum lockd_status lockd__session_status(struct lockd_session *session) {
 		return LOCKD_CLOSED;
 	if (session->whole->state == LOCKD_EXPIRED)
 		return LOCKD_SESSION_EXPIRED;
-	return session->client->requests < LOCKD__REQUESTS_MAX ? LOCKD_OK : LOCKD_LIMIT;
+	return session->client->requests < LOCKD__REQUESTS_MAX ? LOCKD_OK : lockd__requests_refuse(session->client);
 }
 
 /* The tick that visits all sessions comes in time for this one; at once, it would cost as much for every session that
@@ -583,8 +583,9 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client, const st
 	if (status != LOCKD_OK)
 		return status;
 	if (client->requests >= LOCKD__REQUESTS_MAX) {
+		status = lockd__requests_refuse(client);
 		lockd__client_leave(client);
-		return LOCKD_LIMIT;
+		return status;
 	}
 	session = lockd__session_new(client, options ? options : &none);
 	request = session ? lockd__request_new(client, session, LOCKD__OPEN, NULL, NULL) : NULL;

@@ -36,6 +36,7 @@ enum {
 	/* HTTP sessions, and granted or waiting requests per session. */
 	WEB_SESSIONS_MAX = 8192,
 	WEB_HOLDS_MAX = 1024,
+	WEB_LIMIT_TEXT_BYTES = 192,
 	/* An acquire that is still waiting after this time returns QUEUED. */
 	WEB_ACQUIRE_MS_MAX = 10000,
 	/* The acquire of a lease can wait longer. This limit ends the wait of a client whose host has vanished. */

@@ -52,6 +52,8 @@ static void on_done(void *user, enum lockd_status status, const struct lockd_lea
 	struct request *request = user;
 	struct call *call = request->state;
 
+	if (status == LOCKD_LIMIT)
+		lockd_last_error(request->user->client, request->limit, sizeof request->limit);
 	call->status = status;
 	call->lease = *lease;
 	call->ttl_version = lockd_lease_ttl_version(lease);

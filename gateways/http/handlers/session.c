@@ -34,6 +34,7 @@ struct hold {
 	char key[HOLD_KEY_BYTES_MAX + 1];
 	json_t *names; /* in the order given by the client */
 	char *value;   /* NULL: none */
+	char limit[WEB_LIMIT_TEXT_BYTES];
 	bool shared;
 	uint32_t permits, of, delay_ms, hold_ms;
 	enum hold_state state;
@@ -131,6 +132,8 @@ static void on_done(void *user, enum lockd_status status, struct lockd_hold *hel
 	hold->state = status == LOCKD_OK && hold->listed ? HOLD_HELD : HOLD_REFUSED;
 	hold->status = status ? status : LOCKD_CANCELLED;
 	hold->held = held;
+	if (status == LOCKD_LIMIT)
+		lockd_last_error(hold->session->user->client, hold->limit, sizeof hold->limit);
 	if (status == LOCKD_OK && !hold->listed)
 		(void)lockd_hold_release_async(held, 0);
 	if (hold->withdrawn && hold->listed && hold->state == HOLD_REFUSED && LIST_EMPTY(&hold->polls))
@@ -224,6 +227,9 @@ enum lockd_status http_session_acquire(struct http_session *session, const struc
 		status = is_repetition(hold, with) ? LOCKD_OK : LOCKD_MISMATCH;
 	else
 		status = hold_new(session, poll->key, with, &hold);
+	if (status == LOCKD_LIMIT && session->n_holds >= WEB_HOLDS_MAX)
+		(void)snprintf(poll->request->limit, sizeof poll->request->limit,
+			       "the session has reached lockd-web's limit of %d holds; release one", WEB_HOLDS_MAX);
 	if (!status) {
 		int64_t left_ms = hold->give_up_ms - clock_ms();
 
@@ -261,6 +267,7 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 		status = LOCKD_QUEUED; /* after a withdrawal, the client's next request joins the queue again */
 	else
 		status = hold->state == HOLD_HELD ? LOCKD_OK : hold->status;
+	memcpy(poll->request->limit, hold->limit, sizeof hold->limit);
 	if (hold->listed && hold->state == HOLD_REFUSED && LIST_EMPTY(&hold->polls))
 		hold_unlist(hold);
 	hold_free_if_unused(hold);

@@ -54,12 +54,18 @@ void post_open(struct request *request) {
 	struct http_session *session;
 
 	if (status) {
+		/* After a blocking call, lockd_last_error() could describe another request. */
+		(void)snprintf(request->limit, sizeof request->limit,
+			       "the user's quota of sessions is reached, or the cluster's limit if 'lockctl rule ls' "
+			       "shows no quota; close a session, or raise the quota");
 		request_fail(request, status, NULL);
 		return;
 	}
 	status = http_session_add(request->web->sessions, request->user, handle, host, options.label, &session);
 	if (status) {
 		(void)lockd_session_close(handle, 0);
+		(void)snprintf(request->limit, sizeof request->limit,
+			       "lockd-web has reached its limit on sessions; close one, or use another instance");
 		request_fail(request, status, NULL);
 		return;
 	}

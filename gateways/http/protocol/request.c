@@ -212,6 +212,11 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 		refuse(request, http_status_of(status), status, NULL, message);
 		return;
 	}
+	if (status == LOCKD_LIMIT) {
+		request_fail_with(request, status, field, "%s",
+				  *request->limit ? request->limit : "too many requests are pending; retry later");
+		return;
+	}
 	/* For other statuses, lockd_last_error() could describe an unrelated earlier failure. */
 	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE || status == LOCKD_PROTOCOL ||
 	    status == LOCKD_WRONG_CLUSTER || status == LOCKD_INVALID)

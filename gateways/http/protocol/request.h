@@ -3,6 +3,7 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_REQUEST_H
 #define GATEWAYS_HTTP_PROTOCOL_REQUEST_H
 
+#include "gateways/http/base/limits.h"
 #include "gateways/http/protocol/route_schema.h"
 #include "gateways/http/protocol/suspension.h"
 #include "gateways/http/protocol/web.h"
@@ -28,6 +29,7 @@ struct request {
 	unsigned status;
 	bool caller_left; /* the status reports only that the caller has given up, so the metrics count it as 499 */
 	struct MHD_Response *response;
+	char limit[WEB_LIMIT_TEXT_BYTES]; /* the message for LIMIT; empty if the library has not started the call */
 
 	void *state;    /* for the handler; passed to free() with the last reference */
 	bool abandoned; /* the connection was closed, so the response will not be sent */

@@ -168,6 +168,15 @@ void client_reply_outcome(struct node *node, const struct asker *asker, const st
 
 	if (!client)
 		return;
+	if (outcome->status == LOCKD_LIMIT && outcome->limit) {
+		Client__Reply reply = CLIENT__REPLY__INIT;
+
+		reply.status = LOCKD_LIMIT;
+		reply.revision = outcome->revision;
+		reply.text = (ProtobufCBinaryData){.len = strlen(outcome->limit), .data = (uint8_t *)outcome->limit};
+		client_reply(node, asker->connection, asker->id, &reply);
+		return;
+	}
 	status = client_known_status(client, (uint32_t)outcome->status);
 	tally_reply(node, client->usage, status);
 	end = varint_put_field(end, 1, status);

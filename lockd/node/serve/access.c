@@ -80,13 +80,14 @@ static void access_claim(struct replica *replica, const struct client *client, s
 /* The permissions for a session's request are checked only when it is applied. A duplicate of the request may already
  * be in the log and run under different rules, so a rejection here could not guarantee that the request is never
  * executed. */
-int access_check_command(struct replica *replica, const struct client *client, const Command__Command *command) {
+int access_check_command(struct replica *replica, const struct client *client, const Command__Command *command,
+			 const char **ret_limit) {
 	struct state_text principal = access_name_of(client);
 
 	if (!state_has_rules(replica->state))
 		return LOCKD_OK;
 	if (!command->session)
-		return judge_command(replica->state, principal, command);
+		return judge_command(replica->state, principal, command, ret_limit);
 	if (!access_is_owner(replica, principal, command->session->opened))
 		return LOCKD_SESSION_EXPIRED;
 	access_claim(replica, client, command->session->opened);

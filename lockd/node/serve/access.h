@@ -24,7 +24,8 @@ bool access_may_administer(const struct replica *replica, node_connection connec
 bool access_owns(const struct replica *replica, node_connection connection, state_session_id session);
 
 /* Checks a command before it is proposed. Returns LOCKD_OK, or the status with which it is rejected. */
-int access_check_command(struct replica *replica, const struct client *client, const Command__Command *command);
+int access_check_command(struct replica *replica, const struct client *client, const Command__Command *command,
+			 const char **ret_limit);
 /* Like access_check_command(), for reads and other requests that the state machine does not check. It uses the rules in
  * force at the time of the reply. */
 int access_check_read(const struct replica *replica, node_connection connection, const Client__Request *request);

@@ -223,7 +223,7 @@ void group_sync_reply(struct replica *replica, const struct asker *asker, const 
 	struct sync_reply *waiting;
 
 	if (!client || replica->group != NODE_GROUP_MEMBERS || replica->node->n_replicas == 1 ||
-	    !sync_is_supported(replica->state)) {
+	    !sync_is_supported(replica->state) || outcome->status == LOCKD_LIMIT) {
 		client_reply_outcome(replica->node, asker, outcome);
 		return;
 	}

@@ -24,7 +24,8 @@ static bool authorize_at_limit(const struct state *state, const struct principal
 }
 
 /* A principal with no lock permission on any name cannot open a session. A retry that finds its session is allowed. */
-static int authorize_open(const struct state *state, struct state_text principal, const Command__Open *open) {
+static int authorize_open(const struct state *state, struct state_text principal, const Command__Open *open,
+			  const char **ret_limit) {
 	const struct principal *known = principal_find(state, principal);
 	struct state_rule limits;
 
@@ -33,8 +34,9 @@ static int authorize_open(const struct state *state, struct state_text principal
 	if (!rule_gives_anywhere(state, principal, STATE_MAY_LOCK))
 		return LOCKD_DENIED;
 	limits = rule_limits(state, principal);
-	return limits.sessions > 0 && known && authorize_at_limit(state, known, open, limits.sessions) ? LOCKD_LIMIT
-												       : LOCKD_OK;
+	if (limits.sessions > 0 && known && authorize_at_limit(state, known, open, limits.sessions))
+		return outcome_limit(LIMIT_TEXT_QUOTA("sessions"), ret_limit);
+	return LOCKD_OK;
 }
 
 /* Returns true if a request for `permits` of `of` would have to wait for the lock. */
@@ -45,25 +47,31 @@ static bool authorize_waits(const struct state *state, struct state_text name, u
 }
 
 /* Checks the principal's limits for a request for `n` names. `waits` is true if the request would be queued. */
-static int authorize_limits(const struct state *state, struct state_text principal, size_t n, bool waits) {
+static int authorize_limits(const struct state *state, struct state_text principal, size_t n, bool waits,
+			    const char **ret_limit) {
 	const struct principal *known = principal_find(state, principal);
 	struct state_rule limits = rule_limits(state, principal);
 
 	if (limits.locks > 0 && (known ? known->n_names : 0) + n > limits.locks)
-		return LOCKD_LIMIT;
-	return waits && limits.waiters > 0 && known && known->n_waiting >= limits.waiters ? LOCKD_LIMIT : LOCKD_OK;
+		return outcome_limit(LIMIT_TEXT_QUOTA("locks"), ret_limit);
+	if (waits && limits.waiters > 0 && known && known->n_waiting >= limits.waiters)
+		return outcome_limit(LIMIT_TEXT_QUOTA("waiters"), ret_limit);
+	return LOCKD_OK;
 }
 
-static int authorize_acquire(const struct state *state, struct state_text principal, const Command__Acquire *acquire) {
+static int authorize_acquire(const struct state *state, struct state_text principal, const Command__Acquire *acquire,
+			     const char **ret_limit) {
 	struct state_text name = text_of(acquire->name);
 
 	if (!state_may(state, principal, STATE_MAY_LOCK, name))
 		return LOCKD_DENIED;
-	return authorize_limits(state, principal, 1, acquire->wait_ms > 0 && authorize_waits(state, name, 0, 0));
+	return authorize_limits(state, principal, 1, acquire->wait_ms > 0 && authorize_waits(state, name, 0, 0),
+				ret_limit);
 }
 
 /* The whole request is denied if any of its names is denied. */
-static int authorize_take(const struct state *state, struct state_text principal, const Command__Take *take) {
+static int authorize_take(const struct state *state, struct state_text principal, const Command__Take *take,
+			  const char **ret_limit) {
 	bool waits = false;
 
 	for (size_t i = 0; i < take->n_parts; i++) {
@@ -74,11 +82,12 @@ static int authorize_take(const struct state *state, struct state_text principal
 		waits = waits || authorize_waits(state, text_of(part->name), part->of > 1 ? part->permits : 0,
 						 part->of > 1 ? part->of : 0);
 	}
-	return authorize_limits(state, principal, take->n_parts, take->wait_ms > 0 && waits);
+	return authorize_limits(state, principal, take->n_parts, take->wait_ms > 0 && waits, ret_limit);
 }
 
 /* The owner can renew and release a lease even after losing its permission, as with a session. */
-static int authorize_lease(const struct state *state, struct state_text principal, const Command__Lease *lease) {
+static int authorize_lease(const struct state *state, struct state_text principal, const Command__Lease *lease,
+			   const char **ret_limit) {
 	const struct session *session = lease->name.len > 0 ? named_lease_find(state, lease) : NULL;
 	const struct principal *known = principal_find(state, principal);
 	struct state_text name = text_of(lease->name);
@@ -92,10 +101,10 @@ static int authorize_lease(const struct state *state, struct state_text principa
 		return LOCKD_OK;
 	sessions_max = rule_limits(state, principal).sessions;
 	if (sessions_max > 0 && known && known->n_sessions - known->n_subsessions >= sessions_max)
-		return LOCKD_LIMIT;
-	return authorize_limits(state, principal, 1,
-				lease->wait &&
-					authorize_waits(state, name, lease->permits, lease->of > 1 ? lease->of : 0));
+		return outcome_limit(LIMIT_TEXT_QUOTA("sessions, of which each lease needs one"), ret_limit);
+	return authorize_limits(
+		state, principal, 1,
+		lease->wait && authorize_waits(state, name, lease->permits, lease->of > 1 ? lease->of : 0), ret_limit);
 }
 
 /* A session can hold any name, so an operation on another principal's session requires global admin permission. */
@@ -117,33 +126,35 @@ static int authorize_set_rule(const struct state *state, struct state_text princ
 	return state_may_rule(state, principal, prefix) ? LOCKD_OK : LOCKD_DENIED;
 }
 
-static int authorize_as(const struct state *state, const Command__As *as) {
+static int authorize_as(const struct state *state, const Command__As *as, const char **ret_limit) {
 	struct state_text principal = text_of(as->principal);
 
 	switch (as->body_case) {
-	case COMMAND__AS__BODY_OPEN: return authorize_open(state, principal, as->open);
+	case COMMAND__AS__BODY_OPEN: return authorize_open(state, principal, as->open, ret_limit);
 	case COMMAND__AS__BODY_INHERIT:
-		return as->inherit->open ? authorize_open(state, principal, as->inherit->open) : LOCKD_INVALID;
+		return as->inherit->open ? authorize_open(state, principal, as->inherit->open, ret_limit)
+					 : LOCKD_INVALID;
 	case COMMAND__AS__BODY_ORDER: return authorize_admin_operation(state, principal, as->order);
-	case COMMAND__AS__BODY_LEASE: return authorize_lease(state, principal, as->lease);
+	case COMMAND__AS__BODY_LEASE: return authorize_lease(state, principal, as->lease, ret_limit);
 	case COMMAND__AS__BODY_SET_RULE: return authorize_set_rule(state, principal, as->set_rule);
 	default: return LOCKD_OK;
 	}
 }
 
-int judge_command(const struct state *state, struct state_text principal, const Command__Command *command) {
+int judge_command(const struct state *state, struct state_text principal, const Command__Command *command,
+		  const char **ret_limit) {
 	if (!state_is_ruled(state))
 		return LOCKD_OK;
 	switch (command->body_case) {
-	case COMMAND__COMMAND__BODY_OPEN: return authorize_open(state, principal, command->open);
+	case COMMAND__COMMAND__BODY_OPEN: return authorize_open(state, principal, command->open, ret_limit);
 	case COMMAND__COMMAND__BODY_INHERIT:
-		return command->inherit->open ? authorize_open(state, principal, command->inherit->open)
+		return command->inherit->open ? authorize_open(state, principal, command->inherit->open, ret_limit)
 					      : LOCKD_INVALID;
-	case COMMAND__COMMAND__BODY_ACQUIRE: return authorize_acquire(state, principal, command->acquire);
-	case COMMAND__COMMAND__BODY_TAKE: return authorize_take(state, principal, command->take);
+	case COMMAND__COMMAND__BODY_ACQUIRE: return authorize_acquire(state, principal, command->acquire, ret_limit);
+	case COMMAND__COMMAND__BODY_TAKE: return authorize_take(state, principal, command->take, ret_limit);
 	case COMMAND__COMMAND__BODY_ORDER: return authorize_admin_operation(state, principal, command->order);
-	case COMMAND__COMMAND__BODY_LEASE: return authorize_lease(state, principal, command->lease);
-	case COMMAND__COMMAND__BODY_AS: return authorize_as(state, command->as);
+	case COMMAND__COMMAND__BODY_LEASE: return authorize_lease(state, principal, command->lease, ret_limit);
+	case COMMAND__COMMAND__BODY_AS: return authorize_as(state, command->as, ret_limit);
 	default: return LOCKD_OK;
 	}
 }

@@ -11,7 +11,8 @@
 
 /* Returns LOCKD_OK, LOCKD_DENIED if the principal lacks the permission, or LOCKD_LIMIT if it has reached a limit.
  * Releases and the leader's own commands are always allowed. An As command is checked for the principal that it
- * names. */
-int judge_command(const struct state *state, struct state_text principal, const Command__Command *command);
+ * names. With LOCKD_LIMIT, *ret_limit names the quota. */
+int judge_command(const struct state *state, struct state_text principal, const Command__Command *command,
+		  const char **ret_limit);
 
 #endif

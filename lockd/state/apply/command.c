@@ -398,7 +398,7 @@ static void command_request(struct state *state, const Command__Command *command
 			parking_park(state, session, command->sequence, true);
 		return;
 	}
-	status = state_is_ruled(state) ? judge_command(state, principal_name(session->principal), command) : LOCKD_OK;
+	status = judge_command(state, principal_name(session->principal), command, &state->outcomes.limit);
 	if (state->moves.row.id && place_is_scattered(state, command) && slot_nonce_is_marked(session->nonce))
 		status = LOCKD_MOVED;
 	if (status == LOCKD_OK)
@@ -450,7 +450,8 @@ static void command_as(struct state *state, const Command__As *as) {
 /* Without a session: of anybody, if it does not say of whom. */
 static void command_outside(struct state *state, const Command__Command *command) {
 	const struct state_text anybody = {0};
-	int status = place_is_left(state, NULL, command) ? LOCKD_MOVED : judge_command(state, anybody, command);
+	int status = place_is_left(state, NULL, command) ? LOCKD_MOVED
+							 : judge_command(state, anybody, command, &state->outcomes.limit);
 
 	if (status != LOCKD_OK) {
 		outcome_answer(state, 0, 0, status, state->revision);

@@ -29,8 +29,13 @@ static struct state_outcome *outcome_append(struct state *state, enum state_outc
 		list->outcomes = memory_grow(list->outcomes, list->max * sizeof(*list->outcomes));
 	}
 	outcome = &list->outcomes[list->n++];
-	*outcome = (struct state_outcome){.kind = kind, .revision = state->revision};
+	*outcome = (struct state_outcome){.kind = kind, .revision = state->revision, .limit = list->limit};
 	return outcome;
+}
+
+int outcome_limit(const char *text, const char **ret_limit) {
+	*ret_limit = text;
+	return LOCKD_LIMIT;
 }
 
 void outcome_answer(struct state *state, state_session_id session, uint64_t sequence, int status,

@@ -278,12 +278,12 @@ static void lock_grant(struct state *state, struct session *session, uint64_t se
 
 /* What becomes of an Acquire. A lock that is held or rests may have a queue, another has none: a try that finds the lock
  * held, or waited for, is answered HELD and overtakes nobody. */
-static int lock_acquire_status(const struct state *state, const struct lock *lock, uint32_t wait_ms) {
+static int lock_acquire_status(struct state *state, const struct lock *lock, uint32_t wait_ms) {
 	if (!lock && !state->grants_suspended)
-		return lock_has_room_for(state, 1) ? LOCKD_OK : LOCKD_LIMIT;
+		return lock_has_room_for(state, 1) ? LOCKD_OK : GROUP_LIMIT(state, "locks");
 	if (wait_ms == 0 && (state->grants_suspended || !lock_is_kept(lock)))
 		return LOCKD_HELD;
-	return state->tables[STATE_SEAT].n_rows < state->config.seats_max ? LOCKD_QUEUED : LOCKD_LIMIT;
+	return state->tables[STATE_SEAT].n_rows < state->config.seats_max ? LOCKD_QUEUED : GROUP_LIMIT(state, "waiters");
 }
 
 void lock_acquire(struct state *state, struct session *session, uint64_t sequence, uint64_t digest,

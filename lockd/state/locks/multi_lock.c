@@ -156,7 +156,7 @@ void take_serve(struct state *state, struct seat *waiter) {
 	struct result *result;
 
 	if (!lock_has_room_for(state, 1)) {
-		take_fail(state, waiter, LOCKD_LIMIT);
+		take_fail(state, waiter, GROUP_LIMIT(state, "locks"));
 		return;
 	}
 	if (!claim_is_done(waiter->claim)) {
@@ -193,15 +193,14 @@ static int multi_lock_try(const struct state *state, const Command__Take *take) 
 	return state->grants_suspended ? LOCKD_HELD : LOCKD_OK;
 }
 
-static int multi_lock_status(const struct state *state, const Command__Take *take) {
+static int multi_lock_status(struct state *state, const Command__Take *take) {
 	int status = take->wait_ms > 0 ? LOCKD_QUEUED : multi_lock_try(state, take);
 
 	if (status != LOCKD_OK && status != LOCKD_QUEUED)
 		return status;
-	if (!lock_has_room_for(state, (uint32_t)take->n_parts) ||
-	    state->tables[STATE_SEAT].n_rows >= state->config.seats_max)
-		return LOCKD_LIMIT;
-	return status;
+	if (!lock_has_room_for(state, (uint32_t)take->n_parts))
+		return GROUP_LIMIT(state, "locks");
+	return state->tables[STATE_SEAT].n_rows < state->config.seats_max ? status : GROUP_LIMIT(state, "waiters");
 }
 
 void take_run(struct state *state, struct session *session, uint64_t sequence, uint64_t digest,

@@ -245,7 +245,7 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	session = session_open_new(state, principal, &open);
 	if (!session) {
 		outcome_nonce(state, STATE_EXECUTED, text_of(lease->nonce));
-		outcome_answer(state, 0, 0, LOCKD_LIMIT, state->revision);
+		outcome_answer(state, 0, 0, GROUP_LIMIT(state, "sessions"), state->revision);
 		return;
 	}
 	row_change(state, &session->row);

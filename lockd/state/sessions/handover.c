@@ -96,7 +96,7 @@ static void handover_take_over(struct state *state, struct session *from, struct
 }
 
 /* Besides the secret, the successor needs the permission and the quota for all locks of the session. */
-static int handover_may_hold(const struct state *state, const struct session *from, struct state_text principal) {
+static int handover_may_hold(struct state *state, const struct session *from, struct state_text principal) {
 	const struct principal *known = principal_find(state, principal);
 	uint32_t locks_max = rule_limits(state, principal).locks;
 	struct grant *grant;
@@ -104,9 +104,9 @@ static int handover_may_hold(const struct state *state, const struct session *fr
 	RB_FOREACH (grant, grant_tree, (struct grant_tree *)&from->held)
 		if (!state_may(state, principal, STATE_MAY_LOCK, lock_name(grant_lock(grant))))
 			return LOCKD_DENIED;
-	if (locks_max == 0 || known == from->principal)
+	if (locks_max == 0 || known == from->principal || (known ? known->n_names : 0) + from->n_held <= locks_max)
 		return LOCKD_OK;
-	return (known ? known->n_names : 0) + from->n_held > locks_max ? LOCKD_LIMIT : LOCKD_OK;
+	return outcome_limit(LIMIT_TEXT_QUOTA("locks"), &state->outcomes.limit);
 }
 
 /* The reply may be lost, so the locks stay reserved until the client confirms that it has them. */
@@ -140,7 +140,7 @@ void heir_inherit(struct state *state, struct state_text principal, const Comman
 		if (successor)
 			handover_take_over(state, from, successor);
 		else
-			status = LOCKD_LIMIT;
+			status = GROUP_LIMIT(state, "sessions");
 	}
 	outcome_answer_heir(state, successor, status);
 }

@@ -114,7 +114,7 @@ void session_open(struct state *state, struct state_text principal, const Comman
 	}
 	session = session_open_new(state, principal, open);
 	if (!session) {
-		outcome_answer(state, 0, 0, LOCKD_LIMIT, state->revision);
+		outcome_answer(state, 0, 0, GROUP_LIMIT(state, "sessions"), state->revision);
 		return;
 	}
 	outcome_answer(state, session->id, 0, LOCKD_OK, session->id);

@@ -172,7 +172,7 @@ bob lock '{g}1' -- sleep 600 2>/dev/null &
 bob lock '{g}2' -- sleep 600 2>/dev/null &
 eventually ann show '{g}1' && eventually ann show '{g}2' || fail "g1 and g2 are not held"
 expect_exit 70 bob lock '{g}3' --try -- true
-expect_text "$folder/err" 'limit'
+expect_text "$folder/err" "limit has been reached: the user's quota of locks; .*lockctl rule ls"
 expect_exit 0 as 50003 "$lockctl" lock '{g}3' --try -- true
 expect_exit 0 ann rule set anybody see,lock short/ --max-hold 300ms
 as 50003 "$lockctl" lock short/x -- sleep 600 2>/dev/null &

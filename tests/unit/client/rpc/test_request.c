@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 #include <cmocka.h>
+#include <string.h>
 
 /* A handle with a session at one node, and the first transmission of an acquire. */
 struct scene {
@@ -226,6 +227,7 @@ static void test_request__beyond_the_limit_is_refused(void **test) {
 	struct lockd_session *session = fake_session(client, 600000); /* outlasts the loop in a slow build */
 	static struct fake_result results[LOCKD__REQUESTS_MAX];
 	struct lockd_grant grant;
+	char error[512];
 
 	(void)test;
 	fake_stop(fake);
@@ -233,6 +235,8 @@ static void test_request__beyond_the_limit_is_refused(void **test) {
 		assert_int_equal(lockd_acquire_async(session, "a", NULL, LOCKD_TRY, fake_done, &results[i], NULL),
 				 LOCKD_OK);
 	assert_int_equal(lockd_acquire(session, "a", NULL, LOCKD_TRY, LOCKD_FOREVER, &grant), LOCKD_LIMIT);
+	lockd_last_error(client, error, sizeof error);
+	assert_non_null(strstr(error, "65536 pending requests"));
 	assert_int_equal(lockd_cancel(session, LOCKD__REQUESTS_MAX), LOCKD_OK);
 	fake_await(&results[LOCKD__REQUESTS_MAX - 1]);
 	assert_int_equal(results[LOCKD__REQUESTS_MAX - 1].status, LOCKD_CANCELLED);

@@ -395,6 +395,7 @@ static void test_rule__limits_hold_one_principal_and_no_other(void **test) {
 	b = open_session(&replica, bob, 2);
 	(void)open_as(&replica, bob, 3, &status);
 	assert_int_equal(status, LOCKD_LIMIT);
+	assert_non_null(strstr(replica_only(&replica, STATE_ANSWERED)->limit, "quota of sessions"));
 	assert_int_equal(open_session(&replica, bob, 1), a); /* a repeated request */
 	c = open_session(&replica, "user:cyd", 4);
 
@@ -406,10 +407,12 @@ static void test_rule__limits_hold_one_principal_and_no_other(void **test) {
 	script_part(&script, "c", 0, 0);
 	assert_int_equal(replica_request(&replica, &script), LOCKD_QUEUED);
 	assert_int_equal(replica_acquire(&replica, a, 2, "d", 0), LOCKD_LIMIT);
+	assert_non_null(strstr(replica_only(&replica, STATE_ANSWERED)->limit, "quota of locks"));
 	assert_int_equal(replica_acquire(&replica, c, 2, "d", 0), LOCKD_OK);
 	assert_int_equal(replica_release(&replica, a, 3, "a", replica_token(&replica, "a")), LOCKD_OK);
 	/* The principal already has one waiter, which is its limit. */
 	assert_int_equal(replica_acquire(&replica, a, 4, "c", 1000), LOCKD_LIMIT);
+	assert_non_null(strstr(replica_only(&replica, STATE_ANSWERED)->limit, "quota of waiters"));
 	assert_int_equal(replica_acquire(&replica, a, 5, "free", 1000), LOCKD_OK);
 	assert_int_equal(replica_close(&replica, b, 2), LOCKD_OK);
 	assert_int_equal(replica_acquire(&replica, a, 6, "c", 1000), LOCKD_QUEUED);

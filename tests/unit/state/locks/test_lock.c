@@ -60,9 +60,11 @@ static void test_lock__beyond_the_limits_is_refused_for_good(void **test) {
 	assert_int_equal(replica_acquire(&replica, a, 1, "x", 0), LOCKD_OK);
 	assert_int_equal(replica_acquire(&replica, a, 2, "y", 0), LOCKD_OK);
 	assert_int_equal(replica_acquire(&replica, a, 3, "z", 0), LOCKD_LIMIT);
+	assert_non_null(strstr(replica_only(&replica, STATE_ANSWERED)->limit, "limit on locks"));
 	assert_int_equal(replica_acquire(&replica, b, 1, "x", 900), LOCKD_QUEUED);
 	assert_int_equal(replica_acquire(&replica, b, 2, "y", 900), LOCKD_QUEUED);
 	assert_int_equal(replica_acquire(&replica, b, 3, "x", 900), LOCKD_LIMIT);
+	assert_non_null(strstr(replica_only(&replica, STATE_ANSWERED)->limit, "limit on waiters"));
 	/* Room again, but what was refused as "not done" is not done by a late copy. */
 	assert_int_equal(replica_cancel(&replica, b, 4, 1), LOCKD_OK);
 	assert_int_equal(replica_release(&replica, a, 4, "x", replica_token(&replica, "x")), LOCKD_OK);

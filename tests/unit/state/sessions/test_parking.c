@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { BATCH = 1024, FAR = 1000 };
 
@@ -123,7 +124,7 @@ static void test_parking__waiters_are_limited(void **test) {
 	park_many(LIMIT_WAITERS_PER_SESSION, false);
 	(void)acquire(next, "lock", 0);
 	assert_false(replica_only(&replica, STATE_ANSWERED)->parked);
-	(void)replica_resolved(&replica, session, next, LOCKD_LIMIT);
+	assert_non_null(strstr(replica_resolved(&replica, session, next, LOCKD_LIMIT)->limit, "waiters per session"));
 	assert_int_equal(acquire(next, "lock", 0), LOCKD_LIMIT);
 	assert_int_equal(acquire(next + 1, "free", 0), LOCKD_OK);
 	assert_int_equal(replica_close(&replica, session, next + 2), LOCKD_OK);
@@ -137,7 +138,7 @@ static void test_parking__unacknowledged_results_are_limited(void **test) {
 	begin();
 	park_many(LIMIT_PARKED_PER_SESSION, true);
 	(void)acquire(next, "lock", 0);
-	(void)replica_resolved(&replica, session, next, LOCKD_LIMIT);
+	assert_non_null(strstr(replica_resolved(&replica, session, next, LOCKD_LIMIT)->limit, "waiters per session"));
 	assert_int_equal(acquire(next + 1, "lock", 7), LOCKD_QUEUED);
 	assert_true(replica_only(&replica, STATE_ANSWERED)->parked);
 	replica_deinit(&replica);

@@ -32,6 +32,7 @@ static void test_session__beyond_the_limit_is_refused(void **test) {
 	script_open(&script, nonce, 10000);
 	replica_apply(&replica, &script, 1);
 	assert_int_equal(replica_only(&replica, STATE_ANSWERED)->status, LOCKD_LIMIT);
+	assert_non_null(strstr(replica_only(&replica, STATE_ANSWERED)->limit, "limit on sessions"));
 	assert_int_equal(replica_only(&replica, STATE_ANSWERED)->session, 0);
 	/* A copy of an OPEN that succeeded is no further session. */
 	assert_int_equal(replica_open(&replica, 1), first);
