@@ -24,6 +24,7 @@ case ${1:-} in
 	packages+=(openssh-client openssh-server)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)
+	packages+=(golang-github-prometheus-client-golang-dev)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev spin)

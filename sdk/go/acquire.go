@@ -28,7 +28,7 @@ func (c *Client) Acquire(ctx context.Context, name string, options *Options) (*L
 	finish := c.track()
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
-	lease, err := c.acquire(ctx, context.Background(), c.background, name, options.orDefaults())
+	lease, err := c.acquire(ctx, context.Background(), c.background, name, options.orDefaults(), false)
 	if err != nil {
 		finish()
 		return nil, err
@@ -54,7 +54,8 @@ func (c *Client) TryAcquire(ctx context.Context, name string, options *Options) 
 }
 
 // acquire waits until ctx ends. The context of the lease is derived from `parent`, and its renewals end with `renewal`.
-func (c *Client) acquire(ctx, parent, renewal context.Context, name string, o Options) (*Lease, error) {
+func (c *Client) acquire(ctx, parent, renewal context.Context, name string, o Options,
+	isCampaign bool) (*Lease, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func (c *Client) acquire(ctx, parent, renewal context.Context, name string, o Op
 	}
 	o.Wait = shorter(o.Wait, 1<<62) // avoids an overflow
 	c.warnOfNesting(ctx, name, o)
-	w := waiter{client: c, name: name, options: o, end: now() + o.Wait,
+	w := waiter{client: c, name: name, options: o, isCampaign: isCampaign, end: now() + o.Wait,
 		deadline: time.Now().Add(longer(o.Wait+waitGrace, minCallTime))}
 	if o.mode() == modeExclusive {
 		return w.acquireAll(ctx, parent, renewal)
@@ -76,11 +77,12 @@ func (c *Client) acquire(ctx, parent, renewal context.Context, name string, o Op
 
 // A waiter is a request for one lock.
 type waiter struct {
-	client   *Client
-	name     string
-	options  Options
-	end      time.Duration // of a limited wait
-	deadline time.Time     // for the responses of a limited wait
+	client     *Client
+	name       string
+	options    Options
+	isCampaign bool
+	end        time.Duration // of a limited wait
+	deadline   time.Time     // for the responses of a limited wait
 
 	id          string // with the same ID, every gateway finds the same queue position or grant
 	mayBeQueued bool   // the cluster may have a queue position or a grant for the ID
@@ -114,7 +116,7 @@ func (w waiter) acquire(ctx, parent, renewal context.Context) (*Lease, error) {
 		case ctx.Err() != nil:
 			return nil, interruption(ctx)
 		case errors.Is(err, ErrUnavailable) && o.Wait > 0:
-			return nil, because(ErrTimeout, err)
+			return nil, about(w.name, because(ErrTimeout, err))
 		case (status == "HELD" || status == "RESTING") && o.OncePer > 0:
 			return nil, because(ErrSkipped, err)
 		case status == "HELD" || status == "RESTING":
@@ -128,7 +130,7 @@ func (w waiter) acquire(ctx, parent, renewal context.Context) (*Lease, error) {
 			}
 			sleepUntil(limited, now()+minBackoff)
 		default:
-			return nil, err
+			return nil, resultAbout(w.name, err)
 		}
 	}
 }
@@ -162,7 +164,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		poll = w.limitPoll(poll)
 		r, err := w.client.call(ctx, request{path: pathAcquire, fields: o.fields(w.name, w.id),
 			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection,
-			isNew: !w.mayBeQueued})
+			isNew: !w.mayBeQueued, isLongRunning: w.isCampaign})
 		leaveAdmission()
 		leaveAdmission, needsConnection = func() {}, r.leftNoConnection
 		w.mayArrive = w.mayArrive || r.repeated
@@ -177,7 +179,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		if !r.isGrant() {
 			if r.Warning != "" && warning == nil {
 				warning = errors.New(r.Warning)
-				w.client.reportWait(fmt.Errorf("lockd: %w", warning))
+				w.client.reportWait(about(w.name, fmt.Errorf("lockd: %w", warning)))
 			}
 			if o.Wait > 0 && now() >= w.end {
 				return r, because(ErrTimeout, warning)

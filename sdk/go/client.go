@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,14 +37,24 @@ type Config struct {
 	// the standard logger.
 	OnError func(error)
 	// WrapTransport, if set, receives the client's transport and returns the one to use, for example with tracing. If
-	// it returns an unrelated transport, TLS does not apply, and that transport must not limit its connections.
+	// it returns an unrelated transport, TLS and the TLS files do not apply, and it must not limit its connections.
 	WrapTransport func(http.RoundTripper) http.RoundTripper
+
+	// BearerTokenFile takes the place of BearerToken. While the client is in use, it reads this file and the following
+	// ones again every second, and after status 401 or a TLS failure. If a file becomes unusable, its previous contents
+	// stay in use, and OnError is told once.
+	BearerTokenFile string
+	// CAFile has the CAs to trust, in PEM format. It takes the place of TLS.RootCAs.
+	CAFile string
+	// CertFile and KeyFile have a client certificate with its chain, and its key, in PEM format. They take the place of
+	// TLS.Certificates.
+	CertFile, KeyFile string
 }
 
 // A Client sends requests to the gateways and fails over between them. It stays usable after any outage.
 type Client struct {
 	gateways                     gateways
-	bearerToken                  string
+	reloader                     *reloader
 	onError                      func(error)
 	nextLog, nextWaitLog         atomic.Int64
 	reports                      atomic.Int32 // in progress, except for those of warn
@@ -65,15 +74,14 @@ type Client struct {
 	cancels map[context.Context]func(error) // of untilClosed; protected by the mutex
 }
 
-// New returns a client. It fails only for an invalid configuration, and does not contact the gateways.
+// New returns a client. It fails only for an invalid configuration or file, and does not contact the gateways.
 func New(config Config) (*Client, error) {
 	c := &Client{
-		bearerToken: config.BearerToken,
-		onError:     config.OnError,
-		transport:   router{},
-		acquires:    newWindow(windowSize),
-		renewals:    newWindow(windowSize),
-		releases:    newWindow(windowSize),
+		onError:   config.OnError,
+		transport: router{},
+		acquires:  newWindow(windowSize),
+		renewals:  newWindow(windowSize),
+		releases:  newWindow(windowSize),
 		admission: admission{always: newWindow(admittedMax), ifBehind: newWindow(admittedMaxIfBehind),
 			retries: make(chan struct{}, retriesMax)},
 		cancels: map[context.Context]func(error){},
@@ -83,15 +91,16 @@ func New(config Config) (*Client, error) {
 	if len(config.Gateways) == 0 {
 		config.Gateways = []string{defaultGateway}
 	}
+	var err error
+	if c.reloader, err = newReloader(c, config); err != nil {
+		return nil, fmt.Errorf("lockd: %w", err)
+	}
 	for i, url := range config.Gateways {
-		g, err := newGateway(url, config.TLS)
+		g, err := newGateway(url, c.reloader.current.Load().tls)
 		if err != nil {
 			return nil, fmt.Errorf("lockd: gateway %d is invalid; %w", i+1, err)
 		}
 		c.gateways.all = append(c.gateways.all, g)
-	}
-	if strings.IndexFunc(c.bearerToken, func(r rune) bool { return r < ' ' || r == 0x7f }) >= 0 {
-		return nil, errors.New("lockd: the bearer token contains a control character; remove any trailing newline")
 	}
 	if config.WrapTransport != nil {
 		if c.transport = config.WrapTransport(c.transport); c.transport == nil {
@@ -142,6 +151,13 @@ func (c *Client) track() (finish func()) {
 		delete(c.pending, done)
 		close(done)
 	}
+}
+
+// isInUse reports whether the client has a call, a lease or an unconfirmed release.
+func (c *Client) isInUse() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return len(c.pending)+len(c.cancels) > 0
 }
 
 func (c *Client) anyPending() chan struct{} {

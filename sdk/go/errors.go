@@ -50,6 +50,47 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s (%s)", e.Message, e.Status)
 }
 
+// A LockError names the lock that an error is about. Obtain it with errors.As, also in Config.OnError. A result that
+// is one of the variables above or the context's error has none, so that it can be compared with ==.
+type LockError struct {
+	// Name is the name of the lock. With Options.MoreNames, it is the one that has failed.
+	Name string
+	// Unavailable means that the cause is an outage or a limit, and not another holder. The error then matches
+	// ErrUnavailable, unless it is a loss, which must not be mistaken for an unconfirmed release.
+	Unavailable bool
+
+	err error
+}
+
+// Error returns the message.
+func (e *LockError) Error() string { return fmt.Sprint(e.err) }
+
+// Is supports errors.Is.
+func (e *LockError) Is(target error) bool {
+	return errors.Is(e.err, target) || target == ErrUnavailable && e.Unavailable && !errors.Is(e.err, ErrLost)
+}
+
+// Unwrap returns the cause, if there is one.
+func (e *LockError) Unwrap() error { return errors.Unwrap(e.err) }
+
+// about adds the lock's name to an error of this package.
+func about(name string, err error) *LockError {
+	return &LockError{Name: name, Unavailable: isOutage(err), err: err}
+}
+
+// resultAbout is for the result of a call, which programs may compare with ==.
+func resultAbout(name string, err error) error {
+	if err == ErrTimeout || err == ErrUnavailable {
+		return err
+	}
+	return about(name, err)
+}
+
+func isOutage(err error) bool {
+	var e *LockError
+	return errors.Is(err, ErrUnavailable) || errors.As(err, &e) && e.Unavailable
+}
+
 // statusOf returns the lockd status in err, or "".
 func statusOf(err error) string {
 	var response *Error
@@ -80,4 +121,8 @@ func because(kind, cause error) error {
 
 func (e *causedError) Error() string        { return e.kind.Error() + ": " + e.cause.Error() }
 func (e *causedError) Is(target error) bool { return errors.Is(e.kind, target) }
-func (e *causedError) Unwrap() error        { return e.cause }
+func (e *causedError) As(target any) bool {
+	lock, ok := target.(**LockError)
+	return ok && errors.As(e.kind, lock)
+}
+func (e *causedError) Unwrap() error { return e.cause }

@@ -130,6 +130,9 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			a.response.repeated = attempts-undelivered > 1
 			if a.err == nil || r.ends(a.err) {
 				c.gateways.prefer(a.target)
+				if a.err == nil {
+					return a.response, nil
+				}
 				return a.response, r.describe(a.target, a.err)
 			}
 			if ctx.Err() != nil {
@@ -152,7 +155,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			}
 		}
 	}
-	return response{repeated: attempts > 0}, because(ErrUnavailable, failures.last)
+	return response{repeated: attempts > 0}, resultAbout(r.name(), because(ErrUnavailable, failures.cause()))
 }
 
 // awaitsConnection reports whether the attempt would repeat a renewal at a target to which the client is still
@@ -177,11 +180,10 @@ func (r request) hedgeDelayAfter(attempts int) time.Duration {
 	return r.hedgeDelay
 }
 
-func (r request) describe(t target, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("lockd: %s of %q through %s: %w", r.path, r.fields["name"], t, err)
+func (r request) name() string { return r.fields["name"].(string) }
+
+func (r request) describe(t target, err error) *LockError {
+	return about(r.name(), fmt.Errorf("lockd: %s of %q through %s: %w", r.path, r.name(), t, err))
 }
 
 // failures records the consecutive failed attempts of one request.
@@ -191,22 +193,41 @@ type failures struct {
 	count         int
 	last          error
 	misconfigured map[*gateway]bool
+	credentials   *credentials // to which `misconfigured` applies
+	limit         error        // the latest failure of limitTarget, if that was a limit
+	limitTarget   target
+}
+
+// cause prefers a limit, which the failure of another gateway must not hide.
+func (f *failures) cause() error {
+	if f.limit != nil {
+		return f.limit
+	}
+	return f.last
 }
 
 // add reports the failure, and directs other requests away from the target.
 func (f *failures) add(t target, err error) {
 	f.client.gateways.avoid(t)
-	if f.misconfigured == nil {
-		f.misconfigured = map[*gateway]bool{}
+	if current := f.client.reloader.current.Load(); f.credentials != current {
+		f.credentials, f.misconfigured = current, map[*gateway]bool{}
 	}
 	f.count++
 	described := f.request.describe(t, err)
+	described.Unavailable = !isMisconfiguration(err) || isUnrouted(err) && t.gateway.hasAnswered.Load() ||
+		f.client.reloader.mayResolve(err, f.request.isLongRunning)
+	isMisconfigured := !described.Unavailable
+	if isAtLimit(err) {
+		f.limit, f.limitTarget = described, t
+	} else if t == f.limitTarget {
+		f.limit = nil
+	}
 	f.client.report(described)
 	if f.request.onFailure != nil {
 		f.request.onFailure(described)
 	}
 	// Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
-	if t.address == "" && isMisconfiguration(err) && !(isUnrouted(err) && t.gateway.hasAnswered.Load()) {
+	if t.address == "" && isMisconfigured {
 		f.misconfigured[t.gateway] = true
 	} else if t.address == "" {
 		delete(f.misconfigured, t.gateway)

@@ -42,20 +42,25 @@ func newGateway(text string, config *tls.Config) (*gateway, error) {
 		strings.ContainsAny(text, "?#") {
 		return nil, errors.New("use the form http[s]://HOST[:PORT][/PATH]") // the URL may contain a password
 	}
-	if config = config.Clone(); config == nil {
-		config = &tls.Config{}
-	}
-	config.NextProtos = nil
 	g := &gateway{url: strings.TrimRight(u.String(), "/")}
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u})
 	proxied := proxy != nil || err != nil
 	if !proxied && net.ParseIP(u.Hostname()) == nil {
-		if g.dnsName = u.Hostname(); config.ServerName == "" {
-			config.ServerName = g.dnsName
-		}
+		g.dnsName = u.Hostname()
 	}
-	g.forWaiters, g.forHolders = newPool(config, proxied), newPool(config, proxied)
+	g.forWaiters, g.forHolders = newPool(proxied), newPool(proxied)
+	g.useTLS(config)
 	return g, nil
+}
+
+func (g *gateway) useTLS(config *tls.Config) {
+	config = config.Clone()
+	config.NextProtos = nil
+	if config.ServerName == "" {
+		config.ServerName = g.dnsName
+	}
+	g.forWaiters.useTLS(config)
+	g.forHolders.useTLS(config)
 }
 
 func (t target) String() string {
@@ -92,7 +97,7 @@ func (router) RoundTrip(message *http.Request) (*http.Response, error) {
 		message = message.Clone(message.Context()) // keeps the name in the Host header
 		message.URL.Host = net.JoinHostPort(r.address, message.URL.Port())
 	}
-	reply, err := r.pool.RoundTrip(message)
+	reply, err := r.pool.transport.Load().RoundTrip(message)
 	if err == nil {
 		r.pool.answered.Store(int64(now()))
 		r.pool.connecting.Delete(r.address)
@@ -186,7 +191,7 @@ func (s *gateways) lookUpLocked(g *gateway) {
 
 func (s *gateways) closeIdleConnections() {
 	for _, g := range s.all {
-		g.forWaiters.CloseIdleConnections()
-		g.forHolders.CloseIdleConnections()
+		g.forWaiters.closeIdle()
+		g.forHolders.closeIdle()
 	}
 }

@@ -41,9 +41,9 @@ func acquireGroup(ctx, parent, renewal context.Context, w waiter) (*Lease, error
 		}
 		// Taking an earlier lock again while holding a later one could deadlock, so the call starts again.
 		if errors.Is(releaseErr, ErrLost) {
-			w.client.reportLoss(group.lostName(), releaseErr)
+			w.client.reportLoss(group.failedName(), releaseErr)
 		} else {
-			w.client.report(fmt.Errorf("lockd: acquiring %q again: %w", names, signal))
+			w.client.report(about(w.name, fmt.Errorf("lockd: acquiring %q again: %w", names, signal)))
 		}
 		sleepUntil(ctx, now()+minBackoff)
 	}
@@ -81,8 +81,8 @@ func (l *Lease) acquireParts(ctx context.Context, w waiter, names []string) erro
 	return nil
 }
 
-// lostName returns the name of the lock whose loss the release has returned.
-func (l *Lease) lostName() string {
+// failedName returns the name of the lock whose error the release has returned.
+func (l *Lease) failedName() string {
 	for _, part := range l.parts {
 		if part.releaseErr == l.releaseErr {
 			return part.name

@@ -55,7 +55,7 @@ func (c *Client) Leader(ctx context.Context, name string) (*Leader, error) {
 func (c *Client) Observe(ctx context.Context, name string, onChange func(leader *Leader)) error {
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
-	r := request{path: "observe", fields: fields{"name": name}, get: true, maxBackoff: maxBackoff}
+	r := request{path: "observe", fields: fields{"name": name}, get: true, maxBackoff: maxBackoff, isLongRunning: true}
 	if err := r.validate(); err != nil {
 		return err
 	}

@@ -121,7 +121,7 @@ func (l *Lease) check() error {
 	at := now()
 	l.seen.noteRunning(at)
 	if l.err == nil && at >= l.end-l.margin {
-		l.endLocked(l.seen.explainExpiry(l.ttl, l.renewal.Err() != nil))
+		l.endLocked(l.seen.explainExpiry(l.name, l.ttl, l.renewal.Err() != nil))
 	}
 	return l.err
 }
@@ -342,8 +342,8 @@ func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {
 	case lost != nil:
 		return lost
 	case coversPeriod && errors.Is(err, ErrUnavailable):
-		l.client.warn(fmt.Errorf("lockd: the cooldown of %q is not confirmed yet, so another host may run the job again; "+
-			"keep the client open: %w", l.name, err))
+		l.client.warn(about(l.name, fmt.Errorf("lockd: the cooldown of %q is not confirmed yet, so another host may run "+
+			"the job again; keep the client open: %w", l.name, err)))
 		return err
 	case statusOf(err) != "NOT_HOLDER":
 		return err

@@ -44,11 +44,11 @@ func (e *evidence) noteFailure(err error) {
 	}
 }
 
-func (e *evidence) explainExpiry(ttl time.Duration, isClosed bool) error {
+func (e *evidence) explainExpiry(name string, ttl time.Duration, isClosed bool) error {
 	if isClosed {
-		return because(ErrLost, errors.New("the lease was not renewed, because the client is closed"))
+		return about(name, because(ErrLost, errors.New("the lease was not renewed, because the client is closed")))
 	}
-	text := "the lease could not be renewed in time"
+	text, unavailable := "the lease could not be renewed in time", false
 	if e.paused >= ttl/5 {
 		text += fmt.Sprintf("; this process did not run for %.1f s or longer", e.paused.Seconds())
 	}
@@ -56,8 +56,9 @@ func (e *evidence) explainExpiry(ttl time.Duration, isClosed bool) error {
 	if kind := kindOfFailure(e.failure); e.failure != nil && (kind == failedWithAnswer || e.paused < ttl/2) {
 		text += "; " + [...]string{"no connection: ", "no connection or no quorum: ", ""}[kind] +
 			strings.TrimPrefix(e.failure.Error(), "lockd: ")
+		unavailable = isOutage(e.failure)
 	}
-	return because(ErrLost, errors.New(text))
+	return &LockError{Name: name, Unavailable: unavailable, err: because(ErrLost, errors.New(text))}
 }
 
 func endedEarly(answer error) error {

@@ -38,8 +38,8 @@ func (c *Client) warnOfNesting(ctx context.Context, name string, o Options) {
 		held := scope.lease.Tokens()
 		for _, wanted := range names {
 			if held[wanted] != 0 && !c.hasWarnedOfNesting.Swap(true) {
-				c.warn(fmt.Errorf("lockd: the caller already holds %q, so this nested request can deadlock as soon as "+
-					"another request waits; pass the lease to the inner code instead", wanted))
+				c.warn(about(wanted, fmt.Errorf("lockd: the caller already holds %q, so this nested request can "+
+					"deadlock as soon as another request waits; pass the lease to the inner code instead", wanted)))
 			}
 		}
 	}

@@ -21,7 +21,9 @@ const (
 // A pool keeps HTTP/1.1 connections to a gateway. Their number is not limited, so that no request has to wait for the
 // end of another.
 type pool struct {
-	*http.Transport
+	transport  atomic.Pointer[http.Transport]
+	proxied    bool
+	handshakes *window
 	answered   atomic.Int64 // when the latest response arrived
 	connecting sync.Map     // the addresses of the targets whose latest event is the start of a dial
 }
@@ -29,22 +31,30 @@ type pool struct {
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // newPool returns a pool that connects through the proxy of the environment, or directly.
-func newPool(config *tls.Config, proxied bool) *pool {
-	handshakes := newWindow(handshakesMax)
+func newPool(proxied bool) *pool {
+	return &pool{proxied: proxied, handshakes: newWindow(handshakesMax)}
+}
+
+// useTLS makes further requests use new connections. The previous ones are closed when their requests have ended.
+func (p *pool) useTLS(config *tls.Config) {
 	transport := &http.Transport{
-		DialContext:         detached((&net.Dialer{}).DialContext, handshakes),
+		DialContext:         detached((&net.Dialer{}).DialContext, p.handshakes),
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: attemptTimeout,
 		IdleConnTimeout:     idleTimeout,
 		MaxIdleConnsPerHost: math.MaxInt,
 	}
-	if proxied {
+	if p.proxied {
 		transport.Proxy = http.ProxyFromEnvironment
 	} else {
-		transport.DialTLSContext = detached((&tls.Dialer{Config: config}).DialContext, handshakes)
+		transport.DialTLSContext = detached((&tls.Dialer{Config: config}).DialContext, p.handshakes)
 	}
-	return &pool{Transport: transport}
+	if previous := p.transport.Swap(transport); previous != nil {
+		previous.CloseIdleConnections()
+	}
 }
+
+func (p *pool) closeIdle() { p.transport.Load().CloseIdleConnections() }
 
 // detached paces the dials, and lets a dial that has begun outlast its request. A request often gets another's
 // connection first. If its end cancelled the handshake, the pool would never grow, and every request would dial.
@@ -76,6 +86,6 @@ func (p *pool) isConnecting(t target) bool {
 // The transport would also close a connection that is still being opened, after its first response.
 func (p *pool) closeIfSilent(t target, since time.Duration) {
 	if time.Duration(p.answered.Load()) < since && !p.isConnecting(t) {
-		p.CloseIdleConnections()
+		p.closeIdle()
 	}
 }

@@ -38,7 +38,7 @@ func (c *Client) warn(err error) { c.deliver(err, func() bool { return true }, c
 
 // reportLoss is for a loss that the call does not return.
 func (c *Client) reportLoss(name string, cause error) {
-	c.warn(fmt.Errorf("lockd: the lease of %q has ended: %w", name, cause))
+	c.warn(about(name, fmt.Errorf("lockd: the lease of %q has ended: %w", name, cause)))
 }
 
 // deliver isolates the caller from a hook or logger that blocks, panics or ends its goroutine. It waits briefly, so

@@ -34,15 +34,16 @@ type request struct {
 	fields fields // the JSON body, or the query if `get` is set
 	get    bool
 
-	wait       time.Duration // how long an acquire waits for the lock
-	hedgeDelay time.Duration // after `wait` and this time, the next gateway gets the request too
-	validUntil time.Duration // of the lease that a renewal extends
-	maxBackoff time.Duration
-	isFinal    func(*Error) bool // whether an error from lockd-web ends the call; nil: isClientError
-	onFailure  func(error)       // if set, receives each failed attempt
-	persistent bool              // continue even if all gateways are misconfigured
-	single     bool              // never batched
-	isNew      bool              // an acquire without a queue position, which a delayed retry could lose
+	wait          time.Duration // how long an acquire waits for the lock
+	hedgeDelay    time.Duration // after `wait` and this time, the next gateway gets the request too
+	validUntil    time.Duration // of the lease that a renewal extends
+	maxBackoff    time.Duration
+	isFinal       func(*Error) bool // whether an error from lockd-web ends the call; nil: isClientError
+	onFailure     func(error)       // if set, receives each failed attempt
+	persistent    bool              // continue even if all gateways are misconfigured
+	isLongRunning bool              // of Lead or Observe
+	single        bool              // never batched
+	isNew         bool              // an acquire without a queue position, which a delayed retry could lose
 }
 
 // A response has the fields of all successful responses.
@@ -108,18 +109,20 @@ func (r request) load() int32 {
 func (c *Client) roundTrip(ctx context.Context, t target, p *pool, path, contentType string,
 	body []byte) (*http.Response, error) {
 	ctx = context.WithValue(ctx, routeKey{}, route{p, t.address})
-	message, err := http.NewRequestWithContext(ctx, http.MethodGet, t.gateway.url+"/v1/"+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	if contentType != "" {
-		message.Method = http.MethodPost
-		message.Header.Set("Content-Type", contentType)
-	}
-	if c.bearerToken != "" {
-		message.Header.Set("Authorization", "Bearer "+c.bearerToken)
-	}
-	return c.transport.RoundTrip(message)
+	return c.reloader.send(func(bearerToken string) (*http.Response, error) {
+		message, err := http.NewRequestWithContext(ctx, http.MethodGet, t.gateway.url+"/v1/"+path, bytes.NewReader(body))
+		if err != nil {
+			return nil, err
+		}
+		if contentType != "" {
+			message.Method = http.MethodPost
+			message.Header.Set("Content-Type", contentType)
+		}
+		if bearerToken != "" {
+			message.Header.Set("Authorization", "Bearer "+bearerToken)
+		}
+		return c.transport.RoundTrip(message)
+	})
 }
 
 // open sends the request to one gateway and returns the body of a successful response.

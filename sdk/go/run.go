@@ -22,7 +22,7 @@ func (c *Client) WithLock(ctx context.Context, name string, options *Options,
 	defer c.track()()
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
-	lease, err := c.acquire(ctx, ctx, context.Background(), name, options.orDefaults())
+	lease, err := c.acquire(ctx, ctx, context.Background(), name, options.orDefaults(), false)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (c *Client) Lead(ctx context.Context, name string, options *Options,
 	}
 	o.Wait, o.FailInCooldown = 0, false
 	for {
-		lease, err := c.acquire(ctx, ctx, context.Background(), name, o)
+		lease, err := c.acquire(ctx, ctx, context.Background(), name, o, true)
 		if err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func (c *Client) Lead(ctx context.Context, name string, options *Options,
 			return t.result()
 		}
 		if t.lost != nil {
-			c.reportLoss(lease.lostName(), t.lost)
+			c.reportLoss(lease.failedName(), t.lost)
 		}
 		if !sleepUntil(ctx, now()+minBackoff) {
 			return interruption(ctx)
@@ -78,7 +78,7 @@ func (l *Lease) run(work func(context.Context, *Lease) error) (t term) {
 		if err := l.Release(); errors.Is(err, ErrLost) {
 			t.lost = err
 		} else if err != nil {
-			l.client.report(err)
+			l.client.report(about(l.failedName(), err))
 		}
 	}()
 	t.err = work(l.ctx, l)

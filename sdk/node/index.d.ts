@@ -9,6 +9,18 @@ export interface ClientOptions {
   gateways?: readonly string[] | undefined;
   /** Authenticates a user of `lockd-web`. */
   bearerToken?: string | undefined;
+  /**
+   * Takes the place of `bearerToken`. While the client is in use, it reads this file and the following ones again every
+   * second, and after status 401 or a TLS failure. If a file becomes unusable, its previous contents stay in use, and
+   * `onError` is told once.
+   */
+  bearerTokenFile?: string | undefined;
+  /** The CAs to trust, in PEM format. It takes the place of `tls.ca`, and excludes `agent`. */
+  caFile?: string | undefined;
+  /** A client certificate with its chain, in PEM format. It takes the place of `tls.cert`, and excludes `agent`. */
+  certFile?: string | undefined;
+  /** The private key of `certFile`, in PEM format. */
+  keyFile?: string | undefined;
   /** Applies to https gateways. */
   tls?: TlsOptions | undefined;
   /**
@@ -37,7 +49,7 @@ export interface TlsOptions {
   key?: string | Uint8Array | undefined;
   /** The client certificate and its key in PKCS #12 format. */
   pfx?: Uint8Array | undefined;
-  /** Decrypts `key` or `pfx`. */
+  /** Decrypts `key`, `keyFile` or `pfx`. */
   passphrase?: string | undefined;
   /** The name to expect in the gateways' certificates. Default: the host of each URL. */
   servername?: string | undefined;
@@ -178,7 +190,7 @@ export type Work<T> = (lease: Lease) => T | PromiseLike<T>;
  * substitute any object with these methods.
  */
 export class Client {
-  /** Throws for invalid options, and does not contact the gateways. */
+  /** Throws for invalid options or an unusable file, and does not contact the gateways. */
   constructor(options?: ClientOptions);
 
   /**
@@ -266,9 +278,13 @@ export type ErrorCode =
 /** A failed call, or the reason of a lease's signal. An argument of the wrong type is a `TypeError` instead. */
 export class LockdError extends Error {
   /** Creates an error, for example for a test double. */
-  constructor(code: ErrorCode, message: string, options?: {cause?: unknown});
+  constructor(code: ErrorCode, message: string, options?: {cause?: unknown, lockName?: string, unavailable?: boolean});
   /** The kind of the error. */
   readonly code: ErrorCode;
+  /** The lock that the error is about; with `moreNames`, the one that has failed. `CLOSED` and `RELEASED` have none. */
+  readonly lockName?: string | undefined;
+  /** Whether the cause is an outage or a limit, and not another holder. `TIMEOUT` and `LOST` can have either cause. */
+  readonly unavailable?: boolean;
   /** The status code of the HTTP response, if there was one. */
   readonly httpStatus: number | undefined;
   /** The status from lockd(3), such as `DENIED`, if the response came from `lockd-web`. */

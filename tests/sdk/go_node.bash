@@ -16,7 +16,7 @@ package_begin() {
 		fail "the node does not start with TLS"
 	(umask 077 && echo "visitor = certified fedcba9876543210 user.crt user.key" >certified)
 	web_start --https-cert node.crt --https-key node.key --https-ca ca.crt --tls-ca ca.crt --visitors certified
-	export TEST_HTTPS_GATEWAY=$url TEST_CERTIFICATES=$folder
+	export TEST_HTTPS_GATEWAY=$url TEST_CERTIFICATES=$folder TEST_LOCKCTL=$lockctl
 
 	mkdir -p lockd/sdk project
 	cp -R "$2/sdk/$3" lockd/sdk/

@@ -22,7 +22,7 @@ verify_installation() {
 	expect_exit 0 node -e 'new (require("lockd").Client)()'
 }
 
-expect_blocks 9
+expect_blocks 10
 cp "$source"/{package.json,CMakeLists.txt} ../lockd
 publish_repository "$folder/lockd"
 verify_installation 3 node_modules/lockd
@@ -35,8 +35,11 @@ expect_exit 0 node unit.mjs
 verify_first_run "$(readme_block sh 1)" node lock.mjs
 verify_lock_example node lock.mjs
 verify_lead_example node lead.mjs
+cp "$source"/tests/sdk/node/*.js .
 if modules=$("$source/tests/sdk/npm/install.sh" --find); then
-	ln -s "$modules/node-cron" node_modules
+	ln -s "$modules"/{node-cron,@opentelemetry} node_modules
+	readme_block js 5 >locks.mjs
+	expect_exit 0 node metrics.js
 	scheduled_example js >scheduled.mjs
 	verify_scheduled_example node scheduled.mjs
 	readme_block ts 1 >report.ts
@@ -45,11 +48,10 @@ if modules=$("$source/tests/sdk/npm/install.sh" --find); then
 	mv report.?js "$folder" # no node_modules is there
 	for bundle in "$folder"/report.{mjs,cjs}; do verify_lock_example node "$bundle"; done
 else
-	echo "skipped: the scheduled job and the bundles, because node-cron and esbuild are not installed"
+	echo "skipped: the metrics, the scheduled job and the bundles, because the npm packages are not installed"
 fi
 
 # The tests load the package with require(). Each file must also exit by itself and without a warning.
-cp "$source"/tests/sdk/node/*.js .
 for file in *.test.js; do
 	timeout 600 node "$file" >"$folder/out" 2>"$folder/err" || fail "$file: $(cat "$folder/out" "$folder/err")"
 	! grep -v -e ExperimentalWarning -e --trace-warnings "$folder/err" || fail "$file prints a warning"

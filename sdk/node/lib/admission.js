@@ -52,15 +52,16 @@ class Admission {
 
   /**
    * Waits after tryEnter() has failed. Rejects with UNAVAILABLE if the scope is aborted.
+   * @param {string} lockName
    * @param {import('./cancellation').Scope} scope
    * @returns {Promise<Leave>}
    */
-  wait(scope) {
+  wait(lockName, scope) {
     return new Promise((resolve, reject) => {
       this.queue.add(resolve);
       scope.onAbort(() => {
         if (this.queue.delete(resolve))
-          reject(new LockdError('UNAVAILABLE', 'earlier acquires of this client are still unanswered'));
+          reject(new LockdError('UNAVAILABLE', 'earlier acquires of this client are still unanswered', {lockName}));
       });
     });
   }

@@ -80,10 +80,10 @@ class Client {
   async lead(name, optionsOrWork, lastArgument) {
     const [options, work] = formArguments(name, optionsOrWork, lastArgument);
     if (options.oncePerMs) throw new TypeError('lead cannot be combined with oncePerMs; use withLock');
-    options.waitMs = options.failInCooldown = undefined;
+    const campaign = {...options, waitMs: undefined, failInCooldown: undefined, isCampaign: true};
     return this.#untilClosed(options, async scope => {
       for (;;) {
-        const term = await this.#runTerm(name, options, scope, work);
+        const term = await this.#runTerm(name, campaign, scope, work);
         if (!term.interrupted) return term.result();
         await reportAnyLoss(this.#cluster, LeaseGroup.partsOf(term.lease));
         await sleep(MIN_BACKOFF_MS, scope);

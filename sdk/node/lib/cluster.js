@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* eslint-env node */
 'use strict';
-const {createSecureContext} = require('node:tls');
 const {Admission} = require('./admission');
 const {checkOptions} = require('./arguments');
 const {Batcher} = require('./batcher');
@@ -10,6 +9,7 @@ const {now} = require('./clock');
 const {LockdError, because} = require('./error');
 const {Gateway} = require('./gateway');
 const {RecentWaits} = require('./recent_waits');
+const {Reloader} = require('./reloader');
 const {RenewalTimer} = require('./renewal_timer');
 const {Targets} = require('./targets');
 const {Window} = require('./window');
@@ -37,27 +37,28 @@ function parseGateway(text, index) {
   throw new TypeError(`gateway ${index + 1} is invalid; use the form http[s]://HOST[:PORT][/PATH]`);
 }
 
-/** @param {import('../index').ClientOptions} options */
-function createGateways({gateways = [], bearerToken, tls, agent}) {
-  if (/\p{Cc}/u.test(bearerToken ?? ''))
-    throw new TypeError('the bearer token contains a control character; remove any trailing newline');
+/**
+ * @param {import('../index').ClientOptions} options
+ * @param {Reloader} reloader
+ */
+function createGateways({gateways = [], tls, agent}, reloader) {
   if (agent && !('addRequest' in agent)) throw new TypeError('agent must be an http.Agent or an https.Agent');
   if (agent && tls) throw new TypeError('tls does not apply to an agent; pass the TLS options to the agent instead');
-  // The header carries the token's bytes in UTF-8, as in the user file.
-  const header = bearerToken && Buffer.from(bearerToken).toString('latin1');
-  const secureContext = tls && createSecureContext(/** @type {import('node:tls').SecureContextOptions} */ (tls));
-  const tlsOptions = {secureContext, servername: tls?.servername};
   return (gateways.length > 0 ? gateways : [DEFAULT_GATEWAY]).map(parseGateway)
-    .map(url => new Gateway(url, header, tlsOptions, /** @type {import('node:http').Agent | undefined} */ (agent)));
+    .map(url => new Gateway(url, reloader, /** @type {import('node:http').Agent | undefined} */ (agent)));
 }
 
 /** The state that all calls and leases of a client share. */
 class Cluster {
   /** @param {import('../index').ClientOptions} options */
   constructor(options) {
-    checkOptions(options,
-      {gateways: 'array', bearerToken: 'string', tls: 'object', agent: 'object', onError: 'function'});
-    this.targets = new Targets(createGateways(options));
+    checkOptions(options, {
+      gateways: 'array', bearerToken: 'string', tls: 'object', agent: 'object', onError: 'function',
+      bearerTokenFile: 'string', caFile: 'string', certFile: 'string', keyFile: 'string',
+    });
+    /** @type {Reloader} */
+    this.reloader = new Reloader(this, options);
+    this.targets = new Targets(createGateways(options, this.reloader));
     this.windows = {acquire: new Window(), renew: new Window(), release: new Window()};
     this.admission = new Admission();
     this.recentWaits = new RecentWaits();
@@ -90,6 +91,11 @@ class Cluster {
     this.pending.add(promise);
     promise.then(forget, forget);
     return promise;
+  }
+
+  /** Whether the client has a call, a lease, an unconfirmed release or an observer, which only `closing` knows. */
+  isInUse() {
+    return this.pending.size + this.closing.callbacks.size > 0;
   }
 
   async close() {
@@ -127,7 +133,7 @@ class Cluster {
    * @param {unknown} cause
    */
   reportLoss(name, cause) {
-    this.report(because('LOST', `the lease of ${JSON.stringify(name)} has ended`, cause), true);
+    this.report(because('LOST', `the lease of ${JSON.stringify(name)} has ended`, cause, name), true);
   }
 }
 

@@ -6,7 +6,8 @@ class LockdError extends Error {
   /**
    * @param {import('../index').ErrorCode} code
    * @param {string} message
-   * @param {{cause?: unknown, httpStatus?: number, status?: string, field?: string}} [details]
+   * @param {{cause?: unknown, httpStatus?: number, status?: string, field?: string, lockName?: string,
+   *   unavailable?: boolean}} [details]
    */
   constructor(code, message, details = {}) {
     super(message, details.cause === undefined ? {} : {cause: details.cause});
@@ -15,6 +16,8 @@ class LockdError extends Error {
     this.httpStatus = details.httpStatus;
     this.status = details.status;
     this.field = details.field;
+    this.lockName = details.lockName;
+    this.unavailable = code === 'UNAVAILABLE' || Boolean(details.unavailable);
   }
 }
 
@@ -29,13 +32,14 @@ const statusOf = error => error instanceof LockdError ? error.status : undefined
  * @param {import('../index').ErrorCode} code
  * @param {string} message
  * @param {unknown} cause
+ * @param {string} [lockName]
  */
-function because(code, message, cause) {
-  if (!(cause instanceof Error)) return new LockdError(code, message);
-  const {httpStatus, status, field} = /** @type {Partial<LockdError>} */ (cause);
+function because(code, message, cause, lockName = cause instanceof LockdError ? cause.lockName : undefined) {
+  if (!(cause instanceof Error)) return new LockdError(code, message, {lockName});
+  const {httpStatus, status, field, unavailable} = /** @type {Partial<LockdError>} */ (cause);
   // The error for a host with several addresses has no message.
   const text = cause.message || /** @type {NodeJS.ErrnoException} */ (cause).code;
-  return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field});
+  return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field, lockName, unavailable});
 }
 
 module.exports = {LockdError, because, codeOf, statusOf};

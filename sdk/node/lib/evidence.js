@@ -57,9 +57,8 @@ class Evidence {
     }
     // A long pause makes any request overdue.
     const kind = kindOf(this.#failure);
-    if (this.#failure && (kind === ANSWERED || pauseMs < ttlMs / 2))
-      text += `; ${PREFIXES[kind]}${this.#failure.message}`;
-    return text;
+    if (!this.#failure || kind !== ANSWERED && pauseMs >= ttlMs / 2) return {text, unavailable: false};
+    return {text: `${text}; ${PREFIXES[kind]}${this.#failure.message}`, unavailable: this.#failure.unavailable};
   }
 }
 

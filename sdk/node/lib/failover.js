@@ -4,7 +4,6 @@
 'use strict';
 const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
-const {because} = require('./error');
 const {Failures, isAtLimit, isThrottled, isUnrouted} = require('./failures');
 const {RELEASE, RENEW, SHORT_POLL_MS, noResponse} = require('./gateway');
 
@@ -57,7 +56,7 @@ class Call {
     /** @type {(() => void) | undefined} */
     this.cancelTimer = undefined;
     this.forgetParent = parent.onAbort(() => {
-      reject(because('UNAVAILABLE', 'no gateway served the request', this.failures.last));
+      reject(this.failures.unavailable());
       this.end();
     });
   }

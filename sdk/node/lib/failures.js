@@ -27,6 +27,12 @@ function isMisconfiguration(error) {
 }
 
 /**
+ * Whether other credentials could avoid the error.
+ * @param {unknown} error
+ */
+const isRejection = error => error instanceof LockdError ? error.httpStatus === 401 : isMisconfiguration(error);
+
+/**
  * The HTTP status of a response that does not come from lockd-web.
  * @param {unknown} error
  */
@@ -63,6 +69,15 @@ class Failures {
     this.last = undefined;
     /** @type {Set<import('./gateway').Gateway>} */
     this.misconfigured = new Set();
+    this.credentials = cluster.reloader.current; // to which `misconfigured` applies
+    /** @type {Map<string, LockdError> | undefined} the latest failure of each target, if that was a limit */
+    this.limits = undefined;
+  }
+
+  /** The error for a call whose time has run out. The failure of another gateway must not hide a limit. */
+  unavailable() {
+    const [cause = this.last] = this.limits?.values() ?? [];
+    return because('UNAVAILABLE', 'no gateway served the request', cause, String(this.request.fields.name));
   }
 
   /**
@@ -73,14 +88,16 @@ class Failures {
    */
   add(target, error) {
     const {cluster, request, misconfigured} = this;
-    const {targets} = cluster;
+    const {reloader, targets} = cluster;
     const {gateway, address} = target;
     const isFinal = error instanceof LockdError && error.status !== undefined && !isGatewayRefusal(error) &&
       (request.isFinal ?? isClientError)(error);
-    const operation = `${request.path} of ${JSON.stringify(request.fields.name)}`;
-    const isMisconfigured = isMisconfiguration(error) && !(isUnrouted(error) && gateway.hasAnswered);
+    const name = String(request.fields.name);
+    const route = `${gateway.url}${address ? ` (${address})` : ''}`;
+    const isMisconfigured = isMisconfiguration(error) && !(isUnrouted(error) && gateway.hasAnswered) &&
+      !reloader.mayResolve(error, request.isLongRunning);
     const failure = because(isFinal || isMisconfigured ? 'REFUSED' : 'UNAVAILABLE',
-      `${operation} through ${gateway.url}${address ? ` (${address})` : ''}`, error);
+      `${request.path} of ${JSON.stringify(name)} through ${route}`, error, name);
     if (isFinal) {
       targets.prefer(target);
       this.last = failure;
@@ -90,6 +107,10 @@ class Failures {
     targets.avoid(target);
     cluster.report(failure);
     request.onFailure?.(failure);
+    if (isAtLimit(error)) (this.limits ??= new Map()).set(route, failure);
+    else this.limits?.delete(route);
+    if (this.credentials !== reloader.current) misconfigured.clear();
+    this.credentials = reloader.current;
     // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
     if (!address && failure.code === 'REFUSED') misconfigured.add(gateway);
     else if (!address) misconfigured.delete(gateway);
@@ -106,4 +127,4 @@ class Failures {
   }
 }
 
-module.exports = {Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isThrottled, isUnrouted};
+module.exports = {Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isRejection, isThrottled, isUnrouted};

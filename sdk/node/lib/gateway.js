@@ -28,6 +28,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {Record<string, string | number | boolean | {toJSON(): number} | undefined>} fields the JSON body, or the
  *   query of a GET
  * @property {boolean} [get]
+ * @property {boolean} [isLongRunning] of lead() or observe()
  * @property {boolean} [single] never batched
  * @property {boolean} [isNew] an acquire without a queue position, which a delayed retry could lose
  * @property {number} [waitMs] how long an acquire waits for the lock
@@ -140,28 +141,26 @@ function interpret(request, httpStatus, body) {
 
 /** One URL of the configuration. In its methods, `address` selects one of the addresses of its DNS name. */
 class Gateway {
-  #headers;
+  /** @type {Record<string, http.OutgoingHttpHeaders>} by the type of a message */
+  #headers = {};
 
   /**
    * @param {URL} url
-   * @param {string | undefined} bearerToken
-   * @param {https.AgentOptions} tls
+   * @param {import('./reloader').Reloader} reloader
    * @param {http.Agent | undefined} agent the user's, which takes the place of the pools and the resolver
    */
-  constructor(url, bearerToken, tls, agent) {
+  constructor(url, reloader, agent) {
     this.url = url.href.replace(/\/+$/, '');
     this.host = url.hostname.replace(/^\[|\]$/g, '');
     this.port = url.port;
     this.prefix = `${url.pathname.replace(/\/+$/, '')}/v1/`;
-    // An agent verifies the name in the Host header, also if it connects to an address.
-    const get = {Host: url.host, ...bearerToken && {Authorization: `Bearer ${bearerToken}`}};
-    this.#headers =
-      {get, json: {...get, 'Content-Type': 'application/json'}, jsonl: {...get, 'Content-Type': 'application/jsonl'}};
+    this.authority = url.host;
+    this.reloader = reloader;
     this.protocol = url.protocol === 'https:' ? https : http;
     this.agent = agent;
     const resolver = this.resolver = agent || isIP(this.host) ? undefined : new Resolver(this.host);
     /** @type {https.AgentOptions} */
-    const options = url.protocol === 'https:' ? {...tls} : {};
+    const options = url.protocol === 'https:' ? {servername: reloader.current.tls?.servername} : {};
     if (resolver) options.lookup = (_, lookupOptions, callback) => resolver.lookup(lookupOptions, callback);
     // Waiters occupy connections for seconds, so renewals, releases and batches have their own.
     this.forWaiters = new Pool(this.protocol, options);
@@ -169,6 +168,18 @@ class Gateway {
     /** @type {Map<string | undefined, import('./batcher').Batcher>} by address */
     this.batchers = new Map();
     this.hasAnswered = false; // the URL has led to lockd-web at least once
+    this.useCredentials(reloader.current);
+  }
+
+  /** @param {import('./credential_files').Credentials} credentials */
+  useCredentials({bearerToken, secureContext}) {
+    // The header carries the token's bytes in UTF-8, as in the user file.
+    const token = bearerToken && Buffer.from(bearerToken).toString('latin1');
+    // An agent verifies the name in the Host header, also if it connects to an address.
+    const get = {Host: this.authority, ...token && {Authorization: `Bearer ${token}`}};
+    this.#headers =
+      {get, json: {...get, 'Content-Type': 'application/json'}, jsonl: {...get, 'Content-Type': 'application/jsonl'}};
+    if (this.protocol === https) for (const pool of [this.forWaiters, this.forHolders]) pool.useTls(secureContext);
   }
 
   /**
@@ -209,7 +220,22 @@ class Gateway {
    * @param {Scope} scope
    * @returns {Promise<http.IncomingMessage>}
    */
-  exchange({path, type, body, pool, renews, onSocket}, address, scope) {
+  exchange(message, address, scope) {
+    if (!this.reloader.usesFiles) return this.exchangeOnce(message, address, scope);
+    return this.reloader.send(async () => {
+      const response = await this.exchangeOnce(message, address, scope);
+      if (response.statusCode === 401) throw failureOf({}, 401, await readJson(response));
+      return response;
+    }, scope);
+  }
+
+  /**
+   * @param {Message} message
+   * @param {string | undefined} address
+   * @param {Scope} scope
+   * @returns {Promise<http.IncomingMessage>}
+   */
+  exchangeOnce({path, type, body, pool, renews, onSocket}, address, scope) {
     return new Promise((resolve, reject) => {
       scope.throwIfAborted();
       const outgoing = this.protocol.request({

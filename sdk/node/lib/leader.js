@@ -87,7 +87,7 @@ async function* readEvents({gateway, address}, request, startTimeoutMs, parent) 
  */
 async function* observeLeader(cluster, name, scope) {
   /** @type {import('./gateway').Request} */
-  const request = {path: 'observe', fields: {name}, get: true};
+  const request = {path: 'observe', fields: {name}, get: true, isLongRunning: true};
   let failures = new Failures(cluster, request);
   let lastState;
   const {targets} = cluster;

@@ -95,9 +95,10 @@ class Lease {
     const time = now();
     this.#evidence.noteRunning(time);
     if (time < this.#validUntil) return true;
-    const cause = this.#renewal.aborted ? 'the lease was not renewed, because the client is closed' :
+    const {text, unavailable} = this.#renewal.aborted ?
+      {text: 'the lease was not renewed, because the client is closed', unavailable: false} :
       this.#evidence.explainExpiry(this.#ttlMs);
-    this.#end(new LockdError('LOST', `${LOST_TEXT}: ${cause}`));
+    this.#end(new LockdError('LOST', `${LOST_TEXT}: ${text}`, {lockName: this.name, unavailable}));
     return false;
   }
 
@@ -112,7 +113,7 @@ class Lease {
     // The lease counts from when the request was sent, not from when the response arrived.
     this.#validUntil = Math.max(this.#validUntil, sent + body.lease_ms - this.#waiter.marginMs(this.#ttlMs));
     this.#version = Math.max(this.#version, body.ttl_version ?? 0);
-    if (body.recalled) this.#stop.abort(new LockdError('RECALLED', 'the lock was recalled'));
+    if (body.recalled) this.#stop.abort(new LockdError('RECALLED', 'the lock was recalled', {lockName: this.name}));
   }
 
   // The loss does not wait for pending I/O, because the holder's code could run first and would miss the signal.
@@ -186,7 +187,8 @@ class Lease {
       this.#extend(response);
       return response.sent;
     } catch (error) {
-      if (statusOf(error) === 'RECALLED') this.#end(new LockdError('REVOKED', 'the lock was revoked'));
+      if (statusOf(error) === 'RECALLED')
+        this.#end(new LockdError('REVOKED', 'the lock was revoked', {lockName: this.name}));
       if (statusOf(error) === 'NOT_HOLDER' && this.isValid()) this.#end(because('LOST', ENDED_EARLY_TEXT, error));
       throw error;
     }
@@ -278,9 +280,9 @@ class Lease {
     if (lost) throw lost.code === 'LOST' ? lost : because('LOST', LOST_TEXT, lost);
     if (requestedMs === undefined && cooldownMs > 0 && (!result || codeOf(result.error) === 'UNAVAILABLE')) {
       waiter.cluster.report(new LockdError('UNAVAILABLE', `the cooldown of ${JSON.stringify(this.name)} is not ` +
-        'confirmed yet, so another host may run the job again; keep the client open'), true);
+        'confirmed yet, so another host may run the job again; keep the client open', {lockName: this.name}), true);
     }
-    if (!result) throw new LockdError('UNAVAILABLE', 'no gateway served the request');
+    if (!result) throw new LockdError('UNAVAILABLE', 'no gateway served the request', {lockName: this.name});
     const {error, repeated} = result;
     if (statusOf(error) === 'NOT_HOLDER') {
       if (!repeated) throw because('LOST', ENDED_EARLY_TEXT, error);

@@ -53,7 +53,8 @@ class NestingCheck {
     if (held === undefined) return;
     this.hasWarned = true;
     this.cluster.report(new LockdError('HELD', `the caller already holds ${JSON.stringify(held)}, so this nested ` +
-      'request can deadlock as soon as another request waits; pass the lease to the inner code instead'), true);
+      'request can deadlock as soon as another request waits; pass the lease to the inner code instead',
+    {lockName: held}), true);
   }
 }
 

@@ -12,10 +12,24 @@ class Pool {
    */
   constructor(protocol, options) {
     // Without a connection limit, no request waits for the connection of another.
-    this.agent = new protocol.Agent({...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS});
+    this.options = {...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS};
+    this.protocol = protocol;
+    this.agent = new protocol.Agent(this.options);
     this.answered = -Infinity; // when the latest response arrived
     /** @type {Set<string | undefined>} the addresses of the targets whose latest event is the start of a connection */
     this.connecting = new Set();
+  }
+
+  /**
+   * After a change, further requests use new connections. The previous ones are closed when their requests have ended.
+   * @param {import('node:tls').SecureContext | undefined} secureContext
+   */
+  useTls(secureContext) {
+    if (secureContext === this.options.secureContext) return;
+    this.closeIdle();
+    this.agent.maxFreeSockets = 0;
+    this.options.secureContext = secureContext;
+    this.agent = new this.protocol.Agent(this.options); // the previous one would resume its TLS sessions
   }
 
   /**

@@ -53,7 +53,7 @@ class Waiter {
   /**
    * @param {import('./cluster').Cluster} cluster
    * @param {string} name
-   * @param {import('../index').LockOptions} options
+   * @param {import('../index').LockOptions & {isCampaign?: boolean}} options
    * @param {number} [begin] when the call began, if it has waited for other locks
    */
   constructor(cluster, name, options, begin = now()) {
@@ -124,7 +124,7 @@ class Waiter {
     const firstPollMs = recentWaits.takeFirstPollMs(this.name);
     // A long poll would keep its place in the admission for as long as it waits.
     const leaveAdmission = this.limitPoll(firstPollMs) > SHORT_POLL_MS ? () => {} :
-      admission.tryEnter() ?? await admission.wait(scope);
+      admission.tryEnter() ?? await admission.wait(this.name, scope);
     let warning = ''; // why the wait may be long
     let lateToken = ''; // of the previous response, if its grant was too late to be used
     for (let pollMs = firstPollMs, single = false; ; pollMs = single ? SHORT_POLL_MS : longPollMs) {
@@ -140,21 +140,21 @@ class Waiter {
       const {body, sent} = response;
       this.mayBeQueued = true;
       if (lateToken && (!body.held || body.token !== lateToken))
-        this.cluster.reportLoss(this.name, new LockdError('LOST', LATE_GRANT_TEXT));
+        this.cluster.reportLoss(this.name, new LockdError('LOST', LATE_GRANT_TEXT, {lockName: this.name}));
       lateToken = '';
       if (!body.held) {
         if (!warning && typeof body.warning === 'string') {
           warning = body.warning;
-          this.cluster.report(new LockdError('HELD', warning));
+          this.cluster.report(new LockdError('HELD', warning, {lockName: this.name}));
         }
         if (this.waitMs > 0 && now() >= this.end)
-          throw new LockdError('TIMEOUT', warning ? `${TIMEOUT_TEXT}: ${warning}` : TIMEOUT_TEXT);
+          throw new LockdError('TIMEOUT', warning ? `${TIMEOUT_TEXT}: ${warning}` : TIMEOUT_TEXT, {lockName: this.name});
         if (now() < sent + Math.min(waitMs, SHORT_POLL_MS)) await sleep(Math.min(waitMs, MIN_BACKOFF_MS), scope);
         continue;
       }
       if (this.mode && body.mode !== this.mode) {
         const text = `${JSON.stringify(this.name)} was not granted in ${this.mode} mode; upgrade lockd-web`;
-        throw new LockdError('REFUSED', text);
+        throw new LockdError('REFUSED', text, {lockName: this.name});
       }
       const marginMs = this.marginMs(body.ttl_ms);
       const neededMs = marginMs + body.ttl_ms / 10;
@@ -193,6 +193,7 @@ class Waiter {
     /** @type {import('./gateway').Request} */
     const request = {
       path: ACQUIRE, fields, waitMs, single, isNew: !this.mayBeQueued, hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs),
+      isLongRunning: this.options.isCampaign,
       isAnswer: body => body.held === false || isGrant(body),
       // The call does not wait for the upgrade of a cluster that lacks the mode.
       isFinal: error => isClientError(error) || error.status === 'TOO_OLD' && this.mode !== undefined,

@@ -12,11 +12,11 @@ const RECALLED = {...GRANTED, recalled: true};
 const MALFORMED = {};
 
 /** Returns the URL. `answer` receives the action and the lock's name. Each request needs a new connection. */
-async function startGateway(t, answer) {
+async function startGateway(t, answer, errorStatus = 409) {
   const server = http.createServer(async (request, response) => {
     const {name} = await text(request).then(JSON.parse).catch(() => ({}));
     const body = await answer(request.url.split('/').pop(), name);
-    response.writeHead(body.error ? 409 : 200, {Connection: 'close'}).end(JSON.stringify(body));
+    response.writeHead(body.error ? errorStatus : 200, {Connection: 'close'}).end(JSON.stringify(body));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => void server.close());

@@ -57,7 +57,7 @@ test('the hook receives the loss, and its own failure is logged', async t => {
     errors.push(error);
     throw new Error('planted');
   });
-  assert.deepEqual(errors.filter(error => error.code === 'LOST').map(error => error.cause.message),
-    ['the lock was lost: the lock was revoked']);
+  assert.deepEqual(errors.filter(error => error.code === 'LOST').map(error => [error.lockName, error.cause.message]),
+    [['b', 'the lock was lost: the lock was revoked']]);
   assert.match(mock.calls[1].arguments[0], /"b".*revoked; onError failed: Error: planted/);
 });

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {waitFor} = require('./cancellation');
+const {at, now} = require('./clock');
+const {sourcesOf, withTls} = require('./credential_files');
+const {because} = require('./error');
+const {isRejection} = require('./failures');
+
+const RELOAD_INTERVAL_MS = 1000;
+const RELOAD_WAIT_MS = 250; // of a rejected attempt; below every hedge delay
+const FILE_GRACE_MS = 2000; // a file may be unusable for this time while it is being replaced
+
+/** Keeps a client's credentials equal to their files, which it reads while the client is in use. */
+class Reloader {
+  #cluster;
+  #sources;
+  /** @type {import('./credential_files').Credentials} private, so that logging a client reveals no secret */
+  #current;
+  #hasAuthenticated = false;
+  /** @type {WeakSet<object>} the rejections of credentials that the files still held afterwards */
+  #confirmed = new WeakSet();
+  #isPolling = false;
+  #readingSince = Infinity;
+  #lastRead = Promise.resolve();
+  #isQueued = false; // the last read has not begun
+
+  /**
+   * @param {import('./cluster').Cluster} cluster
+   * @param {import('../index').ClientOptions} options
+   */
+  constructor(cluster, options) {
+    const {bearerToken, tls} = options;
+    if (/\p{Cc}/u.test(bearerToken ?? ''))
+      throw new TypeError('the bearer token contains a control character; remove any trailing newline');
+    this.#cluster = cluster;
+    this.#sources = sourcesOf(options);
+    this.usesFiles = this.#sources.length > 0;
+    this.#current = tls ? withTls({bearerToken}, tls) : {bearerToken};
+    for (const source of this.#sources) this.#current = source.loadSync(this.#current);
+  }
+
+  get current() {
+    return this.#current;
+  }
+
+  /**
+   * Repeats a rejected request, which has had no effect, if the files hold newer credentials.
+   * @param {() => Promise<import('node:http').IncomingMessage>} attempt
+   * @param {import('./cancellation').Scope} scope
+   */
+  async send(attempt, scope) {
+    if (!this.#isPolling) this.poll();
+    for (let isRepeated = false; ; isRepeated = true) {
+      const used = this.#current;
+      try {
+        const response = await attempt();
+        this.#hasAuthenticated ||= [200, 202, 409].includes(response.statusCode ?? 0);
+        return response;
+      } catch (error) {
+        if (scope.aborted || !isRejection(error)) throw error;
+        const wasRead = this.#current === used && await this.readNow(scope);
+        const isStale = this.#current !== used;
+        if (!isStale && wasRead) this.#confirmed.add(/** @type {Error} */ (error));
+        if (!isStale || isRepeated || scope.aborted) throw error;
+      }
+    }
+  }
+
+  /**
+   * Whether the error counts as an outage, because the files can still supply other credentials.
+   * @param {any} error
+   */
+  mayResolve(error, isLongRunning = false) {
+    return this.usesFiles && isRejection(error) &&
+      (!this.#confirmed.has(error) || isLongRunning && this.#hasAuthenticated);
+  }
+
+  /**
+   * Resolves to whether the files have been read in time. It does not wait for a read that is already overdue.
+   * @param {import('./cancellation').Scope} scope
+   */
+  async readNow(scope) {
+    const limitMs = RELOAD_WAIT_MS - Math.max(now() - this.#readingSince, 0);
+    let wasRead = false;
+    if (limitMs > 0) await waitFor(this.nextRead().then(() => wasRead = true), limitMs, scope);
+    return wasRead;
+  }
+
+  async poll() {
+    this.#isPolling = true;
+    await this.nextRead();
+    at(now() + RELOAD_INTERVAL_MS, () => {
+      this.#isPolling = false;
+      if (this.#cluster.isInUse()) this.poll();
+    }, {ref: false});
+  }
+
+  /** Resolves at the end of a read that has not begun yet. */
+  nextRead() {
+    if (!this.#isQueued) this.#lastRead = this.#lastRead.then(() => this.read());
+    this.#isQueued = true;
+    return this.#lastRead;
+  }
+
+  async read() {
+    this.#isQueued = false;
+    this.#readingSince = now();
+    let next = this.#current;
+    for (const source of this.#sources) {
+      try {
+        next = await source.load(next);
+        [source.failingSince, source.isReported] = [Infinity, false];
+      } catch (error) {
+        source.failingSince = Math.min(source.failingSince, now());
+        if (source.isReported || now() - source.failingSince < FILE_GRACE_MS) continue;
+        source.isReported = true;
+        this.#cluster.report(because('REFUSED', 'the previous contents stay in use', error), true);
+      }
+    }
+    this.#readingSince = Infinity;
+    if (next === this.#current) return;
+    this.#current = next;
+    for (const gateway of this.#cluster.targets.gateways) gateway.useCredentials(next);
+  }
+}
+
+module.exports = {Reloader};

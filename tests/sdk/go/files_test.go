@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package tests
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"lockd"
+)
+
+func write(t *testing.T, path, text string) string {
+	expectError(t, os.WriteFile(path+".new", []byte(text), 0o600), nil)
+	expectError(t, os.Rename(path+".new", path), nil)
+	return path
+}
+
+func eventually(t *testing.T, condition func() bool) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !condition(); time.Sleep(100 * time.Millisecond) {
+		expectEqual(t, time.Now().Before(end), true)
+	}
+}
+
+func TestUnusableFilesFailAtOnce(t *testing.T) {
+	directory := setting(t, "TEST_CERTIFICATES")
+	cert, key := directory+"/user.crt", directory+"/user.key"
+	for pattern, config := range map[string]lockd.Config{
+		"missing.*check the path": {BearerTokenFile: directory + "/missing"},
+		"is a directory":          {BearerTokenFile: directory},
+		"exceeds 4 MiB":           {BearerTokenFile: write(t, t.TempDir()+"/token", strings.Repeat("a", 5<<20))},
+		"is empty":                {BearerTokenFile: write(t, t.TempDir()+"/token", "\n")},
+		"several lines":           {BearerTokenFile: key},
+		"as PEM":                  {CAFile: key},
+		"does not match":          {CertFile: cert, KeyFile: directory + "/node.key"},
+		"set both":                {CertFile: cert},
+		"excludes BearerToken":    {BearerTokenFile: "a", BearerToken: "b"},
+		"excludes TLS.RootCAs":    {CAFile: cert, TLS: &tls.Config{RootCAs: x509.NewCertPool()}},
+		"excludes a client":       {CertFile: cert, KeyFile: key, TLS: &tls.Config{Certificates: []tls.Certificate{{}}}},
+	} {
+		_, err := lockd.New(config)
+		expectMatch(t, fmt.Sprint(err), pattern)
+	}
+}
+
+// The test is not parallel, because it inspects all goroutines.
+func TestNewCALeavesNothingBehind(t *testing.T) {
+	var open atomic.Int32
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, granted)
+	}))
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		open.Add(map[http.ConnState]int32{http.StateNew: 1, http.StateClosed: -1}[state])
+	}
+	server.StartTLS()
+	defer server.Close()
+	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	path := t.TempDir() + "/ca"
+	expectError(t, os.Symlink(setting(t, "TEST_CERTIFICATES")+"/ca.crt", path), nil)
+	client := newClient(t, lockd.Config{Gateways: []string{server.URL}, CAFile: path})
+	_, err := client.Leader(background, "a")
+	expectEqual(t, errors.As(err, &x509.UnknownAuthorityError{}), true)
+	expectLock(t, err, "a", false, false)
+
+	write(t, path, ca)
+	lease := acquire(t, client, "a", long)
+	write(t, path, ca+ca)
+	polls := 0
+	eventually(t, func() bool { polls++; return open.Load() == 0 })
+	expectEqual(t, polls < 250, true) // the idle timeout takes 300
+	isReading := func() bool {
+		stacks := make([]byte, 1<<20)
+		return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "(*reloader).run")
+	}
+	expectEqual(t, isReading(), true)
+	expectError(t, lease.Release(), nil)
+	eventually(t, func() bool { return !isReading() })
+}
+
+func TestSlowReadFailsNoCall(t *testing.T) {
+	config := realConfig(t)
+	token, path := config.BearerToken, write(t, t.TempDir()+"/token", "expired")
+	var failures atomic.Int32
+	config.BearerToken, config.BearerTokenFile = "", path
+	config.OnError = func(error) {
+		if failures.Add(1) == 5 {
+			_ = os.WriteFile(path, []byte(token), 0) // ends the read
+		}
+	}
+	client := newClient(t, config)
+	expectError(t, os.Remove(path), nil)
+	expectError(t, syscall.Mkfifo(path, 0o600), nil)
+	expectError(t, client.WithLock(background, "slow", long, func(context.Context, *lockd.Lease) error { return nil }), nil)
+}
+
+func TestTruncatedJWTIsNotUsed(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(http.StatusUnauthorized)
+		fmt.Fprintf(w, `{"error":{"status":"MISUSE","message":%q}}`, r.Header.Get("Authorization"))
+	}))
+	defer server.Close()
+	path := write(t, t.TempDir()+"/token", "eyJa.b.c")
+	client := newClient(t, lockd.Config{Gateways: []string{server.URL}, BearerTokenFile: path})
+	write(t, path, "eyJa.b")
+	_, err := client.Leader(background, "a")
+	expectEqual(t, expectResponse(t, err, 401).Message, "Bearer eyJa.b.c")
+}

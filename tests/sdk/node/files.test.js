@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+// Credentials in files, beyond the conformance suite's part `rotation`.
+/* eslint-env node */
+'use strict';
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const https = require('node:https');
+const {test} = require('node:test');
+const {setTimeout: sleep} = require('node:timers/promises');
+const tls = require('node:tls');
+const {DAY_MS, connect, eventually} = require('./harness');
+
+const {LOCKD_BEARER_TOKEN, TEST_CERTIFICATES, TEST_HTTPS_GATEWAY} = process.env;
+const [caFile, certFile, keyFile, otherKey] =
+  ['ca.crt', 'user.crt', 'user.key', 'node.key'].map(file => `${TEST_CERTIFICATES}/${file}`);
+const ca = fs.readFileSync(caFile, 'utf8');
+const withFiles = options => connect({bearerToken: undefined, ...options});
+
+function write(path, text) {
+  fs.writeFileSync(`${path}.new`, text);
+  fs.renameSync(`${path}.new`, path);
+  return path;
+}
+
+test('unusable files and conflicts fail at once', () => {
+  for (const [options, expected] of [
+    [{bearerTokenFile: 'missing'}, /missing.*check the path/],
+    [{bearerTokenFile: '.'}, /not a regular file/],
+    [{bearerTokenFile: write('empty', '\n')}, /is empty/],
+    [{bearerTokenFile: keyFile}, /several lines/],
+    [{caFile: keyFile}, /as PEM/],
+    [{caFile: write('truncated', ca + ca.slice(0, 99))}, /incomplete/],
+    [{certFile, keyFile: otherKey}, /does not match/],
+    [{certFile, keyFile: caFile}, /the key is/],
+    [{certFile}, /set both/],
+    [{bearerTokenFile: 'a', bearerToken: 'b'}, /only one/],
+    [{caFile, tls: {ca}}, /only one/],
+    [{certFile, keyFile, tls: {cert: ca}}, /only one/],
+    [{caFile, agent: new https.Agent()}, /to the agent/],
+  ]) assert.throws(() => withFiles(options), expected);
+});
+
+test('the first call finds a new CA, and each change closes the previous connections', async t => {
+  const {mock} = t.mock.method(tls, 'connect');
+  const both = write('both', fs.readFileSync(keyFile) + fs.readFileSync(certFile));
+  const client = withFiles(
+    {gateways: [TEST_HTTPS_GATEWAY], caFile: write('ca', tls.rootCertificates[0]), certFile: both, keyFile: both});
+  await assert.rejects(client.leader('files'), {code: 'REFUSED', unavailable: false});
+  write('ca', ca);
+  await client.withLock('files', {ttlMs: DAY_MS}, async () => {
+    const sockets = mock.calls.map(call => call.result.setTimeout(0));
+    assert(sockets.some(socket => !socket.destroyed));
+    write('ca', ca + ca);
+    await eventually(() => sockets.every(socket => socket.destroyed));
+  });
+});
+
+test('a slow read fails no call, and an idle client reads nothing', async t => {
+  const {readFile} = fs.promises;
+  let resume, failures = 0;
+  const resumed = new Promise(resolve => resume = resolve);
+  const {mock} = t.mock.method(fs.promises, 'readFile', path => resumed.then(() => readFile(path)));
+  const reads = name => mock.calls.filter(call => call.arguments[0].endsWith(name)).length;
+  const valid = withFiles({bearerTokenFile: write('valid', LOCKD_BEARER_TOKEN)});
+  await valid.withLock('slow', {ttlMs: DAY_MS}, lease => lease.setValue('renewed'));
+  await valid.close();
+
+  const client = withFiles({bearerTokenFile: write('token', 'expired'), onError: () => failures++});
+  write('token', LOCKD_BEARER_TOKEN);
+  const call = client.withLock('slow', {ttlMs: DAY_MS}, () => {});
+  await eventually(() => failures > 4 && reads('token'));
+  assert.equal(reads('token'), 1);
+  resume();
+  await call;
+  await eventually(async () => await sleep(1500, reads('token')) === reads('token'));
+});
+
+test('a truncated JWT is not used', async () => {
+  const errors = [];
+  const client = withFiles({bearerTokenFile: write('jwt', 'eyJa.b.c'), onError: error => errors.push(error.message)});
+  write('jwt', 'eyJa.b');
+  await eventually(() => client.leader('jwt').catch(() => sleep(500, /JWT is incomplete/.test(errors))));
+});
