@@ -16,11 +16,13 @@ foreach(part intermediaries signals requests renewals)
 endforeach()
 # Its faults use up most of the default TTL, so its JVMs cannot also wait for the CPU.
 integration_test(run full NAME conformance.balancers TIMED WAITS PROCESSORS 4 ARGS ${languages} balancers)
+# It runs six drivers of each language, which all repeat their TLS handshakes at the same time.
+integration_test(run full NAME conformance.rotation WAITS PROCESSORS 4 ARGS ${languages} rotation)
 integration_test(run full NAME conformance.burst TIMED ALONE ARGS ${languages} burst)
 integration_test(run full NAME conformance.open ${options} --open exclusion)
 integration_test(run search NAME conformance.variants PROCESSORS 2 ARGS ${languages} variants)
 foreach(part waits faults outage kinds options batches intermediaries balancers signals requests renewals burst open
-             variants)
+             rotation variants)
   set_tests_properties(conformance.${part} PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
 endforeach()
 

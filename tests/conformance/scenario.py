@@ -31,11 +31,15 @@ class Run(contextlib.ExitStack):
         """`idle` has the IdleProcesses of the languages whose processes are reused."""
         super().__init__()
         self.name, self.cluster, self.commands, self._idle = name, cluster, commands, idle
-        self.languages = list(commands)
+        self.languages, self.directory = list(commands), directory
         self.transcript = Transcript(directory / "transcript")
         self.drivers = []
 
-    def start(self, language, form, name, *arguments, urls=None, wrapper=(), **settings):
+    def start(self, language, form, name, *arguments, urls=None, wrapper=(), files=None, **settings):
+        """`files` maps token, ca, cert and key to the paths that replace the driver's usual credentials."""
+        if files:
+            wrapper = ["env", *(f"DRIVER_{key.upper()}_FILE={path}" for key, path in files.items()), *wrapper]
+            settings = {"ca": None, "token": None, **settings}
         addresses = ",".join(urls or self.cluster.urls) if language in OVER_HTTP else self.cluster.endpoints
         program = [*wrapper, *self.cluster.as_user("app"), *self.commands[language]]
         # A proxy must see the connections end with the driver, and some warnings appear once per process.

@@ -99,6 +99,12 @@ class ClusterWithGateways(SecuredCluster):
         command = [program or self._gateway_command[0], *options, f"--listen=127.0.0.1:{port}"]
         return self._running(command, port, "second")
 
+    def gateway_with_users(self, file, *options):
+        """Returns the context of another gateway, which has its own user file."""
+        port = self._spare_ports[0]
+        command = [word for word in self._gateway_command if not str(word).startswith(("--visitors", "--users"))]
+        return self._running([*command, f"--users={file}", *options, f"--listen=127.0.0.1:{port}"], port, "company")
+
     def released_gateway_program(self):
         """Returns lockd-web 0.4.0, or None if this system cannot run it."""
         archive, program = ROOT / "tests/released/0.4.0.tar.xz", self._directory / "old/web/lockd-web"

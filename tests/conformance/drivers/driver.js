@@ -111,8 +111,12 @@ async function connectAndRun([ownId, addresses, form, ownName, ...parameters]) {
   const {signal} = cancellation;
   const client = new Client({
     gateways: addresses.split(','),
-    bearerToken: CONFORMANCE_TOKEN,
-    tls: CONFORMANCE_CA ? {ca: readFileSync(CONFORMANCE_CA)} : undefined,
+    bearerTokenFile: settings.DRIVER_TOKEN_FILE,
+    caFile: settings.DRIVER_CA_FILE,
+    certFile: settings.DRIVER_CERT_FILE,
+    keyFile: settings.DRIVER_KEY_FILE,
+    bearerToken: settings.DRIVER_TOKEN_FILE ? undefined : CONFORMANCE_TOKEN,
+    tls: CONFORMANCE_CA && !settings.DRIVER_CA_FILE ? {ca: readFileSync(CONFORMANCE_CA)} : undefined,
     onError: CONFORMANCE_LOG ? undefined : () => {},
   });
   input.removeAllListeners('line').on('line', line => {

@@ -215,10 +215,16 @@ func waitOf(text string) time.Duration {
 
 func main() {
 	config := lockd.Config{
-		Gateways:    strings.Split(os.Args[2], ","),
-		BearerToken: os.Getenv("CONFORMANCE_TOKEN"),
+		Gateways:        strings.Split(os.Args[2], ","),
+		BearerTokenFile: os.Getenv("DRIVER_TOKEN_FILE"),
+		CAFile:          os.Getenv("DRIVER_CA_FILE"),
+		CertFile:        os.Getenv("DRIVER_CERT_FILE"),
+		KeyFile:         os.Getenv("DRIVER_KEY_FILE"),
 	}
-	if path := os.Getenv("CONFORMANCE_CA"); path != "" {
+	if config.BearerTokenFile == "" {
+		config.BearerToken = os.Getenv("CONFORMANCE_TOKEN")
+	}
+	if path := os.Getenv("CONFORMANCE_CA"); path != "" && config.CAFile == "" {
 		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
 		config.TLS.RootCAs.AppendCertsFromPEM(must(os.ReadFile(path)))
 	}

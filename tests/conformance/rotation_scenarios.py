@@ -1,0 +1,228 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rules by which the HTTP packages read their credentials from files."""
+import functools
+import json
+import os
+import subprocess
+import threading
+import time
+
+from batch_proxy import BatchProxy
+from batch_scenarios import slow_if_single
+from company import FIRST_TOKEN, SECOND_TOKEN, SUBJECT, CompanyGateway, Volume, issue
+from driver import OVER_HTTP, WITH_BATCHES, Driver
+from identities import Authority, SigningKey, key_set
+from processes import eventually
+from proxy import Handler
+from scenario import LONG_TTL_MS, Run, await_renewals, complete, expect, finish, scenario, send
+
+
+def change_values(holders: list[Driver], value: str) -> None:
+    send(holders, f"value {value}")
+    expect(holders, "changed")
+
+
+class Team:
+    """A holder, a waiter and an observer in each language, which share the files of one volume."""
+
+    def __init__(self, run: Run, urls: list[str], suffix: str, **contents: str) -> None:
+        self.run, self.volume = run, Volume(run, **contents)
+        options = {"urls": urls, "suffix": suffix, "files": self.volume.paths}
+        self.holders, self.waiters = run.pairs(functools.partial(run.lock, **options))
+        self.observers = run.start_all("observe", **options)
+        self.tokens = [state.split()[0] for state in expect(self.observers, "leader")]
+        for holder in self.holders:  # this waiter would get and keep the lock if the first one lost its position
+            command = run.cluster.command("lock", holder.name, "--", "cat")
+            later = run.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL))
+            run.callback(later.terminate)
+        run.await_waiters(self.holders, 2)
+
+    def verify(self, step: str) -> None:
+        change_values(self.holders, step)
+        for observer, token in zip(self.observers, self.tokens):
+            observer.expect(f"leader {token} {step}")
+        await_renewals(self.run, [holder.name for holder in self.holders])
+        for waiter in self.waiters:
+            waiter.expect_silence()
+
+
+@scenario("rotation", OVER_HTTP)
+def replaced_credentials(run: Run) -> None:
+    """Each step waits until the gateway refuses the previous credential."""
+    gateway = CompanyGateway(run)
+    first_pair, second_pair = issue(gateway.authority), issue(gateway.authority)
+    by_token = Team(run, gateway.urls, "/token", ca=gateway.ca, token=FIRST_TOKEN)
+    by_certificate = Team(run, gateway.urls, "/certificate", ca=gateway.ca, **first_pair)
+    teams = by_token, by_certificate
+
+    def replace_token(old: str, new: str, both: dict[str, str], only_new: dict[str, str]) -> None:
+        gateway.update(**both)
+        gateway.await_status(200, new)
+        by_token.volume.update(token=f"{new}\n")
+        gateway.update(**only_new)
+        gateway.await_status(401, old)
+
+    replace_token(FIRST_TOKEN, SECOND_TOKEN, {"users": gateway.users(FIRST_TOKEN, SECOND_TOKEN)},
+                  {"users": gateway.users(SECOND_TOKEN)})
+    by_token.verify("static token")
+    jwt, key = gateway.signing_key.token(SUBJECT), SigningKey(run.directory)
+    replace_token(SECOND_TOKEN, jwt, {}, {"users": gateway.users(SECOND_TOKEN.upper())})
+    by_token.verify("first JWT")
+    replace_token(jwt, key.token(SUBJECT), {"keys": key_set(gateway.signing_key, key)}, {"keys": key_set(key)})
+    by_token.verify("second JWT")
+
+    crl = gateway.authority.revoke(by_certificate.volume.paths["cert"])
+    by_certificate.volume.update(**second_pair)
+    gateway.update(crl=crl)
+    gateway.await_status(401, **first_pair)
+    by_certificate.verify("certificate")
+
+    root = Authority(run.directory)
+    ca, third_pair = root.certificate.read_text(), issue(root)
+    gateway.update(ca=gateway.ca + ca, crl=crl + root.revoke())
+    gateway.await_status(200, **third_pair)
+    by_token.volume.update(ca=gateway.ca + ca)
+    by_certificate.volume.update(ca=gateway.ca + ca, **third_pair)
+    gateway.update(ca=ca, crl=root.revoke(), **issue(root, "IP:127.0.0.1"))
+    gateway.await_status(401, **second_pair)
+    by_certificate.verify("both roots")
+    for team in teams:
+        team.volume.update(ca=ca)
+    gateway.restart()
+    for team in teams:
+        team.verify("root")
+        run.hand_over(team.holders, team.waiters)
+
+
+class TokenCheck(Handler):
+    def serve(self, action: str, body: bytes) -> None:
+        if self.server.accepts("probe" if "probe=" in self.path else action, self.headers["Authorization"]):
+            self.headers.replace_header("Authorization", f"Bearer {self.server.real_token}")
+            return super().serve(action, body)
+        text = json.dumps({"error": {"status": "MISUSE", "field": None, "message": "the token has expired"}})
+        self.wfile.write(f"HTTP/1.1 401 No\r\nConnection: close\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+        self.close_connection = True
+
+
+class RotatingProxy(BatchProxy):
+    """Replaces the token when the first request of each kind arrives, so that no periodic read can come in time."""
+
+    handler = TokenCheck
+
+    def __init__(self, run: Run) -> None:
+        self.real_token, self.volume = run.cluster.token, Volume(run, token=FIRST_TOKEN)
+        self.actions: set[str] = set()
+        self._rotation = threading.Lock()
+        super().__init__(run.cluster.gateways[0].port, {"acquire": slow_if_single, "observe": lambda x: x.reply(
+            200, 'id: 1\ndata: {"event":"vacant","token":null}\n\n', **{"Content-Type": "text/event-stream"})})
+
+    def accepts(self, action: str, authorization: str) -> bool:
+        with self._rotation:
+            if action not in self.actions:
+                self.actions.add(action)
+                self.volume.update(token=f"{FIRST_TOKEN}-{action}")
+            return authorization == f"Bearer {self.volume.contents['token']}"
+
+
+@scenario("rotation", OVER_HTTP)
+def stale_token(run: Run) -> None:
+    for language in run.languages:
+        proxy = run.enter_context(RotatingProxy(run))
+        options = {"languages": [language], "urls": [proxy.url], "files": proxy.volume.paths}
+        observer, = run.start_all("observe", **options)
+        observer.expect("none")
+        observer.kill()
+        holders = run.lock(LONG_TTL_MS, wait_ms=0, **options)
+        expect(holders, "started")
+        change_values(holders, "changed")
+        finish(holders)
+        complete(holders, "ok")
+        assert not run.cluster.is_held(holders[0].name)
+        if language in WITH_BATCHES:
+            holders = run.start_all("burst", LONG_TTL_MS, 100, 100, **options)
+            expect(holders, "holding")
+            send(holders, "finish")
+            complete(holders, "ok")
+            assert "batch" in proxy.actions, f"{language} has sent no batch"
+
+
+@scenario("rotation", OVER_HTTP)
+def refused_token(run: Run) -> None:
+    """The gateway withdraws a token before the clients' file has the next one."""
+    gateway = CompanyGateway(run)
+    volume = Volume(run, ca=gateway.ca, token=FIRST_TOKEN)
+    options = {"urls": gateway.urls, "files": volume.paths}
+    holders = run.acquire(LONG_TTL_MS)
+    candidates = run.lead(**options)
+    run.await_waiters(holders)
+    waiters = run.lock(**options)
+    run.await_waiters(holders, 2)
+    observers = run.start_all("observe", **options)
+    expect(observers, "leader")
+
+    gateway.update(users=gateway.users(SECOND_TOKEN))
+    complete(waiters, "error")
+    complete(run.lead(**options), "error")  # these clients have never authenticated
+    gateway.restart()  # ends any poll or stream that began before the change
+    time.sleep(2)
+    volume.update(token=SECOND_TOKEN)
+    change_values(holders, "changed")
+    assert all(state.endswith(" changed") for state in expect(observers, "leader"))
+    finish(holders)
+    complete(holders, "ok")
+    expect(candidates, "started")
+
+
+@scenario("rotation", OVER_HTTP)
+def broken_files(run: Run) -> None:
+    gateway = CompanyGateway(run)
+    pair, other = issue(gateway.authority), issue(gateway.authority)
+    windows_ca = gateway.ca.replace("\n", "\r\n")
+    by_token = Volume(run, ca=windows_ca.encode("utf-8-sig"), token=f"{FIRST_TOKEN}\r\n".encode("utf-16"))
+    by_certificate = Volume(run, ca=f"\ufeff{windows_ca}".encode("utf-16-be"), **pair)
+    holders = {volume: run.lock(urls=gateway.urls, suffix=f"/{i}", files=volume.paths, log=True)
+               for i, volume in enumerate([by_token, by_certificate])}
+    everyone = holders[by_token] + holders[by_certificate]
+    expect(everyone, "started")
+
+    def reports(volume: Volume, name: str) -> set[int]:
+        return {sum(str(volume.paths[name]) in line for line in holder.errors.read_text().splitlines())
+                for holder in holders[volume]}
+
+    # The complete part of the truncated bundle does not verify the gateway.
+    by_token.update(token="", ca=Authority(run.directory).certificate.read_text() + gateway.ca[:200])
+    by_certificate.update(ca=None, key=other["key"])
+    broken = (by_token, "token"), (by_token, "ca"), (by_certificate, "ca"), (by_certificate, "key")
+    for file in broken:
+        eventually(lambda: 0 not in reports(*file), f"a package does not report the {file[1]} file")
+    gateway.restart()
+    change_values(everyone, "kept")
+
+    gateway.update(users=gateway.users(SECOND_TOKEN))
+    by_token.update(token=SECOND_TOKEN)  # the CA file is still broken
+    gateway.await_status(401, FIRST_TOKEN)
+    change_values(everyone, "independent")
+    await_renewals(run, [holder.name for holder in everyone])
+    for file in broken:
+        assert reports(*file) == {1}, f"a package reports the {file[1]} file again"
+    for holder in everyone:
+        assert not any(token in holder.errors.read_text() for token in (FIRST_TOKEN, SECOND_TOKEN)), holder.id
+    finish(everyone)
+    expect(everyone, "done ok")
+
+
+@scenario("rotation", OVER_HTTP)
+def blocked_read(run: Run) -> None:
+    """Opening a FIFO without a writer blocks. The driver must still close its client and exit."""
+    volume = Volume(run, token=run.cluster.token)
+    holders = run.lock(urls=run.cluster.urls[:1], files=volume.paths)
+    expect(holders, "started")
+    volume.update(token=None)
+    os.mkfifo(volume.paths["token"].resolve())
+    for _ in range(3):
+        await_renewals(run, [holder.name for holder in holders])
+    for holder in holders:
+        run.cluster.lockctl("recall", holder.name)
+    expect(holders, "signal recalled")
+    finish(holders)
+    complete(holders, "ok")
