@@ -18,6 +18,7 @@ struct generator {
 	const struct authority *authority;
 	struct host_list hosts;
 	struct user_list users;
+	struct contents workloads;
 	char directory[PATH_BYTES_MAX]; /* the directory that is being filled */
 	FILE *out;                      /* collects the text of the next file in `text` */
 	struct contents text;
@@ -190,7 +191,12 @@ static int generate_user_file(struct generator *generator) {
 			return r;
 		/* The gateways of 0.4.0 do not know the key `user`. */
 		(void)fprintf(generator->out, "visitor = %s %s %s %s\n", user->name, user->token, cert, key);
+		if (user->next_token)
+			(void)fprintf(generator->out, "user = %s %s %s %s\n", user->name, user->next_token, cert, key);
 	}
+	if (generator->workloads.n > 0)
+		(void)fprintf(generator->out, WORKLOADS_HEADING "%s%s", generator->workloads.bytes,
+			      generator->workloads.bytes[generator->workloads.n - 1] == '\n' ? "" : "\n");
 	return put_text(generator, USER_FILE, MODE_PRIVATE_FILE);
 }
 
@@ -297,14 +303,33 @@ static int generate_all(struct generator *generator, bool *ret_changed) {
 	return r == 0 && generator->withheld ? EXIT_OTHER : r;
 }
 
-int setup_generate(const struct authority *authority, bool *ret_changed) {
+/* The history records each version, so that the hosts refuse a copy of the directory that would undo it. */
+static int read_workloads(struct authority *authority, struct contents *ret) {
+	char path[PATH_BYTES_MAX], hash[HASH_TEXT_BYTES];
+	int r;
+
+	if ((r = files_path(path, authority->directory, WORKLOADS_FILE, NULL)) ||
+	    (r = contents_read(path, true, ret)) ||
+	    (ret->n == 0 && !history_get(&authority->history, HISTORY_CLUSTER, WORKLOADS_FILE)))
+		return r;
+	if (ret->n > 0 && strlen(ret->bytes) != ret->n) {
+		report("setup: %s contains zero bytes, as in UTF-16; save it as UTF-8", path);
+		return EXIT_USAGE;
+	}
+	contents_hash(ret->bytes, ret->n, hash);
+	return authority_record(authority, HISTORY_CLUSTER, WORKLOADS_FILE, hash);
+}
+
+int setup_generate(struct authority *authority, bool *ret_changed) {
 	struct generator generator = {.authority = authority};
 	int r;
 
 	generator.out = open_memstream(&generator.text.bytes, &generator.text.n);
 	if (!generator.out)
 		return setup_fail("generate the files in", authority->directory);
-	r = generate_all(&generator, ret_changed);
+	if ((r = read_workloads(authority, &generator.workloads)) == 0)
+		r = generate_all(&generator, ret_changed);
+	free(generator.workloads.bytes);
 	(void)fclose(generator.out);
 	free(generator.text.bytes);
 	user_list_free(&generator.users);

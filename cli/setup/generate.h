@@ -18,7 +18,7 @@
 #include "cli/setup/host_list.h"
 
 /* Returns 0, or prints an error and returns an exit status. Sets *ret_changed if a file of a host has changed. */
-int setup_generate(const struct authority *authority, bool *ret_changed);
+int setup_generate(struct authority *authority, bool *ret_changed);
 
 /* Takes over the settings that were edited in another copy, unless they were also edited in this one. */
 int setup_generate_adopt_edits(const struct authority *authority, const struct authority *other,

@@ -13,8 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { HASH_TEXT_BYTES = 2 * SHA256_DIGEST_LENGTH + 1 };
-
 int setup_fail(const char *operation, const char *path) {
 	report("setup: cannot %s %s: %s", operation, path, strerror(errno));
 	return EXIT_OTHER;
@@ -78,7 +76,7 @@ int managed_file_replace(const struct managed_file *file) {
 
 /* ---- Records ---------------------------------------------------------------------------------------------------- */
 
-static void hash(const char *bytes, size_t n, char ret[HASH_TEXT_BYTES]) {
+void contents_hash(const char *bytes, size_t n, char ret[HASH_TEXT_BYTES]) {
 	unsigned char digest[SHA256_DIGEST_LENGTH];
 
 	if (!SHA256((const unsigned char *)bytes, n, digest))
@@ -90,7 +88,7 @@ static void hash(const char *bytes, size_t n, char ret[HASH_TEXT_BYTES]) {
 static int record_path(const struct managed_file *file, char ret[PATH_BYTES_MAX]) {
 	char name[HASH_TEXT_BYTES];
 
-	hash(file->key, strlen(file->key), name);
+	contents_hash(file->key, strlen(file->key), name);
 	return files_path(ret, file->records, name, NULL);
 }
 
@@ -108,9 +106,9 @@ static int read_versions(const struct managed_file *file, struct versions *ret) 
 		return r;
 	*ret = (struct versions){0};
 	if (file->contents.bytes)
-		hash(file->contents.bytes, file->contents.n, ret->wanted);
+		contents_hash(file->contents.bytes, file->contents.n, ret->wanted);
 	if (contents.bytes)
-		hash(contents.bytes, contents.n, ret->present);
+		contents_hash(contents.bytes, contents.n, ret->present);
 	free(contents.bytes);
 	if ((r = record_path(file, path)) || (r = contents_read(path, true, &contents)))
 		return r;

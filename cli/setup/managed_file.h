@@ -14,6 +14,7 @@
 #define MANAGED_NEW_SUFFIX ".new"
 
 enum { MODE_PUBLIC_FILE = 0644, MODE_PRIVATE_FILE = 0600, MODE_GROUP_FILE = 0640 };
+enum { HASH_TEXT_BYTES = 65 };
 
 /* `bytes` is allocated, and is followed by a NUL and one spare byte. */
 struct contents {
@@ -42,6 +43,7 @@ enum managed_state {
 
 /* Leaves ret->bytes NULL if `optional` is set and the file does not exist. */
 int contents_read(const char *path, bool optional, struct contents *ret);
+void contents_hash(const char *bytes, size_t n, char ret[HASH_TEXT_BYTES]);
 /* Replaces the file atomically, whatever it contains. It uses only the path, the contents, the mode and the owner. */
 int managed_file_replace(const struct managed_file *file);
 

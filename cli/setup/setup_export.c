@@ -6,6 +6,7 @@
 #include "cli/cert/directory.h"
 #include "cli/setup/commands.h"
 #include "cli/setup/parts.h"
+#include "cli/setup/user_file.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -90,12 +91,16 @@ static int export_gateway(struct authority *authority, const struct part *part) 
 	struct settings settings;
 	struct settings_pair pair;
 	struct contents text;
+	const char *workloads;
 	int r;
 
 	if ((r = export_holder(authority, part, "gateway.crt", "gateway.key", NULL, who)) ||
 	    (r = files_path(path, part->directory, "users", NULL)) || (r = contents_read(path, true, &text)) ||
 	    !text.bytes)
 		return r;
+	if ((workloads = strstr(text.bytes, WORKLOADS_HEADING)))
+		r = files_replace_text(authority->directory, WORKLOADS_FILE, workloads + strlen(WORKLOADS_HEADING),
+				       strlen(workloads) - strlen(WORKLOADS_HEADING));
 	settings_init(&settings, text.bytes, text.n);
 	while (r == 0 && settings_next(&settings, &pair) > 0) {
 		if (sscanf(pair.value, "%*s %254s %255s %255s", token, cert, key) != 3 || !part_is_user_file(cert))

@@ -5,9 +5,11 @@
 #include "cli/setup/commands.h"
 #include "cli/setup/generate.h"
 #include "cli/setup/instructions.h"
+#include "cli/setup/user_file.h"
 #include "cli/setup/user_list.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 /* Opening one directory twice would wait for its own lock. */
@@ -37,14 +39,39 @@ static int merge_holders(struct authority *authority, const struct authority *ot
 	return r;
 }
 
+/* Only the operator can combine two versions of the patterns. */
+static int merge_workloads(const struct authority *authority, const struct authority *other) {
+	char path[PATH_BYTES_MAX], source[PATH_BYTES_MAX];
+	struct contents own = {0}, theirs = {0};
+	int r;
+
+	if (!(r = files_path(path, authority->directory, WORKLOADS_FILE, NULL)) &&
+	    !(r = files_path(source, other->directory, WORKLOADS_FILE, NULL)) &&
+	    !(r = contents_read(path, true, &own)) && !(r = contents_read(source, true, &theirs)) &&
+	    (theirs.bytes || history_get(&other->history, HISTORY_CLUSTER, WORKLOADS_FILE)) &&
+	    (own.n != theirs.n || (own.n > 0 && memcmp(own.bytes, theirs.bytes, own.n) != 0))) {
+		if (own.bytes || history_get(&authority->history, HISTORY_CLUSTER, WORKLOADS_FILE)) {
+			report("setup merge: %s and %s differ; give both the wanted lines, and merge again", path,
+			       source);
+			r = EXIT_USAGE;
+		} else {
+			r = files_copy(source, authority->directory, WORKLOADS_FILE);
+		}
+	}
+	free(own.bytes);
+	free(theirs.bytes);
+	return r;
+}
+
 /* The lists are read first, so that a damaged one changes nothing. */
 static int merge_setup(struct authority *authority, const struct authority *other) {
 	struct host_list list, theirs;
 	int r;
 
 	if ((r = host_list_read(authority, &list)) || (r = host_list_read(other, &theirs)) ||
-	    (r = merge_holders(authority, other)) || theirs.n == 0 || (r = host_list_read(authority, &list)) ||
-	    (r = host_list_merge(authority, &list, &theirs)) || (r = host_list_write(authority, &list)))
+	    (r = merge_workloads(authority, other)) || (r = merge_holders(authority, other)) || theirs.n == 0 ||
+	    (r = host_list_read(authority, &list)) || (r = host_list_merge(authority, &list, &theirs)) ||
+	    (r = host_list_write(authority, &list)))
 		return r;
 	return setup_generate_adopt_edits(authority, other, &list);
 }

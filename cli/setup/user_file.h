@@ -8,6 +8,9 @@
 #include "cli/setup/managed_file.h"
 
 #define USER_FILE "users"
+/* The operator's patterns in the CA directory. Each user file has them after this heading. */
+#define WORKLOADS_FILE "workloads"
+#define WORKLOADS_HEADING "# From the file `workloads` in the CA directory:\n"
 
 /* `certificate` is a name such as "user-app.crt", and `who` its holder. */
 typedef bool user_line_fn(const void *arg, const char *who, const char *certificate, const char *token);

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <openssl/rand.h>
-#include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -25,20 +24,24 @@ static int read_token(const struct authority *authority, struct setup_user *user
 	static const char allowed[] = "+-./=_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 	char path[PATH_BYTES_MAX];
 	struct contents text;
-	size_t n;
+	size_t n, at, n_next;
 	int r;
 
 	if ((r = token_path(authority, user->name, path)) || (r = contents_read(path, true, &text)) || !text.bytes)
 		return r;
 	user->token = text.bytes;
 	n = strspn(text.bytes, allowed);
-	if (n < TOKEN_BYTES_MIN || n + strspn(text.bytes + n, "\r\n") != text.n) {
-		report("setup: %s: expected one line of at least %d letters, digits or characters from '+-./=_'; "
+	at = n + strspn(text.bytes + n, "\r\n");
+	n_next = strspn(text.bytes + at, allowed);
+	if (n < TOKEN_BYTES_MIN || (n_next > 0 && n_next < TOKEN_BYTES_MIN) ||
+	    at + n_next + strspn(text.bytes + at + n_next, "\r\n") != text.n) {
+		report("setup: %s: expected one or two lines of at least %d letters, digits or characters from '+-./=_'; "
 		       "correct the file, or delete it and run 'lockctl setup user %s'",
 		       path, TOKEN_BYTES_MIN, user->name);
 		return EXIT_USAGE;
 	}
-	user->token[n] = '\0';
+	user->token[n] = user->token[at + n_next] = '\0';
+	user->next_token = n_next > 0 ? user->token + at : NULL;
 	return 0;
 }
 
@@ -93,13 +96,14 @@ int user_token_is_default(const struct authority *authority, const char *who, bo
 /* Describes the user's token for the history, without revealing it. */
 static int describe_token(const struct authority *authority, const char *who, char ret[CHOICE_BYTES]) {
 	struct setup_user user = {.name = (char *)holder_name_of(who)};
-	unsigned char digest[SHA256_DIGEST_LENGTH];
+	char hash[HASH_TEXT_BYTES] = "";
 	int r = read_token(authority, &user);
 
-	if (user.token && SHA256((const unsigned char *)user.token, strlen(user.token), digest))
-		(void)snprintf(ret, CHOICE_BYTES, "on %02x%02x%02x%02x", digest[0], digest[1], digest[2], digest[3]);
-	else
-		(void)snprintf(ret, CHOICE_BYTES, "off");
+	if (user.token)
+		contents_hash(user.token,
+			      (size_t)(strchr(user.next_token ? user.next_token : user.token, '\0') - user.token),
+			      hash);
+	(void)snprintf(ret, CHOICE_BYTES, "%s%.8s", user.token ? "on " : "off", hash);
 	free(user.token);
 	return r;
 }

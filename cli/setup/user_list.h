@@ -12,7 +12,8 @@
 
 struct setup_user {
 	char *name;
-	char *token; /* NULL: the user has only a certificate, and the gateways do not get its key */
+	char *token;            /* NULL: the user has only a certificate, and the gateways do not get its key */
+	const char *next_token; /* the second line of the file, in the allocation of `token`; NULL: none */
 };
 
 /* Sorted by name. */

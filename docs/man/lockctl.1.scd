@@ -745,6 +745,9 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	The gateways hold the key of each user that has a token. The user _admin_, and a revoked user that had no token,
 	therefore get none without *--with* _token_. *--without* _token_ takes a user off the gateways.
 
+	The gateways also accept a second line of _users/USER/token_. The file _workloads_ in the CA directory is
+	appended to every user file; see WORKLOADS in *lockd-web*(1). Repeat the command after you edit either file.
+
 *setup install* _DIRECTORY_
 	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then starts each service
 	or, if it runs, reloads it. Edited files are kept, as for *setup hosts*. It needs root.
@@ -770,7 +773,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	choices, the later one holds; a command that repeats a copy's choice does not make it later. The CA directory is
 	created if necessary.
 
-	A copy is not merged, and the exit status is 64, if it has another CA, or another valid key for the same holder.
+	A copy is not merged, and the exit status is 64, if it has another CA, another valid key for the same holder,
+	or another version of _workloads_.
 
 *setup export* _DIRECTORY_
 	Collects the certificates, keys, bearer tokens and settings of this host in the new _DIRECTORY_, for *setup

@@ -54,6 +54,30 @@ mv "other dir" lockd-certs
 expect_exit 0 "$lockctl" cert renew
 [ ! -s out ] && [ ! -s err ] && [ "$(sums)" = "$before" ] || fail "a repetition has an effect"
 
+# A second token and the workloads reach both gateways. No other copy of the directory drops or restores them silently.
+cp -a lockd-certs older
+echo next-0123456789abcdef >>$users/app/token
+printf '\xef\xbb\xbfsubject = app pay:*\r\nsubject = app ci' >lockd-certs/workloads
+expect_exit 0 "$lockctl" setup user app
+expect_text lockd-certs/history ' cluster workloads '
+expect_exit 0 "$lockctl" setup merge lockd-certs --dir older
+for file in {lockd-certs,older}/hosts/n1/{web,redis}/users; do
+	[ "$(sed '/^#/d; s/ user-.*//' "$file" | tr '\n' ,)" = \
+		"visitor = app $token,user = app next-0123456789abcdef,subject = app pay:*,subject = app ci," ] || fail "$(cat "$file")"
+done
+iconv -f UTF-8 -t UTF-16 older/workloads >lockd-certs/workloads
+refuses 'workloads contains zero bytes' user app
+echo 'subject = app other' >lockd-certs/workloads
+refuses 'workloads differ' merge older
+rm lockd-certs/workloads
+echo "$token" >$users/app/token
+expect_exit 0 "$lockctl" setup user app
+refuses 'workloads differ' merge older
+refuses 'workloads differ' merge lockd-certs --dir older
+rm older/workloads
+expect_exit 0 "$lockctl" setup merge lockd-certs --dir older
+! grep -E 'subject|next-' {lockd-certs,older}/hosts/n1/web/users || fail "a removed line remains"
+
 # A new host changes no key and no edited file. It does not take the ID of a node from `cert nodes`.
 echo 'peer = 4 other:7601 other:7600' >other.conf
 expect_exit 0 "$lockctl" cert nodes other.conf
@@ -93,11 +117,11 @@ before=$(sums)
 refuses 'at most 9 nodes' hosts m{1..6}
 refuses 'more than 16 names' hosts --also "$(echo a{1..14} | tr ' ' ,)"
 [ "$(sums)" = "$before" ] || fail "a refused command has changed files"
-expect_exit 0 "$lockctl" cert user u{1..64}
-for i in {1..64}; do echo "0123456789abcdef$i" >"$users/u$i/token"; done
-refuses 'at most 64 users' user another
+expect_exit 0 xargs -a <(echo u{1..256}) -n 64 "$lockctl" cert user
+for i in {1..256}; do echo "0123456789abcdef$i" >"$users/u$i/token"; done
+refuses 'at most 256 users' user another
 echo 'two words of a long token' >$users/u1/token
-refuses 'users/u1/token: expected one line' user u2
+refuses 'users/u1/token: expected one or two lines' user u2
 echo 'host = 1 again' >>lockd-certs/setup-hosts.conf
 refuses 'hosts.conf:7: expected' hosts
 echo ok

@@ -53,6 +53,16 @@ expect_exit 77 here 1 setpriv --reuid 65534 lockctl setup export /tmp/export
 
 section "An older copy"
 cp -a lockd-certs older
+echo 'subject = app pay:*' >lockd-certs/workloads
+ctl setup user app
+installs 0
+refuses ' cluster workloads ' older
+on lockctl setup export /shared/with-workloads
+ctl setup merge with-workloads --dir older
+installs 0 older
+on grep -qxF 'subject = app pay:*' /etc/lockd/web/users
+rm -r older with-workloads
+cp -a lockd-certs older
 ctl cert revoke user:admin
 installs 0
 refuses 'would undo the revocation of 1 certificate' older
