@@ -60,6 +60,10 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Certificate revocation lists (CRLs) in PEM format. A client certificate is rejected if it, or any CA between it
 	and the root, is listed. Include the list of every CA in the chain.
 
+*--jwt-keys* _FILE_, *--jwt-issuer* _ISSUER_, *--jwt-audience* _NAME_
+	Accepts signed tokens of this issuer, whose JSON Web Key Set (JWKS) is in _FILE_. No other service may use the
+	audience, which is _lockd_ by default. See *WORKLOADS*.
+
 *--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_, *--tls-crl* _FILE_
 	The CA, client certificate, private key and CRLs for connections to the cluster, as for *lockctl*(1).
 
@@ -76,7 +80,7 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Serves Prometheus metrics at _/metrics_ on this address, without TLS or authentication. See *METRICS*.
 
 *--check-config*
-	Checks the options, the user file and all TLS files, and exits. It opens no port, so the gateway may be running.
+	Checks the options, the user file, the JWKS and all TLS files, and exits. It opens no port, so the gateway may be running.
 	See *TLS FILES*.
 
 *-h*, *--help*
@@ -110,7 +114,7 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 |  /v1/sessions
 :  a page of sessions
 |  /v1/visitor
-:  the caller's identity and write access
+:  the caller's user, workload and write access
 |  /readyz
 :  whether this instance reaches the cluster; see *HEALTH CHECK*
 
@@ -288,12 +292,13 @@ The user file (*--users*) has one line per user, with a name, a bearer token, a 
 user = deploy 5d0f8a52c41be9d37a6612fe0c9b84d1 deploy.crt deploy.key
 ```
 
-The older name of the key _user_ is _visitor_.
+A second line with the same name and files gives the user a second token during a change. The older name of the key
+_user_ is _visitor_.
 
 Do not quote the fields. A quoted token causes a warning, and is accepted both with and without its quotes.
 
 A user authenticates with the header _Authorization: Bearer TOKEN_, or with the page's sign-in button. With
-*--https-ca*, the user can present the listed certificate instead.
+*--https-ca*, the user can instead present any valid certificate with the listed one's key.
 
 *lockd-web* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user. The
 user's name is shown as the owner of the user's sessions. Omit the certificate and key only if the cluster does not use
@@ -306,6 +311,51 @@ A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths
 The file must not be world-readable. At startup and at a reload, a missing certificate disables its user until it
 exists, sets *lockd_tls_reload_failed*, and fails *--check-config*. Remove a user's line after *lockctl cert revoke*,
 which deletes the user's files.
+
+# WORKLOADS
+
+Further lines of the user file let applications act as a user, with credentials from another source:
+
+```
+certificate = deploy spiffe://corp/ns/ci/*
+subject = deploy system:serviceaccount:ci:*
+```
+
+The rest of the line is one name, or a prefix followed by an asterisk. Patterns of one kind must not overlap. A pattern
+whose user is missing causes a warning, and admits no client. Gateways before 0.7.4 reject these lines and second tokens.
+
+_certificate_
+	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA
+	in *--https-ca* can issue every name. A bearer token or a listed key takes precedence. After refusing a
+	certificate, the gateway closes the connection, so that the client can present a new one.
+
+_subject_
+	Matches the claim _sub_ of a JSON Web Token that is sent as the bearer token. The token needs a signature with
+	RS256 or ES256, the configured issuer and audience, and an expiry. It can have 8192 bytes, and its subject 255.
+	Keys and URLs in a token are ignored. A token whose _nbf_ is over a minute ahead gets status 503.
+
+The JWKS can have 64 keys. Those for other algorithms or uses, and RSA keys below 2048 bits, are skipped. A token cannot
+be revoked: it works until it expires, or its key or pattern is removed.
+
+Leases and sessions belong to the user, so any valid credential of that user can renew them. A workload's locks have the
+host _ADDRESS [WORKLOAD]_, with up to 136 bytes of its name and, for a token from Kubernetes, its pod. The nodes' log
+shows that host when a lease expires.
+
+# AUDIT LOG
+
+_event=audit_
+	A recall, revocation, end of a cooldown or end of a session that may have taken effect, with _user_, _workload_,
+	_from_ and _request_. The leader logs it too, with the user's principal.
+
+_event=sign-in-failed_
+	A refused token or certificate, with _from_ and _reason_. Its _workload_ is only the name that the client claims.
+	Tokens are never logged.
+
+_event=denied_
+	A workload's request that the access rules deny.
+
+_from_ is the address of the connection, which can be a proxy's. The last two events have at most 100 lines a minute,
+10 for each address, and no repetitions within that time. _unreported_ counts those omitted since the previous line.
 
 # TLS FILES
 
@@ -341,12 +391,13 @@ days, and about its files that are rejected or revoked. These warnings name no o
 
 # CHANGES OF FILES AND RULES
 
-The HTTPS files and the users' certificates are reloaded within two seconds of a change, and the user file within five.
+The HTTPS files, the JWKS and the users' certificates are reloaded within two seconds, and the user file within five.
 If a file is invalid, the error is logged once and its previous contents stay in effect. A server certificate does not
 replace the current one if it has expired, is not valid yet, or has none of its host names.
 
-The user file is reloaded when it has been unchanged for two seconds and lists at least one user. If its last user has
-a new token and no certificate, it must also end in a newline, because that line could be incomplete. SIGHUP and a start
+The user file is reloaded when it has been unchanged for two seconds and lists at least one user. If its last line has
+a new token and no certificate, or a pattern without an asterisk,
+it must also end in a newline, because that line could be incomplete. SIGHUP and a start
 have none of these conditions. A rejected file is read again when its permissions change, or a certificate or key that
 it names.
 
@@ -430,7 +481,7 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 	1 while the gateway rejects a TLS file.
 
 *lockd_config_reload_failed*
-	1 while the gateway rejects its changed user file, so that the previous users and tokens stay valid.
+	1 while the gateway rejects its changed user file or JWKS, so that the previous one stays in effect.
 
 *lockd_gateway_build_info*{_program_, _version_}
 	Always 1.
@@ -438,7 +489,7 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-web*
-	Reloads the user file, the users' certificates and the HTTPS files, and checks the files for the cluster. Users
+	Reloads the user file, the JWKS, the users' certificates and the HTTPS files, and checks the files for the cluster. Users
 	keep their sessions if their name and file paths are unchanged. Connections and event streams stay open, and
 	only new ones get a new server certificate. An invalid file is logged and not applied.
 
@@ -468,7 +519,7 @@ text.
 
 The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Status 400 names the limit that was exceeded.
 
-Each instance supports 64 users. A request body can be up to 128 KiB, and a batch can have 1000 requests. When one of
+Each instance supports 256 users, in a file below 1 MiB. A request body can be up to 128 KiB, and a batch can have 1000 requests. When one of
 the following limits is reached, requests get status 503 and do not renew their session, and a warning is logged at most
 every 10 seconds. The warning names the affected user and the largest one. Single requests to renew, release or close
 are always admitted.
