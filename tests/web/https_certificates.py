@@ -188,9 +188,12 @@ def test_certificate_that_is_not_valid_yet_is_an_outage() -> None:
 
 def test_revocation() -> None:
     def names() -> list[str | None]:
-        """Asks on connections that were opened before the change."""
+        """Asks on connections that were opened before the change, and replaces those that a refusal closes."""
         documents = [receive(web.send("GET /v1/visitor HTTP/1.1", on=each))[1] for each in connections]
         assert all("name" in each or "revoked" in each["error"]["message"] for each in documents), documents
+        for i, user in enumerate(ISSUERS):
+            if "error" in documents[i]:
+                connections[i] = web.connect(client(user))
         return [each.get("name") for each in documents]
 
     with start(*HTTPS) as web:

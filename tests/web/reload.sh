@@ -66,8 +66,8 @@ as other renew "{\"session\": \"$session\"}" && expect_text out '"name":"hers"'
 as cyd visitor && expect_text out '"name":"cyd"'
 
 # If the user file or the certificate is invalid, its previous version stays in effect, and the other is still reloaded.
-visitors maria other maria third
-hangup "visitors:2: another user has the same name or bearer token"
+visitors maria other maria third maria fourth
+hangup "visitors:3: another user has the same name or bearer token"
 as cyd visitor && expect_text out '"name":"cyd"'
 visitors maria other
 cp old/nodes/1/node.key node.key

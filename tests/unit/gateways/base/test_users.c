@@ -127,6 +127,8 @@ static void test_users__reject_incomplete_and_invalid_files(void **state) {
 		{"user = bob " BOB "\nuser = ann " NEW " ", "newline"},
 		{"user = ann old-0123456789abc", "newline"},
 		{"user = ann " OLD "\nuser = bob " BOB, "newline"},
+		{"user = ann " NEW "\nsubject = ann pay:ap", "newline"},
+		{"user = ann " OLD "\nuser = ann " NEW, "newline"},
 		{"user = ann " NEW "\nuser = bob\n", "users:2: expected"},
 		{"user = ann " NEW "\ruser = bob " BOB "\r", "CR line endings"},
 		{"\xff\xfeu", "UTF-16"},

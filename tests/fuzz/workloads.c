@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzzes signed tokens, key sets and the patterns for workloads. The words of an input are a token's header, its
+ * claims, a key set, and patterns. The target signs the claims itself, so that they reach their parser. */
+#include "tests/fuzz/words.h"
+
+#include "api/text.h"
+#include "cli/base/report.h"
+#include "gateways/base/jwt.h"
+#include "gateways/base/options.h"
+#include "gateways/base/patterns.h"
+
+#include <cjose/cjose.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum { NOW = 1000 };
+
+static bool has_reported;
+
+void report(const char *format, ...) {
+	(void)format;
+	has_reported = true;
+}
+
+static struct jwt_keys *read_keys(const char *text) {
+	static char path[64];
+	static const struct options options = {.jwt_keys = path, .jwt_issuer = "issuer"};
+	const int file = memfd_create("keys", MFD_CLOEXEC);
+	struct jwt_keys *keys;
+
+	REQUIRE(file >= 0 && dprintf(file, "%s", text) >= 0);
+	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", file);
+	has_reported = false;
+	keys = jwt_keys_read(&options);
+	REQUIRE(has_reported == !keys);
+	(void)close(file);
+	return keys;
+}
+
+static void require_refusal(const struct jwt_keys *keys, const char *token) {
+	const struct identity identity = jwt_verify(keys, token, NOW);
+
+	REQUIRE(identity.refusal && !*identity.name);
+}
+
+static void check_tokens(const char *header_text, const char *claims, const char *key_set) {
+	static cjose_jwk_t *key;
+	static cjose_header_t *header;
+	static struct jwt_keys *keys;
+	struct jwt_keys *others = read_keys(key_set);
+	struct identity identity;
+	char *encoded, *text;
+	const char *token;
+	cjose_jws_t *jws;
+	size_t n;
+
+	if (!key) {
+		key = cjose_jwk_create_EC_random(CJOSE_JWK_EC_P_256, NULL);
+		header = cjose_header_new(NULL);
+		encoded = cjose_jwk_to_json(key, false, NULL);
+		REQUIRE(cjose_header_set(header, "alg", "ES256", NULL));
+		REQUIRE(asprintf(&text, "{\"keys\":[%s,%s]}", encoded, encoded) > 0);
+		keys = read_keys(text);
+		free(encoded);
+		free(text);
+	}
+	jws = cjose_jws_sign(key, header, (const uint8_t *)claims, strlen(claims), NULL);
+	REQUIRE(jws && cjose_jws_export(jws, &token, NULL));
+	identity = jwt_verify(keys, token, NOW);
+	REQUIRE(text_is_valid(identity.name, strlen(identity.name)) && !strpbrk(identity.pod, "\"\n"));
+	REQUIRE(identity.refusal || identity.until >= NOW);
+	REQUIRE(identity.refusal || strchr(claims, '\\') ||
+		(strstr(claims, "\"issuer\"") && strstr(claims, "\"lockd\"")));
+
+	require_refusal(keys, claims);
+	REQUIRE(cjose_base64url_encode((const uint8_t *)header_text, strlen(header_text), &encoded, &n, NULL));
+	for (int i = 0; i < 3; i++) {
+		REQUIRE(asprintf(&text, "%s%s%s", encoded, i == 2 ? ".e30." : "", i ? claims : strchr(token, '.')) > 0);
+		if (strcmp(text, token) != 0)
+			require_refusal(keys, text);
+		if (others)
+			require_refusal(others, text);
+		free(text);
+	}
+	free(encoded);
+	cjose_jws_release(jws);
+	jwt_keys_free(others);
+}
+
+static bool matches(const char *pattern, const char *name) {
+	const size_t n = strcspn(pattern, "*");
+
+	return pattern[n] ? !strncmp(pattern, name, n) : !strcmp(pattern, name);
+}
+
+/* Compares the tree with a search of the list. */
+static void check_patterns(const struct words *words) {
+	struct patterns patterns = {0};
+
+	for (int i = 0; i < words->n; i++) {
+		const char *text = words->at[i];
+		const struct pattern *match = NULL;
+		bool overlaps = false;
+
+		for (const struct pattern *pattern = patterns.list; pattern; pattern = pattern->next) {
+			match = matches(pattern->text, text) ? pattern : match;
+			overlaps |= match || matches(text, pattern->text);
+		}
+		REQUIRE(patterns_match(&patterns, IDENTITY_TOKEN, text) == match);
+		REQUIRE(!patterns_match(&patterns, IDENTITY_CERTIFICATE, text));
+		if (*text && strcspn(text, "*") + 1 >= strlen(text))
+			REQUIRE((patterns_add(&patterns, IDENTITY_TOKEN, "team", text, (unsigned)i)->line !=
+				 (unsigned)i) == overlaps);
+	}
+	patterns_deinit(&patterns);
+}
+
+void target_run(const uint8_t *bytes, size_t n) {
+	struct words words = {0};
+
+	words_split(&words, bytes, n);
+	if (words.n >= 3)
+		check_tokens(words.at[0], words.at[1], words.at[2]);
+	check_patterns(&words);
+	words_free(&words);
+}
+
+size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
+	static const char *const algorithms[] = {"ES256", "RS256", "HS256", "none"};
+	static const char *const fields[] = {"\"kid\":\"a\"", "\"kid\":1",
+					     "\"crit\":[]",   "\"use\":\"sig\"",
+					     "\"nbf\":2e3",   "\"kubernetes.io\":{\"pod\":{\"name\":\"a\\n\"}}"};
+	static const char *const audiences[] = {"\"lockd\"", "[1,\"lockd\"]", "\"vault\"", "null"};
+	static const char *const times[] = {"999", "1000.5", "2000", "1e308", "\"soon\""};
+	static const char *const names[] = {"a", "ab", "abc", "a:", "a:b", "b", "é"};
+	size_t n = words_print(out, room, "{\"alg\":\"%s\",%s}", PICK(prng, algorithms), PICK(prng, fields));
+
+	n += words_print(out + n, room - n, "{\"iss\":\"issuer\",\"sub\":\"%s\",\"aud\":%s,\"exp\":%s,%s}",
+			 PICK(prng, names), PICK(prng, audiences), PICK(prng, times), PICK(prng, fields));
+	/* The EC key is the generator of P-256. */
+	n += words_print(
+		out + n, room - n,
+		"{\"keys\":[{\"kty\":\"RSA\",\"e\":\"AQAB\",\"n\":\"%0344d\",%s},{\"kty\":\"oct\",\"k\":\"AAAA\"},"
+		"{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY\","
+		"\"y\":\"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU\"}]}",
+		1, PICK(prng, fields));
+	for (int i = 0; i < 4; i++)
+		n += words_print(out + n, room - n, "%s%s", PICK(prng, names), prng_range(prng, 0, 2) ? "" : "*");
+	return n;
+}

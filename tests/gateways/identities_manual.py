@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the recipes of docs/IDENTITIES.md as printed. tests/containers runs the one for Kubernetes."""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from fixture import BUILD, FOLDER, PORTS, SELECTED, start_web
+from processes import Server, eventually, run_tests
+from secured import SecuredCluster
+
+PAGE = (Path(__file__).resolve().parents[2] / "docs/IDENTITIES.md").read_text()
+
+
+def blocks(heading):
+    return re.findall(r"```\w+\n(.*?)```", PAGE.split(f"## {heading}\n")[1].split("\n## ")[0], re.S)
+
+
+def run(script, succeeds=True):
+    result = subprocess.run([*cluster.as_user("admin"), "bash", "-ec", script], capture_output=True, text=True)
+    assert (result.returncode == 0) == succeeds, result
+    return result.stdout
+
+
+def test_rules():
+    def apply(text, succeeds=True):
+        Path("rules").write_text(text)
+        run(script, succeeds)
+        return {(rule["principal"], rule["prefix"]): (rule["locks"], rule["max_hold_ms"])
+                for rule in json.loads(cluster.lockctl("rule", "ls", "--json"))["rules"]}
+
+    rules, script = blocks("Rules in Git")
+    administrators = {("user:admin", None): (0, 0), ("host:*", None): (0, 0)}
+    wanted = {**administrators, ("user:admin", "payments/"): (0, 0), ("user:payments", None): (1000, 0),
+              ("user:payments", "payments/"): (0, 3600000)}
+    assert apply(rules) == apply("\ufeff" + rules.replace("\n", "\r\n")) == wanted
+    for faulty in "", "user:admin all -\nuser:ci lokc -\n", "user:admin all -\nuser:ci all\n":
+        assert apply(faulty, succeeds=False) == wanted
+    assert apply(re.sub(".*payments.*\n", "", rules)) == administrators
+
+
+def test_vault():
+    if not shutil.which("vault"):
+        if not shutil.which("micromamba"):
+            print("skipped: the recipe for Vault needs vault or micromamba")
+            sys.exit(77)
+        run(f"micromamba create -q -y -p {FOLDER}/vault --override-channels -c conda-forge vault")
+    role, trust, team, client = blocks("Certificates from Vault or SPIRE")
+    port = PORTS.pop()
+    os.environ.update(VAULT_ADDR=f"http://127.0.0.1:{port}", VAULT_TOKEN="test")
+    vault = Server(["vault", "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=test",
+                    f"-dev-listen-address=127.0.0.1:{port}"], port, FOLDER / "vault.log")
+    eventually(lambda: "Root Token" in vault.log.read_text())
+    run("vault secrets enable pki; vault write pki/root/generate/internal common_name=company")
+    Path("lockd-certs").symlink_to(cluster.files)
+    run(role + trust + team)
+    with start_web(*cluster.gateway_options("web")) as web:
+        def post(route, **fields):
+            return json.loads(run(f"curl -f --cacert lockd-certs/ca.crt --cert billing.pem {url}/v1/lease/{route} "
+                                  f"--json '{json.dumps({'name': 'payments/run', **fields})}'"))
+
+        url = f"https://127.0.0.1:{web.port}"
+        client = client.replace("https://n1.example:7680", url)
+        assert json.loads(run(client))["name"] == "payments"
+        token = post("acquire", ttl_ms=600000)["token"]
+        assert json.loads(run(client))["workload"] == "spiffe://corp/ns/pay/billing"
+        assert post("renew", token=token)["token"] == token
+
+
+os.environ["PATH"] = f"{BUILD}/cli:{os.environ['PATH']}:{FOLDER}/vault/bin"
+cluster = SecuredCluster(BUILD, FOLDER, PORTS, 1)
+run_tests(globals(), SELECTED)
