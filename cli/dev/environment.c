@@ -15,9 +15,8 @@ static const char *const names[] = {"LOCKD_ENDPOINTS",       "LOCKD_GATEWAYS", "
 
 /* The last five describe a lock of an enclosing `lockctl lock`, whose value `lockctl set-value` would change. */
 static bool refers_to_cluster(const char *entry) {
-	static const char *const prefixes[] = {
-		"LOCKD_CONF_",  "LOCKD_TLS_",    "LOCKD_BEARER_TOKEN=", "LOCKD_LOCK=",
-		"LOCKD_TOKEN=", "LOCKD_TOKENS=", "LOCKD_SESSION=",      "LOCKD_CONTROL="};
+	static const char *const prefixes[] = {"LOCKD_CONF_",  "LOCKD_TLS_",    "LOCKD_BEARER_TOKEN", "LOCKD_LOCK=",
+					       "LOCKD_TOKEN=", "LOCKD_TOKENS=", "LOCKD_SESSION=",     "LOCKD_CONTROL="};
 
 	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
 		if (strncmp(entry, prefixes[i], strlen(prefixes[i])) == 0)

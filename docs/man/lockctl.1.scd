@@ -850,8 +850,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	LOCKD_TLS_CA=off
 	```
 
-	These override _lockctl.conf_. *LOCKD_BEARER_TOKEN*, the other TLS variables, the node's configuration variables
-	and the variables of an enclosing *lockctl lock* are removed.
+	These override _lockctl.conf_. *LOCKD_BEARER_TOKEN*, *LOCKD_BEARER_TOKEN_FILE*, the other TLS variables,
+	the node's configuration variables and the variables of an enclosing *lockctl lock* are removed.
 
 	*--listen* sets the address of *lockd-web*, and the host of *lockd-redis*. _HOST_ is an IP address, a name of
 	this host, or _\*_ for all addresses. Port 0 selects a free port. The node stays on 127.0.0.1, because it

@@ -161,10 +161,11 @@ def test_settings_of_another_cluster_are_ignored() -> None:
         Path(other, "lockd").mkdir()
         Path(other, "lockd/lockctl.conf").write_text(
             f"endpoints = {other}/socket\ntls-ca = ca.crt\ntls-cert = user.crt\ntls-key = user.key\n")
-        script = '"$LOCKCTL" lock a -- true && echo "token:$LOCKD_BEARER_TOKEN"'
+        script = '"$LOCKCTL" lock a -- true && echo "token:$LOCKD_BEARER_TOKEN$LOCKD_BEARER_TOKEN_FILE"'
         script += ' && [ "redis://$LOCKD_REDIS_SENTINELS" = "$LOCKD_REDIS_URL" ]'
         with dev(script, LOCKCTL=LOCKCTL, XDG_CONFIG_HOME=other, LOCKD_ENDPOINTS=f"{other}/socket",
                  LOCKD_CONF_TLS="require", LOCKD_TLS_CERT="user.crt", LOCKD_BEARER_TOKEN="secret",
+                 LOCKD_BEARER_TOKEN_FILE="token",
                  LOCKD_REDIS_SENTINELS="127.0.0.2:7379", RUNTIME_DIRECTORY=other, STATE_DIRECTORY=other) as run:
             assert run.read_line() == "token:"
             assert run.finish() == (0, "")
