@@ -555,9 +555,9 @@ eighth, which admits a user who has less than twice what is left of it. *lockd_g
 |  holds_per_session
 :  1024
 
-These numbers need a limit of 17408 open files; with less, they shrink and a warning is logged. The full reserve of
-connections needs 24576. Idle connections are closed after 45 seconds. The observers of an election share one
-subscription to the cluster for each user.
+These numbers need a limit of 17408 open files, or 20239 with 256 users at startup; with less, they shrink and a
+warning is logged. The full reserve of connections needs 24576. Idle connections are closed after 45 seconds.
+The observers of an election share one subscription to the cluster for each user.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
 

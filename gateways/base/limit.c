@@ -11,18 +11,21 @@
 enum { WARNING_INTERVAL_MS = 10 * 1000 };
 
 struct user limit_no_user = {.name = "(unauthenticated)"};
+atomic_uint limits_n_users;
 
 static pthread_mutex_t users_mutex = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(, user) users;
 
 void limits_add_user(struct user *user) {
 	(void)pthread_mutex_lock(&users_mutex);
+	limits_n_users++;
 	LIST_INSERT_HEAD(&users, user, in_limits);
 	(void)pthread_mutex_unlock(&users_mutex);
 }
 
 void limits_remove_user(struct user *user) {
 	(void)pthread_mutex_lock(&users_mutex);
+	limits_n_users--;
 	LIST_REMOVE(user, in_limits);
 	(void)pthread_mutex_unlock(&users_mutex);
 }

@@ -29,6 +29,7 @@ extern struct user limit_no_user;
 /* The log names the largest of the users that have been added. */
 void limits_add_user(struct user *user);
 void limits_remove_user(struct user *user);
+extern atomic_uint limits_n_users;
 
 unsigned limit_used_by(const struct limit *limit, const struct user *user);
 /* Returns whether the user may take `more` units if `used` are taken. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/program.h"
+#include "api/limits.h"
 #include "api/share.h"
 #include "cli/base/report.h"
 #include "gateways/base/config_check.h"
@@ -12,14 +13,18 @@
 #include <sys/param.h>
 #include <sys/resource.h>
 
-enum { FILES_RESERVED = 1024 }; /* mainly for the users' connections to the nodes */
+enum { OWN_FILES_MIN = 1024, FILES_PER_USER = 6 + LIMIT_NODES_MAX }; /* mainly the connections to the nodes */
 
 const char gateway_version[] = LOCKD_VERSION;
 
 static int start(const struct options *options, int (*serve)(const struct options *options, const sigset_t *signals)) {
+	struct rlimit files;
 	sigset_t signals;
 	int r;
 
+	/* The users' client handles alone can exceed the usual soft limit. */
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+		(void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
 	/* Block the signals before starting threads, so that only the main thread receives them. */
 	(void)sigemptyset(&signals);
 	(void)sigaddset(&signals, SIGTERM);
@@ -59,22 +64,19 @@ int program_run(int argc, char **argv, struct options *options,
 }
 
 void program_limit_connections(struct limit *limit, unsigned wanted) {
+	const unsigned own = MAX(OWN_FILES_MIN, FILES_PER_USER * limits_n_users);
 	struct rlimit files;
 	rlim_t reserve, spare;
 
 	limit->max = wanted;
 	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
 		return;
-	files.rlim_cur = files.rlim_max;
-	if (setrlimit(RLIMIT_NOFILE, &files) < 0)
-		(void)getrlimit(RLIMIT_NOFILE, &files);
-	if (files.rlim_cur < wanted + FILES_RESERVED) {
-		limit->max = (unsigned)(files.rlim_cur / 2 > FILES_RESERVED ? files.rlim_cur - FILES_RESERVED
-									    : files.rlim_cur / 2);
+	if (files.rlim_cur < wanted + own) {
+		limit->max = (unsigned)(files.rlim_cur / 2 > own ? files.rlim_cur - own : files.rlim_cur / 2);
 		gateway_log(LOG_LEVEL_WARNING,
 			    "the open file limit (%u) allows only %u connections instead of %u; raise the limit to %u "
 			    "(ulimit -n)",
-			    (unsigned)files.rlim_cur, limit->max, wanted, wanted + FILES_RESERVED);
+			    (unsigned)files.rlim_cur, limit->max, wanted, wanted + own);
 	}
 	reserve = share_capacity(limit->max) - limit->max;
 	spare = (files.rlim_cur - limit->max) / 4;

@@ -31,7 +31,7 @@ extern const char gateway_version[];
 int program_run(int argc, char **argv, struct options *options,
 		int (*serve)(const struct options *options, const sigset_t *signals));
 
-/* Raises the limit on open files, and sets `limit` to the connections that it allows, at most `wanted`. The reserve
+/* Call after users_open(). Sets `limit` to the connections that the open files allow, at most `wanted`. The reserve
  * gets at most a quarter of the remaining files. */
 void program_limit_connections(struct limit *limit, unsigned wanted);
 

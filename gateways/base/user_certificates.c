@@ -41,7 +41,8 @@ bool users_check_files(struct users *users, enum check_scope scope) {
 	TAILQ_FOREACH (record, &users->active, next) {
 		if (!record->files)
 			record->user.lacks_files = users->anonymous->user.lacks_files;
-		if (scope == CHECK_ALL || (record->files && cluster_files_have_changed(record->files)))
+		if (scope == CHECK_ALL || (scope == CHECK_NEW && record->user.lacks_files) ||
+		    (record->files && cluster_files_have_changed(record->files)))
 			usable = check_files(users, record) && usable;
 	}
 	return usable;

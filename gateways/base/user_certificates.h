@@ -7,7 +7,7 @@
 
 struct users;
 
-enum check_scope { CHECK_ALL, CHECK_CHANGED };
+enum check_scope { CHECK_ALL, CHECK_CHANGED, CHECK_NEW /* also the users whose files have never been usable */ };
 
 /* These return false after printing an error. */
 bool users_reload_cas(struct users *users);

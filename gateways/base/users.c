@@ -324,7 +324,7 @@ void users_poll_files(struct users *users) {
 		return;
 	r = read_users(users, READ_ON_CHANGE);
 	if (r == 0) {
-		(void)users_check_files(users, CHECK_ALL); /* An error is logged, and affects only its user. */
+		(void)users_check_files(users, CHECK_NEW); /* An error is logged, and affects only its user. */
 		gateway_log(LOG_LEVEL_INFO, "reloaded the user file after a change");
 	} else if (r != STILL_CHANGING) {
 		report("cannot reload the user file; the previous users and tokens stay valid until you correct it");

@@ -201,13 +201,13 @@ static int start(struct server *server, const sigset_t *signals) {
 	}
 	TAILQ_INIT(&server->gateway.paused);
 	TAILQ_INIT(&server->gateway.slow.waiting);
-	connections_init(&server->connections, &server->gateway, server->epoll_fd);
 	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
 	r = credentials_load(server->options, &server->credentials);
 	if (r)
 		return r;
 	tls_files_note_loaded(server->options, true);
 	r = users_open(server->options, &hooks, &server->gateway.users);
+	connections_init(&server->connections, &server->gateway, server->epoll_fd);
 	if (r == 0 && !users_reload_trust(server->gateway.users))
 		r = EXIT_USAGE;
 	if (r == 0)

@@ -78,7 +78,8 @@ static void check_tokens(const char *header_text, const char *claims, const char
 	require_refusal(keys, claims);
 	REQUIRE(cjose_base64url_encode((const uint8_t *)header_text, strlen(header_text), &encoded, &n, NULL));
 	for (int i = 0; i < 3; i++) {
-		REQUIRE(asprintf(&text, "%s%s%s", encoded, i == 2 ? ".e30." : "", i ? claims : strchr(token, '.')) > 0);
+		REQUIRE(asprintf(&text, "%s%s%s", encoded, i == 2 ? ".e30." : "", i ? claims : strchr(token, '.')) >=
+			0);
 		if (strcmp(text, token) != 0)
 			require_refusal(keys, text);
 		if (others)

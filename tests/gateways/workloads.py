@@ -306,11 +306,13 @@ def test_invalid_settings():
 
 def test_256_users():
     teams = [f"user = team{i} {i:032} app/user.crt app/user.key\nsubject = team{i} ns{i}:*" for i in range(255)]
-    with start() as web:
+    with start():
         write_users(*teams)
         check_config("the maximum is 256")
-        write_users(*teams[:-1], user("app", NEW))
-        reload(web)
+    write_users(*teams[:-1], user("app", NEW))
+    with start_web(*options("web"), *JWT, files=4096) as web:
+        own_files = len(list(Path(f"/proc/{web.process.pid}/fd").iterdir()))
+        assert own_files + int(web.await_log(r"allows only (\d+) connections")[0]) <= 4096, own_files
         with web.connect(context()) as connection:
             for i in range(254):
                 hold(web, f"{i:032}", f"team{i}", on=connection)

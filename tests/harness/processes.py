@@ -115,7 +115,7 @@ class GatewayProcess:
     def __init__(self, program, log, *options, files=None):
         def limit_files():
             if files:
-                resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+                resource.setrlimit(resource.RLIMIT_NOFILE, (min(files, 1024), files))
 
         self.log = log
         with log.open("w") as output:

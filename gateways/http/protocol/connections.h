@@ -12,8 +12,8 @@ struct connections;
 struct credentials;
 struct user;
 
-/* Raises the process's limit on open files, and logs a warning if that allows fewer than WEB_CONNECTIONS_MAX
- * connections. Returns NULL if out of memory. */
+/* Logs a warning if the limit on open files allows fewer than WEB_CONNECTIONS_MAX connections.
+ * Returns NULL if out of memory. */
 struct connections *connections_new(void);
 /* NULL is ignored. */
 void connections_free(struct connections *connections);
