@@ -1693,7 +1693,8 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
    certificate, the session expired during the wait, or the cooldown of *--once-per* was not confirmed in time.
 |  *70*
 :  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, an exceeded
-   limit, an unusable *--listen* address, a failed cleanup, and a command that daemonizes under *--forever*.
+   limit or quota (which the message names), an unusable *--listen* address, a failed cleanup, and a command
+   that daemonizes under *--forever*.
 |  *75*
 :  The lock was not acquired (*--try*, *--wait*, *--once-per*); *-E* selects a different status. For *cluster*: the
    change is not possible at present, or slots could not be moved.

@@ -12,7 +12,6 @@
 #include "lockd/state/alloc/pool.h"
 #include "lockd/state/shard/recovery.h"
 #include "lockd/state/sessions/roster.h"
-#include "limit_text.h"
 #include "state.h"
 #include "lockd/state/sessions/session_end_sync.h"
 #include "lockd/state/locks/timer.h"
@@ -667,13 +666,17 @@ void result_remove(struct state *state, struct result *result);
 bool result_admit(struct state *state, struct session *session, uint64_t sequence, uint64_t floor, uint64_t digest);
 
 /* outcome.c */
+/* These store the text of a refusal, which is not replicated, and evaluate to LOCKD_LIMIT. */
+#define REFUSE_AT(text, ret) (*(ret) = (text), LOCKD_LIMIT)
+#define QUOTA_LIMIT(what, ret) REFUSE_AT("the user's quota of " what "; use fewer, or see 'lockctl rule ls'", ret)
+#define GROUP_LIMIT(state, what) \
+	REFUSE_AT("the cluster's limit on " what " per Raft group; use fewer, or add groups", &(state)->outcomes.limit)
+
 void outcome_reset(struct outcome_list *list);
 void outcome_deinit(struct outcome_list *list);
 void outcome_answer(struct state *state, state_session_id session, uint64_t sequence, int status,
 		    state_revision revision);
 void outcome_answer_result(struct state *state, const struct result *result);
-int outcome_limit(const char *text, const char **ret_limit);
-#define GROUP_LIMIT(state, what) outcome_limit(LIMIT_TEXT_GROUP(what), &(state)->outcomes.limit)
 void outcome_park(struct state *state);
 void outcome_detail(struct state *state);
 void outcome_answer_heir(struct state *state, const struct session *heir, int status);

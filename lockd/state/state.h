@@ -152,7 +152,7 @@ struct state_outcome {
 	bool parked;                   /* ANSWERED with QUEUED: the command asked to be parked, and it is */
 	bool seized;                   /* WANTED: the grant blocks the renewal of its session */
 	struct state_text name, value; /* CHANGED, RESTS, CROWDED; borrowed until the next apply */
-	const char *limit;             /* with LIMIT: see limit_text.h; NULL for a replayed result */
+	const char *limit;             /* with LIMIT: a static text; NULL for a replayed result */
 	uint64_t index;                /* JUDGED */
 	struct state_hash hash;        /* JUDGED */
 };

@@ -64,8 +64,7 @@ void post_open(struct request *request) {
 	status = http_session_add(request->web->sessions, request->user, handle, host, options.label, &session);
 	if (status) {
 		(void)lockd_session_close(handle, 0);
-		(void)snprintf(request->limit, sizeof request->limit,
-			       "lockd-web has reached its limit on sessions; close one, or use another instance");
+		(void)snprintf(request->limit, sizeof request->limit, "lockd-web has too many sessions; close one");
 		request_fail(request, status, NULL);
 		return;
 	}

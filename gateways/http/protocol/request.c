@@ -212,11 +212,8 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 		refuse(request, http_status_of(status), status, NULL, message);
 		return;
 	}
-	if (status == LOCKD_LIMIT) {
-		request_fail_with(request, status, field, "%s",
-				  *request->limit ? request->limit : "too many requests are pending; retry later");
-		return;
-	}
+	if (status == LOCKD_LIMIT)
+		(void)snprintf(why, sizeof why, "too many requests are pending; retry later");
 	/* For other statuses, lockd_last_error() could describe an unrelated earlier failure. */
 	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE || status == LOCKD_PROTOCOL ||
 	    status == LOCKD_WRONG_CLUSTER || status == LOCKD_INVALID)
@@ -227,7 +224,8 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 		outage = node_poller_outage(request->web->poller, request_text(request, "name"));
 	(void)snprintf(message, sizeof message, "%s%s%s%s%s%s", outage ? outage : "", outage ? "; " : "",
 		       lockd_status_text(status), *why ? " (" : "", why, *why ? ")" : "");
-	refuse(request, http_status_of(status), status, field, message);
+	refuse(request, http_status_of(status), status, field,
+	       status == LOCKD_LIMIT && *request->limit ? request->limit : message);
 }
 
 void request_fail_with(struct request *request, enum lockd_status status, const char *field, const char *format, ...) {

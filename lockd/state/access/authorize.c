@@ -35,7 +35,7 @@ static int authorize_open(const struct state *state, struct state_text principal
 		return LOCKD_DENIED;
 	limits = rule_limits(state, principal);
 	if (limits.sessions > 0 && known && authorize_at_limit(state, known, open, limits.sessions))
-		return outcome_limit(LIMIT_TEXT_QUOTA("sessions"), ret_limit);
+		return QUOTA_LIMIT("sessions", ret_limit);
 	return LOCKD_OK;
 }
 
@@ -53,9 +53,9 @@ static int authorize_limits(const struct state *state, struct state_text princip
 	struct state_rule limits = rule_limits(state, principal);
 
 	if (limits.locks > 0 && (known ? known->n_names : 0) + n > limits.locks)
-		return outcome_limit(LIMIT_TEXT_QUOTA("locks"), ret_limit);
+		return QUOTA_LIMIT("locks", ret_limit);
 	if (waits && limits.waiters > 0 && known && known->n_waiting >= limits.waiters)
-		return outcome_limit(LIMIT_TEXT_QUOTA("waiters"), ret_limit);
+		return QUOTA_LIMIT("waiters", ret_limit);
 	return LOCKD_OK;
 }
 
@@ -101,7 +101,7 @@ static int authorize_lease(const struct state *state, struct state_text principa
 		return LOCKD_OK;
 	sessions_max = rule_limits(state, principal).sessions;
 	if (sessions_max > 0 && known && known->n_sessions - known->n_subsessions >= sessions_max)
-		return outcome_limit(LIMIT_TEXT_QUOTA("sessions, of which each lease needs one"), ret_limit);
+		return QUOTA_LIMIT("sessions, of which each lease needs one", ret_limit);
 	return authorize_limits(
 		state, principal, 1,
 		lease->wait && authorize_waits(state, name, lease->permits, lease->of > 1 ? lease->of : 0), ret_limit);

@@ -285,7 +285,7 @@ static int rule_change(struct state *state, struct state_text principal, const C
 	if (set->remove && !old)
 		return LOCKD_NOT_FOUND;
 	if (!old && state->tables[STATE_RULE].n_rows >= LIMIT_RULES_MAX)
-		return outcome_limit(LIMIT_TEXT_RULES, &state->outcomes.limit);
+		return REFUSE_AT("the cluster's limit on access rules; remove a rule first", &state->outcomes.limit);
 	if (old)
 		RB_REMOVE(rules, &state->rules, old);
 	if (!set->remove)

@@ -33,11 +33,6 @@ static struct state_outcome *outcome_append(struct state *state, enum state_outc
 	return outcome;
 }
 
-int outcome_limit(const char *text, const char **ret_limit) {
-	*ret_limit = text;
-	return LOCKD_LIMIT;
-}
-
 void outcome_answer(struct state *state, state_session_id session, uint64_t sequence, int status,
 		    state_revision revision) {
 	struct state_outcome *outcome = outcome_append(state, STATE_ANSWERED);

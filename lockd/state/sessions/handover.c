@@ -106,7 +106,7 @@ static int handover_may_hold(struct state *state, const struct session *from, st
 			return LOCKD_DENIED;
 	if (locks_max == 0 || known == from->principal || (known ? known->n_names : 0) + from->n_held <= locks_max)
 		return LOCKD_OK;
-	return outcome_limit(LIMIT_TEXT_QUOTA("locks"), &state->outcomes.limit);
+	return QUOTA_LIMIT("locks", &state->outcomes.limit);
 }
 
 /* The reply may be lost, so the locks stay reserved until the client confirms that it has them. */

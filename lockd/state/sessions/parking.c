@@ -31,9 +31,9 @@ void parking_park(struct state *state, struct session *session, uint64_t sequenc
 		return;
 	result = result_find(session, sequence);
 	if (!result->parked && !parking_has_room(state, session, is_retry)) {
-		state->outcomes.limit =
-			state->n_parked < LIMIT_PARKED_MAX ? LIMIT_TEXT_SESSION_WAITERS : LIMIT_TEXT_GROUP("waiters");
-		take_fail(state, waiter, LOCKD_LIMIT);
+		state->outcomes.limit = "the limit on waiters per session; use fewer, or more sessions";
+		take_fail(state, waiter,
+			  state->n_parked < LIMIT_PARKED_MAX ? LOCKD_LIMIT : GROUP_LIMIT(state, "waiters"));
 		return;
 	}
 	row_change(state, &result->row);
