@@ -446,6 +446,7 @@ static void request_transfer_leader(const struct request *request) {
 	if (!request_is_admitted(request, leadership_is_asked(request->replica)))
 		return;
 	asker = asker_admit(request->replica->node, request->client, request->id, request->n);
+	audit_log_action(request->replica, request->client, "transfer-leader");
 	leadership_ask(request->replica, &asker, request->body->transfer_leader->node);
 }
 

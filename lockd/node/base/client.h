@@ -31,6 +31,7 @@ struct client {
 	bool plain; /* it comes without TLS */
 	bool proxied; /* it comes through another node */
 	bool greeted;
+	bool has_read_rules;                 /* of other principals; audited once, because gateways poll the rules */
 	bool follows;                        /* it knows of groups, and of slots that move */
 	uint32_t edition;                    /* of the map, that it was told */
 	uint32_t protocol;                   /* spoken since it was greeted */

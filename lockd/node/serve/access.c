@@ -149,6 +149,12 @@ static Record__Rule *access_make_room(struct replica *replica, Client__Reply *re
 	return rows;
 }
 
+static void access_audit_read(struct replica *replica, struct client *client) {
+	if (!client->has_read_rules)
+		audit_log_action(replica, client, "read-rules");
+	client->has_read_rules = true;
+}
+
 void access_list_rules(struct replica *replica, const struct query *query, const Client__Rules *rules) {
 	struct state_text principal = access_principal(replica, query->asker.connection);
 	Client__Reply reply = read_begin_reply(replica, query->level);
@@ -166,6 +172,8 @@ void access_list_rules(struct replica *replica, const struct query *query, const
 		if (!state_rule_is_meant_for(&rule, principal) &&
 		    !state_may_rule(replica->state, principal, rule.prefix))
 			continue;
+		if (!state_rule_is_meant_for(&rule, principal))
+			access_audit_read(replica, client_find(replica->node, query->asker.connection));
 		access_fill_rule(&rule, &reply, &rows[reply.n_rules]);
 		bytes += record__rule__get_packed_size(&rows[reply.n_rules - 1]);
 	}
@@ -193,6 +201,8 @@ void access_decide(struct replica *replica, const struct query *query, const Cli
 		access_refuse(replica, query->asker.connection, query->asker.id);
 		return;
 	}
+	if (!access_is(principal, asker))
+		access_audit_read(replica, client_find(replica->node, query->asker.connection));
 	decision.principal = read_text(principal);
 	decision.rights = found.rights;
 	decision.ruled = found.ruled;

@@ -503,7 +503,10 @@ static void read_answer(struct replica *replica, const struct query *query, cons
 	case CLIENT__REQUEST__BODY_ATTEND: attend_begin(replica, &query->asker, request); break;
 	case CLIENT__REQUEST__BODY_WATCH: stream_begin(replica, &query->asker, request->watch); break;
 	case CLIENT__REQUEST__BODY_HISTORY: read_history(replica, query, request->history); break;
-	case CLIENT__REQUEST__BODY_BACKUP: backup_begin(replica, query); break;
+	case CLIENT__REQUEST__BODY_BACKUP:
+		audit_log_action(replica, client, "backup");
+		backup_begin(replica, query);
+		break;
 	case CLIENT__REQUEST__BODY_GROUPS: controller_tell(replica, query); break;
 	case CLIENT__REQUEST__BODY_RULES: access_list_rules(replica, query, request->rules); break;
 	case CLIENT__REQUEST__BODY_ACCESS: access_decide(replica, query, request->access); break;

@@ -117,21 +117,29 @@ static void audit_log_add_group_change(struct deed *record, const Client__Arrang
 		audit_log_add(record, " force=1");
 }
 
-void deed_write(const struct replica *replica, const struct client *client, const Client__Request *request,
-		struct deed *ret) {
+static void audit_log_begin(const struct client *client, struct deed *ret) {
 	struct node_bytes principal = client_principal(client);
 
 	ret->n = 0;
-	if (request->body_case != CLIENT__REQUEST__BODY_ORDER && request->body_case != CLIENT__REQUEST__BODY_SET_RULE &&
-	    request->body_case != CLIENT__REQUEST__BODY_CHANGE_MEMBERS &&
-	    request->body_case != CLIENT__REQUEST__BODY_ARRANGE && request->body_case != CLIENT__REQUEST__BODY_RECOVER)
-		return;
 	audit_log_add(ret, "event=audit");
 	if (principal.n > 0)
 		audit_log_add_text(ret, "who", principal.bytes, principal.n);
 	else
 		audit_log_add(ret, " who=anybody");
 	audit_log_add(ret, " from=%s", client->address ? client->address : "unknown");
+}
+
+void audit_log_action(struct replica *replica, const struct client *client, const char *action) {
+	struct deed record;
+
+	audit_log_begin(client, &record);
+	audit_log_add(&record, " did=%s revision=%llu", action, (unsigned long long)replica_revision(replica));
+	turn_trace(&replica->node->turn, replica->group, record.text);
+}
+
+void deed_write(const struct replica *replica, const struct client *client, const Client__Request *request,
+		struct deed *ret) {
+	audit_log_begin(client, ret);
 	if (request->body_case == CLIENT__REQUEST__BODY_ORDER)
 		audit_log_add_admin_operation(replica, ret, request->order);
 	else if (request->body_case == CLIENT__REQUEST__BODY_SET_RULE)

@@ -23,7 +23,9 @@ struct deed {
 void audit_log_add(struct deed *record, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id);
 
-/* Formats the audit record of a request. Sets ret->n to 0 if the request is not audited. */
+/* Logs an authorized request that writes no log entry, before its result is known. */
+void audit_log_action(struct replica *replica, const struct client *client, const char *action);
+/* Formats the audit record of a request that writes one. */
 void deed_write(const struct replica *replica, const struct client *client, const Client__Request *request,
 		struct deed *ret);
 /* Logs the record if the operation took effect at `revision`, or may have (LEADER_CHANGED). */

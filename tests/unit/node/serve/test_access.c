@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests every combination of client request, permission set and rule prefix. The requests are taken from the schema, so
- * a new request type fails this test until fill() specifies the permission that it needs. */
+ * a new request type fails this test until fill() specifies the permission that it needs, and a privileged one also
+ * until it writes an audit record. */
 #include "tests/unit/node/harness/cluster.h"
 
 #include <stdio.h>
@@ -309,6 +310,14 @@ static void use_lock(struct scene *scene) {
 	assert_int_not_equal(scene->token, 0);
 }
 
+static bool needs_audit(enum need need, uint32_t rights, bool everywhere) {
+	return (need == BREAK || need == RULE || need == ADMINISTER) && is_allowed(need, rights, everywhere);
+}
+
+static bool is_audited(struct scene *scene) {
+	return strstr(cluster_node(&scene->cluster, LEADER)->traces, "event=audit who=\"user:probe\" from=c did=");
+}
+
 static void probe(uint32_t rights, bool everywhere) {
 	const ProtobufCMessageDescriptor *schema = &client__request__descriptor;
 	struct scene scene;
@@ -324,7 +333,13 @@ static void probe(uint32_t rights, bool everywhere) {
 		if (!(schema->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF))
 			continue;
 		need = fill(&scene, number, scene.probes[scene.n_used++], &body);
+		cluster_node(&scene.cluster, LEADER)->traces[0] = '\0';
 		status = ask(&scene, PROBE, &body.request);
+		/* An administrator's listing includes the rules of other principals. */
+		if (is_audited(&scene) !=
+		    needs_audit(number == CLIENT__REQUEST__BODY_RULES ? RULE : need, rights, everywhere))
+			fail_msg("%s with rights %x: wrong audit log after %s", schema->fields[i].name, rights,
+				 lockd_status_name(status));
 		if ((status != LOCKD_DENIED) != is_allowed(need, rights, everywhere))
 			fail_msg("%s with rights %x %s: %s", schema->fields[i].name, rights,
 				 everywhere ? "everywhere" : "there", lockd_status_name(status));
@@ -644,9 +659,26 @@ static void test_access__a_restarted_leader_waits_for_its_rules(void **unused) {
 	cluster_deinit(cluster);
 }
 
+static void test_access__reading_the_permissions_of_others_is_audited_once(void **test) {
+	struct scene scene;
+	struct body body;
+
+	(void)test;
+	begin(&scene, STATE_MAY_ADMINISTER, "");
+	(void)fill(&scene, CLIENT__REQUEST__BODY_ACCESS, scene.probes[0], &body);
+	for (int i = 0; i < 3; i++) {
+		body.access.principal = cluster_bytes(i == 0 ? "user:probe" : "user:holder");
+		cluster_node(&scene.cluster, LEADER)->traces[0] = '\0';
+		assert_int_equal(ask(&scene, PROBE, &body.request), LOCKD_OK);
+		assert_int_equal(is_audited(&scene), i == 1);
+	}
+	cluster_deinit(&scene.cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_access__every_request_takes_its_right),
+		cmocka_unit_test(test_access__reading_the_permissions_of_others_is_audited_once),
 		cmocka_unit_test(test_access__a_restarted_leader_waits_for_its_rules),
 		cmocka_unit_test(test_access__an_observation_ends_with_the_right_to_see),
 		cmocka_unit_test(test_access__a_cached_lock_is_recalled_when_its_permission_ends),
