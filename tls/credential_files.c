@@ -233,9 +233,11 @@ static int set_validity(const struct reading *reading, const X509_STORE_CTX *ver
 			validity->warning = MIN(validity->warning, tls_warning_time(begin, end));
 	}
 	for (int i = 0; i < sk_X509_num(reading->authorities); i++) {
-		get_period(reading, sk_X509_value(reading->authorities, i), &begin, &end);
-		validity->ca_end = MIN(validity->ca_end, end);
-		validity->ca_warning = MIN(validity->ca_warning, tls_warning_time(begin, end));
+		struct trust_anchor *anchor = &identity->trust.anchors[i];
+
+		get_period(reading, sk_X509_value(reading->authorities, i), &anchor->begin, &anchor->end);
+		anchor->needed = !memcmp(&anchor->key, &chain->links[chain->n - 1].key, sizeof anchor->key);
+		validity->ca_end = MIN(validity->ca_end, anchor->end);
 	}
 	return 0;
 }
@@ -549,7 +551,18 @@ void tls_identity_free(struct tls_identity *identity) {
 }
 
 struct tls_validity tls_identity_validity(const struct tls_identity *identity) {
-	return identity->validity;
+	struct tls_validity validity = identity->validity;
+
+	validity.ca_end = INT64_MAX;
+	for (size_t i = 0; i < identity->trust.n_anchors; i++) {
+		const struct trust_anchor *anchor = &identity->trust.anchors[i];
+
+		if (!anchor->needed && !tls_reports_unused_ca(anchor->begin, anchor->end, time(NULL)))
+			continue;
+		validity.ca_end = MIN(validity.ca_end, anchor->end);
+		validity.ca_warning = MIN(validity.ca_warning, tls_warning_time(anchor->begin, anchor->end));
+	}
+	return validity;
 }
 
 bool tls_identity_is_at(const struct tls_identity *identity, const char *address) {

@@ -92,7 +92,7 @@ void tls_identity_free(struct tls_identity *identity);
 /* Times are in seconds since the Unix epoch. */
 struct tls_validity {
 	int64_t begin, end;          /* the period in which a node's certificate and all CAs above it are valid */
-	int64_t ca_end;              /* the earliest expiry of a trusted CA */
+	int64_t ca_end;              /* the earliest expiry of a trusted CA that may be in use */
 	int64_t crl_end;             /* the earliest next update of a CRL, or INT64_MAX; an expired CRL still applies */
 	bool revoked;                /* the CRLs revoke the node's certificate or a CA above it */
 	uint64_t trusted_cas;        /* a digest of the keys of the trusted CAs, in any order */

@@ -126,9 +126,9 @@ static bool init_anchor(const struct trust *trust, X509 *certificate, const STAC
 }
 
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers) {
-	free(trust->anchors);
 	trust->n_anchors = 0;
-	trust->anchors = calloc((size_t)sk_X509_num(anchors), sizeof *trust->anchors);
+	if (!trust->anchors)
+		trust->anchors = calloc((size_t)sk_X509_num(anchors), sizeof *trust->anchors);
 	if (!trust->anchors)
 		return false;
 	for (int i = 0; i < sk_X509_num(anchors); i++)
@@ -244,8 +244,10 @@ enum trust_verdict trust_check(const struct trust *trust, const struct trust_cha
 		if (is_revoked(trust, &link->serial))
 			return TRUST_REVOKED;
 		for (size_t i = 0; i < trust->n_anchors && verdict != TRUST_VALID; i++)
-			if (compare_digests(&trust->anchors[i].key, &link->key) == 0)
+			if (compare_digests(&trust->anchors[i].key, &link->key) == 0) {
 				verdict = trust->anchors[i].revoked ? TRUST_REVOKED : TRUST_VALID;
+				trust->anchors[i].needed |= chain->sent_end > trust->anchors[i].end;
+			}
 	}
 	return verdict;
 }

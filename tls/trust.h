@@ -40,6 +40,8 @@ struct trust {
 	struct trust_anchor {
 		struct trust_digest key;
 		bool revoked;
+		_Atomic bool needed; /* by the node's own chain, or by a chain in trust_check() that outlives it */
+		int64_t begin, end;  /* including its renewals; set only for a node */
 	} * anchors;
 	size_t n_anchors;
 	struct trust_digest *revoked; /* like trust_link.serial; sorted and distinct */
@@ -51,7 +53,7 @@ enum trust_verdict { TRUST_VALID, TRUST_REVOKED, TRUST_UNKNOWN_CA };
 /* Returns the CA among `issuers` that has signed the CRL, or NULL. */
 const X509 *trust_find_signer(X509_CRL *crl, const STACK_OF(X509) * issuers);
 /* These return false if out of memory. Set the anchors after adding CRLs. `issuers` are all known CA certificates: an
- * anchor is revoked if it or one of its issuers is. */
+ * anchor is revoked if it or one of its issuers is. A repeated call must have the same anchors. */
 bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer);
 bool trust_add_revocations(struct trust *trust, const struct trust *from);
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers);

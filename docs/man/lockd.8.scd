@@ -710,7 +710,8 @@ that directory, so run *systemctl reload lockd* after you change a file in it. A
 as *LoadCredentialEncrypted=*, changes only with a restart.
 
 In the last sixth of a certificate's lifetime, but for at most 28 days, the node logs a daily warning. This covers its
-own files and connected clients. A CRL causes a warning once it is outdated.
+own files and connected clients. For a lifetime under a week, the warning begins in the last twentieth. An unused CA is
+ignored if it has such a lifetime, or from ten minutes before its expiry. A CRL causes a warning once it is outdated.
 After an expiring client's certificate file is renewed, the client reconnects and keeps its sessions. With thousands of
 clients, that takes up to a few minutes.
 
@@ -785,9 +786,9 @@ With *log-format = json*, each line is an object with _time_, _level_, _message_
 {"time":"2025-03-01T09:30:00.125Z","level":"info","message":"peer reached","peer":"2","address":"db2:7601"}
 ```
 
-At the levels *info* and *debug*, the leader writes an audit record for each membership change, rule change and admin
-operation (*recall*, *revoke*, *wake*, *session end*). The record contains the authenticated principal, the client's
-address or PID, the operation and the revision:
+At the levels *info* and *debug*, the leader writes an audit record for each change of members, groups or rules
+and each admin operation (*recall*, *revoke*, *wake*, *session end*). The record contains the authenticated
+principal, the client's address or PID, the operation and the revision:
 
 ```
 event=audit who="user:ann" from=pid:4711 did=break lock="deploy" token=265983 revision=7208960
@@ -799,6 +800,10 @@ event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1
 
 The leader writes the record before it replies. If it loses leadership before the result is known, the record ends with
 *outcome=unknown*.
+
+A node logs _backup_ and _transfer-leader_ for each Raft group when it authorizes the request, whatever the result. It
+logs _read-rules_ when a connection first reads the rules or permissions of another principal. A refused certificate
+appears as *closed a client connection*, with the address and the reason, at a limited rate.
 
 At the same levels, each node logs the requests that the access rules deny. In 10 s it writes at most 3 such lines for
 one connection, and 20 in all, plus a reserve as in *SHARED LIMITS*. _unreported_ counts the denials that were omitted
@@ -1107,8 +1112,8 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_tls_expiry_timestamp_seconds* (gauge)
 	Expiry time in seconds since the Unix epoch, by _file_. For _tls-cert_, it is the earliest expiry in the node's
-	chain, including the CA. For _tls-ca_, it is that of any trusted CA, and for _tls-crl_ the earliest time at
-	which a CRL is due for an update. Absent without TLS.
+	chain, including the CA. For _tls-ca_, it is that of any trusted CA that may be in use, and for _tls-crl_ the
+	earliest time at which a CRL is due for an update. Absent without TLS.
 
 	The series _client-cert_ have the label _user_. They cover the 8 principals whose certificates expire first,
 	among the clients that are connected to this node with TLS. A CA in *tls-ca* counts only under _tls-ca_.

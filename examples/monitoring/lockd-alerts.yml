@@ -219,6 +219,7 @@ groups:
           description: Their locks were released. Run lockctl history NAME to see the previous holders of a lock.
 
       # The warning time depends on the lifetime of the certificate. Older releases do not report it.
+      # Add no delay: the warning about a one-hour certificate begins three minutes before its expiry.
       - alert: LockdCertificateExpiresSoon
         expr: >-
           lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() < 28 * 86400 > 0

@@ -13,9 +13,11 @@ struct tls_dates {
 	int64_t begin;   /* the latest beginning in a certificate file; 0 for the other kinds */
 	int64_t end;     /* the earliest expiry, or next update of a CRL; INT64_MAX: none */
 	int64_t warning; /* when the warnings about `end` begin */
+	uint64_t issuer; /* the start of the authority key ID in the last certificate; 0: none */
 };
 
-/* Returns false if the file has no objects of this kind. */
-bool tls_dates_read(const char *path, enum tls_file_kind kind, struct tls_dates *ret);
+/* Returns false if the file has no objects of this kind. A CA is in use if it expires last, or if `is_issuer` accepts
+ * the start of its key ID. */
+bool tls_dates_read(const char *path, enum tls_file_kind kind, bool (*is_issuer)(uint64_t), struct tls_dates *ret);
 
 #endif

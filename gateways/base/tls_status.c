@@ -35,6 +35,7 @@ static const struct {
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* orders changes with the reads of other threads */
 static struct entry entries[ENTRIES_MAX];
+static int64_t cas_read_at; /* the CAs that count depend on the time and the other files; 0 after a change */
 
 /* The result appears in the log and in metrics, so it is valid text and never a bearer token. */
 static void format_user(const char *user, char text[sizeof entries->user]) {
@@ -76,6 +77,13 @@ static void warn_of_expiry(struct entry *entry, int64_t now) {
 	warn(entry, problem, kinds[entry->kind].remedy);
 }
 
+static bool is_issuer(uint64_t key_id) {
+	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++)
+		if (*entry->label && entry->kind == TLS_FILE_CERTIFICATE && entry->dates.issuer == key_id)
+			return true;
+	return false;
+}
+
 void tls_status_note(const struct tls_file *file, enum tls_file_state state) {
 	struct entry changed = {.kind = file->kind, .state = state, .dates = {.end = INT64_MAX, .warning = INT64_MAX}};
 	struct entry *entry;
@@ -91,12 +99,13 @@ void tls_status_note(const struct tls_file *file, enum tls_file_state state) {
 		changed.dates = entry->dates;
 		changed.warning = entry->warning;
 	}
-	if (state != TLS_FILE_REJECTED && tls_dates_read(file->path, file->kind, &changed.dates) &&
+	if (state != TLS_FILE_REJECTED && tls_dates_read(file->path, file->kind, is_issuer, &changed.dates) &&
 	    now < changed.dates.begin)
 		warn(&changed, "is not valid yet", "check the certificate's dates and the clock");
 	(void)pthread_mutex_lock(&mutex);
 	*entry = changed;
 	(void)pthread_mutex_unlock(&mutex);
+	cas_read_at = 0;
 	warn_of_expiry(entry, now);
 }
 
@@ -112,9 +121,20 @@ void tls_status_forget_user(const char *user) {
 }
 
 void tls_status_warn(void) {
-	for (struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++)
+	const int64_t now = time(NULL);
+	struct tls_dates dates;
+
+	for (struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
+		if (entry->kind == TLS_FILE_CA && entry->state == TLS_FILE_LOADED && now / 60 != cas_read_at / 60 &&
+		    tls_dates_read(entry->path, entry->kind, is_issuer, &dates)) {
+			(void)pthread_mutex_lock(&mutex);
+			entry->dates = dates;
+			(void)pthread_mutex_unlock(&mutex);
+		}
 		if (*entry->label)
-			warn_of_expiry(entry, time(NULL));
+			warn_of_expiry(entry, now);
+	}
+	cas_read_at = now;
 }
 
 /* As on a node, an expired CA may be unused, and an outdated CRL still applies. */

@@ -89,7 +89,7 @@ struct lockd_protection {
 	 * Unix epoch. */
 	int64_t now;                   /* the node's clock */
 	int64_t certificate_end;       /* the earliest expiry of the node's certificate and the CAs in its chain */
-	int64_t ca_end;                /* the earliest expiry of a trusted CA */
+	int64_t ca_end;                /* the earliest expiry of a trusted CA that may be in use */
 	int64_t client_end;            /* the earliest expiry of the expiring_connections or, without any, of all */
 	int revoked;                   /* the node's own certificate is revoked */
 	int reload_failed;             /* the node rejects its changed TLS settings or files */
