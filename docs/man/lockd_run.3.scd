@@ -230,6 +230,51 @@ Any number of threads may run these calls on one client. The calls need no *lock
 Cancel the calls and wait for them before *lockd_close*(3). Otherwise *lockd_close*() fires *LOCKD_SIGNAL_LOST*, waits
 for _fn_ to return and leaves the lock to expire. Inside _fn_, it does nothing.
 
+# EXAMPLES
+
+This wrapper reports the outcome, wait time and hold time to the program's own *record*(). Use a fixed _label_: lock
+names that contain IDs would create a time series each.
+
+```
+#include <lockd/lockd.h>
+#include <time.h>
+
+void record(const char *label, const char *outcome, double wait_s, double hold_s);
+
+struct timed { lockd_run_fn *fn; void *user; double granted; int lost; };
+
+static double now(void) {
+	struct timespec t;
+	clock_gettime(CLOCK_MONOTONIC, &t);
+	return t.tv_sec + t.tv_nsec / 1e9;
+}
+
+static int timed_fn(void *user, struct lockd_hold *hold) {
+	struct timed *t = user;
+	t->granted = now();
+	int result = t->fn(t->user, hold);
+	enum lockd_signal signal = lockd_hold_signal(hold);
+	t->lost = signal == LOCKD_SIGNAL_LOST || signal == LOCKD_SIGNAL_REVOKED;
+	return result;
+}
+
+int run_timed(struct lockd_client *client, const char *name, const char *label,
+              int wait_ms, lockd_run_fn *fn, void *user) {
+	struct timed t = {.fn = fn, .user = user};
+	double start = now();
+	int r = lockd_run(client, name, wait_ms, NULL, timed_fn, &t);
+
+	if (t.granted)
+		record(label, t.lost || r == LOCKD_NOT_HOLDER || r == LOCKD_SESSION_EXPIRED
+		       ? "lost" : "released", t.granted - start, now() - t.granted);
+	else
+		record(label, r == LOCKD_HELD || r == LOCKD_WAIT_EXPIRED ? "taken"
+		       : r == LOCKD_UNREACHABLE || r == LOCKD_DISK_FULL ? "unavailable"
+		       : "refused", now() - start, 0);
+	return r;
+}
+```
+
 # SEE ALSO
 
 *lockd*(3), *lockd_hold_wait*(3), *lockd_acquire_with*(3), *lockd_observe*(3)

@@ -25,7 +25,7 @@ compile() {
 	expect_exit 0 cc -Wall -Wextra -Werror ${sanitize:+"-fsanitize=$sanitize"} "$1.c" -o "$1" "${flags[@]}" -Wl,-rpath,"$lib"
 }
 fences=$(awk '/^# / {section = $0} /^[ \t]*```/ && section != "# SYNOPSIS"' "$source"/docs/man/*.3.scd | wc -l)
-[ "$fences" -eq 8 ] || fail "the man pages of the library have an example that this test does not run"
+[ "$fences" -eq 10 ] || fail "the man pages of the library have an example that this test does not run"
 
 compile fence <<end
 #include <lockd/fence.h>
@@ -95,4 +95,31 @@ eventually has_ended $first || fail "successor continues without its lock"
 eventually has_ended $second || fail "loop continues without its lock"
 expect_text first '^not leading'
 expect_text second 'recalled or lost'
+
+compile timed <<end
+$(example lockd_run '# EXAMPLES')
+#include <stdio.h>
+void record(const char *label, const char *outcome, double wait_s, double hold_s) {
+	printf("%s %s %d %d\n", label, outcome, wait_s > 0, hold_s > 0);
+}
+static int work(void *waits, struct lockd_hold *hold) {
+	fputs("working\n", stderr);
+	return waits && lockd_hold_wait(hold, LOCKD_FOREVER) ? -1 : 0;
+}
+int main(int argc, char **argv) {
+	struct lockd_client *client;
+	if (lockd_open(NULL, &client))
+		return 1;
+	run_timed(client, "timed", "job", 100, work, argc > 1 ? argv : NULL);
+	lockd_close(client);
+}
+end
+expect_text <(./timed) '^job released 1 1$'
+./timed waits >holder 2>&1 &
+eventually grep -q working holder || fail "the wrapper does not get its lock"
+expect_text <(./timed) '^job taken 1 0$'
+expect_exit 0 "$lockctl" break --now timed
+eventually grep -qx 'job lost 1 1' holder || fail "the wrapper records no loss"
+node_kill 1
+expect_text <(./timed) '^job unavailable 1 0$'
 echo ok
