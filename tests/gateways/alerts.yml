@@ -151,3 +151,20 @@ tests:
             exp_annotations:
               summary: The CRL of bad is outdated
               description: It may accept certificates that were revoked recently. Copy a current CRL to it.
+
+  - name: the renewal of a one-hour certificate has stopped, unlike one at 90%
+    interval: 1m
+    input_series:
+      - {series: 'lockd_tls_expiry_timestamp_seconds{instance="bad", file="tls-cert"}', values: 3600x60}
+      - {series: 'lockd_tls_warning_timestamp_seconds{instance="bad", file="tls-cert"}', values: 3420x60}
+      - {series: 'lockd_tls_expiry_timestamp_seconds{instance="good", file="tls-cert"}', values: 3600x55 6840x5}
+      - {series: 'lockd_tls_warning_timestamp_seconds{instance="good", file="tls-cert"}', values: 3420x55 6660x5}
+    alert_rule_test:
+      - {alertname: LockdCertificateExpiresSoon, eval_time: 55m, exp_alerts: []}
+      - alertname: LockdCertificateExpiresSoon
+        eval_time: 57m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: bad, file: tls-cert}
+            exp_annotations:
+              summary: tls-cert of bad expires in 3m 0s
+              description: Renew the certificate, or the CA that expires first, and install it.
