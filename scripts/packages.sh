@@ -31,6 +31,7 @@ case ${1:-} in
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron supervisor iputils-arping)
 	packages+=(checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
+	packages+=(libdropwizard-metrics-java python3-prometheus-client)
 	packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)

@@ -24,4 +24,16 @@ printf '%s gateway.test\n' 127.0.0.2 127.0.0.1 >hosts
 # shellcheck disable=SC2154 # web_start sets it.
 run_suite -XX:ActiveProcessorCount=4 -Djdk.net.hosts.file=hosts GatewayTests "$url"
 run_suite CloseTests
+
+# Each type of key, in the format that Vault writes by default and as its pem_bundle.
+for type in rsa:2048 P-256 P-384 P-521 ed25519; do
+	key=("$type") format=(-traditional)
+	[[ $type != P-* ]] || key=(ec -pkeyopt "ec_paramgen_curve:$type")
+	[ $type != ed25519 ] || format=()
+	expect_exit 0 openssl req -x509 -newkey "${key[@]}" -noenc -subj "/CN=$type" -keyout $type.pkcs8 -out $type.crt
+	expect_exit 0 openssl pkey -in $type.pkcs8 "${format[@]}" -out $type.key
+	cat $type.key $type.crt >$type.pem
+done
+expect_exit 0 openssl pkey -in user.key -traditional -out user.sec1
+run_suite CredentialTests "$url"
 echo ok

@@ -27,7 +27,7 @@ expect_text $readme "target/lockd-$version.jar"
 
 # block LANGUAGE N: prints a code block of the README.
 block() { awk -v fence="\`\`\`$1" -v n="$2" '/^```/ {on = 0} on {print} $0 == fence {on = ++i == n}' $readme; }
-[ "$(grep -c '^```.' $readme)" = 8 ] || fail "the README has an example that this test does not run"
+[ "$(grep -c '^```.' $readme)" = 9 ] || fail "the README has an example that this test does not run"
 
 expect_text $readme "java -cp target/lockd-$version.jar Main.java"
 block java 1 >Main.java
@@ -70,6 +70,44 @@ expect_text out '^working with token [1-9][0-9]*$'
 expect_exit 0 "$lockctl" lock accounts/42 --try -- true
 expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example6
 expect_text out '^cancelled: true$'
+
+metrics=/usr/share/java/metrics-core.jar
+if [ -e $metrics ]; then
+	block java 7 >MeasuredLocks.java
+	cat >Measure.java <<'end'
+import java.time.Duration;
+import lockd.*;
+
+class Measure {
+    public static void main(String[] arguments) throws Exception {
+        try (MockGateway gateway = new MockGateway(); LockdClient client = LockdClient.builder(gateway.url()).build()) {
+            gateway.always.put("acquire taken", new MockGateway.Answer(202, "{\"held\":false}"));
+            gateway.always.put("acquire outage", new MockGateway.Answer(502, ""));
+            gateway.always.put("release lost", MockGateway.conflict("NOT_HOLDER"));
+            gateway.always.put("release thrown", MockGateway.conflict("NOT_HOLDER"));
+            var metrics = new com.codahale.metrics.MetricRegistry();
+            for (String name : arguments) {
+                Duration wait = Duration.ofMillis(name.matches("taken|outage") ? 50 : 60_000);
+                try {
+                    new MeasuredLocks(client, metrics, name).withLock(name, LockOptions.defaults().maxWait(wait),
+                            lease -> name.equals("thrown") ? Integer.parseInt(name) : 0);
+                } catch (LockdException | NumberFormatException expected) {
+                    System.out.println(name);
+                }
+            }
+            metrics.getTimers().forEach((name, timer) -> System.out.println(name + "=" + timer.getCount()));
+        }
+    }
+}
+end
+	expect_exit 0 run_javac -d measure -cp "$jar:$metrics" Measure{,dLocks}.java "$root/tests/sdk/java/MockGateway.java"
+	expect_exit 0 java "${jvm_options[@]}" -cp "measure:$jar:$metrics" Measure free taken outage lost thrown
+	printf '%s\n' taken outage lost thrown lock.free.{hold.released,wait.acquired}=1 lock.lost.{hold.lost,wait.acquired}=1 \
+		lock.{outage.wait.unavailable,taken.wait.taken}=1 lock.thrown.{hold.lost,wait.acquired}=1 | diff - out ||
+		fail "the wrapper records other outcomes"
+else
+	echo "skipped: the metrics example needs Debian's libdropwizard-metrics-java"
+fi
 
 # The election example runs from its source file, as its README says.
 expect_text "$root/examples/election/README.md" "java -cp ../../sdk/java/target/lockd-$version.jar Election.java"

@@ -72,7 +72,7 @@ public final class Driver {
         words.remove(0);
         words.replaceAll(word -> URLDecoder.decode(word, UTF_8));
         Map<String, String> variables = new HashMap<>();
-        while (!words.isEmpty() && words.get(0).startsWith("CONFORMANCE_")) {
+        while (!words.isEmpty() && words.get(0).matches("(CONFORMANCE|DRIVER)_.*")) {
             String[] pair = words.remove(0).split("=", 2);
             variables.put(pair[0], pair[1]);
         }
@@ -85,6 +85,16 @@ public final class Driver {
                 LockdClient.builder(arguments[1].split(",")).bearerToken(settings.get("CONFORMANCE_TOKEN"));
         if (isSet("CONFORMANCE_CA")) {
             builder.caFile(Path.of(settings.get("CONFORMANCE_CA")));
+        }
+        if (isSet("DRIVER_TOKEN_FILE")) {
+            builder.bearerToken(null).bearerTokenFile(Path.of(settings.get("DRIVER_TOKEN_FILE")));
+        }
+        if (isSet("DRIVER_CA_FILE")) {
+            builder.caFile(Path.of(settings.get("DRIVER_CA_FILE")));
+        }
+        if (isSet("DRIVER_CERT_FILE")) {
+            builder.clientCertificate(Path.of(settings.get("DRIVER_CERT_FILE")),
+                    Path.of(settings.get("DRIVER_KEY_FILE")));
         }
         if (!isSet("CONFORMANCE_LOG")) {
             builder.onError(error -> { });

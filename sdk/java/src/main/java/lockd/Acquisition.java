@@ -66,7 +66,7 @@ final class Acquisition {
             reportLostGrant(reply);
             if (reply.isConflict("CANCELLED", "RECALLED")) {
                 // The request has lost its position or its grant, for example while this process was paused.
-                gateways.errors.warn(reply.toException("acquire " + name));
+                gateways.errors.warn(reply.toException(Request.Kind.ACQUIRE, name));
                 withdraw();
                 id = UUID.randomUUID().toString();
                 pollMs = Request.SHORT_POLL_MS;
@@ -75,7 +75,7 @@ final class Acquisition {
                 throw failure(reply);
             } else if (Boolean.FALSE.equals(reply.body().get("held"))) {
                 if (warning == null && reply.body().get("warning") instanceof String text) {
-                    warning = new LockdException("HELD", text, null);
+                    warning = new LockdException("HELD", text, null, name, false);
                     gateways.errors.report(warning);
                 }
                 if (Time.now() >= waitEndMs) {
@@ -86,7 +86,7 @@ final class Acquisition {
                 pollMs = needsConnection ? Request.SHORT_POLL_MS : Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
             } else if (!options.isExclusive() && !options.mode().equals(reply.body().get("mode"))) {
                 throw new LockdException("PROTOCOL", "cannot acquire " + name + ": it was not granted in "
-                        + options.mode() + " mode; upgrade lockd-web", null);
+                        + options.mode() + " mode; upgrade lockd-web", null, name, false);
             } else if (isUsable(reply)) {
                 if (isLongPoll) {
                     gateways.recentWaits.add(name, beganMs);
@@ -108,8 +108,7 @@ final class Acquisition {
         Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
                 Request.hedgeMsFor(options.expectedTtlMs()), needsConnection);
         isLongPoll = request.isLongPoll();
-        Call call = wasQueued ? Call.start(gateways, request, callEndMs - Time.now())
-                : Call.startWhenAdmitted(gateways, request, callEndMs - Time.now());
+        Call call = Call.startAcquire(gateways, request, callEndMs - Time.now(), !wasQueued, options.isCampaign);
         Reply reply;
         try {
             reply = call.await(stop);
@@ -127,7 +126,7 @@ final class Acquisition {
         Object token = Boolean.FALSE.equals(reply.body().get("held")) ? null : reply.body().get("token");
         if (grantedToken != null && reply.error() == null && !grantedToken.equals(token)) {
             gateways.errors.warn(new LockLostException(CancelReason.LOST, "the lock " + name + " was lost: its lease "
-                    + "was not renewed in time, because the grant arrived late", null));
+                    + "was not renewed in time, because the grant arrived late", null, name, false));
         }
         grantedToken = token;
     }
@@ -147,16 +146,17 @@ final class Acquisition {
         if (reply.isConflict("HELD", "RESTING")) {
             String status = reply.error().status();
             String message = "cannot acquire " + name + ": " + reply.error().getMessage();
-            return options.periodMs > 0 ? new SkippedException(status, message)
-                    : new NotAcquiredException(status, message, null);
+            return options.periodMs > 0 ? new SkippedException(status, message, name)
+                    : new NotAcquiredException(status, message, null, name, false);
         }
         boolean timedOut = options.maxWaitMs > 0 && reply.code() == 0 && !reply.misconfigured() && !stop.isDone();
-        return timedOut ? timeout(reply.error()) : reply.toException("acquire " + name);
+        return timedOut ? timeout(reply.error()) : reply.toException(Request.Kind.ACQUIRE, name);
     }
 
     private NotAcquiredException timeout(LockdException cause) {
         return new NotAcquiredException("WAIT_EXPIRED", "cannot acquire " + name + " within " + options.maxWaitMs
-                + " ms" + (cause == null ? "" : ": " + cause.getMessage()), cause);
+                + " ms" + (cause == null ? "" : ": " + cause.getMessage()), cause, name,
+                cause != null && cause.isUnavailable());
     }
 
     /** Removes the request from the queue or releases its grant, and makes the cluster refuse late copies. */

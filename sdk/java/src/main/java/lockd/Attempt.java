@@ -14,6 +14,7 @@ final class Attempt {
     final Target target;
     final Request request;
     final long startedMs = Time.now();
+    final int credentialsVersion; // the request has these credentials or later ones
     byte[] line; // null unless the batcher has taken the attempt
     Batch batch; // null until the batcher has sent it
     boolean failed; // the call has reported it, and has scheduled the next one
@@ -28,6 +29,7 @@ final class Attempt {
         this.call = call;
         this.target = target;
         this.request = request;
+        this.credentialsVersion = target.gateway().credentials.version.get();
     }
 
     /** Returns false if the attempt must be sent as a single request. */

@@ -89,6 +89,9 @@ final class BatchStream implements BodySubscriber<String> {
                     .header("Content-Type", "application/jsonl").POST(HttpRequest.BodyPublishers.ofByteArray(body));
             int code = target.gateway().forBatches.send(target, target.gateway().withHeaders(target, message),
                     response -> response.statusCode() == Reply.OK ? this : BodySubscribers.replacing("")).statusCode();
+            if (code == Reply.UNAUTHORIZED) {
+                target.gateway().noteRefusal();
+            }
             if (code != Reply.OK) {
                 Threads.LOOP.execute(() -> end(code, () -> Reply.failure("UNREACHABLE",
                         target + ": a batch has failed with HTTP status " + code, null, Reply.Fault.of(code))));

@@ -51,10 +51,10 @@ final class Call {
     private Future<?> timer; // of the next attempt
     private Future<?> limit;
 
-    private Call(Gateways gateways, Request request, long limitMs) {
+    private Call(Gateways gateways, Request request, long limitMs, boolean isCampaign) {
         this.gateways = gateways;
         this.request = request;
-        this.failures = new Failures(gateways);
+        this.failures = new Failures(gateways, isCampaign);
         this.isRenewal = request.kind() == Request.Kind.RENEW;
         this.endMs = begunMs + limitMs;
         Runnable recover = this::recover;
@@ -65,21 +65,21 @@ final class Call {
     }
 
     static Call start(Gateways gateways, Request request, long limitMs) {
-        return new Call(gateways, request, limitMs).submit();
+        return new Call(gateways, request, limitMs, false).submit();
     }
 
     /** Starts a renewal, which has no time limit. */
     static Call startRenewal(Gateways gateways, Request request, long validUntilMs) {
-        Call call = new Call(gateways, request, Time.FOREVER_MS);
+        Call call = new Call(gateways, request, Time.FOREVER_MS, false);
         call.validUntilMs = validUntilMs;
         return call.submit();
     }
 
-    /** Starts the first call of an acquire. A long poll would keep its place in the admission while it waits. */
-    static Call startWhenAdmitted(Gateways gateways, Request request, long limitMs) {
-        Call call = new Call(gateways, request, limitMs);
-        call.isNew = true;
-        call.needsAdmission = !request.isLongPoll();
+    /** The first call of an acquire needs admission, except for a long poll, which would keep its place there. */
+    static Call startAcquire(Gateways gateways, Request request, long limitMs, boolean isNew, boolean isCampaign) {
+        Call call = new Call(gateways, request, limitMs, isCampaign);
+        call.isNew = isNew;
+        call.needsAdmission = isNew && !request.isLongPoll();
         call.awaitsAdmission.set(call.needsAdmission);
         return call.submit();
     }
@@ -122,11 +122,25 @@ final class Call {
             return;
         }
         boolean throttled = reply.fault() == Reply.Fault.THROTTLED;
-        if (request.kind() == Request.Kind.RELEASE && (throttled || reply.fault() == Reply.Fault.UNROUTED)) {
+        if (request.kind() == Request.Kind.RELEASE && (throttled || reply.misconfigured())) {
             undelivered++;
         }
         atLimit |= isNew && reply.isAtLimit();
-        failures.add(attempt.target, request, reply);
+        failures.add(attempt.target, request, reply, attempt.credentialsVersion);
+        if (!isRenewal && failures.arePermanent() && gateways.credentials.hasFiles()) {
+            if (!attempt.failed) {
+                timer.cancel(false); // a slow read is no silence of the gateway
+            }
+            gateways.credentials.refresh().thenRun(() -> Threads.LOOP.execute(() -> retryOrFail(attempt, throttled)));
+        } else {
+            retryOrFail(attempt, throttled);
+        }
+    }
+
+    private void retryOrFail(Attempt attempt, boolean throttled) {
+        if (result.isDone()) {
+            return;
+        }
         if (!isRenewal && failures.arePermanent()) {
             finish(failures.last, attempts > 1);
         } else if (!attempt.failed) {
@@ -185,7 +199,7 @@ final class Call {
         } else if (Threads.failedMs >= begunMs && !result.isDone()) {
             failures.last = Reply.failure("UNREACHABLE", "this process had an error: " + Threads.failure,
                     Threads.failure, Reply.Fault.NONE);
-            gateways.errors.report(failures.last.toException(request.operation()));
+            gateways.errors.report(failures.last.toException(request));
             for (Attempt attempt : List.copyOf(unanswered)) {
                 attempt.cancel();
                 attempt.leaveWindow();
@@ -265,7 +279,7 @@ final class Call {
             return;
         }
         latest.failed = true;
-        failures.add(latest.target, request, Reply.silence(latest.target));
+        failures.add(latest.target, request, Reply.silence(latest.target), latest.credentialsVersion);
         latest.pool().discardIfSilent(latest.target, latest.startedMs);
         retry();
     }
@@ -285,10 +299,10 @@ final class Call {
 
     private void giveUp() {
         if (!result.isDone()) {
-            LockdException error = failures.last != null ? failures.last.error()
+            LockdException error = failures.last != null ? failures.toReport().error()
                     : new LockdException("UNREACHABLE", awaitsAdmission.get()
                             ? "earlier acquires of this client are still unanswered"
-                            : "no gateway has responded in time", null);
+                            : "no gateway has responded in time", null, null, true);
             finish(new Reply(0, 0, Map.of(), error, Reply.Fault.NONE), attempts > 0);
         }
     }

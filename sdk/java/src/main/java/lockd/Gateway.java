@@ -26,6 +26,7 @@ final class Gateway {
 
     final String url;
     final Target byUrl;
+    final Credentials credentials;
     /** A pool has one thread. A probe or a batch must not wait there behind the TLS handshakes of single requests. */
     final Pool forBatches;
     /** An application's wrapper may apply its headers or retries only in send(), so it never gets sendAsync(). */
@@ -35,23 +36,23 @@ final class Gateway {
     volatile boolean closed; // the client is closed, so no probe starts
 
     private final URI uri;
-    private final String bearerToken; // or null
     private final ProxySelector ownProxies; // of the HTTP client, or null
     private final Pool forWaiters;
     /** Waiters occupy connections for seconds, so renewals and releases have their own. */
     private final Pool forHolders;
     private final AtomicLong nextLookupMs = new AtomicLong();
 
-    Gateway(String url, String bearerToken, SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
+    Gateway(String url, Credentials credentials, Function<HttpClient.Builder, HttpClient> factory) {
         this.url = url;
         this.byUrl = new Target(this, url);
         this.uri = URI.create(url);
-        this.bearerToken = bearerToken;
+        this.credentials = credentials;
         boolean hasName = !uri.getHost().matches("[0-9.]+|\\[.*");
-        SSLContext context = hasName ? NamedTls.of(tls, uri.getHost().replaceFirst("\\.$", "")) : tls;
-        forWaiters = new Pool(new HttpClients(context, factory));
-        forHolders = new Pool(new HttpClients(context, factory));
-        forBatches = new Pool(new HttpClients(context, factory));
+        String name = hasName ? uri.getHost().replaceFirst("\\.$", "") : null;
+        SSLContext context = hasName || credentials.hasFiles() ? GatewayTls.of(credentials, name) : credentials.tls;
+        forWaiters = new Pool(new HttpClients(context, factory), credentials);
+        forHolders = new Pool(new HttpClients(context, factory), credentials);
+        forBatches = new Pool(new HttpClients(context, factory), credentials);
         hasJdkClient = forWaiters.http().getClass().getModule() == HttpClient.class.getModule();
         ownProxies = forWaiters.http().proxy().orElse(null);
         // With another TLS context, a connection to an address would not verify the name.
@@ -67,6 +68,12 @@ final class Gateway {
         List.of(forWaiters, forHolders, forBatches).forEach(pool -> pool.setUnused(unused));
     }
 
+    /** Connections outlive a change of the certificate until this call, which avoids a burst of handshakes. */
+    void noteRefusal() {
+        List.of(forWaiters, forHolders, forBatches).forEach(Pool::discardIfOutdated);
+        credentials.readSoon();
+    }
+
     /** Starts one attempt, which has no time limit. Cancelling the future aborts it. */
     CompletableFuture<Reply> send(Target target, Request request, HttpResponse.BodyHandler<String> handler) {
         CompletableFuture<Reply> reply = new CompletableFuture<>();
@@ -79,6 +86,7 @@ final class Gateway {
     }
 
     HttpRequest withHeaders(Target target, HttpRequest.Builder message) {
+        String bearerToken = credentials.bearerToken;
         if (bearerToken != null) {
             message.header("Authorization", "Bearer " + bearerToken);
         }

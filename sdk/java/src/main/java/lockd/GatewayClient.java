@@ -46,7 +46,7 @@ final class GatewayClient extends LockdClient {
         Request request = Request.read(Request.Kind.READ, Map.of("name", name));
         Reply reply = closed.isDone() ? Reply.closed() : Call.start(gateways, request, READ_MS_MAX).await(closed);
         if (reply.error() != null) {
-            throw reply.toException(request.operation());
+            throw reply.toException(request);
         }
         return Leader.of(reply);
     }
@@ -54,7 +54,12 @@ final class GatewayClient extends LockdClient {
     @Override
     public void observe(String name, Consumer<? super Optional<Leader>> listener)
             throws LockdException, InterruptedException {
-        new Observation(gateways, closed, name, Objects.requireNonNull(listener, "listener")).run();
+        try {
+            gateways.addUser();
+            new Observation(gateways, closed, name, Objects.requireNonNull(listener, "listener")).run();
+        } finally {
+            gateways.removeUser();
+        }
     }
 
     @Override

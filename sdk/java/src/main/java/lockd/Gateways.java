@@ -3,13 +3,16 @@ package lockd;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Future;
 
 /** Chooses the target and the window of each attempt of one client. */
 final class Gateways {
     /** Of each kind, so that a burst reuses a few connections instead of opening one for each request. */
     private static final int SINGLE_REQUESTS_MAX = 32;
+    private static final long READ_INTERVAL_MS = 1000;
 
     final List<Gateway> all;
+    final Credentials credentials;
     final ErrorLog errors;
     final Admission admission = new Admission();
     final RecentWaits recentWaits = new RecentWaits();
@@ -18,11 +21,13 @@ final class Gateways {
     private final Window renewals = new Window(SINGLE_REQUESTS_MAX);
     private final Window releases = new Window(SINGLE_REQUESTS_MAX);
     private Target preferred; // of the next request, or null before the first; protected by this object's monitor
-    private int users = 1; // the open client, its calls and its renewed leases; likewise
+    private int users = 1; // the open client, its calls, observers and renewed leases; likewise
+    private Future<?> readTimer; // of the credential files, or null; likewise
     private boolean closed; // owned by the event loop
 
-    Gateways(List<Gateway> all, ErrorLog errors) {
+    Gateways(List<Gateway> all, Credentials credentials, ErrorLog errors) {
         this.all = all;
+        this.credentials = credentials;
         this.errors = errors;
     }
 
@@ -76,6 +81,17 @@ final class Gateways {
     synchronized void addUser() {
         if (users++ == 0) {
             all.forEach(gateway -> gateway.setUnused(false));
+        }
+        if (credentials.hasFiles() && (readTimer == null || readTimer.isDone())) {
+            readTimer = Threads.after(0, this::readWhileInUse);
+        }
+    }
+
+    private synchronized void readWhileInUse() {
+        readTimer = null;
+        if (users > (closed ? 0 : 1)) {
+            readTimer = Threads.after(READ_INTERVAL_MS, this::readWhileInUse);
+            credentials.readSoon();
         }
     }
 

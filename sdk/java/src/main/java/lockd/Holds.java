@@ -57,12 +57,12 @@ final class Holds {
             String message = "cannot acquire " + wanted + ": this thread already holds it; only the locks of "
                     + "reentrantLock() can be nested, and only in the same mode";
             if (options.periodMs > 0) {
-                throw new SkippedException("HELD", message);
+                throw new SkippedException("HELD", message, wanted);
             }
             if (options.maxWaitMs == Time.FOREVER_MS) {
                 throw new IllegalStateException(message);
             }
-            throw new NotAcquiredException("HELD", message, null);
+            throw new NotAcquiredException("HELD", message, null, wanted, false);
         }
     }
 

@@ -15,6 +15,7 @@ final class HttpClients {
     private final Function<HttpClient.Builder, HttpClient> factory; // the application's, or null
     /** With the selector thread of each, or null. The garbage collector may end a client that was replaced. */
     private final Map<HttpClient, Thread> own = new WeakHashMap<>();
+    private final Map<HttpClient, Long> retiredUntilMs = new WeakHashMap<>();
     private Thread latestSelector; // or null if it is unknown
 
     HttpClients(SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
@@ -44,17 +45,36 @@ final class HttpClients {
         return latestSelector != null && !latestSelector.isAlive();
     }
 
-    void shutDown() {
-        own.forEach((http, selector) -> {
-            try {
-                HttpClient.class.getMethod("shutdownNow").invoke(http);
-            } catch (ReflectiveOperationException beforeJava21) {
-                if (selector != null) {
-                    selector.interrupt(); // it closes the connections and ends
-                }
+    /** Lets a replaced client finish its attempts. An event stream resumes with the next client. */
+    void retire(HttpClient http) {
+        if (own.containsKey(http)) {
+            retiredUntilMs.put(http, Time.now() + 2 * Attempt.TIMEOUT_MS);
+        }
+    }
+
+    void shutDownRetired() {
+        retiredUntilMs.entrySet().removeIf(retired -> {
+            boolean isDue = Time.now() >= retired.getValue();
+            if (isDue) {
+                shutDown(retired.getKey(), own.remove(retired.getKey()));
             }
+            return isDue;
         });
+    }
+
+    void shutDown() {
+        own.forEach(HttpClients::shutDown);
         own.clear();
+    }
+
+    private static void shutDown(HttpClient http, Thread selector) {
+        try {
+            HttpClient.class.getMethod("shutdownNow").invoke(http);
+        } catch (ReflectiveOperationException beforeJava21) {
+            if (selector != null) {
+                selector.interrupt(); // it closes the connections and ends
+            }
+        }
     }
 
     /** Finds the thread that a new client has started, by the number at the end of the client's description. */

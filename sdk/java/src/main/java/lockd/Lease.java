@@ -201,7 +201,7 @@ public abstract class Lease implements AutoCloseable {
         CancelReason reason = loss.getNow(CancelReason.LOST);
         // A switch would initialize a class, which stays unusable if the heap is full at that time.
         String verb = reason == CancelReason.REVOKED ? "revoked" : reason == CancelReason.LOST ? "lost" : "released";
-        return new LockLostException(reason, "the lock " + name + " was " + verb, cause);
+        return new LockLostException(reason, "the lock " + name + " was " + verb, cause, name, false);
     }
 
     /** The gateway's check would come too late: the lease would be neither released nor renewed. */
@@ -209,7 +209,7 @@ public abstract class Lease implements AutoCloseable {
         long ms = Time.millis(cooldown);
         if (cooldown.isNegative() || ms > COOLDOWN_MS_MAX) {
             throw new LockdException("MISUSE", "cannot release " + name + ": the cooldown " + cooldown
-                    + " is invalid; use zero or more, and less than 31 days", null);
+                    + " is invalid; use zero or more, and less than 31 days", null, name, false);
         }
         return ms;
     }

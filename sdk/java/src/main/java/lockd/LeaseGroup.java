@@ -33,7 +33,7 @@ final class LeaseGroup extends Lease {
         long beginMs = Time.now();
         while (true) {
             List<RenewedLease> parts = new ArrayList<>(names.size());
-            CompletableFuture<Object> signal = new CompletableFuture<>(); // with the name of any part
+            CompletableFuture<String> signal = new CompletableFuture<>(); // with the name of any part
             CompletableFuture<?> stop = CompletableFuture.anyOf(closed, signal);
             LeaseGroup group = null;
             try {
@@ -63,7 +63,8 @@ final class LeaseGroup extends Lease {
             lost.forEach(part -> gateways.errors.warn(part.lossException(null)));
             if (lost.isEmpty()) {
                 gateways.errors.report(new LockdException("CANCELLED",
-                        "acquiring " + names + " again: " + signal.join() + " was recalled", null));
+                        "acquiring " + names + " again: " + signal.join() + " was recalled", null, signal.join(),
+                        false));
             }
             Time.await(Failures.BACKOFF_MS_MIN, closed);
         }

@@ -16,7 +16,21 @@ public final class LockLostException extends LockdException {
      * @param cause the cause, or null
      */
     public LockLostException(CancelReason reason, String message, Throwable cause) {
-        super("NOT_HOLDER", message, cause);
+        this(reason, message, cause, null, false);
+    }
+
+    /**
+     * Creates the exception for a lock.
+     *
+     * @param reason the result of {@link #reason}
+     * @param message the message
+     * @param cause the cause, or null
+     * @param lockName the result of {@link #lockName}
+     * @param unavailable the result of {@link #isUnavailable}
+     */
+    public LockLostException(CancelReason reason, String message, Throwable cause, String lockName,
+            boolean unavailable) {
+        super("NOT_HOLDER", message, cause, lockName, unavailable);
         this.reason = reason;
     }
 

@@ -18,23 +18,26 @@ import java.util.stream.Stream;
  * {@code LockOptions.defaults().ttl(Duration.ofSeconds(30)).value("10.0.0.1:80")}.
  */
 public final class LockOptions {
-    private static final LockOptions DEFAULTS = new LockOptions(Map.of(), Time.FOREVER_MS, -1, true, List.of(), 0);
+    private static final LockOptions DEFAULTS =
+            new LockOptions(Map.of(), Time.FOREVER_MS, -1, true, List.of(), 0, false);
 
     final Map<String, Object> fields; // of the request
     final long maxWaitMs;
     final boolean interrupts;
     final List<String> moreNames;
     final long periodMs; // 0: none
+    final boolean isCampaign;
     private final long marginMs; // -1: the default
 
     private LockOptions(Map<String, Object> fields, long maxWaitMs, long marginMs, boolean interrupts,
-            List<String> moreNames, long periodMs) {
+            List<String> moreNames, long periodMs, boolean isCampaign) {
         this.fields = fields;
         this.maxWaitMs = maxWaitMs;
         this.marginMs = marginMs;
         this.interrupts = interrupts;
         this.moreNames = moreNames;
         this.periodMs = periodMs;
+        this.isCampaign = isCampaign;
         if (fields.containsKey("shared") && fields.containsKey("of")) {
             throw new IllegalArgumentException("a lock cannot be both shared and a semaphore; use either shared() or "
                     + "permits()");
@@ -72,7 +75,8 @@ public final class LockOptions {
      * @return the changed options
      */
     public LockOptions maxWait(Duration maxWait) {
-        return new LockOptions(fields, Math.max(0, Time.millis(maxWait)), marginMs, interrupts, moreNames, periodMs);
+        return new LockOptions(fields, Math.max(0, Time.millis(maxWait)), marginMs, interrupts, moreNames, periodMs,
+                isCampaign);
     }
 
     /**
@@ -137,7 +141,7 @@ public final class LockOptions {
         if (margin.isNegative()) {
             throw new IllegalArgumentException("the safety margin must not be negative: " + margin);
         }
-        return new LockOptions(fields, maxWaitMs, Time.millis(margin), interrupts, moreNames, periodMs);
+        return new LockOptions(fields, maxWaitMs, Time.millis(margin), interrupts, moreNames, periodMs, isCampaign);
     }
 
     /**
@@ -148,7 +152,7 @@ public final class LockOptions {
      * @return the changed options
      */
     public LockOptions interruptOnCancel(boolean interrupt) {
-        return new LockOptions(fields, maxWaitMs, marginMs, interrupt, moreNames, periodMs);
+        return new LockOptions(fields, maxWaitMs, marginMs, interrupt, moreNames, periodMs, isCampaign);
     }
 
     /**
@@ -178,7 +182,7 @@ public final class LockOptions {
         if (of == 1) { // an exclusive lock
             changed.keySet().removeAll(List.of("permits", "of"));
         }
-        return new LockOptions(changed, maxWaitMs, marginMs, interrupts, moreNames, periodMs);
+        return new LockOptions(changed, maxWaitMs, marginMs, interrupts, moreNames, periodMs, isCampaign);
     }
 
     /**
@@ -190,7 +194,7 @@ public final class LockOptions {
      * @return the changed options
      */
     public LockOptions moreNames(String... names) {
-        return new LockOptions(fields, maxWaitMs, marginMs, interrupts, List.of(names), periodMs);
+        return new LockOptions(fields, maxWaitMs, marginMs, interrupts, List.of(names), periodMs, isCampaign);
     }
 
     /**
@@ -207,7 +211,7 @@ public final class LockOptions {
             throw new IllegalArgumentException("the period " + period + " is invalid; use zero or more, and less than "
                     + "31 days");
         }
-        return new LockOptions(fields, maxWaitMs, marginMs, interrupts, moreNames, Time.millis(period));
+        return new LockOptions(fields, maxWaitMs, marginMs, interrupts, moreNames, Time.millis(period), isCampaign);
     }
 
     /** Returns the options of the request, with those that a period implies. */
@@ -258,9 +262,14 @@ public final class LockOptions {
         return marginMs < 0 ? ttlMs / 10 : marginMs;
     }
 
+    LockOptions forCampaign() {
+        return new LockOptions(fields, Time.FOREVER_MS, marginMs, interrupts, moreNames, periodMs, true)
+                .failOnCooldown(false);
+    }
+
     private LockOptions with(String field, Object value) {
         Map<String, Object> changed = new HashMap<>(fields);
         changed.put(field, Objects.requireNonNull(value, field));
-        return new LockOptions(changed, maxWaitMs, marginMs, interrupts, moreNames, periodMs);
+        return new LockOptions(changed, maxWaitMs, marginMs, interrupts, moreNames, periodMs, isCampaign);
     }
 }

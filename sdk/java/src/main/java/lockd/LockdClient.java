@@ -107,7 +107,7 @@ public abstract class LockdClient implements AutoCloseable {
         if (options.periodMs > 0) {
             throw new IllegalArgumentException("lead() cannot be combined with oncePer(); use withLock()");
         }
-        LockOptions campaign = options.maxWait(Duration.ofMillis(Time.FOREVER_MS)).failOnCooldown(false);
+        LockOptions campaign = options.forCampaign();
         TaskRun<T, E> term;
         try (Interrupts interrupts = new Interrupts(options.interrupts)) {
             do {
@@ -236,7 +236,7 @@ public abstract class LockdClient implements AutoCloseable {
     /** Acquires a lock that the current thread will release. */
     final Holds.Hold hold(String name, LockOptions options) throws LockdException, InterruptedException {
         if (closed.isDone()) {
-            throw Reply.closed().toException("acquire " + name);
+            throw Reply.closed().toException(Request.Kind.ACQUIRE, name);
         }
         holds.rejectSelfDeadlock(name, options); // the acquire() of a substitute does not check this
         Lease lease = register(acquire(name, options));
@@ -265,6 +265,7 @@ public abstract class LockdClient implements AutoCloseable {
     public static final class Builder {
         private final List<String> urls;
         private String bearerToken;
+        private Path tokenFile;
         private Path ca;
         private Path certificate;
         private Path key;
@@ -298,7 +299,22 @@ public abstract class LockdClient implements AutoCloseable {
         }
 
         /**
-         * Verifies the gateways' certificates with a private CA, instead of the JVM's default CAs.
+         * Authenticates with the bearer token in a file, such as a Kubernetes service account token.
+         *
+         * <p>The client reads the file again in the background: every second while it is in use, and after a refusal.
+         * If the file stays unusable, it keeps the last valid contents and reports that once to {@link #onError}.
+         *
+         * @param file contains only the token
+         * @return this builder
+         */
+        public Builder bearerTokenFile(Path file) {
+            tokenFile = Objects.requireNonNull(file, "file");
+            return this;
+        }
+
+        /**
+         * Verifies the gateways' certificates with a private CA, instead of the JVM's default CAs. The file is read
+         * again like that of {@link #bearerTokenFile}.
          *
          * @param file one or more certificates in PEM format
          * @return this builder
@@ -309,10 +325,11 @@ public abstract class LockdClient implements AutoCloseable {
         }
 
         /**
-         * Authenticates with a client certificate, such as one from {@code lockctl cert}. The files are read once.
+         * Authenticates with a client certificate, such as one from {@code lockctl cert}. The files are read again like
+         * that of {@link #bearerTokenFile}.
          *
          * @param certificateFile the certificate and any intermediate certificates, in PEM format
-         * @param keyFile its unencrypted private key, in PEM format (PKCS #8)
+         * @param keyFile its unencrypted private key, in PEM format (PKCS #8, PKCS #1 or SEC 1); can be the same file
          * @return this builder
          */
         public Builder clientCertificate(Path certificateFile, Path keyFile) {
@@ -366,8 +383,8 @@ public abstract class LockdClient implements AutoCloseable {
          * Creates the client, without contacting a gateway.
          *
          * @return the client
-         * @throws IOException if a certificate or key file cannot be used
-         * @throws IllegalStateException if both a TLS context and files were given
+         * @throws IOException if a token, certificate or key file cannot be used
+         * @throws IllegalStateException if both a TLS context and its files, or a token and its file, were given
          * @throws IllegalArgumentException if an HTTP client follows redirects
          */
         public LockdClient build() throws IOException {
@@ -375,10 +392,16 @@ public abstract class LockdClient implements AutoCloseable {
             if (hasFiles && tls != null) {
                 throw new IllegalStateException("sslContext() cannot be combined with caFile() or clientCertificate()");
             }
-            SSLContext context = hasFiles ? Pem.context(ca, certificate, key) : tls != null ? tls : defaultTls();
+            if (bearerToken != null && tokenFile != null) {
+                throw new IllegalStateException("bearerToken() cannot be combined with bearerTokenFile()");
+            }
+            ErrorLog errors = new ErrorLog(errorHook);
+            SSLContext context = hasFiles || tls != null ? tls : defaultTls();
+            Credentials credentials = new Credentials(bearerToken, context, errors);
+            credentials.follow(tokenFile, ca, certificate, key);
             return new GatewayClient(new Gateways(
-                    urls.stream().map(url -> new Gateway(url, bearerToken, context, httpFactory)).toList(),
-                    new ErrorLog(errorHook)));
+                    urls.stream().map(url -> new Gateway(url, credentials, httpFactory)).toList(),
+                    credentials, errors));
         }
 
         private static SSLContext defaultTls() throws IOException {

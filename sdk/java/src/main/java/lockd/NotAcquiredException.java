@@ -18,4 +18,17 @@ public class NotAcquiredException extends LockdException {
     public NotAcquiredException(String status, String message, Throwable cause) {
         super(status, message, cause);
     }
+
+    /**
+     * Creates the exception for a lock.
+     *
+     * @param status the result of {@link #status}
+     * @param message the message
+     * @param cause the cause, or null
+     * @param lockName the result of {@link #lockName}
+     * @param unavailable the result of {@link #isUnavailable}
+     */
+    public NotAcquiredException(String status, String message, Throwable cause, String lockName, boolean unavailable) {
+        super(status, message, cause, lockName, unavailable);
+    }
 }

@@ -33,13 +33,14 @@ final class Observation {
         this.closed = closed;
         this.name = name;
         this.listener = listener;
-        this.failures = new Failures(gateways);
+        this.failures = new Failures(gateways, true);
     }
 
     void run() throws LockdException, InterruptedException {
         for (Target target = gateways.first(); !closed.isDone(); target = gateways.after(target)) {
             Request request = Request.read(Request.Kind.OBSERVE,
                     revision.isEmpty() ? Map.of("name", name) : Map.of("name", name, "since", revision));
+            int credentialsVersion = gateways.credentials.version.get();
             Lines lines = new Lines();
             CompletableFuture<Reply> response = target.gateway().send(target, request, lines::subscriberFor);
             Reply failure;
@@ -53,11 +54,14 @@ final class Observation {
                 return;
             }
             if (request.isAnsweredBy(failure)) {
-                throw failure.toException(request.operation());
+                throw failure.toException(request);
             }
-            failures.add(target, request, failure);
+            failures.add(target, request, failure, credentialsVersion);
             if (failures.arePermanent()) {
-                throw failures.last.toException(request.operation());
+                Time.awaitEither(Time.FOREVER_MS, gateways.credentials.refresh(), closed);
+            }
+            if (failures.arePermanent() && !closed.isDone()) {
+                throw failures.last.toException(request);
             }
             Time.await(failures.backoffMs(Failures.BACKOFF_MS_MAX), closed);
         }
@@ -85,7 +89,7 @@ final class Observation {
                 return Reply.failure("UNREACHABLE", target + ": the gateway cannot reach the cluster", null,
                         Reply.Fault.NONE);
             } else if (line.equals(":")) { // a heartbeat; a resumed stream may have no event for days
-                failures = new Failures(gateways);
+                failures = new Failures(gateways, true);
             } else if (line.isEmpty()) {
                 if (!dispatch(id, data)) {
                     return Reply.failure("PROTOCOL", target + ": invalid event", null, Reply.Fault.NONE);
@@ -112,7 +116,7 @@ final class Observation {
             return false;
         }
         revision = id;
-        failures = new Failures(gateways);
+        failures = new Failures(gateways, true);
         if (!started || !leader.equals(current)) {
             started = true;
             current = leader;

@@ -18,23 +18,35 @@ final class Pool {
     /** Since when the requests for a target have been waiting, while none has got a connection or has ended. */
     private final Map<Target, Long> waitingSinceMs = new ConcurrentHashMap<>();
     private final HttpClients clients; // protected by this object's monitor
+    private final Credentials credentials;
+    private volatile Object identity; // no connection of `http` has an earlier certificate
+    private volatile boolean outdated;
     private volatile boolean unused; // the client is closed, and has no call or lease left
     private volatile HttpClient http; // null until it is needed
     private volatile long answeredMs = -1; // when the latest response arrived
     private long replacedMs = -1; // owned by the event loop, like the next field
     private long nextReplacementMs;
 
-    Pool(HttpClients clients) {
+    Pool(HttpClients clients, Credentials credentials) {
         this.clients = clients;
+        this.credentials = credentials;
     }
 
     synchronized HttpClient http() {
         HttpClient current = http;
-        if (current == null || clients.hasLatestFailed()) {
+        clients.shutDownRetired();
+        if (current == null || outdated || clients.hasLatestFailed()) {
             if (unused) {
                 throw new IllegalStateException("the client is closed");
             }
-            current = clients.create();
+            Object earliest = credentials.identity;
+            HttpClient created = clients.create();
+            if (outdated) {
+                clients.retire(current);
+            }
+            identity = earliest;
+            outdated = false;
+            current = created;
             http = current;
         }
         return current;
@@ -88,6 +100,14 @@ final class Pool {
         if (unused) {
             clients.shutDown();
             http = null;
+        }
+    }
+
+    /** Abandons the connections if any may have an earlier certificate. An HttpClient does not say which it uses. */
+    void discardIfOutdated() {
+        if (!outdated && http != null && identity != credentials.identity) {
+            outdated = true;
+            credentials.version.incrementAndGet();
         }
     }
 

@@ -115,6 +115,12 @@ final class RenewedLease extends Lease {
         return nowMs;
     }
 
+    /** After a long pause of the process, any request is overdue. */
+    private boolean hasExpiredInOutage() {
+        return expiredReply != null && expiredReply.error().isUnavailable() && !expiredClosed
+                && (expiredReply.code() != 0 || expiredPausedMs < ttlMs / 2);
+    }
+
     private String explainExpiry() {
         if (expiredClosed) {
             return "its lease was not renewed, because the client is closed";
@@ -145,7 +151,7 @@ final class RenewedLease extends Lease {
                 reply = change(identity(), untilMs);
             }
             if (reply.error() != null && isValid()) {
-                throw reply.toException("change the value of " + name());
+                throw reply.toException(Request.Kind.CHANGE, name());
             }
         }
         throw lossException(null);
@@ -164,11 +170,11 @@ final class RenewedLease extends Lease {
     void checkConfirmation() throws LockdException {
         if (!release.result.isDone()) {
             throw new LockdException("DEADLINE", "the release of " + name() + " is not confirmed yet; it continues in "
-                    + "the background unless the client is closed", null);
+                    + "the background unless the client is closed", null, name(), true);
         }
         Reply reply = release.result.join();
         if (reply.error() != null && !reply.isConflict("NOT_HOLDER")) {
-            throw reply.toException("release " + name());
+            throw reply.toException(Request.Kind.RELEASE, name());
         }
     }
 
@@ -187,11 +193,12 @@ final class RenewedLease extends Lease {
         synchronized (requests) {
             if (loss.join() == CancelReason.CANCELLED && wasGoneAtRelease()) {
                 return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost before its release: "
-                        + ENDED_EARLY + release.result.join().error().getMessage(), cause);
+                        + ENDED_EARLY + release.result.join().error().getMessage(), cause, name(), false);
             }
             if (loss.join() == CancelReason.LOST) {
                 return new LockLostException(CancelReason.LOST, "the lock " + name() + " was lost: "
-                        + (earlyEnd == null ? explainExpiry() : ENDED_EARLY + earlyEnd), cause);
+                        + (earlyEnd == null ? explainExpiry() : ENDED_EARLY + earlyEnd), cause, name(),
+                        hasExpiredInOutage());
             }
             return super.lossException(cause);
         }
@@ -286,7 +293,7 @@ final class RenewedLease extends Lease {
     private void warnOfUnconfirmedPeriod() {
         if (periodMs > 0 && (!release.result.isDone() || release.result.join().code() == 0)) {
             gateways.errors.warn(new LockdException("DEADLINE", "the cooldown of " + name() + " is not confirmed yet, "
-                    + "so another host may run the job again; keep the client open", null));
+                    + "so another host may run the job again; keep the client open", null, name(), true));
         }
     }
 

@@ -33,8 +33,10 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         NONE,
         /** No response. A gateway also stays silent while it waits for the cluster. */
         SILENT,
-        /** A wrong URL, client certificate or gateway setting. */
+        /** A wrong URL or gateway setting. */
         MISCONFIGURED,
+        /** A refused bearer token or client certificate. */
+        UNAUTHENTICATED,
         /**
          * A proxy without a route to lockd-web, which answers 404 or presents its default certificate. An ingress does
          * that for a moment when it restarts.
@@ -47,6 +49,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         static Fault of(int code) {
             return switch (code) {
                 case OK, QUEUED -> NONE;
+                case UNAUTHORIZED -> UNAUTHENTICATED;
                 case NOT_FOUND -> UNROUTED;
                 case TOO_MANY_REQUESTS -> THROTTLED;
                 default -> isClientError(code) ? MISCONFIGURED : NONE;
@@ -83,9 +86,10 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
             }
             // The gateway is read-only, or does not know the user yet.
             boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
+            boolean isOutage = !isClientError(code) && !s.equals("TOO_OLD");
             return new Reply(sentMs, code, Map.of(),
-                    new LockdException(s, target + ": " + Json.text(error, "message"), null),
-                    refusedByGateway ? Fault.MISCONFIGURED : Fault.NONE);
+                    new LockdException(s, target + ": " + Json.text(error, "message"), null, null, isOutage),
+                    refusedByGateway ? Fault.of(code) : Fault.NONE);
         }
         return failure(code < SERVER_ERROR ? "PROTOCOL" : "UNREACHABLE",
                 target + ": unexpected response with HTTP status " + code + "; check that this URL leads to lockd-web",
@@ -110,7 +114,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
                 fault = Fault.MISCONFIGURED;
             } else if (tlsMessage.contains("alert") && tlsMessage.contains("certificate")) {
                 remedy = "; check the client certificate";
-                fault = Fault.MISCONFIGURED;
+                fault = Fault.UNAUTHENTICATED;
             }
         }
         return failure("UNREACHABLE", target + ": " + problem + remedy, failure, fault);
@@ -130,7 +134,8 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     }
 
     static Reply failure(String status, String message, Throwable cause, Fault fault) {
-        return new Reply(0, 0, Map.of(), new LockdException(status, message, cause), fault);
+        boolean isOutage = !status.equals("CLOSED") && fault != Fault.MISCONFIGURED && fault != Fault.UNAUTHENTICATED;
+        return new Reply(0, 0, Map.of(), new LockdException(status, message, cause, null, isOutage), fault);
     }
 
     static boolean isClientError(int code) {
@@ -138,7 +143,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     }
 
     boolean misconfigured() {
-        return fault == Fault.MISCONFIGURED || fault == Fault.UNROUTED;
+        return fault == Fault.MISCONFIGURED || fault == Fault.UNAUTHENTICATED || fault == Fault.UNROUTED;
     }
 
     /** Returns whether the cluster has refused the request with one of these statuses. */
@@ -152,7 +157,12 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     }
 
     /** Returns the error, with the operation in its message and the caller's stack trace. */
-    LockdException toException(String operation) {
-        return new LockdException(error.status(), "cannot " + operation + ": " + error.getMessage(), error.getCause());
+    LockdException toException(Request.Kind kind, String name) {
+        return new LockdException(error.status(), "cannot " + kind.verb + " " + name + ": " + error.getMessage(),
+                error.getCause(), name, error.isUnavailable());
+    }
+
+    LockdException toException(Request request) {
+        return toException(request.kind(), (String) request.fields().get("name"));
     }
 }

@@ -31,8 +31,8 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         READ("election", "read the leader of"),
         OBSERVE("observe", "observe");
 
+        final String verb; // for error messages
         private final String path;
-        private final String verb;
 
         Kind(String path, String verb) {
             this.path = path;
@@ -54,11 +54,6 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
             throw new IllegalArgumentException("the name is not valid Unicode: it contains an unpaired surrogate");
         }
         return new Request(kind, query, 0, HEDGE_MS_MAX);
-    }
-
-    /** Returns the operation, for an error message. */
-    String operation() {
-        return kind.verb + " " + fields.get("name");
     }
 
     boolean isFromHolder() {

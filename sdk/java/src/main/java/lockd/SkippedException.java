@@ -14,4 +14,15 @@ public final class SkippedException extends NotAcquiredException {
     public SkippedException(String status, String message) {
         super(status, message, null);
     }
+
+    /**
+     * Creates the exception for a lock.
+     *
+     * @param status the result of {@link #status}
+     * @param message the message
+     * @param lockName the result of {@link #lockName}
+     */
+    public SkippedException(String status, String message, String lockName) {
+        super(status, message, null, lockName, false);
+    }
 }

@@ -77,7 +77,7 @@ final class TaskRun<T, E extends Exception> {
             boolean recalled = cancellation == CancelReason.RECALLED;
             throw new LockdException(recalled ? "RECALLED" : "CLOSED", "the task under the lock " + lease.name()
                     + " was interrupted, because " + (recalled ? "the lock was recalled" : "the client was closed"),
-                    failure);
+                    failure, lease.name(), false);
         }
         if (lost) {
             failure.addSuppressed(lease.lossException(null));

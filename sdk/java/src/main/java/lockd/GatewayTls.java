@@ -13,30 +13,33 @@ import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 
 /**
- * A TLS context whose engines verify one DNS name, also if the URL contains an address. Setting only the server name
+ * A TLS context that gives each new connection the current credentials.
+ *
+ * <p>Its engines verify the gateway's DNS name, also if the URL contains an address. Setting only the server name
  * indication is not enough, because the JDK then accepts a certificate for the address too.
  */
-final class NamedTls extends SSLContextSpi {
-    private final SSLContext context;
-    private final String name;
+final class GatewayTls extends SSLContextSpi {
+    private final Credentials credentials;
+    private final String name; // null if the gateway has only an address
 
-    private NamedTls(SSLContext context, String name) {
-        this.context = context;
+    private GatewayTls(Credentials credentials, String name) {
+        this.credentials = credentials;
         this.name = name;
     }
 
-    static SSLContext of(SSLContext context, String name) {
-        return new SSLContext(new NamedTls(context, name), context.getProvider(), context.getProtocol()) { };
+    static SSLContext of(Credentials credentials, String name) {
+        SSLContext first = credentials.tls;
+        return new SSLContext(new GatewayTls(credentials, name), first.getProvider(), first.getProtocol()) { };
     }
 
     @Override
     protected SSLEngine engineCreateSSLEngine(String host, int port) {
-        return context.createSSLEngine(name, port);
+        return credentials.tls.createSSLEngine(name != null ? name : host, port);
     }
 
     @Override
     protected SSLEngine engineCreateSSLEngine() {
-        return context.createSSLEngine();
+        return credentials.tls.createSSLEngine();
     }
 
     @Override
@@ -46,31 +49,31 @@ final class NamedTls extends SSLContextSpi {
 
     @Override
     protected SSLSocketFactory engineGetSocketFactory() {
-        return context.getSocketFactory();
+        return credentials.tls.getSocketFactory();
     }
 
     @Override
     protected SSLServerSocketFactory engineGetServerSocketFactory() {
-        return context.getServerSocketFactory();
+        return credentials.tls.getServerSocketFactory();
     }
 
     @Override
     protected SSLSessionContext engineGetServerSessionContext() {
-        return context.getServerSessionContext();
+        return credentials.tls.getServerSessionContext();
     }
 
     @Override
     protected SSLSessionContext engineGetClientSessionContext() {
-        return context.getClientSessionContext();
+        return credentials.tls.getClientSessionContext();
     }
 
     @Override
     protected SSLParameters engineGetDefaultSSLParameters() {
-        return context.getDefaultSSLParameters();
+        return credentials.tls.getDefaultSSLParameters();
     }
 
     @Override
     protected SSLParameters engineGetSupportedSSLParameters() {
-        return context.getSupportedSSLParameters();
+        return credentials.tls.getSupportedSSLParameters();
     }
 }

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
+
+/** The current bearer token and TLS context of a client, which follow the changes of their files. */
+final class Credentials {
+    /** How long a refused call awaits the files. */
+    private static final long READ_MS_MAX = 2000;
+    /** A certificate and its key are often replaced one after the other, so only a lasting problem is reported. */
+    private static final long REPORT_MS = 1500;
+
+    /** Increases whenever a new attempt may succeed where an earlier one was refused. */
+    final AtomicInteger version = new AtomicInteger();
+    volatile String bearerToken; // or null
+    volatile SSLContext tls;
+    volatile KeyManager[] identity; // from files, or null
+
+    private final ErrorLog errors;
+    private final List<Source> sources = new ArrayList<>();
+    private TrustManager[] trust; // or null
+    private boolean hasTokenFile;
+    private CompletableFuture<Void> nextRead; // requested but not begun, or null; protected by this object's monitor
+    private volatile boolean isReading;
+
+    Credentials(String bearerToken, SSLContext tls, ErrorLog errors) {
+        this.bearerToken = bearerToken;
+        this.tls = tls;
+        this.errors = errors;
+    }
+
+    /** Reads the files for the first time. Each path can be null. */
+    void follow(Path token, Path ca, Path certificate, Path key) throws IOException {
+        if (token != null) {
+            hasTokenFile = true;
+            sources.add(new Source(List.of(token), files -> bearerToken = files.get(0).bearerToken()));
+        }
+        if (ca != null) {
+            sources.add(new Source(List.of(ca), files -> setTls(identity, Pem.trust(files.get(0)))));
+        }
+        if (certificate != null) {
+            sources.add(new Source(List.of(certificate, key),
+                    files -> setTls(Pem.identity(files.get(0), files.get(1)), trust)));
+        }
+        for (Source source : sources) {
+            source.read();
+        }
+    }
+
+    boolean hasFiles() {
+        return !sources.isEmpty();
+    }
+
+    boolean hasIdentityFiles() {
+        return hasTokenFile || identity != null;
+    }
+
+    /** The result completes after a read that begins after this call. One worker reads at a time. */
+    synchronized CompletableFuture<Void> readSoon() {
+        if (nextRead == null) {
+            nextRead = new CompletableFuture<>();
+        }
+        if (!isReading && hasFiles()) {
+            try {
+                Threads.WORKERS.execute(this::readWhileRequested);
+                isReading = true;
+            } catch (OutOfMemoryError noThread) {
+                // The request must continue, and the next call tries again.
+            }
+        }
+        return nextRead;
+    }
+
+    /** The result completes when the files have been read or the read has taken too long. */
+    CompletableFuture<Void> refresh() {
+        if (!hasFiles()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        CompletableFuture<Void> timeout = new CompletableFuture<>();
+        Future<?> timer = Threads.after(READ_MS_MAX, () -> timeout.complete(null));
+        return CompletableFuture.anyOf(readSoon(), timeout).thenRun(() -> timer.cancel(false));
+    }
+
+    private void readWhileRequested() {
+        try {
+            for (CompletableFuture<Void> read = takeRequest(); read != null; read = takeRequest()) {
+                sources.forEach(Source::update);
+                read.complete(null);
+            }
+        } catch (OutOfMemoryError retriedLater) {
+            isReading = false;
+        }
+    }
+
+    private synchronized CompletableFuture<Void> takeRequest() {
+        CompletableFuture<Void> read = nextRead;
+        nextRead = null;
+        isReading = read != null;
+        return read;
+    }
+
+    /** A new context also keeps a resumed TLS session from presenting the previous certificate. */
+    private void setTls(KeyManager[] newIdentity, TrustManager[] newTrust) throws IOException {
+        tls = Pem.context(newIdentity, newTrust);
+        identity = newIdentity;
+        trust = newTrust;
+    }
+
+    private interface Loader {
+        /** Changes nothing if it throws. */
+        void load(List<CredentialFile> files) throws IOException;
+    }
+
+    /** The files of one credential. */
+    private final class Source {
+        private final List<Path> paths;
+        private final Loader loader;
+        private List<String> loaded = List.of();
+        private long reportMs = -1; // negative while the files are valid
+
+        Source(List<Path> paths, Loader loader) {
+            this.paths = paths;
+            this.loader = loader;
+        }
+
+        void read() throws IOException {
+            List<CredentialFile> files = new ArrayList<>();
+            for (Path path : paths) {
+                files.add(CredentialFile.read(path));
+            }
+            List<String> texts = files.stream().map(CredentialFile::text).toList();
+            if (!texts.equals(loaded)) {
+                loader.load(files);
+                loaded = texts;
+                version.incrementAndGet();
+            }
+        }
+
+        void update() {
+            try {
+                read();
+                reportMs = -1;
+            } catch (IOException | RuntimeException error) {
+                if (reportMs < 0) {
+                    reportMs = Time.now() + REPORT_MS;
+                } else if (Time.now() >= reportMs) {
+                    reportMs = Time.FOREVER_MS;
+                    errors.warn(new LockdException("MISUSE", "cannot read " + paths + " again: " + error
+                            + "; the client keeps the previous contents", error));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import lockd.Lease;
+import lockd.LockLostException;
+import lockd.LockOptions;
+import lockd.LockdClient;
+import lockd.LockdException;
+import lockd.NotAcquiredException;
+
+/** Credential files, which java_gateway.sh prepares, and what the errors say. The conformance suite rotates them. */
+final class CredentialTests {
+    private static final LockOptions DEFAULTS = LockOptions.defaults();
+    private static final String TOKEN = System.getenv("LOCKD_BEARER_TOKEN");
+    private static String url;
+
+    private CredentialTests() {
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        url = arguments[0];
+        Suite.run(CredentialTests.class);
+    }
+
+    private static LockdClient.Builder builder() {
+        return LockdClient.builder(url).caFile(Path.of("web.crt"));
+    }
+
+    private static LockdClient withPair(String certificate, String key) throws IOException {
+        return builder().clientCertificate(Path.of(certificate), Path.of(key)).build();
+    }
+
+    private static String read(String file) throws IOException {
+        return Files.readString(Path.of(file));
+    }
+
+    private static Path write(String file, String text) throws IOException {
+        return Files.writeString(Path.of(file), text);
+    }
+
+    private static void assertIsAlice(LockdClient client) throws Exception {
+        Suite.equal("alice", client.withLock("who", DEFAULTS, lease -> client.leader("who").orElseThrow().owner()));
+    }
+
+    static void testKeyFormats() throws Exception {
+        for (String type : List.of("rsa:2048", "P-256", "P-384", "P-521", "ed25519")) {
+            withPair(type + ".crt", type + ".pkcs8").close();
+            withPair(type + ".crt", type + ".key").close();
+            withPair(type + ".pem", type + ".pem").close();
+        }
+    }
+
+    static void testWindowsEncodings() throws Exception {
+        for (Charset charset : List.of(UTF_8, UTF_16LE)) {
+            String bundle = "\ufeff" + read("user.sec1") + read("user.crt") + read("ca.crt");
+            Files.writeString(Path.of("bundle"), bundle.replace("\n", "\r\n"), charset);
+            Path token = Files.writeString(Path.of("token"), "\ufeff" + TOKEN + "\r\n", charset);
+            try (LockdClient first = withPair("bundle", "bundle");
+                    LockdClient second = builder().bearerTokenFile(token).build()) {
+                assertIsAlice(first);
+                assertIsAlice(second);
+            }
+        }
+    }
+
+    static void testUnusableFilesAreRefused() throws Exception {
+        Suite.fails(IOException.class, "is not the EC key", () -> withPair("user.crt", "P-256.key"));
+        Suite.fails(IOException.class, "is not the RSA key", () -> withPair("web.crt", "rsa:2048.key"));
+        for (int length : List.of(7, 100)) {
+            Path half = write("half", read("web.crt") + read("ca.crt").substring(0, length));
+            Suite.fails(IOException.class, "half ends within", () -> builder().caFile(half).build());
+        }
+        for (String text : List.of("\n", "secret\r\nHost: other")) {
+            LockdClient.Builder builder = builder().bearerTokenFile(write("token", text));
+            IOException error = Suite.fails(IOException.class, "only the", builder::build);
+            Suite.check(!error.toString().contains("secret"), error);
+            Suite.fails(IllegalStateException.class, "cannot be combined", builder.bearerToken(TOKEN)::build);
+        }
+    }
+
+    static void testRefusedCallUsesNewerFiles() throws Exception {
+        write("bundle", read("P-256.pem"));
+        try (LockdClient first = withPair("bundle", "bundle");
+                LockdClient second = builder().bearerTokenFile(write("token", "wrong".repeat(8))).build();
+                LockdClient third = builder().bearerToken(TOKEN).caFile(write("roots", read("ca.crt"))).build()) {
+            for (LockdClient client : List.of(first, second, third)) {
+                Suite.equal("a", Suite.fails(LockdException.class, "cannot acquire",
+                        () -> client.lead("a", DEFAULTS, Lease::token)).lockName());
+            }
+            write("bundle", read("user.key") + read("user.crt"));
+            write("token", TOKEN);
+            write("roots", read("web.crt"));
+            for (LockdClient client : List.of(first, second, third)) {
+                assertIsAlice(client);
+            }
+        }
+    }
+
+    static void testCampaignAndObserverAwaitNewCredentials() throws Exception {
+        List<String> reported = new CopyOnWriteArrayList<>();
+        try (LockdClient client = builder().bearerTokenFile(write("token", TOKEN))
+                .onError(error -> reported.add(error.lockName())).build()) {
+            assertIsAlice(client);
+            write("token", "wrong".repeat(8));
+            Suite.check(!Suite.fails(LockdException.class, "cannot read the leader", () -> Suite.eventually(
+                    "a refusal", () -> client.leader("who").isPresent())).isUnavailable(), "a refusal is no outage");
+            CompletableFuture<Object> event = new CompletableFuture<>();
+            Suite.Background campaign = new Suite.Background(() -> client.lead("led", DEFAULTS, Lease::name));
+            new Suite.Background(() -> {
+                client.observe("observed", event::complete);
+                return null;
+            });
+            for (String name : List.of("led", "observed")) {
+                Suite.eventually(name + " is repeated", () -> reported.stream().filter(name::equals).count() > 2);
+            }
+            write("token", TOKEN);
+            Suite.equal("led", campaign.get());
+            Suite.await(event);
+        }
+    }
+
+    static void testFailedRenewalAndLossNameTheLockAndTheOutage() throws Exception {
+        CompletableFuture<LockdException> report = new CompletableFuture<>();
+        try (MockGateway gateway = new MockGateway();
+                LockdClient client = LockdClient.builder(gateway.url()).onError(report::complete).build()) {
+            gateway.always.put("acquire a",
+                    new MockGateway.Answer(200, "{\"token\":\"7\",\"ttl_ms\":500,\"lease_ms\":3000}"));
+            gateway.always.put("renew a", new MockGateway.Answer(503, MockGateway.conflict("UNREACHABLE").body()));
+            gateway.always.put("renew b", MockGateway.conflict("NOT_HOLDER"));
+            for (String name : List.of("a", "b")) {
+                LockdException loss = Suite.fails(LockLostException.class, "was lost",
+                        () -> client.withLock(name, DEFAULTS, lease -> Suite.sleepUntilInterrupted()));
+                Suite.equal(List.of(name, name.equals("a")), List.of(loss.lockName(), loss.isUnavailable()));
+            }
+            Suite.equal(List.of("a", true), List.of(Suite.await(report).lockName(), report.join().isUnavailable()));
+        }
+    }
+
+    static void testFailedGatewayDoesNotHideALimit() throws Exception {
+        try (MockGateway full = new MockGateway(); MockGateway down = new MockGateway();
+                LockdClient client = LockdClient.builder(full.url(), down.url()).build()) {
+            full.always.put("acquire a", new MockGateway.Answer(503, MockGateway.conflict("LIMIT").body()));
+            down.always.put("acquire a", new MockGateway.Answer(502, ""));
+            Suite.check(Suite.fails(NotAcquiredException.class, "the cause",
+                    () -> client.acquire("a", DEFAULTS.maxWait(Duration.ofMillis(1)))).isUnavailable(), "not taken");
+        }
+    }
+}
