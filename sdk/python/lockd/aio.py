@@ -25,7 +25,7 @@ from typing import Any, Generic, TypeVar
 
 from lockd import aio_guard
 from lockd.aio_guard import Guard, GuardedBlock, Result
-from lockd.backend import SSLContext, open_backend
+from lockd.backend import FilePath, SSLContext, WebSettings, open_backend
 from lockd.core import nesting
 from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
 from lockd.core.engine import GRACE, deadline_after, time_until, with_grace
@@ -99,8 +99,13 @@ class Client(_Scope):
         host: str | None = None,
         bearer_token: str | None = None,
         ssl_context: SSLContext | None = None,
+        bearer_token_file: FilePath | None = None,
+        ca_file: FilePath | None = None,
+        cert_file: FilePath | None = None,
+        key_file: FilePath | None = None,
     ) -> None:
-        self._backend = open_backend(LoopEngine, endpoints, owner, host, bearer_token, ssl_context)
+        settings = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file)
+        self._backend = open_backend(LoopEngine, endpoints, owner, host, settings)
         self._engine = self._backend.engine
         self._engine.start()
         self._engine.close_when_dropped(self)
@@ -394,13 +399,13 @@ class _Held(_Scope, ClaimBase):
 
     async def wait_recalled(self, timeout: float | None = None) -> Recall | None:
         """Wait until the lock is recalled or lost, and return `recall`. Returns None after `timeout` seconds."""
-        self._claim.engine.check_may_wait(f"waiting for a recall of {self._claim.subject}")
+        self._claim.engine.check_may_wait(self._claim.subject.after("waiting for a recall of"))
         await wait_for_signal(self._claim, self._claim.get_recall, check_timeout(timeout))
         return self.recall
 
     async def wait_lost(self, timeout: float | None = None) -> bool:
         """Wait until `recall` is TAKEN and return True. Returns False after `timeout` seconds."""
-        self._claim.engine.check_may_wait(f"waiting for the loss of {self._claim.subject}")
+        self._claim.engine.check_may_wait(self._claim.subject.after("waiting for the loss of"))
         return await wait_for_signal(self._claim, self._claim.is_lost, check_timeout(timeout))
 
     async def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:

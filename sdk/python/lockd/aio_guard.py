@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from lockd.core.asyncio_engine import explain_sizes, run, wait_for, wait_for_signal
 from lockd.core.attempt import Attempt, GuardBase, Request, StopReason
+from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.lock_options import LockOptions
 from lockd.errors import Closed, Error, Misuse, Recalled
 from lockd.library import check_timeout
@@ -89,7 +90,7 @@ class Guard(GuardBase):
         return thread.result()
 
     async def _wait(self, ready: Callable[[], object], timeout: float | None) -> bool:
-        self._attempt.engine.check_may_wait(f"waiting for the end of {self._attempt.options.subject}")
+        self._attempt.engine.check_may_wait(self._attempt.options.subject.after("waiting for the end of"))
         return await wait_for_signal(self._attempt, ready, check_timeout(timeout))
 
     def _count_cancellations(self) -> int:
@@ -172,14 +173,14 @@ class Guard(GuardBase):
         if error is None or was_interrupted:
             attempt.check_kept()
         if was_interrupted and attempt.was_deposed():
-            doing = f"holding {attempt.options.subject}"
+            doing = attempt.options.subject.after("holding")
             if attempt.stop_reason() is StopReason.RECALLED:
                 raise Recalled(doing, text="the code was cancelled because the lock was recalled") from error
             if attempt.engine.closing:
                 raise Closed(doing, text="the code was cancelled because the client was closed") from error
 
 
-class GuardedBlock:
+class GuardedBlock(NoDecorator):
     """The context manager that Client.lock() returns. Entering it acquires the lock."""
 
     def __init__(self, client: Client, new_request: Callable[[], Request], owns_task: bool = False) -> None:

@@ -7,7 +7,7 @@ import os
 import re
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple, Union
 
 from lockd.core.attempt import Request
 from lockd.core.engine import Engine
@@ -25,7 +25,20 @@ if TYPE_CHECKING:
 else:
     SSLContext = Any  # gevent cannot patch the module ssl once it has been imported
 
+FilePath = Union[str, os.PathLike[str]]
+
 _DOING = "creating a client"
+
+
+class WebSettings(NamedTuple):
+    """The arguments of Client that apply only to HTTP."""
+
+    bearer_token: str | None
+    ssl_context: SSLContext | None
+    bearer_token_file: FilePath | None
+    ca_file: FilePath | None
+    cert_file: FilePath | None
+    key_file: FilePath | None
 
 
 class Backend:
@@ -59,21 +72,21 @@ def open_backend(
     endpoints: str | None,
     owner: str | None,
     host: str | None,
-    bearer_token: str | None,
-    ssl_context: SSLContext | None,
+    settings: WebSettings,
 ) -> Backend:
     """`native_engine` is Engine for the blocking API, and LoopEngine for asyncio."""
     urls = _find_gateways(endpoints)
     if urls is None:
-        if bearer_token is not None or ssl_context is not None:
-            raise Misuse(_DOING, text="bearer_token and ssl_context apply only to lockd-web; pass its URLs as the "
-                                      "endpoints, or use the variables LOCKD_BEARER_TOKEN and LOCKD_TLS_CA")
+        if any(value is not None for value in settings):
+            raise Misuse(_DOING, text="the *_file arguments, bearer_token and ssl_context apply only to lockd-web; "
+                                      "pass its URLs as the endpoints, or use variables such as LOCKD_BEARER_TOKEN "
+                                      "and LOCKD_TLS_CA")
         return NativeBackend(native_engine(endpoints, owner, host))
     if owner is not None or host is not None:
         raise Misuse(_DOING, text="lockd-web sets the owner and the host itself; remove them, and give locks a label")
     from lockd.web import WebBackend  # imports asyncio and ssl
 
-    return WebBackend(urls, bearer_token, ssl_context, for_asyncio=native_engine is not Engine)
+    return WebBackend(urls, settings, for_asyncio=native_engine is not Engine)
 
 
 def _find_gateways(endpoints: str | None) -> str | None:

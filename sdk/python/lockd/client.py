@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from lockd import guard
-from lockd.backend import SSLContext, open_backend
+from lockd.backend import FilePath, SSLContext, WebSettings, open_backend
 from lockd.core import size_check
 from lockd.core.engine import Engine, deadline_after, time_until, with_grace
 from lockd.core.lock_options import LockOptions, to_names
@@ -33,7 +33,13 @@ class Client(Scope):
         owner: User name shown with each session. Defaults to the current user.
         host: Host name shown with each session. Defaults to this host.
         bearer_token: For HTTP, the token of a gateway user. Defaults to $LOCKD_BEARER_TOKEN.
-        ssl_context: For HTTPS. The default trusts the CA in the file $LOCKD_TLS_CA, or else the system's CAs.
+        ssl_context: For HTTPS, instead of `ca_file`, `cert_file` and `key_file`.
+        bearer_token_file: A file with the token, instead of `bearer_token`. Defaults to $LOCKD_BEARER_TOKEN_FILE.
+        ca_file: For HTTPS, the CAs to trust. Defaults to $LOCKD_TLS_CA, then to the system's CAs.
+        cert_file: For HTTPS, a client certificate with any intermediate certificates.
+        key_file: Its unencrypted key, unless `cert_file` contains it.
+
+    The client follows changes of these files, and keeps the last valid contents of an unusable one.
 
     Over HTTP, `owner`, `host`, session(), watch() and the two lists raise Misuse.
     """
@@ -46,8 +52,13 @@ class Client(Scope):
         host: str | None = None,
         bearer_token: str | None = None,
         ssl_context: SSLContext | None = None,
+        bearer_token_file: FilePath | None = None,
+        ca_file: FilePath | None = None,
+        cert_file: FilePath | None = None,
+        key_file: FilePath | None = None,
     ) -> None:
-        self._backend = open_backend(Engine, endpoints, owner, host, bearer_token, ssl_context)
+        settings = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file)
+        self._backend = open_backend(Engine, endpoints, owner, host, settings)
         self._engine = self._backend.engine
         super().__init__(self._engine, self._engine.close)
         self._engine.start()
@@ -73,7 +84,8 @@ class Client(Scope):
     ) -> Guard:
         """Acquire a lock for a `with` block. The client opens, renews and replaces the session.
 
-        This call acquires the lock, and its result serves one block: entering it again raises Misuse.
+        This call acquires the lock, and its result serves one block: entering it again raises Misuse. As a
+        decorator, the result releases the lock and raises TypeError.
 
         The block should stop when the guard has a `stop_reason`. If the lock was lost or its lease reached the margin
         before the end of the block, leaving it raises LockLost, unless the block has raised an exception. A lost lock

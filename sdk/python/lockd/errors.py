@@ -14,14 +14,46 @@ class Outcome(enum.IntEnum):
     UNKNOWN = 2  # the request may have taken effect, or may do so later
 
 
+class Phrase(str):
+    """Words about a lock. An error takes its `lock_name` from the phrase that names its operation."""
+
+    lock_name: str | None = None
+
+    def after(self, words: str) -> Phrase:
+        return about(f"{words} {self}", self.lock_name)
+
+
+def about(words: str, lock_name: str | None) -> Phrase:
+    phrase = Phrase(words)
+    phrase.lock_name = lock_name
+    return phrase
+
+
 class Error(Exception):
-    """Base class of lockd errors. Raised directly for a status that has no subclass."""
+    """Base class of lockd errors. Raised directly for a status that has no subclass.
+
+    Attributes:
+        lock_name: The lock or election of the failed call, the first of several, or None if the call has none.
+        unavailable: The cause is an outage or a limit, and not another holder.
+    """
 
     number = 0  # the status code that this class represents
+    lock_name: str | None = None
+    unavailable = False
 
-    def __init__(self, doing: str, status: int | None = None, reason: str = "", *, text: str = "") -> None:
+    def __init__(
+        self,
+        doing: str,
+        status: int | None = None,
+        reason: str = "",
+        *,
+        text: str = "",
+        unavailable: bool | None = None,
+    ) -> None:
         """`doing` names the operation. `text` replaces the description of the status, and `reason` follows it."""
         self.status = self.number if status is None else status
+        self.lock_name = doing.lock_name if isinstance(doing, Phrase) else None
+        self.unavailable = _shows_outage(self.status, reason) if unavailable is None else unavailable
         text = text or describe(self.status)[2]
         reason = reason.removeprefix(f"{text}: ")
         super().__init__(f"{doing}: {text}" + (f" ({reason})" if reason and reason != text else ""))
@@ -37,7 +69,14 @@ class Error(Exception):
         return Outcome(describe(self.status)[1])
 
     def __reduce__(self) -> tuple[object, ...]:
-        return _restore, (type(self), self.status, self.args)
+        fields = {"lock_name": self.lock_name, "unavailable": self.unavailable}
+        return _restore, (type(self), self.status, self.args), fields
+
+
+def _shows_outage(status: int, reason: str) -> bool:
+    if status in (NotHolder.number, SessionExpired.number):  # the causes in lockd_session_last_error(3)
+        return "no connection" in reason or "no quorum" in reason
+    return _classes.get(status) in (Busy, Deadline, DiskFull, LeaderChanged, Limit, NotLeader, Unreachable)
 
 
 def _restore(kind: type[Error], status: int, args: tuple[object, ...]) -> Error:

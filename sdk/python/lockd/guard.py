@@ -16,6 +16,7 @@ from lockd.core.attempt import Attempt, GuardBase, Request
 from lockd.core.attempt import StopReason as StopReason
 from lockd.core.callbacks import Job
 from lockd.core.clock import now
+from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.engine import Notifier
 from lockd.core.lock_options import LockOptions
 from lockd.core.signal_safe_context import DirectScope, Scope
@@ -73,7 +74,7 @@ def _refuse_entry() -> NoReturn:
     raise Misuse("entering a lock's block", text="it was entered before; call lock() for each block")
 
 
-class Guard(DirectScope, GuardBase):
+class Guard(DirectScope, GuardBase, NoDecorator):
     """The lock that Client.lock() or Client.lead() holds. Its lease is renewed until the code has returned."""
 
     def __init__(self, client: Client | None, attempt: Attempt, cancellation: Cancellation) -> None:
@@ -111,10 +112,15 @@ class Guard(DirectScope, GuardBase):
         operation, job = self._attempt.new_value_change(value)
         operation.run(job, check_timeout(timeout))
 
+    def _release_unused(self, error: TypeError) -> None:
+        with self:
+            self._attempt.needs_cooldown = False  # the job has not run
+            raise error
+
     def _wait(self, ready: Callable[[], object], timeout: float | None) -> None:
         attempt = self._attempt
         deadline = math.inf if check_timeout(timeout) is None else now() + (timeout or 0)
-        attempt.engine.check_may_wait(f"waiting for the end of {attempt.options.subject}")
+        attempt.engine.check_may_wait(attempt.options.subject.after("waiting for the end of"))
         while not ready() and (left := deadline - now()) > 0:
             self._cancellation._wait(attempt, ready, min(left, attempt.until_margin()))
 

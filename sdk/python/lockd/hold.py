@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from lockd.core import direct_call
 from lockd.core.claim import Claim, ClaimBase, GrantClaim
 from lockd.core.claim import Recall as Recall
+from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.engine import GRACE, with_grace
 from lockd.core.claim_with_options import Flag as Flag  # noqa: F401
 from lockd.core.claim_with_options import HoldBase, HoldClaim
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 _start_leave = operator.methodcaller("start_leave")
 
 
-class _Held(DirectScope, ClaimBase):
+class _Held(DirectScope, ClaimBase, NoDecorator):
     _exit_timeout: float | None
 
     def __init__(self, session: Session, claim: Claim) -> None:
@@ -34,13 +35,13 @@ class _Held(DirectScope, ClaimBase):
 
     def wait_recalled(self, timeout: float | None = None) -> Recall | None:
         """Wait until the lock is recalled or lost, and return `recall`. Returns None after `timeout` seconds."""
-        self._claim.engine.check_may_wait(f"waiting for a recall of {self._claim.subject}")
+        self._claim.engine.check_may_wait(self._claim.subject.after("waiting for a recall of"))
         self._claim.wait_for(self._claim.get_recall, check_timeout(timeout))
         return self.recall
 
     def wait_lost(self, timeout: float | None = None) -> bool:
         """Wait until `recall` is TAKEN and return True. Returns False after `timeout` seconds."""
-        self._claim.engine.check_may_wait(f"waiting for the loss of {self._claim.subject}")
+        self._claim.engine.check_may_wait(self._claim.subject.after("waiting for the loss of"))
         return self._claim.wait_for(self._claim.is_lost, check_timeout(timeout))
 
     def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.engine import GRACE
 from lockd.core.named_lease import DEFAULT_TIMEOUT, LeaseBase, LeaseState
 from lockd.core.signal_safe_context import Scope
@@ -13,7 +14,7 @@ if TYPE_CHECKING:
     from lockd.client import Client
 
 
-class Lease(Scope, LeaseBase):
+class Lease(Scope, LeaseBase, NoDecorator):
     """A lease by name, from Client.acquire_lease() or Client.lease(). Leaving its `with` block releases it.
 
     Nothing renews the lease in the background. Call renew() before `remaining` reaches 0.

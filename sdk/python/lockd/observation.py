@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from lockd.core.callbacks import callback
 from lockd.core.engine import Engine
 from lockd.core.subscription import Subscription, on_refused
+from lockd.errors import about
 from lockd.library import NAME_RULE, EventFunction, EventRecord, Observer, atomic, library, to_bytes
 from lockd.stream import Stream
 
@@ -63,7 +64,7 @@ def check_arguments(election: str, after: int) -> bytes | None:
 
 class ElectionSubscription(Subscription[Event]):
     def __init__(self, engine: Engine, election: str, after: int) -> None:
-        super().__init__(engine, f"observing {election!r}", NAME_RULE, library.lockd_observe_stop)
+        super().__init__(engine, about(f"observing {election!r}", election), NAME_RULE, library.lockd_observe_stop)
         encoded = check_arguments(election, after)
         self._options = Observer(ctypes.sizeof(Observer), encoded, after, _on_event, on_refused, self.number)
 

@@ -15,6 +15,7 @@ from types import TracebackType
 from lockd import aio_guard, guard
 from lockd.core.attempt import LOSS_TEXTS, Attempt, StopReason
 from lockd.core.callbacks import Job
+from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.engine import Engine, Operation
 from lockd.core.lock_options import LockOptions, to_names
 from lockd.errors import LockLost, Misuse, NotHolder
@@ -51,7 +52,7 @@ class _FakeAttempt(Attempt):
         return math.inf
 
     def new_value_change(self, value: str) -> tuple[Operation, Job]:
-        change = Operation(self.engine, f"changing the value of {self.options.subject}")
+        change = Operation(self.engine, self.options.subject.after("changing the value of"))
         if len(to_bytes(value, "value") or b"") > 4096 or re.search(r"[\0-\x1f\x7f-\x9f]", value or ""):
             raise Misuse(change.doing, text="a value must be at most 4096 bytes without control characters")
         if not self.is_ending():
@@ -70,7 +71,7 @@ class _FakeAttempt(Attempt):
 
     def check_kept(self) -> None:
         if text := LOSS_TEXTS.get(self._signals["ending"]):
-            raise LockLost(f"holding {self.options.subject}", text=text)
+            raise LockLost(self.options.subject.after("holding"), text=text)
 
 
 class _Controls:
@@ -104,7 +105,7 @@ class FakeGuard(_Controls, guard.Guard):
         super().__init__(None, self._fake, guard.Cancellation())
 
 
-class AsyncFakeGuard(_Controls, aio_guard.Guard):
+class AsyncFakeGuard(_Controls, aio_guard.Guard, NoDecorator):
     """The same for lockd.aio.Guard. Call signal() on the event loop; it cancels the task in the `async with` block."""
 
     def __init__(self, name: str | Sequence[str] = "test", token: int = 1, *, remaining: float = 10.0) -> None:

@@ -394,8 +394,14 @@ async def run_with_asyncio(client):
                 break
 
 
+def credential_files() -> dict[str, str]:
+    variables = {"bearer_token_file": "DRIVER_TOKEN_FILE", "ca_file": "DRIVER_CA_FILE", "cert_file": "DRIVER_CERT_FILE",
+                 "key_file": "DRIVER_KEY_FILE"}
+    return {argument: os.environ[variable] for argument, variable in variables.items() if os.getenv(variable)}
+
+
 async def main_with_asyncio():
-    async with lockd.aio.Client(ENDPOINTS) as client:
+    async with lockd.aio.Client(ENDPOINTS, **credential_files()) as client:
         report("ready")
         await run_with_asyncio(client)
         if STAYS:
@@ -411,7 +417,7 @@ def connect_and_run():
     if USES_ASYNCIO:
         asyncio.run(main_with_asyncio())
         return
-    with lockd.Client(ENDPOINTS) as client:
+    with lockd.Client(ENDPOINTS, **credential_files()) as client:
         report("ready")
         run_with_threads(client)
         if STAYS:
@@ -424,9 +430,9 @@ def await_next():
         read_commands(None, None, None)
     os.write(1, f"idle {IDENTIFIER}\n".encode())
     words = NEXT.get()
-    for variable in [variable for variable in os.environ if variable.startswith("CONFORMANCE_")]:
+    for variable in [variable for variable in os.environ if variable.startswith(("CONFORMANCE_", "DRIVER_"))]:
         del os.environ[variable]
-    while words and words[0].startswith("CONFORMANCE_"):
+    while words and words[0].startswith(("CONFORMANCE_", "DRIVER_")):
         os.environ.update([words.pop(0).split("=", 1)])
     return words
 

@@ -18,6 +18,7 @@ sed -nE "s/.* skipped '(.*)'$/skipped: \1/p" "$folder/out" | sort -u # unittest'
 awk -v out="$folder/shown" '/^```$/ {on = 0} on {print > (out n ".py")} /^```python$/ {on = 1; n++}' "$source/docs/PYTHON.md"
 [ -s "$folder/shown1.py" ] || fail "docs/PYTHON.md shows no programs"
 for program in "$folder"/shown*.py; do
+	! grep -q prometheus_client "$program" || continue # tests/sdk/python/test_metrics.py runs it
 	expect_exit 0 timeout $patience "$python" -W always "$program"
 	[ ! -s "$folder/err" ] || fail "$(cat "$program" "$folder/err")"
 done

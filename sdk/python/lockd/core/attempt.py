@@ -62,11 +62,11 @@ class Attempt(Operation):
     """
 
     def __init__(self, engine: Engine, options: LockOptions) -> None:
-        super().__init__(engine, f"acquiring {options.subject}", NAMES_RULE if options.names[1:] else NAME_RULE)
+        super().__init__(engine, options.subject.after("acquiring"), NAMES_RULE if options.names[1:] else NAME_RULE)
         self.options = options
         self.tokens: dict[str, int] = {}
         self.needs_cooldown = options.period_ms > 0
-        self.left = Operation(self.engine, f"releasing {options.subject}")
+        self.left = Operation(self.engine, options.subject.after("releasing"))
         """Finishes when the lock is released or the request is withdrawn, or when a release need not wait."""
         self._signals: dict[str, StopReason] = {}  # "stop" and "ending"; setdefault() keeps the first of any thread
 
@@ -177,7 +177,7 @@ class GuardBase:
     def decline_cooldown(self) -> None:
         """Release the lock without the cooldown of `once_per` when the block ends, so that the job can be retried."""
         if self._attempt.is_released():
-            raise Misuse(f"declining the cooldown of {self._attempt.options.subject}",
+            raise Misuse(self._attempt.options.subject.after("declining the cooldown of"),
                          text="the block has ended; call decline_cooldown() inside it, or run `lockctl wake`")
         self._attempt.needs_cooldown = False
 

@@ -16,7 +16,7 @@ from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.engine import Operation
 from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
 from lockd.core.green_threads import get_native_id
-from lockd.errors import Cancelled, Closed, NotHolder, WaitDeadline
+from lockd.errors import Cancelled, Closed, NotHolder, Phrase, WaitDeadline, about
 from lockd.library import NAME_RULE, Direct, GrantFunction, atomic, check_timeout, queries, to_bytes, to_ms
 
 _ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wait` is
@@ -52,13 +52,13 @@ class Claim(Operation):
     def __init__(
         self,
         lease: Lease,
-        subject: str,
+        subject: Phrase,
         wait: float | None,
         timeout: float | None,
         on_recall: Callable[[Recall], object] | None,
         misuse: str,
     ) -> None:
-        super().__init__(lease.engine, f"acquiring {subject}", misuse, lease)
+        super().__init__(lease.engine, subject.after("acquiring"), misuse, lease)
         self.wait_ms = to_ms(wait, "wait")
         self.timeout = check_timeout(timeout)
         if timeout is None and wait:
@@ -79,7 +79,10 @@ class Claim(Operation):
         return self._is_released_by_job or self._is_released_directly()
 
     def new_release(self) -> Operation:
-        return Operation(self.engine, f"releasing {self.subject}", "", self.lease)
+        return Operation(self.engine, self.subject.after("releasing"), "", self.lease)
+
+    def may_be_queued(self) -> bool:
+        return self.wait_ms != 0 and not self.lease.last_error()  # which reports an overdue renewal
 
     def get_recall(self) -> Recall | None:
         recall = Recall.TAKEN if self.released else self.query_recall()
@@ -105,7 +108,7 @@ class Claim(Operation):
 
     def new_value_change(self, value: str) -> tuple[Operation, Job]:
         """Return the operation and the job that starts it."""
-        operation = Operation(self.engine, f"changing the value of {self.subject}", NAME_RULE, self.lease)
+        operation = Operation(self.engine, self.subject.after("changing the value of"), NAME_RULE, self.lease)
         job = partial(self._set_value, operation, to_bytes(value, "value"))
         self.leave_by_job()
         return operation, job
@@ -307,7 +310,7 @@ class GrantClaim(Claim):
         on_recall: Callable[[Recall], object] | None = None,
     ) -> None:
         self._name, self._value = to_bytes(name, "a name") or b"", to_bytes(value, "value")
-        super().__init__(lease, f"the lock {name!r}", wait, timeout, on_recall, NAME_RULE)
+        super().__init__(lease, about(f"the lock {name!r}", name), wait, timeout, on_recall, NAME_RULE)
         self.name = name
         self.token = self.revision = 0
 

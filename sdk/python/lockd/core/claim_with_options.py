@@ -14,7 +14,7 @@ from lockd.core.callbacks import Job, callback
 from lockd.core.claim import Claim, ClaimBase, Recall, on_release
 from lockd.core.engine import Operation
 from lockd.core.session_state import Lease
-from lockd.errors import Closed, NotHolder
+from lockd.errors import Closed, NotHolder, about
 from lockd.library import (
     NAME_RULE,
     RELEASE_NOWAIT,
@@ -71,7 +71,8 @@ class HoldClaim(Claim):
     ) -> None:
         encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
         count, size = check_permits(permits) if permits else (0, 0)
-        super().__init__(lease, f"the locks {', '.join(map(repr, names))}", wait, timeout, on_recall, _RULE)
+        subject = about(f"the locks {', '.join(map(repr, names))}", names[0] if names else None)
+        super().__init__(lease, subject, wait, timeout, on_recall, _RULE)
         flags = zip(_FLAGS, (shared, cache, unless_cooldown, unless_deadlock))
         self._request = With(
             size=ctypes.sizeof(With),
@@ -105,8 +106,8 @@ class HoldClaim(Claim):
 
     def new_downgrade(self) -> Operation:
         self.leave_by_job()
-        return Operation(self.engine, f"downgrading {self.subject} to shared mode", "requires a single held lock",
-                         self.lease)
+        doing = about(f"downgrading {self.subject} to shared mode", self.subject.lock_name)
+        return Operation(self.engine, doing, "requires a single held lock", self.lease)
 
     def query_recall(self) -> int:
         recall: int = queries.lockd_hold_recall(self._handle)

@@ -20,7 +20,7 @@ from lockd.core.callback_thread import CallbackThread
 from lockd.core.callbacks import Job, numbers, receivers
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
-from lockd.errors import Closed, Deadline, Forked, Misuse, NoMemory, SessionExpired, Unreachable, check, error_of
+from lockd.errors import Closed, Deadline, Forked, Limit, Misuse, NoMemory, SessionExpired, Unreachable, check, error_of
 from lockd.library import Options, check_timeout, library, queries, take, to_bytes
 
 if TYPE_CHECKING:
@@ -115,7 +115,7 @@ class Operation(Notifier):
 
     def finish(self, status: int, reason: str = "") -> None:
         if self.status is None:
-            self.reason = reason
+            self.reason = self.engine.last_error() if status == Limit.number and not reason else reason
             self.status = status
             self.notify()
 
@@ -149,7 +149,17 @@ class Operation(Notifier):
             raise error_of(Forked.number if self.engine.is_forked() else Closed.number, self.doing)
         self.timed_out = True
         self.engine.post_barrier()
-        raise self.deadline_error(self.doing, reason=self.engine.last_error())
+        raise self.timeout_error(self.deadline_error, self.engine.last_error())
+
+    def may_be_queued(self) -> bool:
+        """Whether a working cluster may leave the request unanswered, because its lock is taken."""
+        return False
+
+    def timeout_error(self, kind: type[Deadline], reason: str) -> Deadline:
+        """The C library does not report that a request has entered the queue, so this looks for signs of an outage."""
+        has_sign = any(sign in reason for sign in ("no leader", "no quorum", "does not answer"))
+        is_outage = kind is not Deadline or has_sign or not self.may_be_queued()
+        return kind(self.doing, reason=reason, unavailable=is_outage)
 
     def run(self, job: Job, timeout: float | None) -> None:
         """Post the job that starts this operation, block until the operation ends, and raise if it has failed."""

@@ -55,6 +55,9 @@ class LockAttempt(Attempt):
         self._exit_results: list[Any] = []
         self._revealed_loss: StopReason | None = None  # by the result of the release
 
+    def may_be_queued(self) -> bool:
+        return self.has_session and not self.is_done() and self.claim.may_be_queued()
+
     # ---- For any thread, after the grant ----
 
     def remaining(self) -> float:
@@ -78,7 +81,7 @@ class LockAttempt(Attempt):
         return _RELEASE_SECONDS if error is None or needs_cooldown else GRACE
 
     def check_kept(self) -> None:
-        doing = f"holding {self.options.subject}"
+        doing = self.options.subject.after("holding")
         loss = self._loss()
         if self.engine.has_ended() and (loss is StopReason.LOST or not self._has_returned()):
             raise LockLost(doing, text="the client was closed before the code returned")

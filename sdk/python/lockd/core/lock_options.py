@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from lockd.core.claim_with_options import check_permits
-from lockd.errors import Misuse
+from lockd.errors import Misuse, about
 from lockd.library import check_seconds, to_bytes, to_cooldown_ms, to_ms
 
 _DEFAULT_TTL = 10.0  # the cluster's minimum can be higher
@@ -49,9 +49,9 @@ class LockOptions:
         self.release_nowait, self.shared, self.permits = release_nowait, shared, permits
         self.period_ms = 0 if once_per is None else self._check_period(once_per)
         self.session_key = ttl, label
-        self.subject = f"the lock {names[0]!r}" if len(names) == 1 else f"the locks {', '.join(map(repr, names))}"
+        self.subject = about(f"the lock{'s' if names[1:] else ''} {', '.join(map(repr, names))}", names[0])
         if len(set(names)) < len(names):
-            raise Misuse(f"acquiring {self.subject}", text="a name is listed twice; give distinct names")
+            raise Misuse(self.subject.after("acquiring"), text="a name is listed twice; give distinct names")
 
     def check_wait(self, wait: float | None) -> float | None:
         """Return the wait limit that applies."""

@@ -144,7 +144,7 @@ class LockRequest:
         """Shorten a wait to the deadline, or raise if that has passed."""
         left = self._deadline - now()
         if left <= 0:
-            raise self._deadline_error(self.attempt.doing, reason=self.attempt.engine.last_error())
+            raise self.attempt.timeout_error(self._deadline_error, self.attempt.engine.last_error())
         return min(seconds, left)
 
     def _warn(self, problem: str) -> None:

@@ -12,7 +12,9 @@ from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.claim import timeout_of_wait
 from lockd.core.clock import now
 from lockd.core.engine import Engine, Operation, with_grace
-from lockd.errors import Deadline, Denied, Invalid, Limit, Mismatch, NotHolder, Recalled, Unreachable, WaitDeadline
+from lockd.errors import (
+    Deadline, Denied, Invalid, Limit, Mismatch, NotHolder, Recalled, Unreachable, WaitDeadline, about
+)
 from lockd.library import (
     NAME_RULE,
     LeaseChange,
@@ -96,7 +98,7 @@ class LeaseCall(Operation):
     """One call of <lockd/lease.h>. The caller posts send() and waits for up to `patience` seconds."""
 
     def __init__(self, state: LeaseState, doing: str, timeout: float | None) -> None:
-        super().__init__(state.engine, f"{doing} {state.name!r}", _ARGUMENT_RULE)
+        super().__init__(state.engine, about(f"{doing} {state.name!r}", state.name), _ARGUMENT_RULE)
         self.state = state
         self.timeout_ms = to_ms(timeout, "timeout")
         self.patience = with_grace(timeout)
@@ -196,7 +198,12 @@ class LeaseAcquire(LeaseCall):
     def check(self) -> None:
         if self._ends_with_wait and self.status in (Deadline.number, Unreachable.number):
             raise WaitDeadline(self.doing, reason=self.reason)
+        if self.status == Deadline.number:
+            raise self.timeout_error(Deadline, self.reason)
         super().check()
+
+    def may_be_queued(self) -> bool:
+        return self._request.wait_ms != 0 and not self.reason
 
     def abandon(self) -> None:
         """The caller has left without the result."""

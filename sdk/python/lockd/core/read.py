@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from lockd.core.engine import ATTEMPT_MS, Engine, Operation
-from lockd.errors import NotFound
+from lockd.errors import NotFound, about
 from lockd.library import NAME_RULE, LockInfo, LockList, SessionList, library, to_bytes, to_ms
 from lockd.library import SessionInfo as SessionRecord
 
@@ -79,7 +79,7 @@ class HolderRead(Read[Holder]):
     attempt_ms = ATTEMPT_MS
 
     def __init__(self, engine: Engine, name: str, timeout: float | None) -> None:
-        super().__init__(engine, f"reading the holder of {name!r}", NAME_RULE, timeout)
+        super().__init__(engine, about(f"reading the holder of {name!r}", name), NAME_RULE, timeout)
         self._name = to_bytes(name, "a name")
 
     def fetch(self, timeout_ms: int) -> int:

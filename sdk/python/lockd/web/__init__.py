@@ -8,10 +8,9 @@ not even a logging handler.
 
 from __future__ import annotations
 
-import ssl
 from functools import partial
 
-from lockd.backend import Backend
+from lockd.backend import Backend, WebSettings
 from lockd.errors import Misuse
 from lockd.web.engine import WebEngine
 from lockd.web.gateways import Gateways
@@ -28,8 +27,8 @@ _ALTERNATIVES = {
 
 
 class WebBackend(Backend):
-    def __init__(self, urls: str, token: str | None, tls: ssl.SSLContext | None, *, for_asyncio: bool) -> None:
-        self.engine = engine = WebEngine(Gateways(urls, token, tls), for_asyncio)
+    def __init__(self, urls: str, settings: WebSettings, *, for_asyncio: bool) -> None:
+        self.engine = engine = WebEngine(Gateways(urls, settings), for_asyncio)
         self.new_request = partial(WebLock, engine)
         self.new_lease_acquire = partial(WebLeaseAcquire, engine)
         self.new_lease_state = partial(WebLeaseState, engine)

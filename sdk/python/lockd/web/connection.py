@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import http.client
 import json
+import ssl
 from collections.abc import Callable
 from typing import Any, TypeVar, cast
 
@@ -56,7 +57,8 @@ class Connection(asyncio.Protocol):
     _transport: asyncio.Transport
     _response: http.client.HTTPResponse
 
-    def __init__(self) -> None:
+    def __init__(self, tls: ssl.SSLContext | None = None) -> None:
+        self.tls = tls  # the client's context when it opened the connection
         self._input = _Input()
         self._error: Exception | None = None
         self._changed = asyncio.Event()

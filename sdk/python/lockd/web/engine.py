@@ -210,6 +210,8 @@ class WebEngine(Engine):
             poll()
         if self.checks and self._callers_loop and self._callers_loop.is_running():
             self.deliver(self.run_checks)
+        if self.parts:
+            self.gateways.credentials.read_if_due()
         self.gateways.close_idle()
         self.close_if_unused()
 
@@ -226,6 +228,7 @@ class WebOperation(Operation, Part):
     _task: asyncio.Task[None] | None = None
     _timer: asyncio.TimerHandle | None = None
     _last_failure = ""
+    _is_outage = True  # according to the latest attempt, and before the first answer
 
     def notify(self) -> None:
         self.engine.deliver(super().notify)
@@ -255,10 +258,13 @@ class WebOperation(Operation, Part):
 
     def _time_out(self) -> None:
         text = "no gateway served the request in time" if self._last_failure else ""
-        self.fail(self.deadline_error(self.doing, reason=self._last_failure, text=text))
+        self.fail(self.deadline_error(self.doing, reason=self._last_failure, text=text, unavailable=self._is_outage))
 
     def report(self, failure: Failure) -> None:
-        self._last_failure = str(failure)
+        self._last_failure, self._is_outage = str(failure), failure.is_outage()
+
+    def report_queued(self) -> None:
+        self._last_failure, self._is_outage = "", False
 
     def fail(self, error: Exception) -> None:
         if not self.is_done():

@@ -11,6 +11,7 @@ from functools import partial
 
 from lockd.core.clock import now
 from lockd.web.connection import Connection, Document
+from lockd.web.credentials import Snapshot
 from lockd.web.engine import WebEngine
 from lockd.web.failure import Failure, of_exception, of_response
 from lockd.web.gateways import Gateway, Pool, Target
@@ -28,13 +29,17 @@ class Failures:
 
     last: Failure
 
-    def __init__(self, engine: WebEngine, report: Callable[[Failure], None] | None) -> None:
-        self.count = 0
+    def __init__(self, engine: WebEngine, report: Callable[[Failure], None] | None, is_endless: bool) -> None:
+        """`is_endless` is for a campaign or an observation, which waits for new credentials as in an outage."""
+        self.count, self._is_endless = 0, is_endless
         self._engine, self._gateways, self._report = engine, engine.gateways, report
-        self._misconfigured: set[Gateway] = set()
+        self._misconfigured: dict[Gateway, Snapshot] = {}  # with the credentials of the attempt
+        self._limits: dict[Target, Failure] = {}
 
-    def add(self, target: Target, failure: Failure) -> None:
+    def add(self, target: Target, failure: Failure, used: Snapshot | None = None) -> None:
         self.count += 1
+        if failure.is_misconfiguration:
+            self._gateways.note_refusal(target)
         self._gateways.avoid(target)
         may_need_tls = failure.is_disconnect and not (target.gateway.uses_tls or target.gateway.has_answered)
         failure.args = (f"{target}: {failure}" + may_need_tls * "; if the gateway uses TLS, write https://",)
@@ -42,16 +47,32 @@ class Failures:
         if target.address:
             if target.gateway in self._misconfigured:
                 return
-        elif failure.is_misconfiguration and not (failure.is_unrouted and target.gateway.has_answered):
-            self._misconfigured.add(target.gateway)
+        elif used and failure.is_misconfiguration and not self._may_pass(target, failure):
+            self._misconfigured[target.gateway] = used
         else:
-            self._misconfigured.discard(target.gateway)
+            self._misconfigured.pop(target.gateway, None)
         self.last, self._engine.last_failure = failure, str(failure)
-        if self._report:
-            self._report(failure)
+        self._limits.pop(target, None)
+        if failure.status == "LIMIT":
+            self._limits[target] = failure
+        if self._report:  # a gateway that is down must not hide the limit that another one reports
+            self._report(next(iter(self._limits.values()), failure))
 
-    def are_permanent(self) -> bool:
-        return len(self._misconfigured) == len(self._gateways.all) and self.count >= len(self._gateways.targets())
+    def _may_pass(self, target: Target, failure: Failure) -> bool:
+        if failure.is_unauthenticated and self._is_endless and self._gateways.credentials.has_identity_files:
+            return any(gateway.has_answered for gateway in self._gateways.all)
+        return failure.is_unrouted and target.gateway.has_answered
+
+    async def are_permanent(self) -> bool:
+        """Whether every gateway has refused the settings, and the files contain no other credentials."""
+        if self._are_all_refused():
+            await self._gateways.credentials.await_read()
+        return self._are_all_refused()
+
+    def _are_all_refused(self) -> bool:
+        gateways = self._gateways
+        return (all(self._misconfigured.get(gateway) == gateways.credentials.current for gateway in gateways.all)
+                and self.count >= len(gateways.targets()))
 
     def backoff(self, longest: float = 1.0) -> float:
         """Return the pause before the next attempt. There is one only after each round through the gateways."""
@@ -75,6 +96,7 @@ class Call:
         previous: Call | None = None,
         needs_upgrade: bool = False,
         valid_until: float | None = None,
+        is_campaign: bool = False,
     ) -> None:
         """
         Args:
@@ -84,6 +106,7 @@ class Call:
             previous: The last poll of a waiter, which must keep its queue position.
             needs_upgrade: An older cluster cannot serve the request, so TOO_OLD ends it.
             valid_until: Makes this a background renewal, which only the cluster's verdict on the lease ends.
+            is_campaign: The request belongs to lead().
         """
         self.copies = 0  # that were sent and not refused, so that they may take effect
         self.sent = 0.0  # when the attempt that succeeded was sent
@@ -91,7 +114,7 @@ class Call:
         self._wait, self._needs_upgrade, self._valid_until = wait, needs_upgrade, valid_until
         self._is_new = path == ACQUIRE and not previous
         self._is_persistent, self._is_for_holder = valid_until is not None, path in (RENEW, RELEASE)
-        self._window, self._failures = engine.windows[path], Failures(engine, report)
+        self._window, self._failures = engine.windows[path], Failures(engine, report, is_campaign)
         self._result: asyncio.Future[Document | Failure] = engine.loop.create_future()
         self._running: dict[int, asyncio.Task[None]] = {}  # by their number, from 1
         self._target, self._attempts = engine.gateways.preferred, 0
@@ -205,17 +228,21 @@ class Call:
             limit = self._engine.loop.call_later(wait + ATTEMPT_SECONDS, self._running[number].cancel)
             self._began[number] = now()
 
+        used = self._engine.gateways.credentials.current
         try:
             if number == 1:
                 self.return_connection()  # the pool hands out its latest connection first
             connection = await self._engine.gateways.connect(target, self._pool(target), begin)
+            used = Snapshot(used.token, connection.tls)
             if self._result.done():
                 self._pool(target).put(connection)
             else:
                 await self._exchange(connection, target, wait)
         except Exception as error:
+            if limit:
+                limit.cancel()  # it must not interrupt _fail(), which schedules the next attempt
             if not self._result.done():
-                self._fail(number, target, of_exception(error))
+                await self._fail(number, target, of_exception(error), used)
         finally:
             if limit:
                 limit.cancel()
@@ -249,7 +276,7 @@ class Call:
         self._engine.gateways.preferred, target.gateway.has_answered = target, True
         self._result.set_result(result)
 
-    def _fail(self, number: int, target: Target, failure: Failure) -> None:
+    async def _fail(self, number: int, target: Target, failure: Failure, used: Snapshot) -> None:
         if 400 <= failure.http_status < 500 and failure.http_status != 408:
             self.copies -= 1
         # A gateway can refuse the user by mistake, which must not end the renewals.
@@ -257,11 +284,14 @@ class Call:
         if is_final or (self._needs_upgrade and (failure.http_status, failure.status) == (503, "TOO_OLD")):
             self._finish(target, failure)
             return
-        self._failures.add(target, failure)
-        if self._result.done():  # the receiver of the report has cancelled the call
+        self._failures.add(target, failure, used)
+        if number == self._attempts and not self._has_latest_failed and self._timer:
+            self._timer.cancel()  # a slow read of the files is no silence of the gateway
+        is_permanent = not self._is_persistent and await self._failures.are_permanent()
+        if self._result.done():  # for example, the receiver of the report has cancelled the call
             return
         self._is_at_limit |= self._is_new and failure.status in ("LIMIT", "BUSY")
-        if self._failures.are_permanent() and not self._is_persistent:
+        if is_permanent:
             self._result.set_result(self._failures.last)
         elif number == self._attempts and not self._has_latest_failed:
             self._has_latest_failed = True

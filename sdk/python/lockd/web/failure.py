@@ -19,11 +19,16 @@ class Failure(Exception):
     is_silence = is_disconnect = False
     is_misconfiguration = False  # the URL, the certificate or the credentials are wrong, as opposed to an outage
     is_unrouted = False  # like a proxy without a route to lockd-web, as an ingress is while it restarts
+    is_unauthenticated = False  # the gateway has refused the token or the client certificate
     is_verdict = False  # another gateway would answer the same
 
     def __init__(self, message: str, status: str = "", http_status: int = 0) -> None:
         super().__init__(message)
         self.status, self.http_status = status, http_status
+
+    def is_outage(self) -> bool:
+        """For an attempt that is repeated. A limit counts as an outage."""
+        return not (self.status and self.is_misconfiguration)
 
     def to_error(self, doing: str) -> errors.Error:
         return errors.error_of(NUMBERS.get(self.status, errors.Unreachable.number), doing, text=str(self))
@@ -39,7 +44,7 @@ def of_response(http_status: int, document: Document | None) -> Failure:
     is_verdict = is_refusal and bool(status)
     if status == "MISUSE" and http_status in (401, 403):  # this gateway is read-only, or does not know the user yet
         status, is_verdict = "DENIED", False
-        message += "; check LOCKD_BEARER_TOKEN or bearer_token" if http_status == 401 else ""
+        message += "; check LOCKD_BEARER_TOKEN, bearer_token or the credential files" if http_status == 401 else ""
     elif http_status == 400 and message.startswith(("unknown field", "token and request_id cannot")):
         status, is_verdict, message = "TOO_OLD", False, f"this lockd-web is too old ({message}); upgrade it"
     elif status == "MISUSE" and error.get("field") == "ttl_ms":
@@ -47,6 +52,7 @@ def of_response(http_status: int, document: Document | None) -> Failure:
     failure = Failure(message, status, http_status)
     failure.is_misconfiguration, failure.is_verdict = is_refusal, is_verdict
     failure.is_unrouted = http_status == 404 and not status
+    failure.is_unauthenticated = http_status == 401
     return failure
 
 
@@ -57,11 +63,11 @@ def of_exception(error: BaseException) -> Failure:
         failure = Failure("no response in time from the gateway or from the cluster behind it")
         failure.is_silence = True
     elif isinstance(error, ssl.SSLCertVerificationError):
-        failure = Failure(f"{error}; check the host name, and the CA in LOCKD_TLS_CA or ssl_context")
+        failure = Failure(f"{error}; check the host name, and the CA in LOCKD_TLS_CA, ca_file or ssl_context")
         failure.is_misconfiguration = failure.is_unrouted = True
     elif isinstance(error, ssl.SSLError) and any(word in str(error) for word in _TLS_REFUSALS):
         failure = Failure(f"{error}; check that the gateway serves HTTPS, and accepts any client certificate in use")
-        failure.is_misconfiguration = True
+        failure.is_misconfiguration, failure.is_unauthenticated = True, "ALERT" in str(error)
     else:
         failure = Failure(repr(error)[:200])
         failure.is_disconnect = isinstance(error, ConnectionResetError)

@@ -9,17 +9,18 @@ import collections
 import contextlib
 import ipaddress
 import json
-import os
 import re
 import ssl
 from typing import NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
+from lockd.backend import WebSettings
 from lockd.core.callbacks import Job
 from lockd.core.clock import now
 from lockd.core.green_threads import start_thread
 from lockd.errors import Misuse
 from lockd.web.connection import Connection, Document
+from lockd.web.credentials import Credentials
 from lockd.web.failure import Failure
 from lockd.web.window import Window
 
@@ -117,25 +118,22 @@ class Pool:
         self.answered, self.is_connecting = now(), False
         self._idle.append((connection, self.answered))
 
+    def close_outdated(self, tls: ssl.SSLContext | None) -> None:
+        for connection, _since in self._idle:
+            if connection.tls is not tls:
+                connection.close()
+
     def close(self, idle_seconds: float = 0) -> None:
         while self._idle and self._idle[0][1] + idle_seconds <= now():
             self._idle.popleft()[0].close()
 
 
 class Gateways:
-    def __init__(self, urls: str, token: str | None, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, urls: str, settings: WebSettings) -> None:
         self.all = [Gateway(url) for url in urls.strip().strip(",").split(",")]
         self.preferred = Target(self.all[0])
         self._pools: dict[tuple[Target, bool], Pool] = {}
-        if token is not None and not isinstance(token, str):
-            raise TypeError(f"bearer_token must be a string, not {type(token).__name__}")
-        token = (os.environ.get("LOCKD_BEARER_TOKEN", "") if token is None else token).strip("\ufeff \t\r\n")
-        if not token.isprintable():
-            raise Misuse(_DOING, text="the bearer token contains a control character; copy it again")
-        self._authorization = f"Authorization: Bearer {token}\r\n" if token else ""
-        if tls is not None and (not hasattr(tls, "wrap_bio") or tls.protocol == ssl.PROTOCOL_TLS_SERVER):
-            raise TypeError("ssl_context must be an SSLContext for a client; use ssl.create_default_context()")
-        self._tls = tls or (_default_context() if any(gateway.uses_tls for gateway in self.all) else None)
+        self.credentials = Credentials(settings, any(gateway.uses_tls for gateway in self.all))
 
     def targets(self) -> list[Target]:
         """Return the URLs, and then the addresses of those that have several. The URL itself prefers the first."""
@@ -150,6 +148,13 @@ class Gateways:
         if self.preferred == target:
             self.preferred = self.after(target)
         target.gateway.look_up()
+
+    def note_refusal(self, target: Target) -> None:
+        """Connections outlive a change of the TLS files until this call, which avoids a burst of handshakes."""
+        if self.credentials.has_files:
+            self.credentials.read_soon()
+            for is_for_holders in False, True:
+                self.pool(target, is_for_holders).close_outdated(self.credentials.current.tls)
 
     def pool(self, target: Target, is_for_holders: bool = False) -> Pool:
         """Waiters occupy connections for seconds, so renewals and releases have their own."""
@@ -179,13 +184,14 @@ class Gateways:
 
     async def _dial(self, target: Target, pool: Pool) -> Connection:
         gateway, loop = target.gateway, asyncio.get_running_loop()
-        tls, name = (self._tls, gateway.host.rstrip(".")) if gateway.uses_tls else (None, None)
+        context = self.credentials.current.tls
+        tls, name = (context, gateway.host.rstrip(".")) if gateway.uses_tls else (None, None)
         addresses = [target.address] if target.address else list(await gateway.resolve())
         while True:
             try:
                 pool.is_connecting = True
                 return (await loop.create_connection(
-                    Connection, addresses.pop(0), gateway.port, ssl=tls, server_hostname=name))[1]
+                    lambda: Connection(context), addresses.pop(0), gateway.port, ssl=tls, server_hostname=name))[1]
             except OSError as error:
                 if not addresses or isinstance(error, ssl.SSLError):
                     raise
@@ -193,7 +199,10 @@ class Gateways:
                 pool.is_connecting = False
 
     def format_request(self, gateway: Gateway, path: str, fields: Document) -> bytes:
-        headers = f"HTTP/1.1\r\nHost: {gateway.authority}\r\nUser-Agent: lockd-python\r\n{self._authorization}"
+        self.credentials.read_if_due()
+        token = self.credentials.current.token
+        authorization = f"Authorization: Bearer {token}\r\n" if token else ""
+        headers = f"HTTP/1.1\r\nHost: {gateway.authority}\r\nUser-Agent: lockd-python\r\n{authorization}"
         if not path.startswith("lease/"):
             return f"GET {gateway.path}/v1/{path}?{urlencode(fields, quote_via=quote)} {headers}\r\n".encode()
         body = json.dumps(fields)  # in ASCII
@@ -205,11 +214,3 @@ class Gateways:
             if pool.answered + idle_seconds <= now():
                 del self._pools[key]
             pool.close(idle_seconds)
-
-
-def _default_context() -> ssl.SSLContext:
-    path = os.environ.get("LOCKD_TLS_CA", "").strip()
-    try:
-        return ssl.create_default_context(cafile=None if path in ("", "off") else path)
-    except OSError as error:
-        raise Misuse(_DOING, text=f"cannot read LOCKD_TLS_CA={path}: {error}; name a file in PEM format") from None

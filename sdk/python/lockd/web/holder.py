@@ -8,7 +8,7 @@ import json
 
 from lockd.core.read import Holder, HolderRead
 from lockd.core.subscription import Subscription
-from lockd.errors import Closed
+from lockd.errors import Closed, about
 from lockd.observation import Event, EventKind, check_arguments
 from lockd.web.connection import Connection, Document
 from lockd.web.engine import Warnings, WebEngine, WebOperation
@@ -49,11 +49,12 @@ class WebObservation(WebOperation, Subscription[Event]):
     """Follows the server-sent events of one gateway at a time."""
 
     def __init__(self, engine: WebEngine, election: str, after: int) -> None:
-        Subscription.__init__(self, engine, f"observing {election!r}", "", lambda _handle: None)
+        Subscription.__init__(self, engine, about(f"observing {election!r}", election), "", lambda _handle: None)
         self._query: Document = {"name": check_arguments(election, after) or "", **({"since": after} if after else {})}
-        self._warnings, self._failures = Warnings(engine), Failures(engine, self.report)
+        self._warnings, self._failures = Warnings(engine), Failures(engine, self.report, is_endless=True)
         self._fields: dict[str, str] = {}  # of the incomplete event
         self._state: object = None  # of the last event
+        self._used = engine.gateways.credentials.current  # by the latest attempt
 
     def check_connection(self) -> None:
         self._warnings.log()
@@ -84,8 +85,8 @@ class WebObservation(WebOperation, Subscription[Event]):
                 break
             if failure.is_silence:  # the idle connections may be broken too
                 self.engine.gateways.pool(target).close()
-            self._failures.add(target, failure)
-            if self._failures.are_permanent():
+            self._failures.add(target, failure, self._used)
+            if await self._failures.are_permanent():
                 failure = self._failures.last
                 break
             await asyncio.sleep(self._failures.backoff())
@@ -107,9 +108,11 @@ class WebObservation(WebOperation, Subscription[Event]):
         gateways, rest, self._fields = self.engine.gateways, b"", {}
         start_seconds = _START_SECONDS + min(self._failures.count, ATTEMPT_SECONDS)
         connection: Connection | None = None
+        self._used = gateways.credentials.current
         try:
             allow(start_seconds)  # for the handshakes of other requests
             connection = await gateways.connect(target, gateways.pool(target), lambda: allow(start_seconds))
+            self._used = self._used._replace(tls=connection.tls)
             status = await connection.send(gateways.format_request(target.gateway, "observe", self._query))
             if status != 200:
                 return of_response(status, await connection.read_document())
@@ -134,7 +137,7 @@ class WebObservation(WebOperation, Subscription[Event]):
         elif line.startswith(": unavailable") and self.engine.gateways.targets()[1:]:
             raise Failure("the gateway cannot reach the cluster")
         elif line == ":":  # a heartbeat; a resumed stream may have no event for days
-            self._failures = Failures(self.engine, self.report)
+            self._failures = Failures(self.engine, self.report, is_endless=True)
         elif not line:
             self._dispatch(self._fields.pop("id", ""), json.loads(self._fields.pop("data", "{}")))
 
@@ -146,7 +149,7 @@ class WebObservation(WebOperation, Subscription[Event]):
             self._query["since"] = position
         if kind is None:
             return
-        self._failures = Failures(self.engine, self.report)
+        self._failures = Failures(self.engine, self.report, is_endless=True)
         token = int(change.get("token") or 0)
         value, owner, host = (change.get(key) or "" for key in ("value", "owner", "host"))
         if self._state != (kind, token, value):

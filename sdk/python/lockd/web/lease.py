@@ -16,7 +16,7 @@ from typing import Optional
 from lockd.core.clock import now
 from lockd.errors import Deadline, WaitDeadline
 from lockd.web.connection import Document
-from lockd.web.engine import Warnings, WebEngine
+from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import ACQUIRE, BACKOFF_MIN, HEDGE_MAX, HEDGE_MIN, RELEASE, RENEW, SHORT_POLL, Call
 from lockd.web.failure import Failure
 
@@ -30,6 +30,8 @@ _QUEUE_TTL = 10.0  # the cluster keeps the position of a silent waiter for this 
 
 class Terms:
     """What an acquire asks for. `fields` are those of the route, without the name, the request ID and the wait."""
+
+    is_campaign = False
 
     def __init__(self, wait: float | None, timeout: float | None, margin: float | None, **fields: object) -> None:
         self.fields: Document = {"label": _default_label(os.getpid())}
@@ -77,7 +79,7 @@ class RemoteLease:
         self.end = sent + response["lease_ms"] / 1000
         self._version = max(self._version, response.get("ttl_version") or 0)
 
-    async def acquire(self, terms: Terms, report: Report, warnings: Warnings, hold_ms: int) -> None:
+    async def acquire(self, terms: Terms, caller: WebOperation, warnings: Warnings, hold_ms: int) -> None:
         """After a failure or a cancellation, the caller must call withdraw()."""
         self.ttl, self._sends_id = terms.fields.get("ttl_ms", 0) / 1000 or self.ttl, terms.mode == "shared"
         fields = {**terms.fields, "name": self.name, "hold_ms": hold_ms}
@@ -86,7 +88,7 @@ class RemoteLease:
             if self._owns_id:
                 self._id = os.urandom(16).hex()
             try:
-                return await self._await_grant(terms, {**fields, "request_id": self._id}, report, warnings)
+                return await self._await_grant(terms, {**fields, "request_id": self._id}, caller, warnings)
             except Failure as failure:
                 # The request can lose its position or its grant, for example while this process is paused.
                 if not self._owns_id or failure.status not in ("CANCELLED", "RECALLED"):
@@ -99,12 +101,13 @@ class RemoteLease:
             self._poll = None
             await asyncio.sleep(BACKOFF_MIN)
 
-    async def _await_grant(self, terms: Terms, fields: Document, report: Report, warnings: Warnings) -> None:
+    async def _await_grant(self, terms: Terms, fields: Document, caller: WebOperation, warnings: Warnings) -> None:
         began, wait, warning, late_token = now(), self._take_first_poll(), "", None
         while True:
             wait = max(0.001, min(wait, terms.wait_until - now())) if terms.may_wait else 0
-            poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=report, wait=wait,
-                                     previous=self._poll, needs_upgrade=bool(terms.mode))
+            poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=caller.report,
+                                     wait=wait, previous=self._poll, needs_upgrade=bool(terms.mode),
+                                     is_campaign=terms.is_campaign)
             response = await poll.run()
             self._was_accepted, self._may_arrive = True, self._may_arrive or poll.copies > 1
             if late_token not in (None, response.get("token")):
@@ -114,6 +117,7 @@ class RemoteLease:
                 if self._is_usable(terms, response, poll.sent):
                     break
             else:
+                caller.report_queued()
                 if not warning and (warning := response.get("warning") or ""):
                     warnings.add(f"{warning}; still trying", "wait")
                 if now() >= terms.wait_until:

@@ -29,7 +29,7 @@ _ENDED = "the lock was lost or released"
 
 
 class WebLock(WebOperation, Attempt):
-    """This is also its own attempt.Request. A campaign needs no rules of its own."""
+    """This is also its own attempt.Request."""
 
     def __init__(
         self,
@@ -47,7 +47,7 @@ class WebLock(WebOperation, Attempt):
         self._terms = Terms(wait, check_timeout(timeout), options.margin, ttl_ms=to_ms(ttl or 0, "ttl"), label=label,
                             value=options.value, delay_ms=options.lock_delay_ms, unless_resting=options.period_ms > 0,
                             shared=bool(options.shared), permits=permits, of=size)
-        self.deadline_error = self._terms.deadline_error
+        self.deadline_error, self._terms.is_campaign = self._terms.deadline_error, is_campaign
         self.left = WebOperation(engine, self.left.doing)
         self.names: tuple[str, ...] = options.names
         self.released: bool = False
@@ -128,7 +128,8 @@ class WebLock(WebOperation, Attempt):
 
     def check_kept(self) -> None:
         if loss := self._loss():
-            raise errors.LockLost(f"holding {self.options.subject}", reason=loss.cause, text=LOSS_TEXTS[loss.reason])
+            raise errors.LockLost(self.options.subject.after("holding"), reason=loss.cause,
+                                  text=LOSS_TEXTS[loss.reason], unavailable=loss.is_outage)
 
     def log_lost_leadership(self) -> None:
         if (loss := self._loss()) and not self.engine.closing:
@@ -136,7 +137,7 @@ class WebLock(WebOperation, Attempt):
 
     def new_value_change(self, value: str) -> tuple[Operation, Job]:
         to_bytes(value, "value")
-        change = WebOperation(self.engine, f"changing the value of {self.options.subject}")
+        change = WebOperation(self.engine, self.options.subject.after("changing the value of"))
         return change, partial(change.launch, partial(self._set_value, change, value or ""))
 
     # ---- For the engine's thread ----
@@ -152,7 +153,7 @@ class WebLock(WebOperation, Attempt):
             self._leases.append(lease)
             # Max-hold must not run while the call waits for a later lock.
             hold_ms = self.options.max_hold_ms if name == names[-1] else 0
-            await lease.acquire(self._terms, self.report, self._warnings, hold_ms)
+            await lease.acquire(self._terms, self, self._warnings, hold_ms)
             lease.start_renewals(self._poll)
         if self._restart_if_disturbed():
             raise asyncio.CancelledError

@@ -52,7 +52,7 @@ class WebLeaseAcquire(WebOperation, LeaseAcquire):
 
     async def _acquire(self) -> None:
         try:
-            await self.state.remote.acquire(self._terms, self.report, Warnings(self.engine), self._request.hold_ms)
+            await self.state.remote.acquire(self._terms, self, Warnings(self.engine), self._request.hold_ms)
         except Failure:
             if withdrawal := self._withdraw():
                 await asyncio.wait([withdrawal], timeout=CLEANUP_SECONDS)

@@ -20,12 +20,14 @@ from lockd.web.lease import RemoteLease
 class Loss(NamedTuple):
     reason: StopReason
     cause: str
+    is_outage: bool = False
 
 
 ENDED_EARLY = Loss(StopReason.LOST, "the cluster ended the grant early")
 _VERDICTS = {"NOT_HOLDER": ENDED_EARLY, "RECALLED": Loss(StopReason.REVOKED, ENDED_EARLY.cause)}
 # By the rank of a failure. A gateway also stays silent while it waits for the cluster.
 _CAUSES = "no connection: ", "no connection or no quorum: ", ""
+_NO_FAILURE = -1, "", False  # the rank, the text, and whether it shows an outage
 
 
 class RenewedLease(RemoteLease):
@@ -33,7 +35,7 @@ class RenewedLease(RemoteLease):
         super().__init__(engine, name)
         self.granted_at = 0.0
         self._losses: list[Loss] = []  # any thread may append, and the first is final
-        self._failure = -1, ""  # the rank and text of the most informative one since the last renewal
+        self._failure = _NO_FAILURE  # the most informative one since the last renewal
         self._paused_before = 0.0
         self._next_step: asyncio.TimerHandle | asyncio.Task[None] | None = None
 
@@ -44,19 +46,19 @@ class RenewedLease(RemoteLease):
 
     def loss(self) -> Loss | None:
         if not self._losses and self.token and self.until_margin() <= 0:
-            self._losses.append(Loss(StopReason.LOST, self._explain_expiry()))
+            self._losses.append(self._explain_expiry())
         return self._losses[0] if self._losses else None
 
-    def _explain_expiry(self) -> str:
+    def _explain_expiry(self) -> Loss:
         if self.engine.closing:
-            return "the lease was not renewed, because the client is closed"
-        text, (rank, failure) = "the lease could not be renewed in time", self._failure
+            return Loss(StopReason.LOST, "the lease was not renewed, because the client is closed")
+        text, (rank, failure, is_outage) = "the lease could not be renewed in time", self._failure
         paused = self.engine.paused_seconds() - self._paused_before
         if paused >= self.ttl / 5:
             text += f"; this process did not run for {paused:.1f} s, was overloaded, or had a thread that held the GIL"
         if failure and (not _CAUSES[rank] or paused < self.ttl / 2):  # a long pause makes any request overdue
-            text += f"; {_CAUSES[rank]}{failure}"
-        return text
+            return Loss(StopReason.LOST, f"{text}; {_CAUSES[rank]}{failure}", is_outage)
+        return Loss(StopReason.LOST, text)
 
     # ---- For the engine's thread ----
 
@@ -71,7 +73,7 @@ class RenewedLease(RemoteLease):
         if failure.is_verdict and failure.status in _VERDICTS:
             self._losses.append(self.loss() or _VERDICTS[failure.status])
         elif rank >= self._failure[0]:
-            self._failure = rank, str(failure)
+            self._failure = rank, str(failure), failure.is_outage()
 
     def start_renewals(self, on_result: Job) -> None:
         """They continue after the lock counts as lost. If the lease has survived, the next holder then does not start
@@ -99,6 +101,6 @@ class RenewedLease(RemoteLease):
         except Failure as failure:
             self.note(failure)
         else:
-            self._failure, self._paused_before = (-1, ""), paused
+            self._failure, self._paused_before = _NO_FAILURE, paused
             self._schedule(on_result)
         on_result()

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Credentials in files. The conformance suite rotates them under a holder."""
+import asyncio
+import os
+import ssl
+import subprocess
+import tempfile
+from pathlib import Path
+from unittest import mock
+
+import lockd
+import lockd.aio
+from gateway_fixture import BUILD, DIRECTORY, GatewayTest, cluster
+from processes import PATIENCE, GatewayProcess, eventually
+
+TOKEN, WRONG_TOKEN = cluster.bearer_token(), "secret" * 5
+
+
+def pem(user: str, *kinds: str) -> str:
+    return "".join((cluster.files / f"users/{user}/user.{kind}").read_text() for kind in kinds)
+
+
+def file_with(text: str, encoding: str = "utf-8") -> Path:
+    path = Path(tempfile.mkdtemp(dir=DIRECTORY)) / "credential"
+    path.write_text(text, encoding)
+    return path
+
+
+class CredentialFiles(GatewayTest):
+    def owner(self, client: lockd.Client) -> str:
+        with client.lock(self.name):
+            return self.holder().owner
+
+    def test_windows_encodings_and_the_variable(self) -> None:
+        for encoding in "utf-8-sig", "utf-16":
+            token = file_with(f"{cluster.bearer_token('operator')}\r\n", encoding)
+            ca = file_with(f"# Z\u00fcrich\n{cluster.ca.read_text()}".replace("\n", "\r\n"), encoding)
+            with mock.patch.dict(os.environ, LOCKD_BEARER_TOKEN_FILE=str(token), LOCKD_TLS_CA="off"):
+                self.assertRaisesRegex(lockd.Misuse, "both LOCKD_BEARER_TOKEN and", lockd.Client)
+                del os.environ["LOCKD_BEARER_TOKEN"]
+                self.assertEqual(self.owner(self.enter(lockd.Client(ca_file=ca))), "operator")
+                self.assertEqual(self.owner(self.enter(lockd.Client(ca_file=ca, bearer_token=TOKEN))), "app")
+
+    def test_ca_with_trust_settings(self) -> None:
+        ca = subprocess.check_output(["openssl", "x509", "-in", cluster.ca, "-addtrust", "serverAuth"], text=True)
+        self.assertEqual(self.owner(self.enter(lockd.Client(ca_file=file_with(ca)))), "app")
+
+    def test_mistakes_name_their_cause_and_no_token(self) -> None:
+        certificate, ca = file_with(pem("app", "crt")), cluster.ca.read_text()
+        encrypted = subprocess.check_output(["openssl", "pkey", "-aes128", "-passout", "pass:word"],
+                                            input=pem("app", "key"), text=True)
+        for words, settings in [
+            ("bearer_token_file.*No such file", {"bearer_token_file": DIRECTORY / "missing"}),
+            ("is empty", {"bearer_token_file": file_with("\n")}),
+            ("printable", {"bearer_token_file": file_with("secret\r\nHost: other")}),
+            ("remove one", {"bearer_token_file": file_with(TOKEN), "bearer_token": "secret"}),
+            ("incomplete", {"ca_file": file_with(ca + ca[:7])}),
+            ("incomplete", {"ca_file": file_with(ca + ca[:100])}),
+            ("combined", {"ca_file": cluster.ca, "ssl_context": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}),
+            ("add cert_file", {"key_file": certificate}),
+            ("its unencrypted key", {"cert_file": certificate}),
+            ("mismatch", {"cert_file": certificate, "key_file": file_with(pem("operator", "key"))}),
+            ("is encrypted", {"cert_file": certificate, "key_file": file_with(encrypted)}),
+        ]:
+            with self.subTest(words), self.assertRaisesRegex(lockd.Misuse, words) as raised:
+                lockd.Client(**settings)
+            self.assertNotIn("secret", str(raised.exception))
+
+    def test_a_refused_call_uses_a_newer_token(self) -> None:
+        async def main() -> None:
+            async with lockd.aio.Client(bearer_token_file=token) as client:
+                with self.assertRaises(lockd.Denied) as raised:
+                    await client.lead(self.name, mock.AsyncMock())
+                self.assertEqual((raised.exception.lock_name, raised.exception.unavailable), (self.name, False))
+                token.write_text(TOKEN)
+                self.assertIsNone(await client.holder(self.name))
+
+        token = file_with(WRONG_TOKEN)
+        asyncio.run(main())
+
+    def test_the_ca_and_the_pair_change_independently(self) -> None:
+        gateway = self.enter(GatewayProcess(BUILD / "web/lockd-web", DIRECTORY / "mutual.log",
+                                            *cluster.gateway_options("web"), f"--https-ca={cluster.ca}",
+                                            f"--endpoints={cluster.endpoints}"))
+        url = f"https://127.0.0.1:{gateway.port}"
+        for platform in "linux", "darwin":
+            with mock.patch("lockd.web.credential_files.sys", platform=platform):
+                ca, pair = file_with(pem("operator", "crt")), file_with(pem("app", "key", "crt"))
+                with lockd.Client(url, bearer_token="", ca_file=ca, cert_file=pair) as client:
+                    self.assertRaises(lockd.Unreachable, self.owner, client)
+                    pair.write_text(pem("app", "key") + pem("operator", "crt"))
+                    ca.write_text(cluster.ca.read_text())
+                    self.assertEqual(self.owner(client), "app")
+
+    def test_a_campaign_and_an_observer_await_new_credentials(self) -> None:
+        token = file_with(TOKEN)
+        client = self.enter(lockd.Client(bearer_token_file=token))
+        client.holder(self.name)
+        token.write_text(WRONG_TOKEN)
+        self.assertRaises(lockd.Denied, eventually, lambda: client.holder(self.name))
+        with client.observe(self.name) as events, mock.patch("lockd.core.log._log") as log:
+            log.warning.side_effect = lambda *_, **__: token.write_text(TOKEN)
+            self.assertEqual(client.lead(self.name, lambda guard: guard.name), self.name)
+            self.assertIsNotNone(events.next_event(PATIENCE))
+
+    def test_a_blocked_read_prevents_no_refusal_or_exit(self) -> None:
+        self.run_program(f"""
+            import lockd, os, unittest
+            path = {str(file_with(WRONG_TOKEN))!r}
+            with lockd.Client(bearer_token_file=path) as client:
+                os.remove(path)
+                os.mkfifo(path)
+                unittest.TestCase().assertRaises(lockd.Denied, client.lock, name)
+        """)
