@@ -27,6 +27,7 @@ class Source:
 
     def __init__(self, check: Callable[..., object], remedy: str, paths: dict[str, FilePath]) -> None:
         self.texts: tuple[str, ...] = ()
+        self.opened_at = math.inf  # of the files that are being read
         self._check, self._remedy = check, remedy
         self._paths = {setting: Path(path).absolute() for setting, path in paths.items()}
         self._report_at: float | None = None  # None while the files are valid
@@ -47,13 +48,20 @@ class Source:
 
     def _read(self) -> None:
         try:
-            texts = tuple(map(_read_text, self._paths.values()))
+            texts = self._read_texts()
             if texts != self.texts:
                 self._check(*texts)
                 self.texts = texts
         except (OSError, ValueError) as error:
             settings = " and ".join(f"{setting}={path}" for setting, path in self._paths.items())
             raise ValueError(f"cannot read {settings}: {error}; {self._remedy}") from None
+
+    def _read_texts(self) -> tuple[str, ...]:
+        try:
+            self.opened_at = now()
+            return tuple(map(_read_text, self._paths.values()))
+        finally:
+            self.opened_at = math.inf
 
 
 def token_source(paths: dict[str, FilePath]) -> Source:

@@ -17,7 +17,7 @@ from lockd.errors import Misuse
 from lockd.web.credential_files import ca_source, new_context, pair_source, token_source
 
 _READ_INTERVAL = 1.0
-_READ_SECONDS = 2.0  # for which a refused call awaits the files
+_READ_SECONDS = 2.0  # for which a refused call awaits a file; parsing does not count
 
 
 class Snapshot(NamedTuple):
@@ -62,7 +62,12 @@ class Credentials:
 
     async def await_read(self) -> None:
         if self.has_files:
-            await asyncio.wait([self.read_soon()], timeout=_READ_SECONDS)
+            read = self.read_soon()
+            while not read.done() and self._is_reading and not self._is_blocked():
+                await asyncio.wait([read], timeout=_READ_SECONDS / 8)
+
+    def _is_blocked(self) -> bool:
+        return any(now() - source.opened_at >= _READ_SECONDS for source in self._sources)
 
     def _read_in_thread(self, done: asyncio.Future[None]) -> None:
         try:

@@ -14,7 +14,7 @@ import javax.net.ssl.TrustManager;
 
 /** The current bearer token and TLS context of a client, which follow the changes of their files. */
 final class Credentials {
-    /** How long a refused call awaits the files. */
+    /** How long a refused call awaits one file. Parsing does not count, because it can take seconds in a busy JVM. */
     private static final long READ_MS_MAX = 2000;
     /** A certificate and its key are often replaced one after the other, so only a lasting problem is reported. */
     private static final long REPORT_MS = 1500;
@@ -31,6 +31,7 @@ final class Credentials {
     private boolean hasTokenFile;
     private CompletableFuture<Void> nextRead; // requested but not begun, or null; protected by this object's monitor
     private volatile boolean isReading;
+    private volatile long openedMs = Time.FOREVER_MS; // of the file that is being read
 
     Credentials(String bearerToken, SSLContext tls, ErrorLog errors) {
         this.bearerToken = bearerToken;
@@ -80,14 +81,23 @@ final class Credentials {
         return nextRead;
     }
 
-    /** The result completes when the files have been read or the read has taken too long. */
-    CompletableFuture<Void> refresh() {
+    /** The result completes when the files have been read or a read is blocked. */
+    CompletableFuture<?> refresh() {
         if (!hasFiles()) {
             return CompletableFuture.completedFuture(null);
         }
-        CompletableFuture<Void> timeout = new CompletableFuture<>();
-        Future<?> timer = Threads.after(READ_MS_MAX, () -> timeout.complete(null));
-        return CompletableFuture.anyOf(readSoon(), timeout).thenRun(() -> timer.cancel(false));
+        CompletableFuture<Void> blocked = new CompletableFuture<>();
+        CompletableFuture<?> result = CompletableFuture.anyOf(readSoon(), blocked);
+        checkProgress(result, blocked);
+        return result;
+    }
+
+    private void checkProgress(Future<?> result, CompletableFuture<Void> blocked) {
+        if (result.isDone() || !isReading || Time.now() - openedMs >= READ_MS_MAX) {
+            blocked.complete(null);
+        } else {
+            Threads.after(READ_MS_MAX / 8, () -> checkProgress(result, blocked));
+        }
     }
 
     private void readWhileRequested() {
@@ -135,7 +145,12 @@ final class Credentials {
         void read() throws IOException {
             List<CredentialFile> files = new ArrayList<>();
             for (Path path : paths) {
-                files.add(CredentialFile.read(path));
+                try {
+                    openedMs = Time.now();
+                    files.add(CredentialFile.read(path));
+                } finally {
+                    openedMs = Time.FOREVER_MS;
+                }
             }
             List<String> texts = files.stream().map(CredentialFile::text).toList();
             if (!texts.equals(loaded)) {

@@ -74,7 +74,7 @@ final class Pem {
     }
 
     private static KeyStore emptyStore() throws IOException, GeneralSecurityException {
-        KeyStore store = KeyStore.getInstance("PKCS12");
+        KeyStore store = KeyStore.getInstance("JKS"); // PKCS12 would run a slow key derivation for each rotation
         store.load(null, null);
         return store;
     }
