@@ -47,6 +47,22 @@ class Fields(Cluster):
             with self.raises(lockd.NotHolder, False), acquire(self.name):
                 lockctl("revoke", "--now", self.name)
 
+    def test_a_quota_is_named(self) -> None:
+        async def main() -> None:
+            async with lockd.aio.Client() as client, client.session(LONG_TTL) as session:
+                calls = (session.acquire(self.name, wait=0) if i % 2 else client.session(LONG_TTL) for i in range(8))
+                results = await asyncio.gather(*calls, return_exceptions=True)  # a success clears the library's text
+                for other, error in zip(results[::2], results[1::2]):
+                    await other.close()
+                    self.assertIn("quota of locks", str(error))
+
+        self.session.acquire(f"{self.name}/first")
+        lockctl("rule", "set", "anybody", "all", "--limit", "locks=1")
+        self.addCleanup(lockctl, "rule", "set", "anybody", "all")
+        for acquire in self.client.lock, self.client.acquire_lease, self.session.acquire, self.session.acquire_with:
+            self.assertRaisesRegex(lockd.Limit, "quota of locks", acquire, self.name)
+        asyncio.run(main())
+
 
 class Decorators(Cluster):
     def test_the_lock_is_released_without_a_cooldown(self) -> None:

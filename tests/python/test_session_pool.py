@@ -121,7 +121,7 @@ class Pool(Cluster):
 
     def test_quota_of_sessions_in_use_is_reported(self) -> None:
         self.limit_sessions(0)
-        with self.assertRaises(lockd.Limit), contextlib.ExitStack() as stack:
+        with self.assertRaisesRegex(lockd.Limit, "quota of sessions"), contextlib.ExitStack() as stack:
             for number in range(1000):
                 stack.enter_context(self.client.lock(f"{self.name}/{number}", ttl=LONG_TTL))
 

@@ -10,6 +10,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from lockd.errors import Limit
 from lockd.library import atomic
 
 Job = Callable[[], object]
@@ -32,6 +33,8 @@ def callback(prototype: Callable[[Any], Any], make_job: Callable[..., Job]) -> A
 def _receive(make_job: Callable[..., Job], number: int, *arguments: object) -> None:
     receiver = receivers.get(number)
     if receiver is not None:
+        if arguments[:1] == (Limit.number,):  # after the callback, a reply to another request can replace the text
+            receiver.limit_text = receiver.engine.last_error()
         job = make_job(receiver, *arguments)
         receiver.engine.jobs.put(job)
 

@@ -88,6 +88,7 @@ class Operation(Notifier):
     """A request and its eventual status. `doing` and `misuse` are passed to errors.check()."""
 
     semaphore: Semaphore | None = None  # of an acquire
+    limit_text = ""  # names the limit or quota, after a callback with the status LIMIT
 
     def __init__(self, engine: Engine, doing: str, misuse: str = "", session: Lease | None = None) -> None:
         super().__init__(engine)
@@ -115,7 +116,9 @@ class Operation(Notifier):
 
     def finish(self, status: int, reason: str = "") -> None:
         if self.status is None:
-            self.reason = self.engine.last_error() if status == Limit.number and not reason else reason
+            if status == Limit.number:
+                reason = self.limit_text or reason or self.engine.last_error()
+            self.reason = reason
             self.status = status
             self.notify()
 
