@@ -11,6 +11,9 @@
 #include <jansson.h>
 #include <string.h>
 
+/* cjose 0.6.2 aborts the process at a misplaced '=', so it gets only checked text to decode. */
+#define BASE64URL "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+
 enum { RSA_BITS_MIN = 2048, CLOCK_SKEW_S = 60 /* by which the issuer's clock may be ahead */ };
 
 struct jwt_keys {
@@ -30,11 +33,25 @@ static const char *algorithm_of(const cjose_jwk_t *key) {
 	return cjose_jwk_EC_get_curve(key, NULL) == CJOSE_JWK_EC_P_256 ? "ES256" : NULL;
 }
 
+/* Returns a copy without padding, or NULL unless the member is in base64url. */
+static json_t *copy_number(const json_t *jwk, const char *member) {
+	const char *text = json_string_value(json_object_get(jwk, member));
+	const size_t n = text ? strspn(text, BASE64URL) : 0;
+
+	return n > 0 && !text[n + strspn(text + n, "=")] ? json_stringn(text, n) : NULL;
+}
+
 /* Returns NULL unless the key is for tokens and has a supported algorithm. SPIFFE bundles have the use jwt-svid. */
 static cjose_jwk_t *import_key(json_t *jwk) {
 	const json_t *use = json_object_get(jwk, "use"), *algorithm = json_object_get(jwk, "alg");
-	cjose_jwk_t *key = cjose_jwk_import_json(jwk, NULL);
+	const bool is_rsa = is_text(json_object_get(jwk, "kty"), "RSA");
+	const char *a = is_rsa ? "n" : "x", *b = is_rsa ? "e" : "y";
+	json_t *checked = json_pack("{s:s, s:O*, s:O*, s:o, s:o}", "kty", is_rsa ? "RSA" : "EC", "kid",
+				    json_object_get(jwk, "kid"), "crv", json_object_get(jwk, "crv"), a,
+				    copy_number(jwk, a), b, copy_number(jwk, b));
+	cjose_jwk_t *key = checked ? cjose_jwk_import_json(checked, NULL) : NULL;
 
+	json_decref(checked);
 	if (key && algorithm_of(key) && (!algorithm || is_text(algorithm, algorithm_of(key))) &&
 	    (!use || is_text(use, "sig") || is_text(use, "jwt-svid")))
 		return key;
@@ -151,7 +168,7 @@ struct identity jwt_verify(const struct jwt_keys *keys, const char *token, int64
 
 	if (strlen(token) > JWT_BYTES_MAX)
 		return identity;
-	part = decode_part(token);
+	part = token[strspn(token, BASE64URL ".")] ? NULL : decode_part(token);
 	identity.refusal = check_signature(keys, token, part);
 	json_decref(part);
 	if (identity.refusal)

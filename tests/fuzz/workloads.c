@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes signed tokens, key sets and the patterns for workloads. The words of an input are a token's header, its
- * claims, a key set, and patterns. The target signs the claims itself, so that they reach their parser. */
+ * claims, a key set, the raw end of a token, and patterns. The target signs the claims itself, so that they reach
+ * their parser. */
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
@@ -46,7 +47,7 @@ static void require_refusal(const struct jwt_keys *keys, const char *token) {
 	REQUIRE(identity.refusal && !*identity.name);
 }
 
-static void check_tokens(const char *header_text, const char *claims, const char *key_set) {
+static void check_tokens(const char *header_text, const char *claims, const char *key_set, const char *raw) {
 	static cjose_jwk_t *key;
 	static cjose_header_t *header;
 	static struct jwt_keys *keys;
@@ -75,11 +76,10 @@ static void check_tokens(const char *header_text, const char *claims, const char
 	REQUIRE(identity.refusal || strchr(claims, '\\') ||
 		(strstr(claims, "\"issuer\"") && strstr(claims, "\"lockd\"")));
 
-	require_refusal(keys, claims);
+	require_refusal(keys, raw);
 	REQUIRE(cjose_base64url_encode((const uint8_t *)header_text, strlen(header_text), &encoded, &n, NULL));
 	for (int i = 0; i < 3; i++) {
-		REQUIRE(asprintf(&text, "%s%s%s", encoded, i == 2 ? ".e30." : "", i ? claims : strchr(token, '.')) >=
-			0);
+		REQUIRE(asprintf(&text, "%s%s%s", encoded, i == 2 ? ".e30." : "", i ? raw : strchr(token, '.')) >= 0);
 		if (strcmp(text, token) != 0)
 			require_refusal(keys, text);
 		if (others)
@@ -123,8 +123,8 @@ void target_run(const uint8_t *bytes, size_t n) {
 	struct words words = {0};
 
 	words_split(&words, bytes, n);
-	if (words.n >= 3)
-		check_tokens(words.at[0], words.at[1], words.at[2]);
+	if (words.n >= 4)
+		check_tokens(words.at[0], words.at[1], words.at[2], words.at[3]);
 	check_patterns(&words);
 	words_free(&words);
 }
@@ -136,6 +136,7 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 					     "\"nbf\":2e3",   "\"kubernetes.io\":{\"pod\":{\"name\":\"a\\n\"}}"};
 	static const char *const audiences[] = {"\"lockd\"", "[1,\"lockd\"]", "\"vault\"", "null"};
 	static const char *const times[] = {"999", "1000.5", "2000", "1e308", "\"soon\""};
+	static const char *const ends[] = {"", "=", "=aa", ".", ".e30.AA"};
 	static const char *const names[] = {"a", "ab", "abc", "a:", "a:b", "b", "é"};
 	size_t n = words_print(out, room, "{\"alg\":\"%s\",%s}", PICK(prng, algorithms), PICK(prng, fields));
 
@@ -148,6 +149,7 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 		"{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY\","
 		"\"y\":\"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU\"}]}",
 		1, PICK(prng, fields));
+	n += words_print(out + n, room - n, "%0*d%s", (int)prng_range(prng, 1, 400), 0, PICK(prng, ends));
 	for (int i = 0; i < 4; i++)
 		n += words_print(out + n, room - n, "%s%s", PICK(prng, names), prng_range(prng, 0, 2) ? "" : "*");
 	return n;

@@ -117,6 +117,7 @@ def test_tokens():
             "no key": [other.token(SUBJECT), other.token(SUBJECT, header={"kid": ec.jwk["kid"]}),
                        other.token(SUBJECT, header={"kid": None, "jwk": other.jwk, "jku": url, "x5u": url}),
                        rsa.token(SUBJECT, header={"alg": "ES256"}), f"{header}.{claims}.", header,
+                       f"{header}.a.a", f"{header}...",
                        f"{header}.{ec.token('Ann Admin').split('.')[1]}.{signature}"],
             "algorithm": [*(f"{base64url({'alg': alg})}.{claims}." for alg in ("none", "None", 1)),
                           f"{symmetric}.{base64url(hmac.digest(rsa.jwk['n'].encode(), symmetric.encode(), 'sha256'))}",
@@ -126,7 +127,7 @@ def test_tokens():
                                 *(ec.token(each) for each in (f"{SUBJECT}\n", "Ann Admin\0", SUBJECT.ljust(256)))],
             "longer than 8192": [ec.token(SUBJECT, groups="x" * 8192), "x" * 8193],
             "no line": [ec.token(each) for each in ("system:serviceaccount:payroll:api", "Ann Admin2", "Ann", NAME, "")],
-            "unknown bearer token": [NEW, "..", "x" * 8192]}
+            "unknown bearer token": [NEW, "..", "a", "a=aa", "é", f"{header}.{claims}.a=aa", "x" * 8192]}
         for cause, tokens in refusals.items():
             for token in tokens:
                 expect_refusal(web, token, cause)
@@ -288,7 +289,7 @@ def test_invalid_settings():
         expect_refusal(web, ec.token(SUBJECT), "audience")
 
     unusable = [{"kty": "oct", "k": base64url(b"k" * 32)}, SigningKey(FOLDER, "RS256", 1024).jwk, 1, {"kty": "OKP"},
-                {**rsa.jwk, "use": "enc"}, {**rsa.jwk, "alg": "PS256"}]
+                {"kty": "RSA"}, {**rsa.jwk, "n": "a=aa"}, {**rsa.jwk, "use": "enc"}, {**rsa.jwk, "alg": "PS256"}]
     for cause, keys in (("no usable", unusable), ("", [*unusable, ec.jwk]), ("", [ec.jwk] * 64),
                         ("at most 64", [ec.jwk] * 65), ("expected a JSON Web Key Set", None)):
         replace("jwks", json.dumps({"keys": keys}).encode("utf-8-sig"))
