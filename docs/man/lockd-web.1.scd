@@ -374,7 +374,7 @@ certificates and keys, and the files that the environment or _lockctl.conf_ name
 |  A certificate has expired, is not valid yet, is revoked by *--tls-crl*, or is not meant for servers (*--https-cert*)
 :  warning
 :  fails
-|  A certificate expires soon, a CA has expired, or a CRL is outdated
+|  A certificate expires soon, a CA in use has expired, or a CRL is outdated
 :  warning
 :  warns
 
@@ -472,10 +472,12 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 	1 if the last poll of the cluster was answered.
 
 *lockd_tls_expiry_timestamp_seconds*{_file_, _user_}
-	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_.
+	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_. An unused CA does not
+	count if it has expired or lives under a week.
 
 *lockd_tls_warning_timestamp_seconds*{_file_, _user_}
 	When the warnings begin: in the last sixth of a certificate's lifetime, and at most 28 days before its expiry.
+	For a lifetime under a week, they begin in the last twentieth.
 
 *lockd_tls_reload_failed*
 	1 while the gateway rejects a TLS file.
