@@ -13,16 +13,6 @@ static bool attach_nothing(void *arg, struct user *user) {
 	return true;
 }
 
-static int check_server_files(const struct options *options) {
-	struct tls_files files;
-	int r = tls_files_read(options, &files);
-
-	if (r == 0)
-		tls_files_note_loaded(options, true);
-	tls_files_free(&files);
-	return r;
-}
-
 static int check_users(const struct options *options) {
 	struct users *users;
 	int r = users_open(options, &(struct user_hooks){.attach = attach_nothing}, &users);
@@ -36,11 +26,13 @@ static int check_users(const struct options *options) {
 
 /* Every part is checked, so that one run reports as many errors as possible. */
 int config_check(const struct options *options) {
+	struct credentials *credentials = NULL;
 	bool failed = listen_socket_check("listen", options->listen) != 0;
 
 	if (options->listen_metrics)
 		failed |= listen_socket_check("listen-metrics", options->listen_metrics) != 0;
-	failed |= check_server_files(options) != 0;
+	failed |= credentials_load(options, NULL, &credentials) != 0;
+	credentials_unref(credentials);
 	failed |= check_users(options) != 0;
 	if (failed || !tls_status_is_valid()) {
 		report("the configuration is not valid; fix the problems above");

@@ -29,12 +29,12 @@ static gnutls_datum_t datum_of(char *text) {
 	return (gnutls_datum_t){(unsigned char *)text, (unsigned)strlen(text)};
 }
 
-static bool make_credentials(const struct options *options, struct tls_files *files) {
+static bool make_credentials(const struct options *options, struct credentials *files) {
 	const gnutls_datum_t cert = datum_of(files->cert), key = datum_of(files->key);
-	int r = gnutls_certificate_allocate_credentials(&files->credentials);
+	int r = gnutls_certificate_allocate_credentials(&files->parsed);
 
 	if (r >= 0)
-		r = gnutls_certificate_set_x509_key_mem(files->credentials, &cert, &key, GNUTLS_X509_FMT_PEM);
+		r = gnutls_certificate_set_x509_key_mem(files->parsed, &cert, &key, GNUTLS_X509_FMT_PEM);
 	if (r < 0)
 		report("cannot use %s and %s: expected a certificate and its key in PEM format; check that the key "
 		       "matches the certificate: %s",
@@ -42,10 +42,9 @@ static bool make_credentials(const struct options *options, struct tls_files *fi
 	return r >= 0;
 }
 
-int tls_files_read(const struct options *options, struct tls_files *ret) {
+static int read_files(const struct options *options, struct credentials *ret) {
 	const char *prefix = program.tls_prefix;
 
-	*ret = (struct tls_files){0};
 	if (!options->server_cert != !options->server_key || (options->server_ca && !options->server_cert)) {
 		report("--%s-cert and --%s-key must be used together, and --%s-ca requires both", prefix, prefix,
 		       prefix);
@@ -66,35 +65,14 @@ int tls_files_read(const struct options *options, struct tls_files *ret) {
 	return !options->server_ca || ret->ca ? 0 : EXIT_USAGE;
 }
 
-void tls_files_free(struct tls_files *files) {
-	if (files->credentials)
-		gnutls_certificate_free_credentials(files->credentials);
-	free(files->cert);
-	free(files->key);
-	free(files->ca);
-	*files = (struct tls_files){0};
-}
-
-int credentials_load(const struct options *options, struct credentials **ret) {
-	struct credentials *credentials = calloc(1, sizeof *credentials);
-	int r;
-
-	if (!credentials) {
-		report("cannot load the TLS certificate: out of memory");
-		return EXIT_OTHER;
-	}
-	credentials->refs = 1;
-	r = tls_files_read(options, &credentials->files);
-	*ret = r == 0 && credentials->files.cert ? credentials : NULL;
-	if (!*ret)
-		credentials_unref(credentials);
-	return r;
-}
-
 void credentials_unref(struct credentials *credentials) {
 	if (!credentials || --credentials->refs > 0)
 		return;
-	tls_files_free(&credentials->files);
+	if (credentials->parsed)
+		gnutls_certificate_free_credentials(credentials->parsed);
+	free(credentials->cert);
+	free(credentials->key);
+	free(credentials->ca);
 	free(credentials);
 }
 
@@ -140,7 +118,8 @@ static bool covers_a_name(gnutls_x509_crt_t other, gnutls_x509_crt_t named) {
 	}
 }
 
-bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *new, const char *path) {
+/* Returns false after printing an error if clients that accept the `old` certificate would reject the `new` one. */
+static bool may_replace(const struct credentials *old, const struct credentials *new, const char *path) {
 	gnutls_x509_crt_t before = parse_first(old->cert), after = parse_first(new->cert);
 	const char *fault = NULL;
 
@@ -171,9 +150,8 @@ static bool is_for_servers(gnutls_x509_crt_t certificate) {
 	}
 }
 
-static enum tls_file_state check_purpose(const char *path) {
-	char *text = read_text(path);
-	gnutls_x509_crt_t certificate = text ? parse_first(text) : NULL;
+static enum tls_file_state check_purpose(char *text, const char *path) {
+	gnutls_x509_crt_t certificate = parse_first(text);
 	const bool is_refused = certificate && !is_for_servers(certificate);
 
 	if (is_refused)
@@ -182,15 +160,39 @@ static enum tls_file_state check_purpose(const char *path) {
 			    "key usage serverAuth",
 			    path);
 	gnutls_x509_crt_deinit(certificate);
-	free(text);
 	return is_refused ? TLS_FILE_REFUSED : TLS_FILE_LOADED;
 }
 
-void tls_files_note_loaded(const struct options *options, bool loaded) {
-	const struct tls_file file = {program.tls_prefix, TLS_FILE_CERTIFICATE, NULL, options->server_cert};
+/* The handshake names the CAs, so that a browser offers only their certificates. */
+static bool add_client_cas(const struct credentials *credentials, const char *path) {
+	const gnutls_datum_t text = datum_of(credentials->ca);
 
-	if (file.path)
-		tls_status_note(&file, loaded ? check_purpose(file.path) : TLS_FILE_REJECTED);
+	if (gnutls_certificate_set_x509_trust_mem(credentials->parsed, &text, GNUTLS_X509_FMT_PEM) >= 0)
+		return true;
+	report("cannot load %s: expected CA certificates in PEM format", path);
+	return false;
+}
+
+int credentials_load(const struct options *options, const struct credentials *current, struct credentials **ret) {
+	const struct tls_file file = {program.tls_prefix, TLS_FILE_CERTIFICATE, NULL, options->server_cert};
+	struct credentials *credentials = calloc(1, sizeof *credentials);
+	int r;
+
+	if (!credentials) {
+		report("cannot load the TLS certificate: out of memory");
+		return EXIT_OTHER;
+	}
+	credentials->refs = 1;
+	r = read_files(options, credentials);
+	if (r == 0 && current && credentials->cert &&
+	    (!may_replace(current, credentials, file.path) ||
+	     (credentials->ca && !add_client_cas(credentials, options->server_ca))))
+		r = EXIT_USAGE;
+	*ret = r == 0 && credentials->cert ? credentials : NULL;
+	tls_status_note(&file, *ret ? check_purpose(credentials->cert, file.path) : TLS_FILE_REJECTED);
+	if (!*ret)
+		credentials_unref(credentials);
+	return r;
 }
 
 int certificate_read(const char *path, struct certificate *ret) {

@@ -15,29 +15,16 @@
 
 struct options;
 
-/* PEM text. A member is NULL if its option was not given. */
-struct tls_files {
-	char *cert, *key, *ca;
-	gnutls_certificate_credentials_t credentials; /* of `cert` and `key` */
-};
-
-/* Returns 0, or an exit status after printing an error. Call tls_files_free() in both cases. */
-int tls_files_read(const struct options *options, struct tls_files *ret);
-void tls_files_free(struct tls_files *files);
-/* Updates tls_status.h after the server certificate was put into use, or was rejected. */
-void tls_files_note_loaded(const struct options *options, bool loaded);
-/* Returns false after printing an error if clients that accept the `old` certificate would reject the `new` one,
- * because it is not valid at this time or has none of the old one's host names. */
-bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *new, const char *path);
-
 /* The server's certificate. A connection keeps a reference, so a reload does not affect it. */
 struct credentials {
-	struct tls_files files;
+	char *cert, *key, *ca; /* PEM text; `ca` is NULL without its option */
+	gnutls_certificate_credentials_t parsed;
 	unsigned refs;
 };
 
-/* Returns 0, or an exit status after printing an error. *ret is NULL if the options ask for no TLS. */
-int credentials_load(const struct options *options, struct credentials **ret);
+/* Returns 0, or an exit status after printing an error. *ret is NULL if the options ask for no TLS. At a reload,
+ * `current` is the certificate to replace; otherwise it is NULL. Updates tls_status.h. */
+int credentials_load(const struct options *options, const struct credentials *current, struct credentials **ret);
 /* NULL is ignored. */
 void credentials_unref(struct credentials *credentials);
 

@@ -27,7 +27,7 @@ struct server {
 };
 
 /* The PEM strings must outlive the daemon. */
-static void add_https(const struct tls_files *https, struct MHD_OptionItem *items) {
+static void add_https(const struct credentials *https, struct MHD_OptionItem *items) {
 	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0, https->cert};
 	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, https->key};
 	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)TLS_PRIORITIES};
@@ -55,7 +55,7 @@ static struct MHD_Daemon *start_daemon(const struct server *server, int fd) {
 	struct MHD_OptionItem items[5] = {{MHD_OPTION_END, 0, NULL}};
 
 	if (server->first)
-		add_https(&server->first->files, items);
+		add_https(server->first, items);
 	return MHD_start_daemon(flags, 0, NULL, NULL, exchange_continue, server->web, MHD_OPTION_LISTEN_SOCKET, fd,
 				MHD_OPTION_CONNECTION_LIMIT, connections_max(connections) + CLOSING_CONNECTIONS_MAX,
 				MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)WEB_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
@@ -70,11 +70,10 @@ static int start(struct web *web, struct server *server) {
 
 	server->web = web;
 	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(web->options));
-	r = credentials_load(web->options, &server->first);
+	r = credentials_load(web->options, NULL, &server->first);
 	if (r)
 		return r;
 	server->latest = server->first;
-	tls_files_note_loaded(web->options, true);
 	if (!users_reload_trust(web->users))
 		return EXIT_USAGE;
 	r = listen_socket_open("listen", web->options->listen, &fd);
@@ -101,42 +100,15 @@ int server_start(struct web *web, struct server **ret) {
 	return r;
 }
 
-/* The handshake names the CAs, so that a browser offers only their certificates. */
-static bool add_client_cas(const struct tls_files *files, const char *path) {
-	const gnutls_datum_t text = {(unsigned char *)files->ca, files->ca ? (unsigned)strlen(files->ca) : 0};
-
-	if (!files->ca || gnutls_certificate_set_x509_trust_mem(files->credentials, &text, GNUTLS_X509_FMT_PEM) >= 0)
-		return true;
-	report("cannot load %s: expected CA certificates in PEM format", path);
-	return false;
-}
-
-/* Open connections keep the previous certificate. */
-static bool replace_credentials(struct server *server) {
-	const struct options *options = server->web->options;
+bool server_reload(struct server *server) {
 	struct credentials *loaded;
 
-	if (!server->latest)
-		return true;
-	if (credentials_load(options, &loaded))
+	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->web->options));
+	if (credentials_load(server->web->options, server->latest, &loaded))
 		return false;
-	if (!tls_files_may_replace(&server->latest->files, &loaded->files, options->server_cert) ||
-	    !add_client_cas(&loaded->files, options->server_ca)) {
-		credentials_unref(loaded);
-		return false;
-	}
 	server->latest = loaded;
 	connections_set_credentials(server->web->connections, loaded);
 	return true;
-}
-
-bool server_reload(struct server *server) {
-	bool loaded;
-
-	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->web->options));
-	loaded = replace_credentials(server);
-	tls_files_note_loaded(server->web->options, loaded);
-	return loaded;
 }
 
 void server_poll_files(struct server *server) {

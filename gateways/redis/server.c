@@ -65,29 +65,15 @@ static void detach(struct user *user) {
 }
 
 /* Open connections keep the previous certificate. */
-static bool replace_credentials(struct server *server) {
+static bool reload_credentials(struct server *server) {
 	struct credentials *loaded;
 
-	if (!server->credentials)
-		return true;
-	if (credentials_load(server->options, &loaded))
+	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
+	if (credentials_load(server->options, server->credentials, &loaded))
 		return false;
-	if (!tls_files_may_replace(&server->credentials->files, &loaded->files, server->options->server_cert)) {
-		credentials_unref(loaded);
-		return false;
-	}
 	credentials_unref(server->credentials);
 	server->credentials = loaded;
 	return true;
-}
-
-static bool reload_credentials(struct server *server) {
-	bool loaded;
-
-	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
-	loaded = replace_credentials(server);
-	tls_files_note_loaded(server->options, loaded);
-	return loaded;
 }
 
 static void reload(struct server *server) {
@@ -202,10 +188,9 @@ static int start(struct server *server, const sigset_t *signals) {
 	TAILQ_INIT(&server->gateway.paused);
 	TAILQ_INIT(&server->gateway.slow.waiting);
 	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
-	r = credentials_load(server->options, &server->credentials);
+	r = credentials_load(server->options, NULL, &server->credentials);
 	if (r)
 		return r;
-	tls_files_note_loaded(server->options, true);
 	r = users_open(server->options, &hooks, &server->gateway.users);
 	connections_init(&server->connections, &server->gateway, server->epoll_fd);
 	if (r == 0 && !users_reload_trust(server->gateway.users))

@@ -22,11 +22,12 @@ bool stream_init(struct stream *stream, int fd, struct credentials *credentials)
 		return false;
 	}
 	gnutls_transport_set_int(stream->tls, fd);
+	gnutls_certificate_send_x509_rdn_sequence(stream->tls, 1); /* name no CAs, also after a reload */
 	/* users_find() verifies the certificate for each command. */
-	if (credentials->files.ca)
+	if (credentials->ca)
 		gnutls_certificate_server_set_request(stream->tls, GNUTLS_CERT_REQUEST);
 	return gnutls_priority_set_direct(stream->tls, TLS_PRIORITIES, NULL) >= 0 &&
-	       gnutls_credentials_set(stream->tls, GNUTLS_CRD_CERTIFICATE, credentials->files.credentials) >= 0;
+	       gnutls_credentials_set(stream->tls, GNUTLS_CRD_CERTIFICATE, credentials->parsed) >= 0;
 }
 
 static void end_tls(struct stream *stream) {

@@ -87,7 +87,7 @@ static void use_credentials(struct connection *connection, struct MHD_Connection
 	connection->credentials = credentials;
 	credentials->refs++;
 	/* Replacing the credentials of a type allocates nothing, so it cannot fail. */
-	(void)gnutls_credentials_set(tls, GNUTLS_CRD_CERTIFICATE, credentials->files.credentials);
+	(void)gnutls_credentials_set(tls, GNUTLS_CRD_CERTIFICATE, credentials->parsed);
 }
 
 static int socket_of(struct MHD_Connection *handle) {
