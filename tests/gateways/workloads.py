@@ -126,7 +126,7 @@ def test_tokens():
             "needs an expiry": [ec.token(SUBJECT, exp=None), ec.token(SUBJECT, exp="never"), ec.token(None),
                                 *(ec.token(each) for each in (f"{SUBJECT}\n", "Ann Admin\0", SUBJECT.ljust(256)))],
             "longer than 8192": [ec.token(SUBJECT, groups="x" * 8192), "x" * 8193],
-            "no line": [ec.token(each) for each in ("system:serviceaccount:payroll:api", "Ann Admin2", "Ann", NAME, "")],
+            "no line": [ec.token(each) for each in ("system:serviceaccount:payroll:a", "Ann Admin2", "Ann", NAME, "")],
             "unknown bearer token": [NEW, "..", "a", "a=aa", "é", f"{header}.{claims}.a=aa", "x" * 8192]}
         for cause, tokens in refusals.items():
             for token in tokens:
