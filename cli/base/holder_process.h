@@ -22,8 +22,8 @@ bool holder_process_is_same(const struct lockd_person *a, const struct lockd_per
 
 /* The texts are not escaped. */
 struct holder_process {
-	char text[600];  /* "alice on build1, pid 4242", "alice on build1, lease" or "worker.js on build1, pid 4242" */
-	char note[360];  /* the label, or "gateway user alice" if `text` comes from the label; may be empty */
+	char text[600]; /* "alice on build1, pid 4242", "alice on build1, lease" or "worker.js on build1, pid 4242" */
+	char note[360]; /* the label, or "gateway user alice" if `text` comes from the label; may be empty */
 	char full[964]; /* `text`, and `note` in parentheses */
 };
 

@@ -49,7 +49,7 @@ static int merge_workloads(const struct authority *authority, const struct autho
 	    !(r = files_path(source, other->directory, WORKLOADS_FILE, NULL)) &&
 	    !(r = contents_read(path, true, &own)) && !(r = contents_read(source, true, &theirs)) &&
 	    (theirs.bytes || history_get(&other->history, HISTORY_CLUSTER, WORKLOADS_FILE)) &&
-	    (own.n != theirs.n || (own.n > 0 && memcmp(own.bytes, theirs.bytes, own.n) != 0))) {
+	    strcmp(own.bytes ? own.bytes : "", theirs.bytes ? theirs.bytes : "") != 0) {
 		if (own.bytes || history_get(&authority->history, HISTORY_CLUSTER, WORKLOADS_FILE)) {
 			report("setup merge: %s and %s differ; give both the wanted lines, and merge again", path,
 			       source);
