@@ -22,8 +22,9 @@ const fileBytesMax = 4 << 20
 
 // credentials are what an attempt presents and trusts. They do not change once requests can see them.
 type credentials struct {
-	bearerToken string
-	tls         *tls.Config
+	bearerToken  string
+	tls          *tls.Config
+	migrationEnd time.Duration // 0 unless an attempt may get a connection with earlier TLS files
 }
 
 // A source is the file of the token, that of the CAs, or those of the certificate and its key.

@@ -97,7 +97,7 @@ func (router) RoundTrip(message *http.Request) (*http.Response, error) {
 		message = message.Clone(message.Context()) // keeps the name in the Host header
 		message.URL.Host = net.JoinHostPort(r.address, message.URL.Port())
 	}
-	reply, err := r.pool.transport.Load().RoundTrip(message)
+	reply, err := r.pool.roundTrip(message)
 	if err == nil {
 		r.pool.answered.Store(int64(now()))
 		r.pool.connecting.Delete(r.address)

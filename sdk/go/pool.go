@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"math"
+	"math/rand"
 	"net"
 	"net/http"
 	"sync"
@@ -16,16 +17,21 @@ import (
 const (
 	idleTimeout   = 30 * time.Second // lockd-web closes idle connections after 45 s
 	handshakesMax = 16
+	// After a change of the TLS files, requests move to new connections over this time. The handshakes of all waiters
+	// at once would delay the renewals.
+	migrationTime = 20 * time.Second
 )
 
 // A pool keeps HTTP/1.1 connections to a gateway. Their number is not limited, so that no request has to wait for the
 // end of another.
 type pool struct {
-	transport  atomic.Pointer[http.Transport]
-	proxied    bool
-	handshakes *window
-	answered   atomic.Int64 // when the latest response arrived
-	connecting sync.Map     // the addresses of the targets whose latest event is the start of a dial
+	transport    atomic.Pointer[http.Transport]
+	previous     atomic.Pointer[http.Transport] // during a migration
+	migrationEnd atomic.Int64
+	proxied      bool
+	handshakes   *window
+	answered     atomic.Int64 // when the latest response arrived
+	connecting   sync.Map     // the addresses of the targets whose latest event is the start of a dial
 }
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -35,7 +41,7 @@ func newPool(proxied bool) *pool {
 	return &pool{proxied: proxied, handshakes: newWindow(handshakesMax)}
 }
 
-// useTLS makes further requests use new connections. The previous ones are closed when their requests have ended.
+// useTLS applies to new connections, and begins a migration unless one is in progress.
 func (p *pool) useTLS(config *tls.Config) {
 	transport := &http.Transport{
 		DialContext:         detached((&net.Dialer{}).DialContext, p.handshakes),
@@ -47,14 +53,42 @@ func (p *pool) useTLS(config *tls.Config) {
 	if p.proxied {
 		transport.Proxy = http.ProxyFromEnvironment
 	} else {
-		transport.DialTLSContext = detached((&tls.Dialer{Config: config}).DialContext, p.handshakes)
+		transport.DialTLSContext = detached(p.dialTLS, p.handshakes)
 	}
-	if previous := p.transport.Swap(transport); previous != nil {
+	if replaced := p.transport.Load(); p.previous.Load() == nil {
+		p.migrationEnd.Store(int64(now() + migrationTime))
+		p.previous.Store(replaced)
+	} else {
+		defer replaced.CloseIdleConnections()
+	}
+	p.transport.Store(transport)
+}
+
+func (p *pool) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	return (&tls.Dialer{Config: p.transport.Load().TLSClientConfig}).DialContext(ctx, network, address)
+}
+
+func (p *pool) roundTrip(message *http.Request) (*http.Response, error) {
+	previous := p.previous.Load()
+	if previous != nil && int64(now())+rand.Int63n(int64(migrationTime)) < p.migrationEnd.Load() {
+		return previous.RoundTrip(message)
+	}
+	return p.transport.Load().RoundTrip(message)
+}
+
+// endMigration closes each previous connection as soon as it has no request.
+func (p *pool) endMigration() {
+	if previous := p.previous.Swap(nil); previous != nil {
 		previous.CloseIdleConnections()
 	}
 }
 
-func (p *pool) closeIdle() { p.transport.Load().CloseIdleConnections() }
+func (p *pool) closeIdle() {
+	p.transport.Load().CloseIdleConnections()
+	if previous := p.previous.Load(); previous != nil {
+		previous.CloseIdleConnections()
+	}
+}
 
 // detached paces the dials, and lets a dial that has begun outlast its request. A request often gets another's
 // connection first. If its end cancelled the handshake, the pool would never grow, and every request would dial.

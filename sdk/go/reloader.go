@@ -24,6 +24,7 @@ type reloader struct {
 	sources          []*source // none if the credentials are fixed
 	current          atomic.Pointer[credentials]
 	hasAuthenticated atomic.Bool
+	wasRejected      atomic.Bool // since the latest read began
 	wake             chan struct{}
 
 	mutex        sync.Mutex
@@ -43,7 +44,7 @@ func newReloader(client *Client, config Config) (*reloader, error) {
 	if err != nil {
 		return nil, err
 	}
-	first := &credentials{config.BearerToken, config.TLS}
+	first := &credentials{bearerToken: config.BearerToken, tls: config.TLS}
 	for _, s := range sources {
 		if err := s.load(first); err != nil {
 			return nil, err
@@ -86,7 +87,8 @@ func (r *reloader) send(attempt func(bearerToken string) (*http.Response, error)
 		if err == nil || !isRejection(err) {
 			return reply, err
 		}
-		wasRead := r.current.Load() == used && r.readNow()
+		latest := r.current.Load()
+		wasRead := (latest == used || latest.migrationEnd != 0) && r.readNow()
 		if isStale := r.current.Load() != used; !isStale && wasRead {
 			return nil, confirmedRejection{err}
 		} else if !isStale || isRepeated {
@@ -103,6 +105,7 @@ func (r *reloader) mayResolve(err error, isLongRunning bool) bool {
 
 // readNow reports whether the files have been read in time. It does not wait for a read that is already overdue.
 func (r *reloader) readNow() bool {
+	r.wasRejected.Store(true)
 	r.mutex.Lock()
 	done, limit := r.nextRead, reloadWait-longer(now()-r.readingSince, 0)
 	r.mutex.Unlock()
@@ -145,7 +148,7 @@ func (r *reloader) beginRead() (done chan struct{}) {
 }
 
 func (r *reloader) read() {
-	previous := *r.current.Load()
+	previous, wasRejected := *r.current.Load(), r.wasRejected.Swap(false)
 	next := previous
 	for _, s := range r.sources {
 		if err := s.load(&next); err == nil {
@@ -155,10 +158,20 @@ func (r *reloader) read() {
 			r.client.warn(fmt.Errorf("lockd: %w; the previous contents stay in use", err))
 		}
 	}
-	// The pools come first, so that an attempt with the new credentials cannot get an old connection.
+	// The pools come first, so that no attempt uses older credentials than it has recorded.
 	if next.tls != previous.tls {
 		for _, g := range r.client.gateways.all {
 			g.useTLS(next.tls)
+		}
+		if next.migrationEnd == 0 {
+			next.migrationEnd = now() + migrationTime
+		}
+	}
+	if next.migrationEnd != 0 && (wasRejected || now() >= next.migrationEnd) {
+		next.migrationEnd = 0
+		for _, g := range r.client.gateways.all {
+			g.forWaiters.endMigration()
+			g.forHolders.endMigration()
 		}
 	}
 	if next != previous {

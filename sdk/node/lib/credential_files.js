@@ -16,6 +16,7 @@ const FILE_BYTES_MAX = 4 << 20;
  * @property {string} [bearerToken]
  * @property {import('../index').TlsOptions} [tls]
  * @property {import('node:tls').SecureContext} [secureContext] made from `tls`
+ * @property {number} [migrationEnd] set while an attempt may get a connection with earlier TLS files
  */
 
 /** @typedef {(texts: string[], previous: Credentials) => Credentials} Parser */

@@ -161,6 +161,7 @@ class Gateway {
     const resolver = this.resolver = agent || isIP(this.host) ? undefined : new Resolver(this.host);
     /** @type {https.AgentOptions} */
     const options = url.protocol === 'https:' ? {servername: reloader.current.tls?.servername} : {};
+    if (reloader.usesTlsFiles) options.maxCachedSessions = 0; // a resumed session would keep the previous certificates
     if (resolver) options.lookup = (_, lookupOptions, callback) => resolver.lookup(lookupOptions, callback);
     // Waiters occupy connections for seconds, so renewals, releases and batches have their own.
     this.forWaiters = new Pool(this.protocol, options);

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* eslint-env node */
 'use strict';
+const {now} = require('./clock');
 
 const IDLE_TIMEOUT_MS = 30000; // lockd-web closes idle connections after 45 s
+// After a change of the TLS files, connections are replaced over this time. The handshakes of all waiters at once would
+// delay the renewals.
+const MIGRATION_MS = 20000;
 
 /** Connections to one gateway. */
 class Pool {
@@ -12,24 +16,38 @@ class Pool {
    */
   constructor(protocol, options) {
     // Without a connection limit, no request waits for the connection of another.
-    this.options = {...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS};
-    this.protocol = protocol;
-    this.agent = new protocol.Agent(this.options);
+    this.agent = new protocol.Agent({...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS});
+    /** @type {Map<import('node:net').Socket, number>} when to close each connection that has earlier TLS files */
+    this.outdated = new Map();
+    this.agent.on('free', socket => {
+      const end = this.outdated.get(socket);
+      if (end !== undefined && now() >= end) socket.destroy();
+    });
     this.answered = -Infinity; // when the latest response arrived
     /** @type {Set<string | undefined>} the addresses of the targets whose latest event is the start of a connection */
     this.connecting = new Set();
   }
 
   /**
-   * After a change, further requests use new connections. The previous ones are closed when their requests have ended.
+   * Applies to new connections.
    * @param {import('node:tls').SecureContext | undefined} secureContext
    */
   useTls(secureContext) {
-    if (secureContext === this.options.secureContext) return;
-    this.closeIdle();
-    this.agent.maxFreeSockets = 0;
-    this.options.secureContext = secureContext;
-    this.agent = new this.protocol.Agent(this.options); // the previous one would resume its TLS sessions
+    const {options, sockets, freeSockets} = /** @type {import('node:https').Agent} */ (this.agent);
+    if (secureContext === options.secureContext) return;
+    options.secureContext = secureContext;
+    for (const socket of [...Object.values(sockets), ...Object.values(freeSockets)].flat()) {
+      if (!socket || this.outdated.has(socket)) continue;
+      this.outdated.set(socket, now() + Math.random() * MIGRATION_MS);
+      socket.once('close', () => this.outdated.delete(socket));
+    }
+  }
+
+  /** Closes each outdated connection as soon as it has no request. */
+  endMigration() {
+    for (const socket of this.outdated.keys()) this.outdated.set(socket, -Infinity);
+    for (const socket of Object.values(this.agent.freeSockets).flat())
+      if (socket && this.outdated.has(socket)) socket.destroy();
   }
 
   /**
@@ -62,4 +80,4 @@ class Pool {
   }
 }
 
-module.exports = {Pool};
+module.exports = {MIGRATION_MS, Pool};

@@ -6,6 +6,7 @@ const {at, now} = require('./clock');
 const {sourcesOf, withTls} = require('./credential_files');
 const {because} = require('./error');
 const {isRejection} = require('./failures');
+const {MIGRATION_MS} = require('./pool');
 
 const RELOAD_INTERVAL_MS = 1000;
 const RELOAD_WAIT_MS = 250; // of a rejected attempt; below every hedge delay
@@ -36,6 +37,7 @@ class Reloader {
     this.#cluster = cluster;
     this.#sources = sourcesOf(options);
     this.usesFiles = this.#sources.length > 0;
+    this.usesTlsFiles = Boolean(options.caFile || options.certFile);
     this.#current = tls ? withTls({bearerToken}, tls) : {bearerToken};
     for (const source of this.#sources) this.#current = source.loadSync(this.#current);
   }
@@ -60,6 +62,7 @@ class Reloader {
       } catch (error) {
         if (scope.aborted || !isRejection(error)) throw error;
         const wasRead = this.#current === used && await this.readNow(scope);
+        this.endMigration();
         const isStale = this.#current !== used;
         if (!isStale && wasRead) this.#confirmed.add(/** @type {Error} */ (error));
         if (!isStale || isRepeated || scope.aborted) throw error;
@@ -106,7 +109,8 @@ class Reloader {
   async read() {
     this.#isQueued = false;
     this.#readingSince = now();
-    let next = this.#current;
+    const previous = this.#current;
+    let next = previous;
     for (const source of this.#sources) {
       try {
         next = await source.load(next);
@@ -119,9 +123,19 @@ class Reloader {
       }
     }
     this.#readingSince = Infinity;
-    if (next === this.#current) return;
-    this.#current = next;
-    for (const gateway of this.#cluster.targets.gateways) gateway.useCredentials(next);
+    if (next !== previous) {
+      const migrationEnd = next.tls === previous.tls ? this.#current.migrationEnd : now() + MIGRATION_MS;
+      this.#current = {...next, migrationEnd};
+      for (const gateway of this.#cluster.targets.gateways) gateway.useCredentials(next);
+    }
+    if (now() >= (this.#current.migrationEnd ?? Infinity)) this.endMigration();
+  }
+
+  endMigration() {
+    if (this.#current.migrationEnd === undefined) return;
+    this.#current = {...this.#current, migrationEnd: undefined};
+    for (const {forWaiters, forHolders} of this.#cluster.targets.gateways)
+      for (const pool of [forWaiters, forHolders]) pool.endMigration();
   }
 }
 

@@ -79,10 +79,12 @@ func TestNewCALeavesNothingBehind(t *testing.T) {
 
 	write(t, path, ca)
 	lease := acquire(t, client, "a", long)
+	changed := time.Now()
 	write(t, path, ca+ca)
 	polls := 0
 	eventually(t, func() bool { polls++; return open.Load() == 0 })
-	expectEqual(t, polls < 250, true) // the idle timeout takes 300
+	expectEqual(t, time.Since(changed) > 10*time.Second, true) // connections are replaced gradually
+	expectEqual(t, polls < 280, true)                          // the idle timeout takes 300
 	isReading := func() bool {
 		stacks := make([]byte, 1<<20)
 		return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "(*reloader).run")

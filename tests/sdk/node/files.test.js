@@ -40,7 +40,7 @@ test('unusable files and conflicts fail at once', () => {
   ]) assert.throws(() => withFiles(options), expected);
 });
 
-test('the first call finds a new CA, and each change closes the previous connections', async t => {
+test('the first call finds a new CA, and a change replaces the connections gradually', async t => {
   const {mock} = t.mock.method(tls, 'connect');
   const both = write('both', fs.readFileSync(keyFile) + fs.readFileSync(certFile));
   const client = withFiles(
@@ -49,9 +49,10 @@ test('the first call finds a new CA, and each change closes the previous connect
   write('ca', ca);
   await client.withLock('files', {ttlMs: DAY_MS}, async () => {
     const sockets = mock.calls.map(call => call.result.setTimeout(0));
-    assert(sockets.some(socket => !socket.destroyed));
+    const changed = Date.now();
     write('ca', ca + ca);
     await eventually(() => sockets.every(socket => socket.destroyed));
+    assert(Date.now() - changed > 10000, 'the connections are closed at once');
   });
 });
 
