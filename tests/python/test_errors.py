@@ -50,10 +50,9 @@ class Fields(Cluster):
     def test_a_quota_is_named(self) -> None:
         async def main() -> None:
             async with lockd.aio.Client() as client, client.session(LONG_TTL) as session:
-                calls = (session.acquire(self.name, wait=0) if i % 2 else client.session(LONG_TTL) for i in range(8))
-                results = await asyncio.gather(*calls, return_exceptions=True)  # a success clears the library's text
-                for other, error in zip(results[::2], results[1::2]):
-                    await other.close()
+                # Each denial replaces the library's last error.
+                calls = (session.acquire(name, wait=0) for name in [self.name, "hidden/lock"] * 8)
+                for error in (await asyncio.gather(*calls, return_exceptions=True))[::2]:
                     self.assertIn("quota of locks", str(error))
 
         self.session.acquire(f"{self.name}/first")
