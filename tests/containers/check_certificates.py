@@ -4,6 +4,7 @@ import secrets
 
 import yaml
 
+import outside_ca
 from client import ELECTIONS
 from namespace import LOCKCTL, Namespace
 from shell import confirm
@@ -39,7 +40,8 @@ def rotate_tokens(space: Namespace) -> None:
     app, reader = secrets.token_hex(16), secrets.token_hex(16)
     space.run(f"old=${{LOCKD_BEARER_TOKEN:-}} LOCKD_BEARER_TOKEN={app} reader={reader}\n"
               f"kubectl create secret generic lockd-web --from-file=users=/dev/stdin {APPLY}",
-              text=line.replace("TOKEN", app) + line.replace("app", "reader").replace("TOKEN", reader))
+              text=line.replace("TOKEN", app) + line.replace("app", "reader").replace("TOKEN", reader) +
+              outside_ca.PATTERN)
 
 
 def check_renewal(space: Namespace) -> None:
@@ -73,6 +75,7 @@ def certificates() -> None:
     rotate_tokens(space)
     tls = yaml.safe_load(space.blocks("TLS from cert-manager")[0])["tls"]
     space.install(redis=True, ids={"runAsUser": UID, "runAsGroup": 0, "fsGroup": UID},
+                  clientCa=outside_ca.create(space),
                   tls={**tls, "users": [*tls["users"], "lockd-reader"], "crl": "lockd-crl"})
     space.run(space.blocks("TLS")[0].replace("in lockd admin", f"in {UID} admin"))
     space.run(f"{LOCKCTL} rule set user:reader see")
@@ -92,3 +95,4 @@ def certificates() -> None:
     client.verify_restore()
     verify_principals()
     check_renewal(space)
+    outside_ca.check(space)

@@ -16,6 +16,11 @@ ENV LD_LIBRARY_PATH=/usr/local/old LOCKD_CONF_LISTEN_CLIENT=0.0.0.0:7600 LOCKD_C
 """
 # This image has no C library, no /bin/sh and no user database.
 APPLICATION = "FROM scratch\nCOPY busybox my-app /\nUSER 54321\n"
+PYTHON = """FROM debian:12-slim
+RUN apt-get update && apt-get install -y --no-install-recommends python3
+COPY lockd /usr/lib/python3/dist-packages/lockd
+USER 54321
+"""
 PROGRAM = '#!/busybox sh\necho "token $LOCKD_TOKEN"\n[ "$1" = report ] || exec /busybox sleep 3600\n'
 
 
@@ -32,8 +37,11 @@ def build() -> None:
     shell.directory.mkdir()
     rename, copy = blocks("The static lockctl", "INSTALL")
     shell.run(f"tar -xf '{SOURCE}/tests/released/0.6.0.tar.xz' old; cp $(command -v busybox) '{FILES}'/static/* .\n"
+              f"cp $(command -v kubectl) .; tar -cC '{SOURCE}/sdk/python' --exclude=lockd/lib lockd | tar -x\n"
               f"{rename}install /dev/stdin my-app", text=PROGRAM)
     images = {RELEASED_IMAGE: RELEASED, APPLICATION_IMAGE: APPLICATION + copy + blocks("One active container")[0],
+              "registry.example.com/payments:1": PYTHON,
+              "registry.example.com/kubectl:1": "FROM debian:12-slim\nCOPY kubectl /usr/local/bin/\n",
               "localhost/pause:1": APPLICATION + 'ENTRYPOINT ["/busybox", "sleep", "100000"]'}
     for name, definition in images.items():
         shell.run(f"cat >Containerfile; podman build --tag {name} .", text=definition)

@@ -12,11 +12,12 @@ import images
 from check_certificates import certificates
 from check_chart import ipv6, membership, recovery, releases, updates
 from check_compose import compose
+from check_identities import locks
 from check_image import image
 from check_manifests import manifests, overlay
 from shell import Shell, report
 
-PARTS = {"images": [images.build], "podman": [image, compose], "ipv6": [ipv6],
+PARTS = {"images": [images.build], "podman": [image, compose], "ipv6": [ipv6], "identities": [locks],
          "kubernetes": [updates, membership, recovery, releases, certificates, manifests, overlay]}
 DIAGNOSIS = """set +e
 [ -e kubeconfig ] || {{ podman ps --all; podman ps --all --quiet | xargs -r podman logs --names --tail 8; exit; }}

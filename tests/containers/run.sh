@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # run.sh BUILD [PART...]: runs docs/CONTAINERS.md on real container engines. BUILD provides the operator's lockctl. The
-# parts are images, podman, kubernetes and ipv6; the others need the first. These variables are optional:
+# parts are images, podman, kubernetes, identities and ipv6; the others need the first. These variables are optional:
 #   TEST_FILES    a directory that keeps the downloads, the clients and the images for later runs
 #   TEST_CASE     a pattern that selects scenarios of main.py
 #   TEST_UPDATES  the number of rolling updates (default 10)
@@ -9,7 +9,7 @@ set -euo pipefail
 build=$(realpath "${1:?usage: run.sh BUILD [PART...]}") here=$(realpath "$(dirname "$0")")
 source=${here%/*/*}
 shift
-[ $# -gt 0 ] || set -- images podman kubernetes ipv6
+[ $# -gt 0 ] || set -- images podman kubernetes identities ipv6
 for program in podman containerd debootstrap dpkg-scanpackages busybox go javac node micromamba; do
 	command -v $program >/dev/null || {
 		echo "skipped: needs $program; install micromamba and run scripts/packages.sh search"
@@ -35,7 +35,7 @@ if [ ! -e packages/Packages ]; then
 		-o Dir::Cache::archives="$PWD/packages" -o APT::Sandbox::User=root)
 	"${apt[@]}" update
 	sed -n '/^packages=(/,/^)/{//!p}' "$source/scripts/packages.sh" |
-		xargs "${apt[@]}" install --download-only --no-install-recommends
+		xargs "${apt[@]}" install --download-only --no-install-recommends python3
 	for file in packages/*%3a*; do mv "$file" "${file/\%3a/_}"; done
 	(cd packages && dpkg-scanpackages . >Packages 2>/dev/null)
 	rm -r base/var/lib/apt/lists/*
@@ -50,7 +50,7 @@ before=$(settings)
 for part; do
 	echo "== $part"
 	case $part in
-	kubernetes) engine=("$here/with_kubernetes.sh" 4) ;;
+	kubernetes | identities) engine=("$here/with_kubernetes.sh" 4) ;;
 	ipv6) engine=("$here/with_kubernetes.sh" 6) ;;
 	*) engine=("$here/with_podman.sh") ;;
 	esac

@@ -27,7 +27,7 @@ def confirm(what: str, condition: Callable[[], object]) -> None:
 def blocks(heading: str, name: str = "CONTAINERS") -> list[str]:
     """Returns the code blocks between this heading and the next."""
     page = (SOURCE / f"docs/{name}.md").read_text()
-    (section,) = re.findall(rf"^#+ {heading}\n(.*?)^##", page, re.MULTILINE | re.DOTALL)
+    (section,) = re.findall(rf"^#+ {heading}\n(.*?)(?:^##|\Z)", page, re.MULTILINE | re.DOTALL)
     return re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
 
 

@@ -42,26 +42,32 @@ END
 spawn containerd --config containerd.toml
 
 echo "$token,admin,admin,system:masters" >tokens.csv
-openssl genrsa -out accounts.key 2048
+openssl genrsa 2048 | tee signing.key >published.keys
 spawn etcd --data-dir /run/etcd --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379
 # The watch cache needs progress notifications that older etcd releases do not send.
-spawn kube-apiserver --etcd-servers=http://127.0.0.1:2379 --watch-cache=false --cert-dir=api --bind-address=127.0.0.1 \
-	--advertise-address=$machine --token-auth-file=tokens.csv --authorization-mode=RBAC \
-	--service-cluster-ip-range=$services --service-account-issuer=test --service-account-key-file=accounts.key \
-	--service-account-signing-key-file=accounts.key --kubelet-preferred-address-types=InternalIP
+# A scenario rotates the keys by changing their files and ending the process in api.pid.
+while sleep 1; do
+	spawn kube-apiserver --etcd-servers=http://127.0.0.1:2379 --watch-cache=false --cert-dir=api \
+		--advertise-address=$machine --token-auth-file=tokens.csv --authorization-mode=RBAC \
+		--service-cluster-ip-range=$services --kubelet-preferred-address-types=InternalIP \
+		--service-account-issuer=https://kubernetes.default.svc.cluster.local \
+		--service-account-key-file=published.keys --service-account-signing-key-file=signing.key
+	echo $! >api.pid
+	wait $! || true
+done 2>/dev/null &
 cat >"$KUBECONFIG" <<END
 apiVersion: v1
 kind: Config
-clusters: [{name: test, cluster: {server: "https://127.0.0.1:6443", certificate-authority: $PWD/api/apiserver.crt}}]
+clusters: [{name: test, cluster: {server: "https://localhost:6443", certificate-authority: $PWD/api/apiserver.crt}}]
 users: [{name: test, user: {token: "$token"}}]
 contexts: [{name: test, context: {cluster: test, user: test}}]
 current-context: test
 END
 timeout 300 sh -c 'until kubectl get --raw=/readyz >/dev/null 2>&1; do sleep 1; done'
 ctr --address $runtime --namespace k8s.io images import "$TEST_FILES/images.tar" >/dev/null
-for program in kube-controller-manager kube-scheduler; do
-	spawn $program --kubeconfig="$KUBECONFIG" --secure-port=0 --leader-elect=false
-done
+options=(--kubeconfig="$KUBECONFIG" --secure-port=0 --leader-elect=false)
+spawn kube-controller-manager "${options[@]}" --root-ca-file=api/apiserver.crt
+spawn kube-scheduler "${options[@]}"
 
 cat >kubelet.yaml <<END
 apiVersion: kubelet.config.k8s.io/v1beta1
