@@ -31,6 +31,7 @@ probe_of() {
 	default-jdk-headless) echo program javac ;;
 	maven) echo program mvn ;;
 	libmaven-*-java | libsurefire-java) echo optional "$1" ;; # Only Debian has an offline repository for Maven.
+	libdropwizard-metrics-java) echo optional "$1" ;; # Other distributions keep this jar elsewhere.
 	debhelper) echo program dh ;;
 	dh-python) echo program dh_python3 ;;
 	busybox-static) echo program busybox ;;
