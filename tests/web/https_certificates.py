@@ -183,7 +183,7 @@ def test_certificate_that_is_not_valid_yet_is_an_outage() -> None:
         Path("dated").write_text(f"visitor = {name} {TOKEN} {name}.crt {name}.key\n")
         with start(*HTTPS, "--visitors", "dated") as web:
             got, document, _ = receive(web.begin("lease/acquire", on=web.connect(client(name)), name="a"))
-            assert got == status and ("clock" in document["error"]["message"]) == (status == 503), (got, document)
+            assert got == status and ("clock" if status == 503 else "expired") in document["error"]["message"], document
 
 
 def test_revocation() -> None:

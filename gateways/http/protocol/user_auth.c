@@ -102,6 +102,8 @@ const char *user_write_denial(const struct request *request) {
 
 	if (request->user->name || (web_options_of(web->options)->allow_writes && is_local(request->connection)))
 		return NULL;
+	if (request->sign_in.refusal)
+		return request->sign_in.refusal;
 	if (users_configured(web->users))
 		return "authentication required: send a bearer token or a client certificate";
 	return web_options_of(web->options)->allow_writes
