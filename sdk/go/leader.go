@@ -61,12 +61,16 @@ func (c *Client) Observe(ctx context.Context, name string, onChange func(leader 
 	}
 	o := observer{client: c, request: r, onChange: onChange, failures: failures{client: c, request: r}}
 	for t := c.gateways.first(); ; t = c.gateways.after(t) {
+		used := c.reloader.current.Load()
 		err := o.follow(ctx, t)
 		if ctx.Err() != nil {
 			return interruption(ctx)
 		}
 		if r.ends(err) {
 			return r.describe(t, err)
+		}
+		if c.reloader.current.Load() != used {
+			continue // a stream ends with its credentials
 		}
 		if o.failures.add(t, err); o.failures.arePermanent() {
 			return o.failures.last

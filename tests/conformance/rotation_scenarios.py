@@ -3,6 +3,7 @@
 import functools
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -25,9 +26,9 @@ def change_values(holders: list[Driver], value: str) -> None:
 class Team:
     """A holder, a waiter and an observer in each language, which share the files of one volume."""
 
-    def __init__(self, run: Run, urls: list[str], suffix: str, **contents: str) -> None:
+    def __init__(self, run: Run, urls: list[str], suffix: str, log: bool = False, **contents: str) -> None:
         self.run, self.volume = run, Volume(run, **contents)
-        options = {"urls": urls, "suffix": suffix, "files": self.volume.paths}
+        options = {"urls": urls, "suffix": suffix, "files": self.volume.paths, "log": log}
         self.holders, self.waiters = run.pairs(functools.partial(run.lock, **options))
         self.observers = run.start_all("observe", **options)
         self.tokens = [state.split()[0] for state in expect(self.observers, "leader")]
@@ -92,6 +93,24 @@ def replaced_credentials(run: Run) -> None:
     for team in teams:
         team.verify("root")
         run.hand_over(team.holders, team.waiters)
+
+
+@scenario("rotation", OVER_HTTP)
+def timely_certificate(run: Run) -> None:
+    """The previous certificate stays valid for longer than the packages take to replace their connections."""
+    gateway = CompanyGateway(run)
+    team = Team(run, gateway.urls, "", log=True, ca=gateway.ca, **issue(gateway.authority))
+    crl = gateway.authority.revoke(team.volume.paths["cert"])
+    team.volume.update(**issue(gateway.authority))
+    time.sleep(25)
+    team.verify("replaced")
+    offset = len(gateway.server.log.read_text())
+    gateway.update(crl=crl)
+    eventually(lambda: "reloaded users" in gateway.server.log.read_text()[offset:])
+    team.verify("revoked")
+    assert "sign-in-failed" not in gateway.server.log.read_text()[offset:], "a client has used the previous certificate"
+    for observer in team.observers:
+        assert not re.search("ended|EOF", observer.errors.read_text()), f"{observer.id} reports the end of its stream"
 
 
 class TokenCheck(Handler):

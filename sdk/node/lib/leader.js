@@ -93,6 +93,7 @@ async function* observeLeader(cluster, name, scope) {
   const {targets} = cluster;
   for (let target = targets.first(); ; target = targets.after(target)) {
     const startTimeoutMs = STREAM_START_TIMEOUT_MS + 1000 * Math.min(failures.count, 10);
+    const used = cluster.reloader.current;
     try {
       for await (const {id, data, comment} of readEvents(target, request, startTimeoutMs, scope)) {
         scope.throwIfAborted();
@@ -114,6 +115,7 @@ async function* observeLeader(cluster, name, scope) {
       }
     } catch (error) {
       scope.throwIfAborted();
+      if (cluster.reloader.current !== used) continue; // a stream ends with its credentials
       if (failures.add(target, error)) throw failures.last;
     }
     await sleep(failures.backoffMs(), scope);

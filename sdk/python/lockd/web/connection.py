@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import http.client
 import json
+import math
 import ssl
 from collections.abc import Callable
 from typing import Any, TypeVar, cast
@@ -59,6 +60,7 @@ class Connection(asyncio.Protocol):
 
     def __init__(self, tls: ssl.SSLContext | None = None) -> None:
         self.tls = tls  # the client's context when it opened the connection
+        self.retire_at = math.inf  # is set once the client has another context
         self._input = _Input()
         self._error: Exception | None = None
         self._changed = asyncio.Event()

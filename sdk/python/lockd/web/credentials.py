@@ -41,6 +41,7 @@ class Credentials:
         self.has_identity_files = bool(token_paths or pair_paths)
         self.has_files = self.has_identity_files or bool(ca_paths)
         self._tls_texts: object = None if uses_tls and not settings.ssl_context else ((), ())  # of current.tls
+        self.tls_changed_at = now()
         self.current = Snapshot(token, settings.ssl_context)
         self._update_snapshot()
         self._due, self._is_reading = now() + _READ_INTERVAL, False
@@ -89,6 +90,8 @@ class Credentials:
     def _update_snapshot(self) -> None:
         token, ca, pair = (source.texts for source in self._sources)
         tls = self.current.tls if self._tls_texts == (ca, pair) else new_context(ca, pair)
+        if tls is not self.current.tls:
+            self.tls_changed_at = now()
         self.current, self._tls_texts = Snapshot(token[0] if token else self.current.token, tls), (ca, pair)
 
 

@@ -9,6 +9,8 @@ import collections
 import contextlib
 import ipaddress
 import json
+import math
+import random
 import re
 import ssl
 from typing import NamedTuple
@@ -25,6 +27,7 @@ from lockd.web.failure import Failure
 from lockd.web.window import Window
 
 _DOING = "creating a client"
+_MIGRATION_SECONDS = 20  # over which connections follow new TLS files; a burst of handshakes would delay renewals
 _IDLE_SECONDS = 30  # lockd-web closes idle connections after 45 s
 _LOOKUP_INTERVAL = 1
 
@@ -106,10 +109,12 @@ class Pool:
         self.is_connecting = False  # the latest event is the start of a connection
         self.handshakes = Window(4, 0.25 if is_for_holders else 2, backs_off=False)
 
-    def take(self) -> Connection | None:
+    def take(self, credentials: Credentials) -> Connection | None:
         while self._idle:
             connection, since = self._idle.pop()
-            if connection.is_reusable() and now() < since + _IDLE_SECONDS:
+            if connection.tls is not credentials.current.tls and connection.retire_at == math.inf:
+                connection.retire_at = credentials.tls_changed_at + random.SystemRandom().uniform(0, _MIGRATION_SECONDS)
+            if connection.is_reusable() and now() < min(since + _IDLE_SECONDS, connection.retire_at):
                 return connection
             connection.close()
         return None
@@ -150,7 +155,7 @@ class Gateways:
         target.gateway.look_up()
 
     def note_refusal(self, target: Target) -> None:
-        """Connections outlive a change of the TLS files until this call, which avoids a burst of handshakes."""
+        """After a refusal, connections with earlier TLS files are replaced at once."""
         if self.credentials.has_files:
             self.credentials.read_soon()
             for is_for_holders in False, True:
@@ -167,7 +172,7 @@ class Gateways:
         A TLS handshake costs as much as dozens of renewals. That of a waiter keeps its place in the window for twice
         its duration, so that a burst leaves about half of this thread's time to the holders.
         """
-        if (connection := pool.take()) or not target.gateway.uses_tls:
+        if (connection := pool.take(self.credentials)) or not target.gateway.uses_tls:
             on_turn()
             return connection or await self._dial(target, pool)
         turn, pause = asyncio.Event(), 0.0
@@ -176,7 +181,7 @@ class Gateways:
             await turn.wait()
             on_turn()
             began = now()
-            connection = pool.take() or await self._dial(target, pool)
+            connection = pool.take(self.credentials) or await self._dial(target, pool)
             pause = 0 if pool.is_for_holders else now() - began
             return connection
         finally:

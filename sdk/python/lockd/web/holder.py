@@ -83,6 +83,8 @@ class WebObservation(WebOperation, Subscription[Event]):
                 return
             if failure.is_verdict:
                 break
+            if self._used != self.engine.gateways.credentials.current and not failure.is_misconfiguration:
+                continue  # a stream ends with its credentials
             if failure.is_silence:  # the idle connections may be broken too
                 self.engine.gateways.pool(target).close()
             self._failures.add(target, failure, self._used)

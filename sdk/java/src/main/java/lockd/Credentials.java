@@ -24,6 +24,7 @@ final class Credentials {
     volatile String bearerToken; // or null
     volatile SSLContext tls;
     volatile KeyManager[] identity; // from files, or null
+    volatile long tlsChangedMs;
 
     private final ErrorLog errors;
     private final List<Source> sources = new ArrayList<>();
@@ -121,6 +122,7 @@ final class Credentials {
     /** A new context also keeps a resumed TLS session from presenting the previous certificate. */
     private void setTls(KeyManager[] newIdentity, TrustManager[] newTrust) throws IOException {
         tls = Pem.context(newIdentity, newTrust);
+        tlsChangedMs = Time.now();
         identity = newIdentity;
         trust = newTrust;
     }

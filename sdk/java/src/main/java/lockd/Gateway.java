@@ -68,7 +68,7 @@ final class Gateway {
         List.of(forWaiters, forHolders, forBatches).forEach(pool -> pool.setUnused(unused));
     }
 
-    /** Connections outlive a change of the certificate until this call, which avoids a burst of handshakes. */
+    /** After a refusal, connections with an earlier certificate are replaced at once. */
     void noteRefusal() {
         List.of(forWaiters, forHolders, forBatches).forEach(Pool::discardIfOutdated);
         credentials.readSoon();

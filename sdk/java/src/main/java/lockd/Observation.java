@@ -56,6 +56,9 @@ final class Observation {
             if (request.isAnsweredBy(failure)) {
                 throw failure.toException(request);
             }
+            if (credentialsVersion != gateways.credentials.version.get() && !failure.misconfigured()) {
+                continue; // a stream ends with its credentials
+            }
             failures.add(target, request, failure, credentialsVersion);
             if (failures.arePermanent()) {
                 Time.awaitEither(Time.FOREVER_MS, gateways.credentials.refresh(), closed);

@@ -9,11 +9,13 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** Connections to a gateway, which an HttpClient keeps. */
 final class Pool {
     private static final long REPLACEMENT_INTERVAL_MS = 1000;
     private static final long IDLE_CONNECTION_MS_MAX = 50; // for a request to get one
+    private static final long MIGRATION_MS = 20_000; // over which the pools follow a new certificate
 
     /** Since when the requests for a target have been waiting, while none has got a connection or has ended. */
     private final Map<Target, Long> waitingSinceMs = new ConcurrentHashMap<>();
@@ -21,6 +23,7 @@ final class Pool {
     private final Credentials credentials;
     private volatile Object identity; // no connection of `http` has an earlier certificate
     private volatile boolean outdated;
+    private long migrationMs = Time.FOREVER_MS; // protected by this object's monitor
     private volatile boolean unused; // the client is closed, and has no call or lease left
     private volatile HttpClient http; // null until it is needed
     private volatile long answeredMs = -1; // when the latest response arrived
@@ -35,6 +38,12 @@ final class Pool {
     synchronized HttpClient http() {
         HttpClient current = http;
         clients.shutDownRetired();
+        if (identity != credentials.identity && migrationMs == Time.FOREVER_MS) {
+            migrationMs = credentials.tlsChangedMs + ThreadLocalRandom.current().nextLong(MIGRATION_MS);
+        }
+        if (Time.now() >= migrationMs) {
+            discardIfOutdated();
+        }
         if (current == null || outdated || clients.hasLatestFailed()) {
             if (unused) {
                 throw new IllegalStateException("the client is closed");
@@ -46,6 +55,7 @@ final class Pool {
             }
             identity = earliest;
             outdated = false;
+            migrationMs = Time.FOREVER_MS;
             current = created;
             http = current;
         }
