@@ -67,13 +67,14 @@ static void warn(const struct entry *entry, const char *problem, const char *rem
 }
 
 static void warn_of_expiry(struct entry *entry, int64_t now) {
+	const int64_t left_s = entry->dates.end - now;
 	char problem[64] = "has expired";
 
 	if (!tls_warning_take(&entry->warning, entry->dates.warning, entry->dates.end, now))
 		return;
 	if (now < entry->dates.end)
-		(void)snprintf(problem, sizeof problem, "expires soon, in %" PRId64 " hours",
-			       (entry->dates.end - now) / HOUR_S);
+		(void)snprintf(problem, sizeof problem, "expires soon, in %" PRId64 " %s",
+			       left_s / (left_s < HOUR_S ? 60 : HOUR_S), left_s < HOUR_S ? "minutes" : "hours");
 	warn(entry, problem, kinds[entry->kind].remedy);
 }
 

@@ -56,7 +56,7 @@ def test_vault():
     eventually(lambda: "Root Token" in vault.log.read_text())
     run("vault secrets enable pki; vault write pki/root/generate/internal common_name=company")
     Path("lockd-certs").symlink_to(cluster.files)
-    run(role + trust + team)
+    run(role + trust + trust + team)
     with start_web(*cluster.gateway_options("web")) as web:
         def post(route, **fields):
             return json.loads(run(f"curl -f --cacert lockd-certs/ca.crt --cert billing.pem {url}/v1/lease/{route} "

@@ -87,7 +87,7 @@ def expect_refusal(web, credential, cause, status=401, on=None):
 def hold(web, credential, name, **fields):
     """Returns a function that renews the lease with any credential."""
     token = call(web, credential, "lease/acquire", name=name, ttl_ms=LONG_TTL_MS, **fields)["token"]
-    return lambda credential: call(web, credential, "lease/renew", name=name, token=token)
+    return lambda credential, status=200: call(web, credential, "lease/renew", status, name=name, token=token)
 
 
 def open_stream(web, credential):
@@ -146,7 +146,7 @@ def test_certificates():
             expect_refusal(web, forged, "no trusted CA")
             with Connection(redis.port, context(genuine)) as good, Connection(redis.port, context(forged)) as bad:
                 assert good("GET", "key") is None
-                refused(bad("GET", "key"), "NOAUTH")
+                refused(bad("GET", "key"), "NOAUTH Authentication required. Cause: no trusted CA")
         redis.await_log('event=sign-in-failed from=127.0.0.1 .*reason="no trusted CA')
         assert call(web, root.issue("DNS:pc", subject="/CN=Users/CN=Ann Admin"))["name"] == "operator"
         for ignored in (root.issue(f"URI:{NAME}", usage="serverAuth"), root.issue(f"URI:{NAME}", usage=None),
@@ -202,7 +202,7 @@ def test_signing_keys_and_patterns_change():
         stream = open_stream(web, new)
         write_users(f"subject = operator {SUBJECT}")
         read_to_end(stream)
-        assert call(web, new)["name"] == "operator"
+        assert "as user operator" in renew(new, 403)["error"]["message"]
         write_users(*PATTERNS, tokens=())
         reload(web)
         web.await_log("users:2: the pattern has no effect")

@@ -218,6 +218,11 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE || status == LOCKD_PROTOCOL ||
 	    status == LOCKD_WRONG_CLUSTER || status == LOCKD_INVALID)
 		lockd_last_error(request->user->client, why, sizeof why);
+	if (status == LOCKD_DENIED && *request->sign_in.workload)
+		(void)snprintf(why, sizeof why,
+			       "as user %s; a lease or wait from before a change of the pattern belongs to "
+			       "the previous user",
+			       request->user->name);
 	if (status == LOCKD_DEADLINE && request->user->removed && !request->user->replaced)
 		(void)snprintf(why, sizeof why, "the user was removed from the gateway's user file, or has changed");
 	if ((status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE) && request_text(request, "name"))

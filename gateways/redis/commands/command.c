@@ -67,7 +67,9 @@ void command_refuse_anonymous(const struct call *call) {
 
 	if (client->sign_in.refusal)
 		refusal_log_write("sign-in-failed", client->address, client->sign_in.workload, client->sign_in.refusal);
-	if (call->gateway->options->common.user_file)
+	if (client->sign_in.refusal && !client->token)
+		reply_error(call->reply, "NOAUTH Authentication required. Cause: %s", client->sign_in.refusal);
+	else if (call->gateway->options->common.user_file)
 		reply_error(call->reply, "NOAUTH Authentication required. Use a bearer token of the user file as the "
 					 "password.");
 	else
