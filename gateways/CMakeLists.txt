@@ -3,7 +3,7 @@
 # library, and the log formats, TLS checks and measurements with lockd.
 file(GLOB sources CONFIGURE_DEPENDS base/*.c)
 set(shared api/duration.c api/settings.c api/text.c cli/base/correction.c cli/base/duration.c cli/base/endpoints.c
-  cli/base/escape.c cli/base/text_file.c lockd/io/logging/log.c lockd/io/logging/log_json.c
+  cli/base/escape.c cli/base/patterns.c cli/base/text_file.c lockd/io/logging/log.c lockd/io/logging/log_json.c
   lockd/io/logging/log_queue.c net/ipv6_hint.c client-lib/src/driver/credential_sources.c lockd/io/system/process.c
   lockd/node/base/latency.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/generate.h"
 
+#include "cli/base/patterns.h"
 #include "cli/base/report.h"
 #include "cli/cert/directory.h"
 #include "cli/setup/managed_file.h"
@@ -303,6 +304,25 @@ static int generate_all(struct generator *generator, bool *ret_changed) {
 	return r == 0 && generator->withheld ? EXIT_OTHER : r;
 }
 
+/* A gateway would reject the whole user file for one faulty line. */
+static int check_workloads(const char *path) {
+	struct patterns patterns = {0};
+	struct settings_pair pair;
+	struct settings settings;
+	struct contents text;
+	int more = 0, r = contents_read(path, false, &text);
+
+	if (r == 0)
+		settings_init(&settings, text.bytes, text.n);
+	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
+		r = patterns_add(&patterns, &pair, path, settings.line);
+	if (more < 0)
+		report("%s:%u: %s", path, settings.line, settings.fault);
+	patterns_deinit(&patterns);
+	free(text.bytes);
+	return more < 0 ? EXIT_USAGE : r;
+}
+
 /* The history records each version, so that the hosts refuse a copy of the directory that would undo it. */
 static int read_workloads(struct authority *authority, struct contents *ret) {
 	char path[PATH_BYTES_MAX], hash[HASH_TEXT_BYTES];
@@ -312,10 +332,8 @@ static int read_workloads(struct authority *authority, struct contents *ret) {
 	    (r = contents_read(path, true, ret)) ||
 	    (ret->n == 0 && !history_get(&authority->history, HISTORY_CLUSTER, WORKLOADS_FILE)))
 		return r;
-	if (ret->n > 0 && strlen(ret->bytes) != ret->n) {
-		report("setup: %s contains zero bytes, as in UTF-16; save it as UTF-8", path);
-		return EXIT_USAGE;
-	}
+	if (ret->n > 0 && (r = check_workloads(path)))
+		return r;
 	contents_hash(ret->bytes, ret->n, hash);
 	return authority_record(authority, HISTORY_CLUSTER, WORKLOADS_FILE, hash);
 }

@@ -103,9 +103,9 @@ void instructions_for_user(const char *directory, const struct host_list *list, 
 	       "  bearer token  LOCKD_BEARER_TOKEN, which is also in the file token\n"
 	       "  CA            the file ca.crt\n"
 	       "  Go            lockd.Config{Gateways: gateways, BearerToken: token,\n"
-	       "                    TLS: &tls.Config{RootCAs: poolWithCA}}\n"
+	       "                    CAFile: caPath}\n"
 	       "  Java          LockdClient.builder(gateways).bearerToken(token).caFile(caPath)\n"
-	       "  Node.js       new Client({gateways, bearerToken, tls: {ca: caContents}})\n"
+	       "  Node.js       new Client({gateways, bearerToken, caFile: caPath})\n"
 	       "Redis clients, with TLS\n"
 	       "  Sentinels     LOCKD_REDIS_SENTINELS=");
 	template_addresses(stdout, list, "", PORT_REDIS);

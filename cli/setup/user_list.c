@@ -41,7 +41,7 @@ static int read_token(const struct authority *authority, struct setup_user *user
 		return EXIT_USAGE;
 	}
 	user->token[n] = user->token[at + n_next] = '\0';
-	user->next_token = n_next > 0 ? user->token + at : NULL;
+	user->next_token = n_next > 0 && strcmp(user->token, user->token + at) != 0 ? user->token + at : NULL;
 	return 0;
 }
 

@@ -8,8 +8,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum identity_kind { IDENTITY_CERTIFICATE, IDENTITY_TOKEN, IDENTITY_KINDS };
-
 struct identity {
 	const char *refusal; /* a static text with the cause and the remedy; NULL: the credential is valid */
 	bool is_revoked, is_premature;

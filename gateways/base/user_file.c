@@ -138,26 +138,6 @@ static int refuse_key(const char *path, unsigned line, const char *key) {
 		      "'certificate = NAME PATTERN' or 'subject = NAME PATTERN'");
 }
 
-/* The pattern is the rest of the line, because a common name can contain spaces. */
-static int parse_pattern(struct user_file *file, const char *path, unsigned line, enum identity_kind kind, char *user) {
-	char *end = user + strcspn(user, " \t");
-	const char *text = end + strspn(end, " \t"), *star = strchr(text, '*');
-	const struct pattern *pattern;
-
-	if (!*text || is_quote(*user) || is_quote(*text) || star == text || (star && star[1]))
-		return refuse(path, line, "expected a user's name and one pattern, without quotes; ",
-			      "a pattern is a workload's name, or a prefix followed by '*'");
-	*end = '\0';
-	file->last = NULL;
-	pattern = patterns_add(&file->patterns, kind, user, text, line);
-	if (!pattern)
-		return refuse(path, line, "cannot store the pattern: out of memory", "");
-	if (pattern->line == line)
-		return 0;
-	report("%s:%u: the pattern overlaps that of line %u; narrow or remove one of them", path, line, pattern->line);
-	return EXIT_USAGE;
-}
-
 /* Moves the entry into the file. If it is a user's second line, the remains of the first take its place. */
 static int add_entry(struct user_file *file, const char *path, unsigned line, struct user_file_entry *entry) {
 	struct user_file_entry first;
@@ -240,15 +220,16 @@ int user_file_read(const char *path, struct user_file *ret) {
 	r = check_mode(path);
 	ret->ends_in_newline = n > 0 && text[n - 1] == '\n';
 	settings_init(&settings, text, n);
-	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
+	while (r == 0 && (more = settings_next(&settings, &pair)) > 0) {
+		if (!is_user_key(pair.key))
+			ret->last = NULL;
 		if (is_user_key(pair.key))
 			r = parse_user(ret, path, settings.line, (char *)pair.value);
-		else if (!strcmp(pair.key, "certificate"))
-			r = parse_pattern(ret, path, settings.line, IDENTITY_CERTIFICATE, (char *)pair.value);
-		else if (!strcmp(pair.key, "subject"))
-			r = parse_pattern(ret, path, settings.line, IDENTITY_TOKEN, (char *)pair.value);
+		else if (!strcmp(pair.key, "certificate") || !strcmp(pair.key, "subject"))
+			r = patterns_add(&ret->patterns, &pair, path, settings.line);
 		else
 			r = refuse_key(path, settings.line, pair.key);
+	}
 	if (more < 0)
 		r = refuse(path, settings.line,
 			   settings.section ? "sections are not supported; remove this line" : settings.fault, "");

@@ -4,7 +4,8 @@
 #ifndef GATEWAYS_BASE_USER_FILE_H
 #define GATEWAYS_BASE_USER_FILE_H
 
-#include "gateways/base/patterns.h"
+#include "api/limits.h"
+#include "cli/base/patterns.h"
 
 #include <stdbool.h>
 #include <stddef.h>

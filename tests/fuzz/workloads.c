@@ -5,10 +5,10 @@
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
+#include "cli/base/patterns.h"
 #include "cli/base/report.h"
 #include "gateways/base/jwt.h"
 #include "gateways/base/options.h"
-#include "gateways/base/patterns.h"
 
 #include <cjose/cjose.h>
 #include <stdio.h>
@@ -104,7 +104,8 @@ static void check_patterns(const struct words *words) {
 	for (int i = 0; i < words->n; i++) {
 		const char *text = words->at[i];
 		const struct pattern *match = NULL;
-		bool overlaps = false;
+		bool overlaps = false, is_valid;
+		char *value;
 
 		for (const struct pattern *pattern = patterns.list; pattern; pattern = pattern->next) {
 			match = matches(pattern->text, text) ? pattern : match;
@@ -112,9 +113,12 @@ static void check_patterns(const struct words *words) {
 		}
 		REQUIRE(patterns_match(&patterns, IDENTITY_TOKEN, text) == match);
 		REQUIRE(!patterns_match(&patterns, IDENTITY_CERTIFICATE, text));
-		if (*text && strcspn(text, "*") + 1 >= strlen(text))
-			REQUIRE((patterns_add(&patterns, IDENTITY_TOKEN, "team", text, (unsigned)i)->line !=
-				 (unsigned)i) == overlaps);
+		REQUIRE(asprintf(&value, "team %s", text) > 0);
+		is_valid = !strchr("\"'*", *text) && strcspn(text, "*") + 1 >= strlen(text);
+		if (*text != ' ' && *text != '\t')
+			REQUIRE((patterns_add(&patterns, &(struct settings_pair){.key = "subject", .value = value}, "",
+					      1) == 0) == (is_valid && !overlaps));
+		free(value);
 	}
 	patterns_deinit(&patterns);
 }

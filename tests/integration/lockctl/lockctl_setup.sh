@@ -66,17 +66,21 @@ for file in {lockd-certs,older}/hosts/n1/{web,redis}/users; do
 		"visitor = app $token,user = app next-0123456789abcdef,subject = app pay:*,subject = app ci," ] || fail "$(cat "$file")"
 done
 iconv -f UTF-8 -t UTF-16 older/workloads >lockd-certs/workloads
-refuses 'workloads contains zero bytes' user app
+refuses 'workloads.*UTF-16' user app
+for line in 'subject = app pay:a' 'subjcet = app a' 'subject = app' "user = app $token"; do
+	printf '%s\n' 'subject = app pay:*' "$line" >lockd-certs/workloads
+	refuses 'workloads:2: ' user app
+done
 echo 'subject = app other' >lockd-certs/workloads
 refuses 'workloads differ' merge older
 rm lockd-certs/workloads
-echo "$token" >$users/app/token
+printf '%s\n' "$token" "$token" >$users/app/token
 expect_exit 0 "$lockctl" setup user app
 refuses 'workloads differ' merge older
 refuses 'workloads differ' merge lockd-certs --dir older
 rm older/workloads
 expect_exit 0 "$lockctl" setup merge lockd-certs --dir older
-! grep -E 'subject|next-' {lockd-certs,older}/hosts/n1/web/users || fail "a removed line remains"
+! grep -E '^(subject|user) ' {lockd-certs,older}/hosts/n1/web/users || fail "a removed line remains"
 
 # A new host changes no key and no edited file. It does not take the ID of a node from `cert nodes`.
 echo 'peer = 4 other:7601 other:7600' >other.conf

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The patterns that map workloads to users. A pattern is a name, or a prefix followed by '*'. No two overlap. */
-#ifndef GATEWAYS_BASE_PATTERNS_H
-#define GATEWAYS_BASE_PATTERNS_H
+#ifndef CLI_BASE_PATTERNS_H
+#define CLI_BASE_PATTERNS_H
 
-#include "gateways/base/identity.h"
+#include "api/settings.h"
 
-#include <stddef.h>
+enum identity_kind { IDENTITY_CERTIFICATE, IDENTITY_TOKEN, IDENTITY_KINDS };
 
 struct pattern {
 	struct pattern *next;
@@ -22,9 +22,8 @@ struct patterns {
 	void *tree;           /* of tsearch(3) */
 };
 
-/* `text` must not be empty. Returns the added pattern, an earlier one that overlaps it, or NULL if out of memory. */
-const struct pattern *patterns_add(struct patterns *patterns, enum identity_kind kind, const char *user,
-				   const char *text, unsigned line);
+/* Adds a line of the file `path`. Returns 0, or an exit status after printing an error. */
+int patterns_add(struct patterns *patterns, const struct settings_pair *pair, const char *path, unsigned line);
 const struct pattern *patterns_match(const struct patterns *patterns, enum identity_kind kind, const char *name);
 void patterns_deinit(struct patterns *patterns);
 
