@@ -86,11 +86,9 @@ def replaced_credentials(run: Run) -> None:
     by_certificate.volume.update(ca=gateway.ca + ca, **third_pair)
     gateway.update(ca=ca, crl=root.revoke(), **issue(root, "IP:127.0.0.1"))
     gateway.await_status(401, **second_pair)
-    by_certificate.verify("both roots")
+    by_certificate.verify("both roots")  # needs new connections, on which the gateway has the new root
     for team in teams:
         team.volume.update(ca=ca)
-    gateway.restart()
-    for team in teams:
         team.verify("root")
         run.hand_over(team.holders, team.waiters)
 
