@@ -394,7 +394,8 @@ _limit_
 
 *SIGHUP*, *systemctl reload lockd-redis*
 	Reloads the user file and all certificates. If a file is invalid, the error is logged and its previous contents
-	stay in effect. The connections of a removed user are closed. Its locks last until they expire.
+	stay in effect. The connections of a removed user are closed. Its locks last until they expire. Commands wait while
+	the gateway checks every user's files, so with many users let it notice a changed user file by itself.
 
 *SIGTERM*, *SIGINT*
 	Finishes the running commands and exits. Locks stay held.

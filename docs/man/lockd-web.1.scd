@@ -80,8 +80,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Serves Prometheus metrics at _/metrics_ on this address, without TLS or authentication. See *METRICS*.
 
 *--check-config*
-	Checks the options, the user file, the JWKS and all TLS files, and exits. It opens no port, so the gateway may be running.
-	See *TLS FILES*.
+	Checks the options, the user file, the JWKS and all TLS files, and exits. It opens no port, so the gateway may
+	be running. See *TLS FILES*.
 
 *-h*, *--help*
 	Prints a summary of the options.
@@ -395,11 +395,10 @@ The HTTPS files, the JWKS and the users' certificates are reloaded within two se
 If a file is invalid, the error is logged once and its previous contents stay in effect. A server certificate does not
 replace the current one if it has expired, is not valid yet, or has none of its host names.
 
-The user file is reloaded when it has been unchanged for two seconds and lists at least one user. If its last line has
-a new token and no certificate, or a pattern without an asterisk,
-it must also end in a newline, because that line could be incomplete. SIGHUP and a start
-have none of these conditions. A rejected file is read again when its permissions change, or a certificate or key that
-it names.
+The user file is reloaded when it has been unchanged for two seconds and lists at least one user. If its last line has a
+new token and no certificate, or a pattern without an asterisk, it must also end in a newline, because that line could
+be incomplete. SIGHUP and a start have none of these conditions. A rejected file is read again when its permissions
+change, or a certificate or key that it names.
 
 Replace the user file atomically: write a new file with the same group and mode, and rename it. *lockctl setup install*
 and Kubernetes secret volumes are atomic too. If a program writes in place and pauses after a line, the users of the
@@ -491,9 +490,9 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-web*
-	Reloads the user file, the JWKS, the users' certificates and the HTTPS files, and checks the files for the cluster. Users
-	keep their sessions if their name and file paths are unchanged. Connections and event streams stay open, and
-	only new ones get a new server certificate. An invalid file is logged and not applied.
+	Reloads the user file, the JWKS, the users' certificates and the HTTPS files, and checks the files for the
+	cluster. Users keep their sessions if their name and file paths are unchanged. Connections and event streams
+	stay open, and only new ones get a new server certificate. An invalid file is logged and not applied.
 
 	A removed user is rejected from then on, and the gateway ends its waits, streams, idle connections and sessions.
 	Its locks, and the sessions that hold them, last until their TTL has passed.
@@ -521,10 +520,10 @@ text.
 
 The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Status 400 names the limit that was exceeded.
 
-Each instance supports 256 users, in a file below 1 MiB. A request body can be up to 128 KiB, and a batch can have 1000 requests. When one of
-the following limits is reached, requests get status 503 and do not renew their session, and a warning is logged at most
-every 10 seconds. The warning names the affected user and the largest one. Single requests to renew, release or close
-are always admitted.
+Each instance supports 256 users, in a file below 1 MiB. A request body can be up to 128 KiB, and a batch can have 1000
+requests. When one of the following limits is reached, requests get status 503 and do not renew their session, and a
+warning is logged at most every 10 seconds. The warning names the affected user and the largest one. Single requests to
+renew, release or close are always admitted.
 
 One user can fill a limit, but cannot shut out the others. Above each limit that users share lies a reserve of one
 eighth, which admits a user who has less than twice what is left of it. *lockd_gateway_limit_used* can therefore exceed
