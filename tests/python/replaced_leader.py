@@ -10,6 +10,7 @@ import sys
 
 import lockd
 import lockd.aio
+from processes import eventually
 
 NAME = sys.argv[1]
 terms = itertools.count(1)
@@ -36,4 +37,4 @@ if NAME.endswith(".aio"):
 else:
     with lockd.Client() as client:
         client.lead(NAME, lambda guard: begin_term() and guard.wait_stop(), ttl=4)
-assert not lockd.core.engine.open_engines
+eventually(lambda: not lockd.core.engine.open_engines, "an engine stays open")  # its thread can outlast close()
