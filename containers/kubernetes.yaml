@@ -11,6 +11,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app.kubernetes.io/name: lockd}
+    # A Job's pod with the same label would block every eviction, even after it has finished.
+    matchExpressions: [{key: statefulset.kubernetes.io/pod-name, operator: Exists}]
 ---
 apiVersion: v1
 kind: Service
@@ -36,11 +38,14 @@ metadata:
   name: lockd-client
   labels: {app.kubernetes.io/name: lockd}
 spec:
+  # No pod is ready while all disks stall, but holders must still renew their leases.
+  publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: lockd}
+  # The named targets exclude another pod with the same label, such as a Job's.
   ports:
-    - {name: client, port: 7600}
-    - {name: http, port: 7680}
-    - {name: redis, port: 7379}
+    - {name: client, port: 7600, targetPort: client}
+    - {name: http, port: 7680, targetPort: http}
+    - {name: redis, port: 7379, targetPort: redis}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -59,7 +64,8 @@ spec:
     matchLabels: {app.kubernetes.io/name: lockd}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: lockd}
+      labels:
+        app.kubernetes.io/name: lockd
       annotations:
         kubectl.kubernetes.io/default-container: lockd
     spec:

@@ -3,6 +3,10 @@
 
 # The image's name in your registry. Required.
 image: ""
+# The objects are named RELEASE-lockd, or RELEASE if that contains `lockd`. The first value replaces `lockd`, and the
+# second the whole name. Never change them after the installation: another name starts an empty cluster.
+nameOverride: ""
+fullnameOverride: ""
 # The number of nodes: 1, or 3 to 9. After the installation, it does not change the Raft membership.
 replicas: 3
 clusterDomain: cluster.local
@@ -10,21 +14,32 @@ clusterDomain: cluster.local
 minReadySeconds: 35
 # Runs the pods without a node, for a recovery or a restore.
 maintenance: false
+# Allows an upgrade that can stop the cluster or delete a member. Set it for one upgrade only.
+skipUpdateCheck: false
 # Keys of lockd.conf(5), such as `log-level: debug`.
 config: {}
 
-# Kubernetes does not allow a change after the installation. An empty class name selects the default class.
+# For a later change, see Enlarge the volumes in the manual. An empty class name selects the default class.
 storage: {size: 1Gi, className: ""}
 resources:
   node: {requests: {cpu: 100m, memory: 256Mi}}
   web: {requests: {cpu: 50m, memory: 64Mi}}
   redis: {requests: {cpu: 10m, memory: 32Mi}}
 # Set this to null if the platform assigns the IDs, as OpenShift does. The pods need an fsGroup from either source.
+# In a parent chart's values.yaml, use false, because Helm can ignore null there.
 ids: {runAsUser: 7600, runAsGroup: 7600, fsGroup: 7600}
 # Further fields of the pod, such as nodeSelector, tolerations or imagePullSecrets. An affinity replaces the chart's,
 # which prefers separate machines and zones.
 podSpec: {}
+podLabels: {}
 podAnnotations: {}
+# Overrides podAnnotations for the update check and the backups. Their pods stop the sidecars of Istio and Linkerd.
+# Disable the injection of any other sidecar that would keep a Job running.
+jobAnnotations: {}
+
+# A CronJob writes backups to the existing PersistentVolumeClaim `claim`. With TLS, `secret` has an administrator's
+# certificate. The optional keys are `schedule` ("@daily") and the number of files to `keep` (14).
+backup: {claim: "", secret: ""}
 
 # The secret whose key `users` is the gateways' user file. The default is the StatefulSet's name with the suffix -web.
 usersSecret: ""

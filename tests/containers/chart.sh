@@ -50,8 +50,8 @@ expect '{}' '.StatefulSet.spec | .selector == {matchLabels: {"app.kubernetes.io/
 	.serviceName == "lockd" and .podManagementPolicy == "Parallel" and .volumeClaimTemplates ==
 	[{metadata: {name: "data"}, spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "1Gi"}}}}]'
 expect '{}' '.StatefulSet.spec.minReadySeconds > 30 and .Service.spec.clusterIP == null and .PodMonitor == null'
-RELEASE=b expect '{}' '[.. | objects | .["app.kubernetes.io/name"] | values] | unique == ["b-lockd"]'
-expect 'ids: null' '[pod, .Pod.spec | .securityContext | .runAsUser, .runAsGroup, .fsGroup] | unique == [null]'
+RELEASE=b expect '{}' '[del(.Job) | .. | objects | .["app.kubernetes.io/name"] | values] | unique == ["b-lockd"]'
+expect 'ids: null' '[pod, .Job.spec.template.spec | .securityContext | .runAsUser, .runAsGroup, .fsGroup] | unique == [null]'
 # shellcheck disable=SC2016 # Kubernetes must not expand the variable either.
 expect 'config: {a-b: 30000000, c: no, d: "x: $(POD)"}' \
 	'pod.containers[0].env | from_entries | [.LOCKD_CONF_A_B, .LOCKD_CONF_C, .LOCKD_CONF_D] == ["30000000", "no", "x: $$(POD)"]'
@@ -63,7 +63,7 @@ expect '{noAnonymous: true, redis: true}' 'pod.containers[1:] |
 	map(any(.args[]; . == "--no-anonymous")) == [true, false] and all(.command[2] | contains(">&2; exit 64; fi;"))'
 expect '{noAnonymous: true, tls: {setup: a}}' 'any(pod.containers[1].args[]; . == "--no-anonymous")'
 expect 'podSpec: {affinity: {nodeAffinity: {}}, imagePullSecrets: [{name: a}]}' \
-	'pod.affinity == {nodeAffinity: {}} and pod.imagePullSecrets and .Pod.spec.imagePullSecrets'
+	'pod.affinity == {nodeAffinity: {}} and pod.imagePullSecrets and .Job.spec.template.spec.imagePullSecrets'
 expect '{redis: true, networkPolicy: {clients: [{podSelector: {}}]}}' \
 	'[pod.containers[].ports[].containerPort] - [.NetworkPolicy.spec.ingress[].ports[]?.port] == [7601] and
 	[.NetworkPolicy.spec.ingress[] | select(.from == null).ports[].port] == [7602, 7681, 7380]'
@@ -84,8 +84,32 @@ done
 for identity in 'jwt: {configMap: a, issuer: b}' 'clientCa: {configMap: a}'; do
 	expect "{tls: {setup: a}, $identity}" 'pod.containers[-1].name == "update-users"'
 done
+expect '{}' '.Service.spec.publishNotReadyAddresses and all(.Service.spec.ports[]; .appProtocol == null)'
+expect '{redis: true, tls: {setup: a}}' '[.Service.spec.ports[].appProtocol] == [null, "https", "tls"] and
+	[.Service.spec.ports[] | {name: .targetPort, containerPort: .port}] - [pod.containers[].ports[]] == []'
+expect '{}' '.Pod == null and .CronJob == null and .Job.spec.activeDeadlineSeconds < 300 and
+	.PodDisruptionBudget.spec.selector.matchExpressions[0].key == "statefulset.kubernetes.io/pod-name"'
+expect '{podLabels: {a: "1"}, podAnnotations: {b: x}, jobAnnotations: {b: z}, backup: {claim: c}}' \
+	'[.StatefulSet, .Job, .CronJob.spec.jobTemplate | .spec.template.metadata | [.labels[], .annotations.b]] ==
+	[["1", "lockd", "x"], ["1", "lockd-pre-upgrade", "z"], ["1", "lockd-backup", "z"]] and
+	(.StatefulSet.spec.selector.matchLabels | length) == 1'
+expect '{backup: {claim: c}, maintenance: true}' '.CronJob.spec.suspend and
+	.NetworkPolicy.spec.ingress[2].from[0].podSelector.matchLabels == .CronJob.spec.jobTemplate.spec.template.metadata.labels'
+for name in 'nameOverride: lockd-c' 'fullnameOverride: b-lockd-c'; do
+	[ "$(RELEASE=b render "$name")" = "$(RELEASE=b-lockd-c render '{}')" ] || fail "an object ignores $name"
+done
+
+mkdir -p "$work/parent/charts"
+cp -r containers/chart "$work/parent/charts/lockd"
+echo "{apiVersion: v2, name: parent, version: 1.0.0, dependencies: [{name: lockd, version: $2, condition: lockd.enabled}]}" \
+	>"$work/parent/Chart.yaml"
+echo '{global: {a: b}, nameOverride: c, lockd: {enabled: true, image: a, ids: false}}' >"$work/parent/values.yaml"
+diff -I '^# Source' <(helm template b "$work/parent") <(RELEASE=b render 'ids: null') || fail "the subchart differs"
+helm lint --quiet --set lockd.enabled=false "$work/parent" || fail "a parent cannot disable the subchart"
+
 # After `helm upgrade --reuse-values`, a release lacks the defaults that its earlier chart did not have.
-[ "$(render '{jwt: null, clientCa: null}')" = "$(render '{}')" ] || fail "the chart needs the defaults of jwt or clientCa"
+later=$(printf '%s: null\n' jwt clientCa {name,fullname}Override skipUpdateCheck podLabels jobAnnotations backup)
+[ "$(render "$later")" = "$(render '{}')" ] || fail "the chart needs the default of a later value"
 expect '{tls: {setup: a}, jwt: {configMap: a, issuer: b, audience: null}, clientCa: {configMap: c, key: null}}' \
 	'[file("https-ca"), (pod.containers[] | option("jwt-audience"))] == ["c/ca.crt"]'
 
@@ -109,5 +133,12 @@ refuse 'clientCa: {crlKey: a}' 'set clientCa.configMap'
 refuse '{tls: {setup: a}, clientCa: {configMap: a, key: ../b}}' key
 refuse 'config: {data: /a}' 'remove it from config'
 refuse 'podSpec: {containers: []}' 'remove it from podSpec'
+refuse 'podLabels: {app.kubernetes.io/name: a}' 'remove it from podLabels'
+refuse 'backup: {schedule: "@hourly"}' 'set backup.claim'
+refuse 'backup: {claim: a, keep: 0}' keep
+refuse 'backup: {claim: a, secret: b}' 'remove it without TLS'
+refuse '{backup: {claim: a}, tls: {setup: a}}' 'set it with TLS'
+refuse "{backup: {claim: a}, fullnameOverride: $(printf 'a%045d' 0)}" 'too long'
+refuse 'fullnameOverride: a.b' 'host name'
 RELEASE=a.b refuse '{}' 'host name'
 echo ok

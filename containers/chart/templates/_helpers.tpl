@@ -1,7 +1,15 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
-{{- define "lockd.name" }}{{ .Release.Name }}{{ if not (contains "lockd" .Release.Name) }}-lockd{{ end }}{{ end }}
+{{- define "lockd.name" }}
+{{- $suffix := .Values.nameOverride | default "lockd" }}
+{{- .Values.fullnameOverride | default (ternary .Release.Name (print .Release.Name "-" $suffix) (contains $suffix .Release.Name)) }}
+{{- end }}
 
-{{- /* The only label. It differs between releases, and equals that of the plain manifests for the release lockd. */}}
+{{- define "lockd.backupName" }}{{ include "lockd.name" . }}-backup{{ end }}
+
+{{- /* Empty without TLS. */}}
+{{- define "lockd.hasTls" }}{{ if or .Values.tls.setup .Values.tls.node }}true{{ end }}{{ end }}
+
+{{- /* The selector. It differs between releases, and equals that of the plain manifests for the release lockd. */}}
 {{- define "lockd.labels" }}{app.kubernetes.io/name: {{ include "lockd.name" . }}}{{ end }}
 
 {{- /* The headless Service. The kubelet expands the variable, so the plain manifests work in any namespace. */}}
@@ -13,7 +21,7 @@
 automountServiceAccountToken: false
 securityContext:
   runAsNonRoot: true
-  {{- range $field, $id := .Values.ids }}
+  {{- range $field, $id := default dict .Values.ids }}
   {{ $field }}: {{ int64 $id }}
   {{- end }}
   fsGroupChangePolicy: OnRootMismatch

@@ -24,7 +24,20 @@
   {{- fail "clientCa.crlKey names a key of a ConfigMap; set clientCa.configMap" }}
 {{- end }}
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" (include "lockd.name" .)) }}
-  {{- fail "the release's name becomes a host name; use up to 46 letters, digits and hyphens, and begin with a letter" }}
+  {{- fail "the release's name becomes a host name; use up to 46 letters, digits and hyphens, and begin with a letter, or set fullnameOverride to such a name" }}
+{{- end }}
+{{- if hasKey (default dict .Values.podLabels) "app.kubernetes.io/name" }}
+  {{- fail "the chart selects its pods by app.kubernetes.io/name; remove it from podLabels" }}
+{{- end }}
+{{- $backup := default dict .Values.backup }}
+{{- if not $backup.claim }}
+  {{- if or $backup.schedule $backup.keep $backup.secret }}
+    {{- fail "backups need a volume; set backup.claim to the name of a PersistentVolumeClaim" }}
+  {{- end }}
+{{- else if ne (empty $backup.secret) (empty (include "lockd.hasTls" .)) }}
+  {{- fail "backup.secret names an administrator's certificate; set it with TLS, and remove it without TLS" }}
+{{- else if gt (len (include "lockd.backupName" .)) 52 }}
+  {{- fail "the name of the backup CronJob is too long; backups need a StatefulSet with a name of up to 45 characters" }}
 {{- end }}
 {{- range $key, $_ := .Values.config }}
   {{- if regexMatch "^(node|node-principal|peer|data|listen-.*|tls|tls-(ca|cert|key|crl))$" $key }}
@@ -45,6 +58,15 @@
     {{- fail "the running pods use TLS, but these values do not; pass your values file with -f, or uninstall first" }}
   {{- else if and (not $hasTls) (or $tls.setup $tls.node) }}
     {{- fail "running pods cannot switch to TLS; uninstall the release, which keeps its data, and install it again" }}
+  {{- end }}
+{{- else }}
+  {{- if and .Release.IsUpgrade (not .Values.skipUpdateCheck) }}
+    {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+      {{- $release := dig "annotations" "meta.helm.sh/release-name" "" .metadata }}
+      {{- if and (eq $release $.Release.Name) (contains "LOCKD_CONF_PEER" (toJson .spec)) }}
+        {{- fail (printf "an empty cluster %s would replace %s; restore nameOverride and fullnameOverride, or set skipUpdateCheck=true" $name .metadata.name) }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- /* The remaining pods would lack a quorum or, with empty volumes, start a second cluster. */}}

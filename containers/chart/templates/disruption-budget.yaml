@@ -9,3 +9,5 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{ include "lockd.labels" . }}
+    # A Job's pod with the same label would block every eviction, even after it has finished.
+    matchExpressions: [{key: statefulset.kubernetes.io/pod-name, operator: Exists}]

@@ -14,5 +14,9 @@ spec:
       {{- with .Values.networkPolicy.clients }}
       from: {{ toJson . }}
       {{- end }}
+    {{- if (default dict .Values.backup).claim }}
+    - ports: [{port: 7600}]
+      from: [{podSelector: {matchLabels: {app.kubernetes.io/name: {{ include "lockd.backupName" . }}}}}]
+    {{- end }}
     - ports: [{port: 7602}, {port: 7681}, {port: 7380}]
 {{- end }}

@@ -23,7 +23,7 @@ spec:
     matchLabels: {{ $labels }}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{- merge (fromYaml $labels) (default dict .Values.podLabels) | toYaml | nindent 8 }}
       annotations:
         {{- merge dict (default dict .Values.podAnnotations) (dict "kubectl.kubernetes.io/default-container" "lockd") |
             toYaml | nindent 8 }}
