@@ -156,6 +156,9 @@ static void take_line(struct dev_service *service, const char *line) {
 	const char *level = space && space > line && space[-1] == 'Z' ? space + 1 : NULL;
 	const char *message = without_name(level && strchr(level, ' ') ? strchr(level, ' ') + 1 : line, program->name);
 
+	/* Any busy machine causes this warning, which would mix with the command's own errors. */
+	if (after(message, "the disk is slow"))
+		return;
 	if (!level || !after(level, "info ")) {
 		if (strstr(message, "cannot listen on ") && strstr(message, service->listen))
 			service->cannot_listen = true;

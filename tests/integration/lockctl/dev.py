@@ -35,12 +35,12 @@ class Run:
         assert select.select([self.process.stdout], [], [], PATIENCE)[0], "the command prints nothing"
         return self.process.stdout.readline().strip()
 
-    def finish(self) -> tuple[int, str]:
-        """Returns the status and standard error. No process or file may outlast lockctl."""
+    def finish(self, status: int, errors: str = "") -> None:
+        """Checks the status and standard error. No process or file may outlast lockctl."""
         self.process.stdin.close()
-        status = self.process.wait(PATIENCE)
-        assert not remains(self.directory), remains(self.directory)
-        return status, self.process.stderr.read()
+        self.process.wait(PATIENCE)
+        assert not (left := remains(self.directory)), left
+        assert (result := (self.process.returncode, self.process.stderr.read())) == (status, errors), result
 
 
 def processes_of(directory: Path) -> dict[int, str]:
@@ -97,16 +97,25 @@ def test_all_addresses_serve_one_cluster() -> None:
         for name, status in (("web", 75), ("redis/0/key", 75), ("free", 0)):
             command = [LOCKCTL, "--endpoints", endpoints, "--tls-ca", "off", "lock", name, "--try", "--", "true"]
             assert subprocess.run(command, capture_output=True, timeout=PATIENCE).returncode == status, name
-        assert run.finish() == (0, "")
+        run.finish(0)
 
 
 def test_exit_status() -> None:
     for script, status in (("exit 7", 7), ("kill -TERM $$", -signal.SIGTERM)):
         with dev(script) as run:
-            assert run.finish() == (status, "")
+            run.finish(status)
     for program, status in (("/no/such/program", 127), ("/", 126)):
         result = subprocess.run([LOCKCTL, "dev", "--", program], capture_output=True, text=True, timeout=PATIENCE)
         assert result.returncode == status and f"cannot run '{program}'" in result.stderr, result
+
+
+def test_slow_disk_is_not_reported() -> None:
+    with tempfile.NamedTemporaryFile(buffering=0) as delay_ms:
+        delay_ms.write(b"0")
+        script = 'echo 200 1<>"$1"; "$0" lock a -- true'
+        result = subprocess.run([Path(sys.argv[1], "bench/load/sync-delay"), delay_ms.name, LOCKCTL, "dev", "--",
+                                 "sh", "-c", script, LOCKCTL, delay_ms.name], capture_output=True, timeout=PATIENCE)
+        assert result.returncode == 0 and b"disk is slow" not in result.stderr, result
 
 
 def test_cluster_outlasts_a_signalled_command() -> None:
@@ -114,12 +123,12 @@ def test_cluster_outlasts_a_signalled_command() -> None:
     with dev(script, LOCKCTL=LOCKCTL) as run:
         run.read_line()
         run.process.terminate()
-        assert run.finish() == (9, "")
+        run.finish(9)
 
 
 def test_background_processes_end() -> None:
     with dev("setsid sleep 600 & sleep 600 &") as run:
-        assert run.finish() == (0, "")
+        run.finish(0)
 
 
 def test_sigkill_leaves_nothing() -> None:
@@ -144,7 +153,7 @@ def test_failed_service_is_reported() -> None:
         pid, = (pid for pid, name in processes_of(run.directory).items() if name == "lockd-web")
         os.kill(pid, signal.SIGKILL)
         eventually(lambda: not Path(f"/proc/{pid}").exists())
-        assert run.finish() == (3, "lockctl: dev: lockd-web was killed by signal 9\n")
+        run.finish(3, "lockctl: dev: lockd-web was killed by signal 9\n")
 
 
 def test_parallel_runs_are_independent() -> None:
@@ -153,7 +162,7 @@ def test_parallel_runs_are_independent() -> None:
         for run in runs:
             assert acquire_over_http(run.read_line().split()[1], "same")
         for run in runs:
-            assert run.finish() == (0, "")
+            run.finish(0)
 
 
 def test_settings_of_another_cluster_are_ignored() -> None:
@@ -167,8 +176,8 @@ def test_settings_of_another_cluster_are_ignored() -> None:
                  LOCKD_CONF_TLS="require", LOCKD_TLS_CERT="user.crt", LOCKD_BEARER_TOKEN="secret",
                  LOCKD_BEARER_TOKEN_FILE="token",
                  LOCKD_REDIS_SENTINELS="127.0.0.2:7379", RUNTIME_DIRECTORY=other, STATE_DIRECTORY=other) as run:
-            assert run.read_line() == "token:"
-            assert run.finish() == (0, "")
+            assert (line := run.read_line()) == "token:", line
+            run.finish(0)
         assert os.listdir(other) == ["lockd"]
 
 
