@@ -24,9 +24,9 @@ if [ "$kind" = computes ]; then
 else
 	# Linux divides the CPU among sessions first (autogroup in sched(7)). In a session of its own, the test keeps its
 	# share beside one with many busy threads. It gets no signals from the terminal, so this script forwards them.
-	setsid env --default-signal=INT,QUIT "$@" <&0 &
 	# CTest repeats the terminal's signal, and a second one would interrupt the test's clean-up.
 	trap 'trap "" HUP INT TERM; kill -- -$! && wait $!; exit 130' HUP INT TERM
+	setsid env --default-signal=INT,QUIT "$@" <&0 &
 	wait $! && status=0 || status=$?
 	kill -KILL -- -$! 2>/dev/null || true # CTest would wait for a remaining process that has the output open.
 	exit "$status"

@@ -6,6 +6,7 @@ launch=$(dirname "$0")/launch.sh background=$(dirname "$0")/../../scripts/backgr
 # launch.sh kills what remains of this test, which could keep background.sh from ending its own session.
 trap 'kill $(jobs -p) 2>/dev/null; wait; rm -rf "$folder"' EXIT
 session_of() { ps -o sid= -p "$1" | tr -d ' '; }
+terminate() { ! kill "$1"; } # succeeds when the process has ended
 
 LOCKD_TEST_REPORTS=$folder expect_exit 3 "$launch" dev.a deadlines '' bash -c '(ulimit -t 1; while :; do :; done); exit 3'
 expect_text "$folder/dev.a.cpu" '0m(0\.[4-9]|1\.)'
@@ -17,12 +18,17 @@ eventually has_ended "$(<"$folder/out")" || fail "a process outlives its test"
 for wrapper in "$launch" "$background"; do
 	arguments=()
 	[ "$wrapper" = "$background" ] || arguments=(dev.a deadlines '')
-	"$wrapper" "${arguments[@]}" sh -c 'trap "trap - TERM; sleep 0.5; rm $0; exit" TERM; echo $$ >$0; sleep 600' \
-		"$folder/pid" &
+	# The shell runs a trap only after its current command, and a sleep that starts after the signal does not get it.
+	"$wrapper" "${arguments[@]}" sh -c 'trap "trap - TERM; sleep 0.5; rm $0; exit" TERM; echo $$ >$0
+		while :; do sleep 0.1; done' "$folder/pid" &
 	eventually test -s "$folder/pid" || fail "$wrapper starts no command"
 	pid=$(<"$folder/pid")
 	[ "$(session_of "$pid")" = "$pid" ] || fail "$wrapper starts no session"
-	while kill $! 2>/dev/null; do sleep 0.1; done
+	eventually terminate $! || {
+		ps -o pid,stat,args -s "$pid"
+		kill -KILL -- "-$pid"
+		fail "$wrapper does not end"
+	}
 	has_ended "$pid" || fail "$wrapper leaves its command running"
 	[ ! -e "$folder/pid" ] || fail "$wrapper has interrupted the clean-up"
 done
