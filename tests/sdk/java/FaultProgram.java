@@ -189,6 +189,8 @@ final class FaultProgram {
                 pause(1);
             }
         }
+        // Which classes the package first needs during the fault depends on timing. It never needs this one earlier.
+        Class.forName("lockd.Observation");
     }
 
     /** Nearly every step of a request reads the clock. Each place at which the event loop does so fails twice. */

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.logging.Logger;
@@ -41,6 +43,11 @@ final class FaultTests {
                     .inheritIO().start();
             try {
                 Suite.equal(0, Suite.await(program.onExit()).exitValue());
+            } catch (TimeoutException hang) {
+                // The JVM prints the stacks of its threads, for which it needs no descriptor.
+                new ProcessBuilder("sh", "-c", "kill -QUIT " + program.pid()).inheritIO().start().waitFor();
+                program.waitFor(5, TimeUnit.SECONDS);
+                throw hang;
             } finally {
                 program.destroyForcibly();
             }

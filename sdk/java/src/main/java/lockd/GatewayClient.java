@@ -20,6 +20,10 @@ final class GatewayClient extends LockdClient {
     /** An acquire registers before it checks `closed`, so close() cannot miss it. */
     private final Set<CompletableFuture<?>> acquires = ConcurrentHashMap.newKeySet();
 
+    static {
+        Preloader.loadClasses();
+    }
+
     GatewayClient(Gateways gateways) {
         this.gateways = gateways;
         this.releases = new Releases(gateways);
