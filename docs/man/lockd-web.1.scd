@@ -298,7 +298,8 @@ _user_ is _visitor_.
 Do not quote the fields. A quoted token causes a warning, and is accepted both with and without its quotes.
 
 A user authenticates with the header _Authorization: Bearer TOKEN_, or with the page's sign-in button. With
-*--https-ca*, the user can instead present any valid certificate with the listed one's key.
+*--https-ca*, the user can instead present any valid certificate with the listed one's key. A user with a certificate
+and _-_ in place of the token has no bearer token.
 
 *lockd-web* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user. The
 user's name is shown as the owner of the user's sessions. Omit the certificate and key only if the cluster does not use

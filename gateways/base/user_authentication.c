@@ -69,7 +69,7 @@ static const struct verification *verify(const struct users *users, enum identit
 /* Tokens of equal length are compared in constant time. */
 bool user_credentials_have(const struct user_credentials *credentials, const char *token, size_t n) {
 	for (char *const *own = credentials->tokens; own < credentials->tokens + USER_FILE_TOKENS_MAX; own++)
-		if (*own && strlen(*own) == n && gnutls_memcmp(*own, token, n) == 0)
+		if (*own && n >= USER_FILE_TOKEN_BYTES_MIN && strlen(*own) == n && gnutls_memcmp(*own, token, n) == 0)
 			return true;
 	return false;
 }

@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define NO_TOKEN "-" /* too short to sign in */
+
 /* Any field of a faulty line can be a bearer token, so a message quotes only text that cannot be one. */
 static int refuse(const char *path, unsigned line, const char *what, const char *why) {
 	report("%s:%u: %s%s", path, line, what, why);
@@ -68,7 +70,8 @@ bool user_file_is_same_user(const struct user_file_entry *a, const struct user_f
 
 static bool conflicts(const struct user_file_entry *earlier, const struct user_file_entry *entry) {
 	for (char *const *token = earlier->tokens; token < earlier->tokens + USER_FILE_TOKENS_MAX; token++)
-		if (*token && (is_equal(*token, entry->tokens[0]) || is_equal(*token, entry->tokens[1])))
+		if (*token && !is_equal(*token, NO_TOKEN) &&
+		    (is_equal(*token, entry->tokens[0]) || is_equal(*token, entry->tokens[1])))
 			return true;
 	return !strcmp(earlier->name, entry->name) && (earlier->tokens[2] || !user_file_is_same_user(earlier, entry));
 }
@@ -102,7 +105,8 @@ static bool unquote_token(struct user_file_entry *entry, const char *path, unsig
 
 static int check_entry(const struct user_file *file, const struct user_file_entry *entry, const char *path,
 		       unsigned line) {
-	if (strlen(entry->tokens[0]) < USER_FILE_TOKEN_BYTES_MIN)
+	if (strlen(entry->tokens[0]) < USER_FILE_TOKEN_BYTES_MIN &&
+	    !(entry->cert && is_equal(entry->tokens[0], NO_TOKEN)))
 		return refuse(path, line, "the token is shorter than 16 bytes; ",
 			      strlen(entry->name) >= USER_FILE_TOKEN_BYTES_MIN
 				      ? "if the columns are swapped, write 'user = NAME BEARER_TOKEN'; otherwise "

@@ -76,7 +76,8 @@ static void read_as_user_file(const char *path) {
 	r = user_file_read(path, &users);
 	REQUIRE(r == 0 || (r == EXIT_USAGE && said[0]));
 	for (size_t i = 0; r == 0 && i < users.n; i++)
-		REQUIRE(strlen(users.entries[i].tokens[0]) >= USER_FILE_TOKEN_BYTES_MIN);
+		REQUIRE(strlen(users.entries[i].tokens[0]) >= USER_FILE_TOKEN_BYTES_MIN ||
+			(users.entries[i].cert && strcmp(users.entries[i].tokens[0], "-") == 0));
 	user_file_free(&users);
 }
 

@@ -235,6 +235,21 @@ def test_listed_credentials_change():
         assert [call(web, each)["name"] for each in (previous, files("app"))] == [None, "app"]
 
 
+def test_users_without_a_token():
+    with start() as web, start_redis(*options("redis")) as redis:
+        replace("users", "\n".join([user("operator", "-"), user("app", "-"), *PATTERNS, ""]))
+        for gateway in web, redis:
+            reload(gateway)
+        for credential in (Path("app/user.crt"), Path("app/user.key")), ec.token(SUBJECT):
+            assert call(web, credential)["name"] == "app"
+        for token in "-", OLD:
+            call(web, token, status=401)
+            with Connection(redis.port, context()) as connection:
+                refused(connection("AUTH", "app", token), "WRONGPASS")
+    replace("users", "user = app -\n")
+    check_config("shorter than 16")
+
+
 def test_logs_and_lockctl_name_the_workload():
     token, workload = ec.token(SUBJECT, **POD), f"{SUBJECT} pod api-7d9"
     with start() as web:
