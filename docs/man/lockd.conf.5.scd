@@ -148,6 +148,10 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	The key needs *tls = require*, and the node's own certificate must match. Otherwise the node does not start,
 	*lockd --check-config* fails, and a reload keeps the previous list and CAs.
 
+*first-admin* (default none)
+	A principal, such as _user:admin_. While the cluster has no access rules, only this principal can change it or
+	take a backup; the others can read, and their other requests wait. Set the key on every node.
+
 *share-revocations* (default yes)
 	With *yes*, the node enforces every CRL that it has read from *tls-crl* or received from another node, if a CA
 	in its own *tls-ca* or *tls-cert* has signed it. It keeps these CRLs in the data directory and sends them to the

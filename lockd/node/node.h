@@ -56,6 +56,8 @@ struct node_config {
 	size_t held_rows_per_page; /* a page of a session's grants ends with the request that reaches this number */
 	size_t news_per_turn;      /* clients that one iteration tells of a new leader */
 	raft_usec handshake;       /* the assumed time for one client's handshake; 0: CLIENT_LOAD_HANDSHAKE_US */
+	/* While there are no access rules, a leader takes commands only from this principal; empty: from everybody. */
+	char first_admin[LIMIT_PRINCIPAL_BYTES_MAX];
 	bool leader_lease;         /* serve reads and keep-alives by the leader's lease while it is valid */
 	bool health_reports;       /* exchange health reports, and probe an idle disk (effects.probe_disk) */
 	uint32_t machine_version_max; /* that this node applies and tells of; 0: STATE_MACHINE_VERSION_MAX */
@@ -449,7 +451,7 @@ struct node_tls_files {
 	uint64_t trusted_cas, issuer;
 	uint64_t replaced_ca; /* like `issuer`, of a trusted CA that is being replaced; 0: none */
 	uint32_t missing_revocations;
-	bool revoked, reload_failed;
+	bool revoked, reload_failed, ca_mismatch;
 };
 /* How the node's connections are protected, for its status. */
 struct node_cover {

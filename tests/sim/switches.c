@@ -92,6 +92,7 @@ const struct plan_switch switches[] = {
 	FAULT(stall_ppm, 40, 1000, 20000, NULL),
 	FAULT(checkpoint_failure_ppm, 40, 200000, 200000, NULL),
 	FAULT(pending_requests, 15, 2, 8, NULL),
+	FAULT(first_admin, 20, 1, 1, "rules_every"),
 	FAULT(founding_chaos, 15, 1, 1, NULL),
 	FAULT(crash_every, 45, 700 * MS, 15 * SECOND, NULL),
 	FAULT(crash_on_save_ppm, 40, 10000, 150000, NULL),

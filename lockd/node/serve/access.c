@@ -43,6 +43,13 @@ static bool access_is(struct state_text a, struct state_text b) {
 	return a.n == b.n && (a.n == 0 || memcmp(a.bytes, b.bytes, a.n) == 0);
 }
 
+bool access_awaits_rules(const struct replica *replica, const struct client *client) {
+	const char *admin = replica->node->config.first_admin;
+
+	return *admin && replica->leading && !state_has_rules(replica->state) &&
+	       !access_is(access_name_of(client), (struct state_text){(const uint8_t *)admin, (uint32_t)strlen(admin)});
+}
+
 static bool access_is_owner(const struct replica *replica, struct state_text principal, state_session_id id) {
 	struct state_session session;
 

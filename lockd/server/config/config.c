@@ -33,6 +33,7 @@ enum key_kind {
 	KEY_PEER,
 	KEY_FILE,
 	KEY_TLS,
+	KEY_PRINCIPAL,
 	KEY_PRINCIPALS,
 };
 
@@ -119,6 +120,8 @@ static const struct key keys[] = {
 	 "certificate revocation lists"},
 	{"node-principal", KEY_PRINCIPALS, offsetof(struct config, node_principals), 0, 0, 0, "none",
 	 "principal of the nodes' certificates, or a prefix and *; repeat for more"},
+	{"first-admin", KEY_PRINCIPAL, offsetof(struct config, node.first_admin), 0, 0, 0, "none",
+	 "the only principal that may change a cluster without access rules"},
 	{"share-revocations", KEY_SWITCH, offsetof(struct config, share_revocations), 0, 0, true, "yes",
 	 "whether to exchange and keep revocation lists (yes or no)"},
 	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
@@ -476,6 +479,15 @@ static int add_node_principal(struct parse *parse, const struct key *key, const 
 	return 0;
 }
 
+static int set_first_admin(struct parse *parse, const struct key *key, const char *value) {
+	size_t n = strlen(value);
+
+	if (n == 0 || n >= sizeof parse->config->node.first_admin || strchr(value, '*') || !strcmp(value, "anybody"))
+		return fail_value(parse, key, value, "must be one principal of 1 to 255 bytes, such as user:admin");
+	memcpy(parse->config->node.first_admin, value, n + 1);
+	return 0;
+}
+
 static int set_value(struct parse *parse, const struct key *key, const char *value) {
 	switch (key->kind) {
 	case KEY_NUMBER:
@@ -493,6 +505,7 @@ static int set_value(struct parse *parse, const struct key *key, const char *val
 	case KEY_PROFILE: return set_profile(parse, key, value);
 	case KEY_PEER: return add_peer(parse, key, value);
 	case KEY_TLS: return set_tls(parse, key, value);
+	case KEY_PRINCIPAL: return set_first_admin(parse, key, value);
 	case KEY_PRINCIPALS: return add_node_principal(parse, key, value);
 	}
 	return 0;
@@ -749,6 +762,7 @@ static bool is_equal(const struct key *key, const struct config *a, const struct
 	case KEY_FILE:
 	case KEY_ADDRESS:
 	case KEY_ADDRESS_OR_OFF:
+	case KEY_PRINCIPAL:
 	case KEY_PRINCIPALS:
 	case KEY_SOCKET_OR_OFF: return strcmp(x, y) == 0;
 	case KEY_LEVEL: return a->log_level == b->log_level;

@@ -196,6 +196,8 @@ static void test_config__rejects_profiles_and_switches(void **state) {
 	(void)state;
 	assert_flag_error("--profile", "moon", "--profile moon: must be lan or wan");
 	assert_flag_error("--leader-lease", "true", "--leader-lease true: must be yes or no");
+	assert_flag_error("--first-admin", "user:*",
+			  "--first-admin user:*: must be one principal of 1 to 255 bytes, such as user:admin");
 	assert_flag_error("--repair", "never", "--repair never: must be yes or no");
 	assert_flag_error("--reserve-mib", "1025", "--reserve-mib 1025: must be a whole number from 0 to 1024");
 	assert_flag_error("--stall-ms", "240001",
