@@ -44,7 +44,7 @@ static const char *describe_rejection(int alert) {
 	case SSL_AD_CERTIFICATE_REVOKED: return TLS_DETAIL_REVOKED;
 	case SSL_AD_UNSUPPORTED_CERTIFICATE: return ", which has the wrong extended key usage";
 	case SSL_AD_UNKNOWN_CA:
-	case SSL_AD_DECRYPT_ERROR: return " because it does not trust the issuing CA";
+	case SSL_AD_DECRYPT_ERROR: return TLS_DETAIL_UNTRUSTED;
 	case SSL_AD_BAD_CERTIFICATE:
 	case SSL_AD_CERTIFICATE_UNKNOWN: return "";
 	default: return NULL;

@@ -38,6 +38,7 @@ enum {
 #define TLS_REASON_REJECTED "the peer rejected our certificate"
 /* The rest of it for a revoked certificate. Older libraries would ignore an additional tls_failure for this. */
 #define TLS_DETAIL_REVOKED ", which has been revoked"
+#define TLS_DETAIL_UNTRUSTED " because it does not trust the issuing CA"
 /* tls_reason() if this end does not trust the issuer of the other end's certificate. */
 #define TLS_REASON_UNTRUSTED "the peer's certificate was not signed by a trusted CA"
 

@@ -100,6 +100,17 @@ static void write_reload(char *text, const struct reports *nodes) {
 	append_hosts(text, nodes);
 }
 
+static uint64_t mismatch_key(const struct lockd_protection *tls) {
+	return tls->ca_mismatch != 0;
+}
+
+static void write_mismatch(char *text, const struct reports *nodes) {
+	warnings_append(text, "connections to ");
+	append_nodes(text, nodes);
+	warnings_append(text, " fail because one side does not trust the other's CA; the node's log has the addresses; "
+			      "after a change of the CA, give nodes, gateways and clients a bundle with both CAs");
+}
+
 static uint64_t revocations_key(const struct lockd_protection *tls) {
 	return tls->missing_revocations;
 }
@@ -347,6 +358,7 @@ void tls_warnings_collect(const struct lockd_node_list *list, enum client_naming
 	ret->n = 0;
 	warn_of_groups(ret, &nodes, revoked_key, write_revoked);
 	warn_of_groups(ret, &nodes, reload_key, write_reload);
+	warn_of_groups(ret, &nodes, mismatch_key, write_mismatch);
 	warn_of_groups(ret, &nodes, ca_key, write_ca);
 	warn_of_groups(ret, &nodes, certificate_key, write_certificate);
 	warn_of_groups(ret, &nodes, revocations_key, write_revocations);

@@ -513,6 +513,7 @@ static void fill_tls_files(struct lockd__pool *pool, const Client__TlsFiles *fil
 	ret->client_end = (int64_t)files->client_end;
 	ret->revoked = files->revoked;
 	ret->reload_failed = files->reload_failed;
+	ret->ca_mismatch = files->ca_mismatch;
 	ret->missing_revocations = files->missing_revocations;
 	ret->expiring_connections = files->expiring_connections;
 	ret->trusted_cas = files->trusted_cas;

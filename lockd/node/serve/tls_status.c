@@ -71,6 +71,7 @@ static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 	files->ca_warning = (uint64_t)from->ca_warning;
 	files->revoked = from->revoked;
 	files->reload_failed = from->reload_failed;
+	files->ca_mismatch = from->ca_mismatch;
 	files->missing_revocations = from->missing_revocations;
 	files->trusted_cas = from->trusted_cas;
 	files->issuer = from->issuer;

@@ -2,9 +2,10 @@
 #include "tls_report.h"
 
 #include "lockd/io/logging/log.h"
+#include "lockd/io/metrics.h"
 #include "lockd/io/system/clock.h"
 
-enum { INTERVAL_US = 1000 * 1000, HOUR_S = 60 * 60 };
+enum { INTERVAL_US = 1000 * 1000, MISMATCH_US = 30 * INTERVAL_US, HOUR_S = 60 * 60 };
 
 /* The warnings are not tied to an expiry time, because clients that come and go would then repeat them. */
 static void warn_of_clients(struct tls_report *report) {
@@ -30,6 +31,7 @@ static void warn_of_clients(struct tls_report *report) {
 
 void tls_report_tick(struct tls_report *report, struct security *security, const struct node *node, raft_usec now) {
 	struct tls_validity validity;
+	struct metrics metrics;
 	int64_t wall;
 
 	if (now < report->due)
@@ -38,6 +40,10 @@ void tls_report_tick(struct tls_report *report, struct security *security, const
 	report->due = report->enabled ? now + INTERVAL_US : UINT64_MAX;
 	if (!report->enabled)
 		return;
+	metrics_read(&metrics);
+	if (metrics.counters[METRICS_CA_MISMATCHES] > report->ca_mismatches)
+		report->mismatch_until = now + MISMATCH_US;
+	report->ca_mismatches = metrics.counters[METRICS_CA_MISMATCHES];
 	wall = (int64_t)(clock_wall() / 1000000);
 	report->files = (struct node_tls_files){.now = wall,
 						.certificate_warning = validity.warning,
@@ -48,6 +54,7 @@ void tls_report_tick(struct tls_report *report, struct security *security, const
 						.issuer = validity.issuer,
 						.replaced_ca = validity.replaced_ca,
 						.missing_revocations = validity.missing_revocations,
+						.ca_mismatch = now < report->mismatch_until,
 						.revoked = validity.revoked,
 						.reload_failed = security->reload_failed};
 	client_expiry_collect(node, wall, &report->clients);

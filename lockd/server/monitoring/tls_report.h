@@ -14,6 +14,8 @@ struct tls_report {
 	bool enabled;
 	struct node_tls_files files; /* if enabled */
 	struct client_expiry clients;
+	uint64_t ca_mismatches;               /* the counter at the last update */
+	raft_usec mismatch_until;             /* the end of the warning about the last one */
 	struct tls_warning expiring, expired; /* the last warnings about clients */
 };
 

@@ -80,7 +80,10 @@ refused() {
 refused 'this node requires TLS' env
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 9 -subj /CN=alice -addext extendedKeyUsage=clientAuth \
 	-keyout own.key -out own.crt 2>/dev/null
+warns_of_ca() { as alice "$lockctl" health 2>&1 | grep "does not trust the other's CA"; }
+! warns_of_ca || fail "health warns before a CA was refused"
 refused 'does not trust the issuing CA' env LOCKD_TLS_CA="$certs/ca.crt" LOCKD_TLS_CERT=own.crt LOCKD_TLS_KEY=own.key
+eventually warns_of_ca || fail "health does not warn of the untrusted CA"
 openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=alice -addext extendedKeyUsage=clientAuth -keyout late.key -out late.csr 2>/dev/null
 openssl x509 -req -in late.csr -copy_extensions copyall -CA "$certs/ca.crt" -CAkey "$certs/ca.key" -days 0 -out late.crt 2>/dev/null
 sleep 1.1
