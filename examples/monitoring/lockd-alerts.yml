@@ -11,10 +11,11 @@ groups:
           or (up == 0 and last_over_time(lockd:node_up[1d]))
 
       # Every other rule is silent without series, for example after service discovery has dropped all targets. While
-      # other clusters remain, a cluster without targets is reported for a day.
+      # other clusters remain, a cluster without targets is reported for a day, unless they have only been relabelled.
+      # In Kubernetes, an instance's name is unique only within its namespace.
       - alert: LockdMetricsMissing
         expr: >-
-          (max by (job, cluster) (last_over_time(lockd:node_up[1d]) unless on (instance) lockd_raft_is_leader)
+          (max by (job, cluster) (last_over_time(lockd:node_up[1d]) unless on (namespace, instance) lockd_raft_is_leader)
             unless on (job, cluster) (lockd_raft_is_leader or max by (job, cluster) (lockd:node_up) == 0))
           or (absent(up{job="lockd"}) unless on () last_over_time(lockd:node_up[1d]))
         for: 2m

@@ -2,7 +2,8 @@
 """alert_cases.py RULES: prints input for `promtool test rules`, with an incident and a healthy use for every alert.
 
 Both run as clusters of one Prometheus, with their own jobs and with a label. The alert must fire for the incident, and
-no alert may ever fire for the healthy use. Each minute has one sample.
+no alert may ever fire for the healthy use. Each minute has one sample. Like releases of the chart in two namespaces,
+the clusters with a label have equal instance names.
 """
 import json
 import re
@@ -32,7 +33,7 @@ def contrast(series: str, incident: str, healthy: str) -> tuple[Series, Series]:
 # Alert: (the healthy use, the series of the incident, those of the healthy use)
 CASES: dict[str, tuple[str, Series, Series]] = {
     "MetricsMissing": ("a node is removed", {"abc up": VANISHES, "abc raft_is_leader": VANISHES},
-                       {"c up": VANISHES, "c raft_is_leader": "0 0 stale", "a peer_connected peer=3": VANISHES}),
+                       {"d up": VANISHES, "d raft_is_leader": "0 0 stale", "a peer_connected peer=4": VANISHES}),
     "ClustersMixed": ("a node has two addresses during a move", *contrast("d node_id", "1x20", "1x5 stale")),
     "NodeNotScraped": ("a new node gets its target after five minutes", *contrast("c up", "_", "_x5 1x15")),
     "NoLeader": ("an election", {"abc up": FAILS, "abc ready": VANISHES, "abc raft_is_leader": VANISHES},
@@ -97,8 +98,8 @@ def expand(changes: Series, job: str, cluster: str) -> list[dict[str, str]]:
         instances, metric, *pairs = key.split()
         for instance in instances:
             suffix = {"g": "-gateway", "x": "-exporter"}.get(instance, "")
-            labels = [f"job={job}{suffix}", f"instance={instance}.{job}{cluster}", f"zone={instance}", *pairs]
-            labels += [f"cluster={cluster}"] if cluster else []
+            labels = [f"job={job}{suffix}", f"instance={instance}.{job}", f"zone={instance}", *pairs]
+            labels += [f"cluster={cluster}", f"namespace={cluster}"] if cluster else []
             text = ",".join('{}="{}"'.format(*label.split("=")) for label in labels)
             result[f"{'' if metric == 'up' else 'lockd_'}{metric}{{{text}}}"] = values
     return [{"series": series, "values": values} for series, values in result.items()]
