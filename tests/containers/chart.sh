@@ -89,6 +89,9 @@ expect '{redis: true, tls: {setup: a}}' '[.Service.spec.ports[].appProtocol] == 
 	[.Service.spec.ports[] | {name: .targetPort, containerPort: .port}] - [pod.containers[].ports[]] == []'
 expect '{}' '.Pod == null and .CronJob == null and .Job.spec.activeDeadlineSeconds < 300 and
 	.PodDisruptionBudget.spec.selector.matchExpressions[0].key == "statefulset.kubernetes.io/pod-name"'
+expect '{maintenance: true}' '.Job.spec.template.spec.containers[0].env | from_entries.MAINTENANCE == "upgrade"'
+expect '{maintenance: true, skipUpdateCheck: true}' '.Job | .metadata.annotations["helm.sh/hook"] == "pre-rollback" and
+	(.spec.template.spec.containers[0].env | from_entries.MAINTENANCE == "rollback")'
 expect '{podLabels: {a: "1"}, podAnnotations: {b: x}, jobAnnotations: {b: z}, backup: {claim: c}}' \
 	'[.StatefulSet, .Job, .CronJob.spec.jobTemplate | .spec.template.metadata | [.labels[], .annotations.b]] ==
 	[["1", "lockd", "x"], ["1", "lockd-pre-upgrade", "z"], ["1", "lockd-backup", "z"]] and
@@ -99,7 +102,7 @@ for name in 'nameOverride: lockd-c' 'fullnameOverride: b-lockd-c'; do
 	[ "$(RELEASE=b render "$name")" = "$(RELEASE=b-lockd-c render '{}')" ] || fail "an object ignores $name"
 done
 
-mkdir -p "$work/parent/charts"
+mkdir -p "$work/parent"/{charts,templates}
 cp -r containers/chart "$work/parent/charts/lockd"
 echo "{apiVersion: v2, name: parent, version: 1.0.0, dependencies: [{name: lockd, version: $2, condition: lockd.enabled}]}" \
 	>"$work/parent/Chart.yaml"

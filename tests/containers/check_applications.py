@@ -15,12 +15,13 @@ SLOW_STOP = "trap 'echo stopping' TERM; trap exit USR1; while :; do /busybox sle
 
 
 def check_applications(cluster: Namespace) -> None:
-    space = Namespace("applications", "baseline")
+    space = Namespace("applications")
     space.run(f"cd '{cluster.directory}'\n" + cluster.blocks("Applications")[0])
     with_elector = yaml.safe_load(cluster.blocks("An elector as a sidecar")[0])
     pod = {key: value for key, value in with_elector.items() if key != "initContainers"}
     container = {"name": "app", "image": APPLICATION_IMAGE,
-                 **{key: with_elector["initContainers"][0][key] for key in ("env", "resources", "volumeMounts")}}
+                 **{key: with_elector["initContainers"][0][key]
+                    for key in ("env", "resources", "securityContext", "volumeMounts")}}
 
     def create(version: str, kind: str, name: str, spec: dict) -> None:
         space.run("kubectl create -f -",

@@ -4,6 +4,7 @@ import secrets
 
 import yaml
 
+import backups
 import outside_ca
 from client import ELECTIONS
 from namespace import LOCKCTL, Namespace
@@ -87,12 +88,8 @@ def certificates() -> None:
                      f"{ELECTIONS['go']} a b true", "DENIED", 1)
 
     verify_principals()
-    client.back_up(space.blocks("Back up")[0])
-    space.run("helm uninstall lockd; kubectl delete pvc --all\n" + space.blocks("Stop all nodes")[0])
-    space.restore()
-    space.run(space.blocks("Start the new cluster")[0])
-    space.verify_voters(3)
-    client.verify_restore()
+    issue(space, "lockd-admin", "clientAuth", "URI:user:admin")
+    backups.check(space)
     verify_principals()
     check_renewal(space)
     outside_ca.check(space)

@@ -91,9 +91,7 @@ def membership() -> None:
     space.replace_pods(UPGRADE + "\n" + space.blocks("Add nodes")[0])
     space.verify_voters(4)
     for command in UPGRADE + " --set replicas=1", "helm rollback lockd 1":
-        space.run(command, 1)
-        space.expect("kubectl logs lockd-replicas-check", "is a member")
-        assert space.get("statefulset/lockd")["spec"]["replicas"] == 4
+        space.expect_refusal(command, "is a member")
     space.run("helm rollback lockd 2")
     report("neither an upgrade nor a rollback deletes a member")
 
@@ -119,8 +117,8 @@ def check_recovery(space: Namespace) -> None:
     undo = make_volume_unavailable(space, "lockd-1")
     space.run("kubectl delete pod/lockd-0 pod/lockd-1")
     confirm("the quorum is lost", lambda: not any(map(is_ready, space.pods().values())))
-    space.run(UPGRADE + " --set replicas=1", 1)
-    space.expect("kubectl logs lockd-replicas-check", "is not ready")
+    space.expect_refusal(UPGRADE + " --set replicas=1", "is a member")
+    space.client.run(f"curl -fsS --retry 5 --retry-all-errors {space.client.url(space.service)}")  # No pod is ready.
     probe = space.get("pod/lockd-2")["spec"]["containers"][0]["livenessProbe"]
     time.sleep(probe["periodSeconds"] * probe["failureThreshold"])
     assert not any(status["restartCount"] for status in space.get("pod/lockd-2")["status"]["containerStatuses"])
@@ -164,8 +162,7 @@ def releases() -> None:
     space.client.start_cooldown("first")
     holders = space.hold_by_service([])
     no_dns = "podSpec.dnsPolicy=None,podSpec.dnsConfig.nameservers={127.0.0.1}"
-    space.run(f"{UPGRADE} --set 'replicas=1,{no_dns}'", 1)
-    space.expect("kubectl logs lockd-replicas-check", "DNS")
+    space.expect_refusal(f"{UPGRADE} --set 'replicas=1,{no_dns}'", "DNS")
     second = Client(space, "b-lockd-client.releases.svc", os.environ["TEST_DNS"])
     lockctl = "kubectl exec b-lockd-0 -- lockctl"
     space.run("helm install b containers/chart -f lockd.yaml --set replicas=1 --wait")

@@ -55,6 +55,8 @@ def overlay() -> None:
     space.run(create.replace(f",{space.service}", ""))
     client.use_certificate("lockd-certs/users/app", "user")
     check_update(space, command(space, "The same with TLS"), space.blocks("TLS")[0])
+    for service in space.get("services")["items"]:
+        assert {port["name"]: port.get("appProtocol") for port in service["spec"]["ports"]}["http"] == "https"
 
     space.expect(client.prefix + "lockctl ls", "certificate", 69)
     space.replace_pods("old=$LOCKD_BEARER_TOKEN; lockctl cert revoke user:app; lockctl setup user app\n" +

@@ -7,6 +7,8 @@ from shell import FILES, SOURCE, Shell, blocks, report
 
 IMAGE = "registry.example.com/lockd:VERSION"
 RELEASED_IMAGE = "registry.example.com/lockd:0.6.0"
+CHART_IMAGE = "registry.example.com/lockd:0.7.0"  # The first release with a chart.
+PYTHON_IMAGE = "registry.example.com/payments:1"
 APPLICATION_IMAGE = "registry.example.com/my-app:1"
 RELEASED = """FROM lockd
 COPY old/lockd/lockd /usr/local/sbin/
@@ -36,14 +38,16 @@ def build() -> None:
     shell = Shell(Path("context").resolve())
     shell.directory.mkdir()
     rename, copy = blocks("The static lockctl", "INSTALL")
-    shell.run(f"tar -xf '{SOURCE}/tests/released/0.6.0.tar.xz' old; cp $(command -v busybox) '{FILES}'/static/* .\n"
+    shell.run(f"cp $(command -v busybox) '{FILES}'/static/* .\n"
               f"cp $(command -v kubectl) .; tar -cC '{SOURCE}/sdk/python' --exclude=lockd/lib lockd | tar -x\n"
               f"{rename}install /dev/stdin my-app", text=PROGRAM)
-    images = {RELEASED_IMAGE: RELEASED, APPLICATION_IMAGE: APPLICATION + copy + blocks("One active container")[0],
-              "registry.example.com/payments:1": PYTHON,
+    images = {RELEASED_IMAGE: RELEASED, CHART_IMAGE: RELEASED, PYTHON_IMAGE: PYTHON,
+              APPLICATION_IMAGE: APPLICATION + copy + blocks("One active container")[0],
               "registry.example.com/kubectl:1": "FROM debian:12-slim\nCOPY kubectl /usr/local/bin/\n",
               "localhost/pause:1": APPLICATION + 'ENTRYPOINT ["/busybox", "sleep", "100000"]'}
     for name, definition in images.items():
+        if definition == RELEASED:
+            shell.run(f"rm -rf old; tar -xf '{SOURCE}/tests/released/{name.split(':')[1]}.tar.xz' old")
         shell.run(f"cat >Containerfile; podman build --tag {name} .", text=definition)
     shell.run(f"podman tag lockd {IMAGE}\n"
               f"podman save --quiet --multi-image-archive {IMAGE} {' '.join(images)} >'{FILES}/images.tar'")

@@ -15,10 +15,11 @@ from check_compose import compose
 from check_identities import locks
 from check_image import image
 from check_manifests import manifests, overlay
+from check_upgrade import upgrade
 from shell import Shell, report
 
 PARTS = {"images": [images.build], "podman": [image, compose], "ipv6": [ipv6], "identities": [locks],
-         "kubernetes": [updates, membership, recovery, releases, certificates, manifests, overlay]}
+         "kubernetes": [updates, upgrade, membership, recovery, releases, certificates, manifests, overlay]}
 DIAGNOSIS = """set +e
 [ -e kubeconfig ] || {{ podman ps --all; podman ps --all --quiet | xargs -r podman logs --names --tail 8; exit; }}
 kubectl -n {0} get pods -o wide; kubectl -n {0} events --types Warning | tail

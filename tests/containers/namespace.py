@@ -56,6 +56,13 @@ class Namespace(Shell):
         self.set_values(**values)
         self.replace_pods(self.blocks("Update")[0])
 
+    def expect_refusal(self, command: str, reason: str) -> None:
+        """The hook must refuse this `helm upgrade` or `helm rollback`."""
+        before = self.get("statefulset/lockd")["spec"]
+        self.run(command, 1)
+        self.expect(f"kubectl logs job/lockd-pre-{command.split()[1]}", reason)
+        assert self.get("statefulset/lockd")["spec"] == before
+
     def verify_voters(self, count: int) -> None:
         confirm(f"{count} pods are ready", lambda: [*map(is_ready, self.pods().values())] == [True] * count)
         verify_voters(self, LOCKCTL, count)

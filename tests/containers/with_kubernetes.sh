@@ -111,13 +111,18 @@ cluster.local {
 END
 spawn coredns -conf Corefile
 
+kubectl create -f - >/dev/null <<END
+---
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, allowVolumeExpansion: true,
+ metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}
+END
 # Unlike hostPath volumes, local ones honour fsGroup.
 for volume in $(seq 80); do
 	mkdir -p "volumes/$volume/lost+found"
 	cat <<END
 ---
-{apiVersion: v1, kind: PersistentVolume, metadata: {name: "$volume"}, spec: {capacity: {storage: 1Gi},
- accessModes: [ReadWriteOnce], local: {path: $PWD/volumes/$volume},
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: "$volume"}, spec: {capacity: {storage: 2Gi},
+ storageClassName: local, accessModes: [ReadWriteOnce], local: {path: $PWD/volumes/$volume},
  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}}}
 END
 done | kubectl create -f - >/dev/null
