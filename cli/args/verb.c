@@ -84,7 +84,7 @@ const struct verb verbs[] = {
 			       "  lockctl ls\n"
 			       "  lockctl ls batch/ --json\n"
 			       "  lockctl ls --read stale --node 2\n",
-		.run = verb_ls,
+		.run_with_client = verb_ls,
 	},
 	{
 		.name = "show",
@@ -96,7 +96,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl show deploy\n",
-		.run = verb_show,
+		.run_with_client = verb_show,
 	},
 	{
 		.name = "why",
@@ -110,7 +110,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl why deploy\n",
-		.run = verb_why,
+		.run_with_client = verb_why,
 	},
 	{
 		.name = "check",
@@ -125,7 +125,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl check deploy \"$LOCKD_TOKEN\" && upload\n",
-		.run = verb_check,
+		.run_with_client = verb_check,
 	},
 	{
 		.name = "singleton",
@@ -157,7 +157,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl status --endpoints 10.0.0.1,10.0.0.2,10.0.0.3\n",
-		.run = verb_status,
+		.run_with_client = verb_status,
 	},
 	{
 		.name = "health",
@@ -232,7 +232,7 @@ const struct verb verbs[] = {
 			       "  lockctl history nightly-backup --count 5\n",
 		.overrides = OVERRIDES(
 			{OPTION_COUNT, "print at most N events (default and maximum: 1000)"}),
-		.run = verb_history,
+		.run_with_client = verb_history,
 	},
 	{
 		.heading = "Leases by name",
@@ -364,7 +364,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl leader db/primary --json\n",
-		.run = verb_leader,
+		.run_with_client = verb_leader,
 	},
 	{
 		.name = "observe",
@@ -504,7 +504,7 @@ const struct verb verbs[] = {
 		.summary = "list the sessions",
 		.description = "Example:\n"
 			       "  lockctl session ls --json\n",
-		.run = verb_session_ls,
+		.run_with_client = verb_session_ls,
 	},
 	{
 		.heading = "Cluster administration",
@@ -545,7 +545,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster members --json\n",
-		.run = verb_cluster_members,
+		.run_with_client = verb_cluster_members,
 	},
 	{
 		.name = "cluster add",
@@ -720,7 +720,7 @@ const struct verb verbs[] = {
 			       "  lockctl cluster transfer\n"
 			       "  lockctl cluster transfer 3\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_transfer,
+		.run_with_client = verb_cluster_transfer,
 	},
 	{
 		.heading = "Sharding across Raft groups",
@@ -736,7 +736,7 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl cluster groups\n"
 			       "  lockctl cluster groups jobs/import\n",
-		.run = verb_cluster_groups,
+		.run_with_client = verb_cluster_groups,
 	},
 	{
 		.name = "cluster grow",
@@ -898,7 +898,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl rule ls\n",
-		.run = verb_rule_ls,
+		.run_with_client = verb_rule_ls,
 	},
 	{
 		.name = "rule test",

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 struct arguments;
+struct lockd_client;
 struct option_override;
 struct sheet;
 
@@ -29,6 +30,7 @@ struct verb {
 	const char *summary;                  /* one line, no full stop */
 	const char *description;              /* paragraphs and examples for --help */
 	int (*run)(const struct arguments *); /* returns the exit status of the process */
+	int (*run_with_client)(struct lockd_client *, const struct arguments *); /* used if `run` is NULL */
 	/* The help of the options that mean something else here than in option_rows, or NULL. */
 	const struct option_override *overrides;
 };
@@ -62,25 +64,25 @@ int verb_wake(const struct arguments *arguments);
 int verb_session_end(const struct arguments *arguments);
 int verb_rule_set(const struct arguments *arguments);
 int verb_rule_remove(const struct arguments *arguments);
-int verb_rule_ls(const struct arguments *arguments);
+int verb_rule_ls(struct lockd_client *client, const struct arguments *arguments);
 int verb_rule_test(const struct arguments *arguments);
-int verb_why(const struct arguments *arguments);
-int verb_history(const struct arguments *arguments);
-int verb_check(const struct arguments *arguments);
+int verb_why(struct lockd_client *client, const struct arguments *arguments);
+int verb_history(struct lockd_client *client, const struct arguments *arguments);
+int verb_check(struct lockd_client *client, const struct arguments *arguments);
 int verb_watch(const struct arguments *arguments);
-int verb_ls(const struct arguments *arguments);
-int verb_show(const struct arguments *arguments);
-int verb_session_ls(const struct arguments *arguments);
-int verb_status(const struct arguments *arguments);
+int verb_ls(struct lockd_client *client, const struct arguments *arguments);
+int verb_show(struct lockd_client *client, const struct arguments *arguments);
+int verb_session_ls(struct lockd_client *client, const struct arguments *arguments);
+int verb_status(struct lockd_client *client, const struct arguments *arguments);
 int verb_health(const struct arguments *arguments);
 int verb_campaign(const struct arguments *arguments);
-int verb_leader(const struct arguments *arguments);
+int verb_leader(struct lockd_client *client, const struct arguments *arguments);
 int verb_observe(const struct arguments *arguments);
 int verb_resign(const struct arguments *arguments);
 int verb_set_value(const struct arguments *arguments);
 int verb_backup(const struct arguments *arguments);
 int verb_singleton(const struct arguments *arguments);
-int verb_cluster_members(const struct arguments *arguments);
+int verb_cluster_members(struct lockd_client *client, const struct arguments *arguments);
 int verb_cluster_add(const struct arguments *arguments);
 int verb_cluster_remove(const struct arguments *arguments);
 int verb_cluster_promote(const struct arguments *arguments);
@@ -90,8 +92,8 @@ int verb_cluster_replace(const struct arguments *arguments);
 int verb_cluster_change(const struct arguments *arguments);
 int verb_cluster_address(const struct arguments *arguments);
 int verb_cluster_prefer(const struct arguments *arguments);
-int verb_cluster_transfer(const struct arguments *arguments);
-int verb_cluster_groups(const struct arguments *arguments);
+int verb_cluster_transfer(struct lockd_client *client, const struct arguments *arguments);
+int verb_cluster_groups(struct lockd_client *client, const struct arguments *arguments);
 int verb_cluster_grow(const struct arguments *arguments);
 int verb_cluster_move(const struct arguments *arguments);
 int verb_cluster_balance(const struct arguments *arguments);

@@ -2,7 +2,6 @@
 #include "cli/format/show.h"
 
 #include "cli/format/answer.h"
-#include "cli/args/connection.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 
@@ -19,16 +18,12 @@ static int show_report_free(const struct arguments *arguments, const char *verb,
 	return EXIT_NOTHING;
 }
 
-int show_lock(const struct arguments *arguments, const char *verb, const char *nobody,
+int show_lock(struct lockd_client *client, const struct arguments *arguments, const char *verb, const char *nobody,
 	      int (*print)(const struct arguments *arguments, const struct lockd_views *list)) {
-	struct lockd_client *client;
 	struct lockd_views *views = NULL; /* stays NULL after an error */
 	enum lockd_status status;
 	int r;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	status = lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views);
 	if (status && status != LOCKD_NOT_FOUND) {
 		r = report_status(client, verb, status);
@@ -39,6 +34,5 @@ int show_lock(const struct arguments *arguments, const char *verb, const char *n
 		answer_report(arguments, &views->answer);
 	}
 	lockd_views_free(views);
-	lockd_close(client);
 	return r;
 }

@@ -217,31 +217,24 @@ static int print_view(const struct lockd_node_list *list, const struct lockd_nod
 	return 0;
 }
 
-int verb_cluster_members(const struct arguments *arguments) {
+int verb_cluster_members(struct lockd_client *client, const struct arguments *arguments) {
 	const struct lockd_node_info *view;
-	struct lockd_client *client;
 	struct lockd_node_list *list;
 	enum lockd_status status;
 	int r;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	status = lockd_nodes(client, arguments->timeout_ms, &list);
-	if (status) {
-		r = report_status(client, "cluster members", status);
+	if (status)
+		return report_status(client, "cluster members", status);
+	view = best_view(list);
+	if (view) {
+		r = print_view(list, view, arguments);
 	} else {
-		view = best_view(list);
-		if (view) {
-			r = print_view(list, view, arguments);
-		} else {
-			report("cluster members: none of the responding nodes is a cluster member; check the "
-			       "endpoints");
-			r = EXIT_UNREACHABLE;
-		}
-		lockd_node_list_free(list);
+		report("cluster members: none of the responding nodes is a cluster member; check the "
+		       "endpoints");
+		r = EXIT_UNREACHABLE;
 	}
-	lockd_close(client);
+	lockd_node_list_free(list);
 	return r;
 }
 
@@ -493,15 +486,11 @@ static void print_new_leader(struct lockd_client *client, uint32_t target) {
 		printf("leadership%s was transferred\n", group);
 }
 
-int verb_cluster_transfer(const struct arguments *arguments) {
+int verb_cluster_transfer(struct lockd_client *client, const struct arguments *arguments) {
 	struct delayed_report delayed;
-	struct lockd_client *client;
 	enum lockd_status status;
-	int r;
+	int r = 0;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	delayed_report_begin(&delayed, arguments->verb->name, arguments->timeout_ms, "the new leader to take over");
 	status = lockd_transfer_leader(client, arguments->numbers[0], arguments->timeout_ms);
 	delayed_report_end(&delayed);
@@ -509,6 +498,5 @@ int verb_cluster_transfer(const struct arguments *arguments) {
 		r = report_refusal(client, arguments->verb->name, "cluster members", status);
 	else
 		print_new_leader(client, arguments->numbers[0]);
-	lockd_close(client);
 	return r;
 }

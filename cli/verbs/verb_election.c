@@ -34,7 +34,7 @@ static int print_leader_document(const struct arguments *arguments, const struct
 	return document_print(document_lock(list->views[0]), DOCUMENT_LINE);
 }
 
-int verb_leader(const struct arguments *arguments) {
-	return show_lock(arguments, "leader", "the election has no leader",
+int verb_leader(struct lockd_client *client, const struct arguments *arguments) {
+	return show_lock(client, arguments, "leader", "the election has no leader",
 			 arguments_given(arguments, OPTION_JSON) ? print_leader_document : print_leader);
 }

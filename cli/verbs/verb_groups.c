@@ -20,32 +20,25 @@ static struct slots slots_named(const struct arguments *arguments) {
 	return slots;
 }
 
-int verb_cluster_groups(const struct arguments *arguments) {
+int verb_cluster_groups(struct lockd_client *client, const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
-	struct lockd_client *client;
 	struct lockd_layout *layout;
 	struct slots one = {0};
 	enum lockd_status status;
 	int r;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	status = lockd_get_layout(client, arguments->timeout_ms, &layout);
-	if (status) {
-		r = report_status(client, arguments->verb->name, status);
-	} else {
-		r = slot_table_print(layout, name, arguments);
-		if (name)
-			one.has[lockd_slot_of(name)] = true;
-		if (!arguments_given(arguments, OPTION_JSON) &&
-		    slot_table_report_hindered(layout, name ? &one : NULL, arguments->verb->name) > 0)
-			report("%s: each reason is from the slot's last move and may no longer apply; to retry, repeat "
-			       "'lockctl cluster balance' or 'lockctl cluster move'",
-			       arguments->verb->name);
-		lockd_layout_free(layout);
-	}
-	lockd_close(client);
+	if (status)
+		return report_status(client, arguments->verb->name, status);
+	r = slot_table_print(layout, name, arguments);
+	if (name)
+		one.has[lockd_slot_of(name)] = true;
+	if (!arguments_given(arguments, OPTION_JSON) &&
+	    slot_table_report_hindered(layout, name ? &one : NULL, arguments->verb->name) > 0)
+		report("%s: each reason is from the slot's last move and may no longer apply; to retry, repeat "
+		       "'lockctl cluster balance' or 'lockctl cluster move'",
+		       arguments->verb->name);
+	lockd_layout_free(layout);
 	return r;
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* why, history, check: subcommands that inspect one lock. */
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/base/duration.h"
 #include "cli/base/escape.h"
 #include "cli/base/event_name.h"
@@ -148,21 +147,17 @@ static int explain(const struct arguments *arguments, struct lockd_client *clien
 	return r;
 }
 
-int verb_why(const struct arguments *arguments) {
+int verb_why(struct lockd_client *client, const struct arguments *arguments) {
 	struct lockd_views *views = NULL; /* stays NULL after an error */
-	struct lockd_client *client;
 	enum lockd_status status;
-	int r = connection_open(arguments, &client);
+	int r;
 
-	if (r)
-		return r;
 	status = lockd_look(client, arguments->operands[0], NULL, arguments->timeout_ms, &views);
 	if (status == LOCKD_OK || status == LOCKD_NOT_FOUND)
 		r = explain(arguments, client, views ? views->views[0] : NULL);
 	else
 		r = report_status(client, "why", status);
 	lockd_views_free(views);
-	lockd_close(client);
 	return r;
 }
 
@@ -198,15 +193,12 @@ static bool check_token(const struct lockd_view *view, uint64_t token) {
 	return false;
 }
 
-int verb_check(const struct arguments *arguments) {
+int verb_check(struct lockd_client *client, const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
 	struct lockd_views *views = NULL; /* stays NULL after an error */
-	struct lockd_client *client;
 	enum lockd_status status;
-	int r = connection_open(arguments, &client);
+	int r = 0;
 
-	if (r)
-		return r;
 	status = lockd_look(client, name, NULL, arguments->timeout_ms, &views);
 	if (status == LOCKD_NOT_FOUND && !recovery_status_explain(client, "check", &name, 1))
 		report("check: %s: the lock is free", name);
@@ -215,7 +207,6 @@ int verb_check(const struct arguments *arguments) {
 	else if (!views || !check_token(views->views[0], arguments->token))
 		r = EXIT_NOTHING;
 	lockd_views_free(views);
-	lockd_close(client);
 	return r;
 }
 
@@ -269,25 +260,19 @@ static int report_history_extent(const char *name, const struct lockd_history *h
 	return history->n == 0 ? EXIT_NOTHING : 0;
 }
 
-int verb_history(const struct arguments *arguments) {
+int verb_history(struct lockd_client *client, const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
 	bool json = arguments_given(arguments, OPTION_JSON);
 	struct lockd_history *history;
-	struct lockd_client *client;
 	enum lockd_status status;
-	int r = connection_open(arguments, &client);
+	int r;
 
-	if (r)
-		return r;
 	status = lockd_get_history(client, name, (size_t)arguments->count, arguments->timeout_ms, &history);
-	if (status) {
-		r = report_status(client, "history", status);
-	} else {
-		r = print_history(history, arguments);
-		if (r == 0 && !json)
-			r = report_history_extent(name, history);
-		lockd_history_free(history);
-	}
-	lockd_close(client);
+	if (status)
+		return report_status(client, "history", status);
+	r = print_history(history, arguments);
+	if (r == 0 && !json)
+		r = report_history_extent(name, history);
+	lockd_history_free(history);
 	return r;
 }

@@ -2,7 +2,6 @@
 /* ls, show: which locks are held, by whom, and who waits. */
 #include "cli/format/answer.h"
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/base/holder_process.h"
 #include "cli/output/document.h"
 #include "cli/base/duration.h"
@@ -79,7 +78,7 @@ static bool put_locks(struct table *table, const struct lockd_views *page) {
 	return any_how;
 }
 
-static int list_locks(struct lockd_client *client, const struct arguments *arguments) {
+int verb_ls(struct lockd_client *client, const struct arguments *arguments) {
 	struct lockd_cursor cursor = {.size = sizeof cursor, .prefix = arguments->operands[0], .read = &arguments->read};
 	bool json = arguments_given(arguments, OPTION_JSON), any_how = false, withheld = false;
 	enum lockd_status status = LOCKD_OK;
@@ -115,17 +114,6 @@ static int list_locks(struct lockd_client *client, const struct arguments *argum
 	if (cursor.missing && !r)
 		r = partial_report(client, "ls", cursor.missing, withheld);
 	answer_report(arguments, &cursor.answer);
-	return r;
-}
-
-int verb_ls(const struct arguments *arguments) {
-	struct lockd_client *client;
-	int r = connection_open(arguments, &client);
-
-	if (r)
-		return r;
-	r = list_locks(client, arguments);
-	lockd_close(client);
 	return r;
 }
 
@@ -210,6 +198,6 @@ static int print_shown(const struct arguments *arguments, const struct lockd_vie
 						       : print_lock(list->views[0]);
 }
 
-int verb_show(const struct arguments *arguments) {
-	return show_lock(arguments, "show", "not held", print_shown);
+int verb_show(struct lockd_client *client, const struct arguments *arguments) {
+	return show_lock(client, arguments, "show", "not held", print_shown);
 }

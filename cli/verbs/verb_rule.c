@@ -158,24 +158,18 @@ static int print_rules(const struct lockd_rules *rules, const char *output, bool
 	return table_print(&table);
 }
 
-int verb_rule_ls(const struct arguments *arguments) {
-	struct lockd_client *client;
+int verb_rule_ls(struct lockd_client *client, const struct arguments *arguments) {
 	struct lockd_rules *rules;
 	enum lockd_status status;
-	int r = connection_open(arguments, &client);
+	int r;
 
-	if (r)
-		return r;
 	status = lockd_get_rules(client, arguments->timeout_ms, &rules);
-	if (status) {
-		r = report_status(client, arguments->verb->name, status);
-	} else {
-		r = print_rules(rules, arguments->output, arguments_given(arguments, OPTION_JSON));
-		for (size_t i = 0; i < rules->n; i++)
-			rule_advice_warn(arguments->verb->name, rules->rules[i], rules);
-		lockd_rules_free(rules);
-	}
-	lockd_close(client);
+	if (status)
+		return report_status(client, arguments->verb->name, status);
+	r = print_rules(rules, arguments->output, arguments_given(arguments, OPTION_JSON));
+	for (size_t i = 0; i < rules->n; i++)
+		rule_advice_warn(arguments->verb->name, rules->rules[i], rules);
+	lockd_rules_free(rules);
 	return r;
 }
 

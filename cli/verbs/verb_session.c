@@ -2,7 +2,6 @@
 /* session ls: who is connected, and with how much at stake. */
 #include "cli/format/answer.h"
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/base/report.h"
 #include "cli/output/partial_list.h"
 #include "cli/output/table.h"
@@ -47,29 +46,22 @@ static int print_sessions(const struct lockd_session_list *list, uint64_t missin
 	return table_print(&table);
 }
 
-int verb_session_ls(const struct arguments *arguments) {
-	struct lockd_client *client;
+int verb_session_ls(struct lockd_client *client, const struct arguments *arguments) {
 	struct lockd_session_list *list;
 	enum lockd_status status;
 	uint64_t missing;
+	bool withheld;
 	int r;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	status = lockd_sessions_partial(client, &arguments->read, LOCKD_FOREVER,
 					arguments->timeout_ms, &list, &missing);
-	if (status) {
-		r = report_status(client, "session ls", status);
-	} else {
-		bool withheld = missing && !answer_may_be_partial(arguments);
-
-		r = withheld ? 0 : print_sessions(list, missing, arguments);
-		if (missing && !r)
-			r = partial_report(client, "session ls", missing, withheld);
-		answer_report(arguments, &list->answer);
-		lockd_session_list_free(list);
-	}
-	lockd_close(client);
+	if (status)
+		return report_status(client, "session ls", status);
+	withheld = missing && !answer_may_be_partial(arguments);
+	r = withheld ? 0 : print_sessions(list, missing, arguments);
+	if (missing && !r)
+		r = partial_report(client, "session ls", missing, withheld);
+	answer_report(arguments, &list->answer);
+	lockd_session_list_free(list);
 	return r;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status: every node as it sees itself. */
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/format/status/tls_status.h"
 #include "cli/format/status/disk.h"
 #include "cli/output/document.h"
@@ -276,32 +275,24 @@ static void report_health(const struct cluster_summary *summary) {
 	report("status: %s", tolerance);
 }
 
-int verb_status(const struct arguments *arguments) {
-	struct lockd_client *client;
+int verb_status(struct lockd_client *client, const struct arguments *arguments) {
 	struct lockd_node_list *list;
+	struct cluster_summary summary;
 	enum lockd_status status;
 	int r;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	status = lockd_nodes(client, arguments->timeout_ms, &list);
-	if (status) {
-		r = report_status(client, "status", status);
-	} else {
-		struct cluster_summary summary;
-
-		cluster_summarize(list, &summary);
-		r = arguments_given(arguments, OPTION_JSON) ? print_nodes_document(list, &summary)
-							    : print_nodes(list, &summary, arguments->output);
-		if (!arguments_given(arguments, OPTION_JSON)) {
-			report_health(&summary);
-			recovery_status_report(list, "status");
-		}
-		if (r == 0 && summary.several_clusters)
-			r = EXIT_DEGRADED;
-		lockd_node_list_free(list);
+	if (status)
+		return report_status(client, "status", status);
+	cluster_summarize(list, &summary);
+	r = arguments_given(arguments, OPTION_JSON) ? print_nodes_document(list, &summary)
+						    : print_nodes(list, &summary, arguments->output);
+	if (!arguments_given(arguments, OPTION_JSON)) {
+		report_health(&summary);
+		recovery_status_report(list, "status");
 	}
-	lockd_close(client);
+	if (r == 0 && summary.several_clusters)
+		r = EXIT_DEGRADED;
+	lockd_node_list_free(list);
 	return r;
 }
