@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "text.h"
+#include "limits.h"
 
 #include <stdint.h>
 #include <string.h>
@@ -51,4 +52,14 @@ bool text_is_valid(const void *bytes, size_t n) {
 			return false;
 	}
 	return true;
+}
+
+bool text_fits(const char *text, size_t bytes_max) {
+	size_t n = text ? strlen(text) : 0;
+
+	return n <= bytes_max && text_is_valid(text, n);
+}
+
+bool text_is_lock_name(const char *name) {
+	return name && *name && text_fits(name, LIMIT_NAME_BYTES_MAX);
 }

@@ -10,4 +10,8 @@
  * U+007F–009F). The empty text is valid. */
 bool text_is_valid(const void *bytes, size_t n);
 
+/* Whether the string is valid text of at most `bytes_max` bytes. NULL counts as empty. */
+bool text_fits(const char *text, size_t bytes_max);
+bool text_is_lock_name(const char *name);
+
 #endif

@@ -12,9 +12,7 @@
 _Static_assert((int)LOCKD_MEMBER_CHANGES_MAX == 2 * (int)LIMIT_NODES_MAX, "all members may be replaced at once");
 
 static bool is_address(const char *text) {
-	size_t n = text ? strlen(text) : 0;
-
-	return n < LOCKD__ADDRESS_BYTES_MAX && text_is_valid(text, n);
+	return text_fits(text, LOCKD__ADDRESS_BYTES_MAX - 1);
 }
 
 static bool is_change(const struct lockd_member_change *change) {

@@ -13,12 +13,6 @@
 /* The size of the struct in its first release. */
 enum { ORDER_BYTES_MIN = offsetof(struct lockd_order, value) };
 
-static bool is_text(const char *text, size_t bytes_max) {
-	size_t n = text ? strlen(text) : 0;
-
-	return n > 0 && n <= bytes_max && text_is_valid(text, n);
-}
-
 static bool is_order(const struct lockd_order *order) {
 	const char *value = order->size >= ORDER_BYTES_MIN + sizeof order->value ? order->value : NULL;
 
@@ -29,9 +23,9 @@ static bool is_order(const struct lockd_order *order) {
 		if (order->token == 0)
 			return false;
 		/* fall through */
-	case LOCKD_ORDER_WAKE: return is_text(order->name, LIMIT_NAME_BYTES_MAX);
+	case LOCKD_ORDER_WAKE: return text_is_lock_name(order->name);
 	case LOCKD_ORDER_SWITCHOVER:
-		return is_text(order->name, LIMIT_NAME_BYTES_MAX) && is_text(value, LIMIT_VALUE_BYTES_MAX);
+		return text_is_lock_name(order->name) && value && *value && text_fits(value, LIMIT_VALUE_BYTES_MAX);
 	case LOCKD_ORDER_EVICT:
 	case LOCKD_ORDER_END: return lockd__session_read_id(order->session) > 0;
 	default: return false;

@@ -14,15 +14,9 @@
 
 enum { RIGHTS_ALL = LOCKD_MAY_SEE | LOCKD_MAY_LOCK | LOCKD_MAY_BREAK | LOCKD_MAY_ADMINISTER };
 
-static bool is_text(const char *text, size_t bytes_max) {
-	size_t n = text ? strlen(text) : 0;
-
-	return n <= bytes_max && text_is_valid(text, n);
-}
-
 static bool is_rule(const struct lockd_rule *rule) {
-	return LOCKD__IS_SUPPORTED(rule, sizeof *rule) && is_text(rule->prefix, LIMIT_NAME_BYTES_MAX) &&
-	       rule->principal && *rule->principal && is_text(rule->principal, LIMIT_PRINCIPAL_BYTES_MAX) &&
+	return LOCKD__IS_SUPPORTED(rule, sizeof *rule) && text_fits(rule->prefix, LIMIT_NAME_BYTES_MAX) &&
+	       rule->principal && *rule->principal && text_fits(rule->principal, LIMIT_PRINCIPAL_BYTES_MAX) &&
 	       rule->rights <= RIGHTS_ALL;
 }
 
@@ -215,8 +209,8 @@ enum lockd_status lockd_get_decision(struct lockd_client *client, const char *pr
 	struct rule_list *list;
 	enum lockd_status status;
 
-	if (!client || !ret || timeout_ms < LOCKD_FOREVER || !is_text(principal, LIMIT_PRINCIPAL_BYTES_MAX) || !name ||
-	    !is_text(name, LIMIT_NAME_BYTES_MAX))
+	if (!client || !ret || timeout_ms < LOCKD_FOREVER || !text_fits(principal, LIMIT_PRINCIPAL_BYTES_MAX) ||
+	    !name || !text_fits(name, LIMIT_NAME_BYTES_MAX))
 		return LOCKD_MISUSE;
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)

@@ -29,12 +29,6 @@ static char *host_name(void) {
 	return strdup(name);
 }
 
-static bool is_text(const char *text, size_t bytes_max) {
-	size_t n = text ? strlen(text) : 0;
-
-	return n <= bytes_max && text_is_valid(text, n);
-}
-
 enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_client **ret) {
 	struct lockd_access access = {.size = sizeof access};
 
@@ -53,7 +47,7 @@ static enum lockd_status open_client(const struct lockd_access *access, struct l
 	char *owner, *host;
 
 	if (!ret || !LOCKD__IS_SUPPORTED(access, offsetof(struct lockd_access, tls_crl)) ||
-	    !is_text(access->owner, LIMIT_OWNER_BYTES_MAX) || !is_text(access->host, LIMIT_HOST_BYTES_MAX))
+	    !text_fits(access->owner, LIMIT_OWNER_BYTES_MAX) || !text_fits(access->host, LIMIT_HOST_BYTES_MAX))
 		return LOCKD_MISUSE;
 	if (access->endpoints)
 		endpoints = access->endpoints;

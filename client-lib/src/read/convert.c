@@ -182,15 +182,9 @@ static enum lockd_status look(struct lockd_client *client, enum lockd__request_k
 	return fetch_views(client, asked, (struct lockd_answer){0}, timeout_ms, ret);
 }
 
-bool lockd__is_lock_name(const char *name) {
-	size_t n = name ? strlen(name) : 0;
-
-	return n > 0 && n <= LIMIT_NAME_BYTES_MAX && text_is_valid(name, n);
-}
-
 enum lockd_status lockd_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
 			     int timeout_ms, struct lockd_views **ret) {
-	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER || !lockd__is_lock_name(name))
+	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER || !text_is_lock_name(name))
 		return LOCKD_MISUSE;
 	return look(client, LOCKD__SHOW, name, read, NULL, timeout_ms, ret);
 }
@@ -353,7 +347,7 @@ enum lockd_status lockd_get_history(struct lockd_client *client, const char *nam
 	struct history *whole;
 	enum lockd_status status;
 
-	if (!client || !ret || !lockd__is_lock_name(name) || timeout_ms < LOCKD_FOREVER)
+	if (!client || !ret || !text_is_lock_name(name) || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)

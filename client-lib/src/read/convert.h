@@ -18,7 +18,4 @@ void lockd__convert_news(struct lockd__pool *pool, const Client__Event *event, s
 /* The result is incomplete if `pool->failed` is set. */
 const struct lockd_view *lockd__convert_view(struct lockd__pool *pool, const Client__Lock *lock);
 
-/* Whether a caller's argument is a valid lock name. */
-bool lockd__is_lock_name(const char *name);
-
 #endif

@@ -164,12 +164,6 @@ static enum lockd_status look_at_locks(struct lockd_client *client, enum lockd__
 	return status;
 }
 
-static bool is_text(const char *text) {
-	size_t n = strlen(text);
-
-	return n <= LIMIT_NAME_BYTES_MAX && text_is_valid(text, n);
-}
-
 enum lockd_status lockd_list(struct lockd_client *client, const char *prefix, const struct lockd_read *read,
 			     int timeout_ms, struct lockd_lock_list **ret) {
 	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER ||
@@ -180,7 +174,7 @@ enum lockd_status lockd_list(struct lockd_client *client, const char *prefix, co
 
 enum lockd_status lockd_show(struct lockd_client *client, const char *name, const struct lockd_read *read,
 			     int timeout_ms, struct lockd_lock_list **ret) {
-	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER || !name || !*name || !is_text(name))
+	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER || !text_is_lock_name(name))
 		return LOCKD_MISUSE;
 	return look_at_locks(client, LOCKD__SHOW, name, read, timeout_ms, ret);
 }

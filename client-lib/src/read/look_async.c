@@ -6,6 +6,8 @@
 #include "client-lib/src/read/convert.h"
 #include "client-lib/src/rpc/page.h"
 
+#include "api/text.h"
+
 #include <stdlib.h>
 
 struct lockd__look {
@@ -93,7 +95,7 @@ enum lockd_status lockd_look_async(struct lockd_client *client, const char *name
 					 .deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms),
 					 .done = done,
 					 .user = user};
-	bool valid = client && done && timeout_ms >= LOCKD_FOREVER && lockd__is_lock_name(name);
+	bool valid = client && done && timeout_ms >= LOCKD_FOREVER && text_is_lock_name(name);
 	enum lockd_status status = valid ? lockd__client_enter(client) : LOCKD_MISUSE;
 
 	if (status != LOCKD_OK)

@@ -13,12 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_text(const char *text, size_t bytes_min, size_t bytes_max) {
-	size_t n = text ? strlen(text) : 0;
-
-	return n >= bytes_min && n <= bytes_max && text_is_valid(text, n);
-}
-
 static int compare_texts(const void *a, const void *b) {
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
@@ -34,7 +28,7 @@ static bool read_with(const struct lockd_with *given, struct lockd_with *ret, co
 	*ret = (struct lockd_with){0};
 	memcpy(ret, given, given->size < sizeof *ret ? given->size : sizeof *ret);
 	for (size_t i = 0; i < ret->n_names; i++) {
-		if (!is_text(ret->names[i], 1, LIMIT_NAME_BYTES_MAX))
+		if (!text_is_lock_name(ret->names[i]))
 			return false;
 		names[i] = ret->names[i];
 		bytes += strlen(names[i]);
@@ -48,7 +42,7 @@ static bool read_with(const struct lockd_with *given, struct lockd_with *ret, co
 		return false;
 	if (ret->flags & LOCKD_CACHE && (ret->n_names > 1 || ret->flags & LOCKD_SHARED || ret->of > 1))
 		return false;
-	return bytes <= LIMIT_NAMES_BYTES_MAX && is_text(ret->value, 0, LIMIT_VALUE_BYTES_MAX) &&
+	return bytes <= LIMIT_NAMES_BYTES_MAX && text_fits(ret->value, LIMIT_VALUE_BYTES_MAX) &&
 	       ret->wait_ms >= LOCKD_FOREVER && ret->permits <= ret->of && (ret->permits > 0 || ret->of == 0);
 }
 

@@ -54,12 +54,8 @@ static uint64_t call_id(struct lockd_client *client, uint64_t number) {
 	return leases->salt ^ number;
 }
 
-static bool is_text(const char *text, size_t bytes_max) {
-	return !text || (strlen(text) <= bytes_max && text_is_valid(text, strlen(text)));
-}
-
 static bool is_request_id(const char *text) {
-	return *text && is_text(text, LIMIT_REQUEST_ID_BYTES_MAX);
+	return *text && text_fits(text, LIMIT_REQUEST_ID_BYTES_MAX);
 }
 
 /* The structure of an older program can end before `host`, `flags` or a later member, which then counts as 0. */
@@ -78,7 +74,7 @@ static bool is_valid_change(const struct lockd_lease_change *change) {
 	const char *request_id = MEMBER(change, request_id);
 	bool changes_nothing = change->ttl_ms == 0 && !change->value;
 
-	if (!is_text(change->value, LIMIT_VALUE_BYTES_MAX) || (request_id && !is_request_id(request_id)) ||
+	if (!text_fits(change->value, LIMIT_VALUE_BYTES_MAX) || (request_id && !is_request_id(request_id)) ||
 	    (MEMBER(change, cooldown_ms) > 0 && flags_of(change) != LOCKD_LEASE_RELEASE))
 		return false;
 	switch (flags_of(change)) {
@@ -103,8 +99,7 @@ static bool is_valid_mode(const struct lockd_lease_request *request) {
 static bool is_valid(const struct arguments *arguments) {
 	const struct lockd_lease_request *acquire = arguments->acquire;
 
-	if (!arguments->name || !*arguments->name || !is_text(arguments->name, LIMIT_NAME_BYTES_MAX) ||
-	    arguments->timeout_ms < LOCKD_FOREVER)
+	if (!text_is_lock_name(arguments->name) || arguments->timeout_ms < LOCKD_FOREVER)
 		return false;
 	if (arguments->request_id)
 		return is_request_id(arguments->request_id);
@@ -112,8 +107,8 @@ static bool is_valid(const struct arguments *arguments) {
 		return arguments->token > 0 && (!arguments->change || is_valid_change(arguments->change));
 	if ((acquire->flags & LOCKD_LEASE_ONCE) && (acquire->request_id || acquire->wait_ms != LOCKD_TRY))
 		return false;
-	return is_text(acquire->value, LIMIT_VALUE_BYTES_MAX) && is_text(acquire->label, LIMIT_LABEL_BYTES_MAX) &&
-	       is_text(host_of(acquire), LIMIT_HOST_BYTES_MAX) &&
+	return text_fits(acquire->value, LIMIT_VALUE_BYTES_MAX) && text_fits(acquire->label, LIMIT_LABEL_BYTES_MAX) &&
+	       text_fits(host_of(acquire), LIMIT_HOST_BYTES_MAX) &&
 	       (!acquire->request_id || is_request_id(acquire->request_id)) && acquire->wait_ms >= LOCKD_FOREVER &&
 	       (acquire->flags & ~(unsigned)ACQUIRE_FLAGS) == 0 && is_valid_mode(acquire);
 }

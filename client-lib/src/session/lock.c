@@ -11,20 +11,10 @@
 #include <lockd/groups.h>
 #include <string.h>
 
-static bool is_text(const char *text, size_t bytes_max) {
-	size_t n = strlen(text);
-
-	return n <= bytes_max && text_is_valid(text, n);
-}
-
-static bool is_name(const char *name) {
-	return name && *name && is_text(name, LIMIT_NAME_BYTES_MAX);
-}
-
 /* ---- Acquire ---------------------------------------------------------------------------------------------------- */
 
 static bool may_acquire(struct lockd_session *session, const char *name, const char *value, int wait_ms) {
-	return session && is_name(name) && (!value || is_text(value, LIMIT_VALUE_BYTES_MAX)) &&
+	return session && text_is_lock_name(name) && text_fits(value, LIMIT_VALUE_BYTES_MAX) &&
 	       wait_ms >= LOCKD_FOREVER;
 }
 
@@ -184,7 +174,7 @@ enum lockd_status lockd_release(struct lockd_session *session, const char *name,
 	struct lockd__request *request;
 	enum lockd_status status;
 
-	if (!session || !is_name(name) || timeout_ms < LOCKD_FOREVER)
+	if (!session || !text_is_lock_name(name) || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
 	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
@@ -202,7 +192,7 @@ enum lockd_status lockd_release_async(struct lockd_session *session, const char 
 				      lockd_grant_fn *done, void *user, uint64_t *ret_sequence) {
 	enum lockd_status status;
 
-	if (!session || !is_name(name) || !done)
+	if (!session || !text_is_lock_name(name) || !done)
 		return LOCKD_MISUSE;
 	status = lockd__client_enter(session->client);
 	if (status != LOCKD_OK)
@@ -217,7 +207,7 @@ enum lockd_status lockd_release_async(struct lockd_session *session, const char 
 /* ---- Values ----------------------------------------------------------------------------------------------------- */
 
 static bool may_set_value(const struct lockd_session *session, const char *name, const char *value) {
-	return session && is_name(name) && (!value || is_text(value, LIMIT_VALUE_BYTES_MAX));
+	return session && text_is_lock_name(name) && text_fits(value, LIMIT_VALUE_BYTES_MAX);
 }
 
 static struct lockd__request *set_value_new(struct lockd_session *session, const char *name, uint64_t token,

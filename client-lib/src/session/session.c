@@ -475,9 +475,7 @@ void lockd__session_handed_over(struct lockd_session *session, enum lockd_status
 }
 
 bool lockd__session_is_label(const char *label) {
-	size_t n = label ? strlen(label) : 0;
-
-	return n <= LIMIT_LABEL_BYTES_MAX && text_is_valid(label, n);
+	return text_fits(label, LIMIT_LABEL_BYTES_MAX);
 }
 
 /* A blocking open, on its thread's stack. */
@@ -604,7 +602,7 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client, const st
 enum lockd_status lockd_session_open_for(struct lockd_client *client, const struct lockd_session_options *options,
 					 const char *host, int timeout_ms, struct lockd_session **ret) {
 	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !lockd__session_is_label(options->label)) ||
-	    (host && (strlen(host) > LIMIT_HOST_BYTES_MAX || !text_is_valid(host, strlen(host)))))
+	    !text_fits(host, LIMIT_HOST_BYTES_MAX))
 		return LOCKD_MISUSE;
 	return lockd__session_open(client, options, host, NULL, (struct lockd__command){0},
 				   lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret);
