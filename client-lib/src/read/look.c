@@ -339,10 +339,7 @@ enum {
 
 /* Whether the nodes' list is as good as it gets: somebody told us of the others, or nobody can be reached. */
 static bool knows_nodes(const struct lockd_client *client) {
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
-		if (e->used && e->greeted)
-			return true;
-	return lockd__endpoint_all_tried(client);
+	return lockd__endpoint_is_any_greeted(client) || lockd__endpoint_all_tried(client);
 }
 
 /* An endpoint that leads to the same process as a connected one, or to the same node as an earlier one, is not asked. Another process
@@ -756,36 +753,32 @@ enum lockd_status lockd_nodes(struct lockd_client *client, int timeout_ms, struc
 	return status;
 }
 
+/* Copies the members that the caller's struct has. Both structs begin with their size, and the caller's is kept. */
+static enum lockd_status copy_sized(void *ret, const void *from, size_t size_known) {
+	const size_t size = *(size_t *)ret;
+
+	memcpy(ret, from, size < size_known ? size : size_known);
+	*(size_t *)ret = size;
+	return LOCKD_OK;
+}
+
 enum lockd_status lockd_node_protection(const struct lockd_node_list *list, size_t row, struct lockd_protection *ret) {
 	const struct node_list *whole = (const struct node_list *)list;
-	struct lockd_protection protection;
-	size_t size;
 
 	if (!list || row >= list->n || !ret || ret->size < sizeof ret->size)
 		return LOCKD_MISUSE;
-	/* As much as the program knows of it. */
-	size = ret->size;
-	protection = whole->beside[row].protection;
-	protection.size = size;
-	memcpy(ret, &protection, size < sizeof protection ? size : sizeof protection);
-	return LOCKD_OK;
+	return copy_sized(ret, &whole->beside[row].protection, sizeof *ret);
 }
 
 enum lockd_status lockd_node_group(const struct lockd_node_list *list, size_t row, size_t position,
 				   struct lockd_group *ret) {
 	const struct node_list *whole = (const struct node_list *)list;
-	struct lockd_group group;
-	size_t size;
 
 	if (!list || row >= list->n || !ret || ret->size < sizeof ret->size)
 		return LOCKD_MISUSE;
 	if (position >= whole->beside[row].n_groups)
 		return LOCKD_NOT_FOUND;
-	size = ret->size;
-	group = whole->beside[row].groups[position];
-	group.size = size;
-	memcpy(ret, &group, size < sizeof group ? size : sizeof group);
-	return LOCKD_OK;
+	return copy_sized(ret, &whole->beside[row].groups[position], sizeof *ret);
 }
 
 uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group) {
@@ -824,14 +817,8 @@ enum lockd_status lockd_node_recovery(const struct lockd_node_list *list, size_t
 
 	if (!list || row >= list->n || !ret || ret->size < sizeof ret->size)
 		return LOCKD_MISUSE;
-	for (size_t i = 0; i < whole->beside[row].n_recoveries; i++) {
-		struct lockd_recovery recovery = whole->beside[row].recoveries[i];
-
-		if (recovery.group != group)
-			continue;
-		recovery.size = ret->size;
-		memcpy(ret, &recovery, recovery.size < sizeof recovery ? recovery.size : sizeof recovery);
-		return LOCKD_OK;
-	}
+	for (size_t i = 0; i < whole->beside[row].n_recoveries; i++)
+		if (whole->beside[row].recoveries[i].group == group)
+			return copy_sized(ret, &whole->beside[row].recoveries[i], sizeof *ret);
 	return LOCKD_NOT_FOUND;
 }
