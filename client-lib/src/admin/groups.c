@@ -26,23 +26,15 @@ static enum lockd_status ask(struct lockd_client *client, struct lockd__command 
 			     struct lockd__page *page) {
 	enum lockd_status status =
 		client && timeout_ms >= LOCKD_FOREVER ? lockd__client_enter_blocking(client) : LOCKD_MISUSE;
-	struct lockd__request *request;
 
 	*page = (struct lockd__page){0};
 	if (status != LOCKD_OK) {
 		free(command.body);
 		return status;
 	}
-	request = command.body ? lockd__request_new(client, NULL, LOCKD__QUERY, NULL, NULL) : NULL;
-	if (request) {
-		client->error[0] = '\0';
-		request->command = command;
-		status = lockd__page_fetch(client, request, lockd__clock_deadline_us(lockd__clock_us(), timeout_ms),
-					   page);
-	} else {
-		free(command.body);
-		status = LOCKD_NO_MEMORY;
-	}
+	client->error[0] = '\0';
+	status =
+		lockd__page_query(client, NULL, command, lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), page);
 	lockd__client_leave_blocking(client);
 	return status;
 }

@@ -127,17 +127,8 @@ static enum lockd_status add(struct rule_list *list, const Client__Reply *reply)
 
 static enum lockd_status fetch(struct lockd_client *client, struct lockd__command command, int64_t deadline_us,
 			       struct rule_list *list, struct lockd__page *page) {
-	struct lockd__request *request =
-		command.body ? lockd__request_new(client, NULL, LOCKD__QUERY, NULL, NULL) : NULL;
-	enum lockd_status status;
+	enum lockd_status status = lockd__page_query(client, NULL, command, deadline_us, page);
 
-	*page = (struct lockd__page){0};
-	if (!request) {
-		free(command.body);
-		return LOCKD_NO_MEMORY;
-	}
-	request->command = command;
-	status = lockd__page_fetch(client, request, deadline_us, page);
 	return status == LOCKD_OK ? add(list, page->reply) : status;
 }
 

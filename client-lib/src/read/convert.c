@@ -323,18 +323,10 @@ static enum lockd_status fill_history(struct history *whole, const Client__Reply
 
 static enum lockd_status fetch_history(struct lockd_client *client, const char *name, uint32_t limit,
 				       int64_t deadline_us, struct history *whole) {
-	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__QUERY, name, NULL);
 	struct lockd__page page;
-	enum lockd_status status;
+	enum lockd_status status =
+		lockd__page_query(client, name, lockd__command_history(name, limit), deadline_us, &page);
 
-	if (!request)
-		return LOCKD_NO_MEMORY;
-	request->command = lockd__command_history(name, limit);
-	if (!request->command.body) {
-		lockd__request_free(request);
-		return LOCKD_NO_MEMORY;
-	}
-	status = lockd__page_fetch(client, request, deadline_us, &page);
 	if (status == LOCKD_OK)
 		status = fill_history(whole, page.reply);
 	lockd__page_deinit(&page);

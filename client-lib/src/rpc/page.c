@@ -35,6 +35,19 @@ enum lockd_status lockd__page_fetch(struct lockd_client *client, struct lockd__r
 	return lockd__page_decode(page);
 }
 
+enum lockd_status lockd__page_query(struct lockd_client *client, const char *name, struct lockd__command command,
+				    int64_t deadline_us, struct lockd__page *page) {
+	struct lockd__request *request = command.body ? lockd__request_new(client, NULL, LOCKD__QUERY, name, NULL) : NULL;
+
+	if (!request) {
+		*page = (struct lockd__page){0};
+		free(command.body);
+		return LOCKD_NO_MEMORY;
+	}
+	request->command = command;
+	return lockd__page_fetch(client, request, deadline_us, page);
+}
+
 /* ---- Whom to ask ------------------------------------------------------------------------------------------------ */
 
 bool lockd__page_is_read(const struct lockd_read *read) {

@@ -19,6 +19,9 @@ struct lockd__page {
 /* Sends a request and waits for its answer. Takes the request. */
 enum lockd_status lockd__page_fetch(struct lockd_client *client, struct lockd__request *request, int64_t deadline_us,
 				    struct lockd__page *page);
+/* The same for a QUERY about the lock `name`, which may be NULL. Takes the command, whose body may be NULL. */
+enum lockd_status lockd__page_query(struct lockd_client *client, const char *name, struct lockd__command command,
+				    int64_t deadline_us, struct lockd__page *page);
 /* Decodes what the waiter got; a part of lockd__page_fetch() for who waits for several. */
 enum lockd_status lockd__page_decode(struct lockd__page *page);
 void lockd__page_deinit(struct lockd__page *page);
