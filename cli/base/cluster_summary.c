@@ -503,6 +503,13 @@ uint64_t cluster_node_locks(const struct lockd_node_list *list, size_t row, cons
 	return locks;
 }
 
+const struct lockd_peer_info *cluster_find_member(const struct lockd_node_info *view, uint32_t node) {
+	for (size_t i = 0; view && i < view->n_peers; i++)
+		if (view->peers[i].node == node)
+			return &view->peers[i];
+	return NULL;
+}
+
 const char *cluster_node_problem(const struct cluster_summary *summary, uint32_t node) {
 	for (size_t i = 0; i < summary->n_problems; i++)
 		if (summary->problems[i].kind == PROBLEM_MEMBER && summary->problems[i].node == node)

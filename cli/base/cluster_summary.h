@@ -68,6 +68,9 @@ void cluster_summarize_failure(const char *reason, struct cluster_summary *ret);
 /* Returns the locks in one node's replicas of all groups. For a standby replica, the group's count is used. */
 uint64_t cluster_node_locks(const struct lockd_node_list *list, size_t row, const struct cluster_summary *summary);
 
+/* Returns the member as the node `view` reports it, or NULL. `view` may be NULL. */
+const struct lockd_peer_info *cluster_find_member(const struct lockd_node_info *view, uint32_t node);
+
 /* Returns the problem of a member, or NULL if it has none. */
 const char *cluster_node_problem(const struct cluster_summary *summary, uint32_t node);
 

@@ -1,15 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/swaps.h"
+#include "cli/base/cluster_summary.h"
 
 #include <inttypes.h>
 #include <lockd/groups.h>
-
-static const struct lockd_peer_info *find_member(const struct lockd_node_info *view, uint32_t node) {
-	for (size_t i = 0; i < view->n_peers; i++)
-		if (view->peers[i].node == node)
-			return &view->peers[i];
-	return NULL;
-}
 
 static uint32_t find_replaced(const struct lockd_node_list *list, const struct lockd_node_info *view, uint32_t voter) {
 	return lockd_node_replaced_voter(list, (size_t)(view - list->nodes), voter);
@@ -31,7 +25,7 @@ static uint32_t find_older_node(const struct lockd_node_list *list, const struct
 				uint32_t replaced) {
 	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
 		if (node->status == LOCKD_OK && node->configuration_index == view->configuration_index &&
-		    find_member(node, replaced) && find_substitute(list, node, replaced) == 0)
+		    cluster_find_member(node, replaced) && find_substitute(list, node, replaced) == 0)
 			return node->node;
 	return 0;
 }
@@ -82,7 +76,7 @@ struct request {
 };
 
 static enum lockd_member_kind kind_before(const struct request *request, uint32_t node) {
-	const struct lockd_peer_info *member = find_member(request->view, node);
+	const struct lockd_peer_info *member = cluster_find_member(request->view, node);
 
 	if (!member)
 		return LOCKD_MEMBER_ABSENT;
@@ -107,7 +101,7 @@ static enum lockd_member_kind kind_after(const struct request *request, uint32_t
 static bool ends_swaps(const struct lockd_node_list *list, const struct request *request) {
 	for (size_t i = 0; i < request->n; i++) {
 		uint32_t node = request->changes[i].node;
-		const struct lockd_peer_info *member = find_member(request->view, node);
+		const struct lockd_peer_info *member = cluster_find_member(request->view, node);
 
 		if (request->changes[i].kind != LOCKD_MEMBER_SAME &&
 		    (kind_after(request, node) != kind_before(request, node) ||
@@ -144,7 +138,8 @@ static void append_voters(char *text, const struct request *request) {
 		uint32_t node =
 			is_member ? request->view->peers[i].node : request->changes[i - request->view->n_peers].node;
 
-		if (kind_after(request, node) == LOCKD_MEMBER_VOTER && (is_member || !find_member(request->view, node)))
+		if (kind_after(request, node) == LOCKD_MEMBER_VOTER &&
+		    (is_member || !cluster_find_member(request->view, node)))
 			voters[n++] = node;
 	}
 	warnings_append(text, n == 1 ? "the only voter is now " : "the voters are now ");
@@ -194,7 +189,7 @@ void swaps_warn_of_change(const struct lockd_node_list *list, const struct lockd
 		return;
 	for (const struct lockd_peer_info *member = view->peers; member < view->peers + view->n_peers; member++) {
 		uint32_t replaced = find_replaced(list, view, member->node);
-		const struct lockd_peer_info *present = find_member(view, replaced);
+		const struct lockd_peer_info *present = cluster_find_member(view, replaced);
 
 		/* Marking the old voter as a spare is the way to accept a swap. */
 		if ((member->roles & LOCKD_ROLE_REPLACED) && kind_asked(&request, member->node) != LOCKD_MEMBER_SPARE)

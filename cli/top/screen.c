@@ -4,6 +4,7 @@
  * through cells_of(). */
 #include "cli/top/screen.h"
 #include "cli/base/clock.h"
+#include "cli/base/cluster_summary.h"
 #include "cli/base/duration.h"
 #include "cli/base/holder_process.h"
 #include "cli/base/report.h"
@@ -179,14 +180,6 @@ static int draw_summary(int y, const struct model *model) {
 
 /* ---- Nodes ------------------------------------------------------------------------------------------------------ */
 
-/* Returns the leader's view of the node, or NULL if there is no leader or it does not list the node. */
-static const struct lockd_peer_info *peer_of(const struct lockd_node_info *leader, uint32_t node) {
-	for (size_t i = 0; leader && i < leader->n_peers; i++)
-		if (leader->peers[i].node == node)
-			return &leader->peers[i];
-	return NULL;
-}
-
 static const char *health_of(const struct model *model, const struct lockd_node_info *node, attr_t *ret_how) {
 	*ret_how = COLOR_PAIR(node->status || node->disk_full ? BAD : WARNING);
 	if (node->status)
@@ -207,7 +200,7 @@ static const char *health_of(const struct model *model, const struct lockd_node_
 
 static void draw_node(int y, const struct model *model, const struct lockd_node_info *node) {
 	const struct lockd_node_info *leader = model_leader(model);
-	const struct lockd_peer_info *peer = peer_of(leader, node->node);
+	const struct lockd_peer_info *peer = cluster_find_member(leader, node->node);
 	bool leads = leader == node;
 	char text[32];
 	attr_t how;

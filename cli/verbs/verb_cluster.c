@@ -263,13 +263,6 @@ static int send_change(struct lockd_client *client, const struct arguments *argu
 	return status ? report_change(client, arguments, status) : 0;
 }
 
-static const struct lockd_peer_info *find_member(const struct lockd_node_info *view, uint32_t node) {
-	for (size_t i = 0; i < view->n_peers; i++)
-		if (view->peers[i].node == node)
-			return &view->peers[i];
-	return NULL;
-}
-
 /* Returns a voter that the leader does not reach, or 0. */
 static uint32_t find_dead_voter(const struct lockd_node_list *list, const struct lockd_node_info *leader) {
 	struct lockd_quorum quorum = {.size = sizeof quorum};
@@ -289,7 +282,7 @@ static uint32_t find_dead_voter(const struct lockd_node_list *list, const struct
 /* A dead voter still counts when the size of a majority is calculated. */
 static void warn_of_dead_voter(const struct lockd_node_list *list, const struct lockd_node_info *view,
 			       const struct arguments *arguments, uint32_t added) {
-	const struct lockd_peer_info *member = find_member(view, added);
+	const struct lockd_peer_info *member = cluster_find_member(view, added);
 	uint32_t dead = leads(view) && !(member && member->voter) ? find_dead_voter(list, view) : 0, voters = 1;
 
 	for (size_t i = 0; dead && i < view->n_peers; i++)
@@ -376,7 +369,7 @@ int verb_cluster_spare(const struct arguments *arguments) {
 /* A spare may already have taken over from the old node. Replacing that node must then not add a voter, even if the
  * command is repeated. */
 static void inherit(const struct lockd_node_info *view, uint32_t old_node, struct lockd_member_change *change) {
-	const struct lockd_peer_info *old = find_member(view, old_node), *present = find_member(view, change->node);
+	const struct lockd_peer_info *old = cluster_find_member(view, old_node), *present = cluster_find_member(view, change->node);
 	const struct lockd_peer_info *model = old ? old : present;
 
 	if (model && (model->roles & LOCKD_ROLE_SPARE) && !(present && present->voter))
