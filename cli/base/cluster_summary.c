@@ -12,6 +12,7 @@ enum {
 	LAG_ENTRIES_MAX = 10000, /* as in the alert LockdNodeLags */
 	/* A node's peers dial it again within a second, and the health reports take another to show the new links. */
 	STARTING_MS = 5000,
+	JOINING_MS = 5000, /* An uninitialised node repeats its request to join every second. */
 	OVERLOAD_BYTES = 192,
 };
 
@@ -173,9 +174,13 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 	if (summary->groups[0].leader != 0)
 		return;
 	if (summary->voters == 0)
-		add_problem(summary, PROBLEM_NO_LEADER, 0,
-			    "no responding node belongs to a cluster; start every node that has a peer line in "
-			    "lockd.conf, or check the endpoints");
+		add_problem(
+			summary, PROBLEM_NO_LEADER, 0,
+			"no responding node belongs to a cluster, and the data directory of node %" PRIu32 " is empty; "
+			"if it has lost its data, run 'lockctl cluster remove %" PRIu32
+			"', then 'lockctl cluster add %" PRIu32 "' "
+			"on another node; for a new cluster, start every node that has a peer line in lockd.conf; otherwise check the endpoints",
+			source->node, source->node, source->node);
 	else if (summary->voters_up <= summary->voters / 2)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
 			    "no quorum: %" PRIu32 " of %" PRIu32 " voters %s up; start or reconnect node%s %s (if "
@@ -332,6 +337,17 @@ static bool is_superseded(const struct lockd_node_list *list, const struct lockd
 	return false;
 }
 
+/* An uninitialised node refuses the handshake of a client that already knows the cluster ID. No node proxies for it, so
+ * a client of a Unix socket or a load balancer sees only its requests to join. */
+static bool is_reported_empty(const struct lockd_node_info *node, const struct lockd_node_info *source,
+			      const struct lockd_peer_info *member) {
+	for (size_t i = 0; i < source->n_candidates; i++)
+		if (source->candidates[i].node == member->node && source->candidates[i].age_ms < JOINING_MS &&
+		    strcmp(source->candidates[i].peer_address, member->peer_address) == 0)
+			return true;
+	return node && strstr(node->reason, "belongs to no cluster");
+}
+
 static void check_member(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 const struct lockd_peer_info *member, struct cluster_summary *summary) {
 	const struct lockd_node_info *node = find_node(list, member->node);
@@ -339,8 +355,7 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 	bool responds = node && node->status == LOCKD_OK, up = is_up(list, source, member, summary);
 	/* A stalled disk also keeps a node from answering a new leader. */
 	bool stalled = exclusion && exclusion->member.condition == LOCKD_CONDITION_DISK_STALLED;
-	/* An uninitialised node refuses the handshake of a client that already knows the cluster ID. */
-	bool is_empty = responds ? !is_initialised(node) : node && strstr(node->reason, "belongs to no cluster");
+	bool is_empty = responds ? !is_initialised(node) : is_reported_empty(node, source, member);
 	bool silent = !up || (exclusion && (exclusion->member.condition == LOCKD_CONDITION_UNREACHABLE ||
 					    exclusion->member.condition == LOCKD_CONDITION_DISCONNECTED));
 	char overload[OVERLOAD_BYTES];

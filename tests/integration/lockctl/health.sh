@@ -11,7 +11,7 @@ health_is() {
 await_health() { eventually health_is "$@" || fail "health is not $*: $(cat "$folder/out")"; }
 
 await_health 69 '^unavailable: no node is reachable'
-node_start 1
+node_start 1 --listen-local "$folder/socket"
 await_health 69 '^unavailable: no responding node belongs to a cluster'
 for i in 2 3; do node_start $i; done
 await_health 0 '^ok: 3 of 3 voters are up, and all 3 groups have a leader$'
@@ -52,6 +52,12 @@ rm -r "$folder/node3"
 node_start 3
 await_health 1 "^node 3 is running but not participating.*'lockctl cluster remove 3'"
 LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} await_health 1 '^node 3 is running but not participating'
+remedy="run 'lockctl cluster remove 3', then 'lockctl cluster add 3'"
+LOCKD_ENDPOINTS=$folder/socket await_health 1 "^node 3 is running .* is empty; $remedy"
+node_kill 3
+LOCKD_ENDPOINTS=$folder/socket await_health 1 '^node 3 is unreachable'
+node_start 3 --listen-local "$folder/socket3"
+LOCKD_ENDPOINTS=$folder/socket3 await_health 69 "node 3 is empty; .*$remedy on another node"
 
 # --wait covers an outage that outlasts the waiter's session.
 lease=$($lockctl lease acquire outage --ttl 10m) || fail "no lease"
