@@ -168,3 +168,52 @@ const char *settings_find_stray_text(const char *value) {
 		return "the value begins or ends with whitespace: remove it";
 	return NULL;
 }
+
+static void set_fault(struct client_settings *config, unsigned line, const char *fault, const char *key) {
+	if (config->fault[0] && !config->malformed)
+		return;
+	config->line = line;
+	memcpy(config->fault, fault, strlen(fault) + 1);
+	strncat(config->fault, key, sizeof config->fault - strlen(fault) - 1);
+}
+
+static void add_endpoints(struct client_settings *config, char **end, const char *value) {
+	if (*end && config->has_endpoints)
+		*(*end)++ = ',';
+	if (*end)
+		*end = (char *)memcpy(*end, value, strlen(value) + 1) + strlen(value);
+	config->has_endpoints = true;
+}
+
+void settings_parse_client(char *text, size_t n, char *endpoints, struct client_settings *ret) {
+	struct settings settings;
+	struct settings_pair pair;
+	int r;
+
+	*ret = (struct client_settings){0};
+	settings_init(&settings, text, n);
+	settings.wraps = true;
+	while ((r = settings_next(&settings, &pair)) > 0) {
+		const char *value = *pair.value ? pair.value : NULL;
+
+		if (strcmp(pair.key, "tls-ca") == 0)
+			ret->ca = value;
+		else if (strcmp(pair.key, "tls-cert") == 0)
+			ret->certificate = value;
+		else if (strcmp(pair.key, "tls-key") == 0)
+			ret->key = value;
+		else if (strcmp(pair.key, "tls-crl") == 0)
+			ret->crl = value;
+		else if (strcmp(pair.key, "endpoints") != 0)
+			set_fault(ret, settings.line,
+				  "unknown key (expected endpoints, tls-ca, tls-cert, tls-key or tls-crl): ", pair.key);
+		else if (!value)
+			set_fault(ret, settings.line,
+				  "'endpoints' has no value; expected a comma-separated list of HOST:PORT", "");
+		else
+			add_endpoints(ret, &endpoints, value);
+	}
+	ret->malformed = r < 0;
+	if (r < 0)
+		set_fault(ret, settings.line, settings.fault, "");
+}

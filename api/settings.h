@@ -39,4 +39,17 @@ int settings_next(struct settings *settings, struct settings_pair *ret);
  * parser would have removed or refused. Returns a phrase with the cause and the remedy, or NULL if there is none. */
 const char *settings_find_stray_text(const char *value);
 
+/* The contents of lockctl.conf, for lockctl, the gateways and the library. */
+struct client_settings {
+	const char *ca, *certificate, *key, *crl; /* point into the text; NULL: not set */
+	bool has_endpoints;
+	bool malformed;  /* parsing has stopped at a syntax or encoding error */
+	char fault[160]; /* that error, or else the first line that was skipped; empty: none */
+	unsigned line;   /* of the fault; 0 if it concerns the whole file */
+};
+
+/* Modifies the `n` bytes of text, and needs space for one more. `endpoints` is NULL, or n + 1 bytes that receive
+ * the values of all such lines, joined by commas. */
+void settings_parse_client(char *text, size_t n, char *endpoints, struct client_settings *ret);
+
 #endif

@@ -9,70 +9,30 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* NULL, or what is wrong with the pair. */
-static const char *take_pair(const struct settings_pair *pair, char **endpoints) {
-	char *joined;
-
-	/* The library takes these itself. */
-	if (!strcmp(pair->key, "tls-ca") || !strcmp(pair->key, "tls-cert") || !strcmp(pair->key, "tls-key") ||
-	    !strcmp(pair->key, "tls-crl"))
-		return NULL;
-	if (strcmp(pair->key, "endpoints"))
-		return "unknown key (expected endpoints, tls-ca, tls-cert, tls-key or tls-crl): ";
-	if (!*pair->value)
-		return "'endpoints' has no value; expected a comma-separated list of HOST:PORT";
-	if (asprintf(&joined, "%s%s%s", *endpoints ? *endpoints : "", *endpoints ? "," : "", pair->value) < 0)
-		return "cannot store the endpoints: out of memory";
-	free(*endpoints);
-	*endpoints = joined;
-	return NULL;
-}
-
-/* Several lines are joined. 0, or EXIT_USAGE after a report. */
-static int read_pairs(const char *path, struct settings *settings, char **endpoints) {
-	struct settings_pair pair;
-	const char *fault;
-	int r;
-
-	settings->wraps = true;
-	while ((r = settings_next(settings, &pair)) > 0) {
-		fault = take_pair(&pair, endpoints);
-		if (!fault)
-			continue;
-		report("%s:%u: %s%s", path, settings->line, fault, strcmp(pair.key, "endpoints") ? pair.key : "");
-		return EXIT_USAGE;
-	}
-	if (r == 0)
-		return 0;
-	if (settings->line > 0)
-		report("%s:%u: %s", path, settings->line, settings->fault);
-	else
-		report("%s: %s", path, settings->fault);
-	return EXIT_USAGE;
-}
-
 int endpoints_read(const char *path, char **ret) {
-	char *text, *endpoints = NULL;
-	struct settings settings;
+	char *text, *endpoints;
+	struct client_settings config;
 	size_t n;
-	int r;
 
 	text = text_file_read(path, &n);
 	if (!text && (errno == ENOENT || errno == ENOTDIR))
 		return -ENOENT;
-	if (!text) {
+	endpoints = text ? malloc(n + 1) : NULL;
+	if (!endpoints) {
 		report("cannot read %s: %s", path, strerror(errno));
+		free(text);
 		return EXIT_USAGE;
 	}
 
-	settings_init(&settings, text, n);
-	r = read_pairs(path, &settings, &endpoints);
+	settings_parse_client(text, n, endpoints, &config);
 	free(text);
-	if (r == 0 && endpoints)
+	if (config.fault[0])
+		report("%s%s%.0u: %s", path, config.line ? ":" : "", config.line, config.fault);
+	if (!config.fault[0] && config.has_endpoints)
 		*ret = endpoints;
 	else
 		free(endpoints);
-	return r;
+	return config.fault[0] ? EXIT_USAGE : 0;
 }
 
 static int read_user_file(char **ret) {

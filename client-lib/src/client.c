@@ -426,6 +426,7 @@ void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_
 	char loss[LOCKD__ERROR_BYTES_MAX];
 	const bool greeted = lockd__endpoint_is_any_greeted(client);
 	const struct lockd__group *lost = greeted ? find_quorum_loss(client, loss, sizeof loss) : NULL;
+	const char *ignored = greeted ? NULL : client->ignored_settings;
 
 	if (lost)
 		at = append(text, n, at, "%s%s", at ? "; " : "", loss);
@@ -434,6 +435,10 @@ void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_
 
 		if (what)
 			at = append(text, n, at, at ? "; %s: %s" : "%s: %s", e->address, what);
+		if (what && ignored) { /* before the other nodes, which can fill the buffer */
+			at = append(text, n, at, "%s%s", ignored, "");
+			ignored = NULL;
+		}
 	}
 	for (struct lockd__group *group = client->groups; greeted && group < client->groups + client->n_groups; group++) {
 		char number[16] = "";

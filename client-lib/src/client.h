@@ -31,6 +31,7 @@ struct lockd_client {
 	struct lockd__driver *driver;
 	uint32_t pid;
 	char *owner, *host;
+	const char *ignored_settings; /* the driver's addition to a connection error, or NULL */
 
 	/* Requests to the driver. */
 	bool kicked;         /* call lockd__client_tick() */

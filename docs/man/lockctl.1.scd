@@ -1749,7 +1749,7 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 
 _~/.config/lockd/lockctl.conf_, _/etc/lockd/lockctl.conf_
 	If neither *--endpoints* nor *LOCKD_ENDPOINTS* is set, the endpoints come from the first of these files that
-	lists any. The final default is 127.0.0.1:7600.
+	lists any. The final default is 127.0.0.1:7600. The client library ignores this key.
 
 	```
 	endpoints = 10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600

@@ -48,7 +48,9 @@ _endpoints_
 	defaults to 7600. If a host name has several addresses, they are tried in order, and each reconnection starts
 	with the next one. Each connection starts a new lookup. If that fails or takes more than 50 ms, the library
 	uses the addresses of the last successful lookup in this process.
-	Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
+	Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600. The library ignores *endpoints* in _lockctl.conf_, and
+	*LOCKD_GATEWAYS*. While no node is connected, *lockd_last_error*() names them if they could replace that
+	address, and also an unknown key, or a _lockctl.conf_ that is unreadable or in UTF-16.
 
 _owner_, _host_
 	Names shown with each of the client's sessions. Default: the current user and host.

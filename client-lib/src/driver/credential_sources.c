@@ -100,57 +100,53 @@ static int take(struct lockd__credentials *credentials, const struct named *name
 
 /* ---- lockctl.conf ----------------------------------------------------------------------------------------------- */
 
-static void read_settings(struct lockd__credentials *credentials, const char *path, struct settings *settings,
-			  struct named *ret) {
-	struct settings_pair pair;
-	char where[PATH_MAX + 16];
-	int r;
+static void note_ignored(struct lockd__credentials *credentials, const char *what, const char *why) {
+	const size_t used = strlen(credentials->ignored);
 
-	settings->wraps = true;
-	while ((r = settings_next(settings, &pair)) > 0) {
-		if (strcmp(pair.key, "tls-ca") == 0)
-			ret->ca = unless_empty(pair.value);
-		else if (strcmp(pair.key, "tls-cert") == 0)
-			ret->certificate = unless_empty(pair.value);
-		else if (strcmp(pair.key, "tls-key") == 0)
-			ret->key = unless_empty(pair.value);
-		else if (strcmp(pair.key, "tls-crl") == 0)
-			ret->crl = unless_empty(pair.value);
-	}
-	if (r == 0)
-		return;
-	(void)snprintf(where, sizeof where, "%s:%u", path, settings->line);
-	find_fault(credentials, where, settings->fault);
+	(void)snprintf(credentials->ignored + used, sizeof credentials->ignored - used, "; ignored %.160s: %s", what,
+		       why);
 }
 
 /* Returns the number of bytes read, or 0 if the file is empty or unreadable. */
-static size_t read_file(const char *path, char *text) {
+static size_t read_file(struct lockd__credentials *credentials, const char *path, char *text) {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-	ssize_t n = fd < 0 ? 0 : read(fd, text, SETTINGS_BYTES_MAX);
+	ssize_t n = fd < 0 ? -1 : read(fd, text, SETTINGS_BYTES_MAX);
 
+	if (n < 0 && errno != ENOENT && access(path, F_OK) == 0 && !is_complete(credentials))
+		note_ignored(credentials, path, "the file cannot be read; check its type and permissions");
 	if (fd >= 0)
 		(void)close(fd);
 	return n > 0 ? (size_t)n : 0;
 }
 
-/* A file without relevant TLS settings is ignored, even if it has syntax errors. lockctl reports those. */
+/* Only a syntax error beside relevant TLS settings fails the connections. Programs work despite the other mistakes. */
 static int take_file(struct lockd__credentials *credentials, const char *path) {
-	char *text = malloc(SETTINGS_BYTES_MAX + 1), folder[PATH_MAX];
-	struct named named = {.by = path, .folder = folder};
+	char *text = malloc(SETTINGS_BYTES_MAX + 1), folder[PATH_MAX], where[PATH_MAX + 16];
 	const char *wanted = is_complete(credentials) ? "tls-crl" : "tls-";
-	struct settings settings;
+	struct client_settings config;
+	bool is_relevant;
 	size_t n;
 	int r = 0;
 
 	if (!text)
 		return -ENOMEM;
-	n = read_file(path, text);
-	if (memmem(text, n, wanted, strlen(wanted))) {
-		(void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
-		settings_init(&settings, text, n);
-		read_settings(credentials, path, &settings, &named);
-		r = take(credentials, &named);
+	n = read_file(credentials, path, text);
+	is_relevant = !credentials->off && memmem(text, n, wanted, strlen(wanted));
+	settings_parse_client(text, n, NULL, &config);
+	(void)snprintf(where, sizeof where, "%s%s%.0u", path, config.line ? ":" : "", config.line);
+	if (config.malformed && is_relevant)
+		find_fault(credentials, where, config.fault);
+	else if (config.fault[0])
+		note_ignored(credentials, where, config.fault);
+	if (config.has_endpoints && credentials->lacks_endpoints) {
+		(void)snprintf(where, sizeof where, "'endpoints' in %s", path);
+		note_ignored(credentials, where, "set LOCKD_ENDPOINTS to that value");
+		credentials->lacks_endpoints = false;
 	}
+	(void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
+	if (is_relevant)
+		r = take(credentials,
+			 &(struct named){config.ca, config.certificate, config.key, config.crl, path, folder});
 	free(text);
 	return r;
 }
@@ -166,7 +162,7 @@ static int take_files(struct lockd__credentials *credentials) {
 			     config ? "" : "/.config");
 	if (n > 0 && n < (int)sizeof path)
 		r = take_file(credentials, path);
-	return r < 0 || credentials->off ? r : take_file(credentials, SYSTEM_FILE);
+	return r < 0 || (credentials->off && !credentials->lacks_endpoints) ? r : take_file(credentials, SYSTEM_FILE);
 }
 
 /* ---- Initialisation --------------------------------------------------------------------------------------------- */
@@ -186,10 +182,14 @@ int lockd__credentials_init(struct lockd__credentials *credentials, const struct
 		if (access->size >= offsetof(struct lockd_access, tls_crl) + sizeof access->tls_crl)
 			program.crl = access->tls_crl;
 	}
+	credentials->lacks_endpoints = !(access && access->endpoints) && !unless_empty(getenv("LOCKD_ENDPOINTS"));
+	if (credentials->lacks_endpoints && unless_empty(getenv("LOCKD_GATEWAYS")))
+		note_ignored(credentials, "LOCKD_GATEWAYS",
+			     "this client connects to the nodes, so set LOCKD_ENDPOINTS");
 	r = take(credentials, &program);
 	if (r == 0 && !credentials->off)
 		r = take(credentials, &environment);
-	if (r == 0 && !credentials->off)
+	if (r == 0 && (!credentials->off || credentials->lacks_endpoints))
 		r = take_files(credentials);
 	if (r < 0) {
 		free(credentials->ca);

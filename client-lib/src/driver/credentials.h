@@ -30,6 +30,8 @@ struct lockd__credentials {
 	char *crl;                               /* NULL: none */
 	bool crl_off;                            /* "off" was given instead of a CRL file */
 	char fault[LOCKD__PLUGIN_WHY_BYTES_MAX]; /* a configuration error, which fails every connection */
+	char ignored[512];                       /* "; ignored WHAT: REMEDY" for each setting that has no effect */
+	bool lacks_endpoints; /* the default address applies, and `ignored` names no file's endpoints */
 
 	const struct lockd__plugin *plugin;
 	void *identity; /* loaded from the latest valid files */

@@ -394,6 +394,7 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 	driver->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	if (lockd__credentials_init(&driver->credentials, access) < 0)
 		goto free_driver;
+	client->ignored_settings = driver->credentials.ignored;
 	if (!lockd__poller_init(&driver->poller))
 		goto free_credentials;
 	if (start_thread(run_io, client, &driver->io_thread)) {

@@ -1,0 +1,43 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# client_settings.sh BUILD: a program that cannot connect is told which settings the library has ignored. It uses the
+# default address, so the test has a private network.
+. "$(dirname "$0")/../harness/doc_commands.bash"
+build=$(realpath "$1")
+doc_isolate "$(realpath "$0")" "$build"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work" && mkdir lockd && ip link set lo up || fail "no directory or network"
+[ ! -d /etc/lockd ] || mount -t tmpfs tmpfs /etc/lockd || fail "cannot hide /etc/lockd"
+unset LOCKD_ENDPOINTS LOCKD_GATEWAYS
+export XDG_CONFIG_HOME=$work
+file=$work/lockd/lockctl.conf
+
+# reports PATTERN: the rest of lockd_last_error() after the failure at the default address
+reports() {
+	"$build/tests/integration/last-error" >out 2>&1
+	grep -qxE "127.0.0.1:7600: [^;]*$1" out || fail "the error does not end with '$1'"
+}
+
+reports ''
+LOCKD_GATEWAYS=http://127.0.0.2:7680 reports '; ignored LOCKD_GATEWAYS: .* set LOCKD_ENDPOINTS'
+echo 'endpoints = 127.0.0.2' >"$file"
+reports "; ignored 'endpoints' in $file: set LOCKD_ENDPOINTS to that value"
+LOCKD_TLS_CA=off reports "; ignored 'endpoints' .*"
+LOCKD_GATEWAYS=http://127.0.0.2:7680 LOCKD_ENDPOINTS=127.0.0.1 reports ''
+printf '\ntls_ca = ca.crt\n' >"$file"
+reports "refused; ignored $file:2: unknown key \(expected .*tls-ca.*\): tls_ca"
+LOCKD_ENDPOINTS=127.0.0.1,127.0.0.2 reports '; ignored .*: tls_ca; 127.0.0.2:7600: [^;]*'
+rm "$file" && mkdir "$file"
+reports "; ignored $file: the file cannot be read; .*"
+rmdir "$file"
+echo 'tls-ca = ca.crt' | iconv -t UTF-16 >"$file"
+reports "refused; ignored $file: .*UTF-16.*save it as UTF-8"
+
+# Such a file does not keep a program from a node without TLS, and is then not mentioned.
+"$build/lockd/lockd" --data data --reserve-mib 0 2>node.log &
+doc_await 'ready: ' node.log
+LOCKD_ENDPOINTS=127.0.0.1,127.0.0.1:1 "$build/tests/integration/last-error" >out 2>&1 || fail "no connection"
+! grep ignored out || fail "a connected client reports its settings"
+kill $! && wait
+echo ok
