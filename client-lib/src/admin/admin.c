@@ -11,13 +11,10 @@
 
 _Static_assert((int)LOCKD_MEMBER_CHANGES_MAX == 2 * (int)LIMIT_NODES_MAX, "all members may be replaced at once");
 
-static bool is_address(const char *text) {
-	return text_fits(text, LOCKD__ADDRESS_BYTES_MAX - 1);
-}
-
 static bool is_change(const struct lockd_member_change *change) {
 	return (unsigned)change->kind <= LOCKD_MEMBER_SPARE && change->node != 0 && change->priority <= UINT8_MAX &&
-	       is_address(change->peer_address) && is_address(change->client_address);
+	       text_fits(change->peer_address, LOCKD__ADDRESS_BYTES_MAX - 1) &&
+	       text_fits(change->client_address, LOCKD__ADDRESS_BYTES_MAX - 1);
 }
 
 static bool are_changes(const struct lockd_member_change *changes, size_t n) {

@@ -26,13 +26,12 @@ static enum lockd_status change_in(struct lockd_client *client, uint32_t group, 
 	struct lockd__waiter waiter = {0};
 	enum lockd_status status;
 
-	if (request) {
-		request->group = group;
-		request->command = lockd__command_set_rule(rule, remove);
-	}
-	if (!request || !request->command.body) {
-		if (request)
-			lockd__request_free(request);
+	if (!request)
+		return LOCKD_NO_MEMORY;
+	request->group = group;
+	request->command = lockd__command_set_rule(rule, remove);
+	if (!request->command.body) {
+		lockd__request_free(request);
 		return LOCKD_NO_MEMORY;
 	}
 	request->waiter = &waiter;

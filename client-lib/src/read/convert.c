@@ -179,21 +179,21 @@ static enum lockd_status look(struct lockd_client *client, enum lockd__request_k
 			      struct lockd_views **ret) {
 	const struct lockd__page_locks asked = {.kind = kind, .name = name, .read = read, .partial = partial};
 
+	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER ||
+	    (name && strlen(name) > LIMIT_NAME_BYTES_MAX))
+		return LOCKD_MISUSE;
 	return fetch_views(client, asked, (struct lockd_answer){0}, timeout_ms, ret);
 }
 
 enum lockd_status lockd_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
 			     int timeout_ms, struct lockd_views **ret) {
-	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER || !text_is_lock_name(name))
+	if (!text_is_lock_name(name))
 		return LOCKD_MISUSE;
 	return look(client, LOCKD__SHOW, name, read, NULL, timeout_ms, ret);
 }
 
 enum lockd_status lockd_look_below(struct lockd_client *client, const char *prefix, const struct lockd_read *read,
 				   int timeout_ms, struct lockd_views **ret) {
-	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER ||
-	    (prefix && strlen(prefix) > LIMIT_NAME_BYTES_MAX))
-		return LOCKD_MISUSE;
 	return look(client, LOCKD__LIST, prefix, read, NULL, timeout_ms, ret);
 }
 
@@ -203,8 +203,7 @@ enum lockd_status lockd_look_below_partial(struct lockd_client *client, const ch
 	struct lockd__partial partial = {.wait_until_us = lockd__clock_deadline_us(lockd__clock_us(), wait_ms)};
 	enum lockd_status status;
 
-	if (!client || !ret || !ret_missing || !lockd__page_is_read(read) || wait_ms < LOCKD_FOREVER ||
-	    timeout_ms < LOCKD_FOREVER || (prefix && strlen(prefix) > LIMIT_NAME_BYTES_MAX))
+	if (!ret_missing || wait_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
 	status = look(client, LOCKD__LIST, prefix, read, &partial, timeout_ms, ret);
 	if (status == LOCKD_OK)

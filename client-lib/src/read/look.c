@@ -586,11 +586,10 @@ static void fill_replaced_voters(struct lockd__pool *pool, const Client__NodeSta
 static void take_status(struct lockd__pool *pool, struct lockd__page *page, struct lockd_node_info *info,
 			struct beside *beside) {
 	info->status = lockd__page_decode(page);
-	if (info->status == LOCKD_OK && page->reply->node)
-		fill_node(pool, page->reply->node, info);
-	if (info->status == LOCKD_OK && page->reply->node && page->reply->node->cover)
-		fill_protection(pool, page->reply->node->cover, &beside->protection);
 	if (info->status == LOCKD_OK && page->reply->node) {
+		fill_node(pool, page->reply->node, info);
+		if (page->reply->node->cover)
+			fill_protection(pool, page->reply->node->cover, &beside->protection);
 		fill_groups(pool, page->reply->node, beside);
 		fill_recoveries(pool, page->reply->node, beside);
 		fill_replaced_voters(pool, page->reply->node, beside);
