@@ -219,7 +219,7 @@ class Client(Scope):
         The request ID must not be used again.
         """
         withdrawal = self._backend.new_withdrawal(name, request_id, timeout)
-        withdrawal.run(withdrawal.send, withdrawal.patience)
+        withdrawal.run_release(withdrawal.send, withdrawal.patience)
 
     def observe(self, election: str, after: int = 0) -> Observation:
         """Return a stream of an election's leader changes, or of a lock's holder changes.
@@ -270,7 +270,7 @@ class Client(Scope):
         deadline = deadline_after(timeout)
         for engine in self._engine.with_successors():
             if not engine.has_ended():
-                engine.check_may_wait(engine.closed.doing)
+                engine.check_may_release(engine.closed.doing)
                 engine.post(engine.close)
                 engine.post_barrier()
                 engine.closed.wait_for(engine.closed.is_done, time_until(deadline))

@@ -18,6 +18,7 @@ from lockd.core.callbacks import Job
 from lockd.core.clock import now
 from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.engine import Notifier
+from lockd.core.internal_threads import is_internal
 from lockd.core.lock_options import LockOptions
 from lockd.core.signal_safe_context import DirectScope, Scope
 from lockd.errors import Cancelled, Error, Misuse
@@ -131,7 +132,8 @@ def _finish_block(_client: Client | None, attempt: Attempt, _result: object, err
         attempt.collect_release()
         if not attempt.left.is_done():
             attempt.left.wait_for(attempt.left.is_done, attempt.release_timeout(error))
-        attempt.check_cooldown()
+        if not is_internal():
+            attempt.check_cooldown()
         if error is None:
             attempt.check_kept()
 

@@ -14,6 +14,7 @@ from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.engine import GRACE, with_grace
 from lockd.core.claim_with_options import Flag as Flag  # noqa: F401
 from lockd.core.claim_with_options import HoldBase, HoldClaim
+from lockd.core.internal_threads import is_internal
 from lockd.core.session_state import DEFAULT_TIMEOUT
 from lockd.core.signal_safe_context import DirectScope
 from lockd.library import check_timeout, either_to_ms, to_ms
@@ -55,15 +56,16 @@ class _Held(DirectScope, ClaimBase, NoDecorator):
 
     def _release(self, cooldown_ms: int, timeout: float | None) -> None:
         claim = self._claim
-        claim.engine.check_may_wait(claim.left.doing)
-        if direct_call.fits(check_timeout(timeout)) and cooldown_ms == 0 and (operation := claim.release_directly()):
+        claim.engine.check_may_release(claim.left.doing)
+        is_direct = direct_call.fits(check_timeout(timeout)) and cooldown_ms == 0 and not is_internal()
+        if is_direct and (operation := claim.release_directly()):
             if not operation.is_done():
                 operation.wait_for(operation.is_done, direct_call.shorten(timeout))
             operation.check()
             return
         claim.leave_by_job()
         operation = claim.new_release()
-        operation.run(partial(claim.release, operation, cooldown_ms), timeout)
+        operation.run_release(partial(claim.release, operation, cooldown_ms), timeout)
 
 
 def _finish_block(
@@ -81,7 +83,8 @@ def _finish_block(
     if not left.engine.is_forked():
         if not left.wait_for(left.is_done, timeout if error is None else GRACE):
             left.engine.post_barrier()
-        claim.check_left(error)
+        if not is_internal():
+            claim.check_left(error)
 
 
 class Lock(_Held):

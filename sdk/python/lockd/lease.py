@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.engine import GRACE
+from lockd.core.internal_threads import is_internal
 from lockd.core.named_lease import DEFAULT_TIMEOUT, LeaseBase, LeaseState
 from lockd.core.signal_safe_context import Scope
 
@@ -40,11 +41,11 @@ class Lease(Scope, LeaseBase, NoDecorator):
         Raises NotHolder if the lease has already ended. After Deadline, repeat the call.
         """
         release = self._state.new_release(cooldown, timeout)
-        release.run(release.send, release.patience)
+        release.run_release(release.send, release.patience)
 
     def _exited(self, error: BaseException | None) -> None:
         release = self._exit_release
         if not release.engine.is_forked():
             release.wait_for(release.is_done, release.patience if error is None else GRACE)
-            if error is None:
+            if error is None and not is_internal():
                 release.check()

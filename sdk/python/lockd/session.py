@@ -172,7 +172,7 @@ class Session(Scope, SessionBase):
         if lease.engine.is_forked():
             return True
         if not lease.closed.is_done():
-            lease.engine.check_may_wait(lease.closed.doing)
+            lease.engine.check_may_release(lease.closed.doing)
             lease.engine.post(partial(lease.close, timeout_ms))
             lease.engine.post_barrier()
             lease.closed.wait_for(lease.closed.is_done, with_grace(timeout))

@@ -63,5 +63,5 @@ class Stream(Scope, Generic[Item]):
     def _exited(self, error: BaseException | None) -> None:
         closed = self._subscription.closed
         if not closed.engine.has_ended():
-            closed.engine.check_may_wait(closed.doing)
+            closed.engine.check_may_release(closed.doing)
             closed.wait_for(closed.is_done, None)

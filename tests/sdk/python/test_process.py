@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 
+from finalizers import FinalizerTests
 from gateway_fixture import LONG_TTL, GatewayTest, plain
 from interrupts import Interrupt, interrupt, tracers
 
@@ -123,6 +124,19 @@ class Signals(GatewayTest):
                 self.assertIsNone(tracer.point)
             except Interrupt:
                 self.await_release(tracer.point)
+
+    def test_a_handler_in_any_function_may_call_the_client(self):
+        def handler():
+            with self.client.lock(self.name + "/handler", ttl=LONG_TTL):
+                pass
+
+        for tracer in tracers(handler, ("call",)):
+            with tracer, self.client.lock(self.name, ttl=LONG_TTL):
+                pass
+
+
+class Finalizers(FinalizerTests, GatewayTest):
+    pass
 
 
 class Clock(GatewayTest):

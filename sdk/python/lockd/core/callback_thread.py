@@ -9,11 +9,13 @@ from typing import Any
 
 from lockd.core.callbacks import Job
 from lockd.core.green_threads import SimpleQueue, new_native_lock, start_thread
+from lockd.core.internal_threads import allow_waits
 
 _BLOCKED_SECONDS = 1.0
 
 
 def _serve(jobs: Any, finished: Any) -> None:
+    allow_waits()
     while job := jobs.get():
         job()
         del job  # a callback can refer to the client, which the program may drop

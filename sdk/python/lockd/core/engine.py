@@ -19,6 +19,7 @@ from lockd.core import green_threads
 from lockd.core.callback_thread import CallbackThread
 from lockd.core.callbacks import Job, numbers, receivers
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
+from lockd.core.internal_threads import is_internal
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
 from lockd.errors import Closed, Deadline, Forked, Limit, Misuse, NoMemory, SessionExpired, Unreachable, check, error_of
 from lockd.library import Options, check_timeout, library, queries, take, to_bytes
@@ -67,7 +68,13 @@ class Notifier:
         return _SLEEP_MAX
 
     def wait_for(self, ready: Callable[[], object], timeout: float | None, scheduler: Scheduler | None = None) -> bool:
-        """Block until `ready()` is true, the timeout passes or the engine has ended. Return the last `ready()`."""
+        """Block until `ready()` is true, the timeout passes or the engine has ended. Return the last `ready()`.
+
+        An internal thread does not block.
+        """
+        if is_internal():
+            self.engine.wake()
+            return bool(ready())
         deadline = time.monotonic() + (float("inf") if timeout is None else timeout)
         sleep, wake = (scheduler or current_scheduler()).new_sleeper()
         try:
@@ -174,6 +181,15 @@ class Operation(Notifier):
             self.engine.post_barrier()
             raise
         self.check()
+
+    def run_release(self, job: Job, timeout: float | None) -> None:
+        """Like run(), but an internal thread only starts the operation."""
+        if is_internal():
+            self.engine.check_may_release(self.doing)
+            self.engine.post(job)
+            self.engine.post_barrier()
+        else:
+            self.run(job, timeout)
 
 
 class _Continuation:
@@ -282,6 +298,13 @@ class Engine:
         return self.closed.status is not None or self.is_forked()
 
     def check_may_wait(self, doing: str) -> None:
+        self.check_may_release(doing)
+        if is_internal():
+            raise Misuse(doing, text="a finalizer or hook that runs on a client's own thread can only release or "
+                                     "close; make other calls from another thread")
+
+    def check_may_release(self, doing: str) -> None:
+        """For a blocking release or close, which is useful even if it cannot wait for its result."""
         if self.is_forked():
             raise Forked(doing)
         if _callback_thread.get() and _callback_thread.get() == get_native_id():

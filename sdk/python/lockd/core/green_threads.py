@@ -52,6 +52,7 @@ def start_thread(run: Job) -> None:
     """Start a native thread. It blocks all signals, so that they interrupt the waits of the program's threads."""
 
     def main() -> None:
+        thread_state.is_internal = True  # see internal_threads.py
         if _set_signal_mask:
             _set_signal_mask(signal.SIG_BLOCK, _ALL_SIGNALS)
         run()
@@ -141,7 +142,7 @@ class _EventletRelay:
 
 
 NATIVE = Scheduler()
-_thread_state = _Local()
+thread_state = _Local()
 
 
 def current_scheduler() -> Scheduler:
@@ -154,9 +155,9 @@ def current_scheduler() -> Scheduler:
     elif _uses_eventlet():
         eventlet = importlib.import_module("eventlet")
         if eventlet.getcurrent() is not eventlet.hubs.get_hub().greenlet:
-            relay = getattr(_thread_state, "relay", None)
+            relay = getattr(thread_state, "relay", None)
             if relay is None or relay.pid != os.getpid():
-                relay = _thread_state.relay = _EventletRelay(eventlet)
+                relay = thread_state.relay = _EventletRelay(eventlet)
             new_event = importlib.import_module("eventlet.green.threading").Event
             return _GreenScheduler(new_event, eventlet.spawn_n, relay.send)
     return NATIVE

@@ -2,8 +2,8 @@
 """The private back end that uses lockd-web instead of the C library.
 
 It follows the rules for the HTTP packages in tests/conformance/README.md, without batches. Each client has one thread
-with its own event loop, which runs the jobs, the requests and the renewals. That thread runs no code of the program,
-not even a logging handler.
+with its own event loop, which runs the jobs, the requests and the renewals. That thread calls no code of the program,
+not even a logging handler. For finalizers, see core/internal_threads.py.
 """
 
 from __future__ import annotations

@@ -13,6 +13,7 @@ from lockd.backend import FilePath, WebSettings
 from lockd.core import log
 from lockd.core.clock import now
 from lockd.core.green_threads import start_thread
+from lockd.core.internal_threads import allow_waits
 from lockd.errors import Misuse
 from lockd.web.credential_files import ca_source, new_context, pair_source, token_source
 
@@ -78,6 +79,7 @@ class Credentials:
         finally:
             with contextlib.suppress(RuntimeError):  # the client is closed
                 done.get_loop().call_soon_threadsafe(self._end_read, done)
+        allow_waits()  # a logging handler may call the client
         for warning in filter(None, warnings):
             log.warn("%s", warning)
 

@@ -99,8 +99,11 @@ class WebEngine(Engine):
         return self._has_ended or self.is_forked()
 
     def check_may_wait(self, doing: str) -> None:
-        super().check_may_wait(doing)
-        if self._for_asyncio and asyncio.get_running_loop() is not self._callers_loop:
+        if not self._for_asyncio:
+            super().check_may_wait(doing)
+            return
+        self.check_may_release(doing)
+        if asyncio.get_running_loop() is not self._callers_loop:
             check_detached(self._callers_loop, doing)
             self._callers_loop = asyncio.get_running_loop()
 
