@@ -12,10 +12,10 @@ from typing import NamedTuple
 from lockd.backend import FilePath, WebSettings
 from lockd.core import log
 from lockd.core.clock import now
-from lockd.core.green_threads import start_thread
 from lockd.core.internal_threads import allow_waits
 from lockd.errors import Misuse
 from lockd.web.credential_files import ca_source, new_context, pair_source, token_source
+from lockd.web.workers import Workers
 
 _READ_INTERVAL = 1.0
 _READ_SECONDS = 2.0  # for which a refused call awaits a file; parsing does not count
@@ -32,13 +32,14 @@ class Snapshot(NamedTuple):
 class Credentials:
     """The methods run on the engine's thread, which never reads a file itself."""
 
-    def __init__(self, settings: WebSettings, uses_tls: bool) -> None:
+    def __init__(self, settings: WebSettings, uses_tls: bool, workers: Workers) -> None:
         try:
             token, token_paths = _choose_token(settings)
             ca_paths, pair_paths = _choose_tls_files(settings, uses_tls)
             self._sources = token_source(token_paths), ca_source(ca_paths), pair_source(pair_paths)
         except ValueError as error:
             raise Misuse("creating a client", text=str(error)) from None
+        self._workers = workers
         self.has_identity_files = bool(token_paths or pair_paths)
         self.has_files = self.has_identity_files or bool(ca_paths)
         self._tls_texts: object = None if uses_tls and not settings.ssl_context else ((), ())  # of current.tls
@@ -57,9 +58,8 @@ class Credentials:
         done = self._next_read = self._next_read or asyncio.get_running_loop().create_future()
         if not self._is_reading:
             self._due = now() + _READ_INTERVAL
-            with contextlib.suppress(RuntimeError):  # no thread is available
-                start_thread(lambda: self._read_in_thread(done))
-                self._is_reading, self._next_read = True, None
+            self._workers.run(lambda: self._read_in_thread(done))
+            self._is_reading, self._next_read = True, None
         return done
 
     async def await_read(self) -> None:

@@ -74,7 +74,7 @@ class WebEngine(Engine):
         started = SimpleQueue()
         start_thread(partial(self._run_loop, started.put))
         if error := started.get():
-            raise NoMemory("creating a client", text=f"cannot create an event loop: {error!r}") from error
+            raise NoMemory("creating a client", text=f"cannot create a thread or an event loop: {error!r}") from error
         open_engines.add(self)
 
     def post(self, job: Job) -> None:
@@ -172,8 +172,10 @@ class WebEngine(Engine):
 
     def _run_loop(self, report_start: Callable[[Exception | None], None]) -> None:
         try:
+            self.gateways.start()
             self.loop = Loop()  # gevent ties a loop to the thread that creates it
         except Exception as error:
+            self.gateways.workers.stop_spare()
             report_start(error)
             return
         try:
@@ -182,6 +184,7 @@ class WebEngine(Engine):
                 self.loop.run_until_complete(self._serve(report_start))
         finally:
             self._has_ended = True
+            self.gateways.workers.stop_spare()
             open_engines.discard(self)
             self.closed.finish(0)
 

@@ -232,7 +232,7 @@ class Call:
         try:
             if number == 1:
                 self.return_connection()  # the pool hands out its latest connection first
-            connection = await self._engine.gateways.connect(target, self._pool(target), begin)
+            connection = await self._engine.gateways.connect(target, self._pool(target), begin, self._dns_patience())
             used = Snapshot(used.token, connection.tls)
             if self._result.done():
                 self._pool(target).put(connection)
@@ -249,6 +249,10 @@ class Call:
             del self._running[number]
             self._began.pop(number, None)
             self._window.leave((self, number))
+
+    def _dns_patience(self) -> float | None:
+        """A DNS outage must not prevent a renewal or a release; see Resolver.resolve()."""
+        return 2 * (self._hedge_delay if self._is_persistent else HEDGE_MAX) if self._is_for_holder else None
 
     async def _exchange(self, connection: Connection, target: Target, wait: float) -> None:
         gateways = self._engine.gateways
@@ -274,11 +278,14 @@ class Call:
 
     def _finish(self, target: Target, result: Document | Failure) -> None:
         self._engine.gateways.preferred, target.gateway.has_answered = target, True
+        target.gateway.resolver.note_response()
         self._result.set_result(result)
 
     async def _fail(self, number: int, target: Target, failure: Failure, used: Snapshot) -> None:
         if 400 <= failure.http_status < 500 and failure.http_status != 408:
             self.copies -= 1
+        if failure.status:
+            target.gateway.resolver.note_response()
         # A gateway can refuse the user by mistake, which must not end the renewals.
         is_final = failure.is_verdict and (not self._is_persistent or failure.status in ("NOT_HOLDER", "RECALLED"))
         if is_final or (self._needs_upgrade and (failure.http_status, failure.status) == (503, "TOO_OLD")):

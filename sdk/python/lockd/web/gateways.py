@@ -3,11 +3,8 @@
 
 from __future__ import annotations
 
-import _socket
 import asyncio
 import collections
-import contextlib
-import ipaddress
 import json
 import math
 import random
@@ -19,23 +16,23 @@ from urllib.parse import quote, urlencode, urlsplit
 from lockd.backend import WebSettings
 from lockd.core.callbacks import Job
 from lockd.core.clock import now
-from lockd.core.green_threads import start_thread
 from lockd.errors import Misuse
 from lockd.web.connection import Connection, Document
 from lockd.web.credentials import Credentials
 from lockd.web.failure import Failure
+from lockd.web.resolver import Resolver
 from lockd.web.window import Window
+from lockd.web.workers import Workers
 
 _DOING = "creating a client"
 _MIGRATION_SECONDS = 20  # over which connections follow new TLS files; a burst of handshakes would delay renewals
 _IDLE_SECONDS = 30  # lockd-web closes idle connections after 45 s
-_LOOKUP_INTERVAL = 1
 
 
 class Gateway:
     """One URL of the configuration."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, workers: Workers) -> None:
         self.url = url.strip().rstrip("/")
         try:
             parts = urlsplit(self.url)
@@ -50,43 +47,7 @@ class Gateway:
         self.authority = (f"[{self.host}]" if ":" in self.host else self.host) + (f":{port}" if port else "")
         self.path = quote(parts.path, safe="/%:")
         self.has_answered = False  # the URL has led to lockd-web at least once
-        self.addresses: list[str] = []
-        self._lookup: asyncio.Future[str] | None = None  # its result is an error message
-        self._next_lookup = 0.0
-        with contextlib.suppress(ValueError):
-            self.addresses, self._next_lookup = [str(ipaddress.ip_address(self.host))], float("inf")
-
-    async def resolve(self) -> list[str]:
-        """Only the first successful lookup delays a request."""
-        self.look_up()
-        problem = await asyncio.shield(self._lookup) if self._lookup and not self.addresses else "no thread is free"
-        if not self.addresses:
-            raise Failure(f"cannot resolve {self.host}: {problem}")
-        return self.addresses
-
-    def look_up(self) -> None:
-        """Update the addresses in the background. A thread pool would be unusable at the interpreter's exit."""
-        if now() < self._next_lookup:
-            return
-        lookup = asyncio.get_running_loop().create_future()
-
-        def ask() -> None:
-            try:
-                rows, problem = _socket.getaddrinfo(self.host, self.port, 0, _socket.SOCK_STREAM), ""  # never patched
-            except Exception as error:
-                rows, problem = [], str(error)
-            with contextlib.suppress(RuntimeError):  # the client is closed
-                lookup.get_loop().call_soon_threadsafe(adopt, [row[4][0] for row in rows], problem)
-
-        def adopt(addresses: list[str], problem: str) -> None:
-            if addresses and set(addresses) != set(self.addresses):  # a rotation must not change the order of failover
-                self.addresses = list(dict.fromkeys(addresses))
-            self._next_lookup = now() + _LOOKUP_INTERVAL
-            lookup.set_result(problem)
-
-        with contextlib.suppress(RuntimeError):  # no thread is available
-            start_thread(ask)
-            self._lookup, self._next_lookup = lookup, now() + 10 * _LOOKUP_INTERVAL
+        self.resolver = Resolver(self.host, self.port, self.uses_tls, workers)
 
 
 class Target(NamedTuple):
@@ -135,15 +96,23 @@ class Pool:
 
 class Gateways:
     def __init__(self, urls: str, settings: WebSettings) -> None:
-        self.all = [Gateway(url) for url in urls.strip().strip(",").split(",")]
+        self.workers = Workers()
+        self.all = [Gateway(url, self.workers) for url in urls.strip().strip(",").split(",")]
         self.preferred = Target(self.all[0])
         self._pools: dict[tuple[Target, bool], Pool] = {}
-        self.credentials = Credentials(settings, any(gateway.uses_tls for gateway in self.all))
+        self.credentials = Credentials(settings, any(gateway.uses_tls for gateway in self.all), self.workers)
+
+    def start(self) -> None:
+        if self.credentials.has_files or not all(gateway.resolver.addresses for gateway in self.all):
+            self.workers.start_spare()
 
     def targets(self) -> list[Target]:
         """Return the URLs, and then the addresses of those that have several. The URL itself prefers the first."""
-        return [*map(Target, self.all), *(Target(gateway, address) for gateway in self.all if gateway.addresses[1:]
-                                          for address in gateway.addresses[1:] + gateway.addresses[:1])]
+        targets = list(map(Target, self.all))
+        for gateway in self.all:
+            if len(addresses := gateway.resolver.addresses) > 1:
+                targets += (Target(gateway, address) for address in addresses[1:] + addresses[:1])
+        return targets
 
     def after(self, target: Target) -> Target:
         targets = self.targets()
@@ -152,7 +121,7 @@ class Gateways:
     def avoid(self, target: Target) -> None:
         if self.preferred == target:
             self.preferred = self.after(target)
-        target.gateway.look_up()
+        target.gateway.resolver.look_up()
 
     def note_refusal(self, target: Target) -> None:
         """After a refusal, connections with earlier TLS files are replaced at once."""
@@ -166,7 +135,7 @@ class Gateways:
         key = target, is_for_holders
         return self._pools.get(key) or self._pools.setdefault(key, Pool(is_for_holders))
 
-    async def connect(self, target: Target, pool: Pool, on_turn: Job) -> Connection:
+    async def connect(self, target: Target, pool: Pool, on_turn: Job, dns_patience: float | None = None) -> Connection:
         """Return an idle or a new connection. `on_turn` is called when the request no longer waits for others.
 
         A TLS handshake costs as much as dozens of renewals. That of a waiter keeps its place in the window for twice
@@ -174,24 +143,26 @@ class Gateways:
         """
         if (connection := pool.take(self.credentials)) or not target.gateway.uses_tls:
             on_turn()
-            return connection or await self._dial(target, pool)
+            return connection or await self._dial(target, pool, dns_patience)
         turn, pause = asyncio.Event(), 0.0
         try:
             pool.handshakes.enter(turn, turn.set)
             await turn.wait()
             on_turn()
             began = now()
-            connection = pool.take(self.credentials) or await self._dial(target, pool)
+            connection = pool.take(self.credentials) or await self._dial(target, pool, dns_patience)
             pause = 0 if pool.is_for_holders else now() - began
             return connection
         finally:
             asyncio.get_running_loop().call_later(pause, pool.handshakes.leave, turn)
 
-    async def _dial(self, target: Target, pool: Pool) -> Connection:
+    async def _dial(self, target: Target, pool: Pool, dns_patience: float | None) -> Connection:
         gateway, loop = target.gateway, asyncio.get_running_loop()
         context = self.credentials.current.tls
         tls, name = (context, gateway.host.rstrip(".")) if gateway.uses_tls else (None, None)
-        addresses = [target.address] if target.address else list(await gateway.resolve())
+        addresses = [each for each in await gateway.resolver.resolve(dns_patience) if target.address in ("", each)]
+        if not addresses:
+            raise Failure(f"{gateway.host} no longer has this address")
         while True:
             try:
                 pool.is_connecting = True

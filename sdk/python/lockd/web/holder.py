@@ -120,6 +120,7 @@ class WebObservation(WebOperation, Subscription[Event]):
                 return of_response(status, await connection.read_document())
             while len(rest) < _LINE_MAX and (part := await connection.read()):
                 allow(_IDLE_SECONDS)
+                target.gateway.resolver.note_response()
                 *lines, rest = (rest + part).split(b"\n")
                 for line in lines:
                     self._read_line(target, line.rstrip(b"\r").decode())

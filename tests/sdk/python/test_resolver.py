@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A gateway's DNS name changes its address, or cannot be resolved."""
+import socket
+import threading
+from unittest import mock
+
+import lockd
+from gateway_fixture import DIRECTORY, LONG_TTL, GatewayTest, cluster
+from lockd.core.clock import now
+from processes import PATIENCE
+
+
+def relay_and_close(exchange):
+    exchange.reply(*exchange.forward(), Connection="close")
+
+
+class Names(GatewayTest):
+    def setUp(self):
+        super().setUp()
+        self.server = self.proxy(acquire=relay_and_close, renew=relay_and_close, release=relay_and_close)
+        self.url = f"http://gateway.invalid:{self.server.server_port}"
+        self.idle_seconds, self.answer = 0, lambda: ["127.0.0.1"]
+        self.enter(mock.patch("lockd.web.resolver.now", lambda: now() + self.idle_seconds))
+        dns = self.enter(mock.patch("lockd.web.resolver._socket"))
+        dns.getaddrinfo = lambda _host, port, *_: [(0, 0, 0, "", (address, port)) for address in self.answer()]
+
+    def acquire(self, client, timeout=PATIENCE):
+        return client.acquire_lease(self.name, ttl=LONG_TTL, timeout=timeout)
+
+    def test_the_first_request_after_an_idle_time_goes_to_the_new_address(self):
+        successor = self.enter(socket.create_server(("127.0.0.2", self.server.server_port)))
+        successor.settimeout(PATIENCE)
+        for addresses in ["127.0.0.1"], ["127.0.0.2", "127.0.0.1"]:  # the second makes the client prefer an address
+            self.answer = lambda: addresses
+            with lockd.Client(self.url) as client:
+                self.acquire(client).release(timeout=PATIENCE)
+                self.idle_seconds, self.answer = self.idle_seconds + 60, lambda: ["127.0.0.2"]
+                with client.observe(name := f"later{len(addresses)}"):
+                    while name.encode() not in self.enter(successor.accept()[0]).recv(4096):
+                        pass
+                self.assertFalse(self.server.received(name, "observe"))
+
+    def test_only_holders_use_an_old_address_in_a_dns_outage(self):
+        recovery = threading.Event()
+        self.addCleanup(recovery.set)
+        for outage in mock.Mock(side_effect=socket.gaierror("outage")), lambda: recovery.wait() and []:
+            self.answer = lambda: ["127.0.0.1"]
+            with lockd.Client(self.url) as client:
+                lease = self.acquire(client)
+                self.idle_seconds, self.answer = self.idle_seconds + 60, outage
+                self.assertRaises(lockd.Deadline, client.acquire_lease, self.name + "/other", timeout=0.5)
+                self.assertFalse(self.server.received(self.name + "/other", "acquire"))
+                lease.renew(timeout=PATIENCE)
+                lease.release(timeout=PATIENCE)
+                self.acquire(client).release(timeout=PATIENCE)  # the responses have confirmed the address
+
+    def test_lookups_and_file_reads_need_no_new_thread(self):
+        """Python 3.12.2 starts none in an exit handler."""
+        token = DIRECTORY / "token-at-exit"
+        token.write_text("outdated")
+        with lockd.Client(self.url, bearer_token_file=token) as client:
+            token.write_text(cluster.bearer_token())
+            with mock.patch("lockd.core.green_threads._start_new_thread", side_effect=RuntimeError):
+                self.acquire(client).release(timeout=PATIENCE)
