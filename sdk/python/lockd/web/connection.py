@@ -61,6 +61,7 @@ class Connection(asyncio.Protocol):
     def __init__(self, tls: ssl.SSLContext | None = None) -> None:
         self.tls = tls  # the client's context when it opened the connection
         self.retire_at = math.inf  # is set once the client has another context
+        self.on_lost: Callable[[Connection], None] | None = None
         self._input = _Input()
         self._error: Exception | None = None
         self._changed = asyncio.Event()
@@ -79,6 +80,8 @@ class Connection(asyncio.Protocol):
     def connection_lost(self, error: Exception | None) -> None:
         self._error, self._input.has_ended = self._error or error, True
         self._changed.set()
+        if self.on_lost:
+            self.on_lost(self)
 
     def close(self) -> None:
         if not self._input.has_ended:

@@ -21,6 +21,7 @@ from lockd.core.green_threads import SimpleQueue, start_thread
 from lockd.errors import Closed, Deadline, Error, NoMemory
 from lockd.web.failure import Failure
 from lockd.web.gateways import Gateways
+from lockd.web.waiters import Waiters
 from lockd.web.window import Window
 
 if sys.platform == "win32":
@@ -49,7 +50,9 @@ class WebEngine(Engine):
         super().__init__(None, None, None)
         self.closed = WebOperation(self, self.closed.doing)
         self.gateways = gateways
-        self.windows: dict[str, Window] = collections.defaultdict(Window)  # by the path of the requests
+        self.acquires, self.withdrawals = Window(gateways.budget.window_size), Window(gateways.budget.window_size)
+        self.windows: dict[str, Window] = collections.defaultdict(Window)  # by the path of the other requests
+        self.waiters = Waiters(gateways.budget)
         self.retries = Window(4, 0.1, backs_off=False)  # paces the acquires that a limit has refused
         self.recent_waits: collections.deque[tuple[str, float, float]] = collections.deque(maxlen=32)
         """The name, start and end of the acquires that were granted during a long poll."""
@@ -185,6 +188,7 @@ class WebEngine(Engine):
         finally:
             self._has_ended = True
             self.gateways.workers.stop_spare()
+            self.gateways.budget.update(is_acquiring=False)
             open_engines.discard(self)
             self.closed.finish(0)
 
@@ -218,6 +222,7 @@ class WebEngine(Engine):
             self.deliver(self.run_checks)
         if self.parts:
             self.gateways.credentials.read_if_due()
+        self.gateways.budget.update(is_acquiring=bool(self.waiters))
         self.gateways.close_idle()
         self.close_if_unused()
 

@@ -15,6 +15,7 @@ from lockd.web.credentials import Snapshot
 from lockd.web.engine import WebEngine
 from lockd.web.failure import Failure, of_exception, of_response
 from lockd.web.gateways import Gateway, Pool, Target
+from lockd.web.window import Window
 
 ACQUIRE, RENEW, RELEASE = "lease/acquire", "lease/renew", "lease/release"
 
@@ -97,6 +98,8 @@ class Call:
         needs_upgrade: bool = False,
         valid_until: float | None = None,
         is_campaign: bool = False,
+        window: Window | None = None,
+        lane: object = None,
     ) -> None:
         """
         Args:
@@ -107,6 +110,8 @@ class Call:
             needs_upgrade: An older cluster cannot serve the request, so TOO_OLD ends it.
             valid_until: Makes this a background renewal, which only the cluster's verdict on the lease ends.
             is_campaign: The request belongs to lead().
+            window: Replaces the window of the path.
+            lane: In that window.
         """
         self.copies = 0  # that were sent and not refused, so that they may take effect
         self.sent = 0.0  # when the attempt that succeeded was sent
@@ -114,7 +119,8 @@ class Call:
         self._wait, self._needs_upgrade, self._valid_until = wait, needs_upgrade, valid_until
         self._is_new = path == ACQUIRE and not previous
         self._is_persistent, self._is_for_holder = valid_until is not None, path in (RENEW, RELEASE)
-        self._window, self._failures = engine.windows[path], Failures(engine, report, is_campaign)
+        self._window, self._lane = window or engine.windows[path], lane
+        self._failures = Failures(engine, report, is_campaign)
         self._result: asyncio.Future[Document | Failure] = engine.loop.create_future()
         self._running: dict[int, asyncio.Task[None]] = {}  # by their number, from 1
         self._target, self._attempts = engine.gateways.preferred, 0
@@ -128,7 +134,7 @@ class Call:
             self._kept, previous._kept = previous._kept, None
 
     def return_connection(self) -> None:
-        """Call this after the last poll of an acquire."""
+        """Call this after the last poll of an acquire, and before a pause."""
         if self._kept:
             self._pool(self._kept[0]).put(self._kept[1])
             self._kept = None
@@ -158,7 +164,7 @@ class Call:
         if self._wait > SHORT_POLL:  # an earlier poll has left a connection
             self._start()
         else:
-            self._window.enter((self, self._attempts + 1), self._start)
+            self._window.enter((self, self._attempts + 1), self._start, self._lane)
 
     def _start(self) -> None:
         if self._result.done():

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import errno
 import json
 import math
 import random
@@ -19,6 +20,7 @@ from lockd.core.clock import now
 from lockd.errors import Misuse
 from lockd.web.connection import Connection, Document
 from lockd.web.credentials import Credentials
+from lockd.web.descriptors import Budget
 from lockd.web.failure import Failure
 from lockd.web.resolver import Resolver
 from lockd.web.window import Window
@@ -27,6 +29,7 @@ from lockd.web.workers import Workers
 _DOING = "creating a client"
 _MIGRATION_SECONDS = 20  # over which connections follow new TLS files; a burst of handshakes would delay renewals
 _IDLE_SECONDS = 30  # lockd-web closes idle connections after 45 s
+_SURPLUS_SECONDS = 0.1  # replaces it for waiters while the process has too many connections
 
 
 class Gateway:
@@ -89,14 +92,14 @@ class Pool:
             if connection.tls is not tls:
                 connection.close()
 
-    def close(self, idle_seconds: float = 0) -> None:
-        while self._idle and self._idle[0][1] + idle_seconds <= now():
+    def close(self, idle_seconds: float = 0, keep: int = 0) -> None:
+        while len(self._idle) > keep and self._idle[0][1] + idle_seconds <= now():
             self._idle.popleft()[0].close()
 
 
 class Gateways:
     def __init__(self, urls: str, settings: WebSettings) -> None:
-        self.workers = Workers()
+        self.workers, self.budget = Workers(), Budget()
         self.all = [Gateway(url, self.workers) for url in urls.strip().strip(",").split(",")]
         self.preferred = Target(self.all[0])
         self._pools: dict[tuple[Target, bool], Pool] = {}
@@ -166,13 +169,33 @@ class Gateways:
         while True:
             try:
                 pool.is_connecting = True
-                return (await loop.create_connection(
-                    lambda: Connection(context), addresses.pop(0), gateway.port, ssl=tls, server_hostname=name))[1]
+                _, connection = await loop.create_connection(
+                    lambda: Connection(context), addresses[0], gateway.port, ssl=tls, server_hostname=name)
+                if not pool.is_for_holders:
+                    self.budget.add(connection)
+                return connection
             except OSError as error:
-                if not addresses or isinstance(error, ssl.SSLError):
+                if isinstance(error, ssl.SSLError):
                     raise
+                if error.errno not in (errno.EMFILE, errno.ENFILE):
+                    if not (addresses := addresses[1:]):
+                        raise
+                elif idle := await self._reclaim(target, pool):
+                    return idle
             finally:
                 pool.is_connecting = False
+
+    async def _reclaim(self, target: Target, pool: Pool) -> Connection | None:
+        """No descriptor is free. A holder takes an idle connection from the waiters, or else closes one of theirs."""
+        self.budget.note_shortage()
+        if pool.is_for_holders:
+            if idle := pool.take(self.credentials) or self.pool(target).take(self.credentials):
+                self.budget.remove(idle)
+                return idle
+            if self.budget.close_newest():
+                await asyncio.sleep(0)  # the transport closes its socket in a callback
+                return None
+        raise Failure("too many open files; raise the limit with `ulimit -n`")
 
     def format_request(self, gateway: Gateway, path: str, fields: Document) -> bytes:
         self.credentials.read_if_due()
@@ -190,3 +213,5 @@ class Gateways:
             if pool.answered + idle_seconds <= now():
                 del self._pools[key]
             pool.close(idle_seconds)
+            if not pool.is_for_holders and self.budget.is_exceeded():
+                pool.close(_SURPLUS_SECONDS, keep=1)

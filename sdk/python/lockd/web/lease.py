@@ -19,11 +19,13 @@ from lockd.web.connection import Document
 from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import ACQUIRE, BACKOFF_MIN, HEDGE_MAX, HEDGE_MIN, RELEASE, RENEW, SHORT_POLL, Call
 from lockd.web.failure import Failure
+from lockd.web.waiters import Waiter
 
 Report = Callable[[Failure], None]
 Release = asyncio.Task[Optional[Failure]]  # or a withdrawal; it is cancelled if no gateway answers
 
 CLEANUP_SECONDS = 0.5  # for which a caller awaits a withdrawal, or the release of a lost lease
+_POSITION_POLL = 0.01  # only keeps the queue position; this is the shortest wait of lockd-web
 _DEFAULT_TTL = 10.0
 _QUEUE_TTL = 10.0  # the cluster keeps the position of a silent waiter for this time or the TTL, whichever is shorter
 
@@ -88,7 +90,8 @@ class RemoteLease:
             if self._owns_id:
                 self._id = os.urandom(16).hex()
             try:
-                return await self._await_grant(terms, {**fields, "request_id": self._id}, caller, warnings)
+                with self.engine.waiters.enter(self.name, min(self.ttl, _QUEUE_TTL)) as waiter:
+                    return await self._await_grant(terms, {**fields, "request_id": self._id}, waiter, caller, warnings)
             except Failure as failure:
                 # The request can lose its position or its grant, for example while this process is paused.
                 if not self._owns_id or failure.status not in ("CANCELLED", "RECALLED"):
@@ -101,13 +104,21 @@ class RemoteLease:
             self._poll = None
             await asyncio.sleep(BACKOFF_MIN)
 
-    async def _await_grant(self, terms: Terms, fields: Document, caller: WebOperation, warnings: Warnings) -> None:
+    async def _await_grant(
+        self, terms: Terms, fields: Document, waiter: Waiter, caller: WebOperation, warnings: Warnings
+    ) -> None:
+        def report(failure: Failure) -> None:
+            if failure.status:  # an outage of the cluster ends no queue position
+                waiter.answered_at = now()
+            caller.report(failure)
+
+        long_poll = waiter.queue_ttl / 3  # leaves time for a failover before the position expires
         began, wait, warning, late_token = now(), self._take_first_poll(), "", None
         while True:
             wait = max(0.001, min(wait, terms.wait_until - now())) if terms.may_wait else 0
-            poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=caller.report,
+            poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=report,
                                      wait=wait, previous=self._poll, needs_upgrade=bool(terms.mode),
-                                     is_campaign=terms.is_campaign)
+                                     is_campaign=terms.is_campaign, window=self.engine.acquires, lane=waiter.lane)
             response = await poll.run()
             self._was_accepted, self._may_arrive = True, self._may_arrive or poll.copies > 1
             if late_token not in (None, response.get("token")):
@@ -116,6 +127,7 @@ class RemoteLease:
             if response["held"]:
                 if self._is_usable(terms, response, poll.sent):
                     break
+                wait = long_poll
             else:
                 caller.report_queued()
                 if not warning and (warning := response.get("warning") or ""):
@@ -124,17 +136,28 @@ class RemoteLease:
                     status, text = ("WAIT_EXPIRED", "") if self._owns_id else ("QUEUED", ", and the request is queued")
                     raise Failure(f"the wait ended before the lock was granted{text}{warning and f' ({warning})'}",
                                   status)
-                await asyncio.sleep(poll.sent + min(wait, BACKOFF_MIN) - now())
-            wait = min(self.ttl, _QUEUE_TTL) / 3  # leaves time for a failover before the position expires
+                is_long = await self._await_next_poll(waiter, poll, wait, terms.wait_until)
+                wait = long_poll if is_long else _POSITION_POLL
         if wait > SHORT_POLL:
             self.engine.recent_waits.append((self.name, began, now()))
         self.adopt(response, poll.sent)
         self.token = int(response["token"])
 
+    async def _await_next_poll(self, waiter: Waiter, last: Call, last_wait: float, until: float) -> bool:
+        """Return whether it is a long one."""
+        waiters = self.engine.waiters
+        waiters.note_queued(waiter)
+        if waiters.choose_poll(waiter):
+            await asyncio.sleep(last.sent + min(last_wait, BACKOFF_MIN) - now())
+            return True
+        last.return_connection()
+        await waiters.pause(waiter, until)
+        return waiters.choose_poll(waiter)
+
     def _take_first_poll(self) -> float:
         """A recent long poll has left an idle connection, and shows that the lock is contended."""
         for name, began, ended in self.engine.recent_waits:
-            if name == self.name and now() - ended <= 1:
+            if name == self.name and now() - ended <= 1 and not self.engine.waiters.exceed_budget():
                 self.engine.recent_waits.remove((name, began, ended))
                 return max(SHORT_POLL, min(4 * (ended - began), 0.2))
         return SHORT_POLL
@@ -189,7 +212,7 @@ class RemoteLease:
 
         async def send(fields: Document) -> Failure | None:
             try:
-                await Call(self.engine, RELEASE, lambda: fields, HEDGE_MIN).run()
+                await Call(self.engine, RELEASE, lambda: fields, HEDGE_MIN, window=self.engine.withdrawals).run()
             except Failure as failure:
                 return failure
             return None
