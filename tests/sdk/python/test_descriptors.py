@@ -31,6 +31,8 @@ class Waiters(GatewayTest):
                         for group in range(14):
                             tasks += [asyncio.create_task(work(group)) for _ in range(5)]
                             await await_waiters(len(tasks))
+                        lockd.web.waiters._QUEUED_PER_LONG_POLL = 1  # further calls wait in the client
+                        tasks += [asyncio.create_task(work(14)) for _ in range(3)]
                         open(os.devnull).close()
                         async with client.lock(name + "/free", wait=0, timeout=PATIENCE):
                             pass
@@ -38,11 +40,11 @@ class Waiters(GatewayTest):
                             await client.acquire_lease(name, wait=0.2, timeout=PATIENCE)
                         with raises(lockd.Deadline):
                             await client.acquire_lease(name, timeout=0.2)
-                        for index in 0, 40:
+                        for index in 0, 40, -1:
                             tasks.pop(index).cancel()
-                        await await_waiters(len(tasks))
+                        await await_waiters(68)
                     await asyncio.gather(*tasks)
-                assert order == sorted(order) and len(order) == 68, order
+                assert order == sorted(order) and len(order) == 70, order
             asyncio.run(main())
         """, first=PROLOGUE)
 

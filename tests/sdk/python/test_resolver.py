@@ -7,25 +7,27 @@ from unittest import mock
 import lockd
 from gateway_fixture import DIRECTORY, LONG_TTL, GatewayTest, cluster
 from lockd.core.clock import now
-from processes import PATIENCE
-
-
-def relay_and_close(exchange):
-    exchange.reply(*exchange.forward(), Connection="close")
+from processes import PATIENCE, eventually
 
 
 class Names(GatewayTest):
     def setUp(self):
         super().setUp()
-        self.server = self.proxy(acquire=relay_and_close, renew=relay_and_close, release=relay_and_close)
+        self.server = self.proxy()
         self.url = f"http://gateway.invalid:{self.server.server_port}"
         self.idle_seconds, self.answer = 0, lambda: ["127.0.0.1"]
         self.enter(mock.patch("lockd.web.resolver.now", lambda: now() + self.idle_seconds))
+        self.enter(mock.patch("lockd.web.gateways._IDLE_SECONDS", 0))  # each request needs a new connection
         dns = self.enter(mock.patch("lockd.web.resolver._socket"))
         dns.getaddrinfo = lambda _host, port, *_: [(0, 0, 0, "", (address, port)) for address in self.answer()]
 
-    def acquire(self, client, timeout=PATIENCE):
-        return client.acquire_lease(self.name, ttl=LONG_TTL, timeout=timeout)
+    def idle(self, client, answer):
+        """A minute passes without a request or a lookup, and then DNS has another answer."""
+        eventually(lambda: not client._engine._tasks and client._engine.gateways.all[0].resolver._lookup.done())
+        self.idle_seconds, self.answer = self.idle_seconds + 60, answer
+
+    def acquire(self, client):
+        return client.acquire_lease(self.name, ttl=LONG_TTL, timeout=PATIENCE)
 
     def test_the_first_request_after_an_idle_time_goes_to_the_new_address(self):
         successor = self.enter(socket.create_server(("127.0.0.2", self.server.server_port)))
@@ -34,7 +36,7 @@ class Names(GatewayTest):
             self.answer = lambda: addresses
             with lockd.Client(self.url) as client:
                 self.acquire(client).release(timeout=PATIENCE)
-                self.idle_seconds, self.answer = self.idle_seconds + 60, lambda: ["127.0.0.2"]
+                self.idle(client, lambda: ["127.0.0.2"])
                 with client.observe(name := f"later{len(addresses)}"):
                     while name.encode() not in self.enter(successor.accept()[0]).recv(4096):
                         pass
@@ -47,7 +49,7 @@ class Names(GatewayTest):
             self.answer = lambda: ["127.0.0.1"]
             with lockd.Client(self.url) as client:
                 lease = self.acquire(client)
-                self.idle_seconds, self.answer = self.idle_seconds + 60, outage
+                self.idle(client, outage)
                 self.assertRaises(lockd.Deadline, client.acquire_lease, self.name + "/other", timeout=0.5)
                 self.assertFalse(self.server.received(self.name + "/other", "acquire"))
                 lease.renew(timeout=PATIENCE)

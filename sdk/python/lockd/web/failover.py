@@ -139,6 +139,9 @@ class Call:
             self._pool(self._kept[0]).put(self._kept[1])
             self._kept = None
 
+    def hurry(self) -> None:
+        self._window.hurry((self, self._attempts + 1))
+
     def _pool(self, target: Target) -> Pool:
         return self._engine.gateways.pool(target, self._is_for_holder)
 

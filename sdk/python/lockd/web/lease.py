@@ -112,6 +112,9 @@ class RemoteLease:
                 waiter.answered_at = now()
             caller.report(failure)
 
+        if terms.may_wait and self._owns_id and self.engine.waiters.is_full(self.name):  # another ID may be queued
+            caller.report_queued()
+            await self.engine.waiters.wait_in_backlog(waiter, terms.wait_until)
         long_poll = waiter.queue_ttl / 3  # leaves time for a failover before the position expires
         began, wait, warning, late_token = now(), self._take_first_poll(), "", None
         while True:
@@ -119,6 +122,7 @@ class RemoteLease:
             poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=report,
                                      wait=wait, previous=self._poll, needs_upgrade=bool(terms.mode),
                                      is_campaign=terms.is_campaign, window=self.engine.acquires, lane=waiter.lane)
+            waiter.hurry_poll = poll.hurry
             response = await poll.run()
             self._was_accepted, self._may_arrive = True, self._may_arrive or poll.copies > 1
             if late_token not in (None, response.get("token")):

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decides which of a client's waiters may occupy a connection with a long poll.
 
-Every waiter joins the cluster's queue, which alone decides the order of grants. If there are too many for the budget,
+Waiters join the cluster's queue, which decides the order of grants. If there are too many for the budget,
 the first ones of each lock get the long polls. The others keep their positions with short polls and pause between them.
+If a lock has too many even for that, the rest wait in a local backlog, and join the cluster's queue in their order.
 """
 
 from __future__ import annotations
@@ -14,13 +15,15 @@ import enum
 import itertools
 from collections.abc import Iterator
 
+from lockd.core.callbacks import Job
 from lockd.core.clock import now
 from lockd.web.descriptors import Budget
 from lockd.web.window import SIZE
 
 _PAUSE_MIN = 0.05
 _CLAIM_PAUSE = 1.0  # half of the time for which the cluster keeps an unclaimed grant
-_POLLS_PER_SECOND = 500  # above this rate, the waiters at the back pause for longer
+_POLLS_PER_SECOND = 200  # above this rate, the waiters at the back pause for longer
+_QUEUED_PER_LONG_POLL = 8  # with more, their short polls could wait in the window until the positions expire
 _FRONT = SIZE  # any of these can be next, because the requests in a window can reach the cluster in any order
 
 
@@ -39,6 +42,15 @@ class Waiter:
         self.advanced_at = self.answered_at = now()
         self.is_long_polling = False
         self.woken = asyncio.Event()
+        self.hurry_poll: Job | None = None
+
+    async def sleep(self, seconds: float) -> None:
+        timer = asyncio.get_running_loop().call_later(seconds, self.woken.set)
+        try:
+            await self.woken.wait()
+        finally:
+            self.woken.clear()
+            timer.cancel()
 
 
 class Waiters:
@@ -46,6 +58,7 @@ class Waiters:
         self._budget, self._count = budget, 0
         self._calls: collections.Counter[str] = collections.Counter()  # by lock, whether queued or not
         self._queues: dict[str, collections.OrderedDict[Waiter, None]] = {}  # in the order of their first answers
+        self._backlogs: dict[str, collections.OrderedDict[Waiter, None]] = {}
 
     def __len__(self) -> int:
         return self._count
@@ -67,7 +80,21 @@ class Waiters:
             self._calls[name] -= 1
             if not self._calls[name]:
                 del self._calls[name]
+            waiter.hurry_poll = None  # ends a reference cycle
             self._dequeue(waiter)
+            self._admit_backlog(name)
+
+    def is_full(self, name: str) -> bool:
+        """Whether the call that has just entered belongs in the backlog."""
+        return name in self._backlogs or self._calls[name] > self._queued_max()
+
+    async def wait_in_backlog(self, waiter: Waiter, until: float) -> None:
+        backlog = self._backlogs.setdefault(waiter.name, collections.OrderedDict())
+        backlog[waiter] = None
+        try:
+            await waiter.sleep(until - now())
+        finally:
+            backlog.pop(waiter, None)
 
     def note_queued(self, waiter: Waiter) -> None:
         queue = self._queues.setdefault(waiter.name, collections.OrderedDict())
@@ -90,13 +117,17 @@ class Waiters:
             seconds = max(_PAUSE_MIN, min((now() - waiter.advanced_at) / 2, _CLAIM_PAUSE))
         else:
             seconds = max(_CLAIM_PAUSE, self._count / _POLLS_PER_SECOND if waiter.lane is Lane.BACK else 0)
-        seconds = min(seconds, waiter.queue_ttl / 3, until - now())
-        timer = asyncio.get_running_loop().call_later(seconds, waiter.woken.set)
-        try:
-            await waiter.woken.wait()
-        finally:
-            waiter.woken.clear()
-            timer.cancel()
+        await waiter.sleep(min(seconds, waiter.queue_ttl / 3, until - now()))
+
+    def _queued_max(self) -> int:
+        return _QUEUED_PER_LONG_POLL * self._budget.long_polls_max()
+
+    def _admit_backlog(self, name: str) -> None:
+        backlog = self._backlogs.get(name)
+        while backlog and self._calls[name] - len(backlog) < self._queued_max():
+            backlog.popitem(last=False)[0].woken.set()
+        if not backlog:
+            self._backlogs.pop(name, None)
 
     def _first(self, name: str, count: int) -> Iterator[Waiter]:
         return itertools.islice(self._queues[name], count)
@@ -116,4 +147,6 @@ class Waiters:
             if not successor.is_long_polling and not successor.woken.is_set():
                 successor.advanced_at = now()
                 successor.woken.set()
+                if successor.hurry_poll:
+                    successor.hurry_poll()
                 break

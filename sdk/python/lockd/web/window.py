@@ -30,6 +30,12 @@ class Window:
         self._lanes.setdefault(lane, collections.OrderedDict())[key] = start
         self._admit()
 
+    def hurry(self, key: object) -> None:
+        """Make a waiting request the next of its lane."""
+        for waiting in self._lanes.values():
+            if key in waiting:
+                waiting.move_to_end(key, last=False)
+
     def leave(self, key: object) -> None:
         """End the wait or the stay. Repeating this has no effect."""
         for waiting in self._lanes.values():
