@@ -30,8 +30,8 @@ _FRONT = SIZE  # any of these can be next, because the requests in a window can 
 class Lane(enum.Enum):
     """In the window of acquires, so that a request for a free lock does not wait for the waiters of another."""
 
-    FIRST = enum.auto()  # not yet queued, and the only call for its lock
-    FURTHER = enum.auto()  # not yet queued
+    FIRST = enum.auto()  # not yet queued
+    FURTHER = enum.auto()  # not yet queued, and the earlier calls for its lock could fill the window
     FRONT = enum.auto()
     BACK = enum.auto()
 
@@ -69,7 +69,7 @@ class Waiters:
     @contextlib.contextmanager
     def enter(self, name: str, queue_ttl: float) -> Iterator[Waiter]:
         """The cluster keeps the position of a silent waiter for `queue_ttl` seconds."""
-        waiter = Waiter(name, Lane.FURTHER if name in self._calls else Lane.FIRST, queue_ttl)
+        waiter = Waiter(name, Lane.FURTHER if self._calls[name] >= self._budget.window_size() else Lane.FIRST, queue_ttl)
         self._calls[name] += 1
         self._count += 1
         try:
