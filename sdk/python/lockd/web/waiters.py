@@ -69,7 +69,8 @@ class Waiters:
     @contextlib.contextmanager
     def enter(self, name: str, queue_ttl: float) -> Iterator[Waiter]:
         """The cluster keeps the position of a silent waiter for `queue_ttl` seconds."""
-        waiter = Waiter(name, Lane.FURTHER if self._calls[name] >= self._budget.window_size() else Lane.FIRST, queue_ttl)
+        lane = Lane.FURTHER if self._calls[name] >= self._budget.window_size() else Lane.FIRST
+        waiter = Waiter(name, lane, queue_ttl)
         self._calls[name] += 1
         self._count += 1
         try:
