@@ -147,6 +147,11 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 	o := w.options
 	hedgeDelay := hedgeDelayFor(o.expectedTTL())
 	began, poll := now(), w.limitPoll(w.client.recentWaits.takeFirstPoll(w.name))
+	var permit pollPermit
+	defer permit.release()
+	if poll > shortPoll && !permit.await(ctx, 0) {
+		poll = shortPoll
+	}
 	leaveAdmission := func() {}
 	// A long poll would keep its place in the admission for as long as it waits.
 	if poll <= shortPoll {
@@ -154,17 +159,17 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 			return response{}, because(ErrUnavailable, errNotAdmitted)
 		}
 	}
-	needsConnection := false
+	needsConnection, lacksPermit := false, false
 	var warning error    // why the wait may be long
 	var lateToken uint64 // of the previous response, if its grant was too late to be used
-	for ; ; poll = never {
-		if needsConnection {
+	for ; ; poll, lacksPermit = never, !permit.await(ctx, 0) {
+		if needsConnection = needsConnection && !lacksPermit; needsConnection {
 			poll = shortPoll
 		}
 		poll = w.limitPoll(poll)
 		r, err := w.client.call(ctx, request{path: pathAcquire, fields: o.fields(w.name, w.id),
 			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection,
-			isNew: !w.mayBeQueued, isLongRunning: w.isCampaign})
+			isNew: !w.mayBeQueued, isLongRunning: w.isCampaign, lacksPermit: lacksPermit})
 		leaveAdmission()
 		leaveAdmission, needsConnection = func() {}, r.leftNoConnection
 		w.mayArrive = w.mayArrive || r.repeated
@@ -183,6 +188,9 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 			}
 			if o.Wait > 0 && now() >= w.end {
 				return r, because(ErrTimeout, warning)
+			}
+			if lacksPermit {
+				permit.await(ctx, r.sent+shorter(poll, shortPollInterval)-now())
 			}
 			sleepUntil(ctx, r.sent+shorter(poll, minBackoff))
 			continue

@@ -26,6 +26,9 @@ const (
 	throttlePause       = 250 * time.Millisecond // after the status 429, no batch is sent for this time
 	throttleTime        = 2 * time.Second        // after that or a failed batch, attempts are batched at any load
 
+	// Long polls are collected for this time, which bounds the connections that their batches occupy.
+	gatherTime = 200 * time.Millisecond
+
 	// Behind a load balancer, a few failed batches say nothing about the next one.
 	failuresBeforeTrial = 8
 	trialInterval       = 250 * time.Millisecond
@@ -52,6 +55,7 @@ type batcher struct {
 	failing          bool  // batches keep failing, so some attempts are sent singly as a trial
 	nextTrial        time.Duration
 	queue            []*attempt
+	gathered         []*attempt
 	sending          bool // sendQueue is running
 }
 
@@ -66,7 +70,8 @@ func (c *Client) batcherFor(t target) *batcher {
 // add returns false if the attempt must be sent as a single request.
 func (b *batcher) add(a *attempt) bool {
 	sent := int64(a.sent)
-	if b.load.Load() < loneLoadMax && sent >= b.busyUntil.Load() && sent >= b.throttledUntil.Load() || !b.isUsable() {
+	if b.load.Load() < loneLoadMax && sent >= b.busyUntil.Load() && sent >= b.throttledUntil.Load() ||
+		!b.isUsable(true) {
 		return false
 	}
 	if a.line = a.request.line(); len(a.line) > lineBytesMax {
@@ -76,16 +81,44 @@ func (b *batcher) add(a *attempt) bool {
 	b.load.Add(a.request.load())
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	b.queue = append(b.queue, a)
-	if !b.sending {
-		b.sending = true
-		go b.sendQueue()
+	b.enqueueLocked(a)
+	return true
+}
+
+// gather returns false if the long poll cannot be batched.
+func (b *batcher) gather(a *attempt) bool {
+	delayed := a.request
+	delayed.wait -= gatherTime
+	line := delayed.line()
+	if delayed.wait <= shortPoll || len(line) > lineBytesMax || !b.isUsable(false) {
+		return false
+	}
+	a.batcher, a.line = b, line
+	a.request.wait = shortPoll // applies if the batch is refused
+	b.load.Add(a.request.load())
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if b.gathered = append(b.gathered, a); len(b.gathered) == 1 {
+		time.AfterFunc(gatherTime, func() {
+			b.mutex.Lock()
+			defer b.mutex.Unlock()
+			b.enqueueLocked(b.gathered...)
+			b.gathered = nil
+		})
 	}
 	return true
 }
 
+func (b *batcher) enqueueLocked(attempts ...*attempt) {
+	b.queue = append(b.queue, attempts...)
+	if !b.sending {
+		b.sending = true
+		go b.sendQueue()
+	}
+}
+
 // isUsable starts a probe if one is due. It does not wait for earlier probes, which may be at a hung gateway.
-func (b *batcher) isUsable() bool {
+func (b *batcher) isUsable(mayBeTrial bool) bool {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	if !b.streams && now() >= b.nextProbe {
@@ -93,7 +126,9 @@ func (b *batcher) isUsable() bool {
 		go b.probe()
 	}
 	if b.failing && now() >= b.nextTrial {
-		b.nextTrial = now() + trialInterval
+		if mayBeTrial {
+			b.nextTrial = now() + trialInterval
+		}
 		return false
 	}
 	return b.streams

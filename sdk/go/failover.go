@@ -64,6 +64,11 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		} else {
 			a.target = c.gateways.after(latest.target)
 		}
+		isGathered := r.lacksPermit && r.wait > shortPoll && c.batcherFor(a.target).gather(a)
+		if r.lacksPermit && !isGathered {
+			r.wait = shorter(r.wait, shortPoll)
+			a.request = r
+		}
 		if r.canBeBatched() {
 			a.batcher = c.batcherFor(a.target)
 		}
@@ -73,6 +78,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		// A load balancer can repeat a single request on another gateway, but not a line of a batch.
 		prefersSingle := latest != nil && latest.wasAcknowledged() && attempts >= len(c.gateways.targets())
 		switch {
+		case isGathered:
 		case !hasSlot && c.awaitsConnection(a, attempts): // it is not sent, and becomes overdue
 		case prefersSingle && (hasSlot || window.tryEnter()):
 			a.startSingle(window)
@@ -208,6 +214,7 @@ func (f *failures) cause() error {
 
 // add reports the failure, and directs other requests away from the target.
 func (f *failures) add(t target, err error) {
+	t.gateway.resolver.noteFailure(f.request.fields["token"] != nil)
 	f.client.gateways.avoid(t)
 	if current := f.client.reloader.current.Load(); f.credentials != current {
 		f.credentials, f.misconfigured = current, map[*gateway]bool{}

@@ -3,7 +3,6 @@
 package lockd
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -12,22 +11,16 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 )
-
-const lookupInterval = time.Second
 
 // A gateway is one URL of the configuration.
 type gateway struct {
-	url     string
-	dnsName string // empty if the host is an address, or if a proxy resolves it
+	url      string
+	resolver resolver
 	// Waiters occupy connections for seconds, so renewals, releases and batches have their own.
 	forWaiters, forHolders *pool
 	batchers               sync.Map    // by the address of their target
 	hasAnswered            atomic.Bool // the URL has led to lockd-web at least once
-
-	addresses  []string      // of dnsName, if it has several; protected by the mutex of gateways
-	nextLookup time.Duration // likewise
 }
 
 // A target is where an attempt goes: a gateway's URL, or one of the addresses of its DNS name.
@@ -46,7 +39,7 @@ func newGateway(text string, config *tls.Config) (*gateway, error) {
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u})
 	proxied := proxy != nil || err != nil
 	if !proxied && net.ParseIP(u.Hostname()) == nil {
-		g.dnsName = u.Hostname()
+		g.resolver.name = u.Hostname()
 	}
 	g.forWaiters, g.forHolders = newPool(proxied), newPool(proxied)
 	g.useTLS(config)
@@ -57,7 +50,7 @@ func (g *gateway) useTLS(config *tls.Config) {
 	config = config.Clone()
 	config.NextProtos = nil
 	if config.ServerName == "" {
-		config.ServerName = g.dnsName
+		config.ServerName = g.resolver.name
 	}
 	g.forWaiters.useTLS(config)
 	g.forHolders.useTLS(config)
@@ -113,16 +106,15 @@ type gateways struct {
 	preferred target // of the next request; the zero value before the first
 }
 
-// targets returns the URLs, followed by the addresses of those that have several.
+// targets returns the URLs, followed by their alternative addresses.
 func (s *gateways) targets() []target {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
 	var names, addresses []target
 	for _, g := range s.all {
 		names = append(names, target{g, ""})
 		// The URL itself usually leads to the first address, so that one comes last.
-		for i := range g.addresses {
-			addresses = append(addresses, target{g, g.addresses[(i+1)%len(g.addresses)]})
+		found := g.resolver.alternatives()
+		for i := range found {
+			addresses = append(addresses, target{g, found[(i+1)%len(found)]})
 		}
 	}
 	return append(names, addresses...)
@@ -133,9 +125,11 @@ func (s *gateways) first() target {
 	defer s.mutex.Unlock()
 	if s.preferred.gateway == nil {
 		s.preferred = target{s.all[0], ""}
-		for _, g := range s.all {
-			s.lookUpLocked(g)
-		}
+	} else if !s.preferred.gateway.resolver.offers(s.preferred.address) {
+		s.preferred.address = ""
+	}
+	for _, g := range s.all {
+		g.resolver.refresh(refreshInterval)
 	}
 	return s.preferred
 }
@@ -155,6 +149,7 @@ func (s *gateways) prefer(t target) {
 	defer s.mutex.Unlock()
 	s.preferred = t
 	t.gateway.hasAnswered.Store(true)
+	t.gateway.resolver.noteAnswer()
 }
 
 // avoid directs further requests away from a target that has failed.
@@ -165,28 +160,6 @@ func (s *gateways) avoid(t target) {
 	if s.preferred == t {
 		s.preferred = next
 	}
-	s.lookUpLocked(t.gateway)
-}
-
-// lookUpLocked updates the gateway's addresses in the background. They stay as they are if the lookup fails.
-func (s *gateways) lookUpLocked(g *gateway) {
-	if g.dnsName == "" || now() < g.nextLookup {
-		return
-	}
-	g.nextLookup = now() + attemptTimeout
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
-		defer cancel()
-		addresses, err := net.DefaultResolver.LookupHost(ctx, g.dnsName)
-		s.mutex.Lock()
-		defer s.mutex.Unlock()
-		g.nextLookup = now() + lookupInterval
-		if len(addresses) > 1 {
-			g.addresses = addresses
-		} else if err == nil {
-			g.addresses = nil
-		}
-	}()
 }
 
 func (s *gateways) closeIdleConnections() {

@@ -43,6 +43,7 @@ type request struct {
 	persistent    bool              // continue even if all gateways are misconfigured
 	isLongRunning bool              // of Lead or Observe
 	single        bool              // never batched
+	lacksPermit   bool              // a long poll is gathered into a batch, or else becomes a short one
 	isNew         bool              // an acquire without a queue position, which a delayed retry could lose
 }
 
@@ -100,7 +101,7 @@ func (r request) canBeBatched() bool { return !r.get && !r.single && r.wait <= s
 // which are slower than single requests.
 func (r request) load() int32 {
 	if r.wait > 0 {
-		return 1
+		return int32((loneLoadMax + windowSize - 1) / windowSize) // a full window leads to batches
 	}
 	return loneLoadMax / 2
 }

@@ -7,10 +7,7 @@ import (
 	"time"
 )
 
-const (
-	windowSize = 32
-	windowTime = 250 * time.Millisecond
-)
+const windowTime = 250 * time.Millisecond
 
 // A window limits the unanswered requests of one kind, so that a burst reuses a few connections instead of opening one
 // for each request.
@@ -48,7 +45,7 @@ func (w *window) leaveAfter(stay time.Duration) (end func()) {
 
 // stay doubles for each full window of overdue requests. If they are late because this host is overloaded, further
 // handshakes would only add to the load.
-func (w *window) stay() time.Duration { return windowTime << (w.overdue.Load() / windowSize) }
+func (w *window) stay() time.Duration { return windowTime << (int(w.overdue.Load()) / windowSize) }
 
 // windowFor returns the window that the request must enter unless it is batched.
 func (c *Client) windowFor(r request) *window {

@@ -8,7 +8,7 @@ if(LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   set(languages --languages c,go,java,node)
 endif()
 set(options WAITS PROCESSORS 2 ARGS ${languages})
-foreach(part waits faults outage kinds options batches)
+foreach(part waits faults outage kinds options batches connections)
   integration_test(run full NAME conformance.${part} ${options} ${part})
 endforeach()
 foreach(part intermediaries signals requests renewals)
@@ -22,7 +22,7 @@ integration_test(run full NAME conformance.burst TIMED ALONE ARGS ${languages} b
 integration_test(run full NAME conformance.open ${options} --open exclusion)
 integration_test(run search NAME conformance.variants PROCESSORS 2 ARGS ${languages} variants)
 foreach(part waits faults outage kinds options batches intermediaries balancers signals requests renewals burst open
-             rotation variants)
+             rotation connections variants)
   set_tests_properties(conformance.${part} PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
 endforeach()
 

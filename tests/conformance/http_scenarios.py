@@ -2,14 +2,16 @@
 """The rules for the packages that use the HTTP gateway."""
 import contextlib
 import functools
+import itertools
+import os
 import socket
 import threading
 import time
 
-from driver import OVER_HTTP, PYTHON_OVER_HTTP
+from driver import OVER_HTTP, PYTHON_OVER_HTTP, WITH_BATCHES
 from processes import PATIENCE, TIMING, eventually, expect_fast, frozen, killed
-from proxy import Proxy, SlowHandshakes
-from scenario import (LONG_TTL_MS, NO_LIMIT, TTL_MS, await_renewals, complete, expect, finish, outlast_ttl,
+from proxy import Exchange, Proxy, SlowHandshakes
+from scenario import (LONG_TTL_MS, NO_LIMIT, TTL_MS, Run, await_renewals, complete, expect, finish, outlast_ttl,
                       scenario, send)
 
 
@@ -70,6 +72,72 @@ def gateways_behind_one_name(run):
             with fault:
                 outlast_ttl()
         run.hand_over(holders, waiters)
+
+
+@scenario("connections", OVER_HTTP)
+def old_addresses(run: Run) -> None:
+    """While the holders send nothing, one name gets another address, and the lookups of the other begin to fail."""
+    if not (wrapper := run.cluster.resolver_wrapper()):
+        print("skipped: old_addresses, because it needs mount namespaces")
+        return
+
+    def relay_and_close(exchange: Exchange) -> None:
+        exchange.reply(*exchange.forward(), Connection="close")
+
+    # The first address fails, so that the clients prefer the second one to the name.
+    port = start_proxy(run, acquire=lambda x: x.reply(502, "", Connection="close")).server_port
+    old, new = (run.enter_context(Proxy(run.cluster.gateways[0].port, {"acquire": relay_and_close}, (host, port)))
+                for host in ("127.0.0.2", "127.0.0.3"))
+    run.cluster.hosts.write_text("127.0.0.1 moved.test\n127.0.0.2 moved.test\n127.0.0.2 failing.test\n")
+    moved, failing = (run.lock(LONG_TTL_MS, suffix=f"/{name}", urls=[f"http://{name}.test:{port}"], wrapper=wrapper)
+                      for name in ("moved", "failing"))
+    holders = moved + failing
+    expect(holders, "started")
+    run.cluster.hosts.write_text("127.0.0.3 moved.test\n")
+    time.sleep(32)  # the packages and the JVM keep an address for 30 s
+    send(holders, "value later")
+    expect(holders, "changed")
+    finish(holders)
+    complete(holders, "ok")
+    stale = [holder.id for holder in moved
+             if old.received(holder.name, "renew") or not new.received(holder.name, "renew")]
+    assert not stale, f"{stale} used the old address"
+
+
+def wait_with_few_descriptors(run: Run, language: str, locks: int, url: str) -> None:
+    """A process with 256 descriptors holds the locks, and has 300 waiters for them."""
+    def queue() -> list[str]:
+        return [waiter["id"] for waiter in run.cluster.show(name)["waiters"]]
+
+    driver = run.start(language, "burst", f"{run.name}/{language}/{locks}", 3 * TTL_MS, locks, locks + 300,
+                       urls=[url], wrapper=["prlimit", "--nofile=256"])
+    name = f"{driver.name}/{locks - 1}"
+    driver.expect("ready")
+    driver.expect("holding")
+    eventually(lambda: len(queue()) == 300 // locks, f"{driver.id} does not queue every call", interval=0.2)
+    before = queue()
+    if locks == 1:
+        outlast_ttl()  # of a queue position
+    else:
+        await_renewals(run, [name])
+    descriptors = len(os.listdir(f"/proc/{driver.process.pid}/fd"))
+    assert descriptors < 200, f"{driver.id} has {descriptors} descriptors"
+    assert queue() == before, f"a waiter of {driver.id} has lost its position"
+    driver.send("finish")
+    complete([driver], "ok")
+    assert not run.cluster.is_held(name), f"{driver.id} has not released its lock"
+
+
+@scenario("connections", WITH_BATCHES)
+def few_descriptors(run: Run) -> None:
+    for language, locks in itertools.product(run.languages, (1, 300)):
+        wait_with_few_descriptors(run, language, locks, run.cluster.urls[0])
+
+
+@scenario("variants", WITH_BATCHES)
+def few_descriptors_without_batches(run: Run) -> None:
+    for language, locks in itertools.product(run.languages, (1, 300)):
+        wait_with_few_descriptors(run, language, locks, start_proxy(run).url)
 
 
 @scenario("requests", OVER_HTTP)

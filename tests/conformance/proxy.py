@@ -6,6 +6,7 @@ import http.client
 import http.server
 import json
 import socket
+import socketserver
 import threading
 import urllib.parse
 
@@ -98,12 +99,16 @@ class Proxy(http.server.ThreadingHTTPServer):
     handler = Handler
     request_queue_size = 1024
 
-    def __init__(self, gateway, rules):
-        super().__init__(("127.0.0.1", 0), self.handler)
+    def __init__(self, gateway, rules, address=("127.0.0.1", 0)):
+        super().__init__(address, self.handler)
         self.gateway, self.rules, self.exchanges = gateway, rules, []
         self._mutex, self._by_request = threading.Lock(), {}
-        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.url = f"http://{address[0]}:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+
+    def server_bind(self) -> None:
+        socketserver.TCPServer.server_bind(self)  # HTTPServer would look up the address in DNS
+        self.server_port = self.server_address[1]
 
     def __exit__(self, *_):
         self.shutdown()

@@ -35,6 +35,7 @@ class ClusterWithGateways(SecuredCluster):
         super().__init__(build, directory, ports, 3, "--groups=3")
         http, https, *self._spare_ports = ports
         self._directory, self.token = directory, self.bearer_token()
+        self.hosts = directory / "hosts"  # has all names that resolve under resolver_wrapper()
 
         program = build / "web/lockd-web"
         self._gateway_command = [program, *self.gateway_options("web", serves_tls=False)]
@@ -131,10 +132,12 @@ class ClusterWithGateways(SecuredCluster):
 
     def resolver_wrapper(self):
         """Returns the prefix of a command for which SHARED_NAME resolves, or None if the system forbids that."""
-        hosts = self._directory / "hosts"
-        hosts.write_text("".join(f"{address} {SHARED_NAME}\n" for address in SHARED_ADDRESSES))
+        sources = self._directory / "nsswitch.conf"
+        sources.write_text("hosts: files\n")
+        self.hosts.write_text("".join(f"{address} {SHARED_NAME}\n" for address in SHARED_ADDRESSES))
         wrapper = ["unshare", "--map-root-user", "--mount", "sh", "-c",
-                   'mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"', hosts]
+                   'mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/nsswitch.conf && shift && '
+                   'RESOLV_MULTI=on exec "$@"', self.hosts, sources]
         return wrapper if subprocess.run([*wrapper, "true"], capture_output=True).returncode == 0 else None
 
     @contextlib.contextmanager

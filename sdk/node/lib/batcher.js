@@ -3,6 +3,7 @@
 'use strict';
 const {Batch} = require('./batch');
 const {at, now} = require('./clock');
+const {WINDOW_SIZE} = require('./descriptors');
 const {statusOf} = require('./error');
 const {wasJustBlocked} = require('./event_loop');
 const {isThrottled} = require('./failures');
@@ -22,6 +23,7 @@ const LINE_BYTES_MAX = 16 << 10;
 const MIN_ACKNOWLEDGEMENT_WAIT_MS = 10; // doubles for each unacknowledged batch
 const MAX_ACKNOWLEDGEMENT_WAIT_MS = 250;
 const COMMIT_WAIT_MS = 5; // for the first answer of an acknowledged batch
+const GATHER_MS = 200; // long polls are collected for this time, which bounds the connections of their batches
 const PROBE_TIMEOUT_MS = 5000; // the gateway ends a probe's response after 10 s
 const MIN_PROBE_INTERVAL_MS = 250; // doubles with each probe, until a batch is acknowledged
 const MAX_PROBE_INTERVAL_MS = 10000;
@@ -32,10 +34,10 @@ const FAILURES_BEFORE_TRIAL = 8; // behind a load balancer, a few failed batches
 
 /**
  * The load is low for an acquire that may wait. The waiters of a contended lock would otherwise cause batches of one
- * line, which are slower than single requests.
+ * line, which are slower than single requests. A full window still leads to batches.
  * @param {Request} request
  */
-const loadOf = request => request.waitMs ? 1 : LONE_LOAD_MAX / 2;
+const loadOf = request => request.waitMs ? Math.ceil(LONE_LOAD_MAX / WINDOW_SIZE) : LONE_LOAD_MAX / 2;
 
 /** An attempt that a batcher has taken. */
 class Line {
@@ -108,6 +110,8 @@ class Batcher {
     this.probes = new Set();
     /** @type {Line[]} */
     this.queue = [];
+    /** @type {Line[]} */
+    this.gathered = [];
     this.isScheduled = false; // sendBatch() is about to run
     this.isFlushing = false; // flush() is about to run
     /** @type {Batch | undefined} the next batch waits for it */
@@ -163,11 +167,8 @@ class Batcher {
       this.nextTrial = now() + TRIAL_INTERVAL_MS;
       return undefined;
     }
-    const text = `{"action":"${request.path.slice('lease/'.length)}","body":${bodyOf(request)}}\n`;
-    const bytes = Buffer.byteLength(text);
-    if (bytes > LINE_BYTES_MAX) return undefined;
-    const line = new Line(this, request, text, bytes, scope);
-    this.beginAttempt(request);
+    const line = this.beginLine(request, scope);
+    if (!line) return undefined;
     this.queue.push(line);
     if (request.path === RENEW && !this.isFlushing && this.unacknowledged < FLUSHES_MAX && wasJustBlocked()) {
       this.isFlushing = true;
@@ -175,6 +176,37 @@ class Batcher {
     }
     this.schedule();
     return line;
+  }
+
+  /**
+   * Returns undefined if the long poll cannot be batched.
+   * @param {Request} request
+   * @param {Scope} scope
+   */
+  gather(request, scope) {
+    if (!this.streams && now() >= this.nextProbe) this.startProbe();
+    const waitMs = (request.waitMs ?? 0) - GATHER_MS;
+    if (!this.streams || this.isFailing || waitMs <= SHORT_POLL_MS || scope.aborted) return undefined;
+    const line = this.beginLine({...request, waitMs}, scope);
+    if (line && this.gathered.push(line) === 1) {
+      at(now() + GATHER_MS, () => {
+        this.queue = this.queue.concat(this.gathered.splice(0));
+        this.schedule();
+      });
+    }
+    return line;
+  }
+
+  /**
+   * @param {Request} request
+   * @param {Scope} scope
+   */
+  beginLine(request, scope) {
+    const text = `{"action":"${request.path.slice('lease/'.length)}","body":${bodyOf(request)}}\n`;
+    const bytes = Buffer.byteLength(text);
+    if (bytes > LINE_BYTES_MAX) return undefined;
+    this.beginAttempt(request);
+    return new Line(this, request, text, bytes, scope);
   }
 
   /** Does not wait for earlier probes, which may be at a hung gateway. */

@@ -74,11 +74,23 @@ class Call {
       this.cluster.admission.retry(this.scope, () => this.next());
       return;
     }
+    if (!this.latest && request.lacksPermit && this.gather()) return;
     if (this.latest && request.waitMs) request.waitMs = Math.min(request.waitMs, SHORT_POLL_MS);
     // A long poll bypasses the window, because an earlier poll has left an idle connection.
     if ((request.waitMs ?? 0) > SHORT_POLL_MS) this.start(true);
     else if (window.hasRoom()) window.admit(() => this.start(true));
     else this.start(false);
+  }
+
+  /** Returns false if the long poll cannot be batched. Any single request for it is a short poll. */
+  gather() {
+    const {cluster, request} = this;
+    const target = cluster.targets.first();
+    const batcher = cluster.batcherFor(target);
+    const line = batcher.gather(request, this.scope);
+    if (line) this.track({target, batcher, line, overdue: false});
+    request.waitMs = Math.min(request.waitMs ?? 0, SHORT_POLL_MS);
+    return line !== undefined;
   }
 
   /**
@@ -106,9 +118,14 @@ class Call {
       this.window.enter(() => this.start(true));
       return undefined;
     }
+    return this.track({target, batcher, line, overdue: false});
+  }
+
+  /** @param {Attempt} attempt is sent unless it has a line */
+  track(attempt) {
     this.attempts++;
-    request.attempts = (request.attempts ?? 0) + 1;
-    const attempt = this.latest = {target, batcher, line, overdue: false};
+    this.request.attempts = (this.request.attempts ?? 0) + 1;
+    const {line} = this.latest = attempt;
     if (!line) return this.sendSingle(attempt);
     this.hedge(attempt, line.queued);
     line.response.then(response => response ? this.succeed(attempt, response) : this.sendAfterRefusal(attempt),

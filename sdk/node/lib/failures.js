@@ -104,6 +104,7 @@ class Failures {
       return true;
     }
     this.count++;
+    gateway.resolver?.noteFailure(request.fields.token !== undefined);
     targets.avoid(target);
     cluster.report(failure);
     request.onFailure?.(failure);

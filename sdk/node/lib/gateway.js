@@ -30,6 +30,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {boolean} [get]
  * @property {boolean} [isLongRunning] of lead() or observe()
  * @property {boolean} [single] never batched
+ * @property {boolean} [lacksPermit] a long poll is gathered into a batch, or else becomes a short one
  * @property {boolean} [isNew] an acquire without a queue position, which a delayed retry could lose
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too

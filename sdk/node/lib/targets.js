@@ -5,16 +5,16 @@
 /** @typedef {import('./gateway').Gateway} Gateway */
 /** @typedef {{gateway: Gateway, address?: string}} Target a gateway's URL, or one of the addresses of its DNS name */
 
-/** @type {(a: Target, b: Target | undefined) => boolean} */
-const isSame = (a, b) => a.gateway === b?.gateway && a.address === b.address;
+/** @type {(a: Target, b: Target) => boolean} */
+const isSame = (a, b) => a.gateway === b.gateway && a.address === b.address;
 
 /** Chooses the target of each attempt. */
 class Targets {
   /** @param {Gateway[]} gateways */
   constructor(gateways) {
     this.gateways = gateways;
-    /** @type {Target | undefined} of the next request */
-    this.preferred = undefined;
+    /** @type {Target} of the next request */
+    this.preferred = {gateway: gateways[0]};
   }
 
   /**
@@ -31,10 +31,9 @@ class Targets {
   }
 
   first() {
-    if (!this.preferred) {
-      this.preferred = {gateway: this.gateways[0]};
-      for (const {resolver} of this.gateways) resolver?.refresh();
-    }
+    const {gateway, address} = this.preferred;
+    if (address && !gateway.resolver?.addresses.some(entry => entry.address === address)) this.preferred = {gateway};
+    for (const {resolver} of this.gateways) resolver?.refresh();
     return this.preferred;
   }
 
@@ -48,6 +47,7 @@ class Targets {
   prefer(target) {
     this.preferred = target;
     target.gateway.hasAnswered = true;
+    target.gateway.resolver?.noteAnswer();
   }
 
   /**
@@ -56,7 +56,6 @@ class Targets {
    */
   avoid(target) {
     if (isSame(target, this.preferred)) this.preferred = this.after(target);
-    target.gateway.resolver?.refresh();
   }
 }
 

@@ -10,12 +10,15 @@ const {call, hedgeDelayFor} = require('./failover');
 const {MIN_BACKOFF_MS, isClientError} = require('./failures');
 const {ACQUIRE, SHORT_POLL_MS} = require('./gateway');
 const {DEFAULT_LABEL} = require('./label');
+const {PollPermit} = require('./poll_permit');
 
 /** @typedef {import('./cancellation').Scope} Scope */
 
 const DEFAULT_TTL_MS = 10000;
 // The cluster keeps the queue position of a silent waiter for this time or the TTL, whichever is shorter.
 const QUEUE_TTL_MS = 10000;
+// A waiter with neither a permit nor batches polls at this interval. The cluster keeps an unclaimed grant for 2 s.
+const SHORT_POLL_INTERVAL_MS = 1000;
 // A limited wait allows this long for a response that is on its way. Any call lasts long enough for a failover.
 const WAIT_GRACE_MS = 500;
 const MIN_CALL_MS = 5000;
@@ -65,6 +68,7 @@ class Waiter {
     this.waitMs = options.oncePerMs ? 0 : Math.max(options.waitMs ?? Infinity, 0);
     this.end = begin + this.waitMs;
     this.callEnd = Math.max(this.end + WAIT_GRACE_MS, begin + MIN_CALL_MS);
+    this.permit = new PollPermit();
     this.id = ''; // with the same ID, every gateway finds the same queue position or grant
     this.mayBeQueued = false; // the cluster may have a queue position or a grant for the ID
     this.mayArrive = false; // a copy of the request is unanswered, and could reach the cluster later
@@ -88,7 +92,7 @@ class Waiter {
     return within([scope], Math.max(this.callEnd - now(), 0), async limited => {
       for (;;) {
         try {
-          const grant = await this.poll(limited);
+          const grant = await this.poll(limited).finally(() => this.permit.release());
           scope.throwIfAborted();
           return grant;
         } catch (error) {
@@ -121,17 +125,19 @@ class Waiter {
     const began = now();
     // The later polls leave time for a failover before the queue position expires.
     const longPollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3;
-    const firstPollMs = recentWaits.takeFirstPollMs(this.name);
+    let pollMs = recentWaits.takeFirstPollMs(this.name);
+    if (pollMs > SHORT_POLL_MS && !this.permit.request()) pollMs = SHORT_POLL_MS;
     // A long poll would keep its place in the admission for as long as it waits.
-    const leaveAdmission = this.limitPoll(firstPollMs) > SHORT_POLL_MS ? () => {} :
+    const leaveAdmission = this.limitPoll(pollMs) > SHORT_POLL_MS ? () => {} :
       admission.tryEnter() ?? await admission.wait(this.name, scope);
     let warning = ''; // why the wait may be long
     let lateToken = ''; // of the previous response, if its grant was too late to be used
-    for (let pollMs = firstPollMs, single = false; ; pollMs = single ? SHORT_POLL_MS : longPollMs) {
-      const waitMs = this.limitPoll(pollMs);
+    for (let single = false, lacksPermit = false; ; pollMs = longPollMs, lacksPermit = !this.permit.request()) {
+      single &&= !lacksPermit;
+      const waitMs = this.limitPoll(single ? SHORT_POLL_MS : pollMs);
       let response;
       try {
-        response = await this.send(waitMs, single, scope);
+        response = await this.send({waitMs, single, lacksPermit}, scope);
       } finally {
         leaveAdmission();
       }
@@ -149,6 +155,8 @@ class Waiter {
         }
         if (this.waitMs > 0 && now() >= this.end)
           throw new LockdError('TIMEOUT', warning ? `${TIMEOUT_TEXT}: ${warning}` : TIMEOUT_TEXT, {lockName: this.name});
+        const pauseMs = lacksPermit ? sent + Math.min(waitMs, SHORT_POLL_INTERVAL_MS) - now() : 0;
+        if (pauseMs > 0 && !this.permit.request()) await this.permit.wait(pauseMs, scope);
         if (now() < sent + Math.min(waitMs, SHORT_POLL_MS)) await sleep(Math.min(waitMs, MIN_BACKOFF_MS), scope);
         continue;
       }
@@ -178,11 +186,10 @@ class Waiter {
   }
 
   /**
-   * @param {number} waitMs
-   * @param {boolean} single
+   * @param {{waitMs: number, single: boolean, lacksPermit: boolean}} poll
    * @param {Scope} scope
    */
-  async send(waitMs, single, scope) {
+  async send(poll, scope) {
     const {ttlMs, value, label, lockDelayMs, maxHoldMs, failInCooldown, oncePerMs, permits, of} = this.options;
     const fields = {
       name: this.name, request_id: this.id, ttl_ms: whole(ttlMs), value: value || undefined,
@@ -192,7 +199,7 @@ class Waiter {
     };
     /** @type {import('./gateway').Request} */
     const request = {
-      path: ACQUIRE, fields, waitMs, single, isNew: !this.mayBeQueued, hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs),
+      path: ACQUIRE, fields, ...poll, isNew: !this.mayBeQueued, hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs),
       isLongRunning: this.options.isCampaign,
       isAnswer: body => body.held === false || isGrant(body),
       // The call does not wait for the upgrade of a cluster that lacks the mode.

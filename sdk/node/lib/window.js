@@ -2,8 +2,8 @@
 /* eslint-env node */
 'use strict';
 const {onTimeout} = require('./clock');
+const {WINDOW_SIZE} = require('./descriptors');
 
-const WINDOW_SIZE = 32;
 const WINDOW_MS = 250;
 
 /** @typedef {() => Promise<unknown> | undefined} Send sends a request, unless it is batched or no longer needed */

@@ -148,3 +148,29 @@ func TestBlockedHookIsBoundedAndStillReceivesALoss(t *testing.T) {
 	expectMatch(t, loss.Error(), `"a"`)
 	expectEqual(t, blocked.Load() <= limit, true)
 }
+
+func TestHookThatHoldsALockDelaysNoRenewal(t *testing.T) {
+	var client *lockd.Client
+	holding, finished := make(chan struct{}), make(chan struct{})
+	defer close(finished)
+	var once sync.Once
+	client = script{"acquire a": {renewSoon}, "renew a": {malformed, renewSoon, recalled}}.client(t, func(error) {
+		once.Do(func() {
+			_ = client.WithLock(background, "b", nil, func(context.Context, *lockd.Lease) error {
+				close(holding)
+				<-finished
+				return nil
+			})
+		})
+	})
+	expectError(t, client.WithLock(background, "a", nil, func(ctx context.Context, _ *lockd.Lease) error {
+		for _, step := range []<-chan struct{}{holding, ctx.Done()} {
+			select {
+			case <-step:
+			case <-time.After(time.Minute):
+				return errors.New("the hook has no lock, or the third renewal is missing")
+			}
+		}
+		return nil
+	}), nil)
+}

@@ -125,6 +125,39 @@ final class FaultTests {
         }
     }
 
+    static void testHookAndCallbackThatWaitForALockDelayNoRenewal() throws Exception {
+        CompletableFuture<LockdClient> shared = new CompletableFuture<>();
+        AtomicInteger steps = new AtomicInteger();
+        Runnable call = () -> {
+            try {
+                steps.incrementAndGet();
+                shared.join().withLock("busy", DEFAULTS, lease -> steps.incrementAndGet());
+            } catch (LockdException | InterruptedException error) {
+                throw new AssertionError(error);
+            }
+        };
+        try (MockGateway gateway = new MockGateway(); LockdClient client = connect(gateway, false, error -> {
+            if (error.contains("503")) {
+                call.run();
+            }
+        })) {
+            shared.complete(client);
+            gateway.always.put("acquire busy", new MockGateway.Answer(202, "{\"held\":false}"));
+            gateway.once.put("renew a", OUTAGE);
+            Lease held = client.acquire("a", DEFAULTS);
+            Lease lost = client.acquire("b", DEFAULTS);
+            lost.onLoss().thenRun(call);
+            gateway.always.put("renew b", MockGateway.conflict("NOT_HOLDER"));
+            Suite.eventually("both calls", () -> steps.get() == 2);
+            long renewals = client.leader("a").orElseThrow().token();
+            Suite.eventually("renewals", () -> client.leader("a").orElseThrow().token() > renewals + 2);
+            gateway.always.clear();
+            Suite.eventually("both grants", () -> steps.get() == 4);
+            held.close();
+            lost.close();
+        }
+    }
+
     // Reports
 
     private static LockdClient connect(MockGateway gateway, boolean logs, Consumer<String> sink) throws Exception {

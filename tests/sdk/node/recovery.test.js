@@ -3,6 +3,7 @@
 /* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
+const {once} = require('node:events');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Client} = require('lockd');
@@ -60,4 +61,20 @@ test('the hook receives the loss, and its own failure is logged', async t => {
   assert.deepEqual(errors.filter(error => error.code === 'LOST').map(error => [error.lockName, error.cause.message]),
     [['b', 'the lock was lost: the lock was revoked']]);
   assert.match(mock.calls[1].arguments[0], /"b".*revoked; onError failed: Error: planted/);
+});
+
+test('a hook that holds a lock delays no renewal', {timeout: 60000}, async t => {
+  let [isHolding, hook] = [false, undefined];
+  const url = await startGateway(t, (action, name) => {
+    if (name === 'b') return GRANTED;
+    return action === 'acquire' ? RENEW_SOON : isHolding ? RECALLED : MALFORMED;
+  });
+  const client = new Client({gateways: [url], onError: () => hook ??= client.withLock('b', () => {
+    isHolding = true;
+    return holder;
+  })});
+  const holder = client.withLock('a', ({signal}) => signal.aborted || once(signal, 'abort'));
+  await holder;
+  await hook;
+  await client.close();
 });

@@ -13,6 +13,8 @@ import java.util.concurrent.CompletableFuture;
 final class Acquisition {
     /** The cluster keeps the queue position of a silent waiter for this time or the TTL, whichever is shorter. */
     private static final long QUEUE_TTL_MS = 10_000;
+    /** Of a waiter with neither a permit nor batches. The cluster keeps an unclaimed grant for 2 s. */
+    private static final long SHORT_POLL_INTERVAL_MS = 1000;
     /** How long after the end of a limited wait a response is still awaited. */
     private static final long GRACE_MS = 500;
     /** Any call lasts long enough for a failover. */
@@ -25,10 +27,12 @@ final class Acquisition {
     private final LockOptions options;
     private final long waitEndMs;
     private final long callEndMs;
+    private final PollPermit permit = new PollPermit();
     private String id = UUID.randomUUID().toString();
     private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
     private boolean needsConnection; // the latest answer has left none idle for a long poll
+    private boolean lacksPermit;
     private boolean isLongPoll; // of the latest request
     private Object grantedToken; // in the latest answer, or null
     private LockdException warning; // why the wait may be long, or null
@@ -54,6 +58,7 @@ final class Acquisition {
             mayBeQueued = false;
             return lease;
         } finally {
+            permit.release();
             withdraw();
         }
     }
@@ -61,6 +66,9 @@ final class Acquisition {
     private Grant poll() throws LockdException, InterruptedException {
         long beganMs = Time.now();
         long pollMs = gateways.recentWaits.takeFirstPollMs(name);
+        if (pollMs > Request.SHORT_POLL_MS && !permit.request()) {
+            pollMs = Request.SHORT_POLL_MS;
+        }
         while (true) {
             Reply reply = send(pollMs);
             reportLostGrant(reply);
@@ -82,8 +90,7 @@ final class Acquisition {
                     throw timeout(warning);
                 }
                 Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), stop);
-                // This leaves time for a failover before the queue position expires.
-                pollMs = needsConnection ? Request.SHORT_POLL_MS : Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
+                pollMs = awaitNextPoll(reply.sentMs());
             } else if (!options.isExclusive() && !options.mode().equals(reply.body().get("mode"))) {
                 throw new LockdException("PROTOCOL", "cannot acquire " + name + ": it was not granted in "
                         + options.mode() + " mode; upgrade lockd-web", null, name, false);
@@ -94,6 +101,18 @@ final class Acquisition {
                 return Grant.of(reply);
             }
         }
+    }
+
+    /** Returns how long the next poll may wait for the lock. */
+    private long awaitNextPoll(long sentMs) throws InterruptedException {
+        // This leaves time for a failover before the queue position expires.
+        long longPollMs = Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
+        if (lacksPermit) {
+            permit.await(Math.min(sentMs + Math.min(SHORT_POLL_INTERVAL_MS, longPollMs), waitEndMs) - Time.now(), stop);
+        }
+        lacksPermit = !permit.request();
+        needsConnection &= !lacksPermit;
+        return needsConnection ? Request.SHORT_POLL_MS : longPollMs;
     }
 
     private Reply send(long pollMs) throws InterruptedException {
@@ -108,7 +127,9 @@ final class Acquisition {
         Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
                 Request.hedgeMsFor(options.expectedTtlMs()), needsConnection);
         isLongPoll = request.isLongPoll();
-        Call call = Call.startAcquire(gateways, request, callEndMs - Time.now(), !wasQueued, options.isCampaign);
+        Call call = lacksPermit && wasQueued
+                ? Call.startWithoutPermit(gateways, request, callEndMs - Time.now(), options.isCampaign)
+                : Call.startAcquire(gateways, request, callEndMs - Time.now(), !wasQueued, options.isCampaign);
         Reply reply;
         try {
             reply = call.await(stop);

@@ -34,12 +34,20 @@ final class Attempt {
 
     /** Returns false if the attempt must be sent as a single request. */
     boolean joinBatch() {
-        if (!request.canBeBatched() || !target.batcher.add(this)) {
-            return false;
+        return countIf(request.canBeBatched() && target.batcher.add(this));
+    }
+
+    /** Returns false if the long poll cannot be batched. */
+    boolean gather() {
+        return countIf(target.batcher.gather(this));
+    }
+
+    private boolean countIf(boolean isBatched) {
+        if (isBatched) {
+            load = Batcher.loadOf(request);
+            target.batcher.load += load;
         }
-        load = Batcher.loadOf(request);
-        target.batcher.load += load;
-        return true;
+        return isBatched;
     }
 
     void sendSingle(Window.Slot admitted) {

@@ -24,6 +24,8 @@ final class Batcher {
     private static final long WAIT_MS_MAX = 250;
     /** How long the next batch then waits for the first answer. */
     private static final long COMMIT_WAIT_MS = 5;
+    /** Long polls are collected for this time, which bounds the connections that their batches occupy. */
+    private static final long GATHER_MS = 200;
     /** After the status 429, no batch is sent for this time. */
     private static final long THROTTLE_PAUSE_MS = 250;
     /** After the status 429 or a failed batch, attempts are batched at any load for this time. */
@@ -38,6 +40,8 @@ final class Batcher {
 
     private final Target target;
     private final Queue<Attempt> queue = new ArrayDeque<>();
+    private final List<Attempt> gathered = new ArrayList<>();
+    private Future<?> gatherTimer; // or null
     private long lastSent; // the number of a batch
     private long lastAcknowledged; // likewise; earlier batches may be at a hung gateway, and no longer count
     private Batch awaited; // for which the queue waits, or null
@@ -55,10 +59,10 @@ final class Batcher {
 
     /**
      * The load is low for an acquire that may wait. The waiters of a contended lock would otherwise cause batches of
-     * one line, which are slower than single requests.
+     * one line, which are slower than single requests. A full window still leads to batches.
      */
     static int loadOf(Request request) {
-        return request.waitMs() > 0 ? 1 : LONE_LOAD_MAX / 2;
+        return request.waitMs() > 0 ? (LONE_LOAD_MAX - 1) / Descriptors.WINDOW_SIZE + 1 : LONE_LOAD_MAX / 2;
     }
 
     /** Returns false if the attempt must be sent as a single request. */
@@ -83,6 +87,33 @@ final class Batcher {
             sendSoon();
         }
         return true;
+    }
+
+    /** Returns false if the long poll cannot be batched. */
+    boolean gather(Attempt attempt) {
+        if (!probe.hasSucceeded()) {
+            probe.startIfDue();
+            return false;
+        }
+        Request delayed = attempt.request.waitingAtMost(attempt.request.waitMs() - GATHER_MS);
+        byte[] line = delayed.toLine();
+        if (failing || !delayed.isLongPoll() || line.length > LINE_BYTES_MAX) {
+            return false;
+        }
+        attempt.line = line;
+        gathered.add(attempt);
+        if (gatherTimer == null || gatherTimer.isDone()) {
+            gatherTimer = Threads.after(GATHER_MS, this::queueGathered);
+        }
+        return true;
+    }
+
+    private void queueGathered() {
+        queue.addAll(gathered);
+        gathered.clear();
+        if (timer == null || timer.isDone()) {
+            sendSoon();
+        }
     }
 
     void noteSingleSent() {

@@ -40,6 +40,7 @@ final class Call {
     private long validUntilMs; // of the lease that a renewal extends
     private boolean isNew; // an acquire without a queue position, which a delayed retry could lose
     private boolean needsAdmission;
+    private boolean lacksPermit;
     private boolean atLimit; // in this round through the gateways
     private int attempts;
     private int undelivered; // attempts of a release that cannot have ended the lease
@@ -81,6 +82,13 @@ final class Call {
         call.isNew = isNew;
         call.needsAdmission = isNew && !request.isLongPoll();
         call.awaitsAdmission.set(call.needsAdmission);
+        return call.submit();
+    }
+
+    /** Starts the long poll of a queued waiter. It is gathered into a batch, or else becomes a short poll. */
+    static Call startWithoutPermit(Gateways gateways, Request request, long limitMs, boolean isCampaign) {
+        Call call = new Call(gateways, request, limitMs, isCampaign);
+        call.lacksPermit = true;
         return call.submit();
     }
 
@@ -210,6 +218,14 @@ final class Call {
 
     /** Sends the request to the next target, in a batch or through its window. */
     private void attempt() {
+        if (lacksPermit && request.isLongPoll()) {
+            Attempt poll = newAttempt();
+            if (poll.gather()) {
+                track(poll);
+                return;
+            }
+            request = request.waitingAtMost(Request.SHORT_POLL_MS);
+        }
         Window window = gateways.windowFor(request);
         // A load balancer can repeat a single request on another gateway, but not a line of a batch.
         boolean staysSingle = latest != null && latest.wasAcknowledged() && attempts >= gateways.targets().size()

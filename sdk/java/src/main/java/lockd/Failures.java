@@ -35,6 +35,7 @@ final class Failures {
         if (reply.misconfigured()) {
             target.gateway().noteRefusal();
         }
+        target.gateway().resolver.noteFailure(request.fields().containsKey("token"));
         gateways.avoid(target);
         gateways.errors.report(reply.toException(request));
         if (mostInformative == null || rank(reply) >= rank(mostInformative)) {

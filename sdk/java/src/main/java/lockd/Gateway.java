@@ -15,13 +15,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
 
 /** One URL of the configuration, with its connections and the addresses of its DNS name. */
 final class Gateway {
-    private static final long LOOKUP_INTERVAL_MS = 1000;
     private static final boolean MAY_SET_HOST = maySetHost();
 
     final String url;
@@ -31,7 +29,7 @@ final class Gateway {
     final Pool forBatches;
     /** An application's wrapper may apply its headers or retries only in send(), so it never gets sendAsync(). */
     final boolean hasJdkClient;
-    volatile List<Target> addresses = List.of(); // empty unless the name has several
+    final Resolver resolver;
     volatile boolean hasAnswered; // the URL has led to lockd-web at least once
     volatile boolean closed; // the client is closed, so no probe starts
 
@@ -40,7 +38,6 @@ final class Gateway {
     private final Pool forWaiters;
     /** Waiters occupy connections for seconds, so renewals and releases have their own. */
     private final Pool forHolders;
-    private final AtomicLong nextLookupMs = new AtomicLong();
 
     Gateway(String url, Credentials credentials, Function<HttpClient.Builder, HttpClient> factory) {
         this.url = url;
@@ -57,7 +54,7 @@ final class Gateway {
         ownProxies = forWaiters.http().proxy().orElse(null);
         // With another TLS context, a connection to an address would not verify the name.
         boolean verifiesName = forWaiters.http().sslContext() == context || uri.getScheme().equals("http");
-        nextLookupMs.set(hasName && verifiesName ? 0 : Time.FOREVER_MS);
+        resolver = new Resolver(hasName && verifiesName ? this::lookUp : null);
     }
 
     Pool poolFor(Request request) {
@@ -96,23 +93,6 @@ final class Gateway {
         return message.build();
     }
 
-    /** Updates the addresses in the background. They stay as they are if the lookup fails. */
-    void lookUp() {
-        long dueMs = nextLookupMs.get();
-        if (Time.now() >= dueMs && nextLookupMs.compareAndSet(dueMs, Time.now() + LOOKUP_INTERVAL_MS)) {
-            Threads.WORKERS.execute(() -> {
-                nextLookupMs.set(Time.FOREVER_MS); // only here, because the worker may fail to start
-                try {
-                    addresses = isDirect(url) ? targetsAt(InetAddress.getAllByName(uri.getHost())) : List.of();
-                } catch (UnknownHostException ignored) {
-                    // The attempts that go to the name report this.
-                } finally {
-                    nextLookupMs.set(Time.now() + LOOKUP_INTERVAL_MS);
-                }
-            });
-        }
-    }
-
     private Reply exchange(Target target, Request request, HttpResponse.BodyHandler<String> handler) {
         long sentMs = Time.now();
         HttpResponse<String> response;
@@ -124,9 +104,10 @@ final class Gateway {
         return Reply.of(target, request, sentMs, response.statusCode(), response.body());
     }
 
-    private List<Target> targetsAt(InetAddress[] found) {
+    private List<Target> lookUp(List<Target> known) throws UnknownHostException {
+        InetAddress[] found = isDirect(url) ? InetAddress.getAllByName(uri.getHost()) : new InetAddress[0];
         List<String> urls = new ArrayList<>();
-        for (int i = 1; found.length > 1 && i <= found.length; i++) {
+        for (int i = 1; i <= found.length; i++) {
             InetAddress address = found[i % found.length]; // the name itself leads to the first, so that comes last
             String host = address instanceof Inet6Address ? "[" + address.getHostAddress() + "]"
                     : address.getHostAddress();
@@ -136,12 +117,12 @@ final class Gateway {
                 urls.add(direct);
             }
         }
-        return urls.stream().distinct().map(this::targetAt).toList();
+        return urls.stream().distinct().map(location -> targetAt(location, known)).toList();
     }
 
     /** A known address keeps its target, and thus its batcher. */
-    private Target targetAt(String location) {
-        return addresses.stream().filter(known -> known.url().equals(location)).findAny()
+    private Target targetAt(String location, List<Target> known) {
+        return known.stream().filter(target -> target.url().equals(location)).findAny()
                 .orElseGet(() -> new Target(this, location));
     }
 

@@ -7,8 +7,6 @@ import java.util.concurrent.Future;
 
 /** Chooses the target and the window of each attempt of one client. */
 final class Gateways {
-    /** Of each kind, so that a burst reuses a few connections instead of opening one for each request. */
-    private static final int SINGLE_REQUESTS_MAX = 32;
     private static final long READ_INTERVAL_MS = 1000;
 
     final List<Gateway> all;
@@ -17,10 +15,10 @@ final class Gateways {
     final Admission admission = new Admission();
     final RecentWaits recentWaits = new RecentWaits();
 
-    private final Window acquires = new Window(SINGLE_REQUESTS_MAX);
-    private final Window renewals = new Window(SINGLE_REQUESTS_MAX);
-    private final Window releases = new Window(SINGLE_REQUESTS_MAX);
-    private Target preferred; // of the next request, or null before the first; protected by this object's monitor
+    private final Window acquires = new Window(Descriptors.WINDOW_SIZE);
+    private final Window renewals = new Window(Descriptors.WINDOW_SIZE);
+    private final Window releases = new Window(Descriptors.WINDOW_SIZE);
+    private Target preferred; // of the next request; protected by this object's monitor
     private int users = 1; // the open client, its calls, observers and renewed leases; likewise
     private Future<?> readTimer; // of the credential files, or null; likewise
     private boolean closed; // owned by the event loop
@@ -29,21 +27,22 @@ final class Gateways {
         this.all = all;
         this.credentials = credentials;
         this.errors = errors;
+        this.preferred = all.get(0).byUrl;
     }
 
-    /** Returns the URLs, followed by the addresses of those that have several. */
+    /** Returns the URLs, followed by their alternative addresses. */
     List<Target> targets() {
         List<Target> targets = new ArrayList<>();
         all.forEach(gateway -> targets.add(gateway.byUrl));
-        all.forEach(gateway -> targets.addAll(gateway.addresses));
+        all.forEach(gateway -> targets.addAll(gateway.resolver.alternatives()));
         return targets;
     }
 
     synchronized Target first() {
-        if (preferred == null) {
-            preferred = targets().get(0);
-            all.forEach(Gateway::lookUp);
+        if (preferred.isAddress() && !preferred.gateway().resolver.alternatives().contains(preferred)) {
+            preferred = preferred.gateway().byUrl;
         }
+        all.forEach(gateway -> gateway.resolver.noteRequest());
         return preferred;
     }
 
@@ -56,6 +55,7 @@ final class Gateways {
     synchronized void prefer(Target target) {
         preferred = target;
         target.gateway().hasAnswered = true;
+        target.gateway().resolver.noteAnswer();
     }
 
     /** Directs further requests away from a target that has failed. */
@@ -63,7 +63,6 @@ final class Gateways {
         if (target.equals(preferred)) {
             preferred = after(target);
         }
-        target.gateway().lookUp();
     }
 
     /** Ends the probes. The connections are closed when the last call has ended and no lease is renewed. */

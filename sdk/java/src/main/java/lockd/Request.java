@@ -56,6 +56,10 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         return new Request(kind, query, 0, HEDGE_MS_MAX);
     }
 
+    Request waitingAtMost(long ms) {
+        return new Request(kind, fields, Math.min(waitMs, ms), hedgeMs, single);
+    }
+
     boolean isFromHolder() {
         return kind == Kind.RENEW || kind == Kind.CHANGE || kind == Kind.RELEASE;
     }

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {waitFor} = require('./cancellation');
+const {LONG_POLLS_MAX} = require('./descriptors');
+
+// All clients share these, like the descriptors.
+/** @type {Set<PollPermit>} */
+const granted = new Set();
+/** @type {Set<PollPermit>} in the order of arrival */
+const queue = new Set();
+
+/** Lets a waiter occupy its own connection with long polls. Permits are granted in the order of the waiters. */
+class PollPermit {
+  /** @type {((value?: unknown) => void) | undefined} */
+  #onGrant;
+
+  /** Returns whether the permit is granted. Otherwise it stays queued until release(). */
+  request() {
+    if (!granted.has(this)) (granted.size < LONG_POLLS_MAX ? granted : queue).add(this);
+    return granted.has(this);
+  }
+
+  /**
+   * Waits after request() has failed, until the permit is granted.
+   * @param {number} limitMs
+   * @param {import('./cancellation').Scope} scope
+   */
+  wait(limitMs, scope) {
+    return waitFor(new Promise(resolve => { this.#onGrant = resolve; }), limitMs, scope);
+  }
+
+  release() {
+    queue.delete(this);
+    if (!granted.delete(this) || queue.size === 0) return;
+    const [next] = queue;
+    queue.delete(next);
+    granted.add(next);
+    next.#onGrant?.();
+  }
+}
+
+module.exports = {PollPermit};
