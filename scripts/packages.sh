@@ -41,7 +41,7 @@ site) packages+=("${site[@]}") ;;
 build) ;;
 *) echo "usage: scripts/packages.sh [build|quick|all|variants|search|services|coverage|site]" >&2; exit 64 ;;
 esac
-npm_directories=(tests/redis/clients/npm tests/sdk/npm)
+npm_directories=(tests/redis/clients/npm tests/sdk/npm tests/containers/npm)
 if [[ ${1:-} =~ ^(variants|search)$ ]]; then
 	packages+=(etcd-server etcd-client python3-etcd3 gnuplot-nox)
 	npm_directories+=(bench/load/forms/npm)

@@ -51,7 +51,15 @@ redis: false
 # Up to five further names at which lockd-web answers, such as that of an Ingress.
 hosts: []
 
-# Names of secrets. Set either `setup`, or `node`, `gatewayServer` and `gatewayClient`.
+# Lets cert-manager create a CA and all certificates, and enables TLS and access rules. The optional keys are `users`
+# ([app]), and `workloads` with the user file's `subject` and `certificate` lines. usersSecret replaces that file.
+certManager: {enabled: false}
+# Arguments of `lockctl rule set`, such as "user:app see,lock". A cluster without rules gets these and its administrators
+# before any client can change it. Later changes of this value have no effect. It needs TLS. With certManager, the
+# default lets each user see and lock all names.
+initialRules: []
+
+# Names of secrets, without certManager. Set either `setup`, or `node`, `gatewayServer` and `gatewayClient`.
 tls:
   # The host directories of `lockctl setup`, under the key hosts.tar.gz. They include the users and the CRL.
   setup: ""
@@ -63,9 +71,12 @@ tls:
   users: []
   # Optional certificate revocation lists, under the key ca.crl.
   crl: ""
-  # Not secrets, but the values of node-principal in lockd.conf(5), such as spiffe://corp/lockd. Set them if the CA also
-  # serves other services, or else their certificates can act as nodes.
-  nodePrincipals: []
+  # Not a secret, but a ConfigMap with the trusted CAs under the key ca.crt. Without it, each program trusts only the
+  # ca.crt of its own secret.
+  caBundle: ""
+  # Not secrets, but the values of node-principal in lockd.conf(5). Set them if the CA also serves other services, or
+  # else their certificates can act as nodes.
+  # nodePrincipals: [spiffe://corp/lockd]
 
 # Workload identities, which lines of the user file map to users. Running gateways follow changes of both ConfigMaps.
 # Signed tokens, such as those of service accounts. The ConfigMap has the issuer's public keys under the key jwks.json.

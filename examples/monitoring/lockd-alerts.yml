@@ -275,6 +275,14 @@ groups:
           summary: "{{ $labels.instance }} rejects its changed TLS files"
           description: Renewals and revocations do not take effect. Its log gives the reason.
 
+      - alert: LockdCaMismatch
+        expr: sum by (job, cluster) (rate(lockd_ca_mismatches_total[3m])) > 0
+        for: 4m
+        labels: {severity: warning}
+        annotations:
+          summary: Connections to the nodes fail because one side does not trust the other's CA
+          description: The nodes' logs have the addresses. During a change of the CA, everybody must trust both.
+
       - alert: LockdConfigReloadFailed
         expr: lockd_config_reload_failed == 1
         for: 2m

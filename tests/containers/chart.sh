@@ -13,6 +13,7 @@ if ! command -v helm >/dev/null; then
 	}
 	PATH=$PATH:$work/conda/bin
 fi
+modules=$(tests/containers/npm/install.sh --find) || true
 export HOME=$work KUBECONFIG=$work/none
 fail() {
 	echo "FAILED: $*" >&2
@@ -102,6 +103,22 @@ for name in 'nameOverride: lockd-c' 'fullnameOverride: b-lockd-c'; do
 	[ "$(RELEASE=b render "$name")" = "$(RELEASE=b-lockd-c render '{}')" ] || fail "an object ignores $name"
 done
 
+own='node: a, gatewayServer: b, gatewayClient: c' managed='certManager: {enabled: true}'
+rules='(pod.containers[0].env | from_entries.INITIAL_RULES)'
+expect "{tls: {$own, caBundle: d}, backup: {claim: e, secret: f}}" \
+	'[.. | .sources? | values | .[][] | select(any(.items[]?; .path == "ca.crt")).name] == ["d", "d", "d"]'
+expect "tls: {$own}" "$rules == null and .Certificate == null"
+expect "{$managed, maintenance: true}" "$rules == null"
+expect "{$managed, initialRules: ['a see \$b']}" "$rules == \"a see \$\$b\""
+expect 'certManager: {enabled: true, users: [a, b], workloads: [subject = a c*]}' \
+	"$rules"' == "user:a see,lock\nuser:b see,lock" and .Service.spec.ports[1].appProtocol == "https" and
+	(.Secret.data.users | @base64d | endswith("user = b - lockd-user-b/tls.crt lockd-user-b/tls.key\nsubject = a c*\n"))'
+if [ -n "$modules" ]; then
+	render "$managed" | tests/containers/cert_manager_schemas.sh "$modules"
+else
+	echo "skipped: cert-manager's schemas, because the npm packages are not installed"
+fi
+
 mkdir -p "$work/parent"/{charts,templates}
 cp -r containers/chart "$work/parent/charts/lockd"
 echo "{apiVersion: v2, name: parent, version: 1.0.0, dependencies: [{name: lockd, version: $2, condition: lockd.enabled}]}" \
@@ -111,7 +128,7 @@ diff -I '^# Source' <(helm template b "$work/parent") <(RELEASE=b render 'ids: n
 helm lint --quiet --set lockd.enabled=false "$work/parent" || fail "a parent cannot disable the subchart"
 
 # After `helm upgrade --reuse-values`, a release lacks the defaults that its earlier chart did not have.
-later=$(printf '%s: null\n' jwt clientCa {name,fullname}Override skipUpdateCheck podLabels jobAnnotations backup)
+later=$(printf '%s: null\n' jwt clientCa {name,fullname}Override skipUpdateCheck podLabels jobAnnotations backup certManager initialRules)
 [ "$(render "$later")" = "$(render '{}')" ] || fail "the chart needs the default of a later value"
 expect '{tls: {setup: a}, jwt: {configMap: a, issuer: b, audience: null}, clientCa: {configMap: c, key: null}}' \
 	'[file("https-ca"), (pod.containers[] | option("jwt-audience"))] == ["c/ca.crt"]'
@@ -142,6 +159,14 @@ refuse 'backup: {claim: a, keep: 0}' keep
 refuse 'backup: {claim: a, secret: b}' 'remove it without TLS'
 refuse '{backup: {claim: a}, tls: {setup: a}}' 'set it with TLS'
 refuse "{backup: {claim: a}, fullnameOverride: $(printf 'a%045d' 0)}" 'too long'
+refuse "{$managed, tls: {setup: a}}" 'remove the names'
+refuse "{$managed, ids: {runAsUser: 65534}}" anonymous
+refuse 'certManager: {users: [a]}' 'set certManager.enabled'
+refuse 'certManager: {enabled: true, users: [lockd]}' 'choose another name'
+refuse '{certManager: {enabled: true, workloads: [subject = a b]}, usersSecret: c}' 'move the lines'
+refuse 'tls: {setup: a, caBundle: b}' 'other values under tls'
+refuse 'initialRules: [a see]' 'needs TLS'
+for rule in 'a see,lock' 'a read' 'a see b/*'; do refuse "{$managed, initialRules: [$rule]}" initialRules; done
 refuse 'fullnameOverride: a.b' 'host name'
 RELEASE=a.b refuse '{}' 'host name'
 echo ok

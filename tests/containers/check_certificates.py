@@ -13,7 +13,8 @@ from shell import confirm
 UID = 1000680000
 CREATE_CA = r"""openssl req -x509 -newkey rsa:3072 -noenc -keyout ca.key -out ca.crt -subj /CN=ca
 printf '[ca]\ndefault_ca=ca\ndatabase=index\ncertificate=ca.crt\nprivate_key=ca.key\ndefault_md=sha256\n' >ca.conf
-touch index"""
+touch index
+kubectl create configmap lockd-trust --from-file=ca.crt"""
 APPLY = "--dry-run=client -o yaml | kubectl apply -f -"
 PUBLISH_CRL = f"""openssl ca -config ca.conf -gencrl -crldays 9 -out ca.crl
 kubectl create secret generic lockd-crl --from-file=ca.crl {APPLY}"""
@@ -37,7 +38,7 @@ def issue_all(space: Namespace) -> None:
 
 
 def rotate_tokens(space: Namespace) -> None:
-    line = space.blocks("TLS from cert-manager")[1]
+    line = space.blocks("TLS from your own secrets")[1]
     app, reader = secrets.token_hex(16), secrets.token_hex(16)
     space.run(f"old=${{LOCKD_BEARER_TOKEN:-}} LOCKD_BEARER_TOKEN={app} reader={reader}\n"
               f"kubectl create secret generic lockd-web --from-file=users=/dev/stdin {APPLY}",
@@ -74,11 +75,11 @@ def certificates() -> None:
     space.run(f"{CREATE_CA}\n{PUBLISH_CRL}")
     issue_all(space)
     rotate_tokens(space)
-    tls = yaml.safe_load(space.blocks("TLS from cert-manager")[0])["tls"]
+    values = yaml.safe_load(space.blocks("TLS from your own secrets")[0])
+    tls = values["tls"]
     space.install(redis=True, ids={"runAsUser": UID, "runAsGroup": 0, "fsGroup": UID},
-                  clientCa=outside_ca.create(space),
+                  clientCa=outside_ca.create(space), initialRules=values["initialRules"],
                   tls={**tls, "users": [*tls["users"], "lockd-reader"], "crl": "lockd-crl"})
-    space.run(space.blocks("TLS")[0].replace("in lockd admin", f"in {UID} admin"))
     space.run(f"{LOCKCTL} rule set user:reader see")
     client.use_certificate("lockd-app", "tls")
 

@@ -44,10 +44,10 @@ def ipv6() -> None:
 def install_with_setup(name: str, **values) -> Namespace:
     """The holders of this release use the cluster IP, so it needs no pause between pods."""
     space = Namespace(name)
-    space.run(space.blocks("TLS from lockctl setup")[0])
+    space.prepare_setup()
     space.install(minReadySeconds=0, **values)
-    space.run(space.blocks("TLS")[0])
     space.client.use_certificate("lockd-certs/users/app", "user")
+    space.client.run("lockctl rule set user:app all --timeout 60s", 77)
     return space
 
 
@@ -86,7 +86,7 @@ def membership() -> None:
     space.verify_voters(3)
 
     space.run(f"lockctl setup hosts lockd-{{0..3}}.{space.headless}")
-    space.replace_pods(space.blocks("TLS from lockctl setup")[1])
+    space.replace_pods(space.blocks("TLS from lockctl setup")[2])
     space.set_values(replicas=4)
     space.replace_pods(UPGRADE + "\n" + space.blocks("Add nodes")[0])
     space.verify_voters(4)
@@ -138,12 +138,13 @@ def recovery() -> None:
     space = install_with_setup("recovery", redis=True, podSpec={"dnsPolicy": "None", "dnsConfig": {
         "nameservers": [os.environ["TEST_DNS_CACHE"]], "searches": ["cluster.local"]}})
     space.client.verify_gateways([*space.hosts, space.service], space.hosts)
+    space.client.verify_service_names('-H "Authorization: Bearer $LOCKD_BEARER_TOKEN"')
     for kind in "web", "redis":
         assert not space.run(f"kubectl exec lockd-0 -c lockd-{kind} -- find /etc/lockd -name node.key")
     check_applications(space)
     check_recovery(space)
 
-    space.expect(UPGRADE + " --set tls.setup=", "the running pods use TLS", 1)
+    space.expect(UPGRADE + " --set tls.setup=,initialRules=null", "the running pods use TLS", 1)
     space.run("helm uninstall lockd")
     confirm("the pods are gone", lambda: not space.pods())
     space.expect(UPGRADE + " --install --set replicas=1", "data-lockd-1 belongs to a larger cluster", 1)
@@ -179,7 +180,7 @@ def releases() -> None:
     space.client.verify_cooldown("second", exists=False)
     holders.verify_and_release()
 
-    space.run(space.blocks("TLS from lockctl setup")[0])
+    space.prepare_setup()
     space.expect(UPGRADE, "cannot switch to TLS", 1)
     space.run("helm uninstall lockd")
     space.install()

@@ -5,7 +5,7 @@ import re
 
 from client import Client
 from images import IMAGE, RELEASED_IMAGE
-from namespace import Namespace
+from namespace import FOR_RELEASED, Namespace
 from shell import SOURCE
 
 
@@ -50,11 +50,10 @@ def manifests() -> None:
 def overlay() -> None:
     space = Namespace("overlay")
     client = space.client
-    create, replace = space.blocks("TLS from lockctl setup")
-    create = create.replace("--without ", "--without no-anonymous,")  # The released gateway lacks the option.
-    space.run(create.replace(f",{space.service}", ""))
+    replace = space.blocks("TLS from lockctl setup")[2]
+    space.prepare_setup(FOR_RELEASED, (f",{space.service},", ","), initialRules=None)
     client.use_certificate("lockd-certs/users/app", "user")
-    check_update(space, command(space, "The same with TLS"), space.blocks("TLS")[0])
+    check_update(space, command(space, "The same with TLS"), space.blocks("Access rules")[0])
     for service in space.get("services")["items"]:
         assert {port["name"]: port.get("appProtocol") for port in service["spec"]["ports"]}["http"] == "https"
 

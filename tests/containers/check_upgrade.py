@@ -7,7 +7,7 @@ import yaml
 import backups
 from check_chart import UPGRADE
 from images import CHART_IMAGE, IMAGE, PYTHON_IMAGE
-from namespace import LOCKCTL, Namespace, is_ready
+from namespace import FOR_RELEASED, LOCKCTL, Namespace, is_ready
 from shell import SOURCE, confirm, report
 
 SIDECAR = "import socket; assert b'POST /quitquitquit' in socket.create_server(('', 15020)).accept()[0].recv(99)"
@@ -88,19 +88,16 @@ def check_larger_volumes(space: Namespace) -> None:
 
 def upgrade() -> None:
     space = Namespace("upgrade")
-    # The released gateway lacks an option that lockctl setup writes.
-    space.run(space.blocks("TLS from lockctl setup")[0].replace("--without ", "--without no-anonymous,"))
-    space.set_values(redis=True, minReadySeconds=0)
+    space.prepare_setup(FOR_RELEASED, initialRules=None, redis=True, minReadySeconds=0)
     space.run(f"mkdir released; git -C '{SOURCE}' archive 25296fa containers/chart | tar -xC released\n"
-              f"helm install lockd released/containers/chart -f lockd.yaml --set image={CHART_IMAGE} --wait\n"
-              f"for user in lockd admin; do {LOCKCTL} rule set user:$user all; done\n"
-              f"{LOCKCTL} rule set user:app see,lock")
+              f"helm install lockd released/containers/chart -f lockd.yaml --set image={CHART_IMAGE} --wait")
     space.expect("kubectl exec lockd-0 -- lockd --version", "0.7.0")
     space.client.use_certificate("lockd-certs/users/app", "user")
     holders, before = space.hold_by_service(), identities(space)
     space.replace_pods(f"helm upgrade lockd containers/chart --reuse-values --set image={IMAGE}")
     space.verify_voters(3)
     assert identities(space) == before
+    space.run(space.blocks("Access rules")[0])
     for check in check_sidecar, check_failed_update, check_refusals, check_larger_volumes:
         holders.verify()
         check(space)

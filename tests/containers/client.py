@@ -80,6 +80,14 @@ class Client:
             assert "TLS" in self.run("env -u LOCKD_TLS_CA -u LOCKD_TLS_CERT -u LOCKD_TLS_KEY lockctl ls", 69)
         report("each gateway grants a lock, and only to the user")
 
+    def verify_service_names(self, curl_options: str) -> None:
+        """The certificates and the gateways must accept each name by which a pod finds the client Service."""
+        labels = self.endpoints.split(".")
+        search = f"LOCALDOMAIN='{labels[1]}.svc.cluster.local svc.cluster.local cluster.local'"
+        for name in labels[0], ".".join(labels[:2]), self.endpoints, f"{self.endpoints}.cluster.local":
+            self.run(f"{search} lockctl --endpoints {name} --timeout 60s ls")
+            self.run(f"{search} curl -fsS {curl_options} {self.url(name)}/v1/visitor")
+
     def back_up(self, block: str) -> None:
         """Takes a backup between two changes, for verify_restore()."""
         self.start_cooldown("before-backup")

@@ -9,6 +9,7 @@ from fnmatch import fnmatch
 from pathlib import Path
 
 import images
+from check_cert_manager import managed
 from check_certificates import certificates
 from check_chart import ipv6, membership, recovery, releases, updates
 from check_compose import compose
@@ -19,7 +20,7 @@ from check_upgrade import upgrade
 from shell import Shell, report
 
 PARTS = {"images": [images.build], "podman": [image, compose], "ipv6": [ipv6], "identities": [locks],
-         "kubernetes": [updates, upgrade, membership, recovery, releases, certificates, manifests, overlay]}
+         "kubernetes": [updates, upgrade, membership, recovery, releases, certificates, managed, manifests, overlay]}
 DIAGNOSIS = """set +e
 [ -e kubeconfig ] || {{ podman ps --all; podman ps --all --quiet | xargs -r podman logs --names --tail 8; exit; }}
 kubectl -n {0} get pods -o wide; kubectl -n {0} events --types Warning | tail

@@ -12,6 +12,8 @@ from shell import SOURCE, Shell, blocks, confirm
 LOCKCTL = "kubectl exec lockd-0 -- lockctl"
 # With the default requests, the pods of all scenarios would not fit on two cores.
 RESOURCES = {kind: {"requests": {"cpu": "15m"}} for kind in ("node", "web", "redis")}
+# Released gateways lack an option that lockctl setup writes.
+FOR_RELEASED = "--without ", "--without no-anonymous,"
 
 
 class Namespace(Shell):
@@ -28,7 +30,7 @@ class Namespace(Shell):
         self.client = Client(self, self.service, os.environ["TEST_DNS"])
 
     def blocks(self, heading: str) -> list[str]:
-        return [block.replace(".locks.svc", f".{self.name}.svc") for block in blocks(heading)]
+        return [block.replace(".locks", f".{self.name}") for block in blocks(heading)]
 
     def get(self, what: str) -> dict:
         return json.loads(self.run(f"kubectl get {what} --output json"))
@@ -39,7 +41,16 @@ class Namespace(Shell):
 
     def set_values(self, **values) -> None:
         file = self.directory / "lockd.yaml"
-        file.write_text(yaml.safe_dump({**yaml.safe_load(file.read_text()), "resources": RESOURCES, **values}))
+        values = {**yaml.safe_load(file.read_text()), "resources": RESOURCES, **values}
+        file.write_text(yaml.safe_dump({key: value for key, value in values.items() if value is not None}))
+
+    def prepare_setup(self, *replacements: tuple[str, str], **values) -> None:
+        """Takes the steps for TLS from lockctl setup up to the installation, with replacements in the commands."""
+        printed, commands, _ = self.blocks("TLS from lockctl setup")
+        self.set_values(**{**yaml.safe_load(printed), **values})
+        for old, new in replacements:
+            commands = commands.replace(old, new)
+        self.run(commands.removesuffix(blocks("Kubernetes")[1].splitlines(True)[0]))
 
     def install(self, **values) -> None:
         self.set_values(**values)

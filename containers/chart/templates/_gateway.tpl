@@ -1,7 +1,7 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- /* The argument is the context with the further key kind, which is web or redis. */}}
 {{- define "lockd.gateway" }}
-{{- $tls := .Values.tls }}
+{{- $tls := include "lockd.tls" . | fromJson }}
 {{- $jwt := default dict .Values.jwt }}
 {{- $clientCa := default dict .Values.clientCa }}
 {{- $name := include "lockd.name" . }}
@@ -54,7 +54,7 @@
     {{- range ternary .Values.hosts list $web }}
     - --host={{ . }}
     {{- end }}
-    {{- if and $web .Values.noAnonymous }}
+    {{- if and $web (or .Values.noAnonymous $tls.admin) }}
     - --no-anonymous
     {{- end }}
     {{- if and $web $jwt.configMap }}
@@ -67,6 +67,11 @@
     - --{{ ternary "https" "server" $web }}-ca=/etc/lockd/client-ca/{{ $clientCa.key | default "ca.crt" }}
     {{- with $clientCa.crlKey }}
     - --{{ ternary "https" "server" $web }}-crl=/etc/lockd/client-ca/{{ . }}
+    {{- end }}
+    {{- else if $tls.admin }}
+    - --{{ ternary "https" "server" $web }}-ca=/etc/lockd/tls/ca.crt
+    {{- if $tls.crl }}
+    - --{{ ternary "https" "server" $web }}-crl=/etc/lockd/tls/ca.crl
     {{- end }}
     {{- end }}
     - --listen-metrics=*:{{ $metrics }}

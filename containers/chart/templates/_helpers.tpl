@@ -6,16 +6,16 @@
 
 {{- define "lockd.backupName" }}{{ include "lockd.name" . }}-backup{{ end }}
 
-{{- /* Empty without TLS. */}}
-{{- define "lockd.hasTls" }}{{ if or .Values.tls.setup .Values.tls.node }}true{{ end }}{{ end }}
-
 {{- /* The selector. It differs between releases, and equals that of the plain manifests for the release lockd. */}}
 {{- define "lockd.labels" }}{app.kubernetes.io/name: {{ include "lockd.name" . }}}{{ end }}
 
 {{- /* The headless Service. The kubelet expands the variable, so the plain manifests work in any namespace. */}}
 {{- define "lockd.domain" }}{{ include "lockd.name" . }}.$(NAMESPACE).svc{{ end }}
 
-{{- define "lockd.usersSecret" }}{{ .Values.usersSecret | default (print (include "lockd.name" .) "-web") }}{{ end }}
+{{- define "lockd.usersSecret" }}
+{{- $suffix := ternary "-web" "-users" (empty (default dict .Values.certManager).enabled) }}
+{{- .Values.usersSecret | default (print (include "lockd.name" .) $suffix) }}
+{{- end }}
 
 {{- define "lockd.pod" -}}
 automountServiceAccountToken: false

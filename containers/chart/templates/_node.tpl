@@ -1,6 +1,7 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- define "lockd.node" }}
-{{- $tls := .Values.tls }}
+{{- $tls := include "lockd.tls" . | fromJson }}
+{{- $rules := include "lockd.initialRules" . }}
 {{- $domain := include "lockd.domain" . -}}
 - name: lockd
   {{- include "lockd.container" . | nindent 2 }}
@@ -19,6 +20,15 @@
     {{- end }}
   {{- if or $tls.setup $tls.node }}
     - {name: LOCKD_ENDPOINTS, value: /var/lib/lockd/socket}
+    {{- if and $rules (not .Values.maintenance) }}
+    - {name: INITIAL_RULES, value: {{ replace "$" "$$" $rules | quote }}}
+  command:
+    - bash
+    - -c
+    - |
+      {{- .Files.Get "files/initial-rules.sh" | replace "\r" "" | replace "$" "$$" | trim | nindent 6 }}
+    - bash
+    {{- end }}
   args:
     - --listen-local=/var/lib/lockd/socket
     {{- if $tls.setup }}
@@ -66,13 +76,4 @@
     {{- else if $tls.node }}
     - {name: node, mountPath: /etc/lockd/tls, readOnly: true}
     {{- end }}
-{{- end }}
-
-{{- define "lockd.tlsOptions" -}}
-- --tls-ca=/etc/lockd/tls/ca.crt
-- --tls-cert=/etc/lockd/tls/tls.crt
-- --tls-key=/etc/lockd/tls/tls.key
-{{- if .Values.tls.crl }}
-- --tls-crl=/etc/lockd/tls/ca.crl
-{{- end }}
 {{- end }}

@@ -1,16 +1,35 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- /* The checks that the schema cannot express or explain. */}}
 {{- define "lockd.validate" }}
-{{- $tls := .Values.tls }}
+{{- $tls := include "lockd.tls" . | fromJson }}
 {{- $jwt := default dict .Values.jwt }}
 {{- $clientCa := default dict .Values.clientCa }}
-{{- $certificates := or $tls.node $tls.gatewayServer $tls.gatewayClient $tls.users $tls.crl }}
-{{- if and $tls.setup (or $certificates .Values.usersSecret) }}
+{{- $certificates := or $tls.node $tls.gatewayServer $tls.gatewayClient $tls.users $tls.crl $tls.caBundle }}
+{{- $certManager := default dict .Values.certManager }}
+{{- if and $tls.admin (pick .Values.tls "setup" "node" "gatewayServer" "gatewayClient" "users" | values | compact) }}
+  {{- fail "certManager creates all certificates; remove the names of their secrets under tls" }}
+{{- else if and (not $tls.admin) (or $certManager.users $certManager.workloads) }}
+  {{- fail "the values under certManager have no effect; set certManager.enabled=true, or remove them" }}
+{{- else if and $certManager.workloads .Values.usersSecret }}
+  {{- fail "usersSecret replaces the chart's user file; move the lines of certManager.workloads into it" }}
+{{- else if and $tls.setup (or $certificates .Values.usersSecret) }}
   {{- fail "tls.setup provides all certificates and users; remove usersSecret and the other values under tls" }}
 {{- else if and $certificates (not (and $tls.node $tls.gatewayServer $tls.gatewayClient)) }}
   {{- fail "the certificates are incomplete; set tls.node, tls.gatewayServer and tls.gatewayClient" }}
 {{- else if and $tls.nodePrincipals (not (or $tls.setup $tls.node)) }}
   {{- fail "tls.nodePrincipals needs TLS; set tls.setup or tls.node" }}
+{{- end }}
+{{- range $tls.userNames }}
+  {{- if regexMatch "^(admin|lockd|[0-9]+)$" . }}
+    {{- fail (printf "user:%s can be an administrator; choose another name in certManager.users" .) }}
+  {{- end }}
+{{- end }}
+{{- if include "lockd.initialRules" . }}
+  {{- if not (include "lockd.hasTls" .) }}
+    {{- fail "initialRules needs TLS; set certManager.enabled, tls.setup or tls.node" }}
+  {{- else if eq (int (default dict .Values.ids).runAsUser) 65534 }}
+    {{- fail "user 65534 is anonymous and cannot set the initial rules; change ids.runAsUser" }}
+  {{- end }}
 {{- end }}
 {{- $audience := default "" $jwt.audience }}
 {{- if ne (empty $jwt.configMap) (empty $jwt.issuer) }}
@@ -58,6 +77,8 @@
     {{- fail "the running pods use TLS, but these values do not; pass your values file with -f, or uninstall first" }}
   {{- else if and (not $hasTls) (or $tls.setup $tls.node) }}
     {{- fail "running pods cannot switch to TLS; uninstall the release, which keeps its data, and install it again" }}
+  {{- else if and $tls.admin (not (lookup "cert-manager.io/v1" "Issuer" $.Release.Namespace (print $name "-self"))) }}
+    {{- fail "the running pods and their clients trust another CA; keep the values under tls, or uninstall first" }}
   {{- end }}
 {{- else }}
   {{- if and .Release.IsUpgrade (not .Values.skipUpdateCheck) }}

@@ -1,7 +1,7 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- $backup := default dict .Values.backup }}
 {{- if $backup.claim }}
-{{- $tls := .Values.tls }}
+{{- $tls := include "lockd.tls" . | fromJson }}
 {{- $job := include "lockd.backupName" . }}
 {{- $script := "/usr/local/libexec/lockd/lockd-backup lockctl" -}}
 apiVersion: batch/v1
@@ -41,12 +41,6 @@ spec:
               persistentVolumeClaim: {claimName: {{ quote $backup.claim }}}
             {{- with $backup.secret }}
             - name: user
-              projected:
-                defaultMode: 0440
-                sources:
-                  - secret: {name: {{ quote . }}}
-                  {{- with $tls.crl }}
-                  - secret: {name: {{ quote . }}, items: [{key: ca.crl, path: ca.crl}]}
-                  {{- end }}
+              {{- include "lockd.tlsVolume" (dict "tls" $tls "secret" .) | nindent 14 }}
             {{- end }}
 {{- end }}

@@ -1,6 +1,6 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- include "lockd.validate" . }}
-{{- $tls := .Values.tls }}
+{{- $tls := include "lockd.tls" . | fromJson }}
 {{- $jwt := default dict .Values.jwt }}
 {{- $clientCa := default dict .Values.clientCa }}
 {{- $name := include "lockd.name" . }}
@@ -77,17 +77,11 @@ spec:
         {{- else if $tls.node }}
         {{- range $volume, $secret := dict "node" $tls.node "gateway-client" $tls.gatewayClient }}
         - name: {{ $volume }}
-          projected:
-            defaultMode: 0440
-            sources:
-              - secret: {name: {{ quote $secret }}}
-              {{- with $tls.crl }}
-              - secret: {name: {{ quote . }}, items: [{key: ca.crl, path: ca.crl}]}
-              {{- end }}
+          {{- include "lockd.tlsVolume" (dict "tls" $tls "secret" $secret) | nindent 10 }}
         {{- end }}
         - name: gateway-server
           secret: {secretName: {{ quote $tls.gatewayServer }}, defaultMode: 0440}
-        # The secret of a removed user must not keep the node from starting, so all are optional.
+        # The secret of a removed user must not keep the node from starting. A pod waits only for the chart's own.
         - name: users
           projected:
             defaultMode: 0440
@@ -96,7 +90,7 @@ spec:
               {{- range $tls.users }}
               - secret:
                   name: {{ quote . }}
-                  optional: true
+                  optional: {{ not $tls.admin }}
                   items: [{key: tls.crt, path: {{ . }}/tls.crt}, {key: tls.key, path: {{ . }}/tls.key}]
               {{- end }}
         {{- else }}

@@ -75,6 +75,7 @@ CASES: dict[str, tuple[str, Series, Series]] = {
     "CrlOutdated": ("a daily CRL is fetched when it is due", *contrast(CRL, "60x20", f"60x6 {DAY}x13")),
     "CrlBehind": ("a CRL is installed host by host", *contrast("b tls_missing_revocations", "1x20", "1x9 0x10")),
     "TlsReloadFailed": ("a key is copied before its certificate", *contrast("ag tls_reload_failed", "1x20", "1 0x19")),
+    "CaMismatch": ("one command uses the wrong CA", *contrast("a ca_mismatches_total", "0+9x20", "0 0 9x18")),
     "ConfigReloadFailed": ("a typing error is corrected", *contrast("ag config_reload_failed", "1x20", "1 0x19")),
     "GatewayDown": ("a reboot", {"g up": FAILS, "g gateway_cluster_reachable": VANISHES}, {"g up": RESTARTS}),
     "GatewayCutOff": ("an election", *contrast("g gateway_cluster_reachable", FAILS, BLINKS)),

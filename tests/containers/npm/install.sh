@@ -1,0 +1,1 @@
+../../redis/clients/npm/install.sh
