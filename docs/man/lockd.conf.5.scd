@@ -149,8 +149,10 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	*lockd --check-config* fails, and a reload keeps the previous list and CAs.
 
 *first-admin* (default none)
-	A principal, such as _user:admin_. While the cluster has no access rules, only this principal can change it or
-	take a backup; the others can read, and their other requests wait. Set the key on every node.
+	A principal, such as _user:admin_. While the cluster has no access rule, or only one for this principal, nobody
+	else can change it or take a backup. Other clients wait instead of being denied, and *lockctl health* warns. To
+	extend this while you set several rules, add the rule _setup:unfinished none_ second, and remove it last. Set the
+	key on every node.
 
 *share-revocations* (default yes)
 	With *yes*, the node enforces every CRL that it has read from *tls-crl* or received from another node, if a CA

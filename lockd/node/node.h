@@ -56,8 +56,7 @@ struct node_config {
 	size_t held_rows_per_page; /* a page of a session's grants ends with the request that reaches this number */
 	size_t news_per_turn;      /* clients that one iteration tells of a new leader */
 	raft_usec handshake;       /* the assumed time for one client's handshake; 0: CLIENT_LOAD_HANDSHAKE_US */
-	/* While there are no access rules, a leader takes commands only from this principal; empty: from everybody. */
-	char first_admin[LIMIT_PRINCIPAL_BYTES_MAX];
+	char first_admin[LIMIT_PRINCIPAL_BYTES_MAX]; /* as in lockd.conf(5); empty: none */
 	bool leader_lease;         /* serve reads and keep-alives by the leader's lease while it is valid */
 	bool health_reports;       /* exchange health reports, and probe an idle disk (effects.probe_disk) */
 	uint32_t machine_version_max; /* that this node applies and tells of; 0: STATE_MACHINE_VERSION_MAX */

@@ -600,10 +600,10 @@ static void request_serve(const struct request *request) {
 		request_reply(request, LOCKD_NOT_LEADER, "the node is not a member of the cluster");
 	else if (request_must_wait(request))
 		request_postpone(request);
-	else if (access_awaits_rules(request->replica, request->client) &&
+	else if (request->replica->leading && access_awaits_rules(request->replica, request->client->connection) &&
 		 (request_is_command(request->body) || request->body->body_case == CLIENT__REQUEST__BODY_BACKUP))
 		request_reply(request, admission_retry_status(request->body),
-			      "the cluster has no access rules yet; its first-admin must run 'lockctl rule set'");
+			      "the access rules are unfinished; 'lockctl health' has the remedy");
 	else if (request_is_ahead(request))
 		request_reply(request, request_status_ahead(request->replica, request->body), NULL);
 	else

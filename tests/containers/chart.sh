@@ -166,7 +166,7 @@ refuse 'certManager: {enabled: true, users: [lockd]}' 'choose another name'
 refuse '{certManager: {enabled: true, workloads: [subject = a b]}, usersSecret: c}' 'move the lines'
 refuse 'tls: {setup: a, caBundle: b}' 'other values under tls'
 refuse 'initialRules: [a see]' 'needs TLS'
-for rule in 'a see,lock' 'a read' 'a see b/*'; do refuse "{$managed, initialRules: [$rule]}" initialRules; done
+for rule in 'a see,lock' 'a read' 'a see b/*' 'a see --max-hodl 1h' "a see 'b'"; do refuse "{$managed, initialRules: [$rule]}" initialRules; done
 refuse 'fullnameOverride: a.b' 'host name'
 RELEASE=a.b refuse '{}' 'host name'
 echo ok

@@ -13,7 +13,7 @@ export PATH=$bin/lockd:$bin/cli:$PATH
 restart_with() {
 	node_kill 1 TERM
 	# shellcheck disable=SC2016,SC2034 # node_start runs this.
-	node_under=(env "INITIAL_RULES=$(printf '%s\n' "$@")" "LOCKD_CONF_DATA=$folder/node1" "LOCKD_ENDPOINTS=$folder/socket"
+	node_under=(env "INITIAL_RULES=$(printf '%s\n' "$@")" "LOCKD_ENDPOINTS=$folder/socket"
 		"XDG_CONFIG_HOME=$folder/none" bash -c 'exec bash "$0" "${@:2}"' "$script")
 	node_start 1 --listen-local "$folder/socket" || fail "node 1 does not start"
 	children+=("$(pgrep -P "${node_pid[1]}")")
@@ -28,27 +28,31 @@ rules_are() {
 echo "nobody else can change a cluster without rules"
 for i in 1 2 3; do node_start $i --groups 2 --first-admin "$self" || fail "node $i does not start"; done
 eventually lockctl health || fail "the cluster does not start"
-waits() { ! lockctl --timeout 500ms "$@" 2>"$folder/err" && grep 'no access rules yet' "$folder/err"; }
+waits() { ! lockctl --timeout 500ms "$@" 2>"$folder/err" && grep 'rules are unfinished' "$folder/err"; }
 for command in 'rule set user:app all' "backup $folder/backup" 'cluster demote 3' 'lock a --wait 500ms -- true'; do
 	# shellcheck disable=SC2086 # The command has several words.
 	eventually waits $command || fail "$command: $(<"$folder/err")"
 done
 
-echo "a faulty rule does not prevent the others"
-# shellcheck disable=SC2016 # The script must not expand it either.
-restart_with 'user:app see,lock --limit locks=9' 'user:typo see --max-hold soon' 'user:* see $(id)/'
-# shellcheck disable=SC2016
-others=(user:admin 'user:*$(id)/')
-rules_are "$self" user:app "${others[@]}"
+echo "after a faulty rule, clients keep waiting"
+lockctl lock a --timeout 10m -- true &
+early=$!
+children+=("$early")
+restart_with 'user:typo see --max-hold soon' 'user:app see,lock'
 expect_text "$folder/node1.log" "initial rule 'user:typo.*soon"
-expect_exit 0 lockctl lock a --timeout "$patience" -- true
+warns() { lockctl health 2>&1 | grep 'rules are unfinished'; }
+eventually warns || fail "health does not warn"
+expect_exit 69 lockctl show a --timeout 500ms
+
+# shellcheck disable=SC2016 # The script must not expand it either.
+prefix='$(id)/'
+restart_with 'user:app see,lock --limit locks=9' "user:* see $prefix"
+rules_are "$self" user:admin user:app "user:*$prefix"
+wait $early || fail "a client that has waited for the rules gets no lock"
 expect_exit 77 lockctl rule set user:app all --timeout "$patience"
 
-echo "a restart brings no rule back, unless the script was interrupted"
+echo "a restart brings no rule back"
 expect_exit 0 as_admin lockctl rule remove user:app --timeout "$patience"
 restart_with 'user:app see'
-rules_are "$self" "${others[@]}"
-touch "$folder/node1.rules-unfinished"
-restart_with 'user:app see'
-rules_are "$self" user:app "${others[@]}"
+rules_are "$self" user:admin "user:*$prefix"
 echo ok

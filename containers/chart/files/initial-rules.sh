@@ -3,7 +3,7 @@
 # Runs lockd with the given arguments. If the cluster has no access rules, it gets the administrators and the lines of
 # INITIAL_RULES. Every pod does this, because any one may be absent.
 self=user:$(id -un 2>/dev/null)
-unfinished=$LOCKD_CONF_DATA.rules-unfinished
+marker=setup:unfinished # See first-admin in lockd.conf(5).
 
 # Repeats `lockctl rule` while the cluster is unavailable, and prints the last output.
 rule() {
@@ -18,15 +18,16 @@ rule() {
 }
 
 set_rules() {
-	local output words
-	# The list is also empty if no rule applies to this user.
-	if [[ $(rule ls --json) != *'"principal"'* ]] && rule test me admin any >/dev/null; then touch "$unfinished"; fi
-	[ -e "$unfinished" ] || return
+	local others output words
+	others=$(rule ls --json | grep '"principal":' | grep -vF "\"$self\"")
+	# Only an administrator sees the rules of others.
+	[[ $others = *"\"$marker\""* ]] || { [ -z "$others" ] && rule test me admin any >/dev/null; } || return
 	while read -ra words; do
-		output=$(rule set "${words[@]}") ||
-			echo "the initial rule '${words[*]}' has failed; correct it and run 'lockctl rule set': $output" >&2
-	done <<<"$self all"$'\n'"$INITIAL_RULES"$'\nuser:admin all'
-	rm "$unfinished"
+		output=$(rule set "${words[@]}") && continue
+		echo "clients wait, because the initial rule '${words[*]}' has failed; correct initialRules: $output" >&2
+		return
+	done < <(printf '%s\n' "$self all" "$marker none" 'user:admin all' "$INITIAL_RULES")
+	rule remove $marker >/dev/null
 }
 
 # lockd does not reap children, so this one stays.

@@ -27,6 +27,8 @@
 {{- if include "lockd.initialRules" . }}
   {{- if not (include "lockd.hasTls" .) }}
     {{- fail "initialRules needs TLS; set certManager.enabled, tls.setup or tls.node" }}
+  {{- else if regexMatch `['"]` (include "lockd.initialRules" .) }}
+    {{- fail "quotes would become part of a rule; remove them from the words in initialRules" }}
   {{- else if eq (int (default dict .Values.ids).runAsUser) 65534 }}
     {{- fail "user 65534 is anonymous and cannot set the initial rules; change ids.runAsUser" }}
   {{- end }}

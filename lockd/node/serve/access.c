@@ -43,11 +43,24 @@ static bool access_is(struct state_text a, struct state_text b) {
 	return a.n == b.n && (a.n == 0 || memcmp(a.bytes, b.bytes, a.n) == 0);
 }
 
-bool access_awaits_rules(const struct replica *replica, const struct client *client) {
+static bool access_is_named(struct state_text principal, const char *name) {
+	return access_is(principal, (struct state_text){(const uint8_t *)name, (uint32_t)strlen(name)});
+}
+
+bool access_rules_are_unfinished(const struct state *state, const char *first_admin) {
+	static const uint8_t marker[] = "setup:unfinished";
+	struct state_rule rule = {.principal = {marker, sizeof marker - 1}};
+
+	return *first_admin &&
+	       (state_has_rule(state, &rule) || !state_next_rule(state, NULL, &rule) ||
+		(access_is_named(rule.principal, first_admin) && !state_next_rule(state, &rule, &rule)));
+}
+
+bool access_awaits_rules(const struct replica *replica, node_connection connection) {
 	const char *admin = replica->node->config.first_admin;
 
-	return *admin && replica->leading && !state_has_rules(replica->state) &&
-	       !access_is(access_name_of(client), (struct state_text){(const uint8_t *)admin, (uint32_t)strlen(admin)});
+	return access_rules_are_unfinished(replica->state, admin) &&
+	       !access_is_named(access_principal(replica, connection), admin);
 }
 
 static bool access_is_owner(const struct replica *replica, struct state_text principal, state_session_id id) {
@@ -134,7 +147,7 @@ void access_refuse(const struct replica *replica, node_connection connection, ui
 }
 
 void access_deny(struct replica *replica, node_connection connection, uint64_t id, const Client__Request *request) {
-	if (group_sync_rules_are_stale(replica)) {
+	if (group_sync_rules_are_stale(replica) || access_awaits_rules(replica, connection)) {
 		client_reply_status(replica->node, connection, id, admission_retry_status(request), NULL);
 		return;
 	}
@@ -191,7 +204,6 @@ void access_list_rules(struct replica *replica, const struct query *query, const
 /* A client may ask about another principal only if it may change the rules of the deciding prefix. */
 void access_decide(struct replica *replica, const struct query *query, const Client__Access *access) {
 	struct state_text asker = access_principal(replica, query->asker.connection);
-	static const char nobody_known[] = "anybody";
 	struct state_text principal = access->principal.len > 0 ? access_text(access->principal) : asker;
 	Client__Reply reply = read_begin_reply(replica, query->level);
 	Client__Decision decision = CLIENT__DECISION__INIT;
@@ -199,7 +211,7 @@ void access_decide(struct replica *replica, const struct query *query, const Cli
 	struct state_rule rule = {0};
 	Record__Rule *rows;
 
-	if (access_is(principal, (struct state_text){(const uint8_t *)nobody_known, sizeof nobody_known - 1}))
+	if (access_is_named(principal, "anybody"))
 		principal = (struct state_text){0};
 	state_get_access(replica->state, principal, access_text(access->name), &found);
 	if (!access_is(principal, asker) && !state_may_rule(replica->state, asker, found.prefix)) {

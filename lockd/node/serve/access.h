@@ -20,8 +20,9 @@ struct state_text access_principal(const struct replica *replica, node_connectio
 bool access_may_see(const struct replica *replica, node_connection connection, ProtobufCBinaryData name);
 /* Whether the client may manage members, backups and the sessions of other principals. */
 bool access_may_administer(const struct replica *replica, node_connection connection);
-/* Whether the client must wait until `first_admin` has set a rule. */
-bool access_awaits_rules(const struct replica *replica, const struct client *client);
+/* See first-admin in lockd.conf(5). While the rules are unfinished, the clients of other principals must wait. */
+bool access_rules_are_unfinished(const struct state *state, const char *first_admin);
+bool access_awaits_rules(const struct replica *replica, node_connection connection);
 /* An anonymous session is open to every client that knows its ID, as all sessions are when there are no rules. */
 bool access_owns(const struct replica *replica, node_connection connection, state_session_id session);
 

@@ -9,6 +9,7 @@
 
 #include "lockd/io/logging/log.h"
 #include "lockd/io/network/address.h"
+#include "lockd/node/serve/access.h"
 #include "lockd/server/cluster_check.h"
 
 #include <stdarg.h>
@@ -115,6 +116,12 @@ static void check(struct ignored_settings *settings, const struct node *node, co
 		check_own_line(settings, &member,
 			       now - settings->led_at > LEADERLESS_ELECTIONS * config->node.timing.election_max);
 	}
+	if (first.raft.leader == config->node.node &&
+	    access_rules_are_unfinished(node_state(node, NODE_GROUP_MEMBERS), config->node.first_admin))
+		warn(settings,
+		     "clients wait, because first-admin is set and the access rules are unfinished; as %s, "
+		     "run 'lockctl rule set' for each user, and remove any rule for setup:unfinished",
+		     config->node.first_admin);
 	check_other_lines(settings, peers);
 }
 

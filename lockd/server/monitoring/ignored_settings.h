@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns of settings that have no effect, because the replicated log has another value. The warnings go to the node's
+/* Warns of settings that conflict with the replicated log, which usually overrides them. The warnings go to the node's
  * log and to its status. */
 #ifndef LOCKD_SERVER_MONITORING_IGNORED_SETTINGS_H
 #define LOCKD_SERVER_MONITORING_IGNORED_SETTINGS_H

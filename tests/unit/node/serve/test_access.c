@@ -697,6 +697,7 @@ static void test_access__only_the_first_admin_changes_a_cluster_without_rules(vo
 		if (need != NOTHING && need != SEE && need != SEE_ALL && need != BE_SOMEBODY)
 			assert_int_equal(ask(&scene, PROBE, &body.request), LOCKD_BUSY);
 	}
+	assert_int_equal(set_rule(&scene, ROOT, "user:root", STATE_MAY_ALL, ""), LOCKD_OK);
 	assert_int_equal(set_rule(&scene, HOLDER, "anybody", STATE_MAY_ALL, ""), LOCKD_BUSY);
 	assert_int_equal(set_rule(&scene, ROOT, "anybody", STATE_MAY_ALL, ""), LOCKD_OK);
 	assert_int_equal(set_rule(&scene, PROBE, "user:root2", STATE_MAY_ALL, ""), LOCKD_OK);
