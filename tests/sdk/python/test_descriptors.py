@@ -4,6 +4,9 @@ import asyncio
 import unittest
 
 from gateway_fixture import LONG_TTL, GatewayTest
+from lockd.core.clock import now
+from lockd.web import waiters as local
+from lockd.web.descriptors import Budget
 from lockd.web.window import Window
 
 PROLOGUE = """
@@ -82,6 +85,16 @@ class Waiters(GatewayTest):
                     lease.renew(timeout=25)  # before idle connections are closed
                     lease.release(timeout=PATIENCE)
             """, first=PROLOGUE)
+
+
+class LocalOrder(unittest.IsolatedAsyncioTestCase):
+    async def test_an_answer_from_before_a_pause_confirms_no_position(self):
+        queues = local.Waiters(budget := Budget())
+        self.addCleanup(budget.update, False)
+        with queues.enter("a", 600) as paused, queues.enter("a", 600) as other:
+            for waiter, age in (paused, 601), (other, 0), (paused, 0), (other, 0):
+                queues.note_queued(waiter, now() - age)
+            self.assertEqual(list(queues._first("a", 2)), [other, paused])
 
 
 class Lanes(unittest.TestCase):

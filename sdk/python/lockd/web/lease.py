@@ -150,7 +150,7 @@ class RemoteLease:
     async def _await_next_poll(self, waiter: Waiter, last: Call, last_wait: float, until: float) -> bool:
         """Return whether it is a long one."""
         waiters = self.engine.waiters
-        waiters.note_queued(waiter)
+        waiters.note_queued(waiter, last.sent + last_wait)
         if waiters.choose_poll(waiter):
             await asyncio.sleep(last.sent + min(last_wait, BACKOFF_MIN) - now())
             return True

@@ -97,11 +97,12 @@ class Waiters:
         finally:
             backlog.pop(waiter, None)
 
-    def note_queued(self, waiter: Waiter) -> None:
+    def note_queued(self, waiter: Waiter, poll_end: float) -> None:
+        """After a pause of this process, an answer can be much older than its arrival, but not than `poll_end`."""
         queue = self._queues.setdefault(waiter.name, collections.OrderedDict())
         if now() - waiter.answered_at > waiter.queue_ttl:  # the cluster has queued it again
             queue.pop(waiter, None)
-        queue[waiter], waiter.answered_at = None, now()
+        queue[waiter], waiter.answered_at = None, min(now(), poll_end)
 
     def choose_poll(self, waiter: Waiter) -> bool:
         """Return whether the next poll of a queued waiter may be a long one."""
