@@ -7,7 +7,7 @@ import yaml
 import backups
 from check_chart import UPGRADE
 from images import CHART_IMAGE, IMAGE, PYTHON_IMAGE
-from namespace import FOR_RELEASED, LOCKCTL, Namespace, is_ready
+from namespace import FOR_RELEASED, Namespace, is_ready
 from shell import SOURCE, confirm, report
 
 SIDECAR = "import socket; assert b'POST /quitquitquit' in socket.create_server(('', 15020)).accept()[0].recv(99)"
