@@ -105,10 +105,10 @@ static uint64_t mismatch_key(const struct lockd_protection *tls) {
 }
 
 static void write_mismatch(char *text, const struct reports *nodes) {
-	warnings_append(text, "connections to ");
+	warnings_append(text, "client connections to ");
 	append_nodes(text, nodes);
 	warnings_append(text, " fail because one side does not trust the other's CA; the node's log has the addresses; "
-			      "after a change of the CA, give nodes, gateways and clients a bundle with both CAs");
+			      "give your gateways and clients the current CA, and renew their certificates");
 }
 
 static uint64_t revocations_key(const struct lockd_protection *tls) {

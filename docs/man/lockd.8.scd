@@ -1099,7 +1099,7 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Times that this node rejected a peer with a rolled-back or cloned data directory.
 
 *lockd_ca_mismatches_total* (counter)
-	TLS handshakes that failed because one side did not trust the other's CA.
+	TLS handshakes with clients that failed because one side did not trust the other's CA.
 
 *lockd_log_lines_dropped_total* (counter)
 	Log lines that were dropped because standard error was blocked or failed. See LOGGING.

@@ -281,7 +281,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Connections to the nodes fail because one side does not trust the other's CA
-          description: The nodes' logs have the addresses. During a change of the CA, everybody must trust both.
+          description: The nodes' logs have the addresses. Give your clients the current CA, and renew their certificates.
 
       - alert: LockdConfigReloadFailed
         expr: lockd_config_reload_failed == 1

@@ -20,7 +20,7 @@ enum metrics_counter {
 	METRICS_SNAPSHOTS_RECEIVED,
 	METRICS_OLD_COPIES, /* HELLOs refused since their data folder is an older copy of itself, or one of a folder in
 			       use */
-	METRICS_CA_MISMATCHES, /* TLS handshakes in which one side did not trust the CA of the other */
+	METRICS_CA_MISMATCHES, /* client handshakes in which one side did not trust the CA of the other */
 	METRICS_COUNTERS
 };
 

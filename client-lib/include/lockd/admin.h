@@ -111,7 +111,7 @@ struct lockd_protection {
 	uint32_t long_iteration_ms;      /* 0: none */
 	/* Warnings about the node's settings that the replicated log overrides, one per line; also set without TLS. */
 	const char *ignored_settings; /* NULL or empty: none */
-	int ca_mismatch;              /* in a TLS handshake of the last 30 s, one side did not trust the other's CA */
+	int ca_mismatch;              /* in the last 30 s, a client's handshake failed because of an untrusted CA */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

@@ -314,7 +314,7 @@ static void write_transport(const struct metrics *metrics, FILE *out) {
 	write_counter(out, "lockd_old_copies_refused_total",
 		      "Peers refused because their data directory was rolled back or is a copy of one in use.",
 		      metrics->counters[METRICS_OLD_COPIES]);
-	write_counter(out, "lockd_ca_mismatches_total", "TLS handshakes in which one side did not trust the other's CA.",
+	write_counter(out, "lockd_ca_mismatches_total", "Client handshakes that failed because of an untrusted CA.",
 		      metrics->counters[METRICS_CA_MISMATCHES]);
 	write_counter(out, "lockd_log_lines_dropped_total",
 		      "Log lines dropped because standard error was blocked or failed.",
