@@ -33,13 +33,21 @@ final class Resolver {
         return (found.size() > 1 || Time.now() >= outageFromMs) && Time.now() < expiryMs ? found : List.of();
     }
 
-    void noteRequest() {
-        refresh(REFRESH_INTERVAL_MS);
+    /**
+     * After an idle time, the lookup follows the request. If it ran beside that of the HTTP client, one of them could
+     * get the expired entry of the JVM's cache while the other is removing it.
+     */
+    synchronized void noteRequest() {
+        if (found.isEmpty() || Time.now() < expiryMs) {
+            refresh(REFRESH_INTERVAL_MS);
+        }
     }
 
     synchronized void noteAnswer() {
         if (Time.now() < expiryMs) {
             expiryMs = Time.now() + LIFETIME_MS;
+        } else if (!found.isEmpty()) {
+            refresh(REFRESH_INTERVAL_MS);
         }
     }
 
