@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Stands in for cert-manager: openssl writes the missing secrets of a namespace's Certificates."""
+"""A fake of cert-manager: openssl writes the missing secrets of a namespace's Certificates."""
 import contextlib
 import json
 import threading
