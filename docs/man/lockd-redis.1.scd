@@ -58,30 +58,11 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 	Certificate revocation lists (CRLs) for users' client certificates, in PEM format. Include the list of every CA in
 	the chain.
 
-*--endpoints* _LIST_
-	The nodes to connect to, as _HOST:PORT,HOST:PORT_. The default is that of *lockctl*(1).
-
-*--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_, *--tls-crl* _FILE_
-	The CA, client certificate, private key and CRLs for connections to the cluster, as for *lockctl*(1).
-
 *--timeout* _DURATION_
 	The time that a command may wait for the cluster, from 100ms to 20s. Default: 5s.
 
-*--log-format* _FORMAT_
-	The format of the log on standard error: *text* (the default), *plain* or *json*, as for *lockd-web*(1).
-
-*--listen-metrics* _HOST:PORT_
-	Serves Prometheus metrics at _/metrics_ on this address, without TLS or authentication. See *METRICS*.
-
-*--check-config*
-	Checks the options, the user file and all TLS files, and exits. It opens no port, so the gateway may be running.
-	See TLS FILES in *lockd-web*(1).
-
-*-h*, *--help*
-	Prints a summary of the options.
-
-*-V*, *--version*
-	Prints the version.
+These options are the same as in *lockd-web*(1): *--endpoints*, *--tls-ca*, *--tls-cert*, *--tls-key*, *--tls-crl*,
+*--log-format*, *--listen-metrics*, *--check-config*, *--help* and *--version*.
 
 # KEYS
 
@@ -96,9 +77,7 @@ between the TTL and 24 hours. *TTL* and *PTTL* subtract it.
 A lock that a session holds, that is held in shared mode or as a semaphore, or that is in cooldown, exists as a key, but
 Redis clients cannot change it. A lock that a session has only cached is recalled by an attempt to acquire it.
 
-Each command, script or transaction runs against one linearizable read of its key, and then makes at most one
-conditional change. If the lock has changed in between, the command runs again. An uncontended acquire or release skips
-the read, because the condition of its change has the same effect.
+Each command, script or transaction on one key is atomic and linearizable.
 
 Up to 64 commands of one connection run at once. Their replies keep their order, and so do the commands on one key.
 Unlike in Redis, commands on different keys can take effect in any order. A command that has several keys or changes the
@@ -158,8 +137,7 @@ connection's state, such as *SELECT* or *EXEC*, runs after all earlier ones and 
 	Fails while the instance is cut off from the cluster; see *FAILOVER*.
 
 *CLIENT ID*, *CLIENT SETNAME*, *CLIENT SETINFO*
-	The name becomes the label of the connection's locks. *SETINFO* has no effect. *CLIENT MAINT_NOTIFICATIONS*,
-	which current clients try on every connection, gets an error that is not logged.
+	The name becomes the label of the connection's locks. *SETINFO* has no effect.
 
 *INFO*, *ROLE*
 	Report a Redis 7.0.0 master without replicas. *INFO* always returns all sections.
@@ -201,17 +179,14 @@ read-only and has only these names:
 A script that uses anything else, or that causes any other refusal, ends with _REFUSED_ and changes nothing. It cannot
 catch that error. As in Redis, a script that fails by its own error keeps the changes that it has made.
 
-A script is slow if it needs more than 2000 instructions or about 2 ms; those of lock libraries are not. Slow scripts run
-one at a time and use at most half of the instance's time, so other clients wait for at most one of them. Users get
-turns in rotation. A command that has waited for its turn for four fifths of *--timeout* gets _TRYAGAIN_.
+A script is slow if it needs more than 2000 instructions or about 2 ms; those of lock libraries are not. Slow scripts
+run one at a time, user by user, in at most half of the instance's time. A command that has waited for its turn for four
+fifths of *--timeout* gets _TRYAGAIN_.
 
 Each instance has its own script cache, which is empty after a restart. Libraries send the script again when they get
 _NOSCRIPT_.
 
 # FAILOVER
-
-Give a client all instances as its Sentinels. It asks them in turn for the master, and each names itself. Locks are
-stored in the cluster, so the client can extend and release them through any instance.
 
 An instance is cut off once a read gets no answer from the cluster within *--timeout*. An idle instance reads every 2
 seconds, or once a minute if the access rules deny it. A cut-off instance names no working master, fails *PING*, and
@@ -233,8 +208,6 @@ do so if its TTL is the longest so far. Between the steps, *lockctl ls* lists th
 If an outage delays the second step beyond the claim period (2 seconds by default), the lock becomes free, and the reply
 is _UNCERTAIN_.
 
-A client that waits for Sentinel to announce a new master, such as Jedis, needs a TCP load balancer instead.
-
 # UNKNOWN OUTCOMES
 
 A command that gets no reply, or the error _UNCERTAIN_, takes effect at most once, but can do so after later commands.
@@ -243,9 +216,8 @@ It never affects a lock that was acquired or extended after one of these events:
 - The command has returned _UNCERTAIN_.
 - The instance's host has learned that the command's connection is closed. A network or a proxy can delay this.
 
-"At most once" has one exception. The leader recognizes a second copy of a request from its memory of recent changes,
-which covers a minute or 32,768 changes, and which a node can lose in a restart. If that memory lacks an acquire, a
-delayed copy of the acquire can take the lock again if the lock is free.
+"At most once" has one exception. A delayed copy of an acquire can take a free lock again once the leader has forgotten
+the original: after a minute, 32,768 changes or a restart.
 
 If the cluster does not confirm a release, the instance repeats it. It does so only for the same fencing token, so a
 repetition never frees a later holder's lock. The release thus takes effect if the cluster returns within *--timeout*
@@ -263,14 +235,11 @@ The user file has the format that *lockd-web*(1) describes under USERS. A client
 with no user name, the name _default_ or its own. With *--server-ca*, it can instead present a certificate that has
 the listed key or matches a _certificate_ line. The gateway closes the connection when that certificate expires. It
 ignores _subject_ lines, and logs failed sign-ins like *lockd-web*.
-*lockd-redis* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user.
 
 A user needs the permissions *see* and *lock* for the prefix. With access rules, only the principal that acquired a lock
 can extend or release it, so give each user a certificate for the same principal on all instances.
 
-Certificates are reloaded within two seconds of a change. The user file is reloaded within five, if it lists at least
-one user and is complete. Replace it atomically, by renaming a new file. CHANGES OF FILES AND RULES in
-*lockd-web*(1) has the details, and lists the changes that need SIGHUP or a restart.
+Changed files are reloaded automatically; see CHANGES OF FILES AND RULES in *lockd-web*(1).
 
 Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel
 commands need none. Protect bearer tokens on the network with *--server-cert*.
@@ -348,18 +317,17 @@ command got that far. The log has at most one line in 10 seconds for each kind o
 |  Script cache
 :  1024 scripts
 |  Users
-:  64
+:  256
 |  Connections
 :  8192
 
-A full script cache evicts the least recently used script of the user who has the most. It prefers scripts that came
-from *EVAL* and not from *SCRIPT LOAD*, and then those of the calling connection, if they are more than an eighth of
-that user's scripts.
+A full script cache evicts the least recently used script of the user who has the most. Scripts from *EVAL* go before
+those from *SCRIPT LOAD*.
 
-With *--users*, a reserve of 1024 connections lies above the limit. It admits a user who has less than twice what is
-left of it. Other users get _ERR max number of clients reached_ for their login or first command. Clients that have not
-logged in count as one user; at their limit, a new connection replaces their oldest one. A user's connection is never
-replaced. Without *--users*, a connection beyond the limit replaces one that is not authorized, or is refused.
+With *--users*, 1024 further connections are reserved for light users; see "Sharing a cluster" in _GUARANTEES.md_. Other
+users get _ERR max number of clients reached_ for their login or first command. Clients that have not logged in count as
+one user; at their limit, a new connection replaces their oldest one. A user's connection is never replaced. Without
+*--users*, a connection beyond the limit replaces one that is not authorized, or is refused.
 
 The limit needs 9216 open files; with less, it shrinks and a warning is logged. The full reserve needs 12288. A TLS
 handshake may take 10 seconds.
@@ -373,8 +341,7 @@ OPTIONS="--listen *:7379 --users /etc/lockd/redis-users --server-cert /etc/lockd
 LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 ```
 
-The service runs under the account _lockd-redis_, which the Debian package creates. After any other installation, create
-it with *systemd-sysusers*. Give it access to private files with *chgrp lockd-redis* and *chmod 640*.
+The service runs under the account _lockd-redis_; set it up as under SERVICE in *lockd-web*(1).
 
 # METRICS
 
@@ -393,27 +360,16 @@ _limit_
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-redis*
-	Reloads the user file and all certificates. If a file is invalid, the error is logged and its previous contents
-	stay in effect. The connections of a removed user are closed. Its locks last until they expire. Commands wait while
-	the gateway checks every user's files, so with many users let it notice a changed user file by itself.
+	Reloads the user file and all certificates. The connections of a removed user are closed. Its locks last until
+	they expire. Commands wait while the gateway checks every user's files, so with many users let it notice a changed
+	user file by itself.
 
 *SIGTERM*, *SIGINT*
 	Finishes the running commands and exits. Locks stay held.
 
-# ENVIRONMENT, FILES
+# ENVIRONMENT, FILES, EXIT STATUS
 
-*lockd-redis* reads endpoints and TLS settings from the same variables and files as *lockctl*(1).
-
-# EXIT STATUS
-
-*0*
-	Stopped by SIGTERM or SIGINT, or *--check-config* has found no error.
-
-*64*
-	An option or file is invalid.
-
-*70*
-	The server could not start.
+As for *lockd-web*(1).
 
 # EXAMPLES
 

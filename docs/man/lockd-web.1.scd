@@ -13,9 +13,8 @@ lockd-web - status page and HTTP gateway for a lockd cluster
 *lockd-web* serves a live page that shows a cluster's nodes, locks, waiters, sessions and lock history. It also provides
 a JSON API, through which any HTTP client can read this data and use leases, sessions and elections.
 
-On the page, a session ID links to the locks that the session holds or waits for. A user with write access can recall
-and revoke locks, and end cooldowns and sessions. The holders of a semaphore are revoked one by one. The number of
-_held_ locks is that of *lockctl ls*, and _grants_ counts a lock once per holder, like *lockctl top*.
+On the page, a user with write access can recall and revoke locks, and end cooldowns and sessions. _held_ counts each
+lock once, and _grants_ once per holder.
 
 *lockd-web* is an ordinary client of the cluster and stores no data. It can run on any host that reaches the nodes, and
 several instances can run at once. By default, it is read-only and listens on 127.0.0.1:7680.
@@ -65,7 +64,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 	audience, which is _lockd_ by default. See *WORKLOADS*.
 
 *--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_, *--tls-crl* _FILE_
-	The CA, client certificate, private key and CRLs for connections to the cluster, as for *lockctl*(1).
+	The CA, client certificate, private key and CRLs for connections to the cluster. The defaults are those of
+	*lockctl*(1).
 
 *--timeout* _DURATION_
 	The timeout for requests to the cluster, from 100ms to 20s. Default: 5s.
@@ -73,8 +73,7 @@ several instances can run at once. By default, it is read-only and listens on 12
 *--log-format* _FORMAT_
 	The format of the log on standard error. *text*, the default, begins each line with the time and the level,
 	except in the systemd journal, which records both itself. *plain* omits them. *json* writes one object per line,
-	with the members _time_, _level_ and _message_. If the log is not read, lines are dropped and their number is
-	logged later; see LOGGING in *lockd*(8).
+	with the members _time_, _level_ and _message_. See LOGGING in *lockd*(8).
 
 *--listen-metrics* _HOST:PORT_
 	Serves Prometheus metrics at _/metrics_ on this address, without TLS or authentication. See *METRICS*.
@@ -160,44 +159,21 @@ With *waits=true*, _/v1/lock_ adds the fields *waits*, *possible_deadlock* and *
 attributes leases and sessions to one process only if they have the same user, client address and *label*, and the label
 has the form _PROGRAM (pid PID on HOST)_.
 
-After a restart or a slot move, for example, a node may not know when an earlier event happened. The reported duration
-is then a lower bound, and *held_is_minimum*, *waited_is_minimum* or *age_is_minimum* is true. In a history that may
-lack older events, *incomplete* is true.
-
 _/v1/watch_ delays its response headers for up to 2 seconds while the watch starts.
 
 # LEASES
 
-The paths under _/v1/lease/_ address a lease by lock name and fencing token, and any instance serves them. They have the
-semantics of *lockd_lease_acquire*(3). Count *lease_ms* from when the request was *sent*.
+_/usr/local/share/doc/lockd/HTTP.md_ explains leases, sessions and load balancers. This section and the next add the rare
+cases.
 
-An acquire with *shared* requires a *request_id*, which each renewal and release must give beside the *token*. An acquire
-with *permits* and *of* uses the lock as a semaphore. The response names the *mode*: _exclusive_, _shared_ or
-_semaphore_.
-
-Each line of a batch has an *action* (_acquire_, _renew_ or _release_) and a *body*. The response acknowledges the batch,
-and then streams each request's *index*, *status* and *body*. Access rules, limits and metrics apply to each line.
-The gateway sends a space after every 200 ms without a line.
-
-To test whether a proxy buffers responses, send an empty batch with _?probe=true_. The gateway keeps that response open
-for 10 seconds, so its first line arrives earlier only if nothing buffers it.
-
-An acquire waits for *wait_ms*, by default 10 seconds. It then responds with status 202 if it has a *request_id*, and
-with _WAIT_EXPIRED_ otherwise. If the cluster does not confirm the result, the response is status 504. It comes half a
-second after the wait, which counts as at least one second, or after *--timeout* for a *wait_ms* of 0. A waiting acquire
-also gets that status when the instance shuts down.
+An acquire gets status 504 if the cluster has not answered half a second after *wait_ms*, and at the earliest after 1.5
+seconds. With a *wait_ms* of 0, the deadline is *--timeout*. A shutdown also ends waits with status 504.
 
 If clock drift during a long wait would use up more than half of the lease, an acquire with a *request_id* gets status
 202 early, and its repetition returns the grant. An acquire without an ID gets a longer *ttl_ms* instead.
 
-A client that closes the connection, or its sending side, cancels the acquire. Without a *request_id*, the request
-leaves the queue or releases the lock at once. With one, it keeps its position for the queue TTL and a grant for the
-claim period, so that a retry finds them. A release with the *request_id* in place of the *token* ends both at once.
-An acquire with a *wait_ms* of 0 is cancelled in this way only once it has taken half a second.
-
-A renewal with *ttl_ms* or *value* changes the lease. It requires the *ttl_version* of the latest response, and fails
-with _MISMATCH_ if that version is outdated. A renewal with *keep_alive* usually needs no disk write; see
-*lockd_lease_keep_alive*(3).
+Closing only the sending side of a connection also cancels an acquire. With a *wait_ms* of 0, cancellation begins after
+half a second.
 
 Repeating an acquire with the same *request_id* can also set the value and raise the TTL, but only until a renewal has
 changed the lease.
@@ -207,31 +183,15 @@ the same principal on all instances. Anonymous clients have the principal of the
 
 # SESSIONS
 
-Every request that names a session renews it. The session ends after *ttl_ms* without a request.
-
-Responses report the remaining lease as *lease_ms*. Count it from when the request was *sent*, and stop using the locks
-when it runs out. The client then stops before the locks pass to another holder, however long the response was delayed.
-
-An acquire responds within 10 seconds or a quarter of the TTL, whichever is shorter. Status 202 with *"held": false*
-means that it is still queued. Repeat the request with the returned *hold* key to keep its position. A client that
-chooses the key itself can also retry safely after a lost response.
-
-An acquire that is not repeated leaves the queue after one TTL. If it is granted before that, the session holds the lock
-like any other, and _/v1/renew_ lists it. To give up an acquire, release its *hold* key.
-
-A session works only through the instance that opened it, so a load balancer needs sticky routing. Any other instance
-responds with status 404 and _NOT_FOUND_, which says nothing about the session. If the instance stops, the session
-expires after its TTL and the client must open a new one.
+An acquire responds within 10 seconds or a quarter of the TTL, whichever is shorter.
 
 A repeated acquire must have the same names and mode (*shared*, *permits*, *of*), and no other *value*, *delay_ms* or
 *hold_ms*. Otherwise it fails with _MISMATCH_.
 
-If the client stops renewing, each lock with a lock-delay (*delay_ms*) is released with a cooldown of that length.
-
-If such a session holds locks, the gateway logs _event=expired_ with _kind=http-session_ and the fields that *lockd*(8)
-describes. _gateway_lease=lost_ means that the gateway's own session in the cluster was no longer valid, so the client
-may have been unable to renew. Lines beyond 100 in a minute, and a reserve for other users (see *LIMITS*), are
-counted in _event=expiries-omitted_, where _largest_ names the user with the most expiries.
+When a session expires with locks, each lock-delay (*delay_ms*) becomes a cooldown. The gateway logs _event=expired_
+with _kind=http-session_ and the fields of *lockd*(8). _gateway_lease=lost_ means that the gateway had lost its own
+session, so the client may have been unable to renew. Beyond 100 lines a minute and the reserve (see *LIMITS*),
+_event=expiries-omitted_ counts the expiries, and its field _largest_ names the user with the most.
 
 # HEALTH CHECK
 
@@ -239,8 +199,7 @@ _/readyz_ is for load balancers. It returns status 200 if, within the last 2.5 s
 majority of the voters, or a leader that is in contact with a majority. Otherwise, and at shutdown, it returns 503.
 A leader election, or a single Raft group without a quorum, affects all instances alike and does not fail the check.
 
-The check accepts GET and HEAD, without authentication and with any Host header or none. It reveals nothing else, and
-the request metrics omit it. While checks arrive, at any rate, the instance polls the nodes four times per second.
+The check accepts GET and HEAD, without authentication and with any Host header or none. The request metrics omit it.
 
 Do not use it as a liveness probe, or as the readiness probe of a pod that also contains a node.
 
@@ -323,7 +282,7 @@ subject = deploy system:serviceaccount:ci:*
 ```
 
 The rest of the line is one name, or a prefix followed by an asterisk. Patterns of one kind must not overlap. A pattern
-whose user is missing causes a warning, and admits no client. Gateways before 0.7.4 reject these lines and second tokens.
+whose user is missing causes a warning, and admits no client.
 
 _certificate_
 	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA
@@ -386,9 +345,8 @@ and with its environment, so that it finds the same files.
 certificate that works, and shows the result only to authenticated users. If polling fails, the reason is logged once a
 minute. If the cause is in the TLS settings, _/v1/nodes_ reports the *health* _unknown_ and the page shows the reason.
 
-The page and _/v1/nodes_ show the warnings of *lockctl health*. They name connected clients only to a caller that has
-the permission *see* for all names. They also warn about the gateway's own certificates and CAs that expire within 28
-days, and about its files that are rejected or revoked. These warnings name no other user of the gateway.
+The page and _/v1/nodes_ show the warnings of *lockctl health*, and those about the gateway's own TLS files. They name
+connected clients only to a caller with the permission *see* for all names, and never name other users of the gateway.
 
 # CHANGES OF FILES AND RULES
 
@@ -396,25 +354,14 @@ The HTTPS files, the JWKS and the users' certificates are reloaded within two se
 If a file is invalid, the error is logged once and its previous contents stay in effect. A server certificate does not
 replace the current one if it has expired, is not valid yet, or has none of its host names.
 
-The user file is reloaded when it has been unchanged for two seconds and lists at least one user. If its last line has a
-new token and no certificate, or a pattern without an asterisk, it must also end in a newline, because that line could
-be incomplete. SIGHUP and a start have none of these conditions. A rejected file is read again when its permissions
+Replace the user file atomically: write a new file with the same group and mode, and rename it, as
+*lockctl setup install* and Kubernetes do. A half-written file can remove users and end their sessions. End the file with
+a newline, or the gateway may consider its last line incomplete. A rejected file is read again when its permissions
 change, or a certificate or key that it names.
 
-Replace the user file atomically: write a new file with the same group and mode, and rename it. *lockctl setup install*
-and Kubernetes secret volumes are atomic too. If a program writes in place and pauses after a line, the users of the
-remaining lines are removed and lose their sessions.
-
-[[ *Change*
-:< *Requires*
-|  Removing the last user, or a user file that lacks the required newline
-:  SIGHUP or a restart
-|  A user file that is a pipe
-:  a restart, or SIGHUP if a named pipe has a new writer
-|  A systemd credential (*LoadCredential=*), a Kubernetes _subPath_ mount, or replacing a bind-mounted file
-:  a restart, because the gateway still sees the old file
-|  Options and environment variables, including _/etc/default/lockd-web_
-:  a restart
+Send SIGHUP to remove the last user, to load a file without the final newline, or to read a named pipe again. Restart the
+gateway to change options or variables, or a file whose replacement it cannot see: a systemd credential
+(*LoadCredential=*), a Kubernetes _subPath_ mount, a bind-mounted file or an anonymous pipe.
 
 Credentials are checked for each request, also on an open connection. An event stream ends within a second when its
 bearer token or client certificate is no longer valid. If the nodes reject the user's certificate, the stream is aborted
@@ -425,15 +372,14 @@ All users share one cached list of locks, of which each sees the part that the a
 to it within five seconds when the user's rules change or the nodes reject the user's certificate. A rule for another
 principal that hides a longer prefix applies at the latest with the next refresh, after 1 to 15 seconds.
 
-A user with a certificate gets the cached list only while some node accepts that certificate. With 64 users and 200,000
-locks, *lockd-web* needs 130 MB at its peak, as measured by _tests/web/lock_cache.sh build/release 200000_.
+A user with a certificate gets the cached list only while some node accepts that certificate.
 
 # RESTORE AND FORCED RECOVERY
 
 *lockd-web* needs no restart after *lockd restore* or *lockd recover*. It switches to the new cluster and logs a warning
 about 5 to 15 seconds after a node at one of its endpoints has a leader. Sessions of the old cluster then report
 _SESSION_EXPIRED_, and waiting lease requests get status 504. Event streams end with an _id_ from which they resume with
-a gap. The cached list of locks and the recorded leader changes are discarded.
+a gap.
 
 While its own cluster has no leader, *lockd-web* treats any other cluster at its endpoints in this way. Remove the
 address of a retired node from *--endpoints* before another cluster reuses it.
@@ -491,9 +437,9 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-web*
-	Reloads the user file, the JWKS, the users' certificates and the HTTPS files, and checks the files for the
-	cluster. Users keep their sessions if their name and file paths are unchanged. Connections and event streams
-	stay open, and only new ones get a new server certificate. An invalid file is logged and not applied.
+	Reloads the user file, the JWKS and the certificates.
+	Users keep their sessions if their name and file paths are unchanged. Connections and event streams
+	stay open, and only new ones get a new server certificate.
 
 	A removed user is rejected from then on, and the gateway ends its waits, streams, idle connections and sessions.
 	Its locks, and the sessions that hold them, last until their TTL has passed.
@@ -513,9 +459,8 @@ credentials (_Basic_, _Digest_ or _Negotiate_) in the _Authorization_ header are
 A holder on another host is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. Like the host
 name that a native client reports, this address is not verified and never affects access.
 
-The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. Lock names and values are
-treated as untrusted: the API returns them only as JSON strings, never in headers, and the page displays them as plain
-text.
+The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. The page displays lock names and
+values as plain text.
 
 # LIMITS
 
@@ -526,18 +471,17 @@ requests. When one of the following limits is reached, requests get status 503 a
 warning is logged at most every 10 seconds. The warning names the affected user and the largest one. Single requests to
 renew, release or close are always admitted.
 
-One user can fill a limit, but cannot shut out the others. Above each limit that users share lies a reserve of one
-eighth, which admits a user who has less than twice what is left of it. *lockd_gateway_limit_used* can therefore exceed
-*lockd_gateway_limit_max*. All anonymous clients count as one user.
+Each shared limit has a reserve for light users, so *lockd_gateway_limit_used* can exceed *lockd_gateway_limit_max*; see
+"Sharing a cluster" in _GUARANTEES.md_. All anonymous clients count as one user.
 
 [[ *Name*
 :< *Limit*
 |  connections
-:  16384; a new one replaces the one that has been idle longest, but the reserve spares users with few idle ones
+:  16384; a new one then replaces the one that has been idle longest, starting with users who have many idle ones
 |  waiters
 :  6144 requests that may wait for locks
 |  waiters_per_lock
-:  twice the free places for waiters, so one lock has at most 4096, and a reserve for users with few waiters
+:  two thirds of the _waiters_ that other locks leave: 4096 at most, or 2096 while 3000 requests wait for other locks
 |  streams
 :  6144 event streams
 |  watches
@@ -559,13 +503,8 @@ eighth, which admits a user who has less than twice what is left of it. *lockd_g
 
 These numbers need a limit of 17408 open files, or 20239 with 256 users at startup; with less, they shrink and a
 warning is logged. The full reserve of connections needs 24576. Idle connections are closed after 45 seconds.
-The observers of an election share one subscription to the cluster for each user.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
-
-# ENVIRONMENT, FILES
-
-*lockd-web* reads endpoints and TLS settings from the same variables and files as *lockctl*(1).
 
 # EXIT STATUS
 
@@ -584,8 +523,6 @@ The cluster's limits on locks and waiters, and deadlock detection (*unless_deadl
 lockd-web --allow-writes &
 curl -s 'http://127.0.0.1:7680/v1/locks?limit=3'
 ```
-
-_/usr/local/share/doc/lockd/HTTP.md_ has more examples.
 
 # SEE ALSO
 
