@@ -7,76 +7,13 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 # SYNOPSIS
 
 *lockctl* *lock* _NAME_... [_OPTION_...] [-- _COMMAND_...]++
-*lockctl* *ls* [_PREFIX_] [_OPTION_...]++
-*lockctl* *show* _NAME_ [_OPTION_...]++
-*lockctl* *why* _NAME_ [_OPTION_...]++
-*lockctl* *check* _NAME_ _TOKEN_ [_OPTION_...]++
-*lockctl* *singleton* _SERVICE_ [_OPTION_...]++
-*lockctl* *status* [_OPTION_...]++
-*lockctl* *health* [_OPTION_...]++
-*lockctl* *top* [_PREFIX_] [_OPTION_...]++
-*lockctl* *watch* [_PREFIX_] [_OPTION_...]++
-*lockctl* *history* _NAME_ [_OPTION_...]++
-*lockctl* *lease acquire* _NAME_ [_VALUE_] [_OPTION_...]++
-*lockctl* *lease renew* _NAME_ _TOKEN_ [_OPTION_...]++
-*lockctl* *lease run* _NAME_ _TOKEN_ [_OPTION_...] [-- _COMMAND_...]++
-*lockctl* *lease release* _NAME_ [_TOKEN_] [_OPTION_...]++
-*lockctl* *campaign* _NAME_ _VALUE_ [_OPTION_...] [-- _COMMAND_...]++
-*lockctl* *leader* _NAME_ [_OPTION_...]++
-*lockctl* *observe* _NAME_ [_OPTION_...]++
-*lockctl* *set-value* _VALUE_ [_OPTION_...]++
-*lockctl* *resign* _NAME_ [_OPTION_...]++
-*lockctl* *recall* _NAME_ [_OPTION_...]++
-*lockctl* *revoke* _NAME_ [_OPTION_...]++
-*lockctl* *wake* _NAME_ [_OPTION_...]++
-*lockctl* *session end* _SESSION_ [_OPTION_...]++
-*lockctl* *session ls* [_OPTION_...]++
-*lockctl* *backup* _FILE_ [_OPTION_...]++
-*lockctl* *cluster members* [_OPTION_...]++
-*lockctl* *cluster add* _ID_ [_OPTION_...]++
-*lockctl* *cluster remove* _ID_ [_OPTION_...]++
-*lockctl* *cluster promote* _ID_ [_OPTION_...]++
-*lockctl* *cluster demote* _ID_ [_OPTION_...]++
-*lockctl* *cluster spare* _ID_ [_OPTION_...]++
-*lockctl* *cluster replace* _OLD_ _NEW_ [_OPTION_...]++
-*lockctl* *cluster change* _CHANGE_... [_OPTION_...]++
-*lockctl* *cluster address* _ID_ [_OPTION_...]++
-*lockctl* *cluster prefer* _ID_ _PRIORITY_ [_OPTION_...]++
-*lockctl* *cluster transfer* [_ID_] [_OPTION_...]++
-*lockctl* *cluster groups* [_NAME_] [_OPTION_...]++
-*lockctl* *cluster grow* _GROUPS_ [_OPTION_...]++
-*lockctl* *cluster move* [_NAME_...] [_OPTION_...]++
-*lockctl* *cluster balance* [_OPTION_...]++
-*lockctl* *cluster copies* _COPIES_ [_OPTION_...]++
-*lockctl* *cluster recover* _GROUP_ [_OPTION_...]++
-*lockctl* *cluster resume* [_GROUP_] [_OPTION_...]++
-*lockctl* *rule set* _PRINCIPAL_ _RIGHTS_ [_PREFIX_] [_OPTION_...]++
-*lockctl* *rule remove* _PRINCIPAL_ [_PREFIX_] [_OPTION_...]++
-*lockctl* *rule ls* [_OPTION_...]++
-*lockctl* *rule test* _PRINCIPAL_ _RIGHTS_ _NAME_ [_OPTION_...]++
-*lockctl* *setup hosts* [_HOST_...] [_OPTION_...]++
-*lockctl* *setup user* _USER_ [_OPTION_...]++
-*lockctl* *setup install* _DIRECTORY_ [_OPTION_...]++
-*lockctl* *setup merge* _DIRECTORY_... [_OPTION_...]++
-*lockctl* *setup export* _DIRECTORY_ [_OPTION_...]++
-*lockctl* *cert nodes* _FILE_ [_OPTION_...]++
-*lockctl* *cert user* _NAME_... [_OPTION_...]++
-*lockctl* *cert gateway* _HOST_... [_OPTION_...]++
-*lockctl* *cert renew* [_HOLDER_...] [_OPTION_...]++
-*lockctl* *cert revoke* _HOLDER_... [_OPTION_...]++
-*lockctl* *cert reinstate* _HOLDER_... [_OPTION_...]++
-*lockctl* *cert replace-ca* _STEP_ [_OPTION_...]++
-*lockctl* *cert ls* [_OPTION_...]++
-*lockctl* *dev* [*--listen* _HOST:PORT_] [-- _COMMAND_...]++
-*lockctl* *complete* -- _WORD_...++
+*lockctl* _SUBCOMMAND_ [_ARGUMENT_...] [_OPTION_...]++
 *lockctl* *help* [_SUBCOMMAND_]++
-*lockctl* [_SUBCOMMAND_] *--help*++
 *lockctl* *--version*
 
 # DESCRIPTION
 
-*lockctl* is the command-line client for *lockd*(8). It runs commands under distributed locks, takes part in leader
-elections, and inspects and administers the cluster. For example, this command waits for the lock _deploy_, runs *make*,
+*lockctl* is the command-line client for *lockd*(8). For example, this command waits for the lock _deploy_, runs *make*,
 and releases the lock:
 
 ```
@@ -96,51 +33,44 @@ lockctl lock -- -x -- make
 lockctl show -- -x
 ```
 
-If a valid command line is probably a mistake, *lockctl* prints a warning and the corrected command to standard error,
-and then runs the command as written. Examples are a program among the lock names, a value that a space has split
-(*--once-per 20 h*), a value without its option (*lease acquire deploy 15m*), an option that is given twice, and a
-wildcard in a prefix. The corrected command shows _TOKEN_ in place of a fencing token, and _REDACTED_ in place of a word
-that looks like a credential.
+If a valid command line is probably a mistake, such as *--once-per 20 h*, *lockctl* suggests a correction on standard
+error, and then runs the command as written. The suggestion hides fencing tokens and credentials.
 
 Lock names are 1 to 512 bytes long, values at most 4096 bytes, and labels at most 256 bytes. All must be UTF-8 without
 control characters. In text output, each byte of an invisible or direction-changing character is escaped as _\\xNN_.
-Tables also escape characters that the locale cannot display. JSON output contains the original text, in UTF-8
-regardless of the locale.
+Tables also escape characters that the locale cannot display. JSON output contains the original text, in UTF-8.
+
+The guides that this page names, such as _ACCESS.md_, are installed in _share/doc/lockd_.
 
 # SUBCOMMANDS
 
 ## Locks
 
 *lock* _NAME_... [-- _COMMAND_...]
-	Acquires the lock, runs the command, and releases the lock; see *RUNNING A COMMAND*.
+	Acquires the lock, runs the command, and releases the lock; see *RUNNING A COMMAND*. Waiters are served first
+	come, first served. For a try lock, which fails with status 75 instead of waiting, add *--try*.
 
 	Without a command, *lockctl* prints the name and the fencing token on one line. It holds the lock until it
-	receives SIGINT, SIGTERM, SIGHUP or SIGQUIT, then releases it and exits with status 0. End of file on standard
-	input is ignored.
+	receives SIGINT, SIGTERM, SIGHUP or SIGQUIT, then releases it and exits with status 0. During the wait, these
+	signals make it leave the queue and terminate by the same signal.
 
-	Waiters are served first come, first served. If one of those signals arrives during the wait, *lockctl* leaves
-	the queue and terminates by that signal. A shell reports this as status 128 plus the signal number.
-
-	If standard error is a terminal, *lockctl* reports after a second why it waits: the holder and the position in
-	the queue, a cooldown, a waiting period or an outage. It reports again when the reason changes. *campaign* and
-	*lease acquire* do the same.
+	If standard error is a terminal, *lockctl* reports after a second why it waits: a holder, a cooldown or an
+	outage, for example. *campaign* and *lease acquire* do the same.
 
 	With a command, several names may be given, and all the locks are held together. They are acquired in sorted
 	order, so two such requests cannot deadlock with each other. Nested *lockctl lock* commands can deadlock, and
-	*lockctl* does not detect this. The library offers deadlock detection, which applies per Raft group; see
-	*lockd_acquire_with*(3).
+	*lockctl* does not detect this.
 
 *ls* [_PREFIX_]
-	Lists the held locks, sorted by name. With _PREFIX_, only names that begin with it are listed. The output is
-	empty if no lock is held. If a Raft group is unavailable, the list is incomplete; see *--partial*.
+	Lists the held locks, sorted by name. With _PREFIX_, only names that begin with it are listed. If a Raft group
+	is unavailable, the list is incomplete; see *--partial*.
 
-	A _HOW_ column appears if any listed lock is not a plain exclusive lock. It reads "shared by 3" for a shared
-	lock (the first holder is shown), "2 of 5 permits" for a semaphore, and "kept" for a lock that its client caches
-	between uses.
+	A _HOW_ column appears if any listed lock is not a plain exclusive lock, or if there are more than 4096 locks.
+	It reads "shared by 3" for a shared lock (the first holder is shown), "2 of 5 permits" for a semaphore, and
+	"kept" for a lock that its client caches between uses.
 
-	A long list is printed as it is read, and *--timeout* applies to each page. A list of more than 4096 locks
-	always has the _HOW_ column, because its header is printed before all rows are known. If the cluster fails
-	partway through, the exit status is 69 and JSON output is left unterminated.
+	A long list is printed as it is read, and *--timeout* applies to each page. If the cluster fails partway
+	through, the exit status is 69 and JSON output is left unterminated.
 
 *show* _NAME_
 	Shows a lock's holders and waiters. Exits with status 1 if the lock is not held.
@@ -172,13 +102,12 @@ regardless of the locale.
 
 *check* _NAME_ _TOKEN_
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
-	after the check. For safety, make the protected resource reject tokens lower than the highest it has seen.
+	after the check. See *Fencing* for a safe method.
 
 	For a semaphore, the token of any holder is accepted, but only the first 1000 holders can be checked.
 
-	Do not use *check* for cached locks (*LOCKD_CACHE*). A client that caches a lock reserves a range of tokens. It
-	takes the next token for each acquire, without telling the cluster. *check* can therefore report a current token
-	as invalid.
+	Do not use *check* for cached locks (*LOCKD_CACHE*). Their clients issue tokens without telling the cluster, so
+	*check* can report a current token as invalid.
 
 *singleton* _SERVICE_
 	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
@@ -189,12 +118,9 @@ regardless of the locale.
 ## Monitoring
 
 *status*
-	Shows each node's own view of its role, term and leader. Further columns give the heartbeat round-trip time, the
-	commit and applied indexes, the first and last log index, the index of the last checkpoint (the state on disk),
-	and the numbers of sessions and locks. _LOCKS_ covers all Raft groups and counts a lock once per holder. _LEASE_
-	is the time left on the Raft leader's lease, during which it can answer reads without contacting a majority. The
-	problems that *lockctl health* finds are reported on standard error. So is the number of nodes that can still
-	fail, if there is a problem or standard error is a terminal.
+	Shows each node's own view of its role, term, leader, log indexes, sessions and locks. _LOCKS_ covers all Raft
+	groups and counts a lock once per holder. _LEASE_ is the time for which the Raft leader can still answer reads
+	without contacting a majority. The findings of *health* appear on standard error.
 
 	JSON output also includes each node's member list. In JSON, a node's lock count covers only group 1. The
 	totals of all groups are in the field "cluster", together with the result of *lockctl health*.
@@ -204,38 +130,32 @@ regardless of the locale.
 	status 69 if no node responds, and with status 1 if nodes of different clusters respond (see SUPERSEDED CLUSTER
 	in *lockd*(8)).
 
-	Recoveries are reported on standard error. After a recovery, a group grants no locks for a *waiting period*, and
-	the report shows the remaining time. With *--json*, these groups are listed in the field "recoveries".
+	The waiting period after a recovery appears on standard error, and in the JSON field "recoveries".
 
-	_VERSION_ is the node's release and the commit that it was built from, such as _0.5.0+g1a2b3c4_. While the nodes
-	have different versions, this column is shown even on a narrow terminal.
+	_VERSION_ is the node's release and the commit that it was built from, such as _0.8.0+g1a2b3c4_.
 
-	The following columns appear only when they are relevant. Their JSON fields are always present, unless noted
-	otherwise.
+	The following columns appear only when they are relevant. Their JSON fields are present unless noted.
 
 	The _MACHINE_ and _KNOWN_ columns appear during an upgrade; see UPGRADING in *lockd*(8). _MACHINE_ is the state
-	machine version in use, and _KNOWN_ is the highest version that the node supports. The columns disappear when
-	all responding nodes use the latest version. The JSON fields are "machine_version" and "machine_version_max";
-	they are null if a node does not report them.
+	machine version in use, and _KNOWN_ is the highest version that the node supports. The JSON fields are
+	"machine_version" and "machine_version_max"; they are null if a node does not report them.
 
-	The _DISK_ column appears if a disk is full or a data directory was found corrupt. Its normal value is "ok". The
-	value "full" means that the node refuses requests until space is freed. During a repair, the column shows
-	"restoring from the other nodes". Afterwards it shows "ok, repaired N times". During and after a repair, the
-	column also describes the corruption. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
+	The _DISK_ column appears if a disk is full or a data directory was found corrupt. It shows "ok", "full" (the
+	node refuses requests), "restoring from the other nodes" or "ok, repaired N times", and describes the
+	corruption. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
 
-	The _TLS_ column appears if any node uses TLS. It also appears, as a warning, if a node without TLS is reachable
-	from other hosts. The column shows the node's TLS mode, the numbers of nodes and clients connected without TLS,
-	and the first few addresses of such clients. The JSON fields are "tls", "plain_nodes" and "plain_clients". The
-	field "open" is true if unauthenticated clients on other hosts can use the cluster.
+	The _TLS_ column appears if any node uses TLS, or if a node without TLS is reachable from other hosts. The
+	column shows the node's TLS mode, the numbers of nodes and clients connected without TLS, and the first few
+	addresses of such clients. The JSON fields are "tls", "plain_nodes" and "plain_clients". The field "open" is
+	true if unauthenticated clients on other hosts can use the cluster.
 
 	The _SPARE_ column appears if the cluster has spares (see *cluster spare*). A spare is "ready" if it responds to
 	the leader, has caught up and can write to its disk. "was a voter" means that another spare has replaced it.
 	JSON output lists them in the top-level field "spares", which is absent if there are none.
 
-	The _LEADS_ column appears if the cluster has several Raft groups, and lists the groups that the node leads (see
-	*Sharding across Raft groups*). The role, term, leader, lease, indexes and session count then describe group 1.
-	JSON output describes the remaining groups in the field "groups", which is absent if there is only one group.
-	Without *--json*, groups that have no leader are reported on standard error.
+	The _LEADS_ column appears if the cluster has several Raft groups, and lists the groups that the node leads. The
+	role, term, leader, lease, indexes and session count then describe group 1. JSON output describes the remaining
+	groups in the field "groups", which is absent if there is only one group.
 
 *health*
 	Prints "ok", "degraded" or "unavailable", how many more nodes can fail, and each problem with its remedy. See
@@ -245,6 +165,10 @@ regardless of the locale.
 	The exit status is 0 if there is no problem. It is 1 if the cluster grants locks, but a member does not count
 	towards a quorum, is being repaired or is more than 10000 log entries behind. It is 69 if no node responds, or
 	if any Raft group has no leader, cannot commit, is being recovered or is in its waiting period.
+
+	Lines that begin with "warning:" do not change the exit status. They report, for example, a certificate that
+	expires soon, or a member that is recorded at a loopback address while other members are not. Other hosts cannot
+	connect to such an address; correct it with *cluster address*. Peer and client addresses are checked separately.
 
 	With *--can-stop*, the exit status is 0 if every Raft group keeps a quorum without that node, even in a degraded
 	cluster, and 1 if not. It is 69 as above, and 64 if the node is not a member. The check takes up to 3 s in a
@@ -259,18 +183,14 @@ regardless of the locale.
 	If nodes of different clusters respond, as when old nodes run after a recovery, the exit status is never 0,
 	also with *--can-stop*. A node that has stopped serving because it is superseded does not count as responding.
 
-	With *--wait*, the check is repeated until it succeeds or the time is up.
-
 *top* [_PREFIX_]
-	Shows a live view of the nodes, with their roles and replication lag, and of the locks, with their holders, hold
-	times, remaining leases and queue lengths. Locks are sorted by the number of waiters, then by how often the
-	holder changes. If no leader responds, the last known locks stay on the screen with the age of that data. The
-	top lines show the totals of all Raft groups, the most serious problem and the leader of each group.
-	_grants_ counts a lock once per holder, whereas *ls* prints one row for each held lock.
+	Shows a live view of the nodes and locks. Locks are sorted by the number of waiters, then by how often the
+	holder changes. If no leader responds, the last known locks stay on the screen with their age. _grants_ counts a
+	lock once per holder.
 
 	The arrow keys select a lock. _Enter_ shows its holders, queue and history, and _Esc_ goes back. Press _s_ to
 	change the sort order, _/_ to search names and holders, and _q_ to quit. Set *NO_COLOR* in the environment to
-	disable colour. If the nodes reject your certificate, *top* reports the cause and exits with status 69.
+	disable colour.
 
 *watch* [_PREFIX_]
 	Prints a line for each event on a lock whose name begins with _PREFIX_. The watch survives node failures. Each
@@ -285,8 +205,8 @@ regardless of the locale.
 	For the values of _EVENT_, see the *history* subcommand. A "gap" line means that events before this cursor were
 	missed. To continue after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or
 	SIGQUIT, or until it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl*
-	reports the cursor to resume from and exits with status 70. If the nodes reject your certificate, it reports the
-	cause and exits with status 69.
+	reports the cursor to resume from and exits with status 70. A rejected certificate ends *watch* and *top* with
+	status 69.
 
 	Without *--resume*, the watch starts once it is registered with every Raft group. If that takes 2 seconds or
 	more, *lockctl* first prints a "gap" line, to warn that events since you ran the command may be missing.
@@ -381,7 +301,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Waits to be elected, then leads while the command runs. Without a command, it leads until interrupted. *lockctl*
 	resigns before it exits. Signals, exit statuses and most options are the same as for *lock*.
 
-	Without *--forever*, a candidate leads at most once. For a service, see *Options for campaign only*.
+	A candidate leads at most once. For a service, add *--forever*.
 
 	The command must stay in the foreground. If it exits with status 0 and leaves processes running, as a daemon
 	does, *lockctl* prints a warning, because these processes then run without the lock. It also warns at startup if
@@ -447,10 +367,10 @@ applications and are unrelated to the Raft leadership of the cluster.
 	switchover: repeat the command to wait again, or use *revoke* if the holder does not stop.
 
 *revoke* _NAME_
-	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
-	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
-	preserved. If the lease expires, the holder loses the other locks of its session too. Exits with status 1 if the
-	lock is not held.
+	Revokes the lock (a force unlock). The cluster asks the holder to release the lock, and rejects the holder's
+	lease renewals in the meantime. The lock becomes free when the holder releases it or the lease expires, so
+	mutual exclusion is preserved. If the lease expires, the holder loses the other locks of its session too. Exits
+	with status 1 if the lock is not held.
 
 	*revoke* does not wait for the release. It reports on standard error whether the lock is still held, and for how
 	long at most.
@@ -484,13 +404,12 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *backup* _FILE_
 	Writes a snapshot of all locks, sessions and tokens to _FILE_ while the cluster keeps serving. The snapshot is
-	consistent as of one log entry, and includes every write acknowledged before the backup started. To create a new
-	cluster from it, use *lockd restore*; see *lockd*(8).
+	consistent as of one log entry, and includes every write acknowledged before the backup started. _RECOVERY.md_
+	shows how to restore it.
 
 	The leader produces the backup, unless *--node* selects another node. That node needs disk space for a copy of
-	the state. *lockctl* verifies the data as it arrives, and shows the progress of a long backup on a terminal. At
-	the end it prints the snapshot's log index, the revision of its last change, its size and digest, the cluster ID
-	and the epoch (the high bits of the fencing tokens).
+	the state. *lockctl* verifies the data as it arrives. It prints the snapshot's log index, revision, size,
+	digest, cluster ID and epoch (the high bits of the fencing tokens).
 
 	The data is written to _FILE.partial_, which is renamed when it is complete and synced to disk. An existing
 	_FILE_ is overwritten only with *--force*, and a second concurrent backup to the same file fails. Only the owner
@@ -500,13 +419,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 	index belongs to group 1. In this case *lockctl* holds the whole backup in memory. If slots move during the
 	backup, *lockctl* retries until *--timeout*.
 
-	With *--verify*, *lockctl* checks an existing file without contacting a cluster. Status 65 means that the file
-	is corrupt or is not a backup.
-
 *cluster members*
 	Shows the leader's view of each member: role, priority, addresses, replication lag in log entries, heartbeat
-	round-trip time, time since the last response, and eligibility to lead (_FIT_). An unresponsive member is not
-	eligible.
+	round-trip time, time since the last response, and eligibility to lead (_FIT_).
 
 	The role is "leader", "voter" or "learner". During a membership change it can be "joining" or "leaving". The
 	role "returning" marks a node that is being repaired after corruption. _MACHINE_ and _KNOWN_ are reported by
@@ -514,8 +429,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	_KNOWN_. A spare has the role "learner". The column _SPARE_ appears if there is one.
 
 	A second table lists nodes that have connected and are waiting to be added. A member that lost its data
-	directory appears in both tables; remove it, then add it again. This is not necessary after corruption: the
-	member moves the corrupt files aside and is readmitted automatically.
+	directory appears in both tables; remove it, then add it again.
 
 	If no leader responds, *lockctl* shows the view of the node with the highest term and exits with status 69.
 
@@ -539,14 +453,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Makes a voter or a spare a plain learner. A node that is not a member is added as a learner.
 
 *cluster spare* _ID_
-	Makes a learner a spare, or adds a node as one. If no majority has reached a voter for *spare-after-ms* (see
-	*lockd.conf*(5)), the leader makes a spare a voter, and that voter a spare. The command is refused for a voter,
-	with a reduced replication factor, and until the leader knows that every member supports spares.
-
-	The leader swaps the two back when the old voter has been healthy for *spare-after-ms*, or longer after repeated
-	swaps. Until then, *health* prints a warning. Any subcommand that changes a role or the set of members cancels
-	all pending swaps back, and prints a warning with the commands that undo them. To keep the present roles, run
-	*cluster spare* for the old voter.
+	Makes a learner a spare, or adds a node as one. A spare replaces a failed voter automatically; see "Spares" in
+	_OPERATIONS.md_. The command is refused for a voter, with a reduced replication factor, and until the leader
+	knows that every member supports spares.
 
 *cluster replace* _OLD_ _NEW_
 	Removes _OLD_ and adds _NEW_ in a single change. _NEW_ is added even if _OLD_ is not a member. _NEW_ gets the
@@ -559,7 +468,13 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Applies up to 18 changes together. _+ID_ makes a node a voter, and _-ID_ removes it.
 
 *cluster address* _ID_
-	Records the addresses of *--peer-address* and *--client-address* for a member, and keeps its role.
+	Records the addresses of *--peer-address* and *--client-address* for a member, and keeps its role. For example,
+	if node 1 began as a single node on 127.0.0.1:
+
+	```
+	lockctl cluster address 1 --peer-address 10.0.0.1:7601 \
+		--client-address 10.0.0.1:7600
+	```
 
 *cluster prefer* _ID_ _PRIORITY_
 	Sets a node's leadership priority, from 0 to 255. The eligible voter with the highest priority becomes the
@@ -634,13 +549,12 @@ detection apply per Raft group.
 *cluster recover* _GROUP_
 	Recovers a group that has permanently lost a majority of its voters, while the other groups keep serving.
 	Requires *--yes* and the admin permission. Exits with status 64 if the group has a quorum. If group 1 has lost
-	its quorum, see FORCED RECOVERY in *lockd*(8).
+	its quorum, see _RECOVERY.md_.
 
 	The recovery ends every session that has ever used the group. Those sessions also lose their locks in other
 	groups. New fencing tokens exceed all earlier ones. Recent cooldowns may be lost. The command returns when the
-	group has a quorum again and its waiting period has begun; see WAITING PERIOD in *lockd*(8). If it times out
-	(status 69), the recovery continues in the background. Status 75 means that you must recover another group
-	first; the error names that group.
+	group has a quorum again and its waiting period has begun. If it times out (status 69), the recovery continues
+	in the background. Status 75 means that you must recover another group first; the error names that group.
 
 	Until the next membership change, the recovered group has the same voters as group 1, whatever the replication
 	factor. If a lost node returns, it discards its old replica of the group.
@@ -651,57 +565,36 @@ detection apply per Raft group.
 
 The subcommands *grow*, *move*, *balance* and *copies* wait for the change to complete, then print the same table as
 *cluster groups*. The timeout restarts whenever a move begins. If it expires (status 69) or *lockctl* is interrupted,
-the change continues in the background. A move waits while its source or target group has no quorum. If a move is
-refused, the status is 75, and the error gives the slots, the reason and the remedy. *lockd_get_layout*(3) lists the
-possible reasons.
+the change continues in the background. If a move is refused, the status is 75, and the error gives the slots, the
+reason and the remedy. *lockd_get_layout*(3) lists the possible reasons.
 
 ## Access control
 
-An access rule (ACL entry) gives a *principal*, which is a client identity, permissions on the lock names that begin
-with a prefix. If there are no rules, every client has full access. Otherwise, the cluster finds the longest rule prefix
-that matches the lock name, and considers only the rules with that prefix. The client gets the permissions of every such
-rule that matches its principal. If no rule matches, the client can neither use nor see the name.
+An access rule gives a *principal*, which is a client identity, permissions on the lock names that begin with a prefix.
+_ACCESS.md_ explains how rules combine, and how to set the first ones. For example:
+
+```
+lockctl rule set user:ci see,lock deploy/
+```
 
 *rule set* _PRINCIPAL_ _RIGHTS_ [_PREFIX_]
 	Creates a rule, or replaces the rule with the same principal and prefix. Without _PREFIX_, the rule covers all
 	names.
 
-	_PRINCIPAL_ is an identity such as _user:ann_, which a node takes from the client's certificate or Unix socket
-	connection. A trailing _\*_ matches any suffix. The special principal "anybody" matches every client, including
-	anonymous ones.
+	A trailing _\*_ in _PRINCIPAL_ matches any suffix, and "anybody" matches every client. _RIGHTS_ is "all",
+	"none", or a comma-separated list of "see", "lock", "revoke" (shown as "break") and "admin". *rule set* and
+	*rule ls* warn about rules that have no effect.
 
-	_RIGHTS_ is "all", "none", or a comma-separated list of the permissions "see", "lock", "revoke" and "admin".
-	The output and the audit log show "revoke" by its older name "break", which is also accepted. The admin
-	permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without a
-	prefix, it also allows changing membership, making backups and ending other clients' sessions.
-
-	_PREFIX_ is matched literally and has no wildcards. A new rule whose prefix ends in an asterisk is therefore
-	refused with status 64.
-
-	If a Raft group does not confirm the change, *rule set* and *rule remove* name that group and exit with status 69.
-	The group keeps its previous rules until it has caught up.
-
-	*rule set* and *rule ls* warn about rules that have no effect. For example, giving a user the rights "none" does
-	not block that user if a rule for "anybody" grants access to the same prefix. *rule set* also warns if an
-	administrator loses permissions under _PREFIX_, and prints the command that restores them.
-
-	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely,
-	connect with a certificate or through the Unix socket, and run these commands in order. Only the last one
-	restricts any client:
-
-	```
-	lockctl rule set anybody all
-	lockctl rule set user:YOUR_NAME all
-	lockctl rule set anybody see
-	```
+	The exit status is 64 if a new _PREFIX_ ends in an asterisk, 69 if a Raft group does not confirm the change, and
+	77 if you lack permission or would lock yourself out.
 
 *rule remove* _PRINCIPAL_ [_PREFIX_]
 	Removes a rule. Removing the last rule gives every client full access. Exits with status 1 if the rule does not
-	exist.
+	exist, and with 69 or 77 as *rule set* does.
 
 *rule ls*
-	Lists the rules that apply to you or that you may change. The _LOCKS_ and _WAITERS_ limits apply per Raft group.
-	A limit that is not set appears as "-" in the table and as 0 in JSON.
+	Lists the rules that apply to you or that you may change. A limit that is not set appears as "-" in the table
+	and as 0 in JSON.
 
 *rule test* _PRINCIPAL_ _RIGHTS_ _NAME_
 	Reports whether the principal has these permissions on the lock, and shows the deciding rules. To test your own
@@ -709,7 +602,7 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 ## Setting up a cluster
 
-_SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes the files.
+_SETUP.md_ shows these subcommands in order, and describes the files.
 
 *setup hosts* [_HOST_...]
 	Writes the configuration and certificates of a node, *lockd-web*(1) and *lockd-redis*(1) to _hosts/HOST_ in the
@@ -720,17 +613,22 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	Node IDs are recorded in _setup-hosts.conf_. A host gets the ID of its certificate from *cert nodes*, or else
 	the next unused one. _ID=HOST_ chooses the ID, which must be unused or belong to a revoked node.
 
-	A later run adds hosts, and updates the files of the others. Without _HOST_, and in the first run, *--also* and
-	*--days* apply to all present and future hosts; the names of a single first host stay its own. A host is left
-	out once its node certificate is revoked. Naming a host gives new keys to its revoked holders, and it keeps its
-	ID. These features for *--with* and *--without* always apply to all present and future hosts:
+	A later run adds hosts, and updates the files of the others. A host whose node certificate is revoked is left
+	out. Naming it again gives it new keys under the same ID.
+
+	*--also* and *--days* apply to the named hosts. Without _HOST_, and in the first run, they apply to all present
+	and future hosts. However, a first run with one host, such as *setup hosts n1 --also 10.0.0.1*, adds the address
+	only to that host.
+
+	These features for *--with* and *--without* apply to all present and future hosts:
 
 	- _metrics_: the node and the gateways serve metrics on the ports 7602, 7681 and 7380 after their next restart.
 	  _prometheus.yml_ in the CA directory is the scrape configuration.
-	- _no-anonymous_: after its next restart, *lockd-web* requires credentials from local clients too. This is the
-	  default only if the CA directory has no node certificates yet.
+	- _no-anonymous_: after its next restart, *lockd-web* requires credentials from local clients too.
 	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. Access rules apply to it as
-	  to any principal. This is the default only if the CA directory has no node certificates yet.
+	  to any principal.
+
+	The last two are the default if the CA directory has no node certificates yet.
 
 	No edited file is overwritten. If it needs a change, its new version gets the suffix _.new_, and causes a
 	warning until it is deleted. If it is a certificate, key, CRL or user file, the exit status is also 70. Line
@@ -752,8 +650,7 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then starts each service
 	or, if it runs, reloads it. Edited files are kept, as for *setup hosts*. It needs root.
 
-	Nodes that all lack data start an empty cluster. To replace a lost cluster, follow "Restore onto new machines" in
-	_share/doc/lockd/SETUP.md_.
+	Nodes that all lack data start an empty cluster. To replace a lost cluster, follow _RECOVERY.md_.
 
 	The gateways and _lockd-backup.timer_ are enabled when they first get a certificate, are not started while they
 	are disabled, and are stopped and disabled when that certificate is revoked. A unit that is masked or not
@@ -769,9 +666,12 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 *setup merge* _DIRECTORY_...
 	Adds the revocations, holders, renewals, choices and edited settings of other copies of the CA directory, or of
-	exports. A revocation in one copy also covers what the other has issued for the same key. Of two different
-	choices, the later one holds; a command that repeats a copy's choice does not make it later. The CA directory is
+	exports. A revocation in one copy also covers what the other has issued for the same key. The CA directory is
 	created if necessary.
+
+	If the copies disagree on an option, the later change wins. For example, copy A enables _metrics_ on Monday, and
+	copy B disables them on Tuesday. B wins even if A repeats its command on Wednesday, because that changes nothing
+	in A.
 
 	A copy is not merged, and the exit status is 64, if it has another CA, another valid key for the same holder,
 	or another version of _workloads_.
@@ -794,11 +694,11 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	for a node. They are renewed and revoked together. Creates the CA if necessary.
 
 *cert renew* [_HOLDER_...]
-	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _gateway:HOST_, _host:HOST_, _user:NAME_,
-	or "authority" for the certificate authority (CA). Without _HOLDER_, all certificates in the last third of their
-	validity period are renewed, except the CA's. Nothing is printed if none is due, so this form is suitable for
-	*cron*(8). No certificate is valid for longer than the CA, and a warning says when that shortens one. Such a
-	certificate is due by its chosen period, once the CA has been renewed.
+	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _gateway:HOST_, _host:HOST_,
+	_user:NAME_, or "authority" for the certificate authority (CA). Without _HOLDER_, all certificates in the last
+	third of their validity period are renewed, except the CA's. Nothing is printed if none is due, so this form is
+	suitable for *cron*(8). No certificate is valid for longer than the CA, and a warning says when that shortens
+	one. After you renew the CA, such a certificate is due when less than a third of its *--days* is left.
 
 *cert revoke* _HOLDER_...
 	Revokes every certificate issued to _HOLDER_, updates the revocation list, _ca.crl_, and moves the holder's
@@ -871,13 +771,10 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 ## Shell integration
 
 *complete* -- _WORD_...
-	Prints completions for the installed *bash*(1), *zsh*(1) and *fish*(1) completion scripts. The arguments are the
-	words typed after _lockctl_. The last word, which may be empty, is completed. Each output line has a completion,
-	optionally followed by a tab and a description. Status 1 tells the shell to complete a command or file name
+	Completes the last _WORD_ for the installed *bash*(1), *zsh*(1) and *fish*(1) scripts. The output is limited to
+	about 500 lines, each with a completion, and optionally a tab and a description. If more than 100 lock names
+	match, they are completed up to the next slash. Status 1 tells the shell to complete a command or file name
 	itself.
-
-	Subcommands, options, columns, lock names, sessions and nodes can be completed. If more than 100 lock names
-	match, they are completed only up to the next slash. The output is limited to about 500 lines.
 
 # OPTIONS
 
@@ -887,11 +784,10 @@ Units may be spelled out, as in _15min_. A plain number is seconds.
 be up to _24d20h_. The names of one *lock* command can have 4096 bytes together.
 
 *-h*, *--help*
-	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. You can
-	also list one family of subcommands, as in *lockctl cluster --help*.
+	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands.
 
 *-V*, *--version*
-	Print the version of *lockctl*. No subcommand is needed.
+	Print the version of *lockctl*.
 
 ## Connection options
 
@@ -929,12 +825,11 @@ See also *ENVIRONMENT* and *FILES*.
 	minimum TTL. A *--ttl* below the minimum is an error. If the minimum exceeds 10s, it also becomes the default.
 
 *-n*, *--try*
-	Fail instead of waiting for the lock.
+	Fail instead of waiting for the lock (a try lock).
 
 *-w*, *--wait* _DURATION_
-	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
-	The value _forever_ sets no limit either, but also continues the wait through any outage;
-	see *Waiting during an outage*. For *health*, see *Options for health*.
+	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*. The value
+	_forever_ sets no limit either, but also continues the wait through any outage; see *Waiting during an outage*.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -951,10 +846,9 @@ See also *ENVIRONMENT* and *FILES*.
 	whichever is shorter. Requires a command or *--listen*.
 
 *--stop-timeout* _DURATION_
-	The time between SIGTERM and SIGKILL in a planned stop: after a recall or *--max-hold*, and after *lockctl* has
-	received SIGTERM, SIGINT or SIGQUIT. It can exceed the TTL, because *lockctl* keeps renewing the lease. The
-	command is still killed before the lease expires, as in an outage or after *revoke*, and *--kill-after* after
-	*revoke --now*. The first signal to *lockctl* is not forwarded if a stop has already begun. Requires a command.
+	The time between SIGTERM and SIGKILL in a planned stop, such as a recall; see *Stopping the command*. It can
+	exceed the TTL, because *lockctl* keeps renewing the lease. The first signal to *lockctl* is not forwarded if a
+	stop has already begun. Requires a command.
 
 *--kill-mode* _MODE_
 	Which processes receive a signal first: _group_ or _mixed_; see *Stopping the command*. The default is _group_,
@@ -1044,29 +938,15 @@ See also *ENVIRONMENT* and *FILES*.
 	and 12/60 five.
 
 *--once-per* _DURATION_
-	Grant the lock at most once per _DURATION_, measured from the grant. If the command finishes sooner, the lock
-	spends the remaining time in *cooldown*. During the cooldown the lock is not granted, and waiters that also use
-	*--once-per* exit with status 75. A nightly job scheduled on every host therefore runs once, even if the hosts'
-	clocks differ. The lock is always exclusive: *--shared* and *--permits* are ignored with a warning.
+	Run the command once per _DURATION_, measured from the grant. The lock spends the rest of that time in
+	*cooldown*, even if the command fails. "Once per period" in _LANGUAGES.md_ has the rules.
 
-	The cooldown also applies if the command fails, or is stopped by *--max-hold*, *recall* or *revoke*. To let
-	another host run the job, use *--no-cooldown-on-failure* or *wake*.
+	While the lock is held, *lockctl* waits. It exits with status 75 when another host has run the job, even if that
+	run outlasted _DURATION_. With *--try*, or when *--wait* ends, any holder makes it skip the job. There is no
+	cooldown if the command cannot be started. *--shared* and *--permits* are ignored with a warning.
 
-	With *--try*, or when *--wait* ends, the job is skipped if any of its names is held, even if the holder is not
-	that job. The cooldown applies to every name. If other clients also use a lock, let the command acquire it:
-	*lockctl lock job --once-per 20h -- lockctl lock table --* _COMMAND_.
-
-	If the command runs for longer than _DURATION_, there is no cooldown. Clients that were waiting with
-	*--once-per* during such a run still exit with status 75, because the job has just run. A client that arrives
-	after the release acquires the lock.
-
-	There is also no cooldown if the command cannot be started, if the session expires or *lockctl* is killed while
-	the command runs, or if the lock is revoked with *revoke --now*. Another host can then run the job. See also
-	*An outage at the end of a job*.
-
-	If you also use *--lock-delay*, all hosts must use the same delay. When a lock is free but unavailable, *lockctl*
-	compares the length of that period with its own *--lock-delay*. If the two differ, it assumes a cooldown and skips
-	the job.
+	All hosts must use the same *--lock-delay*, because *lockctl* takes a delay of another length for a cooldown,
+	and skips the job.
 
 *--no-cooldown-on-failure*
 	Start the cooldown of *--once-per* only if the command succeeds. After a failure, or a stop by *--max-hold* or a
@@ -1115,8 +995,7 @@ JSON output always includes this information, in the field "answer".
 *--read* _LEVEL_
 	The consistency level. A "linearizable" read, the default, reflects every acknowledged write. A "session" read
 	reflects at least the revision given by *--at-least*, which allows monotonic reads. A "stale" read returns a
-	node's local state immediately, however old it is, and works without a quorum. A node that stopped just after a
-	change of the access rules must first reach a leader.
+	node's local state immediately, however old it is, and works without a quorum.
 
 *--at-least* _REVISION_
 	Wait until the node has applied this revision. Requires *--read session*. Each Raft group has its own revisions,
@@ -1154,7 +1033,7 @@ JSON output always includes this information, in the field "answer".
 	Overwrite _FILE_ if it exists. With *setup install*, accept the files of an older copy of the CA directory.
 
 *--verify*
-	Check an existing backup instead of creating one.
+	Check an existing backup without contacting a cluster. Status 65 means that it is corrupt or is not a backup.
 
 ## Options for cluster add
 
@@ -1181,11 +1060,7 @@ JSON output always includes this information, in the field "answer".
 
 *--force*
 	Move slots even if their holders could lose their locks, because the disks are slow or the target's leader lags.
-
-## Options for cluster balance
-
-*--force*
-	As for *cluster move*.
+	*cluster balance* also takes this option.
 
 ## Options for recall
 
@@ -1213,12 +1088,8 @@ JSON output always includes this information, in the field "answer".
 ## Options for rule set
 
 *--limit* _LIST_
-	Limits for each principal that matches the rule: any of _sessions=N_, _locks=N_ and _waiters=N_, separated by
-	commas. The _locks_ limit counts both held and awaited locks. Only a rule without a prefix can set limits. If
-	several rules match, the highest limit applies.
-
-	Lock and waiter limits apply per Raft group. With _locks=100_ and three groups, a principal can hold up to 300
-	locks.
+	Quotas for each matching principal, such as _sessions=200,locks=200,waiters=50_. Requires a rule without a
+	prefix.
 
 *--max-hold* _DURATION_
 	Revoke locks that are held for longer than this, in the same way as *revoke*.
@@ -1253,11 +1124,9 @@ status.
 
 ## Fencing
 
-No lock service can prevent a process that was paused beyond its lease from acting when it resumes. To protect a
-resource against this, send it *LOCKD_TOKEN*, which is higher than the tokens of the lock's previous holders. The
-resource must reject tokens lower than the highest it has seen. Scripts that do this for files, SQLite, PostgreSQL
-and Redis are installed in _share/doc/lockd/fencing_. Compare tokens as 64-bit integers, as *test*(1) does. *awk*(1),
-Lua in Redis and JavaScript use doubles, in which successive tokens are equal.
+A process that was paused beyond its lease can still act when it resumes. Send *LOCKD_TOKEN* to the protected resource,
+which must reject tokens lower than the highest it has seen; _share/doc/lockd/fencing_ has examples. Compare tokens as
+64-bit integers, as *test*(1) does. The doubles of *awk*(1), Lua in Redis and JavaScript make successive tokens equal.
 
 ## Waiting during an outage
 
@@ -1315,8 +1184,7 @@ exit status is 79, even if a later renewal succeeds.
 
 If the lease has already expired when *lockctl* runs again, as after a pause of the machine, the command receives only
 SIGKILL. An orderly stop could write old data over that of the next holder. Until the signal arrives, only fencing
-protects the resource. After *revoke --now* and *session end --now*, the command receives SIGTERM, and SIGKILL after
-*--kill-after*.
+protects the resource.
 
 ## Stopping the command
 
@@ -1347,7 +1215,7 @@ first; see *Lease expiry*.
 :< *Time limit*
 |  *recall*, *revoke*, *--max-hold*
 :  *--stop-timeout* if given, otherwise *--kill-after*
-|  *revoke --now*, failed health checks
+|  *revoke --now*, *session end --now*, failed health checks
 :  *--kill-after*
 |  The lease is running out
 :  *--kill-after*
@@ -1451,8 +1319,7 @@ most one second if a signal has ended it or its command.
 
 ## Process group and terminal
 
-The command runs in its own process group. By default, signals go to the whole group, so they also reach a script's child
-processes.
+The command runs in its own process group.
 
 If standard input and output are a terminal and *lockctl* is in the foreground, the command's group becomes the
 foreground group. In a pipeline and with *--forever*, this happens only when the command reads from the terminal or
@@ -1479,7 +1346,7 @@ These processes are not killed:
 - all but the main process, if *lockctl* and the watchdog are killed together, as by *pkill -9 lockctl*
 
 For the first and the last case, run *lockctl* as process 1 of a container or under *systemd-run --wait --pipe*, because
-every process there is killed when *lockctl* ends. For full protection, make the resource check fencing tokens.
+every process there is killed when *lockctl* ends.
 
 # THE HTTP CHECK
 
@@ -1512,18 +1379,8 @@ one request per connection. If 256 requests are incomplete, a new one replaces t
 
 # CERTIFICATES
 
-With TLS, nodes and clients authenticate each other with certificates from a common CA. These commands create a CA,
-issue certificates for the nodes in _lockd.conf_ and for two users, and print installation instructions:
-
-```
-lockctl cert nodes lockd.conf
-lockctl cert user alice backup
-```
-
-The key _lockd-certs/ca.key_ can be used to impersonate any node or user. Keep the directory on a machine that is not a
-node, and back it up. Give each node and user the files from their own directory, such as _lockd-certs/nodes/1_ or
-_lockd-certs/users/alice_. Keep all _.key_ files secret. Only *cert replace-ca* overwrites keys, and certificates are
-replaced only when they are reissued. The file _history_ records each change.
+_SECURITY.md_ shows how to create a CA and enable TLS. Keep all _.key_ files secret, above all _lockd-certs/ca.key_,
+which can impersonate any node or user. Only *cert replace-ca* overwrites keys. The file _history_ records each change.
 
 To use an existing CA, put its certificate and key in a directory as _ca.crt_ and _ca.key_, and pass that directory to
 *--dir*. If it is an intermediate CA, add the CAs above it to _ca.crt_. Each issued certificate file then contains the
@@ -1532,8 +1389,7 @@ chain. *lockctl* cannot renew an intermediate CA; ask its issuer to do so.
 With the files that *lockctl cert* generates, a node trusts only the issuing CA. To accept certificates from other CAs
 under the same root, set the nodes' *tls-ca* to the root certificate.
 
-*If a trusted CA also serves other services, first set node-principal on every node*; see *lockd.conf*(5). Otherwise
-their certificates can act as nodes, and thus as any user. The nodes of *lockctl cert* match _node:\*_.
+*If a trusted CA also serves other services, first set node-principal on every node*; see _SECURITY.md_.
 
 Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
 extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients
@@ -1559,27 +1415,14 @@ openssl x509 -req -in user.csr -copy_extensions copyall -CA ca.crt -CAkey ca.key
 
 # SINGLETONS
 
-To run a systemd service on one host at a time, install the drop-in from *singleton* on every host that has the service:
+To run a systemd service on one host at a time, install the drop-in from *singleton* on every host, as
+_recipes/singleton.md_ shows. The service _worker_, for example, then starts only on the host that holds the lock
+_services/worker_. The drop-in does not change the service's command, type, user or sandbox, so it stays valid after a
+package upgrade or *systemctl edit*. It is tested with systemd 252. The service receives the variables *LOCKD_LOCK*,
+*LOCKD_TOKEN*, *LOCKD_TOKENS* and *LOCKD_SESSION*.
 
-```
-mkdir -p /etc/systemd/system/worker.service.d
-lockctl singleton worker >/etc/systemd/system/worker.service.d/lockd.conf
-systemctl daemon-reload && systemctl restart worker
-```
-
-The service then starts only on the host that holds the lock _services/worker_. The drop-in does not change the
-service's command, type, user or sandbox, so it stays valid after a package upgrade or *systemctl edit*. It is tested
-with systemd 252. The service receives the variables *LOCKD_LOCK*, *LOCKD_TOKEN*, *LOCKD_TOKENS* and
-*LOCKD_SESSION*.
-
-Each host publishes its name, as *hostname*(1) prints it, as the lock's value. To move the service to a chosen standby:
-
-```
-lockctl recall services/worker --to host2
-```
-
-A standby that was queued by lockctl 0.5.0 or earlier has no value, and a renamed host has its old name. After the
-upgrade or the renaming, run *systemctl restart worker* on that host.
+Each host publishes its name, as *hostname*(1) prints it, as the lock's value for *recall --to*. After you rename a
+host, restart its service.
 
 ## Starting and stopping
 
@@ -1670,8 +1513,6 @@ settings take effect when the service is restarted.
   the lock is acquired after these units have started
 - an empty *ExecCondition=* in a drop-in whose name sorts after _lockd.conf_
 
-For drop-ins of older releases, see _COMPATIBILITY.md_ in _share/doc/lockd_.
-
 # EXIT STATUS
 
 When *lock*, *campaign* or *dev* runs a command, the exit status is normally the command's. If signal _N_ kills the command,
@@ -1685,7 +1526,7 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
    the node cannot be stopped. For *lockctl status*, nodes of different clusters respond.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for
-   a node that is not a member. The message gives the invalid argument and the expected values.
+   a node that is not a member.
 |  *65*
 :  The backup is corrupt.
 |  *69*
@@ -1713,9 +1554,8 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 # ENVIRONMENT
 
 *LOCKD_ENDPOINTS*
-	The default for *--endpoints*. Each comma-separated entry is _HOST:PORT_ or the absolute path of a local node's
-	Unix socket; see *listen-local* in *lockd.conf*(5). If endpoints are configured, *lockctl* sets this variable
-	for the command, so that a nested *lockctl* uses the same cluster.
+	The default for *--endpoints*. If endpoints are configured, *lockctl* sets this variable for the command, so
+	that a nested *lockctl* uses the same cluster.
 
 *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
 	The defaults for the corresponding TLS options. Every program that uses the client library reads

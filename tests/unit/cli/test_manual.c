@@ -44,10 +44,8 @@ static void test_manual__has_every_verb(void **state) {
 	char *page = read_page(SOURCE_DIR "/docs/man/lockctl.1.scd");
 
 	(void)state;
-	for (size_t i = 0; i < n_verbs; i++) {
-		expect_part(page, "\n*lockctl* *%s*", verbs[i].name);
-		expect_part(page, "\n*%s*", verbs[i].name);
-	}
+	for (size_t i = 0; i < n_verbs; i++)
+		expect_part(page, "\n\n*%s*", verbs[i].name);
 	free(page);
 }
 
