@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# recipes.sh BUILD SOURCE: runs the commands of each page in docs/recipes against a single node, and checks that the
-# output is as the page describes.
+# recipes.sh BUILD SOURCE: runs the examples of CONCEPTS, LANGUAGES and each page in docs/recipes against a single node,
+# and checks that the output is as the page describes.
 . "$(dirname "$0")/../harness/doc_commands.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 doc_isolate "$(realpath "$0")" "$build" "$source"
@@ -42,6 +42,35 @@ until [ -e $1.done ]; do sleep 0.1; done
 echo finished >>$1
 end
 chmod +x job
+
+told=CONCEPTS
+doc_commands "$source/docs/CONCEPTS.md" >concepts.typed
+timeout $patience bash -e concepts.typed >out 2>concepts.log </dev/null || fail "a command of CONCEPTS ends with $?"
+[ "$(head -n 5 out | xargs)" = 'begin end begin end independent' ] || fail "CONCEPTS: the order of the jobs"
+says 1 billing
+says 2 '^[0-9]+$'
+grep -E '^[0-9]+$' out | sort -ncu || fail "CONCEPTS: the tokens do not grow"
+says 1 '10\.0\.0\.1:80'
+lockctl lock website migration --try -- true || fail "CONCEPTS: a lease is still held"
+
+if [ -z "$sanitize" ]; then # Python cannot load a library with a sanitizer.
+	awk '/^```$/ {on = 0} on; /^```python$/ {on = 1}' "$source/docs/LANGUAGES.md" >example.py
+	PYTHONPATH=$source/sdk/python timeout $patience python3 -B example.py >out 2>languages.log ||
+		fail "the program of LANGUAGES ends with $?"
+	diff - <(sed -E 's/[0-9]{10,}/TOKEN/g' out) <<-'end' || fail "the output of LANGUAGES"
+		writing with token TOKEN
+		leading
+		busy
+		batch 0
+		batch 1
+		batch 2
+		reading
+		using 2 of 5 permits
+		transferring with {'accounts/42': TOKEN, 'accounts/7': TOKEN}
+		a sends invoices
+		b skips
+	end
+fi
 
 follow nightly
 says 1 '^made on '
@@ -146,6 +175,7 @@ says 1 ' granted '
 # The recipes that need several hosts and large packages have their tests in tests/services.
 for page in "$source"/docs/recipes/*.md; do
 	page=$(basename "$page" .md)
+	[ "$page" != singleton ] || continue # needs systemd; see tests/integration/singleton
 	[ "$page" = README ] || [ -e "$page.typed" ] || [ -e "$source/tests/services/${page//-/_}.py" ] ||
 		fail "$page.md was not followed"
 done
