@@ -19,7 +19,8 @@ _cc ... $(pkg-config --cflags --libs lockd)_
 
 liblockd is the client library of the lockd lock service. Most programs need one of the following two calls. Each passes
 a *hold* to a function of the program. The hold provides the fencing token, and a *signal* that tells the function to
-stop: on a recall, on a revocation, and before the lease ends.
+stop: on a recall, on a revocation, and before the lease ends. _CONCEPTS.md_ in _share/doc/lockd_ explains these terms,
+and _LANGUAGES.md_ the kinds of locks. A *client* connects to the nodes and follows leader changes.
 
 ## Run a function under a lock
 
@@ -96,62 +97,7 @@ int main(void) {
 *lockd_lead*(3) campaigns again after a recall, a revocation or any outage. The lease is renewed until the function has
 returned, so a leader can finish its work.
 
-## Concepts
-
-- A *client* (_struct lockd_client_) keeps a connection to each node and follows leader changes automatically.
-- A *session* (_struct lockd_session_) holds locks under a lease, which the library renews in the background. If the
-  lease expires, the session loses its locks. The two calls above manage their own sessions.
-- A *lock* is identified by its name. Each grant of a lock to a session comes with a *fencing token*.
-- A *hold* (_struct lockd_hold_) is the handle for the locks that one request has acquired.
-
 # WHICH CALL TO USE
-
-[[ *Call*
-:< *Use it to*
-|  *lockd_run*()
-:  run a function under exclusive or shared locks or semaphore permits, or once per period
-|  *lockd_lead*()
-:  run a function whenever the program is elected
-|  *lockd_acquire_with*()
-:  get a hold in your own session: exclusive, shared or cached locks, semaphore permits, several locks
-|  *lockd_hold_release*()
-:  release that hold, optionally with a cooldown
-|  *lockd_hold_set_release_mode*()
-:  release a hold without waiting for the cluster
-|  *lockd_hold_signal*()
-:  check whether to stop using a hold
-|  *lockd_hold_wait*(), *lockd_hold_fd*()
-:  wait for the recall or loss of a hold
-|  *lockd_lease_acquire*()
-:  acquire a lock that any process can renew or release by its token
-|  *lockd_lease_ttl_for*(), *lockd_lease_valid_for*()
-:  convert between a TTL and the time for which a holder can rely on it
-|  *lockd_observe*()
-:  follow the leader of one election
-|  *lockd_watch*()
-:  receive all lock events under a prefix
-|  *lockd_look*()
-:  read the holders, waiters and cooldown of a lock
-|  *lockd_look_async*()
-:  the same, without blocking
-|  *lockd_look_below*()
-:  list locks
-|  *lockd_look_below_partial*()
-:  list locks while a Raft group is unavailable
-|  *lockd_look_next*()
-:  list locks page by page
-|  *lockd_look_waits*()
-:  list waiting requests
-|  *lockd_session_entrust*()
-:  hand locks over to another process
-|  *lockd_give_order*()
-:  recall or revoke another session's lock
-|  *lockd_poll_fd*()
-:  run callbacks in your own event loop
-
-The calls that open a session, acquire and release have non-blocking variants whose names end in *\_async*.
-
-# MANUAL PAGES
 
 [[ *Page*
 :< *Subject*
@@ -164,7 +110,7 @@ The calls that open a session, acquire and release have non-blocking variants wh
 |  *lockd_session_open*(3)
 :  sessions and leases
 |  *lockd_acquire_with*(3)
-:  acquiring and releasing holds; session handover
+:  holds in your own session; cached locks; cooldowns; session handover
 |  *lockd_hold_set_release_mode*(3)
 :  releasing without waiting
 |  *lockd_lease_acquire*(3)
@@ -180,7 +126,7 @@ The calls that open a session, acquire and release have non-blocking variants wh
 |  *lockd_direct_acquire*(3)
 :  calls for language bindings
 |  *lockd_give_order*(3)
-:  admin operations on locks and sessions
+:  recalling and revoking locks; ending sessions
 |  *lockd_set_rule*(3)
 :  access rules (ACLs) and limits
 |  *lockd_change_members*(3)
@@ -198,12 +144,8 @@ The calls that open a session, acquire and release have non-blocking variants wh
 
 # FENCING TOKENS
 
-A holder can be paused until after its lease has expired, and then continue as if it still held the lock. Only the
-protected resource can stop such a holder.
-
-The fencing token of an exclusive grant is greater than every earlier token of that lock, even after nodes have failed,
-been restored or been replaced. Send the token with each operation, and have the resource reject any token smaller than
-the greatest it has seen:
+A paused holder can resume after its lease has expired. Send the fencing token with each operation, and have the
+resource reject any token smaller than the greatest it has seen:
 
 ```
 struct lockd_fence fence = {0};    /* stored with the resource */
@@ -354,7 +296,7 @@ prefix from status names.
 :  unknown
 :  the change is recorded, but is not yet in force in every group
 
-The table has the strings of *lockd_status_name*(). In a program, write *LOCKD_COOLDOWN* for *RESTING*.
+In a program, write *LOCKD_COOLDOWN* for *RESTING*.
 
 No call returns *MOVED*, because the library retries in the lock's new group. A status that is not in the table comes
 from a newer cluster, and its outcome is unknown.
@@ -437,9 +379,9 @@ of one. This includes calling *exit*(3) if an exit handler uses the library, or 
 
 # FORK
 
-After *fork*(2), the parent keeps its sessions and locks. In the child, calls on inherited handles return *FORKED*, a
-hold's signal is *LOCKD_SIGNAL_LOST*, and closing has no effect. The child can open its own client. All descriptors of
-the library are closed on *execve*(2).
+After *fork*(2) or *daemon*(3), the parent keeps its sessions and locks. In the child, calls on inherited handles return
+*FORKED*, a hold's signal is *LOCKD_SIGNAL_LOST*, and closing has no effect. The child can open its own client. All
+descriptors of the library are closed on *execve*(2).
 
 # EXIT
 

@@ -88,8 +88,7 @@ Prefer *lockd_hold_release*(3) for shared holds. They can have the same token, s
 the session's oldest one, which may be another thread's. If that hold has further locks, an earlier shared acquire of
 this lock that is still pending returns *CANCELLED*, and an earlier hold whose downgrade is unconfirmed is lost.
 
-*lockd_campaign*() and *lockd_resign*() are aliases of these two calls for leader election. An election is a lock whose
-holder is the leader and publishes a value, such as its address.
+*lockd_campaign*() and *lockd_resign*() are aliases of these two calls for leader election.
 
 ## Changing the value
 
@@ -98,9 +97,7 @@ also belong to a hold.
 
 ## Asynchronous calls
 
-The *\_async* functions return immediately. If they return *OK*, _done_ is called exactly once; otherwise it is not
-called. _ret_sequence_ receives the sequence number that identifies the request within its session. Pass it to
-*lockd_cancel*(3) to cancel an acquire.
+The *\_async* functions use _done_ and _ret_sequence_ like *lockd_acquire_with_async*(3).
 
 ## Timeouts
 
@@ -115,30 +112,19 @@ has ended. Do not repeat it if the session may have another shared hold of the l
 
 ## Recalls
 
-An operator can recall or revoke a lock (*lockd_give_order*(3)), and an access rule can limit how long it is held. To
-learn of this, call *lockd_session_on_recall*() once after opening the session. The library then calls _on_recall_ with
-one of these values:
-
-*LOCKD_WANTED*
-	Release the lock soon. *lockctl revoke* without *--now* also arrives as this value and cannot be distinguished
-	from an ordinary recall. It blocks renewal, so the whole session expires unless the lock is released in time.
-
-*LOCKD_TAKEN*
-	The lock was revoked at once, as by *lockctl revoke --now*, and another session may already hold it. Stop using
-	it.
+To learn of recalls and revocations, call *lockd_session_on_recall*() once after opening the session. The library then
+calls _on_recall_ with *LOCKD_WANTED* or *LOCKD_TAKEN*; see RECALLS in *lockd_acquire_with*(3). A lost notification is
+delivered after the library has reconnected.
 
 *lockd_grant_recall*() returns the same value, or 0 if there has been no recall. It also returns *LOCKD_TAKEN* if the
 session has expired or does not hold the lock with this token. It never blocks. A program that only polls passes NULL as
 _on_recall_; otherwise tracking starts with the first poll, which cannot report a recall yet.
 
-A notification that is lost in a leader change or with a connection is delivered after the library has reconnected.
-
 ## Reading locks
 
 *lockd_list*() returns the held locks whose names start with _prefix_, sorted by name. NULL matches all locks.
 *lockd_show*() returns a list with one lock, including its waiters in queue order. Both report one holder per lock.
-_held_ms_ is for display only, because the leader counts it from when it saw the grant. *lockd_look*(3) describes _read_
-and the errors of a read.
+*lockd_look*(3) describes _held_ms_, _read_ and the errors of a read.
 
 # RETURN VALUE
 
@@ -168,9 +154,7 @@ into the same variable therefore preserves the token needed for the release.
 	The lock passed to *lockd_show*() is not held.
 
 *MISUSE*
-	_name_ is empty or exceeds 512 bytes, _value_ exceeds 4096 bytes, or either contains invalid UTF-8 or a control
-	character. Also returned for a sequence number that the session has not used, for a blocking call from a
-	callback, and for a second recall callback in one session.
+	As in *lockd_acquire_with*(3), or the session already has a recall callback.
 
 *CLOSED*, *NO_MEMORY*, *FORKED*
 	See *lockd*(3).

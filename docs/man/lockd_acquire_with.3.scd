@@ -53,9 +53,8 @@ enum lockd_status lockd_session_inherit(struct lockd_client *client,
 hold as described in *lockd_hold_wait*(3), and release it when its signal fires. *lockd_run*(3) also manages the session
 and the release.
 
-Waiters are served in FIFO order, except for the target of a switchover (*lockd_give_order*(3)).
-Locks are not reentrant: a second request from the holder's session queues like any
-other. _timeout_ms_ limits the wait for a response; use *LOCKD_FOREVER* or a value greater than _wait_ms_.
+Locks are not reentrant. _timeout_ms_ limits the wait for a response; use *LOCKD_FOREVER* or a value greater than
+_wait_ms_.
 
 Set _size_ to _sizeof(struct lockd_with)_ and give at least one name. The other members may be 0.
 
@@ -217,10 +216,9 @@ After *DEADLINE*, the library releases any late grant.
 	The access rules do not allow the request. See *lockd_set_rule*(3).
 
 *LIMIT*
-	The acquire would have to wait and the session already has 4096 waiters in the lock's Raft group, the client has
-	65536 pending requests, or a cluster limit has been reached. Limits on locks and waiters apply per Raft group. A
-	release never returns this error. Neither does an overloaded node cause it: the library retries with fewer
-	requests in flight.
+	The session has too many waiters (see *Concurrent requests*), the client has 65536 pending requests, or a
+	cluster limit has been reached. A release never returns this error. If a node is overloaded, the library retries
+	instead.
 
 *SESSION_EXPIRED*
 	The lease has ended. For *lockd_session_inherit*(), the old session has ended and its locks are no longer

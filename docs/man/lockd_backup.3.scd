@@ -108,8 +108,7 @@ A chunk is valid only during the call to _write_. The string stored in _ret_faul
 
 # THREADS
 
-_write_ runs on the thread that called *lockd_backup*(), with no library mutex held. A C++ exception that leaves it
-cancels the backup and reaches the caller.
+_write_ runs on the thread that called *lockd_backup*(), with no library mutex held.
 
 # SEE ALSO
 

@@ -57,12 +57,9 @@ Call the functions with the interpreter lock held. They release it with _call->u
 close the session or the client, and reacquire it with _call->relock_. Both may be NULL. The state and the pointer to
 the released hold change only under the interpreter lock.
 
-If more than 16 threads of the process need _relock_, they sleep in a queue and call it one at a time. Up to 32 call it at
-once while another thread appears to compute. A thread leaves the queue early if it gets a signal, or if no thread has
-returned from _relock_ for 100 to 200 ms. A thread may therefore end in _relock_ or never return from it.
-
-While at least 8 threads need _relock_, the request of a direct call waits for theirs, so that they share a write and a
-commit. The delay is 80 microseconds for each such thread, and at most 8 ms.
+Many threads take turns to call _relock_. A thread may end in _relock_ or never return from it, which delays the others
+by 100 to 200 ms. While at least 8 threads need _relock_, a request waits up to 8 ms for theirs, so that they share a
+commit.
 
 # SEE ALSO
 

@@ -46,8 +46,7 @@ _takeover_
 
 _missing_clients_
 	For each of _members_, about how many of the leader's clients are still reconnecting to it after its restart. It
-	is 0 if they are fewer than 128, if fewer than 128 have arrived in the last 5 s, as with idle clients, or if
-	either node runs release 0.7.2 or older.
+	is 0 if they are fewer than 128, or if fewer than 128 have arrived in the last 5 s, as with idle clients.
 
 *lockd_group_can_stop*() checks whether the group keeps a quorum without _node_. A voter counts only if its
 _confirmed_ms_ is at most _within_ms_. Nodes take several seconds to notice a failure. To exclude every failure that
@@ -79,4 +78,4 @@ Any thread may call these functions. They do not block.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_list*(3), *lockctl*(1), *lockd*(8)
+*lockd*(3), *lockd_look*(3), *lockctl*(1), *lockd*(8)

@@ -27,8 +27,7 @@ unlocks needs one commit per iteration instead of two. The function of *lockd_ru
 mode too. That call then waits neither for the release nor for the end of its session. It does not reuse the session,
 so a loop of such calls is no faster than one that waits.
 
-The library sends the release immediately, unless the session's previous release was followed by an acquire within
-0.3 ms. In that case, it waits at most 0.3 ms for the next request, and sends both together.
+In a tight loop, the library delays the release by up to 0.3 ms to send it with the next request.
 
 ## What other clients observe
 

@@ -139,8 +139,6 @@ of the cluster's minimum TTL if that is longer. The period counts from the end o
 that call's process has failed. An unclaimed grant ends without a lock-delay, and a later call joins the end of the
 queue.
 
-If the lock passes from one lease to another, the release can take up to 1 ms longer, so that the claim shares its commit.
-
 ## Holding
 
 On success, _lease_ms_ says how long the caller may use the lock, *counted from the start of the call*. It includes the
@@ -284,8 +282,7 @@ or grant expires during the call. For an acquire with *LOCKD_LEASE_ONCE*, see *G
 
 *LOCKD_DEADLINE*
 	The outcome is unknown, and the call can be repeated. The library withdraws an acquire without an ID in the
-	background for up to a minute. If the process exits first, the lock can be unavailable for the queue TTL, or for
-	the requested TTL if the cluster became unreachable after the grant.
+	background for up to a minute. If the process exits first, see FAILED ACQUIRES.
 
 *LOCKD_TOO_OLD*
 	A cluster member does not support leases by name, updates, or the requested mode.

@@ -78,8 +78,8 @@ during the callback.
 locks. The holder of an election's lock is its leader.
 
 *lockd_look_waits*() lists the oldest waiting requests, up to 4096 per Raft group and about 16384 in all. Each view has
-only a name and one waiter. An older node lists locks instead, as for *lockd_look_below*(). _ret_incomplete_ receives a
-nonzero value if a group has more, or has not responded within half of the timeout.
+only a name and one waiter. _ret_incomplete_ receives a nonzero value if a group has more, or has not responded
+within half of the timeout.
 
 *lockd_sessions*() returns the open sessions.
 
@@ -130,7 +130,7 @@ _machine_version_, the state machine version, shows the progress of a rolling up
 _restoring_ show the state of the node's storage. _repairs_ counts how often its data directory was found corrupt, and
 _damage_ describes the last case.
 
-Two functions return more about one row. Set the _size_ member of _ret_ before calling them.
+These functions return more about one row. For the first two, set the _size_ member of _ret_ before the call.
 
 - *lockd_node_protection*() returns the node's TLS mode and its unencrypted connections. It also returns when the
   node's certificate, its CAs and its clients' certificates expire, and whether its TLS files are revoked, rejected or

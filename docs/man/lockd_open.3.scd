@@ -38,8 +38,7 @@ int lockd_is_replaced(struct lockd_client *client);
 
 *lockd_open*() creates a client and returns without waiting for a connection. If the cluster is unreachable, the first
 call that needs it reports the error. The client keeps reconnecting in the background, with a backoff of up to 8 s. In a
-cluster with 128 clients or more, it delays the connections that it does not need yet, by up to 4 ms for each client. It
-waits 25 times as long while it has no session, lease, call or watch.
+cluster with 128 clients or more, it delays the connections that it does not need yet.
 
 _options_ and each of its members may be NULL.
 
@@ -48,9 +47,11 @@ _endpoints_
 	defaults to 7600. If a host name has several addresses, they are tried in order, and each reconnection starts
 	with the next one. Each connection starts a new lookup. If that fails or takes more than 50 ms, the library
 	uses the addresses of the last successful lookup in this process.
-	Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600. The library ignores *endpoints* in _lockctl.conf_, and
-	*LOCKD_GATEWAYS*. While no node is connected, *lockd_last_error*() names them if they could replace that
-	address, and also an unknown key, or a _lockctl.conf_ that is unreadable or in UTF-16.
+	Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
+
+	The library takes only the TLS keys from _lockctl.conf_. It ignores *endpoints* there, and *LOCKD_GATEWAYS*.
+	While no node is connected, *lockd_last_error*() points out ignored settings, such as these two, the misspelt
+	key *tls_ca*, or a file that is unreadable or in UTF-16.
 
 _owner_, _host_
 	Names shown with each of the client's sessions. Default: the current user and host.
@@ -71,7 +72,7 @@ expires.
 *lockd_run*(3) has lost into _text_. The result is truncated to _n_ bytes and always NUL-terminated. It is empty if there
 has been no error.
 
-After *LIMIT*, the text names the limit or quota, unless the node is older than 0.7.4 or has repeated a lost reply. All
+After *LIMIT*, the text names the limit or quota, unless the node has repeated a lost reply. All
 threads share the text, but a completion callback that receives *LIMIT* always gets that of its own request.
 
 # RESTORE AND FORCED RECOVERY
@@ -90,18 +91,11 @@ The client needs to reach only one node, for example through a forwarded port. T
 others, at the cost of one extra network hop. This also works for *lockd_nodes*(3).
 
 The client falls back to a proxy when a direct connection is refused or is not established within 0.5 s (1 s if the
-address has worked before). After a disconnect, it tries the direct address first again. If that address timed out,
-it does so only after three proxied connections. While it uses a proxy other than a Unix socket, it also tries the
-direct address after 0.2 s and then every 5 s, and switches back when the node answers there. It postpones the switch
-while a backup, a membership change or a call with *LOCKD_LEASE_ONCE* is in flight, so a busy *lockd-redis*(1) needs
-several tries.
+address has worked before). It also replaces a connection on which two reads time out and nothing arrives in between.
 
-The client also reconnects to a node, directly or through another proxy, when two reads or status requests time out at
-least 1 s apart and nothing arrives on the connection in between. A silent connection stays open for up to 30 s, and is
-used again if it answers before its replacement.
-
-To reach a leader, the client first tries each connected node that names that leader. A node whose own link to the
-leader has been broken for a second refuses at once.
+While it uses a proxy other than a Unix socket, the client tries the direct address every 5 s, and switches back when
+the node answers. A backup, a membership change or a call with *LOCKD_LEASE_ONCE* postpones the switch, so a busy
+*lockd-redis*(1) needs several tries.
 
 An endpoint may be a TCP load balancer or a host name that leads to a different node on each connection. With TLS, every
 node's certificate must include that host.
@@ -158,16 +152,10 @@ allocator and contain a different OpenSSL version. With musl, it must not export
 *NO_MEMORY*
 	Memory, a file descriptor or a thread could not be allocated.
 
-# FORK
-
-A client belongs to the process that opened it. After *fork*(2) or *daemon*(3), the parent keeps its sessions and locks.
-In the child, calls on the inherited client return *FORKED* and *lockd_close*() does nothing.
-
-The child can open its own client, which works as in any other process.
-
 # OWNERSHIP
 
-The options are copied. The client is valid until *lockd_close*(), which ignores NULL.
+The options are copied. The client is valid until *lockd_close*(), which ignores NULL. For child processes, see FORK in
+*lockd*(3).
 
 # THREADS
 

@@ -63,21 +63,16 @@ _canceller_
 	See *Cancellation*.
 
 _more_names_, _n_more_names_
-	Up to 63 further locks. _fn_ runs when all are held, its signal fires if any is lost, and a call that fails holds
-	none. The locks are acquired in sorted order, so calls cannot deadlock with each other. Each lock has its own
-	fencing token; in *lockd_hold_token*(3), NULL selects _name_. The other options apply to every lock.
+	Up to 63 further locks, which the call acquires in sorted order, all or none. The other options apply to every
+	lock, and the signal fires if any is lost.
 
 _flags_
-	*LOCKD_SHARED* acquires in shared mode, like a read lock. No other flag is valid.
-
-	If _fn_ waits for the same shared lock or semaphore again, it can deadlock as soon as another request queues
-	between the two. The first such call on a client writes a warning to standard error.
+	*LOCKD_SHARED* acquires in shared mode, like a read lock. No other flag is valid. Nested calls for one shared
+	lock or semaphore can deadlock, so each client warns about them once on standard error.
 
 _permits_, _of_
 	Acquires _permits_ permits of a semaphore of size _of_. With *lockd_lead*(), several candidates then lead at once.
-	*lockd_acquire_with*(3) describes the queueing and the tokens of shared locks and semaphores. If the holders
-	use another size, *lockd_last_error*(3) names both sizes after *HELD* or *WAIT_EXPIRED*; reading them delays the
-	result by at most 0.25 s. To change a limit while clients run, keep _of_ and change _permits_.
+	If the holders use another size, *lockd_last_error*(3) names both sizes after *HELD* or *WAIT_EXPIRED*.
 
 _once_per_ms_
 	See *Once per period*.
@@ -97,33 +92,19 @@ after a signal. A lost lock is never reacquired while _fn_ runs.
 _fn_ returns 0 on success. Use negative numbers for its own errors, because positive ones are values of
 _enum lockd_status_. It must not release the hold or use it after returning, and must not leave by *longjmp*(3).
 
-A C++ exception that leaves _fn_ counts as a failure of _fn_. The call releases the lock, with the same cooldown as
-after a returned error, and passes the exception to its caller. *lockd_lead*() does not campaign again. The client stays
-usable. For other callbacks, see C++ EXCEPTIONS in *lockd*(3).
+A C++ exception counts as a failure of _fn_, and ends either call; see C++ EXCEPTIONS in *lockd*(3).
 
 ## Once per period
 
 If several hosts schedule the same job, _once_per_ms_ lets only one of them run it, like
 *lockctl lock --try --once-per*. It requires *lockd_run*() with *LOCKD_TRY*, and excludes _flags_ and _of_.
 
-The call skips _fn_ and returns *HELD* if the lock is held, or *COOLDOWN* if it is in cooldown. Otherwise it calls _fn_,
-and releases the lock with a cooldown for the rest of the period, which is measured from the grant. The cooldown also
-starts if _fn_ fails or is recalled or cancelled; *lockctl wake* ends it. After a job that outlasts the period, the next
-call runs the job again. To let another host retry a failed job, _fn_ passes *LOCKD_RELEASE_NO_COOLDOWN* to
-*lockd_hold_set_release_mode*(3).
+The call skips _fn_ and returns *HELD* or *COOLDOWN* if a lock is unavailable. After _fn_ has run, the locks have a
+cooldown for the rest of the period, which must be shorter than 31 days. "Once per period" in _LANGUAGES.md_ explains
+how to choose the period, and what follows a crash or an outage.
 
-The cooldown applies to _more_names_ too, and the job is skipped if any of its names is held, even if the holder is not
-that job. If other clients also use a lock, acquire it in _fn_ with a second *lockd_run*().
-
-Choose a period that is longer than the difference between the hosts' start times, and shorter than the schedule's
-interval by at least that difference: for example, 20 hours for a nightly job. A period that equals the interval skips
-every run that starts slightly early. The period must be shorter than 31 days.
-
-The cooldown is the only record that the job has run. There is none if the process crashes or loses the lock before _fn_
-returns. The lock is then free once its lease has expired, and the next call runs the job, even within the same period.
-Calls that were skipped are not repeated, so the job can stay unfinished until its next scheduled time. Make the job
-safe to repeat. If skipping a run is better than repeating it, set _lock_delay_ms_ to the period. The lock-delay then
-follows a crash, and a lost lease unless _fn_ has declined the cooldown.
+To let another host retry a failed job, _fn_ passes *LOCKD_RELEASE_NO_COOLDOWN* to *lockd_hold_set_release_mode*(3). A
+lease that is lost after that starts no lock-delay either.
 
 ## Cancellation
 
@@ -139,13 +120,9 @@ this requires unwind tables for _fn_ and the code that it calls, which are the d
 
 ## Sessions
 
-A session serves one call at a time, so revoking a lock affects no other call. Opening and closing a session costs two
-requests. If calls of *lockd_run*() on one client end less than 2 s apart, the client therefore keeps their sessions for
-later calls with the same _ttl_ms_ and _label_. A loop of calls then needs only the acquire and the release.
-
-A session is reused only if _fn_ returned without a signal and the cluster has confirmed the release. Reuse ends 2 s
-after the session was opened, or after a sixth of the TTL if that is shorter. Until then, *lockctl session end* can
-affect a later call than the one that the operator saw; that call gets its signal as usual.
+A session serves one call at a time, so revoking a lock affects no other call. To save two requests per call, a loop of
+*lockd_run*() with the same _ttl_ms_ and _label_ reuses each session for up to 2 s. In that time, *lockctl session end*
+can affect a later call than the one that the operator saw; that call gets its signal as usual.
 
 A client keeps at most 1024 idle sessions, each for at most 3 s, and *lockd_close*(3) closes them. They hold no locks, but
 appear in listings and count towards the _sessions_ limit of an access rule. If that limit refuses a session to these

@@ -117,15 +117,11 @@ _active_ means the first sub-session and any that has been granted a lock:
 A lock can move to another group while it is in use. It keeps its holder, fencing token and queue. A move has these
 effects:
 
-- The lock continues in an additional sub-session, which the library closes once it is empty.
 - Timers continue with their remaining time.
 - Revisions from before and after the move are not comparable. Fencing tokens are.
 - The session expires if the library expects locks in the moved slot and finds none of them in the new group. This
   can happen if an operator revoked them and the library did not learn of it before the move: the notification was
   delayed, or the locks came from *lockd_acquire*(3) and the session does not track recalls (see *Recalls* there).
-
-Clients whose liblockd has no multi-group support still work. Each lock that such a client requests or observes moves to
-group 1, which delays the first request. The lock stays there while the client holds it or waits for it.
 
 # RETURN VALUE
 

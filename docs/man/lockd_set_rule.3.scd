@@ -31,9 +31,8 @@ void lockd_decision_free(struct lockd_decision *access);
 
 # DESCRIPTION
 
-An access rule grants permissions to a principal for all locks whose names start with a prefix. For a given name, only
-the rules with the longest matching prefix apply. A client gets the combined permissions of those that match its
-principal, and none if no rule matches. A cluster without any rules allows everything.
+An access rule grants permissions to a principal for all locks whose names start with a prefix. _ACCESS.md_ in
+_share/doc/lockd_ explains how rules combine.
 
 *lockd_set_rule*() adds a rule, or replaces the one with the same prefix and principal. Set _size_ to _sizeof(struct
 lockd_rule)_.

@@ -39,8 +39,8 @@ expect_exit 0 "$windows" python.exe -m pip install --no-build-isolation --target
 expect_exit 0 "$windows" python.exe -m pip install --find-links dist lockd
 expect_text out 'py3-none-any.whl'
 expect_exit 0 diff -r --strip-trailing-cr --exclude __pycache__ from-sdist/lockd "$drive/conda/Lib/site-packages/lockd"
-run_recommended_forms "$windows" python.exe
-echo "Python: the source distribution, the pure wheel and the recommended forms"
+run_two_calls "$windows" python.exe
+echo "Python: the source distribution, the pure wheel and the two calls"
 
 expect_exit 0 env -C "$source" GOOS=windows GOPROXY=off \
 	go build -buildvcs=false -o "$drive/driver.exe" ./tests/conformance/drivers/go

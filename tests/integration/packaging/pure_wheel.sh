@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # pure_wheel.sh BUILD SOURCE: checks which systems can build the Python package without a compiler, and runs the
-# recommended forms of PYTHON.md from the pure wheel.
+# two calls of PYTHON.md from the pure wheel.
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 bin=$(realpath "${1:?usage: pure_wheel.sh BUILD SOURCE}") source=$(realpath "$2")
@@ -34,8 +34,8 @@ expect_exit 1 grep '^Requires-Dist' "$installed"/lockd-*.dist-info/METADATA
 expect_exit 0 venv/bin/python -c "import lockd; assert lockd.__version__ == '$version', lockd.__version__"
 
 if venv/bin/python -c 'import ctypes; ctypes.CDLL("liblockd.so.0")' 2>/dev/null; then
-	echo "skipped: the recommended forms, which would use the system's liblockd"
+	echo "skipped: the two calls, which would use the system's liblockd"
 else
-	run_recommended_forms venv/bin/python
+	run_two_calls venv/bin/python
 fi
 echo ok

@@ -34,17 +34,17 @@ setup_on() {
 $1; runpy.run_path('setup.py')" "${@:3}"
 }
 
-# run_recommended_forms PYTHON...: runs the programs of that section of PYTHON.md. Their only setting is LOCKD_GATEWAYS.
-run_recommended_forms() {
+# run_two_calls PYTHON...: runs the programs of that section of PYTHON.md. Their only setting is LOCKD_GATEWAYS.
+run_two_calls() {
 	local program
 	awk '/^## / {section = $0} /^```$/ {on = 0} on {print > ("form" n ".py")}
-		/^```python$/ && section == "## Recommended forms" {on = 1; n++}' "$source/docs/PYTHON.md"
-	grep -q lockd.aio form*.py || fail "PYTHON.md has no recommended form for asyncio"
+		/^```python$/ && section == "## The two calls" {on = 1; n++}' "$source/docs/PYTHON.md"
+	grep -q lockd.aio form*.py || fail "PYTHON.md has no example for asyncio"
 	for program in form*.py; do
 		expect_exit 0 timeout "$patience" "$bin/cli/lockctl" dev -- bash -c \
 			'url=$LOCKD_GATEWAYS; unset "${!LOCKD_@}"; LOCKD_GATEWAYS=$url "$@" 2>warnings || ! cat warnings' - \
 			"$@" -W always "$program"
-		expect_text out 'with token [1-9]|^sending invoices'
+		expect_text out 'with token [1-9]'
 		# On a busy machine, the client can report a slow response.
 		! grep -v "no response in time" warnings || fail "$(cat "$program" warnings)"
 	done
