@@ -291,7 +291,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(library/python full TIMED ARGS ${PROJECT_SOURCE_DIR})
   set(singleton systemd cli/singleton cli/*/*singleton* tests/integration/singleton)
   integration_test(singleton/singleton_failover full ALONE ARGS ${PROJECT_SOURCE_DIR}
-                   ON_CHANGE ${singleton} commands:docs/INSTALL.md commands:docs/SECURITY.md)
+                   ON_CHANGE ${singleton} commands:docs/recipes/singleton.md commands:docs/SECURITY.md)
   integration_test(singleton/singleton_stock_units full ALONE ON_CHANGE ${singleton})
   integration_test(manual/operations_manual full ALONE NAME docs.operations ARGS ${PROJECT_SOURCE_DIR}
                    ON_CHANGE systemd commands:docs/OPERATIONS.md commands:docs/SHARDING.md

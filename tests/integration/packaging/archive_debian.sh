@@ -64,7 +64,8 @@ follow() { on "$1" bash -e "/shared/blocks/$2"; }
 main_pids() { for i in 1 2 3; do here $i systemctl show --value --property MainPID lockd lockd-web lockd-redis; done; }
 
 touch "$out"
-"$source/tests/integration/manual/procedures.py" extract "$work/shared/blocks" "$source"/docs/{INSTALL,SETUP,OPERATIONS}.md
+"$source/tests/integration/manual/procedures.py" extract "$work/shared/blocks" \
+	"$source"/docs/{INSTALL,SETUP,OPERATIONS,recipes/singleton}.md
 cp "$source"/{examples/lock.c,tests/integration/library/exceptions.cpp,tests/integration/packaging/own_openssl.c} "$work/shared"
 ssh_prepare
 for i in 1 2 3 4; do
@@ -174,7 +175,7 @@ wait $holder || fail "the holder has lost its lock"
 
 echo "A singleton"
 printf '[Service]\nExecStart=/bin/sleep infinity\n' >"$work/2/root/etc/systemd/system/worker.service"
-follow 2 "INSTALL/Run a service on one host at a time.1"
+follow 2 "singleton/Run a systemd service on one host at a time.1"
 eventually here 2 systemctl is-active worker || fail "the singleton does not start"
 exits 75 4 lockctl lock services/worker --try -- true
 

@@ -15,7 +15,8 @@ expect_text "$(find "$root/usr" -name lockd.service)" '^ExecStart=/usr/sbin/lock
 for page in lockctl.1 lockd-web.1 lockd-redis.1 lockd.8 lockd.conf.5 lockd.3; do
 	[ -n "$(find "$root/usr/share/man" -name "$page*")" ] || fail "no man page $page"
 done
-for page in COMPATIBILITY GUARANTEES OPERATIONS TROUBLESHOOTING SECURITY ACCESS HTTP REDIS recipes/nightly; do
+for page in COMPATIBILITY GUARANTEES OPERATIONS RECOVERY TROUBLESHOOTING SECURITY ACCESS HTTP REDIS \
+	recipes/{nightly,singleton}; do
 	[ -s "$root/usr/share/doc/lockd/$page.md" ] || fail "no $page.md, where the manual looks for it"
 done
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # singleton_failover.sh BUILD SOURCE [ROUNDS]: three hosts, each a container with a systemd of its own that runs
-# lockd.service and a service made a singleton by the commands of docs/INSTALL.md, as printed. In each round the service
+# lockd.service and a service made a singleton by docs/recipes/singleton.md, as printed. In each round the service
 # leaves its host in six ways: moved to a chosen host, restarted, recalled, cut off from the cluster, its lock holder
 # killed, its lock holder frozen. It never runs on two hosts; the smallest margin is printed. The service works in a
 # child process with a session of its own.
@@ -38,8 +38,8 @@ for i in 1 2 3; do
 done
 
 awk '/^```$/ {on = 0} /^```sh$/ {on = 1; next} on && /worker/ {gsub(/sudo /, ""); print}' \
-	"$source/docs/INSTALL.md" | sed 's/lockctl singleton worker/& --ttl 3s/' >"$work/shared/commands"
-grep -q 'singleton worker --ttl' "$work/shared/commands" || give_up "docs/INSTALL.md has no singleton"
+	"$source/docs/recipes/singleton.md" | sed 's/lockctl singleton worker/& --ttl 3s/' >"$work/shared/commands"
+grep -q 'singleton worker --ttl' "$work/shared/commands" || give_up "docs/recipes/singleton.md has no singleton"
 for i in 1 2 3; do
 	here "$i" bash -ex /shared/commands >"$work/log" 2>&1 || give_up "$(cat "$work/log")"
 done
