@@ -25,6 +25,8 @@ Without arguments, *lockd* runs a single-node cluster on 127.0.0.1:7600.
 
 By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 
+The guides that this page names, such as _OPERATIONS.md_, are in _share/doc/lockd_.
+
 # OPTIONS
 
 *--config* _FILE_
@@ -42,17 +44,18 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 	_lockd.service_ would take them. Only root can read that directory.
 
 *--version*
-	Prints the release and the commit, such as _0.5.0+g1a2b3c4_. The commit is omitted if the build could not
-	determine it.
+	Prints the release and the commit, such as _0.5.0+g1a2b3c4_.
 
 *--help*
 	Lists every key with its range and default.
 
 # OFFLINE COMMANDS
 
-*check*, *recover*, *reset* and *restore* work on the data directory of a stopped node, and fail if it is in use. The
-procedures on this page run them as root for _lockd.service_. Replace _/etc/lockd/lockd.conf_ if the service has another
-configuration file (see *FILES*). Without systemd, pass the options with which you start the node.
+*check*, *recover*, *reset* and *restore* work on the data directory of a stopped node, and fail if it is in use. Run
+them as root with the service's configuration file, or with the options with which you start the node.
+
+Without *--yes*, *recover*, *reset* and *restore* print their plan and exit with status 64. If one of them is
+interrupted, run it again; the node does not start until it has completed.
 
 If *--config* names the service's file and *data* is not set, the commands use the service's data directory. They ask
 for the directory if the unit has its own *--data* or *LOCKD_CONF_DATA*, or if _./lockd-data_ also contains a node's
@@ -71,19 +74,8 @@ systemctl enable --now lockd
 The node with the lowest ID waits until it has contacted all the others and found them uninitialised. It then writes the
 initial membership. Until then, requests fail because there is no leader.
 
-The new cluster has no access rules and grants every lock at once. To replace a lost cluster, follow *BACKUP AND
-RESTORE* instead.
-
 A node that already belongs to a cluster never bootstraps another one. To start over, reset all nodes before you start
-any of them again. See *RESETTING A NODE*.
-
-# JOINING A CLUSTER
-
-Start the new node with an empty data directory, an unused ID, and a *peer* list that names the node itself and some
-current members. The node connects to them and logs that it is waiting to be added. Run *lockctl cluster add* _ID_ to
-make it a member. *lockctl*(1) also describes how to remove, replace and promote members.
-
-The cluster rejects a node that has been removed, and the node logs this. Reset it before you reuse the machine.
+any of them. To add nodes, see _OPERATIONS.md_; to replace a lost cluster, see _RECOVERY.md_.
 
 ## Changing addresses
 
@@ -98,26 +90,6 @@ If a member does not respond at its recorded address for 3 seconds, nodes also t
 allows a cluster to restart after all its addresses have changed. Update the list on every node before you start them.
 Each node then logs the address change that you need to record.
 
-# SPARES
-
-When no majority of the voters has reached a voter for *spare-after-ms* (see *lockd.conf*(5)), the leader makes a ready
-spare a voter, and the dead voter a spare. This is one membership change, so the number of voters stays the same. Each
-node logs _event=voter-replaced_ and counts the swap in *lockd_voters_replaced_total*.
-
-- The cluster must have a quorum. Several dead voters are replaced one after the other, as long as spares are ready.
-- One broken link causes no swap, and neither does a voter that responds but has a stalled or full disk.
-- The leader chooses the ready spare with the highest priority, then the lowest ID. It does not consider sites or zones.
-  Both nodes keep their priorities.
-- Like any member that is down, the old voter delays a new state machine version and the addition of Raft groups.
-- Spares work with several Raft groups, but not with a reduced replication factor.
-
-The leader swaps the two nodes back when the old voter has been healthy for *spare-after-ms*, and all other voters are
-healthy and connected to it. Each node then logs _event=voter-restored_. The delay doubles with each further swap of the
-same node, up to 64 times the setting: by default 5 minutes, then 10, and at most 320. It returns to *spare-after-ms*
-when the node has been a voter for the longest delay.
-
-A manual change of roles or members cancels the swap back; see *lockctl*(1).
-
 # RESETTING A NODE
 
 *lockd reset* sets a node's data aside. The node then has an empty data directory and belongs to no cluster:
@@ -128,8 +100,6 @@ lockd reset --config /etc/lockd/lockd.conf --yes
 ```
 
 The command moves the node's files to the subdirectory _previous-1_ (next time, _previous-2_), and deletes no data.
-Without *--yes*, it prints its plan and exits with status 64. If it is interrupted, run it again. The node does not
-start until the reset is complete.
 
 Do not move or delete the data directory instead. Under _lockd.service_, that removes only a symbolic link, and the node
 starts again with its old data.
@@ -137,242 +107,81 @@ starts again with its old data.
 To undo a reset that was a mistake, set *data* to the subdirectory before you start the node. Never do so after the
 cluster has been recovered or restored. The subdirectory is otherwise unused, and you can delete it to free the space.
 
-## Rejoining with the same ID
-
-A member whose data is lost or unusable must leave the cluster and join it again. For node 3, first run:
-
-```
-lockctl cluster remove 3
-```
-
-On node 3, run the following commands. Omit *lockd reset* if the disk is new.
-
-```
-systemctl stop lockd
-lockd reset --config /etc/lockd/lockd.conf --yes
-systemctl start lockd
-```
-
-When *lockctl cluster members* lists the node as waiting, add it:
-
-```
-lockctl cluster add 3
-```
+A member whose data is lost or reset must *rejoin*: see "Rejoin with the same ID" in _OPERATIONS.md_.
 
 # FORCED RECOVERY
 
-If a majority of the nodes is lost permanently, the remaining nodes cannot commit anything. *lockd recover* converts the
-data directory of *one* surviving node into a new single-node cluster. On every surviving node, run:
+If a majority of the nodes is lost permanently, *lockd recover* converts the data directory of one surviving node into a
+new single-node cluster. Follow the steps in _RECOVERY.md_, or the old and the new cluster can grant the same locks.
 
-```
-systemctl stop lockd
-lockd recover --config /etc/lockd/lockd.conf
-```
-
-Without *--yes*, the command is a dry run: it describes the directory and the planned change, and exits with status 64.
-If several directories survive, choose the one whose last log entry has the highest term, and then the highest index.
-Reset all other nodes (see *RESETTING A NODE*). Then run on the chosen node:
-
-```
-lockd recover --config /etc/lockd/lockd.conf --yes &&
-systemctl start lockd
-```
-
-Finally, start the other nodes and add them, as in *JOINING A CLUSTER*.
-
-If group 1 still has a quorum, use *lockctl cluster recover* instead. It leaves the other groups running. *lockd
-recover* refuses while the old cluster has a leader; see *Protection of a running cluster*. To practise, use a copy of a
-stopped node's directory, other addresses and *--drill*.
-
-The recovered node advertises the addresses in its own *peer* line, or else *listen-peer* and *listen-client*.
-
-- Every log entry in the directory is treated as committed. Entries that existed only on other nodes are lost, so a
-  recently granted lock may be granted again.
-- With a reduced replication factor (*lockctl cluster copies*), a voter has no record of the holders in groups that it
-  did not replicate. The command lists these groups. Recover from a learner that joined before the failure, if there is
-  one. Stop all other nodes before you start the recovered node.
-- No lock is granted until the *WAITING PERIOD* has passed.
-- After the recovery, every group is replicated on all voters.
-- The cluster gets a new cluster ID (_incarnation_) and rejects the nodes and clients of the old cluster. Existing
-  sessions expire after their TTL.
+- Every log entry in the directory is treated as committed. Entries that existed only on other nodes are lost.
+- The cluster gets a new cluster ID (_incarnation_). Existing sessions keep their locks until they expire.
+- The node advertises the addresses in its own *peer* line, or else *listen-peer* and *listen-client*.
 - New fencing tokens are greater than _E_ × 2^40, where _E_ is the epoch. By default, _E_ is the previous epoch plus
   one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater.
 
-*Never start the other members with their old data directories.* They could form a quorum of the old cluster and grant
-the same locks. If a lost machine returns, reset its node before the node can start. An old node that does start stops
-serving only when it reaches the new cluster; see *SUPERSEDED CLUSTER*.
+# BACKUP AND RESTORE
 
-If a recovery is interrupted, run it again. The node does not start until the recovery is complete.
+*lockd restore* verifies a file of *lockctl backup*, and creates a new single-node cluster from it. _RECOVERY.md_ has
+the steps. The data directory must be empty, absent or reset. The cluster has the Raft groups and access rules of the
+backup, and no sessions. The command prints the administrators.
+
+New fencing tokens exceed all earlier ones, including those issued after the backup, *if the system clock is correct*.
+The epoch is chosen as in *FORCED RECOVERY*. The command fails if the clock is earlier than the backup, or if *--epoch*
+is less than the default. In these cases, pass an *--epoch* greater than any that the cluster has used:
+
+- A previous recovery or restore used *--epoch*, or ran with a clock that was ahead of the present one.
+- The cluster was recovered or restored several times within a few minutes.
 
 # WAITING PERIOD
 
-A client whose grant was lost in a recovery may keep working until its lease ends. After *lockd recover*, *lockd
-restore* and *lockctl cluster recover*, the recovered groups therefore grant no locks for the longest TTL or handover
-period on record. The record includes every open session and every lease by name that has ever held a lock. For
-*lockd restore*, it also includes every session that has ever held a lock. Tries fail as if the lock were held, other
-requests wait in order, sessions cannot be handed over, and slots do not move into or out of these groups.
+After *lockd recover*, *lockd restore* and *lockctl cluster recover*, the recovered groups grant no locks for the
+longest TTL or handover period on record; _RECOVERY.md_ explains the risks. The record includes every open session and
+every lease by name that has ever held a lock. For a restore, it also includes every session that has ever held a lock.
 
-The period runs only while the group has a leader. Each restart or leader change adds up to one second. *lockctl status*
-shows the remaining time, and *lockctl cluster resume --yes* ends the period early. Locks of sessions that
-*lockd recover* preserved stay held until those sessions expire.
-
-A data directory or backup has no record of sessions that were opened later. If such a session may have a longer TTL,
-wait for that time before you start the node. If no session is on record, there is no waiting period.
-
-Cooldowns and lock-delays that the surviving replica or the backup lacks are lost, so a job with *--once-per* may run
-early. Those that it has continue with the time that was left when it was last updated, even if they have ended since.
-Use *lockctl wake* to end one.
-
-# BACKUP AND RESTORE
-
-*lockctl backup* writes the state of a running cluster to a file. If no usable data directory remains, *lockd restore*
-creates a new single-node cluster from that file. The data directory must be empty, absent or reset. The command
-verifies the whole file first. Without *--yes*, it writes nothing and exits with status 64.
-
-## Procedure
-
-Stop every client that may still hold a lock, unless its resource checks fencing tokens. Then stop and reset the node on
-*every* machine of the old cluster:
-
-```
-systemctl stop lockd
-lockd reset --config /etc/lockd/lockd.conf --yes
-```
-
-On new machines, install the configuration, but start no node. If you created the cluster as in
-_share/doc/lockd/SETUP.md_, follow "Restore onto new machines" on that page instead.
-
-On one machine, here that of node 1, restore the backup and start the node:
-
-```
-lockd restore /srv/backup/lockd-2026-11-22 --config /etc/lockd/lockd.conf --yes &&
-systemctl start lockd
-```
-
-*Continue only if the restore has succeeded*, because nodes that all lack data bootstrap an empty cluster. Start the
-node on each of the other machines:
-
-```
-systemctl start lockd
-```
-
-When *lockctl cluster members* lists these nodes as waiting, add them:
-
-```
-lockctl cluster add 2
-lockctl cluster add 3
-```
-
-*Never start an old member with its old data directory.* The old members could form a quorum and grant the same locks
-until they reach the new cluster; see *SUPERSEDED CLUSTER*. The command refuses a member's address while the old cluster
-has a leader. To practise or to restore a copy, always choose other addresses and add *--drill*.
-
-If a restore is interrupted, run the same command again. Until it completes, the directory contains a file named
-_restoring_ and cannot be opened.
-
-## State after a restore
-
-- Changes made after the backup are lost.
-- All sessions have ended and all locks are free. They are granted after the *WAITING PERIOD*.
-- The cluster has a new cluster ID. The nodes reject clients of the old cluster, so restart your programs unless they
-  handle this; see *lockd_open*(3). *lockd-web* needs no restart.
-- The access rules are those of the backup. The command prints the administrators, who alone can add nodes.
-- The cluster has the same Raft groups as the backup, regardless of the *groups* key. Every group is replicated on all
-  voters.
-- New fencing tokens are greater than all earlier ones, including those issued after the backup or after a previous
-  restore of it.
-
-The token guarantee *requires a correct system clock*. The epoch _E_ is chosen as in *FORCED RECOVERY*, and token
-counters start from the time elapsed within that epoch. The command fails if the clock is earlier than the backup, or if
-*--epoch* is less than the default.
-
-In the following cases the default epoch may be too low. Pass an *--epoch* greater than any that the cluster has used.
-
-- A previous recovery or restore used *--epoch*.
-- A previous recovery or restore ran with a clock that was ahead.
-- The cluster was recovered or restored several times within a few minutes.
+Meanwhile, try-locks fail, other acquires wait in order, sessions cannot be handed over, and these groups move no slots.
+The period runs only while the group has a leader. Each restart or leader change adds up to one second. Cooldowns and
+lock-delays continue with the time that was left in the surviving data.
 
 # SUPERSEDED CLUSTER
 
-A cluster created by *lockd recover* or *lockd restore* is the _successor_ of the old cluster, and of all clusters that
-the old one had replaced. With *--drill*, the new cluster is the successor of none. For exercises and for copies, such
-as a staging cluster, *always use other addresses and --drill*. This also applies in a network that is cut off from the
-original: without the option, the original stops when the link returns. A drill refuses the client address of a member,
-because the original's clients would use it.
+A recovered or restored cluster is the _successor_ of the old cluster, and of all clusters that the old one had
+replaced. An old node that finds its successor keeps its data, but refuses all clients and peers, also after a restart.
+Reset it and add it to the new cluster, or follow "Undo a recovery" in _RECOVERY.md_.
 
-An old node stops serving when it connects to a member's peer address and finds a node of the successor there. That node
-must announce the address that the old cluster has recorded, or be the recovered member itself. A restored copy at other
-addresses therefore never stops the original. If *tls* is _dial_ or _require_ on the old node, the successor also needs
-a valid node certificate for that address.
+The node must find the successor at a member's peer address. The successor's node must announce that address, or be the
+recovered member itself. With *tls = dial* or *require*, it also needs a valid node certificate for the address.
 
-The old node logs _superseded:_ with the address, and creates the file _superseded_ in its data directory. It keeps its
-data and keeps running, but refuses all clients and peers and is not ready, also after a restart. Each of its peers
-learns the reason when it connects, and stops serving too. Holders lose their locks when their leases end.
-
-To use the machine in the new cluster, follow *RESETTING A NODE* and then *JOINING A CLUSTER*. *lockd reset* refuses
-if the node has *peer* lines but none with the successor's address, because reset nodes that list only each other
-bootstrap a second cluster.
-
-While nodes of both clusters respond to clients, *lockctl health* and *lockctl status* report this and fail. Stop and
-reset the old nodes in that case. They do not stop by themselves if they cannot reach the successor, or if it is a
-drill. _GUARANTEES.md_ in _share/doc/lockd_ lists the other cases, and what can happen until they stop.
+A cluster created with *--drill* is no successor, and never stops a node. It cannot use a member's client address.
 
 ## Protection of a running cluster
 
-Before they change anything, *lockd recover* and *lockd restore* connect to the client addresses of the old members and
-of the *peer* lines, and print each answer. The time limit is 3 seconds, or twice *election-ms-max* if that is longer.
-They skip this check when they create a separate copy:
+*lockd recover* and *lockd restore* first connect to the client addresses of the recorded members and of the *peer*
+lines. They wait 3 seconds, or twice *election-ms-max* if that is longer. They refuse to continue in two cases:
 
-- with *--drill*;
-- in a restore at a peer address that no old member has;
-- in a recovery for which you specify a peer address, if no old member has one of the node's addresses or an address in
-  its *peer* lines.
+- A leader of a cluster that they would supersede answers. If it has just lost its quorum, retry after
+  *check-quorum-ms*.
+- A majority of the nodes runs, but TLS files are missing or rejected. Run the command as root with the node's
+  *--config*.
 
-The command changes nothing and exits with status 69 in two cases, which a dry run reports with status 64:
+*A missing answer does not prove that the old cluster has stopped.* For example, a firewall may block its ports.
 
-- The leader of any Raft group answers, directly or through another member. It must belong to the old cluster or to one
-  that the old cluster had replaced. A node of any other cluster is only reported, because it will not stop.
-- Enough nodes for a majority are running, but some cannot be asked because TLS files are missing or rejected. With
-  *tls = dial* or *require*, the command uses the node's certificate, so run it as root with the node's *--config*. TLS
-  files without a setting are taken from _/etc/credstore_.
+*--supersede* skips the check, so the new cluster can stop a healthy one. The check is also skipped with *--drill*, and
+for a copy whose addresses and *peer* lines name no old member. For a restore, a new peer address is enough.
 
-*--supersede* also skips the check. The old cluster then stops when it finds the new one, even if it is healthy.
+# DAILY BACKUPS
 
-*A missing answer does not prove that the old cluster has stopped.* It may be running beyond a failed link, or a
-firewall may block its client ports. Members that joined after the backup or copy was made are asked only if they have
-a *peer* line.
+_lockd-backup.timer_ writes a file such as _lockd-20270131T001500Z.backup_ each night, or after the next boot if the
+host was down. Each of its four attempts waits up to 10 minutes for the cluster. _/etc/default/lockd-backup_ (below
+_/usr/local_ for that prefix) can set these variables:
 
-A leader needs up to *check-quorum-ms* to notice the loss of its quorum. If the old cluster's timeouts are longer than
-the command's, repeat a refused command after that time.
+*BACKUP_DIRECTORY*
+	An absolute path, by default _/var/backups/lockd_. Below _/usr_, _/boot_ or _/etc_, the service also needs
+	*ReadWritePaths=*.
 
-## Undoing a replacement
-
-If the recovery or restore was a mistake, you can return to the old cluster. It has no record of the successor's grants,
-and *its fencing tokens are lower than the successor's*. If clients have already used the successor, keep the successor.
-
-Stop and reset every node of the successor (see *RESETTING A NODE*). A successor that runs again grants locks, and so
-stops the old cluster again. Then run on *every* node of the old cluster:
-
-```
-systemctl stop lockd
-rm -f /var/lib/lockd/superseded
-```
-
-Then start the old nodes:
-
-```
-systemctl start lockd
-```
-
-If you forget a node, it stays superseded until you repeat these steps there, and *lockctl health* names it. The other
-nodes ignore its report of the old successor, because each lists the successors that have stopped it in the file
-_successors_, and passes that list on to nodes that join. They still stop after a later recovery or restore.
-
-A node that was down for the whole time has no such entry, so the forgotten node can stop it. You must then repeat the
-steps on both.
-
-A member whose data directory was recovered or reset must follow *Rejoining with the same ID*. If too few members remain
-for a quorum, follow *FORCED RECOVERY*, which refuses a directory that contains the file _superseded_.
+*BACKUP_KEEP*
+	The number of backups to keep in the directory, by default 14. Only a successful run deletes older ones. It never
+	deletes backups of other clusters, such as those from before a recovery.
 
 # FAILURE TOLERANCE
 
@@ -410,41 +219,26 @@ _ineligible_
 
 # FAILOVER TIMES
 
-## After a crash of the leader
-
-With *promise-ms = 100* (see *lockd.conf*(5)), requests pause for 0.1 s instead of 0.2 s after the leader's process has
-crashed. The setting is as safe as the default, because the leader lease shrinks with it. Its costs and limits are:
+For a new cluster in one data centre, *promise-ms = 100* in *lockd.conf*(5) halves the pause after a crash of the
+leader's process. The setting is as safe as the default, because the leader lease shrinks with it. Its costs and limits
+are:
 
 - The leader answers reads and keep-alives by itself only while its leader lease is valid, and otherwise needs a round
   trip to a majority. The lease lapses when a heartbeat is 32 ms late, instead of 114 ms.
 - Failover is no faster if the leader's host freezes or loses its network.
 - If you later change to *profile = wan*, the cluster keeps this value, and so still sends heartbeats every 50 ms.
 
-## After a client's link to the leader breaks
-
-The client reconnects through a node that still reaches the leader. If the link drops packets silently, this takes about
-3 s: 1.6 s of silence on the old connection, 1 s for a direct attempt, and a round trip for each node that refuses to
-proxy. Each switch costs the nodes three TLS handshakes, so hundreds of clients behind the same link take longer. After the link is repaired, the client returns to it; see PROXYING in *lockd_open*(3).
-
-A load balancer can delay the switch until a lease ends, because it may keep picking nodes that are also cut off. A port
-forwarder that accepts connections for the unreachable leader delays the switch by 4 s.
-
 # UPGRADING
-
-Upgrade one node at a time, and restart it only after *lockctl health --can-stop NODE* has approved. The Debian package
-restarts a running node, so run the check before you install it. No request is lost, because a leader transfers
-leadership before it stops. The VERSION column of *lockctl status* shows which nodes have been upgraded.
 
 Features that change the log are enabled only when every member, including learners, supports them. The leader then
 raises the state machine version, and each node logs _event=machine-version_. *lockctl status* shows the progress in the
 columns MACHINE and KNOWN. A permanently failed member blocks the version change until you remove it.
 
-You can downgrade a node until the version is raised. After that, an older *lockd* rejects the log and the checkpoints,
-and exits with a message that names both versions. A joining node must be at least as new as the members.
-_COMPATIBILITY.md_ in _share/doc/lockd_ lists the versions, and how older nodes behave.
+An older *lockd* then rejects the data directory. A joining node must be at least as new as the members.
+_OPERATIONS.md_ has the steps of an upgrade.
 
 Nodes periodically compare hashes of their state. A node whose state differs from the majority's logs this and stops. If
-it stops again after a restart, its data directory is corrupt: follow *Rejoining with the same ID*. If no majority
+it stops again after a restart, its data directory is corrupt: let the node rejoin. If no majority
 agrees, the leader logs _event=states-differ_ and takes no other action.
 
 # DISK FAILURES
@@ -472,8 +266,8 @@ faster. If all disks stall, the leader stays: writes wait, but reads and keep-al
 delay as long as the other nodes form a majority. Elections allow for slow writes without a change of settings.
 
 A voter counts as slow once its writes have taken at least 100 ms for 10 s, while enough other voters for a quorum have
-been at least four times as fast. It logs _event=disk-speed slow=1_ and hands over its groups, and *lockctl health* names
-it. It still counts towards a quorum.
+been at least four times as fast. It logs _event=disk-speed slow=1_ and hands over its groups, and *lockctl health*
+names it. It still counts towards a quorum.
 
 Other leaders avoid such a node, whatever its priority, until a minute after it was last slow. This period doubles each
 time that the node turns slow or hands over after a stall while it leads, up to 64 minutes. A single stall causes no
@@ -487,9 +281,8 @@ A write that takes 150 ms or more causes the warning _the disk is slow_, at most
 
 # SHARED LIMITS
 
-One principal can use the whole of each limit below. Above the limit lies a reserve of one eighth, which admits a
-principal only while it uses less than twice what is left of the reserve. Anonymous clients count as one principal. The
-node closes no connection to make room. It refuses with _BUSY_, and logs at most one line in 10 s for each resource:
+Each limit below has a reserve for principals that use little; see "Sharing a cluster" in _GUARANTEES.md_. At a limit,
+the node refuses with _BUSY_, and logs at most one line in 10 s for each resource:
 
 ```
 event=limit-reached resource=connections limit=8192 who="user:app" largest="user:app" largest_count=8192
@@ -525,10 +318,8 @@ _backups_
 	The node shuts down gracefully and exits with status 0. A leader transfers leadership first.
 
 *SIGHUP*
-	The node reloads its configuration and certificates. *log-level*, *share-revocations* and the TLS keys take
-	effect immediately. Other changed keys are logged and take effect after a restart; only that checks the node
-	ID, directories and addresses. An invalid configuration is logged and ignored. Changed TLS files are also
-	reloaded without a signal.
+	The node reloads its certificates and some keys; see *lockd.conf*(5). It logs the changed keys that need a
+	restart. An invalid configuration is logged and ignored.
 
 # DATA DIRECTORY
 
@@ -572,11 +363,8 @@ _superseded_
 _successors_
 	The successors for which the node has stopped. Keep this file when you undo a stop.
 
-_restoring_
-	Present while a restore is incomplete.
-
-_resetting_
-	Present while a reset is incomplete.
+_restoring_, _resetting_
+	Present while a restore or reset is incomplete.
 
 _previous-1_, _previous-2_, ...
 	The node's files from before each *lockd reset*.
@@ -595,9 +383,7 @@ At startup, a node with a corrupt directory is repaired from the other nodes. No
 
 *set aside:*
 	The node has moved its files to the subdirectory _damaged-1_ (next time, _damaged-2_). They are kept only for
-	diagnosis, and you can delete them. The node creates an empty store with a new identity and connects to the
-	cluster without voting. When the old identity has been silent for some time, the leader replaces it with the new
-	one. This membership change needs a quorum that does not include the node under repair.
+	diagnosis, and you can delete them. The node then rejoins with an empty store, which needs a quorum of the others.
 
 *restored: caught up by node* _N_
 	The node has caught up and votes again.
@@ -607,8 +393,7 @@ In the following cases, the node leaves its files in place and exits with a mess
 - *repair = no* is set in *lockd.conf*(5).
 - The node has no known peers.
 - The identity of the directory is unreadable.
-- Eight _damaged-_ subdirectories exist, which suggests a failing disk. Replace the disk or reset the node, and
-  follow *Rejoining with the same ID*.
+- Eight _damaged-_ subdirectories exist, which suggests a failing disk. Replace the disk, and let the node rejoin.
 - The node lacks memory, file descriptors or permissions. These errors are not treated as corruption.
 
 Repair requires a healthy majority. Without one, the affected nodes log that *lockd restore* is needed and continue to
@@ -630,7 +415,7 @@ as when a cluster grows from one voter to two, the change can be neither complet
 ## Empty directory
 
 The cluster rejects a node that has a member's ID but an empty data directory, because the original directory might
-still exist. If it is lost, follow *Rejoining with the same ID*.
+still exist. If it is lost, let the node rejoin; see *RESETTING A NODE*.
 
 An unmounted disk looks like an empty directory. Mount the disk and restart the node. If the disks of *all* nodes are
 unmounted, the nodes bootstrap a new, empty cluster. To prevent this, put *data* two levels below the mount point.
@@ -642,8 +427,8 @@ A directory that is rolled back, for example by restoring a virtual machine snap
 node has acknowledged. Running peers remember those acknowledgements and reject the node. The node creates the file
 _old-copy_ and exits with status 70. Neither *lockd* nor *lockd recover* opens the directory again.
 
-If the node's current data still exists, for example on another volume, start the node with that data. Otherwise follow
-*Rejoining with the same ID*.
+If the node's current data still exists, for example on another volume, start the node with that data. Otherwise let the
+node rejoin.
 
 The cluster also rejects a clone of a running member. The process that responds at the member's recorded address remains
 the member, and the clone exits with status 70. To add the cloned machine, reset its node and give it a new ID.
@@ -666,7 +451,7 @@ rm -f /var/lib/lockd/old-copy
 
 *lockd check* _DIR_ reports the contents of a stopped node's data directory and all problems in it. The command changes
 neither files nor timestamps. It accepts corrupt directories, _damaged-1_ subdirectories, copies and read-only
-directories. If the directory is in use, the command fails and names the process. With *--config* instead of
+directories. With *--config* instead of
 _DIR_, it checks the directory of the configured node:
 
 ```
@@ -674,64 +459,31 @@ systemctl stop lockd
 lockd check --config /etc/lockd/lockd.conf
 ```
 
-If there are access rules, the report names the administrators (_admins_). It lists two kinds of findings:
-
-- Corruption that a node would reject, with the affected file, entry or row, and any inconsistency between files.
-- Harmless effects of a crash, such as an invalid checksum in the older superblock slot, or part of an unacknowledged
-  transaction.
+If there are access rules, the report names the administrators (_admins_). It tells corruption from the harmless
+effects of a crash, such as part of an unacknowledged transaction.
 
 The report ends with the result of a trial start and the recommended action. *--json* prints the report as JSON, in
 which _verdict_ is _starts_, _starts-blank_ (starts uninitialised), _set-aside_ (starts a repair) or _refused_.
 
-The trial start uses a temporary overlay of the directory. It needs a few hundred KiB in *TMPDIR* or _/tmp_, and as much
-memory as a normal start. After SIGINT or SIGTERM, the command removes the overlay before it exits. SIGKILL leaves a
-directory _lockd-check-_\*, which you can delete.
-
-# GUARANTEES
-
-An exclusive lock has at most one holder, its fencing tokens always increase, and acknowledged operations survive a
-power failure on all nodes. These guarantees assume that at most f of 2f+1 nodes fail at once and that a successful
-fsync is durable. Leases also assume that clock drift stays within *drift-ppm*. _share/doc/lockd/GUARANTEES.md_ lists
-all guarantees and their limits.
+The trial start needs as much memory as a normal start, and a few hundred KiB in *TMPDIR* or _/tmp_. SIGKILL leaves a
+directory _lockd-check-_\* there, which you can delete.
 
 # SECURITY
 
 By default, any client that can reach the client port can acquire any lock, read all names and values, and change the
-membership. Any process that can reach the peer port can impersonate a node. A node logs this at startup if it listens
-on a non-loopback address. Restrict both ports to a trusted network, or enable mutual TLS, which requires every client
-and node to present a certificate from your certificate authority (CA).
-
-_SECURITY.md_ in _share/doc/lockd_ gives the procedure for enabling TLS without downtime and for renewing and revoking
-certificates. *lockd.conf*(5) describes the settings.
+membership. Any process that can reach the peer port can impersonate a node. Restrict both ports to a trusted network,
+or enable mutual TLS (_SECURITY.md_) and access rules (_ACCESS.md_).
 
 _lockd.service_ runs as an unprivileged user and cannot read a key that belongs to root. It therefore takes its default
 TLS files from _/etc/credstore_ (see *CREDENTIALS_DIRECTORY*). Only the key needs to be there. The node cannot watch
 that directory, so run *systemctl reload lockd* after you change a file in it. A credential from another source, such
 as *LoadCredentialEncrypted=*, changes only with a restart.
 
-In the last sixth of a certificate's lifetime, but for at most 28 days, the node logs a daily warning. This covers its
-own files and connected clients. For a lifetime under a week, the warning begins in the last twentieth. An unused CA is
-ignored if it has such a lifetime, or from ten minutes before its expiry. A CRL causes a warning once it is outdated.
-After an expiring client's certificate file is renewed, the client reconnects and keeps its sessions. With thousands of
-clients, that takes up to a few minutes.
+The node warns daily of expiring certificates and outdated revocation lists (CRLs); _SECURITY.md_ has the periods. It
+does not warn of an unused CA that lasts under a week or expires within ten minutes.
 
-Access rules (ACLs) restrict what each client may do; see *rule set* in *lockctl*(1). A client is identified by its
-certificate or, on the Unix socket (*listen-local*), by its user ID. Clients on plain TCP are anonymous.
-
-The metrics port has no authentication. See *listen-metrics* in *lockd.conf*(5).
-
-## Shared revocations
-
-Nodes that connect to each other with TLS exchange their certificate revocation lists (CRLs), so a revocation that has
-reached one node takes effect on all nodes in contact with it. A node accepts only CRLs that a CA it trusts has signed.
-It enforces all of them, also after a restart or after *tls-crl* has been replaced with an older file, until their CA is
-no longer trusted. A node that was down admits a revoked certificate until it reaches another node, and then closes the
-connection.
-
-A node sends at most 1,000 KiB of CRLs, and keeps at most 256 CRLs and 16 MiB. It prefers the latest ones, and logs a
-warning if it leaves one out. Its own *tls-crl* always applies in full.
-
-To undo a revocation, see *share-revocations* in *lockd.conf*(5).
+A node sends its peers at most 1,000 KiB of CRLs, and keeps at most 256 CRLs and 16 MiB. It prefers the latest ones, and
+logs a warning if it leaves one out. Its own *tls-crl* always applies in full.
 
 # EXIT STATUS
 
@@ -831,8 +583,8 @@ but only 1 s if nothing is read.
 ## Long iterations
 
 A node sends no heartbeats and answers no requests during an iteration of its event loop. It logs an iteration that
-takes more than 25 ms of CPU time or 250 ms in all. Within a second of such a line, it logs only iterations with more CPU
-time. _cpu_ms_ can be a few milliseconds too high.
+takes more than 25 ms of CPU time or 250 ms in all. Within a second of such a line, it logs only iterations with more
+CPU time. _cpu_ms_ can be a few milliseconds too high.
 
 ```
 long event loop iteration: cpu_ms=61 wall_ms=64 work=apply unreported=0
@@ -887,12 +639,8 @@ _grant=unclaimed_, _claim_period_ms_
 _handover=enabled_, _handover=expired_
 	The locks may stay reserved for a successor; or no successor has taken them within _linger_ms_.
 
-The connection of a session narrows down the cause:
-
-- _closed_, with _closed_ms_ago_ near _idle_ms_: the process has exited or was killed, or the connection was reset.
-- _open_, with _idle_ms_ near the TTL: the process was paused or cut off. The node can tell these apart only after 30 s,
-  when it closes the connection of an unreachable host. The holder's own error says more.
-- _open_, with a small _idle_ms_: the client still sends requests, but has not renewed this session.
+_TROUBLESHOOTING.md_ interprets these fields. An open connection with a small _idle_ms_ means that the client still
+sends requests, but has not renewed this session.
 
 A request that reaches its max-hold is recalled, and is logged as _event=max-hold_ with its locks, its holder and
 _max_hold_ms_. *lockd-web*(1) logs the HTTP sessions that it ends. A holder that gives up and releases its locks before
@@ -933,14 +681,11 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 	On a voter, returns the same as _/readyz_. A spare or another learner returns 200 and _ok_ if it is in contact
 	with the leader of every group, has caught up in each, and meets the other conditions of _/readyz_. Use this
 	endpoint for rolling updates and evictions. A 200 does not mean that the node votes, so allow only one node to
-	be down at a time. _CONTAINERS.md_ in _share/doc/lockd_ has the settings for Kubernetes.
+	be down at a time.
 
 Other paths return 404. Methods other than GET and HEAD return 405. The node keeps at most 64 HTTP connections and
 closes the oldest to accept a new one. It also closes connections that are idle for 5 s. HTTP requests do not block lock
 requests. Values can be up to 100 ms old.
-
-Prometheus alert rules and a Grafana dashboard are installed in _share/doc/lockd/monitoring_. Each cluster needs its
-own job, or its own value of the target label _cluster_.
 
 Counters reset when the process starts, unless noted otherwise. You can sum the request, reply and session counters
 across nodes. Do not sum the gauges for sessions, locks and waiters: every node reports the same replicated state.
@@ -986,8 +731,7 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_voters_replaced_total* (counter)
 	Replacements of a voter by a spare that this node has seen. Each member counts them, so take the maximum across
-	nodes. A node that catches up from a snapshot can miss one. Each is logged as _event=voter-replaced_.
-	A swap back is not counted, and is logged as _event=voter-restored_.
+	nodes. A node that catches up from a snapshot can miss one. A swap back is not counted.
 
 *lockd_raft_commit_index* (gauge)
 	Highest log index known to be committed.
@@ -1195,10 +939,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *LOCKD_BACKUP_FAILURE_FILE*
 	While this file exists, the node reports a failed backup. Use a file system in memory, because the node checks
 	it every second. _lockd.service_ sets _/run/lockd-backup.failed_, which _lockd-backup.service_ maintains.
+	Your own backup job can create and delete it too.
 
 *LOCKD_TEMPORARY_CLUSTER*
-	Reserved for the *dev* subcommand of *lockctl*(1). A new cluster then derives its first fencing token from the
-	exact time. Nodes older than 0.6.2 must not join such a cluster.
+	Reserved for the *dev* subcommand of *lockctl*(1).
 
 *STATE_DIRECTORY*
 	The data directory, if *data* is not set. See *systemd.exec*(5).
@@ -1243,5 +987,4 @@ lockd --config /etc/lockd/lockd.conf --node 2
 
 *lockd.conf*(5), *lockctl*(1), *lockd*(3)
 
-_OPERATIONS.md_, _SECURITY.md_ and _ACCESS.md_ in _share/doc/lockd_ explain how to run a cluster, enable TLS and set
-access rules.
+_OPERATIONS.md_, _RECOVERY.md_, _GUARANTEES.md_

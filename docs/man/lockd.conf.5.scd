@@ -48,8 +48,7 @@ runs with the log's value, and warns in its own log and in *lockctl health*, who
 	valid until their TTL expires.
 
 *listen-peer* (default: the address in this node's *peer* line, or 127.0.0.1:7601)
-	The _HOST:PORT_ for connections from other nodes. Unless *tls* is *require*, both this port and the client port
-	accept unauthenticated connections, so restrict them to a trusted network. See SECURITY in *lockd*(8).
+	The _HOST:PORT_ for connections from other nodes. See SECURITY in *lockd*(8).
 
 *listen-local* (default $RUNTIME_DIRECTORY/socket or off)
 	The path of an additional Unix socket for local clients (at most 107 bytes), or *off*. Clients use the path as
@@ -84,15 +83,10 @@ runs with the log's value, and warns in its own log and in *lockctl health*, who
 	the addresses of the last successful one.
 
 	The list is used to bootstrap or join a cluster. A joining node needs to list only itself and some members.
-	After that, the replicated membership takes precedence. See *lockd*(8).
 
 *groups* (1 to 64, default 1)
-	The initial number of Raft groups. Locks are sharded across the groups by name. Each group has its own leader,
-	which spreads the leader's work across nodes. By default, every member replicates every group.
-
-	The key is used only at bootstrap; set it on all initial nodes. To add groups later, run *lockctl cluster grow*.
-	Lock limits, waiter limits and deadlock detection apply per group. *lockd_session_open*(3) describes the other
-	effects on clients.
+	The number of Raft groups at bootstrap; set it on all initial nodes. _SHARDING.md_ explains their effects, and
+	how to add groups later.
 
 # TLS
 
@@ -155,11 +149,9 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	key on every node.
 
 *share-revocations* (default yes)
-	With *yes*, the node enforces every CRL that it has read from *tls-crl* or received from another node, if a CA
-	in its own *tls-ca* or *tls-cert* has signed it. It keeps these CRLs in the data directory and sends them to the
-	other nodes. With *no*, it enforces only *tls-crl*, deletes the stored CRLs, and neither sends nor accepts any.
-	Use *no* if your CA suspends certificates (certificateHold), or removes expired ones from its CRL. See SECURITY
-	in *lockd*(8).
+	With *yes*, the nodes exchange, store and enforce each other's CRLs; see _SECURITY.md_. With *no*, the node
+	enforces only *tls-crl*, deletes the stored CRLs, and neither sends nor accepts any. Use *no* if your CA suspends
+	certificates (certificateHold), or removes expired ones from its CRL.
 
 	*lockctl cert reinstate* undoes a mistake with a new certificate. To make the revoked certificate itself valid
 	again:
@@ -215,9 +207,8 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 	selects the value of election-ms-max.
 
 *spare-after-ms* (1000 to 86400000, default 300000)
-	A spare replaces a voter that no majority has reached for this long; see *cluster spare* in *lockctl*(1). Choose
-	a time that is longer than a reboot. The voter gets its place back after it has been healthy for as long, or for
-	up to 64 times as long after repeated swaps. The value of the current leader applies, so set it on every node.
+	A spare replaces a voter that no majority has reached for this long; see "Spares" in _OPERATIONS.md_. Choose a
+	time that is longer than a reboot, and set it on every node.
 
 *leader-lease* (default yes)
 	With *yes*, the leader answers reads and keep-alives locally while its leader lease is valid. With *no*, it
@@ -300,12 +291,6 @@ node = 4
 peer = 4 10.0.0.4:7601 10.0.0.4:7600
 peer = 1 10.0.0.1:7601 10.0.0.1:7600
 peer = 2 10.0.0.2:7601 10.0.0.2:7600
-```
-
-For nodes with a round-trip time of 100 ms, add:
-
-```
-profile = wan
 ```
 
 # SEE ALSO

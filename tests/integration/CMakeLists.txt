@@ -295,7 +295,9 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(singleton/singleton_stock_units full ALONE ON_CHANGE ${singleton})
   integration_test(manual/operations_manual full ALONE NAME docs.operations ARGS ${PROJECT_SOURCE_DIR}
                    ON_CHANGE systemd commands:docs/OPERATIONS.md commands:docs/SHARDING.md
-                             commands:docs/man/lockd.8.scd)
+                             commands:docs/RECOVERY.md commands:docs/man/lockd.8.scd)
+  integration_test(manual/grow_manual full ALONE NAME docs.grow ARGS ${PROJECT_SOURCE_DIR}
+                   ON_CHANGE systemd cli/setup commands:docs/OPERATIONS.md)
   integration_test(manual/troubleshooting full WAITS NAME docs.troubleshooting ARGS ${PROJECT_SOURCE_DIR})
   integration_test(manual/site full NAME docs.site ARGS ${PROJECT_SOURCE_DIR})
   integration_test(lockctl/setup_install full ALONE ON_CHANGE systemd cli/setup cli/cert)

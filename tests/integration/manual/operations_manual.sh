@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# operations_manual.sh BUILD SOURCE: runs every procedure of OPERATIONS, SHARDING and lockd(8) as printed, on five hosts
-# that each boot systemd and use the installed unit and configuration. The test fails if a document contains a code
-# block or a command that it has not run.
+# operations_manual.sh BUILD SOURCE: runs every procedure of OPERATIONS, RECOVERY, SHARDING and lockd(8) as printed, on
+# five hosts that each boot systemd and use the installed unit and configuration. The test fails if a document contains
+# a code block or a command that it has not run.
 # shellcheck source=tests/integration/harness/systemd_hosts.bash
 . "$(dirname "$0")/../harness/systemd_hosts.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 hosts_begin "$build" "$source"
 procedures=$source/tests/integration/manual/procedures.py
-documents=("$source"/docs/{OPERATIONS,SHARDING}.md "$source/docs/man/lockd.8.scd")
+documents=("$source"/docs/{OPERATIONS,RECOVERY,SHARDING}.md "$source/docs/man/lockd.8.scd")
 conf=/etc/lockd/lockd.conf data=/var/lib/lockd out=$work/out
 
 fail() {
@@ -71,6 +71,12 @@ configure() {
 	} | here "$1" tee "$conf" >/dev/null
 }
 
+add_the_other_nodes() {
+	for i in 2 3; do block "$i" "RECOVERY/Add the other nodes.1"; done
+	for i in 2 3; do await is_waiting "$i"; done
+	block 1 "RECOVERY/Add the other nodes.2"
+}
+
 keeps_ownership() {
 	on "$1" find "$data/" -user root
 	[ ! -s "$out" ] || fail "files of host $1 belong to root"
@@ -79,7 +85,7 @@ keeps_ownership() {
 # Nodes 1 to 3 are one cluster: none grants a lock that another has granted, and its tokens exceed the old cluster's.
 is_one_new_cluster() {
 	has_members 1,2,3
-	on 1 lockctl cluster resume --yes
+	block 1 "RECOVERY/The waiting period.1"
 	[ "$(token)" -gt "$old_token" ] || fail "the fencing token has not increased"
 	for i in 2 3; do
 		exits 42 1 lockctl --endpoints 10.0.0.1 lock job -- \
@@ -109,6 +115,11 @@ touch "$out"
 	printf 'block lockd/Expired holders.%s\n' 1 2
 	printf 'block lockd/%s.1\n' 'SHARED LIMITS' 'Long iterations'
 	echo "block OPERATIONS/Memory.1" # This one shows a formula.
+	echo "block OPERATIONS/Monitor.1" # This one shows output.
+	printf 'block RECOVERY/Restore onto new machines.%s\n' 1 2 # setup_manual.sh runs these, and grow_manual.sh the rest.
+	printf 'block OPERATIONS/Grow one node to three.%s\n' 1 2 3 4
+	printf 'block OPERATIONS/Stop and start the whole cluster.%s\n' 1 2
+	echo "command lockctl setup hosts n2.example n3.example"
 } >"$work/ran"
 for i in 1 2 3 4 5; do
 	host_create "$i"
@@ -179,10 +190,10 @@ add 2
 
 section "Rejoin after a rollback"
 roll_back 3
-block 1 "lockd/Rejoining with the same ID.1"
-block 3 "lockd/Rejoining with the same ID.2"
+block 1 "OPERATIONS/Rejoin with the same ID.1"
+block 3 "OPERATIONS/Rejoin with the same ID.2"
 await is_waiting 3
-block 1 "lockd/Rejoining with the same ID.3"
+block 1 "OPERATIONS/Rejoin with the same ID.3"
 has_members 1,2,3,4
 
 section "Add a cloned machine"
@@ -220,6 +231,7 @@ block 3 "OPERATIONS/Upgrade.2"
 on 3 systemctl reload lockd
 block 1 "OPERATIONS/Upgrade.3"
 on 1 lockctl status --output node,machine
+block 1 "OPERATIONS/Timeouts.1"
 on 1 lockctl ls --read stale
 on 1 systemd-run --unit holder lockctl lock held -- sleep 600
 await is_held held
@@ -244,15 +256,21 @@ block 1 "SHARDING/Add Raft groups.1"
 await is_healthy
 block 1 "SHARDING/Replication factor.1"
 block 1 "OPERATIONS/Back up.1"
-block 1 "OPERATIONS/Back up.2"
+block 2 "OPERATIONS/Daily backups.1"
+on 2 systemctl disable --now lockd-backup.timer
+block 2 "OPERATIONS/Daily backups.2"
+# shellcheck disable=SC2016 # The child expands the variable.
+on 2 sh -ec 'for file in /var/backups/lockd/*.backup /lockd-2*; do lockctl backup --verify $file; done'
 on 1 sh -ec 'mkdir /srv/backup; mv /lockd-2* /srv/backup/lockd-2026-11-22; cp -a /srv/backup /shared'
+block 1 "RECOVERY/Practise a recovery.1"
+on 1 lockd check /srv/drill
 
 section "Recover one group"
 for i in 4 5; do ip link set "port$i" down; done
 for i in 4 5; do on "$i" systemctl stop lockd; done
 lacks_quorum() { here 1 lockctl --timeout 1s health | grep -i 'group 3'; }
 await lacks_quorum
-block 1 "SHARDING/Recover one group.1"
+block 1 "RECOVERY/Recover one group.1"
 on 1 lockctl cluster resume --yes
 has_members 1,2,3
 on 1 lockctl lock jobs/import --wait $patience -- true
@@ -260,28 +278,27 @@ old_token=$(token)
 
 # The restore precedes the recoveries, because it would need --epoch within minutes after them.
 section "Restore"
-for i in 1 2 3; do block "$i" "lockd/Procedure.1"; done
-exits 66 2 bash /shared/blocks/lockd/Procedure.2 # This host has no backup, and a terminal continues after an error.
+for i in 1 2 3; do block "$i" "RECOVERY/Restore a backup.1"; done
+# This host has no backup, and a terminal continues after an error.
+exits 66 2 bash "/shared/blocks/RECOVERY/Restore a backup.2"
 exits 3 2 systemctl is-active lockd
-block 1 "lockd/Procedure.2"
+block 1 "RECOVERY/Restore a backup.2"
 keeps_ownership 1
-for i in 2 3; do block "$i" "lockd/Procedure.3"; done
-for i in 2 3; do await is_waiting "$i"; done
-block 1 "lockd/Procedure.4"
+add_the_other_nodes
 is_one_new_cluster
 
-section "Recover the whole cluster, as in OPERATIONS"
-for i in 3 2 1; do block "$i" "OPERATIONS/Recover from quorum loss.1" 64; done
+section "Recover the whole cluster"
+for i in 3 2 1; do block "$i" "RECOVERY/Recover from quorum loss.1" 64; done
 printed "^last entry"
 keeps_ownership 1
-block 1 "OPERATIONS/Recover from quorum loss.2"
-for i in 2 3; do block "$i" "OPERATIONS/Recover from quorum loss.3"; done
-add 2 3
+for i in 2 3; do block "$i" "RECOVERY/Recover from quorum loss.2"; done
+block 1 "RECOVERY/Recover from quorum loss.3"
+add_the_other_nodes
 is_one_new_cluster
 
 section "Undo a recovery that has stopped a healthy cluster"
 on 3 systemctl stop lockd
-block 3 "lockd/FORCED RECOVERY.2" 69
+block 3 "RECOVERY/Recover from quorum loss.3" 69
 printed "the old cluster is still serving"
 on 3 sh -ec "lockd recover --config $conf --supersede --yes; systemctl start lockd"
 for i in 1 2; do await here "$i" test -e "$data/superseded"; done
@@ -289,9 +306,9 @@ on 1 systemctl restart lockd
 exits 69 1 lockctl --endpoints 10.0.0.1,10.0.0.2 health
 printed "has replaced its cluster"
 block 3 "lockd/RESETTING A NODE.1"
-for i in 1 2; do block "$i" "lockd/Undoing a replacement.1"; done
-for i in 1 2; do block "$i" "lockd/Undoing a replacement.2"; done
-block 1 "lockd/Rejoining with the same ID.1"
+for i in 1 2; do block "$i" "RECOVERY/Undo a recovery.1"; done
+for i in 1 2; do block "$i" "RECOVERY/Undo a recovery.2"; done
+block 1 "OPERATIONS/Rejoin with the same ID.1"
 on 3 systemctl start lockd
 add 3
 has_members 1,2,3
@@ -299,10 +316,10 @@ has_members 1,2,3
 section "Recover from a rolled-back copy, as in lockd(8)"
 roll_back 3
 block 3 "lockd/Rolled-back or cloned directory.1"
-block 3 "lockd/FORCED RECOVERY.1" 64
+block 3 "RECOVERY/Recover from quorum loss.1" 64
 printed "^last entry"
 for i in 1 2; do block "$i" "lockd/RESETTING A NODE.1"; done
-block 3 "lockd/FORCED RECOVERY.2"
+block 3 "RECOVERY/Recover from quorum loss.3"
 for i in 1 2; do on "$i" systemctl start lockd; done
 add 1 2
 is_one_new_cluster
@@ -322,7 +339,7 @@ on 2 rm "$data/damaged-1/found-damaged" # The fault was transient, so these file
 block 2 "lockd/Corruption and automatic repair.1"
 on 2 sh -c "echo 'data = $data/damaged-1' >>$conf"
 for i in 1 3; do block "$i" "lockd/RESETTING A NODE.1"; done
-block 2 "lockd/FORCED RECOVERY.2"
+block 2 "RECOVERY/Recover from quorum loss.3"
 for i in 1 3; do on "$i" systemctl start lockd; done
 add 1 3
 is_one_new_cluster
@@ -338,10 +355,10 @@ block 1 "lockd/Changing addresses.1"
 await members '.members[] | select(.node == 3) | .peer_address == "10.0.0.13:7601"'
 
 section "Restore on a machine where the service has never run"
-for i in 1 2 3; do block "$i" "lockd/Procedure.1"; done
+for i in 1 2 3; do block "$i" "RECOVERY/Restore a backup.1"; done
 ip link set port4 up
 on 4 sh -ec "rm -r $data /var/lib/private/lockd; cp -a /shared/backup /srv"
-block 4 "lockd/Procedure.2"
+block 4 "RECOVERY/Restore a backup.2"
 on 4 lockctl --endpoints 10.0.0.4 cluster groups jobs/import --json
 [ "$(jq .place.group "$out")" = 2 ] || fail "the service does not use the restored data"
 

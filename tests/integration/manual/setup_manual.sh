@@ -86,7 +86,7 @@ prepare_host() {
 }
 
 touch "$out"
-"$procedures" extract "$work/shared/blocks" "$page" || exit 1
+"$procedures" extract "$work/shared/blocks" "$page" "$source/docs/RECOVERY.md" || exit 1
 ssh_prepare
 for i in 1 2 3 4 5 6; do prepare_host $i; done
 DESTDIR=$work/4/root cmake --install "$build" --prefix /usr/local >"$out" 2>&1 || fail "cannot install"
@@ -176,7 +176,7 @@ await answers n1.example "$token" v1/nodes '.health == "ok" and (.nodes | length
 await answers n1.example "$token" v1/sessions '.sessions'
 
 # The sections above always run, because any change of the services can conflict with the restrictions of their units.
-! omits "the changes of a running cluster" commands:docs/SETUP.md cli/setup cli/cert systemd \
+! omits "the changes of a running cluster" commands:docs/{SETUP,RECOVERY}.md cli/setup cli/cert systemd \
 	tests/integration/manual/setup_manual.sh || exit 0
 
 section "Add, replace, remove and reinstate a user, and keep an edited file"
@@ -340,7 +340,7 @@ wait $programs || fail "the programs have failed: $(cat "$work/programs")"
 exits 1 5 lockctl show redis/0/nightly
 
 section "Restore onto new machines"
-restore="/shared/blocks/SETUP/Restore onto new machines"
+restore="/shared/blocks/RECOVERY/Restore onto new machines"
 # reinstall HOST: leaves only the packages and the node's data.
 reinstall() {
 	on "$1" sh -ec 'systemctl disable --now lockd-web lockd-redis lockd-backup.timer lockd
@@ -395,6 +395,6 @@ on 1 lockctl health --wait $patience
 on 6 lockctl lease renew later "$new_token"
 
 printf 'block SETUP/%s\n' "Create the cluster.1" "Hold a lock."{1,2,3} \
-	"Several copies of lockd-certs."{1,2} "Restore onto new machines."{1,2} >>"$work/ran"
+	"Several copies of lockd-certs."{1,2} >>"$work/ran"
 "$procedures" verify "$work/ran" "$page" || exit 1
 section "Done"

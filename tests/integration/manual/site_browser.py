@@ -53,7 +53,7 @@ def test_search(browser, root, searches):
 
 
 def test_section_link(browser, root):
-    browser.open(f"{root}/docs/OPERATIONS.html")
+    browser.open(f"{root}/docs/RECOVERY.html")
     browser.click('article a[href="man/lockd.8.html#forced-recovery"]')
     eventually(lambda: browser.text(":target").startswith("FORCED RECOVERY"), "the section was not opened")
 

@@ -84,7 +84,7 @@ waiter=$!
 eventually sh -c "lockctl show $name --json | jq -e '.waiting == 1'" || fail "the second job does not wait"
 explains 'a hung holder' 'is held for' 'held by .* pid [0-9]+' 'value: step 3 of 7' 'in the queue: .*, waiting'
 ! grep 'connection closed' seen || fail "a live holder appears as disconnected"
-expect_exit 0 lockctl revoke $name
+symptom='Force unlock a stuck lock' output_has
 expect_exit 79 wait $job
 symptom='A job lost its lock' explains 'a revocation' 'the lock was recalled' 'event=audit'
 expect_exit 0 wait $waiter
@@ -115,6 +115,13 @@ expect_exit 0 lockctl rule set anybody see,admin jobs/
 lockctl lock $name -- true 2>>job.err
 explains 'a missing permission' 'permission denied by the access rules' 'anybody may not lock .* rules for jobs/'
 expect_exit 0 lockctl rule set anybody all jobs/
+
+symptom='A resource limit has been reached'
+expect_exit 0 lockctl rule set anybody all --limit locks=1
+lockctl lock $name -- lockctl lock jobs/other -- true 2>>job.err
+explains 'a full quota' 'a resource limit has been reached'
+expect_text seen 'locks=1'
+expect_exit 0 lockctl rule set anybody all --limit locks=1000
 
 symptom='No lock is granted, or a node is down'
 expect_exit 0 lockctl backup backup
