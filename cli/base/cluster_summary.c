@@ -432,6 +432,30 @@ static void warn_of_settings(const struct lockd_node_list *list, struct warnings
 	}
 }
 
+static bool is_loopback(const struct lockd_peer_info *member, bool for_clients) {
+	const char *address = for_clients ? member->client_address : member->peer_address;
+
+	return (!strncmp(address, "127.", 4) && !address[strspn(address, "0123456789.:")]) ||
+	       !strncmp(address, "[::1]:", 6) || !strncasecmp(address, "localhost:", 10);
+}
+
+/* If all members have loopback addresses, they share a host, or each serves only the clients on its own. */
+static void warn_of_loopback(const struct lockd_node_info *source, bool for_clients, struct warnings *warnings) {
+	const struct lockd_peer_info *end = source->peers + source->n_peers, *m;
+	const char *kind = for_clients ? "client" : "peer";
+	bool has_remote = false;
+
+	for (m = source->peers; m < end; m++)
+		has_remote = has_remote || !is_loopback(m, for_clients);
+	for (m = source->peers; has_remote && m < end; m++)
+		if (is_loopback(m, for_clients))
+			warnings_append(warnings_begin(warnings),
+					"node %" PRIu32 " is recorded at the loopback address %s, which other hosts "
+					"cannot reach; run 'lockctl cluster address %" PRIu32
+					" --%s-address HOST:PORT'",
+					m->node, for_clients ? m->client_address : m->peer_address, m->node, kind);
+}
+
 /* Returns whether it has warned. A member that is down or slow at present is reported as a problem instead. */
 static bool warn_of_takeovers(const struct lockd_node_list *list, uint32_t group, struct warnings *warnings) {
 	struct lockd_quorum quorum = {.size = sizeof quorum};
@@ -464,8 +488,11 @@ void cluster_collect_warnings(const struct lockd_node_list *list, enum client_na
 	warn_of_backups(list, ret);
 	if (describe_overload(list, 0, overload))
 		warnings_append(warnings_begin(ret), "%s", overload);
-	if (source)
+	if (source) {
 		swaps_warn(list, source, ret);
+		warn_of_loopback(source, false, ret);
+		warn_of_loopback(source, true, ret);
+	}
 	for (uint32_t group = 1; summarize_group(list, group, &first); group++)
 		if (warn_of_takeovers(list, group, ret))
 			break;

@@ -109,7 +109,7 @@ struct lockd_protection {
 	/* An event loop iteration of the last minute that was long enough to cause an election; also set without TLS. */
 	const char *long_iteration_work; /* its kind of work, as in the node's log; valid if long_iteration_ms > 0 */
 	uint32_t long_iteration_ms;      /* 0: none */
-	/* Warnings about the node's settings that the replicated log overrides, one per line; also set without TLS. */
+	/* Warnings about the node's settings that have no effect, one per line; also set without TLS. */
 	const char *ignored_settings; /* NULL or empty: none */
 	int ca_mismatch;              /* in the last 30 s, a client's handshake failed because of an untrusted CA */
 };

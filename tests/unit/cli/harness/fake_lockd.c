@@ -933,6 +933,12 @@ enum lockd_status lockd_nodes(struct lockd_client *client, int timeout_ms, struc
 	}
 	if (getenv("FAKE_OVERLOADED"))
 		nodes[0].leader = nodes[1].leader = 0;
+	if (getenv("FAKE_PEER_ADDRESS"))
+		peers[1].peer_address = getenv("FAKE_PEER_ADDRESS");
+	if (getenv("FAKE_CLIENT_ADDRESS"))
+		peers[1].client_address = getenv("FAKE_CLIENT_ADDRESS");
+	for (size_t i = 0; getenv("FAKE_CLIENT_ADDRESSES") && i < sizeof peers / sizeof *peers; i++)
+		peers[i].client_address = getenv("FAKE_CLIENT_ADDRESSES");
 	if (getenv("FAKE_CLUSTER"))
 		nodes[1].incarnation = getenv("FAKE_CLUSTER");
 	/* Without the leader; the leader alone; all. */

@@ -191,6 +191,32 @@ static void test_verb_cluster__names_overload_as_the_cause_of_elections(void **s
 	process_free(&process);
 }
 
+static void test_verb_cluster__warns_of_a_loopback_address_among_remote_ones(void **state) {
+	static const struct {
+		const char *variable, *address, *remedy;
+	} cases[] = {
+		{"FAKE_PEER_ADDRESS", "127.0.0.1:7601", "lockctl cluster address 2 --peer-address"},
+		{"FAKE_PEER_ADDRESS", "[::1]:7601", "lockctl cluster address 2 --peer-address"},
+		{"FAKE_CLIENT_ADDRESS", "127.0.1.1:7600", "lockctl cluster address 2 --client-address"},
+		{"FAKE_CLIENT_ADDRESS", "LocalHost:7600", "lockctl cluster address 2 --client-address"},
+		{"FAKE_PEER_ADDRESS", "127.rack.example:7601", NULL},
+		{"FAKE_PEER_ADDRESS", "localhost.example:7601", NULL},
+		{"FAKE_CLIENT_ADDRESSES", "127.0.0.1:7600", NULL},
+	};
+	struct process process;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		setenv(cases[i].variable, cases[i].address, 1);
+		process_run(&process, "health");
+		unsetenv(cases[i].variable);
+		assert_non_null(strstr(process.out, "voters are up"));
+		if (cases[i].remedy ? !strstr(process.out, cases[i].remedy) : strstr(process.out, "loopback") != NULL)
+			fail_msg("%s=%s: %s", cases[i].variable, cases[i].address, process.out);
+		process_free(&process);
+	}
+}
+
 static void test_verb_cluster__members_json_has_all_that_is_known(void **state) {
 	json_t *document, *members, *candidates;
 	struct process process;
@@ -241,6 +267,7 @@ int main(void) {
 		TEST(members_show_who_is_given_a_new_store),
 		TEST(without_a_leader_a_follower_is_asked),
 		TEST(names_overload_as_the_cause_of_elections),
+		TEST(warns_of_a_loopback_address_among_remote_ones),
 		TEST(members_json_has_all_that_is_known),
 	};
 
