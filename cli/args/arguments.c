@@ -55,12 +55,12 @@ static int usage(const struct verb *verb, const char *format, ...) {
 }
 
 /* Appends "--ttl, --try, …" for the options in `set`. */
-static void list_options(uint64_t set, char *text, size_t n) {
+static void list_options(const bool *set, char *text, size_t n) {
 	size_t used = 0;
 
 	*text = '\0';
 	for (int id = 0; id < N_OPTIONS; id++)
-		if (set & OPTION_BIT(id))
+		if (set[id])
 			used += (size_t)snprintf(text + used, n - used, "%s--%s", used ? ", " : "",
 						 option_rows[id].name);
 	assert(used < n);
@@ -103,7 +103,7 @@ static int refuse_option(const struct parse *parse, const char *option) {
 	const char *advice = suggestion_for_option(verb, option);
 	char allowed[512], hint[96] = "";
 
-	list_options(verb ? verb->options : OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION), allowed, sizeof allowed);
+	list_options(verb ? verb->options : options_without_verb, allowed, sizeof allowed);
 	/* Not where a name stands already, nor for a long option, which is rather a slip. */
 	if (verb && !parse->arguments.verb && option[1] != '-' && verb->operands[0] &&
 	    !strcmp(verb->operands[0], "NAME") && n_operands(parse) == 0)
@@ -209,7 +209,7 @@ static int take_option(struct parse *parse, enum option_id id) {
 			     line->argv[program]);
 	if (optarg && line->n_options < COMMAND_LINE_OPTIONS_MAX)
 		line->options[line->n_options++] = use;
-	if (optarg && !(OPTIONS_FREE_TEXT & OPTION_BIT(id)) && mistakes_lacks_value(&use))
+	if (optarg && !option_takes_free_text(id) && mistakes_lacks_value(&use))
 		return usage(verb_of(parse), "--%s needs a value, but is followed by '%s'", name, optarg);
 	/* Checking only the last node would approve a stop that the caller did not ask about. */
 	if (id == OPTION_CAN_STOP && parse->texts[id])
@@ -218,7 +218,7 @@ static int take_option(struct parse *parse, enum option_id id) {
 		return usage(verb_of(parse), "--dir is empty; use '.' for the working directory");
 	if (id == OPTION_TIMEOUT)
 		parse->arguments.timeout_index = use.first;
-	parse->arguments.given |= OPTION_BIT(id);
+	parse->arguments.given[id] = true;
 	parse->texts[id] = optarg;
 	return 0;
 }
@@ -497,7 +497,7 @@ static int check_options_allowed(const struct parse *parse) {
 	for (int id = 0; id < N_OPTIONS; id++) {
 		char option[64];
 
-		if (!(parse->arguments.given & ~verb->options & OPTION_BIT(id)))
+		if (!parse->arguments.given[id] || verb->options[id])
 			continue;
 		(void)snprintf(option, sizeof option, "--%s", option_rows[id].name);
 		return refuse_option(parse, option);
@@ -788,7 +788,7 @@ static int take_move(struct parse *parse) {
 
 	if (arguments->verb->run == verb_recall)
 		return take_switchover(parse);
-	if (!(arguments->verb->options & OPTION_BIT(OPTION_TO)))
+	if (!arguments->verb->options[OPTION_TO])
 		return 0;
 	if (slots && !slots_parse(slots, &arguments->slots))
 		return usage(arguments->verb,
@@ -872,7 +872,7 @@ static int take_terms(struct parse *parse) {
 	if (arguments->once_per_ms > 0 && arguments->permits_of > 0) {
 		report("%s: warning: --once-per acquires the lock exclusively; remove %s", arguments->verb->name,
 		       arguments_given(arguments, OPTION_SHARED) ? "--shared" : "--permits");
-		arguments->given &= ~(OPTION_BIT(OPTION_SHARED) | OPTION_BIT(OPTION_PERMITS));
+		arguments->given[OPTION_SHARED] = arguments->given[OPTION_PERMITS] = false;
 		arguments->permits = arguments->permits_of = 0;
 	}
 	arguments->resume = parse->texts[OPTION_RESUME];
@@ -985,7 +985,7 @@ static int parse_all(int argc, char **argv, struct parse *parse) {
 		return r;
 	/* "lockctl help lock" is "lockctl lock --help". */
 	if (parse->n_words > 0 && !strcmp(parse->words[0], "help")) {
-		parse->arguments.given |= OPTION_BIT(OPTION_HELP);
+		parse->arguments.given[OPTION_HELP] = true;
 		memmove(parse->words, parse->words + 1, --parse->n_words * sizeof *parse->words);
 	}
 	if (arguments_given(&parse->arguments, OPTION_VERSION) ||
@@ -1012,7 +1012,7 @@ int arguments_parse(int argc, char **argv, struct arguments *ret) {
 	};
 	int r = parse_all(argc, argv, &parse);
 
-	if (r || !(parse.arguments.given & (OPTION_BIT(OPTION_HELP) | OPTION_BIT(OPTION_VERSION))))
+	if (r || !(parse.arguments.given[OPTION_HELP] || parse.arguments.given[OPTION_VERSION]))
 		mistakes_report(locate_operands(&parse), r != 0);
 	if (r == 0)
 		*ret = parse.arguments;

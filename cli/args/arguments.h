@@ -57,7 +57,7 @@ struct arguments {
 	const char *names[ARGUMENT_NAMES_MAX]; /* of a verb that takes several; the first one is operands[0], too */
 	size_t n_names;
 	char **command; /* NULL: none */
-	uint64_t given; /* bit per enum option_id */
+	bool given[N_OPTIONS];
 	int ttl_ms;
 	int wait_ms; /* LOCKD_TRY, LOCKD_FOREVER or the --wait */
 	bool outlasts_outages; /* --forever, or --wait forever without --timeout */
@@ -101,11 +101,8 @@ struct arguments {
  */
 int arguments_parse(int argc, char **argv, struct arguments *ret);
 
-/* Whether the command line says how to read. */
-#define OPTIONS_READING (OPTION_BIT(OPTION_READ) | OPTION_BIT(OPTION_AT_LEAST) | OPTION_BIT(OPTION_NODE))
-
 static inline bool arguments_given(const struct arguments *arguments, enum option_id id) {
-	return arguments->given & OPTION_BIT(id);
+	return arguments->given[id];
 }
 
 int arguments_default_kill_after_ms(int ttl_ms);

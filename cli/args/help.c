@@ -40,7 +40,7 @@ static void print_default_timeout(const struct verb *verb, int indent) {
 	printf("%*s(default %s%s)\n", indent, "", duration, verb ? "" : " for most subcommands");
 }
 
-static void print_options(const struct verb *verb, uint64_t set) {
+static void print_options(const struct verb *verb, const bool *set) {
 	enum { HELP_COLUMN = 32 };
 
 	for (int id = 0; id < N_OPTIONS; id++) {
@@ -48,7 +48,7 @@ static void print_options(const struct verb *verb, uint64_t set) {
 		const char *help = help_of_option(verb, (enum option_id)id);
 		char left[64];
 
-		if (!(set & OPTION_BIT(id)))
+		if (!set[id])
 			continue;
 		(void)snprintf(left, sizeof left, "%c%c%s--%s %s", row->letter ? '-' : ' ',
 			       row->letter ? row->letter : ' ', row->letter ? ", " : "  ", row->name,
@@ -112,7 +112,7 @@ void verb_print_overview(void) {
 		print_summary(&verbs[i]);
 	}
 	puts("\nCommon options:");
-	print_options(NULL, OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION));
+	print_options(NULL, options_without_verb);
 	puts("\nEndpoints are taken from --endpoints, LOCKD_ENDPOINTS,\n"
 	     "~/.config/lockd/lockctl.conf or /etc/lockd/lockctl.conf, in that order.\n"
 	     "The default is 127.0.0.1:7600. The subcommands set-value, setup, cert and dev\n"

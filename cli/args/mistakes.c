@@ -156,7 +156,7 @@ static bool check_single_dashes(struct review *review) {
 		const char *word = review->line.argv[i];
 		int id = *word == '-' ? option_find(word + 1) : -1;
 
-		if (id >= 0 && (review->line.verb->options & OPTION_BIT(id)))
+		if (id >= 0 && review->line.verb->options[id])
 			correction_replace(&review->correction, i, "-%s", word);
 	}
 	return review->correction.edits != NULL;
@@ -170,7 +170,7 @@ static bool check_options_as_operands(struct review *review) {
 	for (size_t i = 0; (word = operand(review, i)); i++) {
 		const char *rest = skip_typographic_dash(word), *name = rest ? rest : word;
 		int id = option_find(name);
-		bool is_option = id >= 0 && (line->verb->options & OPTION_BIT(id));
+		bool is_option = id >= 0 && line->verb->options[id];
 
 		if (rest ? !is_option && *rest : !is_option || !strchr(word, '=') || i < line->verb->operands_min)
 			continue;
@@ -201,7 +201,7 @@ static bool check_missing_values(struct review *review) {
 
 		if (!mistakes_lacks_value(use))
 			continue;
-		if (OPTIONS_FREE_TEXT & OPTION_BIT(use->id))
+		if (option_takes_free_text(use->id))
 			warn(review, "'%s' is taken as the value of --%s", use->value, option_rows[use->id].name);
 		correction_insert(&review->correction, use->last, option_rows[use->id].argument);
 	}
@@ -210,8 +210,7 @@ static bool check_missing_values(struct review *review) {
 
 /* etcdctl's "-w json" */
 static void check_output_format(struct review *review, const struct option_use *use) {
-	if (use->id != OPTION_WAIT || strcmp(use->value, "json") != 0 ||
-	    !(review->line.verb->options & OPTION_BIT(OPTION_JSON)))
+	if (use->id != OPTION_WAIT || strcmp(use->value, "json") != 0 || !review->line.verb->options[OPTION_JSON])
 		return;
 	correction_replace(&review->correction, use->first, "--json");
 	correction_remove(&review->correction, use->first + 1, use->last);
@@ -438,7 +437,7 @@ static const char *find_omitted_option(const struct review *review, const char *
 
 	if (is_verb(review, "cert user"))
 		return is_number(word) && !has_option(review, OPTION_DAYS) ? "--days" : NULL;
-	if (!(verb->options & OPTION_BIT(OPTION_TTL)) || duration_parse_up_to(word, UINT64_MAX, &ms) < 0)
+	if (!verb->options[OPTION_TTL] || duration_parse_up_to(word, UINT64_MAX, &ms) < 0)
 		return NULL;
 	/* Numbers are common as lock names. */
 	if (verb->takes_names)

@@ -4,6 +4,8 @@
 #include <string.h>
 
 /* A subcommand in verb.c can override a text. help.c adds the default of --timeout. */
+const bool options_without_verb[N_OPTIONS] = {OPTIONS_COMMON, [OPTION_VERSION] = true};
+
 const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TTL] = {"ttl", 0, "DURATION",
 			"session lease TTL, 3s to 24h (default: 10s, or the cluster's minimum if that is higher)"},

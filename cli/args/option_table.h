@@ -4,7 +4,7 @@
 #ifndef CLI_ARGS_OPTION_TABLE_H
 #define CLI_ARGS_OPTION_TABLE_H
 
-#include <stdint.h>
+#include <stdbool.h>
 
 enum option_id {
 	OPTION_TTL,
@@ -74,18 +74,14 @@ enum option_id {
 	N_OPTIONS,
 };
 
-/* A set of options is a bit mask of these values. */
-#define OPTION_BIT(id) (UINT64_C(1) << (id))
-_Static_assert(N_OPTIONS <= 64, "every option needs a bit");
-
-/* The connection options and --help, which most subcommands accept. */
+/* A set of options is an array of N_OPTIONS flags. This part of an initializer has the connection options and --help,
+ * which most subcommands accept. */
 #define OPTIONS_COMMON                                                                                                 \
-	(OPTION_BIT(OPTION_ENDPOINTS) | OPTION_BIT(OPTION_TLS_CA) | OPTION_BIT(OPTION_TLS_CERT) |                      \
-	 OPTION_BIT(OPTION_TLS_KEY) | OPTION_BIT(OPTION_TLS_CRL) | OPTION_BIT(OPTION_TIMEOUT) |                        \
-	 OPTION_BIT(OPTION_HELP))
+	[OPTION_ENDPOINTS] = true, [OPTION_TLS_CA] = true, [OPTION_TLS_CERT] = true, [OPTION_TLS_KEY] = true,          \
+	[OPTION_TLS_CRL] = true, [OPTION_TIMEOUT] = true, [OPTION_HELP] = true
 
-/* The options whose value can be any text, even the name of another option. */
-#define OPTIONS_FREE_TEXT (OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_REQUEST_ID) | OPTION_BIT(OPTION_VALUE))
+/* The options that lockctl accepts without a subcommand. */
+extern const bool options_without_verb[N_OPTIONS];
 
 struct option_row {
 	const char *name;     /* without the dashes */
@@ -112,6 +108,11 @@ struct option_abbreviation {
 enum { N_OPTION_ABBREVIATIONS = 13 };
 
 extern const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS];
+
+/* Whether the value can be any text, even the name of another option. */
+static inline bool option_takes_free_text(int id) {
+	return id == OPTION_LABEL || id == OPTION_REQUEST_ID || id == OPTION_VALUE;
+}
 
 /* Returns the ID of the long option in "NAME" or "NAME=VALUE", or -1. */
 int option_find(const char *text);

@@ -70,7 +70,7 @@ const char *suggestion_for_option(const struct verb *verb, const char *option) {
 	for (size_t i = 0; i < sizeof foreign_options / sizeof *foreign_options; i++) {
 		const char *const *spellings = foreign_options[i].spellings;
 
-		if (verb && !(verb->options & OPTION_BIT(foreign_options[i].related)))
+		if (verb && !verb->options[foreign_options[i].related])
 			continue;
 		for (size_t j = 0; j < sizeof foreign_options->spellings / sizeof *spellings && spellings[j]; j++)
 			if (strlen(spellings[j]) == n && strncmp(spellings[j], option, n) == 0)

@@ -5,24 +5,24 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OPTIONS_LOOKING (OPTIONS_COMMON | OPTION_BIT(OPTION_JSON))
-#define OPTIONS_TABLE (OPTIONS_LOOKING | OPTION_BIT(OPTION_OUTPUT))
+#define OPTIONS_LOOKING OPTIONS_COMMON, [OPTION_JSON] = true
+#define OPTIONS_TABLE OPTIONS_LOOKING, [OPTION_OUTPUT] = true
+#define OPTIONS_READING [OPTION_READ] = true, [OPTION_AT_LEAST] = true, [OPTION_NODE] = true
 #define OPTIONS_CHANGING OPTIONS_COMMON
 /* No cluster is asked. */
-#define OPTIONS_CERT (OPTION_BIT(OPTION_DIR) | OPTION_BIT(OPTION_HELP))
-#define OPTIONS_CERT_HOSTS (OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTION_BIT(OPTION_ALSO) | OPTION_BIT(OPTION_DROP))
-#define OPTIONS_FEATURES (OPTION_BIT(OPTION_WITH) | OPTION_BIT(OPTION_WITHOUT))
+#define OPTIONS_CERT [OPTION_DIR] = true, [OPTION_HELP] = true
+#define OPTIONS_CERT_HOSTS OPTIONS_CERT, [OPTION_DAYS] = true, [OPTION_ALSO] = true, [OPTION_DROP] = true
+#define OPTIONS_FEATURES [OPTION_WITH] = true, [OPTION_WITHOUT] = true
 #define OPTIONS_STOPPING                                                                                               \
-	(OPTION_BIT(OPTION_STOP_TIMEOUT) | OPTION_BIT(OPTION_KILL_AFTER) | OPTION_BIT(OPTION_KILL_MODE) |              \
-	 OPTION_BIT(OPTION_SIGNAL))
+	[OPTION_STOP_TIMEOUT] = true, [OPTION_KILL_AFTER] = true, [OPTION_KILL_MODE] = true, [OPTION_SIGNAL] = true
 #define OPTIONS_SERVICE                                                                                                \
-	(OPTION_BIT(OPTION_FOREVER) | OPTION_BIT(OPTION_LISTEN) | OPTION_BIT(OPTION_CHECK) |                           \
-	 OPTION_BIT(OPTION_CHECK_INTERVAL) | OPTION_BIT(OPTION_CHECK_TIMEOUT) | OPTION_BIT(OPTION_CHECK_RETRIES) |     \
-	 OPTION_BIT(OPTION_CHECK_START_PERIOD) | OPTION_BIT(OPTION_CLEANUP) | OPTION_BIT(OPTION_CLEANUP_MARGIN))
+	[OPTION_FOREVER] = true, [OPTION_LISTEN] = true, [OPTION_CHECK] = true, [OPTION_CHECK_INTERVAL] = true,        \
+	[OPTION_CHECK_TIMEOUT] = true, [OPTION_CHECK_RETRIES] = true, [OPTION_CHECK_START_PERIOD] = true,              \
+	[OPTION_CLEANUP] = true, [OPTION_CLEANUP_MARGIN] = true
 #define OPTIONS_HOLDING                                                                                                \
-	(OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_TRY) | OPTION_BIT(OPTION_WAIT) |                 \
-	 OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |                 \
-	 OPTIONS_STOPPING | OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) | OPTION_BIT(OPTION_NOTIFY))
+	OPTIONS_LOOKING, [OPTION_TTL] = true, [OPTION_TRY] = true, [OPTION_WAIT] = true, [OPTION_LABEL] = true,        \
+	[OPTION_CONFLICT_EXIT_CODE] = true, [OPTION_QUIET] = true, OPTIONS_STOPPING, [OPTION_DELAY] = true,            \
+	[OPTION_MAX_HOLD] = true, [OPTION_NOTIFY] = true
 
 #define OVERRIDES(...) ((const struct option_override[]){__VA_ARGS__, {0}})
 #define OVERRIDE_JSON_GRANT {OPTION_JSON, "without COMMAND, print JSON; tokens and revisions are strings"}
@@ -40,8 +40,8 @@ const struct verb verbs[] = {
 		.operands_min = 1,
 		.takes_names = true,
 		.takes_command = true,
-		.options = OPTIONS_HOLDING | OPTION_BIT(OPTION_SHARED) | OPTION_BIT(OPTION_PERMITS) |
-			   OPTION_BIT(OPTION_ONCE_PER) | OPTION_BIT(OPTION_NO_COOLDOWN_ON_FAILURE),
+		.options = {OPTIONS_HOLDING, [OPTION_SHARED] = true, [OPTION_PERMITS] = true, [OPTION_ONCE_PER] = true,
+			    [OPTION_NO_COOLDOWN_ON_FAILURE] = true},
 		.summary = "hold a lock while a command runs, or until interrupted",
 		.description = "With COMMAND, lockctl acquires the lock, runs the command, releases the lock\n"
 			       "and exits with the command's status (128+N after signal N). The command's\n"
@@ -75,7 +75,7 @@ const struct verb verbs[] = {
 	{
 		.name = "ls",
 		.operands = {"PREFIX"},
-		.options = OPTIONS_TABLE | OPTIONS_READING | OPTION_BIT(OPTION_PARTIAL),
+		.options = {OPTIONS_TABLE, OPTIONS_READING, [OPTION_PARTIAL] = true},
 		.sheet = &lock_sheet,
 		.summary = "list the locks that are held",
 		.description = "With PREFIX, only locks whose names begin with PREFIX are listed.\n"
@@ -90,7 +90,7 @@ const struct verb verbs[] = {
 		.name = "show",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_LOOKING | OPTIONS_READING,
+		.options = {OPTIONS_LOOKING, OPTIONS_READING},
 		.summary = "show a lock's holders and waiters",
 		.description = "The exit status is 1 if the lock is not held.\n"
 			       "\n"
@@ -102,7 +102,7 @@ const struct verb verbs[] = {
 		.name = "why",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_LOOKING,
+		.options = {OPTIONS_LOOKING},
 		.summary = "explain why a lock is not free",
 		.description = "Shows the holders, the time left on their leases, the locks that they are\n"
 			       "waiting for, the queue, and any remaining cooldown. The exit status is 1 if the\n"
@@ -116,7 +116,7 @@ const struct verb verbs[] = {
 		.name = "check",
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
-		.options = OPTIONS_COMMON,
+		.options = {OPTIONS_COMMON},
 		.summary = "check that a fencing token is still current",
 		.description = "The exit status is 0 if the lock is held with TOKEN, 1 if it is not, and 69 if\n"
 			       "the cluster is unavailable. The lock can be lost right after the check. For\n"
@@ -131,7 +131,7 @@ const struct verb verbs[] = {
 		.name = "singleton",
 		.operands = {"SERVICE"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_ONCE_PER),
+		.options = {OPTIONS_COMMON, [OPTION_TTL] = true, [OPTION_ONCE_PER] = true},
 		.summary = "print a systemd drop-in that runs a service on one host",
 		.description = "With the drop-in, the service runs on the host that holds the lock\n"
 			       "services/SERVICE and stays inactive on all other hosts. The options given here\n"
@@ -148,7 +148,7 @@ const struct verb verbs[] = {
 	{
 		.heading = "Monitoring",
 		.name = "status",
-		.options = OPTIONS_TABLE,
+		.options = {OPTIONS_TABLE},
 		.sheet = &node_sheet,
 		.summary = "show the status of every node",
 		.description = "If a node does not respond, its row shows the reason. A DISK column appears if\n"
@@ -161,7 +161,7 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "health",
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_CAN_STOP) | OPTION_BIT(OPTION_WAIT),
+		.options = {OPTIONS_LOOKING, [OPTION_CAN_STOP] = true, [OPTION_WAIT] = true},
 		.summary = "check that the cluster grants locks and all nodes take part",
 		.description = "Prints ok, degraded or unavailable, how many more nodes can fail, and each\n"
 			       "problem with its remedy. The exit status is 0 if there is no problem, 1 if the\n"
@@ -184,7 +184,7 @@ const struct verb verbs[] = {
 	{
 		.name = "top",
 		.operands = {"PREFIX"},
-		.options = OPTIONS_COMMON,
+		.options = {OPTIONS_COMMON},
 		.summary = "show a live view of nodes and the most contended locks",
 		.description = "With PREFIX, only locks whose names begin with PREFIX are shown.\n"
 			       "\n"
@@ -198,7 +198,7 @@ const struct verb verbs[] = {
 	{
 		.name = "watch",
 		.operands = {"PREFIX"},
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_RESUME) | OPTION_BIT(OPTION_COUNT),
+		.options = {OPTIONS_LOOKING, [OPTION_RESUME] = true, [OPTION_COUNT] = true},
 		.summary = "print lock events as they happen",
 		.description = "With PREFIX, only locks whose names begin with PREFIX are watched. Each line\n"
 			       "has one of these forms:\n"
@@ -221,7 +221,7 @@ const struct verb verbs[] = {
 		.name = "history",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_COUNT),
+		.options = {OPTIONS_TABLE, [OPTION_COUNT] = true},
 		.sheet = &history_sheet,
 		.summary = "show a lock's recent events, newest first",
 		.description = "The history comes from the Raft leader's memory. An age that begins with > is a\n"
@@ -239,10 +239,10 @@ const struct verb verbs[] = {
 		.name = "lease acquire",
 		.operands = {"NAME", "VALUE"},
 		.operands_min = 1,
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_TRY) | OPTION_BIT(OPTION_WAIT) |
-			   OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |
-			   OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) | OPTION_BIT(OPTION_REQUEST_ID) |
-			   OPTION_BIT(OPTION_SHARED) | OPTION_BIT(OPTION_PERMITS),
+		.options = {OPTIONS_LOOKING, [OPTION_TTL] = true, [OPTION_TRY] = true, [OPTION_WAIT] = true,
+			    [OPTION_LABEL] = true, [OPTION_CONFLICT_EXIT_CODE] = true, [OPTION_QUIET] = true,
+			    [OPTION_DELAY] = true, [OPTION_MAX_HOLD] = true, [OPTION_REQUEST_ID] = true,
+			    [OPTION_SHARED] = true, [OPTION_PERMITS] = true},
 		.summary = "acquire a lock for a TTL and print its fencing token",
 		.description = "The lock stays held after lockctl exits, until it is released or its TTL has\n"
 			       "passed without a renewal. Use it for jobs whose steps are separate processes.\n"
@@ -272,8 +272,7 @@ const struct verb verbs[] = {
 		.name = "lease renew",
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_VALUE) |
-			   OPTION_BIT(OPTION_REQUEST_ID),
+		.options = {OPTIONS_LOOKING, [OPTION_TTL] = true, [OPTION_VALUE] = true, [OPTION_REQUEST_ID] = true},
 		.summary = "restart the TTL of a lease, or change its TTL or value",
 		.description = "Without --ttl and --value, the lease keeps its TTL and its value.\n"
 			       "The exit status is 79 if the lease has ended or was revoked.\n"
@@ -291,7 +290,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
 		.takes_command = true,
-		.options = OPTIONS_COMMON | OPTIONS_STOPPING | OPTION_BIT(OPTION_REQUEST_ID),
+		.options = {OPTIONS_COMMON, OPTIONS_STOPPING, [OPTION_REQUEST_ID] = true},
 		.summary = "keep renewing a lease while a command runs",
 		.description = "COMMAND is required. If the lease is lost, revoked or recalled, lockctl stops\n"
 			       "the command and exits with status 79. Otherwise it exits with the command's\n"
@@ -305,7 +304,7 @@ const struct verb verbs[] = {
 		.name = "lease release",
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_COOLDOWN) | OPTION_BIT(OPTION_REQUEST_ID),
+		.options = {OPTIONS_COMMON, [OPTION_COOLDOWN] = true, [OPTION_REQUEST_ID] = true},
 		.summary = "release a lease, or withdraw a request",
 		.description = "With TOKEN, the exit status is 79 if the lease had already ended.\n"
 			       "A shared lease needs both TOKEN and --request-id.\n"
@@ -324,7 +323,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME", "VALUE"},
 		.operands_min = 2,
 		.takes_command = true,
-		.options = OPTIONS_HOLDING | OPTIONS_SERVICE,
+		.options = {OPTIONS_HOLDING, OPTIONS_SERVICE},
 		.summary = "lead an election while a command runs, or until interrupted",
 		.description = "An election is a lock whose holder publishes a VALUE, such as its address.\n"
 			       "lockctl waits until it is elected, and resigns when the command exits or lockctl\n"
@@ -357,7 +356,7 @@ const struct verb verbs[] = {
 		.name = "leader",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_TABLE,
+		.options = {OPTIONS_TABLE},
 		.sheet = &leader_sheet,
 		.summary = "show the leader of an election",
 		.description = "The exit status is 1 if the election has no leader.\n"
@@ -370,7 +369,7 @@ const struct verb verbs[] = {
 		.name = "observe",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_SINCE) | OPTION_BIT(OPTION_COUNT),
+		.options = {OPTIONS_LOOKING, [OPTION_SINCE] = true, [OPTION_COUNT] = true},
 		.summary = "print an election's leader changes as they happen",
 		.description = "Each line has one of these forms:\n"
 			       "\n"
@@ -391,7 +390,7 @@ const struct verb verbs[] = {
 		.name = "set-value",
 		.operands = {"VALUE"},
 		.operands_min = 1,
-		.options = OPTION_BIT(OPTION_TIMEOUT) | OPTION_BIT(OPTION_HELP),
+		.options = {[OPTION_TIMEOUT] = true, [OPTION_HELP] = true},
 		.summary = "change the value of the lock that a command runs under",
 		.description = "Run this inside the command of 'lockctl campaign' or 'lockctl lock'. The lock\n"
 			       "and its fencing token are kept, and observers receive the new value.\n"
@@ -407,7 +406,7 @@ const struct verb verbs[] = {
 		.name = "resign",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON,
+		.options = {OPTIONS_COMMON},
 		.summary = "make a 'lockctl campaign' on this host resign",
 		.description = "Sends SIGTERM to the lockctl process that leads the election and waits for its\n"
 			       "leadership to end. Fails if the leader runs on another host or is not lockctl.\n"
@@ -426,7 +425,7 @@ const struct verb verbs[] = {
 		.name = "recall",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TO) | OPTION_BIT(OPTION_WAIT),
+		.options = {OPTIONS_LOOKING, [OPTION_TO] = true, [OPTION_WAIT] = true},
 		.summary = "ask the holder to release a lock",
 		.description = "If the holder is lockctl, it stops its command and exits with status 79, or with\n"
 			       "'campaign --forever' campaigns again. Other clients receive a callback and may\n"
@@ -453,7 +452,7 @@ const struct verb verbs[] = {
 		.older_name = "break",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_NOW),
+		.options = {OPTIONS_COMMON, [OPTION_NOW] = true},
 		.summary = "revoke a lock from its holder",
 		.description = "The holder is asked to release the lock, and cannot renew its lease until it\n"
 			       "does. The lock is therefore free when the lease expires, if not earlier, and\n"
@@ -472,7 +471,7 @@ const struct verb verbs[] = {
 		.name = "wake",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON,
+		.options = {OPTIONS_COMMON},
 		.summary = "end a lock's cooldown (--once-per) or lock-delay",
 		.description = "The exit status is 1 if neither is in effect.\n"
 			       "\n"
@@ -484,7 +483,7 @@ const struct verb verbs[] = {
 		.name = "session end",
 		.operands = {"SESSION"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_NOW),
+		.options = {OPTIONS_COMMON, [OPTION_NOW] = true},
 		.summary = "end a session and release its locks",
 		.description = "Blocks renewal, so that the session ends when its lease expires. With --now the\n"
 			       "session ends immediately; use that only if its client has stopped. To find the\n"
@@ -499,7 +498,7 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "session ls",
-		.options = OPTIONS_TABLE | OPTIONS_READING | OPTION_BIT(OPTION_PARTIAL),
+		.options = {OPTIONS_TABLE, OPTIONS_READING, [OPTION_PARTIAL] = true},
 		.sheet = &session_sheet,
 		.summary = "list the sessions",
 		.description = "Example:\n"
@@ -511,8 +510,7 @@ const struct verb verbs[] = {
 		.name = "backup",
 		.operands = {"FILE"},
 		.operands_min = 1,
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_NODE) | OPTION_BIT(OPTION_FORCE) |
-			   OPTION_BIT(OPTION_VERIFY),
+		.options = {OPTIONS_LOOKING, [OPTION_NODE] = true, [OPTION_FORCE] = true, [OPTION_VERIFY] = true},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_BACKUP,
 		.summary = "back up a running cluster to a file",
 		.description = "The backup includes every write acknowledged before it started. FILE appears\n"
@@ -532,7 +530,7 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "cluster members",
-		.options = OPTIONS_TABLE,
+		.options = {OPTIONS_TABLE},
 		.sheet = &member_sheet,
 		.summary = "list the members and the nodes waiting to join",
 		.description = "Shows the leader's view of each member: role, priority, addresses, replication\n"
@@ -551,8 +549,8 @@ const struct verb verbs[] = {
 		.name = "cluster add",
 		.operands = {"ID"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING | OPTION_BIT(OPTION_LEARNER) | OPTION_BIT(OPTION_PRIORITY) |
-			   OPTION_BIT(OPTION_PEER_ADDRESS) | OPTION_BIT(OPTION_CLIENT_ADDRESS),
+		.options = {OPTIONS_CHANGING, [OPTION_LEARNER] = true, [OPTION_PRIORITY] = true,
+			    [OPTION_PEER_ADDRESS] = true, [OPTION_CLIENT_ADDRESS] = true},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "add a node to the cluster",
 		.description = "First start the node with an empty data directory and 'peer' settings for itself\n"
@@ -572,7 +570,7 @@ const struct verb verbs[] = {
 		.name = "cluster remove",
 		.operands = {"ID"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "remove a node from the cluster",
 		.description = "A leader that is being removed steps down when the change is complete. Stop the\n"
@@ -588,7 +586,7 @@ const struct verb verbs[] = {
 		.name = "cluster promote",
 		.operands = {"ID"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "make a learner a voter once it has caught up",
 		.description = "A node that is not a member is added, as with 'lockctl cluster add'.\n"
@@ -602,7 +600,7 @@ const struct verb verbs[] = {
 		.name = "cluster demote",
 		.operands = {"ID"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "make a voter a learner",
 		.description = "A learner replicates the log but does not vote. A node that is not a member is\n"
@@ -617,7 +615,7 @@ const struct verb verbs[] = {
 		.name = "cluster spare",
 		.operands = {"ID"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "let a learner replace a dead voter automatically",
 		.description = "If no majority has reached a voter for spare-after-ms (5 minutes by default),\n"
@@ -637,7 +635,7 @@ const struct verb verbs[] = {
 		.name = "cluster replace",
 		.operands = {"OLD", "NEW"},
 		.operands_min = 2,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "replace one node with another in a single change",
 		.description = "NEW is added as with 'lockctl cluster add', and becomes a voter in the same\n"
@@ -656,7 +654,7 @@ const struct verb verbs[] = {
 		.operands = {"CHANGE"},
 		.operands_min = 1,
 		.operand_repeats = true,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "add and remove several nodes in a single change",
 		.description = "Each CHANGE is +ID to make a node a voter, or -ID to remove it. All changes\n"
@@ -671,7 +669,7 @@ const struct verb verbs[] = {
 		.name = "cluster address",
 		.operands = {"ID"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING | OPTION_BIT(OPTION_PEER_ADDRESS) | OPTION_BIT(OPTION_CLIENT_ADDRESS),
+		.options = {OPTIONS_CHANGING, [OPTION_PEER_ADDRESS] = true, [OPTION_CLIENT_ADDRESS] = true},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "record a member's new addresses",
 		.description = "Unlike 'lockctl cluster add', this keeps the member's role. Specify one of the\n"
@@ -693,7 +691,7 @@ const struct verb verbs[] = {
 		.name = "cluster prefer",
 		.operands = {"ID", "PRIORITY"},
 		.operands_min = 2,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "set a node's priority for Raft leadership",
 		.description = "PRIORITY is 0 to 255. The eligible voter with the highest priority becomes the\n"
@@ -707,7 +705,7 @@ const struct verb verbs[] = {
 	{
 		.name = "cluster transfer",
 		.operands = {"ID"},
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "transfer Raft leadership to another node",
 		.description = "Without ID, the leader chooses the voter that can take over soonest. Requests\n"
@@ -726,7 +724,7 @@ const struct verb verbs[] = {
 		.heading = "Sharding across Raft groups",
 		.name = "cluster groups",
 		.operands = {"NAME"},
-		.options = OPTIONS_TABLE,
+		.options = {OPTIONS_TABLE},
 		.sheet = &group_sheet,
 		.summary = "list the Raft groups, or show which one stores a lock",
 		.description = "Lock names are hashed to 1024 slots, and each slot belongs to one Raft group.\n"
@@ -742,7 +740,7 @@ const struct verb verbs[] = {
 		.name = "cluster grow",
 		.operands = {"GROUPS"},
 		.operands_min = 1,
-		.options = OPTIONS_TABLE,
+		.options = {OPTIONS_TABLE},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.sheet = &group_sheet,
 		.summary = "add Raft groups to spread leadership over more nodes",
@@ -761,7 +759,7 @@ const struct verb verbs[] = {
 		.name = "cluster move",
 		.operands = {"NAME"},
 		.takes_names = true,
-		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_SLOTS) | OPTION_BIT(OPTION_TO) | OPTION_BIT(OPTION_FORCE),
+		.options = {OPTIONS_TABLE, [OPTION_SLOTS] = true, [OPTION_TO] = true, [OPTION_FORCE] = true},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.sheet = &group_sheet,
 		.summary = "move slots to another Raft group",
@@ -780,7 +778,7 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "cluster balance",
-		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_FORCE),
+		.options = {OPTIONS_TABLE, [OPTION_FORCE] = true},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.sheet = &group_sheet,
 		.summary = "move slots to even out the load of the Raft groups",
@@ -798,7 +796,7 @@ const struct verb verbs[] = {
 		.name = "cluster copies",
 		.operands = {"COPIES"},
 		.operands_min = 1,
-		.options = OPTIONS_TABLE,
+		.options = {OPTIONS_TABLE},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.sheet = &group_sheet,
 		.summary = "set the replication factor of the Raft groups",
@@ -817,7 +815,7 @@ const struct verb verbs[] = {
 		.name = "cluster recover",
 		.operands = {"GROUP"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING | OPTION_BIT(OPTION_YES),
+		.options = {OPTIONS_CHANGING, [OPTION_YES] = true},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "recover a Raft group that has lost its quorum",
 		.description = "Use this command when a majority of the group's nodes is lost permanently. The\n"
@@ -833,7 +831,7 @@ const struct verb verbs[] = {
 	{
 		.name = "cluster resume",
 		.operands = {"GROUP"},
-		.options = OPTIONS_CHANGING | OPTION_BIT(OPTION_YES),
+		.options = {OPTIONS_CHANGING, [OPTION_YES] = true},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "end the waiting period after a recovery early",
 		.description = "After a recovery or restore, no lock is granted until the longest session TTL\n"
@@ -851,7 +849,7 @@ const struct verb verbs[] = {
 		.name = "rule set",
 		.operands = {"PRINCIPAL", "RIGHTS", "PREFIX"},
 		.operands_min = 2,
-		.options = OPTIONS_CHANGING | OPTION_BIT(OPTION_LIMIT) | OPTION_BIT(OPTION_MAX_HOLD),
+		.options = {OPTIONS_CHANGING, [OPTION_LIMIT] = true, [OPTION_MAX_HOLD] = true},
 		.summary = "create or replace an access rule",
 		.description = "PRINCIPAL is a client identity such as user:NAME, taken from its certificate or\n"
 			       "its Unix socket connection. A trailing * matches any suffix, and 'anybody'\n"
@@ -880,10 +878,10 @@ const struct verb verbs[] = {
 		.name = "rule remove",
 		.operands = {"PRINCIPAL", "PREFIX"},
 		.operands_min = 1,
-		.options = OPTIONS_CHANGING,
+		.options = {OPTIONS_CHANGING},
 		.summary = "remove an access rule",
-		.description = "Removing the last rule gives every client full access. The exit status is 1 if\n"
-			       "the rule does not exist.\n"
+		.description = "Removing the last rule gives every client full access, unless the nodes have\n"
+			       "the setting first-admin. The exit status is 1 if the rule does not exist.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl rule remove 'user:pay-*' payroll/\n",
@@ -891,7 +889,7 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "rule ls",
-		.options = OPTIONS_TABLE,
+		.options = {OPTIONS_TABLE},
 		.sheet = &rule_sheet,
 		.summary = "list the rules that apply to you or that you may change",
 		.description = "The LOCKS and WAITERS limits apply per Raft group.\n"
@@ -904,7 +902,7 @@ const struct verb verbs[] = {
 		.name = "rule test",
 		.operands = {"PRINCIPAL", "RIGHTS", "NAME"},
 		.operands_min = 3,
-		.options = OPTIONS_COMMON,
+		.options = {OPTIONS_COMMON},
 		.summary = "check a principal's permissions on a lock",
 		.description = "Prints the decision and the rules that it is based on. Use 'me' as PRINCIPAL to\n"
 			       "test your own identity. The exit status is 1 if access is denied.\n"
@@ -919,7 +917,7 @@ const struct verb verbs[] = {
 		.name = "setup hosts",
 		.operands = {"HOST"},
 		.takes_names = true,
-		.options = OPTIONS_CERT_HOSTS | OPTIONS_FEATURES,
+		.options = {OPTIONS_CERT_HOSTS, OPTIONS_FEATURES},
 		.summary = "write the files for a cluster with TLS and gateways",
 		.description = "Writes the configuration and the certificates of a node and both gateways to\n"
 			       "DIR/hosts/HOST. The first run also creates a certificate authority (CA) and the\n"
@@ -943,7 +941,7 @@ const struct verb verbs[] = {
 		.name = "setup user",
 		.operands = {"USER"},
 		.operands_min = 1,
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTIONS_FEATURES,
+		.options = {OPTIONS_CERT, [OPTION_DAYS] = true, OPTIONS_FEATURES},
 		.summary = "add a user with a certificate and a bearer token",
 		.description = "Writes the client directory DIR/users/USER, adds the user to the gateways'\n"
 			       "files, and prints the settings for each kind of client. An existing user keeps\n"
@@ -962,7 +960,7 @@ const struct verb verbs[] = {
 		.name = "setup install",
 		.operands = {"DIRECTORY"},
 		.operands_min = 1,
-		.options = OPTION_BIT(OPTION_FORCE) | OPTION_BIT(OPTION_HELP),
+		.options = {[OPTION_FORCE] = true, [OPTION_HELP] = true},
 		.summary = "install a host's files and enable its services",
 		.description = "Run it as root on the host. DIRECTORY is a copy of the host's directory from\n"
 			       "'lockctl setup hosts'. Services that already run are reloaded, not restarted.\n"
@@ -981,7 +979,7 @@ const struct verb verbs[] = {
 		.operands = {"DIRECTORY"},
 		.operands_min = 1,
 		.takes_names = true,
-		.options = OPTIONS_CERT,
+		.options = {OPTIONS_CERT},
 		.summary = "take over the changes in other copies of the CA directory",
 		.description = "Adds the revocations, users, hosts and renewals of each DIRECTORY to DIR, which\n"
 			       "is created if necessary. DIRECTORY is another copy of the CA directory, or the\n"
@@ -995,7 +993,7 @@ const struct verb verbs[] = {
 		.name = "setup export",
 		.operands = {"DIRECTORY"},
 		.operands_min = 1,
-		.options = OPTION_BIT(OPTION_HELP),
+		.options = {[OPTION_HELP] = true},
 		.summary = "collect a host's installed files for 'setup merge'",
 		.description = "Run it as root on the host, if the CA directory that was last installed there is\n"
 			       "lost. DIRECTORY must not exist. It receives the keys that the host has.\n"
@@ -1009,7 +1007,7 @@ const struct verb verbs[] = {
 		.name = "cert nodes",
 		.operands = {"FILE"},
 		.operands_min = 1,
-		.options = OPTIONS_CERT_HOSTS,
+		.options = {OPTIONS_CERT_HOSTS},
 		.summary = "issue certificates for the nodes in a configuration file",
 		.description = "Creates a directory with a key and a certificate for each 'peer' line in FILE,\n"
 			       "and prints installation instructions. Creates a certificate authority (CA)\n"
@@ -1026,7 +1024,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME"},
 		.operands_min = 1,
 		.takes_names = true,
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS),
+		.options = {OPTIONS_CERT, [OPTION_DAYS] = true},
 		.summary = "issue client certificates",
 		.description = "A client that presents the certificate is authenticated as user:NAME. DIR must\n"
 			       "already contain a certificate authority (CA), as after 'lockctl cert nodes'.\n"
@@ -1040,7 +1038,7 @@ const struct verb verbs[] = {
 		.operands = {"HOST"},
 		.operands_min = 1,
 		.takes_names = true,
-		.options = OPTIONS_CERT_HOSTS,
+		.options = {OPTIONS_CERT_HOSTS},
 		.summary = "issue certificates for lockd-web and lockd-redis",
 		.description = "Creates a directory for each HOST, with a key, a server certificate, and a\n"
 			       "client certificate for the principal gateway:HOST. Neither certificate can be\n"
@@ -1054,7 +1052,7 @@ const struct verb verbs[] = {
 		.name = "cert renew",
 		.operands = {"HOLDER"},
 		.takes_names = true,
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS),
+		.options = {OPTIONS_CERT, [OPTION_DAYS] = true},
 		.summary = "renew certificates without changing their keys",
 		.description = "HOLDER is node:ID, gateway:HOST, host:HOST, user:NAME, or 'authority' for the\n"
 			       "CA. Without HOLDER, all certificates in the last third of their validity period\n"
@@ -1074,7 +1072,7 @@ const struct verb verbs[] = {
 		.operands = {"HOLDER"},
 		.operands_min = 1,
 		.takes_names = true,
-		.options = OPTIONS_CERT,
+		.options = {OPTIONS_CERT},
 		.summary = "revoke certificates",
 		.description = "Revokes every certificate issued to HOLDER, which is node:ID, gateway:HOST,\n"
 			       "host:HOST or user:NAME. The exit status is 1 if HOLDER has no certificate left\n"
@@ -1089,7 +1087,7 @@ const struct verb verbs[] = {
 		.operands = {"HOLDER"},
 		.operands_min = 1,
 		.takes_names = true,
-		.options = OPTIONS_CERT,
+		.options = {OPTIONS_CERT},
 		.summary = "undo a mistaken revocation",
 		.description = "Issues a new certificate for the key that HOLDER had, and restores a user's\n"
 			       "bearer token. Do not use it for a key that may have been stolen. The exit status\n"
@@ -1103,7 +1101,7 @@ const struct verb verbs[] = {
 		.name = "cert replace-ca",
 		.operands = {"STEP"},
 		.operands_min = 1,
-		.options = OPTIONS_CERT,
+		.options = {OPTIONS_CERT},
 		.summary = "replace a lost or compromised CA in three steps",
 		.description = "After each STEP, install the files on all hosts and clients. No step needs the\n"
 			       "key of the old CA, which has access until the last step is installed.\n"
@@ -1119,7 +1117,7 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "cert ls",
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_JSON),
+		.options = {OPTIONS_CERT, [OPTION_JSON] = true},
 		.summary = "list certificates and their expiry dates",
 		.description = "Example:\n"
 			       "  lockctl cert ls\n",
@@ -1129,7 +1127,7 @@ const struct verb verbs[] = {
 		.heading = "Development and tests",
 		.name = "dev",
 		.takes_command = true,
-		.options = OPTION_BIT(OPTION_LISTEN) | OPTION_BIT(OPTION_HELP),
+		.options = {[OPTION_LISTEN] = true, [OPTION_HELP] = true},
 		.summary = "run a temporary node with both gateways",
 		.description = "Starts lockd, lockd-web and lockd-redis on 127.0.0.1. Every local user can take\n"
 			       "locks. The data is removed at the end. The settings of other clusters are\n"
@@ -1155,7 +1153,7 @@ const struct verb verbs[] = {
 		.heading = "Shell integration",
 		.name = "complete",
 		.takes_command = true,
-		.options = OPTIONS_COMMON,
+		.options = {OPTIONS_COMMON},
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_COMPLETING,
 		.summary = "print completions for a partial command line",
 		.description = "COMMAND is the words typed after 'lockctl'. The last word, which may be empty,\n"

@@ -24,7 +24,7 @@ struct verb {
 	bool operand_repeats;                 /* the only one, +ID or -ID, may be given again and again */
 	bool takes_names;                     /* the only one may be given again and again; before a command, if it takes one */
 	bool takes_command;                   /* `-- COMMAND…` may follow */
-	uint64_t options;                     /* bit per enum option_id that the verb understands */
+	bool options[N_OPTIONS];              /* the options that the verb accepts */
 	int timeout_ms;                       /* default; 0: ARGUMENT_TIMEOUT_MS_DEFAULT */
 	const struct sheet *sheet;            /* the columns of --output */
 	const char *summary;                  /* one line, no full stop */

@@ -23,9 +23,10 @@ json_t *answer_document(const struct lockd_answer *answer) {
 }
 
 void answer_report(const struct arguments *arguments, const struct lockd_answer *answer) {
+	const bool *given = arguments->given;
 	char age[64] = "", revision[32] = "", text[32];
 
-	if (!(arguments->given & OPTIONS_READING) || arguments_given(arguments, OPTION_JSON))
+	if (!(given[OPTION_READ] || given[OPTION_AT_LEAST] || given[OPTION_NODE]) || given[OPTION_JSON])
 		return;
 	if (answer->level == LOCKD_READ_STALE && answer->age_ms < 0) {
 		(void)snprintf(age, sizeof age, ", no contact with a leader yet");

@@ -23,7 +23,7 @@ void wait_notice_init(struct wait_notice *notice, const struct arguments *argume
 	bool shown = (forever || isatty(STDERR_FILENO)) && !arguments_given(arguments, OPTION_QUIET) &&
 		     arguments->wait_ms != LOCKD_TRY;
 	bool may_mean_wait = arguments_given(arguments, OPTION_TIMEOUT) && arguments->wait_ms == LOCKD_FOREVER &&
-			     (arguments->verb->options & OPTION_BIT(OPTION_WAIT)) && !forever &&
+			     arguments->verb->options[OPTION_WAIT] && !forever &&
 			     !arguments_given(arguments, OPTION_WAIT) && !arguments_given(arguments, OPTION_QUIET);
 	bool sizes_only = !shown && arguments_given(arguments, OPTION_PERMITS) &&
 			  !arguments_given(arguments, OPTION_QUIET) && arguments->wait_ms != LOCKD_TRY;

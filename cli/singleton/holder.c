@@ -267,7 +267,7 @@ int holder_run(struct runtime *runtime) {
 		return r;
 	(void)gethostname(host, sizeof host);
 	arguments.command = command;
-	arguments.given |= OPTION_BIT(OPTION_NOTIFY);
+	arguments.given[OPTION_NOTIFY] = true;
 	if (arguments.once_per_ms > 0)
 		arguments.conflict_exit_code = 0; /* Another host has run the job. */
 

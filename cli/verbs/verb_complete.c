@@ -22,7 +22,7 @@ struct typed {
 	const char *last; /* the word that is being typed; may be empty */
 	const char *plain[2 + ARGUMENT_NAMES_MAX];
 	size_t n_plain; /* words that are neither options nor option values */
-	uint64_t given;
+	bool given[N_OPTIONS];
 	int value_of; /* the option whose value `last` is; -1: none */
 	const char *endpoints;
 	const struct verb *verb;
@@ -52,7 +52,7 @@ static bool take_apart(char **words, struct typed *ret) {
 		if (!strcmp(words[i], "--"))
 			return false;
 		if (id >= 0) {
-			ret->given |= OPTION_BIT(id);
+			ret->given[id] = true;
 			if (!option_rows[id].argument)
 				continue;
 			if (i + 1 == n)
@@ -99,13 +99,13 @@ static void offer_verbs(const struct typed *typed) {
 
 /* Each option is described by the first line of its help. */
 static void offer_options(const struct typed *typed) {
-	uint64_t set = typed->verb ? typed->verb->options : OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION);
+	const bool *set = typed->verb ? typed->verb->options : options_without_verb;
 
 	for (int id = 0; id < N_OPTIONS; id++) {
 		const char *help = help_of_option(typed->verb, (enum option_id)id);
 		char word[64], line[128];
 
-		if (!(set & ~typed->given & OPTION_BIT(id)))
+		if (!set[id] || typed->given[id])
 			continue;
 		(void)snprintf(word, sizeof word, "--%s", option_rows[id].name);
 		(void)snprintf(line, sizeof line, "%.*s", (int)strcspn(help, "\n"), help);

@@ -69,7 +69,7 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	for (size_t i = 0; i < verb->operands_min; i++)
 		n += words_print(out + n, room - n, "%s", words_value(prng));
 	for (int id = 0; id < N_OPTIONS; id++) {
-		if (!(verb->options & OPTION_BIT(id)) || !prng_chance(prng, 100000))
+		if (!verb->options[id] || !prng_chance(prng, 100000))
 			continue;
 		n += words_print(out + n, room - n, "--%s", option_rows[id].name);
 		if (option_rows[id].argument)

@@ -403,7 +403,7 @@ static void test_arguments__help_needs_nothing_else(void **state) {
 		assert_non_null(strstr(process.out, verbs[i].name));
 		for (int id = 0; id < N_OPTIONS; id++) {
 			snprintf(line, sizeof line, "--%s ", option_rows[id].name);
-			assert_int_equal(strstr(process.out, line) != NULL, (verbs[i].options & OPTION_BIT(id)) != 0);
+			assert_int_equal(strstr(process.out, line) != NULL, verbs[i].options[id]);
 		}
 		process_free(&process);
 	}

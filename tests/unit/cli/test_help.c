@@ -77,7 +77,7 @@ static void test_help__gives_the_default_timeout_of_the_subcommand(void **state)
 		const char *text;
 		size_t n;
 
-		if (!(verb->options & OPTION_BIT(OPTION_TIMEOUT)))
+		if (!verb->options[OPTION_TIMEOUT])
 			continue;
 		read_help(verb->name, help);
 		duration_format_exactly(verb->timeout_ms ? verb->timeout_ms : ARGUMENT_TIMEOUT_MS_DEFAULT, duration,
@@ -119,7 +119,7 @@ static void expect_nothing_unrelated(const struct verb *verb, enum option_id id)
 			fail_msg("%s --%s: the help names '%s'", verb->name, option_rows[id].name, other->name);
 	for (int other = 0; other < N_OPTIONS; other++) {
 		(void)snprintf(option, sizeof option, "--%s", option_rows[other].name);
-		if (!(verb->options & OPTION_BIT(other)) && has_word(text, option))
+		if (!verb->options[other] && has_word(text, option))
 			fail_msg("%s --%s: the help names %s", verb->name, option_rows[id].name, option);
 	}
 }
@@ -128,19 +128,19 @@ static void test_help__of_an_option_names_no_other_subcommand_or_its_options(voi
 	(void)state;
 	for (const struct verb *verb = verbs; verb < verbs + n_verbs; verb++)
 		for (enum option_id id = 0; id < N_OPTIONS; id++)
-			if (verb->options & OPTION_BIT(id))
+			if (verb->options[id])
 				expect_nothing_unrelated(verb, id);
 }
 
 static void test_help__overrides_only_accepted_options_and_each_once(void **state) {
 	(void)state;
 	for (const struct verb *verb = verbs; verb < verbs + n_verbs; verb++) {
-		uint64_t left = verb->options;
+		bool seen[N_OPTIONS] = {0};
 
 		for (const struct option_override *row = verb->overrides; row && row->help; row++) {
-			if (!(left & OPTION_BIT(row->id)))
+			if (!verb->options[row->id] || seen[row->id])
 				fail_msg("%s: the override of --%s is unused", verb->name, option_rows[row->id].name);
-			left &= ~OPTION_BIT(row->id);
+			seen[row->id] = true;
 		}
 	}
 }
@@ -161,7 +161,7 @@ static void test_help__is_also_used_for_completion(void **state) {
 
 			(void)snprintf(line, sizeof line, "--%s\t%.*s\n", option_rows[id].name,
 				       (int)strcspn(text, "\n"), text);
-			if ((verb->options & OPTION_BIT(id)) && !strstr(process.out, line))
+			if (verb->options[id] && !strstr(process.out, line))
 				fail_msg("%s: the completions lack %s", verb->name, line);
 		}
 		process_free(&process);
