@@ -47,6 +47,11 @@ class FleetTest(unittest.TestCase):
                 self.assertGreaterEqual(row["elections"], step in ("kill", "freeze", "rolling"))
         self.assertGreaterEqual(rows["restart"]["handshakes"], CLIENTS)
 
+    def test_clients_renew_through_a_proxy_while_their_link_to_the_leader_is_cut(self) -> None:
+        _, cut = self.run_fleet("--build", BUILD, "--services", "lockd", "--steps", "cut:11")
+        self.assertEqual(cut["lost"], 0)
+        self.assertGreaterEqual(cut["handshakes"], CLIENTS)
+
     def test_lockd_loses_its_locks_in_an_outage_beyond_the_ttl(self) -> None:
         self.check_long_outage("--services", "lockd", "--library", BUILD)
 

@@ -51,6 +51,12 @@ class Firewall:
         """Drops all packets from and to a range of addresses. Unlike block(), it needs no connection tracking."""
         self._change(*(f"add rule inet bench input ip {side} {network} drop" for side in ("saddr", "daddr")))
 
+    def degrade(self, network: str, port: int, percent: int) -> None:
+        """Drops a random share of the packets between a range of addresses and a port, in both directions."""
+        self._change(*(f"add rule inet bench input ip {address} {network} tcp {side} {port} "
+                       f"numgen random mod 100 < {percent} drop"
+                       for address, side in (("saddr", "dport"), ("daddr", "sport"))))
+
     def unblock(self) -> None:
         """Lets all packets pass again."""
         self._change("flush chain inet bench input")
