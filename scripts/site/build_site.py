@@ -30,7 +30,7 @@ ROOT = HERE.parents[1]
 INDEX = ROOT / "docs/README.md"
 IMAGES = (".png", ".svg")
 # These would displace the manual's own sections in the search results.
-NOT_SEARCHED = ("docs/adr/", "CHANGELOG.")
+NOT_SEARCHED = ("docs/adr/", "docs/internals/", "bench/", "lockd/", "raft/", "tests/", "CHANGELOG.")
 # The guide of each package, and its API reference, which exists only on the site.
 API_REFERENCES = {"docs/PYTHON.md": "sdk/python/api.html", "sdk/go/README.md": "sdk/go/api.html",
                   "sdk/node/README.md": "sdk/node/api.html",

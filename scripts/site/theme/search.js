@@ -10,8 +10,11 @@ if (isFile) window.__search = {index: Promise.resolve(__index)};
 
 // Users paste flags and error messages, whose hyphens and colons lunr would read as operators. A hyphen inside a word
 // stays, as it does in the index. The theme puts a plus sign before each word of a quoted phrase.
+// The theme completes the last word, so a final "lock" would match the name of every C function.
 function literalQuery(text) {
-  return (text.match(/(?:(?<!\S)\+)?\w+(?:-\w+)*/g) ?? []).join(' ');
+  const words = text.match(/(?:(?<!\S)\+)?\w+(?:-\w+)*/g) ?? [];
+  const isPrefix = word => /^\+?lockd?$/i.test(word);
+  return words.sort((a, b) => isPrefix(b) - isPrefix(a)).join(' ');
 }
 
 window.Worker = class extends Worker {
