@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""page.py ACTING LOOKING CLOSED FOLDER LOCKS PIDS [PICTURE]: tests the page of a writable and a read-only lockd-web,
+"""page.py ACTING LOOKING CLOSED FOLDER LOCKS PIDS: tests the page of a writable and a read-only lockd-web,
 and of one with --no-anonymous."""
 import json
 import os
@@ -17,7 +17,6 @@ from webdriver import DOWN, ENTER, ESCAPE, Browser
 acting, looking, closed = sys.argv[1:4]
 folder, locks = Path(sys.argv[4]), int(sys.argv[5])
 pids = [int(pid) for pid in sys.argv[6].split()]
-picture = Path(sys.argv[7]) if len(sys.argv) > 7 and sys.argv[7] else None
 SCRIPT = "mail/<script>alert('lockd')</script>"
 TURNED = "turned\u202eback"  # U+202E makes a browser render the rest from right to left
 
@@ -200,10 +199,6 @@ try:
     browser.open(acting)
     for test in (test_list, test_search_and_keys, test_text_stays_text, test_looks, test_leader_killed):
         test(browser)
-    if picture:
-        browser.run("const find = document.querySelector('#find'); find.value = ''; find.blur()")
-        time.sleep(8)
-        browser.screenshot(picture)
     test_orders(browser)
     test_required_sign_in(browser)
     faults = [each for each in browser.complaints()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# page.sh BIN ROOT [LOCKS [PICTURE]]: tests the web page in Chromium against a cluster under load: display, keyboard,
-# clicks and the loss of the leader. With PICTURE, it also saves a screenshot there.
+# page.sh BIN ROOT [LOCKS]: tests the web page in Chromium against a cluster under load: display, keyboard,
+# clicks and the loss of the leader.
 . "$(dirname "$0")/web.bash"
 root=$2 locks=${3:-3000}
 for program in chromium chromedriver; do
@@ -23,7 +23,7 @@ web_start --visitors "$folder/visitors"
 within 120 grep -q ready "$folder/workload" || fail "the workload: $(cat "$folder/workload")"
 pids=''
 for i in 1 2 3; do pids+="${node_pid[$i]} "; done
-python3 -B "$root/tests/web/page.py" "$acting" "$url" "$closed" "$folder" "$locks" "$pids" "${4:-}" || fail "the page"
+python3 -B "$root/tests/web/page.py" "$acting" "$url" "$closed" "$folder" "$locks" "$pids" || fail "the page"
 web_stop || fail "exit $? on SIGTERM"
 for web_pid in "$acting_pid" "$closed_pid"; do web_stop || fail "exit $? on SIGTERM"; done
 echo ok

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* web-workload QUIET: a sample load for the web page. Forty clients of eight users hold a few locks for some seconds
- * each, so that queues form. One more client holds QUIET uncontended locks. Runs until it is killed. */
+/* web-workload QUIET [ordinary]: a sample load for the web page. Forty clients of eight users hold a few locks for some
+ * seconds each, so that queues form. One more client holds QUIET uncontended locks. Runs until it is killed.
+ * `ordinary` replaces the names that test the page's escaping. */
 #include <lockd/lockd.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -9,13 +10,13 @@
 
 enum { PROGRAMS = 40, TTL_MS = 10000, UNDER_WAY_MAX = 30 };
 
-static const struct person {
+static struct person {
 	const char *owner, *host;
 } people[] = {{"maria", "build-1"}, {"deploy", "ci-eu-2"},    {"billing", "app-07"}, {"søren", "laptop"},
 	      {"etl", "data-3"},    {"<b>bob</b>", "app-01"}, {"backup", "store-2"}, {"Олег", "build-2"}};
 
 /* The first entries have the most contention. */
-static const struct work {
+static struct work {
 	const char *name, *label;
 	int hold_ms, shared;
 } works[] = {
@@ -121,10 +122,20 @@ static void hold_quietly(int n) {
 	(void)pthread_mutex_unlock(&mutex);
 }
 
+static void use_ordinary_names(void) {
+	people[0].owner = "release";
+	people[3] = (struct person){"reports", "batch-1"};
+	people[5].owner = "web";
+	people[7].owner = "ci";
+	works[6].name = "mail/digest";
+}
+
 int main(int argc, char **argv) {
 	size_t numbers[PROGRAMS];
 	pthread_t thread;
 
+	if (argc > 2)
+		use_ordinary_names();
 	for (size_t i = 0; i < PROGRAMS; i++) {
 		numbers[i] = i;
 		if (pthread_create(&thread, NULL, program, &numbers[i]) != 0)
