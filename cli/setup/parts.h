@@ -16,7 +16,7 @@
 #define CREDENTIALS "/etc/credstore"
 #define NODE_KEY_CREDENTIAL "lockd.node.key"
 #define NODE_DATA "/var/lib/lockd"
-#define RESTORE_PROCEDURE "\"Restore onto new machines\" in share/doc/lockd/SETUP.md"
+#define RESTORE_PROCEDURE "\"Restore onto new machines\" in share/doc/lockd/RECOVERY.md"
 
 enum part_kind { PART_NODE, PART_WEB, PART_REDIS, PART_ROOT, N_PARTS };
 
