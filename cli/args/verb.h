@@ -4,13 +4,14 @@
 #ifndef CLI_VERB_H
 #define CLI_VERB_H
 
+#include "cli/args/option_table.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct arguments;
 struct lockd_client;
-struct option_override;
 struct sheet;
 
 enum { OPERANDS_MAX = 3 };
