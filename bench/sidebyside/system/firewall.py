@@ -54,7 +54,7 @@ class Firewall:
     def degrade(self, network: str, port: int, percent: int) -> None:
         """Drops a random share of the packets between a range of addresses and a port, in both directions."""
         self._change(*(f"add rule inet bench input ip {address} {network} tcp {side} {port} "
-                       f"numgen random mod 100 < {percent} drop"
+                       f"numgen random mod 100 <= {percent - 1} drop"
                        for address, side in (("saddr", "dport"), ("daddr", "sport"))))
 
     def unblock(self) -> None:
