@@ -48,8 +48,8 @@ doc_commands "$source/docs/CONCEPTS.md" >concepts.typed
 timeout $patience bash -e concepts.typed >out 2>concepts.log </dev/null || fail "a command of CONCEPTS ends with $?"
 [ "$(head -n 5 out | xargs)" = 'begin end begin end independent' ] || fail "CONCEPTS: the order of the jobs"
 says 1 billing
-says 2 '^[0-9]+$'
-grep -E '^[0-9]+$' out | sort -ncu || fail "CONCEPTS: the tokens do not grow"
+says 3 '^[0-9]+$' # two tokens of orders, and one of migration
+grep -m 2 -E '^[0-9]+$' out | sort -ncu || fail "CONCEPTS: the tokens do not grow"
 says 1 '10\.0\.0\.1:80'
 lockctl lock website migration --try -- true || fail "CONCEPTS: a lease is still held"
 
