@@ -27,8 +27,8 @@ reports() { here "$1" lockctl "${@:3}" --json | tee "$out" | jq -en "input | $2"
 start_holder() {
 	rm -f "$work"/shared/{token,finish,status}
 	cat >"$work/shared/holder" <<-'END'
-		lockctl lock job --ttl 3m --value 'step 3' -- \
-			sh -c 'echo $LOCKD_TOKEN >token; until [ -e finish ]; do sleep 0.1; done'
+		lockctl lock job --ttl 3m -- sh -ec 'lockctl set-value "step 3"
+			echo $LOCKD_TOKEN >token; until [ -e finish ]; do sleep 0.1; done'
 		echo $? >status
 	END
 	on "$1" systemd-run --unit holder --working-directory /shared sh holder

@@ -120,7 +120,7 @@ symptom='A resource limit has been reached'
 expect_exit 0 lockctl rule set anybody all --limit locks=1
 lockctl lock $name -- lockctl lock jobs/other -- true 2>>job.err
 explains 'a full quota' 'a resource limit has been reached'
-expect_text seen 'locks=1'
+expect_text seen 'anybody .* 1 '
 expect_exit 0 lockctl rule set anybody all --limit locks=1000
 
 symptom='No lock is granted, or a node is down'
