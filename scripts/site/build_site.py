@@ -167,7 +167,7 @@ def finish_search(site: Path, searched: set[str]) -> None:
     file.write_text(json.dumps(index), encoding="utf-8")
     (worker,) = site.glob("assets/javascripts/workers/search.*.js")
     with worker.open("a", encoding="utf-8") as script:
-        script.write("\nlunr.QueryLexer.termSeparator = /\\s/; // A query is not split at hyphens.\n")
+        script.write("\n" + Path(__file__).with_name("search_worker.js").read_text(encoding="utf-8"))
     (site / "search/search_index.js").write_text(
         f"var __index = {json.dumps(index)};\nvar __worker = {json.dumps(worker.read_text(encoding='utf-8'))};\n",
         encoding="utf-8")
