@@ -9,10 +9,9 @@ const isFile = location.protocol === 'file:';
 if (isFile) window.__search = {index: Promise.resolve(__index)};
 
 // Users paste flags and error messages, whose hyphens and colons lunr would read as operators. A hyphen inside a word
-// stays, as it does in the index. The theme puts a plus sign before each word of a quoted phrase. A lone digit, as in
-// "node 3", would match the titles of a whole section of man pages.
+// stays, as it does in the index. The theme puts a plus sign before each word of a quoted phrase.
 function literalQuery(text) {
-  return (text.replace(/(?<!\S)\d(?!\S)/g, '').match(/(?:(?<!\S)\+)?\w+(?:-\w+)*/g) ?? []).join(' ');
+  return (text.match(/(?:(?<!\S)\+)?\w+(?:-\w+)*/g) ?? []).join(' ');
 }
 
 window.Worker = class extends Worker {

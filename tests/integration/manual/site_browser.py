@@ -28,7 +28,7 @@ SEARCHES = {
     "--allow-writes": "docs/man/lockd-web.1.html",
     "--once-per": "docs/recipes/nightly.html",
     "/v1/revoke": "docs/HTTP.html#recall-or-revoke-a-lock",
-    "degraded: 2 of 3 voters are up": "docs/OPERATIONS.html",
+    "degraded: 2 of 3 voters are up": "docs/OPERATIONS.html#monitor",
 }
 
 
