@@ -7,6 +7,9 @@ build=$(realpath "$1") source=$(realpath "$2")
 doc_isolate "$(realpath "$0")" "$build" "$source"
 doc_install "$build"
 
+version=$(lockctl --version | grep -oE '[0-9]+(\.[0-9]+){2}')
+grep -qF "version $version." "$source/README.md" || fail "README.md does not name the version $version"
+
 doc_commands "$source/README.md" "## A first lock" >typed
 [ "$(grep -c . typed)" -ge 8 ] || fail "README.md shows no commands"
 ln -s "$source/examples" examples
