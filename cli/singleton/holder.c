@@ -247,7 +247,7 @@ int holder_run(struct runtime *runtime) {
 	char program[] = "lockctl", verb[] = "singleton", *argv[SETTINGS_MAX + 1] = {program, verb, runtime->lock};
 	char *command[] = {(char *)runtime->unit, NULL};
 	char host[HOST_NAME_MAX + 1] = ""; /* the lock's value, by which `recall --to` chooses this host */
-	struct arguments arguments;
+	struct arguments arguments = {0};
 	struct holder holder = {.runtime = runtime, .arguments = &arguments, .systemd.timeout_ms = SYSTEMD_TIMEOUT_MS};
 	size_t n;
 	int r;
