@@ -4,13 +4,14 @@
  * `ordinary` replaces the names that test the page's escaping. */
 #include <lockd/lockd.h>
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
 enum { PROGRAMS = 40, TTL_MS = 10000, UNDER_WAY_MAX = 30 };
 
-static struct person {
+static const struct person {
 	const char *owner, *host;
 } people[] = {{"maria", "build-1"}, {"deploy", "ci-eu-2"},    {"billing", "app-07"}, {"søren", "laptop"},
 	      {"etl", "data-3"},    {"<b>bob</b>", "app-01"}, {"backup", "store-2"}, {"Олег", "build-2"}};
@@ -31,6 +32,8 @@ static struct work {
 };
 
 enum { N_PEOPLE = sizeof people / sizeof *people, N_WORKS = sizeof works / sizeof *works };
+
+static bool ordinary;
 
 static _Noreturn void fail(const char *what, enum lockd_status status) {
 	fprintf(stderr, "crowd: %s: %s\n", what, lockd_status_text(status));
@@ -57,13 +60,23 @@ static struct lockd_session *open_session(const struct person *person, const cha
 	return session;
 }
 
+/* Clients with the same host and process ID would appear to wait for each other. */
+static struct lockd_session *open_ordinary_session(size_t i, const char *label) {
+	static const char *const owners[] = {"deploy", "billing", "reports", "web", "ci"};
+	char host[32];
+
+	(void)snprintf(host, sizeof host, "app-%zu", i + 10);
+	return open_session(&(struct person){owners[i % (sizeof owners / sizeof *owners)], host}, label);
+}
+
 static void *program(void *user) {
 	const size_t i = *(const size_t *)user;
 	/* The minimum of two random indexes favours the first entries. */
 	unsigned seed = (unsigned)i * 7919 + 1, a = (unsigned)rand_r(&seed) % N_WORKS,
 		 b = (unsigned)rand_r(&seed) % N_WORKS;
 	const struct work *work = &works[a < b ? a : b];
-	struct lockd_session *session = open_session(&people[i % N_PEOPLE], work->label);
+	struct lockd_session *session =
+		ordinary ? open_ordinary_session(i, work->label) : open_session(&people[i % N_PEOPLE], work->label);
 	const struct lockd_with with = {.size = sizeof with,
 					.names = &work->name,
 					.n_names = 1,
@@ -122,20 +135,13 @@ static void hold_quietly(int n) {
 	(void)pthread_mutex_unlock(&mutex);
 }
 
-static void use_ordinary_names(void) {
-	people[0].owner = "release";
-	people[3] = (struct person){"reports", "batch-1"};
-	people[5].owner = "web";
-	people[7].owner = "ci";
-	works[6].name = "mail/digest";
-}
-
 int main(int argc, char **argv) {
 	size_t numbers[PROGRAMS];
 	pthread_t thread;
 
-	if (argc > 2)
-		use_ordinary_names();
+	ordinary = argc > 2;
+	if (ordinary)
+		works[6].name = "mail/digest";
 	for (size_t i = 0; i < PROGRAMS; i++) {
 		numbers[i] = i;
 		if (pthread_create(&thread, NULL, program, &numbers[i]) != 0)
