@@ -341,7 +341,8 @@ OPTIONS="--listen *:7379 --users /etc/lockd/redis-users --server-cert /etc/lockd
 LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 ```
 
-The service runs under the account _lockd-redis_; set it up as under SERVICE in *lockd-web*(1).
+The service runs under the account _lockd-redis_; set it up as under SERVICE in *lockd-web*(1), with the group
+_lockd-redis_.
 
 # METRICS
 
@@ -369,7 +370,8 @@ _limit_
 
 # ENVIRONMENT, FILES, EXIT STATUS
 
-As for *lockd-web*(1).
+Endpoints and TLS settings come from the same variables and files as for *lockctl*(1). The exit statuses are those of
+*lockd-web*(1).
 
 # EXAMPLES
 

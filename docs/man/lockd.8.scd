@@ -128,7 +128,8 @@ backup, and no sessions. The command prints the administrators.
 
 New fencing tokens exceed all earlier ones, including those issued after the backup, *if the system clock is correct*.
 The epoch is chosen as in *FORCED RECOVERY*. The command fails if the clock is earlier than the backup, or if *--epoch*
-is less than the default. In these cases, pass an *--epoch* greater than any that the cluster has used:
+is less than the default. In the following cases, the default can be too low, so pass an *--epoch* greater than any that
+the cluster has used:
 
 - A previous recovery or restore used *--epoch*, or ran with a clock that was ahead of the present one.
 - The cluster was recovered or restored several times within a few minutes.
@@ -147,7 +148,8 @@ lock-delays continue with the time that was left in the surviving data.
 
 A recovered or restored cluster is the _successor_ of the old cluster, and of all clusters that the old one had
 replaced. An old node that finds its successor keeps its data, but refuses all clients and peers, also after a restart.
-Reset it and add it to the new cluster, or follow "Undo a recovery" in _RECOVERY.md_.
+Reset it and add it to the new cluster, or follow "Undo a recovery" in _RECOVERY.md_. The reset is refused if the node
+has *peer* lines but none for the successor.
 
 The node must find the successor at a member's peer address. The successor's node must announce that address, or be the
 recovered member itself. With *tls = dial* or *require*, it also needs a valid node certificate for the address.
@@ -180,8 +182,9 @@ _/usr/local_ for that prefix) can set these variables:
 	*ReadWritePaths=*.
 
 *BACKUP_KEEP*
-	The number of backups to keep in the directory, by default 14. Only a successful run deletes older ones. It never
-	deletes backups of other clusters, such as those from before a recovery.
+	The number of backups to keep in the directory, by default 14. Hosts that share a directory share this number.
+	Only a successful run deletes older ones. It never deletes backups of other clusters, such as those from before
+	a recovery.
 
 # FAILURE TOLERANCE
 

@@ -48,7 +48,8 @@ runs with the log's value, and warns in its own log and in *lockctl health*, who
 	valid until their TTL expires.
 
 *listen-peer* (default: the address in this node's *peer* line, or 127.0.0.1:7601)
-	The _HOST:PORT_ for connections from other nodes. See SECURITY in *lockd*(8).
+	The _HOST:PORT_ for connections from other nodes. Unless *tls* is *require*, this port and the client port
+	accept unauthenticated connections. See SECURITY in *lockd*(8).
 
 *listen-local* (default $RUNTIME_DIRECTORY/socket or off)
 	The path of an additional Unix socket for local clients (at most 107 bytes), or *off*. Clients use the path as
