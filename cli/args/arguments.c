@@ -101,7 +101,7 @@ static const struct command_line *locate_operands(struct parse *parse) {
 static int refuse_option(const struct parse *parse, const char *option) {
 	const struct verb *verb = verb_of(parse);
 	const char *advice = suggestion_for_option(verb, option);
-	char allowed[512], hint[96] = "";
+	char allowed[32 * N_OPTIONS], hint[96] = "";
 
 	list_options(verb ? verb->options : options_without_verb, allowed, sizeof allowed);
 	/* Not where a name stands already, nor for a long option, which is rather a slip. */
