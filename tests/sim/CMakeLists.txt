@@ -23,12 +23,15 @@ if(LOCKD_SANITIZE MATCHES thread)
 endif()
 function(seeds_test name tier seeds)
   lockd_test(sim.${name} ${tier} COMPUTES PROCESSORS 2
-             COMMAND lockd-sim --seeds ${seeds} --jobs 2 ${sim_options})
+             COMMAND lockd-sim --seeds ${seeds} --jobs 2 ${sim_options} ${ARGN})
 endfunction()
 seeds_test(seeds quick 1..200)
 # Sanitizers make a step ten times slower: fewer seeds there, and no mutants.
 if(NOT LOCKD_SANITIZE)
   seeds_test(more_seeds full 201..1200)
+  # In a short run, a rollback is more likely to meet the restart of all nodes that ends the faults.
+  seeds_test(late_rollback full 1..600 --seconds 4
+             --set unrestricted,programs=0,groups=0,old_copy_every,rules_every,first_admin)
   lockd_test(sim.rare_events full COMPUTES COMMAND lockd-sim --rare-events --seeds 1..5000)
   set(mutants ${PROJECT_SOURCE_DIR}/tests/mutants)
   lockd_test(sim.mutants_apply full COMPUTES COMMAND ${mutants}/apply.sh ${PROJECT_SOURCE_DIR})

@@ -127,7 +127,8 @@ bool liveness_is_reached(struct sim *sim) {
 	const char *missing;
 
 	if (!sim->healed) {
-		if (sim->now < sim->plan.chaos)
+		/* Healing can restart every node, and a restarted node cannot detect a rollback (ADR 8). */
+		if (sim->now < sim->plan.chaos || (sim->old_copy.stage == OLD_COPY_RETURNED && sim->old_copy.forgotten))
 			return false;
 		TRACE("healed");
 		sim->healed = true;
