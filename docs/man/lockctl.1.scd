@@ -209,7 +209,8 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	status 69.
 
 	Without *--resume*, the watch starts once it is registered with every Raft group. If that takes 2 seconds or
-	more, *lockctl* first prints a "gap" line, to warn that events since you ran the command may be missing.
+	more, *lockctl* first prints a "gap" line, to warn that events since you ran the command may be missing. A line
+	can precede the start. Its cursor has the position 0 for some group, and resuming from it reports a gap.
 
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"

@@ -69,7 +69,7 @@ members _prefix_, _resume_, _on_news_ and _user_ are the arguments of *lockd_wat
 _on_start_
 	A _lockd_start_fn_ that is called once, at the start. Every later event is delivered or reported as a gap.
 	The callback receives a cursor, with which a program can resume even if it has received no event. Events
-	from the groups that confirmed first can arrive earlier.
+	from the groups that confirmed first can arrive earlier; a watch that resumes from one of those reports a gap.
 
 _late_ms_
 	If a watch without a cursor takes at least this long to start, it reports a gap before _on_start_ is called. A

@@ -166,11 +166,15 @@ expect_exit 0 "$lockctl" history deploy --json
 [ "$(jq -r '[.history[].event] | .[0:3] | join(" ")' "$folder/out")" = "released granted broken" ] || fail "$(cat "$folder/out")"
 expect_exit 0 "$lockctl" lock checked -- sh -c "$lockctl check checked \$LOCKD_TOKEN"
 expect_exit 1 "$lockctl" lock checked -- "$lockctl" check checked 1
-"$lockctl" watch seen/ --count 3 >"$folder/seen" &
+"$lockctl" watch seen/ >"$folder/seen" &
 watch=$!
-while kill -0 $watch 2>/dev/null; do "$lockctl" lock seen/x -- true; done
-wait $watch || fail "watch failed"
+# A cursor from before the start of the watch has the position 0 for some Raft group, and resumes with a gap.
+has_started() { "$lockctl" lock seen/probe -- true && grep -Eq '^([1-9a-f][0-9a-f]*-?)+ ' "$folder/seen"; }
+eventually has_started || fail "the watch does not start"
+expect_exit 0 "$lockctl" lock seen/x -- true
+eventually grep -q ' released seen/x ' "$folder/seen" || fail "the watch misses the release"
+kill $watch
 expect_text "$folder/seen" '^[0-9a-f]+(-[0-9a-f]+)* granted seen/x [0-9]+ '
-expect_exit 0 "$lockctl" watch seen/ --resume "$(awk '$2 == "granted" {print $1; exit}' "$folder/seen")" --count 1
+expect_exit 0 "$lockctl" watch seen/x --resume "$(awk '/ granted seen\/x / {print $1}' "$folder/seen")" --count 1
 expect_text "$folder/out" '^[0-9a-f]+(-[0-9a-f]+)* released seen/x '
 setup_verify
