@@ -17,7 +17,8 @@ class Outcome(enum.IntEnum):
 class Phrase(str):
     """Words about a lock. An error takes its `lock_name` from the phrase that names its operation."""
 
-    lock_name: str | None = None
+    __slots__ = ("lock_name",)  # each held lock has several phrases
+    lock_name: str | None
 
     def after(self, words: str) -> Phrase:
         return about(f"{words} {self}", self.lock_name)
