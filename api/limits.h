@@ -167,6 +167,8 @@ enum {
 	LIMIT_UNGREETED_CONNECTIONS_MAX = 256,
 	/* Both ends close a connection that has not answered for this long. */
 	LIMIT_SILENCE_MS = 30000,
+	/* A node closes a connection that it has dialled if the other machine acknowledges nothing for this long. */
+	LIMIT_PEER_SILENCE_MS = 5000,
 };
 
 /* A snapshot or backup that announces more is rejected. With 64-bit addresses, this exceeds the largest state that the

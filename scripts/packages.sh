@@ -20,7 +20,7 @@ site=(mkdocs-material python3-markdown-it python3-pygments python3-yaml mandoc g
 case ${1:-} in
 '' | all | variants | search)
 	packages+=("${site[@]}" golang-etcd-server-dev)
-	packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
+	packages+=(git patch man-db iproute2 nftables strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
 	packages+=(openssh-client openssh-server)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)

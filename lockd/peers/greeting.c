@@ -47,11 +47,22 @@ static void take_relayed_addresses(struct peers *peers, const struct link *link,
 	}
 }
 
+/* Whether this link replaces an outbound one because of a silence, and the peer's own connection is still silent. An
+ * uninitialized peer has nothing to send. */
+static bool is_unheard(const struct peers *peers, const struct link *link) {
+	const struct peer *peer = link->peer;
+
+	return link->purpose == PEER_PURPOSE_RAFT && peer->outbound && !peer->reachable && !peer->hello.blank &&
+	       peer->inbound &&
+	       connection_received_at(peer->inbound->connection) + PEERS_SILENCE_MS_MAX * 1000 <= peers->now;
+}
+
 void greeting_begin(struct peers *peers, struct link *link) {
 	struct hello hello = peers->own;
 
 	hello.to = link->peer->node;
 	hello.purpose = link->purpose;
+	hello.unheard = is_unheard(peers, link);
 	relay_addresses(peers, &hello);
 	if (link->passage)
 		hello.visitor = link->passage->visitor;
@@ -273,6 +284,12 @@ static void welcome(struct peers *peers, struct link *link, struct peer *peer, c
 	link->kind = LINK_INBOUND;
 	link->deadline = UINT64_MAX;
 	peer->inbound = link;
+	peer->muted_until = 0;
+	if (hello->unheard && peer->outbound && !peer->attempt) {
+		log_warning("peer receives nothing from this node, reconnecting: peer=%u", peer->node);
+		peer->reachable = false;
+		peer->moved = true;
+	}
 	if (announced_address_on_inbound(&peer->announced, hello, connection_remote(link->connection)))
 		link_dial_soon(peers, peer);
 	take_relayed_addresses(peers, link, hello);
@@ -445,6 +462,7 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 		return;
 	}
 	memset(peers->refused_with, 0, sizeof peers->refused_with);
+	peer->muted_until = is_unheard(peers, link) ? peers_after_ms(peers, PEERS_MUTE_MS_MAX) : 0;
 	if (peer->outbound)
 		link_replace(peers, peer->outbound);
 	link->kind = LINK_OUTBOUND;

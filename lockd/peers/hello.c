@@ -156,6 +156,7 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 		.leader = hello->leader,
 		.supersedes = hello->supersedes,
 		.revocations = hello->revocations,
+		.unheard = hello->unheard,
 	};
 	memcpy(ret->store.bytes, hello->store.data, LIMIT_UUID_BYTES);
 	if (!ret->blank)
@@ -243,6 +244,7 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.leader_address = text_of(hello->leader_address);
 	packed.supersedes = hello->supersedes;
 	packed.revocations = hello->revocations;
+	packed.unheard = hello->unheard;
 	packed.superseded_at = text_of(hello->superseded_at);
 	packed.successor = binary(hello->successor.bytes, hello->successor_round > 0 ? LIMIT_UUID_BYTES : 0);
 	packed.successor_round = hello->successor_round;

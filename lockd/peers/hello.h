@@ -66,6 +66,7 @@ struct hello {
 	uint32_t successor_round;
 	struct successors undone; /* the stops that were undone; their addresses are not sent */
 	bool revocations;                      /* it understands FRAME_PEER_REVOCATIONS */
+	bool unheard;                          /* it receives nothing on the connection that we have dialled */
 };
 
 /* It is blank, and waits for the cluster that the store before belonged to. */
@@ -74,7 +75,7 @@ bool hello_waits_for_its_cluster(const struct hello *hello);
 /* 0 or -EBADMSG. */
 int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hello *ret);
 /* Bytes written to `out`; enough room is HELLO_BYTES_MAX. */
-enum { HELLO_BYTES_MAX = 4969 };
+enum { HELLO_BYTES_MAX = 4972 };
 size_t hello_pack(const struct hello *hello, uint8_t *out);
 
 /* How sure we are of our own configuration. A node that was away may know of an old one, and must not refuse whoever

@@ -41,7 +41,7 @@ struct peer {
 	char other_address[ADDRESS_BYTES_MAX];
 	bool elsewhere;        /* that one is dialled */
 	raft_usec missed_at;   /* since then it has not answered at the other one; 0: it has */
-	bool moved;            /* it has another peer address than the one that was dialled */
+	bool moved;            /* dial again: it has another peer address, or `outbound` does not reach it */
 	bool mistaken;         /* who calls under this number is not the member: its connections are closed */
 	struct link *outbound; /* dialled by us and greeted */
 	struct link *attempt;  /* dialling, or waiting for the answer to HELLO */
@@ -53,6 +53,7 @@ struct peer {
 	uint32_t backoff_ms;
 	raft_usec sent_at;       /* the last frame */
 	raft_usec unanswered_at; /* the first of a run of frames since the peer was heard; 0: none */
+	raft_usec muted_until;   /* no message is sent before then, unless the peer is heard (peers.h) */
 	struct urgent urgent;
 	struct announced_address announced;
 	enum { DOUBT_NONE, DOUBT_ASKED, DOUBT_ANSWERED } doubt; /* whether a caller is the process at its address */

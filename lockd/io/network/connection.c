@@ -69,6 +69,7 @@ struct connection {
 	bool ready;         /* the handshake is done */
 	bool refused;       /* its last words leave, and what still comes is thrown away until it closes */
 	raft_usec heard_at; /* of the last step of its handshake */
+	raft_usec received_at;
 };
 
 /* ---- The end ------------------------------------------------------------------------------------------------------
@@ -323,6 +324,7 @@ static void on_recv(void *arg) {
 	if (r != 0) {
 		die(c, why_closed(c));
 	} else if (!c->dead && !c->finishing) {
+		c->received_at = clock_mono();
 		take_received(c, nng_aio_count(c->recv_aio));
 		if (!c->shaking && c->tls && tls_owed_bytes(c->tls) > 0)
 			post_send(c);
@@ -771,6 +773,15 @@ raft_usec connection_silent_since(struct connection *c) {
 	since = c->shaking ? UINT64_MAX : c->heard_at;
 	pthread_mutex_unlock(&c->lock);
 	return since;
+}
+
+raft_usec connection_received_at(struct connection *c) {
+	raft_usec at;
+
+	pthread_mutex_lock(&c->lock);
+	at = c->received_at;
+	pthread_mutex_unlock(&c->lock);
+	return at;
 }
 
 const char *connection_reason(const struct connection *c) {

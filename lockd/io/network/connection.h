@@ -90,6 +90,8 @@ bool connection_may_be_at(struct connection *connection, const char *address);
 const char *connection_find_fault(struct connection *connection);
 /* Since when the other end has owed us the next step of its greeting, by clock_mono(); UINT64_MAX: we owe it. */
 raft_usec connection_silent_since(struct connection *connection);
+/* When the last byte arrived, by clock_mono(). On a slow link, that can be long after the last complete frame. */
+raft_usec connection_received_at(struct connection *connection);
 /* After INBOX_CLOSED: why, in a few words. */
 const char *connection_reason(const struct connection *connection);
 /* After INBOX_CLOSED: the other end sent what is no frame, or one of both refused the other's certificate. */

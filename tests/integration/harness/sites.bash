@@ -8,6 +8,8 @@
 #   drop_packets A B              silently drops what site A sends to site B
 #   break_link A B                the same in both directions
 #   repair_link A B
+#   local_ports A B PORT          prints the local ports of site A's connections to that port of site B
+#   forget_ports A PORT…          silently drops the packets of site A's connections with these local ports
 if [ -z "${LOCKD_OWN_NETWORK:-}" ]; then
 	unshare --net ip link add br0 type bridge 2>/dev/null || { echo "skipped: network namespaces need root"; exit 77; }
 	LOCKD_OWN_NETWORK=1 exec unshare --net "$0" "$@"
@@ -67,4 +69,19 @@ break_link() { drop_packets "$1" "$2" && drop_packets "$2" "$1"; }
 repair_link() {
 	in_site "$1" ip neighbour flush to "10.0.0.$2" nud permanent
 	in_site "$2" ip neighbour flush to "10.0.0.$1" nud permanent
+}
+
+local_ports() { in_site "$1" ss -Htn state established dst "10.0.0.$2:$3" | awk '{sub(/.*:/, "", $3); print $3}'; }
+
+# The bridge drops the packets, like a firewall that has lost its state, so neither end sees an error.
+forget_ports() {
+	local ports IFS=,
+	[ $# -gt 1 ] || fail "site $1 has no such connection"
+	ports="${*:2}"
+	nft -f - <<-END || { echo "skipped: nftables cannot filter a bridge"; exit 77; }
+		table bridge firewall { chain forward { type filter hook forward priority 0
+			ip saddr 10.0.0.$1 tcp sport { $ports } drop
+			ip daddr 10.0.0.$1 tcp dport { $ports } drop
+		}; }
+	END
 }
