@@ -240,9 +240,10 @@ except in the following cases. In these, it can last for the requested TTL unles
   crashed holder, with its lock-delay. The caller avoids this by repeating or withdrawing the request through another
   gateway, as Go, Java, Node.js and Python over HTTP do.
 
-A copy of an acquire can arrive late, for example on a connection that had stalled. The leader refuses it if the request
-was withdrawn, or if the same call had found a lease that was then released. The copy can still acquire the lock again,
-usually for the queue TTL, in these cases:
+The library discards the undelivered requests of a connection that it replaces. A copy of an acquire can still arrive
+late, for example from a proxy or a process that has exited. The leader refuses it if the request was withdrawn, or if
+the same call had found a lease that was then released. The copy can acquire the lock again, usually for the queue TTL,
+in these cases:
 
 - The lease expired or was revoked instead of being released.
 - The call never reached the leader, and another call with the same ID obtained the lease. To prevent this, withdraw the
@@ -281,8 +282,8 @@ or grant expires during the call. For an acquire with *LOCKD_LEASE_ONCE*, see *G
 	A call with *LOCKD_LEASE_ONCE* was sent again, and may or may not have taken effect.
 
 *LOCKD_DEADLINE*
-	The outcome is unknown, and the call can be repeated. The library withdraws an acquire without an ID in the
-	background for up to a minute. If the process exits first, see FAILED ACQUIRES.
+	The outcome is unknown, and the call can be repeated. For up to a minute, the library repeats a release in the
+	background, and withdraws an acquire without an ID. If the process exits first, see FAILED ACQUIRES.
 
 *LOCKD_TOO_OLD*
 	A cluster member does not support leases by name, updates, or the requested mode.

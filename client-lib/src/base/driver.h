@@ -68,8 +68,9 @@ void lockd__driver_signal(struct lockd__condition *condition);
 /* Starts connecting to "host:port" or a socket path and sets connection->socket. Returns false if out of memory. */
 bool lockd__driver_connect(struct lockd__connection *connection, const char *address);
 
-/* Writes as much pending output as possible without blocking and closes the socket. The driver calls
- * lockd__connection_free() later, when no core function is using the connection. */
+/* Closes the socket. If the client is closing, the driver first writes as much pending output as possible without
+ * blocking. Otherwise it discards the undelivered output if it can, because the core repeats the requests. The driver
+ * calls lockd__connection_free() later, when no core function is using the connection. */
 void lockd__driver_disconnect(struct lockd__connection *connection);
 
 /* Writes a line to standard error, unless that stays blocked or has no reader. Call it without the client's mutex. */

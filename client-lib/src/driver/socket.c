@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -193,6 +194,15 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 	return true;
 }
 
+/* After close(), the kernel would go on retransmitting, and a request could arrive long after its repetition. Unlike
+ * SO_LINGER, connecting to AF_UNSPEC also resets a socket whose descriptor a forked child shares. */
+static void discard_output(const struct lockd__socket *sock) {
+	int unacknowledged = 0;
+
+	if (ioctl(sock->fd, TIOCOUTQ, &unacknowledged) == 0 && unacknowledged > 0)
+		(void)connect(sock->fd, &(struct sockaddr){.sa_family = AF_UNSPEC}, sizeof(struct sockaddr));
+}
+
 void lockd__driver_disconnect(struct lockd__connection *connection) {
 	struct lockd__socket *sock = connection->socket;
 	int state;
@@ -200,7 +210,10 @@ void lockd__driver_disconnect(struct lockd__connection *connection) {
 	if (sock->fd < 0)
 		return;
 	state = lockd__driver_defer_cancellation();
-	write_output(sock);
+	if (connection->phase == LOCKD__CONNECTED && !connection->client->closing)
+		discard_output(sock);
+	else
+		write_output(sock);
 	lockd__poller_remove(&connection->client->driver->poller, sock->fd);
 	(void)shutdown(sock->fd, SHUT_RDWR); /* a forked child may have a copy of the descriptor */
 	(void)close(sock->fd);

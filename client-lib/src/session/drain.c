@@ -3,6 +3,7 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/session/lease_call.h"
 
 /* The time before the deadline in which the nodes only have to read the remaining withdrawals. */
 enum { LAST_SEND_US = 1000 * 1000 };
@@ -24,12 +25,16 @@ void lockd__drain_withdraw(struct lockd_client *client) {
 	lockd__leases_close(client);
 }
 
-/* The program's own calls have ended, so a remaining release is the library's. */
+/* The program's own calls have ended, so a remaining release is the library's. The program has already waited for the
+ * original of a copy. */
 static bool is_withdrawal(const struct lockd__request *request) {
 	const struct lockd_session *session = request->session;
 
-	if (request->kind == LOCKD__LEASE)
-		return ((const Command__Lease *)request->command.body)->action != COMMAND__LEASE__ACTION__DECLARE;
+	if (request->kind == LOCKD__LEASE) {
+		const struct lockd__lease_call *call = (const struct lockd__lease_call *)request->command.body;
+
+		return call->body.action != COMMAND__LEASE__ACTION__DECLARE && !call->is_copy;
+	}
 	if (!session || session->closing)
 		return false;
 	if (session->opened == 0 && (session->slot == LOCKD__NO_SLOT || session->state == LOCKD_EXPIRED))

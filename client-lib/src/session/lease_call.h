@@ -29,6 +29,7 @@ struct lockd__lease_call {
 	bool sets_value;     /* the grant must end up with the request's value */
 	bool updating;       /* `body` is an update with a version that this call has read */
 	bool has_id, relayed;
+	bool is_copy;              /* of a release that has timed out */
 	bool compensated;          /* the TTL was raised to make up for the drift during the wait */
 	bool has_waited;           /* the cluster has confirmed a position in the queue */
 	enum lockd_status outcome; /* of an acquire that is being withdrawn; otherwise OK */

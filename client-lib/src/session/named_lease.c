@@ -122,6 +122,23 @@ static void leave(struct lockd__lease_call *call, enum lockd_status status) {
 		lockd__lease_call_start(notice, LOCKD__LEASE_BACKGROUND_MS);
 }
 
+/* The caller stops waiting for a release. It may still be in a socket whose output is discarded, so a copy remains. */
+static void repeat_release(const struct lockd__lease_call *call) {
+	struct lockd__lease_call *copy =
+		lockd__lease_call_new(call->client, COMMAND__LEASE__ACTION__RELEASE, call->request->name, NULL, NULL, NULL);
+
+	if (!copy)
+		return;
+	memcpy(copy->nonce, call->nonce, sizeof call->nonce);
+	memcpy(copy->holder, call->holder, sizeof call->holder);
+	copy->body.nonce = (ProtobufCBinaryData){call->body.nonce.len, copy->nonce};
+	copy->body.token = call->body.token;
+	copy->body.rest_ms = call->body.rest_ms;
+	copy->request->as.lease.holder = call->request->as.lease.holder ? copy->holder : NULL;
+	copy->request->in_doubt = copy->is_copy = true;
+	lockd__lease_call_start(copy, LOCKD__LEASE_BACKGROUND_MS);
+}
+
 void lockd__lease_call_give_up(struct lockd__lease_call *call, enum lockd_status status) {
 	struct lockd__request *request = call->request;
 	bool sent = request->state == LOCKD__SENT || request->in_doubt;
@@ -129,12 +146,15 @@ void lockd__lease_call_give_up(struct lockd__lease_call *call, enum lockd_status
 	/* Other callers may have seen the grant of an acquire with LOCKD_LEASE_ONCE. */
 	bool may_undo = first->action == COMMAND__LEASE__ACTION__ACQUIRE && !request->as.lease.once;
 
-	if (sent && (may_undo || call->outcome != LOCKD_OK))
+	if (sent && (may_undo || call->outcome != LOCKD_OK)) {
 		leave(call, status);
-	else
-		lockd__request_finish(call->client, request,
-				      sent || status != LOCKD_DEADLINE ? status : lockd__request_why_unsent(request), 0,
-				      0);
+		return;
+	}
+	if (sent && status == LOCKD_DEADLINE && first->action == COMMAND__LEASE__ACTION__RELEASE &&
+	    !request->as.lease.once && (request->waiter || call->done))
+		repeat_release(call);
+	lockd__request_finish(call->client, request,
+			      sent || status != LOCKD_DEADLINE ? status : lockd__request_why_unsent(request), 0, 0);
 }
 
 /* Ends an acquire with `outcome` once the cluster has confirmed that the request neither waits nor holds. */
