@@ -53,6 +53,13 @@ static bool get_replica(const struct lockd_node_list *list, size_t row, uint32_t
 	return node->status == LOCKD_OK && (number == 1 || lockd_node_group(list, row, number - 2, ret) == LOCKD_OK);
 }
 
+static bool responds(const struct lockd_node_list *list, uint32_t id) {
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
+		if (node->node == id && node->status == LOCKD_OK)
+			return true;
+	return false;
+}
+
 /* Returns the node whose report on the group is the most current, or NULL if no node has the group. */
 static const struct lockd_node_info *summarize_group(const struct lockd_node_list *list, uint32_t number,
 						     struct group_summary *ret) {
@@ -70,6 +77,7 @@ static const struct lockd_node_info *summarize_group(const struct lockd_node_lis
 			continue;
 		source = &list->nodes[row];
 		*ret = (struct group_summary){.leader = leads ? replica.leader : 0,
+					      .silent_leader = responds(list, replica.leader) ? 0 : replica.leader,
 					      .term = replica.term,
 					      .commit = replica.commit,
 					      .applied = replica.applied,
@@ -181,6 +189,11 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			"', then 'lockctl cluster add %" PRIu32 "' "
 			"on another node; for a new cluster, start every node that has a peer line in lockd.conf; otherwise check the endpoints",
 			source->node, source->node, source->node);
+	else if (summary->groups[0].silent_leader)
+		add_problem(summary, PROBLEM_NO_LEADER, 0,
+			    "no connection to the leader: node %" PRIu32 " does not answer this client, but node %" PRIu32
+			    " follows it; check that node and the network to it",
+			    summary->groups[0].silent_leader, source->node);
 	else if (summary->voters_up <= summary->voters / 2)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
 			    "no quorum: %" PRIu32 " of %" PRIu32 " voters %s up; start or reconnect node%s %s (if "

@@ -70,8 +70,10 @@ static bool concerns_connection(enum lockd_status status) {
 	return exit_status_of(status) == EXIT_UNREACHABLE || status == LOCKD_PROTOCOL || status == LOCKD_WRONG_CLUSTER;
 }
 
-static bool is_quorum_loss(const char *reason) {
-	return strncmp(reason, "no quorum", strlen("no quorum")) == 0;
+/* Whether the reason says more than "unreachable", and replaces it. */
+static bool is_specific(const char *reason) {
+	return strncmp(reason, "no quorum", strlen("no quorum")) == 0 ||
+	       strncmp(reason, "no connection to the leader", strlen("no connection to the leader")) == 0;
 }
 
 bool is_shut_out(struct lockd_client *client) {
@@ -92,7 +94,7 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 	/* The cluster's own sentence, with whom it takes us for. */
 	if (client && (status == LOCKD_DENIED || status == LOCKD_LIMIT))
 		lockd_last_error(client, reason, sizeof reason);
-	if (*reason && (status == LOCKD_DENIED || (status == LOCKD_UNREACHABLE && is_quorum_loss(reason))))
+	if (*reason && (status == LOCKD_DENIED || (status == LOCKD_UNREACHABLE && is_specific(reason))))
 		report("%s: %s", what, reason);
 	else if (status == LOCKD_INCOMPLETE)
 		report("%s: %s; each group applies it when it has caught up: see 'lockctl health', and repeat the "

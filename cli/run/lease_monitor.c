@@ -38,7 +38,7 @@ static void warn(const struct lease *lease, int64_t remaining_ms) {
 		return;
 	}
 	lockd_last_error(lease->client, reason, sizeof reason);
-	report("%s: %s: the cluster is not responding; the lease expires in %s%s%s%s", lease->verb, lease->name, left,
+	report("%s: %s: the renewal is overdue; the lease expires in %s%s%s%s", lease->verb, lease->name, left,
 	       *reason ? " (" : "", reason, *reason ? ")" : "");
 }
 
@@ -119,13 +119,23 @@ static enum ladder_action escalate(struct lease *lease, enum lockd_session_state
 	return action;
 }
 
+static int kill_after_ms(const struct arguments *arguments, int ttl_ms) {
+	return arguments_given(arguments, OPTION_KILL_AFTER) ? arguments->kill_after_ms
+							     : arguments_default_kill_after_ms(ttl_ms);
+}
+
+void lease_declare_margin(struct lockd_session *session, const struct arguments *arguments, int ttl_ms) {
+	const int margin_ms = kill_after_ms(arguments, ttl_ms) + arguments->cleanup_margin_ms;
+
+	/* 0 would mean an undeclared margin. After a refusal, the library assumes the largest one. */
+	(void)lockd_session_set_margin(session, margin_ms > 0 ? (uint32_t)margin_ms : 1);
+}
+
 void lease_begin(struct lease *lease, const struct arguments *arguments, int ttl_ms) {
 	const int64_t now_ms = clock_ms();
 
 	lease->ladder = (struct ladder){
-		.kill_after_ms = arguments_given(arguments, OPTION_KILL_AFTER)
-					 ? arguments->kill_after_ms
-					 : arguments_default_kill_after_ms(ttl_ms),
+		.kill_after_ms = kill_after_ms(arguments, ttl_ms),
 		.stop_timeout_ms = arguments->stop_timeout_ms,
 		.cleanup_margin_ms = arguments->cleanup_margin_ms,
 		.check = arguments->check,

@@ -28,6 +28,9 @@ struct lease {
 	struct ladder ladder;
 };
 
+/* Tells the library how long before the end of the lease the work will be stopped. */
+void lease_declare_margin(struct lockd_session *session, const struct arguments *arguments, int ttl_ms);
+
 /* Sets up the ladder. Call it just before the work begins. */
 void lease_begin(struct lease *lease, const struct arguments *arguments, int ttl_ms);
 

@@ -423,15 +423,16 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 }
 
 void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at) {
-	char loss[LOCKD__ERROR_BYTES_MAX];
+	char loss[2 * LOCKD__ERROR_BYTES_MAX];
 	const bool greeted = lockd__endpoint_is_any_greeted(client);
 	const struct lockd__group *lost = greeted ? find_quorum_loss(client, loss, sizeof loss) : NULL;
+	const struct lockd__endpoint *leader = lost ? lockd__quorum_find_unreached_leader(lost) : NULL;
 	const char *ignored = greeted ? NULL : client->ignored_settings;
 
 	if (lost)
 		at = append(text, n, at, "%s%s", at ? "; " : "", loss);
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		const char *what = complaint(client, e);
+		const char *what = e == leader ? NULL : complaint(client, e); /* `loss` has the leader's */
 
 		if (what)
 			at = append(text, n, at, at ? "; %s: %s" : "%s: %s", e->address, what);
@@ -443,7 +444,8 @@ void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_
 	for (struct lockd__group *group = client->groups; greeted && group < client->groups + client->n_groups; group++) {
 		char number[16] = "";
 
-		if (group->leader.node != 0 || (lost == client->groups && group != lost))
+		if (group->leader.node != 0 || (lost == client->groups && group != lost) ||
+		    lockd__quorum_find_unreached_leader(group))
 			continue;
 		if (client->n_groups > 1)
 			(void)snprintf(number, sizeof number, " in group %u", group->number);

@@ -37,7 +37,8 @@ is unrelated to POSIX signals. These are its values, in ascending order. The sig
 
 *LOCKD_SIGNAL_LOST*
 	Stop at once. The session has ended, or less than the safety margin of the lease is left: a tenth of the TTL,
-	unless *lockd_run*(3) was given another margin. This signal comes from a local timer and needs no network.
+	unless *lockd_run*(3) or *lockd_session_set_margin*(3) was given another margin. This signal comes from a local
+	timer and needs no network.
 
 *LOCKD_SIGNAL_REVOKED*
 	Stop at once. An operator revoked the lock (*lockctl revoke --now*), and another session may already hold it.

@@ -2,7 +2,7 @@ lockd_session_open(3)
 
 # NAME
 
-lockd_session_open, lockd_session_open_for, lockd_session_open_async, lockd_session_close, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_last_error, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
+lockd_session_open, lockd_session_open_for, lockd_session_open_async, lockd_session_close, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_set_margin, lockd_session_last_error, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
 
 # SYNOPSIS
 
@@ -36,6 +36,8 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client,
 enum lockd_status lockd_session_close(struct lockd_session *session, int timeout_ms);
 enum lockd_session_state lockd_session_get_state(struct lockd_session *session);
 int64_t lockd_session_remaining_ms(struct lockd_session *session);
+enum lockd_status lockd_session_set_margin(struct lockd_session *session,
+                                           uint32_t margin_ms);
 void lockd_session_last_error(struct lockd_session *session, char *text, size_t n);
 const char *lockd_session_id(struct lockd_session *session);
 uint32_t lockd_session_ttl_ms(struct lockd_session *session);
@@ -71,6 +73,12 @@ the end of the lease. If the cluster has not confirmed the close, the library re
 *lockd_session_remaining_ms*() returns how long the lease is still guaranteed. The lease starts when the last
 acknowledged keep-alive was sent, and is shortened to allow for clock drift. Check it after every blocking operation,
 and stop using the locks when it is 0.
+
+*lockd_session_set_margin*() declares the safety margin: the program stops its work when _margin_ms_ of the lease
+remain. *LOCKD_SIGNAL_LOST* fires then (see *lockd_hold_wait*(3)), and the library replaces a silent connection early
+enough. The maximum is half of the TTL, and 0 restores the default of a tenth. If a program reads the remaining time
+without declaring a margin, the library reconnects as early as for the maximum. With thousands of such programs, that
+can overload the leader after a network outage.
 
 *lockd_session_last_error*() describes why the session has expired, or else why its renewal is or last was overdue: "no
 quorum", "no connection", "this process did not run for 4.2 s" or "the cluster ended the grant early". The current
@@ -126,7 +134,8 @@ effects:
 # RETURN VALUE
 
 *lockd_session_open*() returns *OK* and stores the session in _ret_. On error, _ret_ is unchanged.
-*lockd_session_close*() returns *OK* if the cluster confirmed the close. The accessors cannot fail.
+*lockd_session_close*() returns *OK* if the cluster confirmed the close. *lockd_session_set_margin*() returns *OK* or
+an error. The accessors cannot fail.
 
 # ERRORS
 
@@ -134,7 +143,8 @@ effects:
 	_ttl_ms_ is out of range.
 
 *MISUSE*
-	An argument is missing, or _label_ exceeds 256 bytes or contains invalid UTF-8 or a control character.
+	An argument is missing, _margin_ms_ exceeds half of the TTL, or _label_ exceeds 256 bytes or contains invalid UTF-8
+	or a control character.
 
 *LIMIT*
 	A session limit has been reached, or the client has 65536 pending requests.

@@ -85,7 +85,8 @@ LOCKD_PUBLIC void lockd_close(struct lockd_client *client);
 
 /* A sentence about the most recent failure to reach or to speak with the cluster ("10.0.0.1:7600: connection refused;
  * …"), for people. What the cluster said when it refused a request stands in front, followed by "no quorum: …"
- * if too few voters are up. Copied into `text`, cut to `n` bytes, always terminated; empty when there was none. */
+ * if too few voters are up, or "no connection to the leader: …". Copied into `text`, cut to `n` bytes, always
+ * terminated; empty when there was none. */
 LOCKD_PUBLIC void lockd_last_error(struct lockd_client *client, char *text, size_t n);
 
 /* Returns 1 if no node is connected, and most nodes reject the client's certificate or one reports it as revoked.
@@ -163,6 +164,10 @@ LOCKD_PUBLIC enum lockd_session_state lockd_session_get_state(struct lockd_sessi
 /* Milliseconds of lease left, by the clock of the holder: until t_send + TTL·(1−ρ)/(1+ρ) − margin of the last
  * keep-alive that was answered. 0: none, stop. The answer ages: ask again behind every wait. */
 LOCKD_PUBLIC int64_t lockd_session_remaining_ms(struct lockd_session *session);
+
+/* Declares that the program stops its work when `margin_ms` of the lease remain, at most half of the TTL; 0 restores the
+ * default. LOCKD_SIGNAL_LOST fires at that time, and the library replaces a silent connection early enough for it. */
+LOCKD_PUBLIC enum lockd_status lockd_session_set_margin(struct lockd_session *session, uint32_t margin_ms);
 
 /* Like lockd_last_error(), but describes why the session has expired, or else why its renewal is or last was overdue. */
 LOCKD_PUBLIC void lockd_session_last_error(struct lockd_session *session, char *text, size_t n);

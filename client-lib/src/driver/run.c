@@ -416,7 +416,7 @@ static bool read_arguments(struct run *run, const struct lockd_run_options *give
 	return run->client && run->fn && is_valid_kind(options, run->wait_ms) && build_request(run) &&
 	       lockd__session_is_label(options->label) && options->lock_delay_ms <= LIMIT_COOLDOWN_MS_MAX &&
 	       options->max_hold_ms <= LIMIT_COOLDOWN_MS_MAX &&
-	       options->margin_ms <= (options->ttl_ms ? options->ttl_ms : LOCKD__TTL_MS_DEFAULT) / 2;
+	       options->margin_ms <= LOCKD__MARGIN_MS_MAX(options->ttl_ms ? options->ttl_ms : LOCKD__TTL_MS_DEFAULT);
 }
 
 static int start(struct run *run, const struct lockd_run_options *options) {

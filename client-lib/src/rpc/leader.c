@@ -103,7 +103,7 @@ void lockd__leader_lost(struct lockd__group *group) {
 	group->leader.node = 0;
 	group->leader.asks = 0;
 	group->leader.lost_us = lockd__clock_us();
-	group->leader.pause_us = lockd__pacing_retry_us(group->client);
+	group->leader.pause_us = lockd__pacing_retry_us(group->client, NULL);
 	group->leader.ask_us =
 		group->leader.lost_us + lockd__client_jitter_us(group->client, ASK_US_MIN) + group->leader.pause_us;
 	if (!group->leader.suspended)
@@ -118,6 +118,8 @@ void lockd__leader_note_election(struct lockd__group *group) {
 
 	if (endpoint && endpoint->reached && !lockd__endpoint_is_named_leader(group, node))
 		group->leader.expected = 0;
+	if (lockd__quorum_find_named_leader(group) == 0)
+		group->leader.cut_us = 0;
 }
 
 void lockd__leader_refused(struct lockd__group *group, struct lockd__connection *connection,
@@ -155,6 +157,8 @@ void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *c
 			continue;
 		if (!connection->dead)
 			group->leader.suspended = connection;
+		if (lockd__endpoint_is_named_leader(group, node))
+			group->leader.cut_us = lockd__clock_us();
 		lockd__endpoint_retry_all(client);
 		lockd__leader_lost(group);
 		/* The connection or its proxy may have failed rather than the leader. After a proxy's failure, no other
@@ -232,7 +236,7 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 
 	leader->asks++;
 	leader->asked_us = now_us;
-	leader->pause_us = lockd__pacing_retry_us(client);
+	leader->pause_us = lockd__pacing_retry_us(client, NULL);
 	leader->ask_us = now_us + ask_backoff_us(group);
 	for (unsigned i = 0; i < LOCKD__ENDPOINTS_MAX; i++) {
 		struct lockd__endpoint *endpoint = &client->endpoints[leader->turn++ % LOCKD__ENDPOINTS_MAX];

@@ -31,6 +31,7 @@ struct lockd__leader {
 	/* The last leader's silent connection, which still has the group's requests; NULL if `node` is set. */
 	const struct lockd__connection *suspended;
 	int64_t lost_us;  /* when `node` last became 0, or was first needed */
+	int64_t cut_us;   /* when its connection last failed while other nodes named it; 0 after an election began */
 	int64_t pause_us; /* is added to the pause before the next question */
 	/* The question on its way: at most one. */
 	struct lockd__connection *asked;

@@ -14,13 +14,38 @@ void lockd__quorum_note_voters(struct lockd__voters *voters, const Client__NodeS
 			voters->nodes[voters->n++] = status->peers[i]->node;
 }
 
+uint32_t lockd__quorum_find_named_leader(const struct lockd__group *group) {
+	const struct lockd_client *client = group->client;
+
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->greeted && e->leaders[group->number - 1] != 0)
+			return e->leaders[group->number - 1];
+	return 0;
+}
+
+const struct lockd__endpoint *lockd__quorum_find_unreached_leader(const struct lockd__group *group) {
+	uint32_t node = group->leader.node == 0 ? lockd__quorum_find_named_leader(group) : 0;
+	const struct lockd__endpoint *endpoint = node ? lockd__endpoint_of_node(group->client, node) : NULL;
+
+	return endpoint && !endpoint->greeted ? endpoint : NULL;
+}
+
 bool lockd__quorum_describe_loss(const struct lockd__group *group, char *text, size_t n) {
 	const struct lockd__voters *voters = &group->leader.voters;
 	char missing[LIMIT_NODES_MAX * sizeof ", 4294967295"] = "", where[sizeof " in group 4294967295"] = "";
+	const struct lockd__endpoint *leader = lockd__quorum_find_unreached_leader(group);
 	size_t up = 0, used = 0;
 
+	if (group->number != LOCKD__GROUP_MEMBERS)
+		(void)snprintf(where, sizeof where, " in group %u", group->number);
+	/* The client may never have needed the leader of a further group. */
+	if (leader && leader->error[0] && (group->number == LOCKD__GROUP_MEMBERS || group->leader.cut_us > 0)) {
+		(void)snprintf(text, n, LOCKD__LEADER_UNREACHED "%s: node %u does not answer this client; %s: %s", where,
+			       leader->node, leader->address, leader->error);
+		return true;
+	}
 	/* A voter that is still being connected for the first time may well be up. */
-	if (group->leader.node != 0 || voters->n == 0 ||
+	if (group->leader.node != 0 || voters->n == 0 || leader ||
 	    !(group->leader.searching || lockd__endpoint_all_tried(group->client)))
 		return false;
 	/* So is a node that has too many connections. */
@@ -38,8 +63,6 @@ bool lockd__quorum_describe_loss(const struct lockd__group *group, char *text, s
 	}
 	if (up > voters->n / 2)
 		return false;
-	if (group->number != LOCKD__GROUP_MEMBERS)
-		(void)snprintf(where, sizeof where, " in group %u", group->number);
 	(void)snprintf(text, n, "no quorum%s: %zu of %zu voters %s up; start or reconnect node%s %s", where, up,
 		       voters->n, up == 1 ? "is" : "are", voters->n - up == 1 ? "" : "s", missing);
 	return true;

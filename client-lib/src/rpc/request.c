@@ -870,6 +870,7 @@ enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd
 
 enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__waiter *waiter,
 				     struct lockd__request *request, int64_t deadline_us) {
+	waiter->deadline_us = deadline_us;
 	while (!waiter->done && lockd__clock_us() < deadline_us)
 		lockd__driver_wait(client, &waiter->cond, deadline_us);
 	if (!waiter->done) {
@@ -884,6 +885,7 @@ enum lockd_status lockd__request_run_cancellable(struct lockd_client *client, st
 						 struct lockd__waiter *waiter, int64_t deadline_us,
 						 const struct lockd__cancellation *cancellation) {
 	request->waiter = waiter;
+	waiter->deadline_us = deadline_us;
 	lockd__request_submit(client, request);
 	while (!waiter->done && !lockd__is_cancelled(cancellation->canceller) && lockd__clock_us() < deadline_us)
 		lockd__driver_wait_cancellable(client, &waiter->cond, deadline_us, cancellation);

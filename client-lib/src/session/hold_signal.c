@@ -34,11 +34,12 @@ static int64_t lease_end_us(const struct lockd_hold *hold) {
 	return lockd__session_lease_us(whole);
 }
 
-static int64_t margin_begin_us(const struct lockd_hold *hold) {
-	const struct lockd_session *whole = hold->whole;
-	uint32_t margin_ms = whole->run.margin_ms ? whole->run.margin_ms : whole->ttl_ms / MARGINS_PER_TTL;
+int64_t lockd__signal_margin_us(const struct lockd_session *whole) {
+	return (int64_t)(whole->run.margin_ms ? whole->run.margin_ms : whole->ttl_ms / MARGINS_PER_TTL) * 1000;
+}
 
-	return lease_end_us(hold) - (int64_t)margin_ms * 1000;
+static int64_t margin_begin_us(const struct lockd_hold *hold) {
+	return lease_end_us(hold) - lockd__signal_margin_us(hold->whole);
 }
 
 static enum lockd_signal compute(const struct lockd_hold *hold, int64_t now_us) {
@@ -146,6 +147,20 @@ bool lockd__signals_is_runner(const struct lockd_client *client) {
 
 /* ---- Public calls ----------------------------------------------------------------------------------------------- */
 
+enum lockd_status lockd_session_set_margin(struct lockd_session *session, uint32_t margin_ms) {
+	enum lockd_status status = session && margin_ms <= LOCKD__MARGIN_MS_MAX(session->ttl_ms)
+					   ? lockd__client_enter(session->client)
+					   : LOCKD_MISUSE;
+
+	if (status != LOCKD_OK)
+		return status;
+	session->run.margin_ms = margin_ms;
+	session->client->signals.check_us = 0;
+	lockd__client_kick(session->client);
+	lockd__client_leave(session->client);
+	return LOCKD_OK;
+}
+
 enum lockd_signal lockd_hold_signal(struct lockd_hold *hold) {
 	enum lockd_signal value;
 
@@ -161,6 +176,7 @@ int64_t lockd_hold_remaining_ms(struct lockd_hold *hold) {
 
 	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return 0;
+	hold->whole->run.reads_remaining = true;
 	if (lockd__hold_get_recall(hold) != LOCKD_TAKEN)
 		left_us = lease_end_us(hold) - lockd__clock_us();
 	lockd__client_leave(hold->client);

@@ -27,7 +27,13 @@ struct lockd__signals {
 	int64_t check_us; /* no monitored lease reaches its margin before this time */
 };
 
+/* A healthy lease falls to about two thirds of the TTL before each renewal. */
+#define LOCKD__MARGIN_MS_MAX(ttl_ms) ((ttl_ms) / 2)
+
 /* All functions require the client's mutex. */
+
+/* Returns how much of the session's lease is left when LOCKD_SIGNAL_LOST fires. */
+int64_t lockd__signal_margin_us(const struct lockd_session *whole);
 
 void lockd__signal_monitor(struct lockd_hold *hold);
 /* Call after a recall or revocation of the program's hold. */

@@ -13,7 +13,7 @@ enum {
 };
 
 static const char no_quorum[] = "no quorum confirmed the renewal", no_connection[] = "no connection to any node";
-static const char no_memory[] = "the client ran out of memory";
+static const char no_memory[] = "the client ran out of memory", leader_unreached[] = LOCKD__LEADER_UNREACHED;
 
 void lockd__loss_note_pause(struct lockd__pauses *pauses, int64_t now_us) {
 	if (pauses->tick_due_us == 0 || now_us - TENTH_US < pauses->tick_due_us)
@@ -21,6 +21,15 @@ void lockd__loss_note_pause(struct lockd__pauses *pauses, int64_t now_us) {
 	pauses->end_us[pauses->count % LOCKD__PAUSES] = now_us;
 	pauses->length_us[pauses->count++ % LOCKD__PAUSES] = now_us - pauses->tick_due_us;
 	pauses->tick_due_us = now_us;
+}
+
+/* Whether the client has been out of contact with a leader that the other nodes still had. */
+static bool has_missed_leader(const struct lockd_session *part, int64_t due_us) {
+	const struct lockd__group *group = lockd__session_group(part);
+	const struct lockd__connection *connection = lockd__leader_connection(group);
+
+	return group->leader.cut_us > part->good_us || lockd__quorum_find_unreached_leader(group) ||
+	       (connection && connection->heard_us <= due_us);
 }
 
 /* An open connection proves nothing, because the network may drop its packets. If there is a leader and all connections
@@ -32,7 +41,7 @@ static const char *find_outage(const struct lockd_session *part, int64_t due_us)
 	TAILQ_FOREACH (connection, &part->client->connections, link)
 		if (connection->endpoint->greeted && connection->heard_us > due_us &&
 		    (leader->node == 0 || leader->doubted || connection->phase_us <= part->good_us))
-			return no_quorum;
+			return has_missed_leader(part, due_us) ? leader_unreached : no_quorum;
 	return no_connection;
 }
 
@@ -89,11 +98,12 @@ void lockd_session_last_error(struct lockd_session *session, char *text, size_t 
 
 	if (session && lockd__client_enter(session->client) == LOCKD_OK) {
 		loss = lockd__loss_find(session);
-		if (loss.cause == no_quorum || loss.cause == no_connection)
+		if (loss.cause == no_quorum || loss.cause == no_connection || loss.cause == leader_unreached)
 			lockd__client_describe_nodes(session->client, details, sizeof details, 0);
 		lockd__client_leave(session->client);
 	}
-	if (text && loss.cause == no_quorum && strncmp(details, "no quorum", strlen("no quorum")) == 0)
+	if (text && ((loss.cause == no_quorum && strncmp(details, "no quorum", strlen("no quorum")) == 0) ||
+		     (loss.cause == leader_unreached && strncmp(details, leader_unreached, strlen(leader_unreached)) == 0)))
 		describe((struct lockd__loss){.cause = details, .paused_ds = loss.paused_ds}, "", "", text, n);
 	else if (text)
 		describe(loss, "; ", details, text, n);

@@ -806,6 +806,7 @@ int64_t lockd_session_remaining_ms(struct lockd_session *session) {
 		return 0;
 	now_us = lockd__clock_us();
 	update_all(session, now_us);
+	session->run.reads_remaining = true;
 	if (session->state != LOCKD_EXPIRED)
 		remaining_ms = (lockd__session_lease_us(session) - now_us) / 1000;
 	lockd__client_leave(session->client);

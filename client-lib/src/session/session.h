@@ -42,10 +42,11 @@ struct lockd__farewell {
 	enum lockd_status status;       /* then */
 };
 
-/* Set in a session that lockd_run() or lockd_lead() has opened, and zero in any other. */
+/* How the program uses a session. Except for the margin and `reads_remaining`, only lockd_run() and lockd_lead() set it. */
 struct lockd__run_settings {
 	const struct lockd_canceller *canceller;
 	uint32_t margin_ms; /* 0: the default */
+	bool reads_remaining; /* the program has asked how long the lease lasts */
 	const void *thread; /* runs the program's function, which must not release the hold; otherwise NULL */
 	int64_t reuse_end_us; /* no further call may begin in the session from this time on (idle_sessions.h) */
 };

@@ -27,11 +27,7 @@ enum {
 	GREET_US = LIMIT_HELLO_MS * 1000,
 	/* A node on this machine that is started anew is back at its socket by then, some seconds later. */
 	SOCKET_FAILURES_MAX = 8,
-	/* A needed node that has not taken a connection by then is tried through another one. No round trip on earth takes so long. */
-	REACH_US = 500 * 1000,
-	/* The first attempts at an address that worked until now get this long to establish the TCP connection. A load
-	   balancer or DNS name may have led to a machine that has just failed, and the next attempt can reach another. */
-	RECONNECT_US = 1000 * 1000,
+	/* This many attempts at an address that worked until now get LOCKD__RECONNECT_US. */
 	RECONNECT_ATTEMPTS = 4,
 	/* How often to look whether nothing is outstanding any more at a node that left. */
 	LEAVE_US = 100 * 1000,
@@ -201,14 +197,14 @@ static int64_t reach_by_us(struct lockd_client *client, const struct lockd__endp
 
 	if (has_proxy_failed(client, endpoint))
 		return connection->phase_us;
-	if (connection->phase == LOCKD__CONNECTING && connection->phase_us + RECONNECT_US < connection->greet_by_us &&
+	if (connection->phase == LOCKD__CONNECTING && connection->phase_us + LOCKD__RECONNECT_US < connection->greet_by_us &&
 	    (endpoint->through[0] || (endpoint->reached && (endpoint->failures <= RECONNECT_ATTEMPTS ||
 							    lockd__proxy_find_follower(client, endpoint)))))
-		return connection->phase_us + RECONNECT_US;
+		return connection->phase_us + LOCKD__RECONNECT_US;
 	if (connection->phase > LOCKD__CONNECTING || endpoint->reached || endpoint->through[0] ||
 	    !lockd__proxy_is_wanted(client, endpoint))
 		return connection->greet_by_us;
-	return connection->greet_by_us - GREET_US + REACH_US;
+	return connection->greet_by_us - GREET_US + LOCKD__REACH_US;
 }
 
 /* ---- Nodes that left -------------------------------------------------------------------------------------------- */
@@ -401,7 +397,7 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	endpoint->dial_us = now_us + 1 + lockd__client_jitter_us(client, endpoint->backoff_us);
 	/* The first attempt is quick, because the fault may be that of one connection. So is the next proxy. */
 	if (!was_greeted && !(endpoint->through[0] && lockd__proxy_find_follower(client, endpoint)))
-		endpoint->dial_us += lockd__pacing_retry_us(client);
+		endpoint->dial_us += lockd__pacing_retry_us(client, endpoint);
 	endpoint->spread_us = lockd__pacing_draw_us(client);
 	endpoint->wanted_us = now_us + 1 + lockd__client_jitter_us(client, BACKOFF_US_EAGER);
 	/* What is wrong at its own address says more than that another node cannot reach it either. */
@@ -820,6 +816,7 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	}
 	endpoint->foreign = endpoint->foreign && endpoint->through[0];
 	endpoint->passes = reply->passes;
+	endpoint->round_trip_us = lockd__clock_us() - endpoint->connection->phase_us;
 	if (!endpoint->through[0])
 		endpoint->reached = true;
 	if (endpoint->silence.connection)

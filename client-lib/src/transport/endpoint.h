@@ -31,12 +31,18 @@ enum {
 	LOCKD__MEMBERS_MAX = 2 * LIMIT_NODES_MAX,
 	LOCKD__ERROR_BYTES_MAX = 384,
 	LOCKD__REFUSAL_BYTES_MAX = 512,
+	/* A needed node that has not taken a connection by then is tried through another one. No round trip on earth takes so long. */
+	LOCKD__REACH_US = 500 * 1000,
+	/* The first attempts at an address that worked until now get this long to establish the TCP connection. A load
+	   balancer or DNS name may have led to a machine that has just failed, and the next attempt can reach another. */
+	LOCKD__RECONNECT_US = 1000 * 1000,
 };
 
 /* An endpoint's silent connection (silence.h), and the fields that later attempts may overwrite. */
 struct lockd__silence {
 	struct lockd__connection *connection; /* NULL: none, and the other fields are unused */
-	int64_t since_us, wait_us;            /* the endpoint is not dialled for `wait_us` */
+	int64_t since_us;
+	unsigned wait_percent; /* of the time that pacing.h allows before the endpoint is dialled */
 	uint32_t node;
 	uint64_t process;
 	char through[LOCKD__ADDRESS_BYTES_MAX];
@@ -72,6 +78,7 @@ struct lockd__endpoint {
 	int64_t wanted_us;                    /* … or then, if a call needs the cluster and no node is connected */
 	int64_t spread_us;                    /* a further delay, unless the client needs this node (pacing.h) */
 	int64_t backoff_us;                   /* the longest pause before the next dial */
+	int64_t round_trip_us;                /* the shortest since the last greeting */
 	int64_t probed_us;                    /* while it is proxied: when its own address was last tried */
 	unsigned failures;                    /* in a row … */
 	int64_t failing_us;                   /* … since then */

@@ -35,7 +35,7 @@ void lockd__silence_begin(struct lockd__connection *connection, enum lockd__fail
 	endpoint->silence = (struct lockd__silence){
 		.connection = connection,
 		.since_us = lockd__clock_us(),
-		.wait_us = is_silent_alone(connection) ? 0 : lockd__pacing_outage_us(client),
+		.wait_percent = is_silent_alone(connection) ? 0 : lockd__pacing_draw_outage_percent(client),
 		.node = endpoint->node,
 		.process = endpoint->process,
 	};

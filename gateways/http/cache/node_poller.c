@@ -31,6 +31,7 @@ struct term {
 
 struct leader_history {
 	uint32_t leader; /* 0: no node reports that it is the leader */
+	bool is_cut_off; /* but some node follows one that does not respond */
 	int64_t led_ms;  /* when a leader was last seen */
 	struct term terms[WEB_TERMS_MAX];
 	size_t n_terms; /* total seen; the newest is terms[(n_terms - 1) % WEB_TERMS_MAX] */
@@ -157,6 +158,7 @@ static void note_leader(struct leader_history *history, const struct group_summa
 	const struct term *last = &history->terms[(history->n_terms + WEB_TERMS_MAX - 1) % WEB_TERMS_MAX];
 
 	history->leader = group->leader;
+	history->is_cut_off = group->silent_leader != 0;
 	if (!group->leader)
 		return;
 	if (history->n_terms == 0 || last->term < group->term)
@@ -366,7 +368,9 @@ const char *node_poller_outage(struct node_poller *poller, const char *name) {
 	const char *cause = NULL;
 
 	(void)pthread_mutex_lock(&poller->mutex);
-	if (poller->nodes && !poller->groups[group - 1].leader)
+	if (poller->groups[group - 1].is_cut_off)
+		cause = "no connection to the leader: it does not answer lockd-web, but other nodes follow it";
+	else if (poller->nodes && !poller->groups[group - 1].leader)
 		cause = poller->n_groups ? "no quorum: none of the nodes that lockd-web reaches is the leader"
 					 : "no connection: lockd-web reaches no node of the cluster";
 	(void)pthread_mutex_unlock(&poller->mutex);

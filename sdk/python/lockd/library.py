@@ -265,6 +265,7 @@ def _load(kind: type[ctypes.CDLL]) -> Any:
         "lockd_close": (None, c_void_p),
         "lockd_last_error": (None, c_void_p, c_char_p, c_size_t),
         "lockd_session_last_error": (None, c_void_p, c_char_p, c_size_t),
+        "lockd_session_set_margin": (c_int, c_void_p, c_uint32),
         "lockd_is_rejected": (c_int, c_void_p),
         "lockd_is_replaced": (c_int, c_void_p),
         "lockd_poll_fd": (c_int, c_void_p, POINTER(c_int)),

@@ -221,6 +221,8 @@ bool lockd__keepalive_answered(struct lockd_client *client, struct lockd__connec
 	if (!keepalive || keepalive->connection != connection)
 		return false;
 	group = group_of(client, keepalive->roll);
+	if (lockd__clock_us() - keepalive->sent_us < connection->endpoint->round_trip_us)
+		connection->endpoint->round_trip_us = lockd__clock_us() - keepalive->sent_us;
 	if (reply->status == LOCKD_OK && reply->n_keep_alives == keepalive->n)
 		renew(keepalive, reply, connection->endpoint->drift_ppm);
 	else if (reply->status != LOCKD_NOT_LEADER && reply->status != LOCKD_LEADER_CHANGED)

@@ -197,6 +197,7 @@ class LockAttempt(Attempt):
     def _create_claim(self) -> None:
         session, options = self.session, self.options
         self.margin = session.ttl_ms / 10000 if options.margin is None else options.margin
+        session.declare_margin(self.margin)
         claim = self.claim = HoldClaim(
             session,
             options.names,

@@ -72,6 +72,13 @@ class Lease(Operation, Part):
         self._open: Callable[[Lease], None] = Lease.open_async  # the method that repeats the request
         self._has_met_limit = False
         self._last_error = ""  # saved before the handle is freed
+        self._margin = -1.0
+
+    def declare_margin(self, margin: float) -> None:
+        """Tell the library when the holder will stop, so that it reconnects in time. 0 would mean undeclared."""
+        if margin != self._margin:
+            queries.lockd_session_set_margin(self.handle, max(1, int(margin * 1000)))
+            self._margin = margin
 
     def last_error(self) -> str:
         """Why the session has expired, or else why its renewal is or last was overdue."""

@@ -8,6 +8,7 @@
  * it changes the session: "SAFE", "JEOPARDY ms-left", "EXPIRED", "GRANT". FAKE_LOG      a file to which each call
  * appends a line with its arguments. FAKE_PID the pid of the holder of shown locks; FAKE_HOST its host. FAKE_EVENTS
  * events of an observation: "leader:REVISION:TOKEN:VALUE vacant:REVISION gap:REVISION" FAKE_EMPTY    lists are empty.
+ * FAKE_LOG_MARGIN  the log also gets the declared margin.
  * FAKE_LOST     a file; once it exists the lease is over.
  * FAKE_LEADS    a file; while it exists the election has a leader, whose going is observed. FAKE_UPGRADE  node 1 runs a
  * later program than node 2. FAKE_RETURNING  node 6 is being given a new store. FAKE_DAMAGE  how often node 2 was
@@ -263,6 +264,13 @@ int64_t lockd_session_remaining_ms(struct lockd_session *session) {
 	left = session->deadline_ms - now_ms();
 	pthread_mutex_unlock(&session->mutex);
 	return left > 0 ? left : 0;
+}
+
+enum lockd_status lockd_session_set_margin(struct lockd_session *session, uint32_t margin_ms) {
+	(void)session;
+	if (getenv("FAKE_LOG_MARGIN"))
+		note("margin %" PRIu32, margin_ms);
+	return LOCKD_OK;
 }
 
 uint32_t lockd_session_ttl_ms(struct lockd_session *session) {

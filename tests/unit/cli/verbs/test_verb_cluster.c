@@ -170,8 +170,8 @@ static void test_verb_cluster__without_a_leader_a_follower_is_asked(void **state
 	       "   4 learner        0 10.0.0.4:7601 10.0.0.4:7600    -   -       - -\n"
 	       "   6 learner        0 10.0.0.6:7601 10.0.0.6:7600    -   -       - -\n",
 	       "lockctl: cluster members: no leader responded; showing the view of node 2, which may be stale\n"
-	       "lockctl: cluster members: no quorum: 1 of 2 voters is up; start or reconnect node 1 (if lost "
-	       "permanently, see FORCED RECOVERY in lockd(8))\n");
+	       "lockctl: cluster members: no connection to the leader: node 1 does not answer this client, but "
+	       "node 2 follows it; check that node and the network to it\n");
 	setenv("FAKE_NODES", "UNREACHABLE", 1);
 	expect("cluster members", EXIT_UNREACHABLE, "",
 	       "lockctl: cluster members: no reachable node can serve the request\n");

@@ -364,6 +364,30 @@ static void test_verb_lock__stopped_it_does_not_let_the_command_outlive_the_leas
 	process_free(&process);
 }
 
+static void test_verb_lock__tells_the_library_when_it_stops_the_command(void **state) {
+	static const char *const cases[][2] = {
+		{"lock deploy -- true", "margin 2000\n"},
+		{"lock deploy --ttl 15s --kill-after 5s -- true", "margin 5000\n"},
+		{"campaign web me --kill-after 3s --cleanup true -- true", "margin 4000\n"},
+		{"lock deploy --kill-after 0 -- true", "margin 1\n"},
+	};
+
+	(void)state;
+	setenv("FAKE_LOG_MARGIN", "1", 1);
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct process process;
+		char *log;
+
+		(void)remove(getenv("FAKE_LOG")); /* the first case has none */
+		process_run(&process, cases[i][0]);
+		log = process_log();
+		assert_non_null(strstr(log, cases[i][1]));
+		free(log);
+		process_free(&process);
+	}
+	unsetenv("FAKE_LOG_MARGIN");
+}
+
 static void test_verb_lock__jeopardy_warns_and_stops_nothing(void **state) {
 	struct process process;
 	char line[256] = "", *ready;
@@ -376,7 +400,7 @@ static void test_verb_lock__jeopardy_warns_and_stops_nothing(void **state) {
 	free(ready);
 	tell("JEOPARDY 60900\n");
 	assert_true(read(process.err_fd, line, sizeof line - 1) > 0);
-	assert_string_equal(line, "lockctl: lock: deploy: the cluster is not responding; the lease expires in 1m00s "
+	assert_string_equal(line, "lockctl: lock: deploy: the renewal is overdue; the lease expires in 1m00s "
 				  "(10.0.0.1:7600: timed out)\n");
 	tell("SAFE\n");
 	memset(line, 0, sizeof line);
@@ -564,6 +588,7 @@ int main(void) {
 		TEST(dies_as_the_command_did),
 		TEST(killed_it_takes_the_command_along),
 		TEST(stopped_it_does_not_let_the_command_outlive_the_lease),
+		TEST(tells_the_library_when_it_stops_the_command),
 		TEST(jeopardy_warns_and_stops_nothing),
 		TEST(lost_lease_stops_the_command),
 		TEST(lost_lease_kills_a_command_that_does_not_stop),

@@ -19,6 +19,7 @@ struct lockd__socket {
 	uint32_t backend; /* the node that the balancer picked; 0: the address is unreachable */
 	uint32_t node;    /* the node that answers; 0: before the HELLO */
 	int64_t used_us;
+	int64_t asked_us; /* since when the client has waited for its next step or reply; 0: it does not */
 	bool silenced;
 };
 
@@ -174,6 +175,17 @@ static bool is_silent(const struct lockd__socket *sock) {
 	       passes_state(sock, VIRTUAL_VANISHED) || (proxied && passes_state(sock, VIRTUAL_ISOLATED));
 }
 
+static bool is_in_transit(struct lockd__socket *sock) {
+	if (sock->connection->phase == LOCKD__CONNECTED && sock->connection->output.n == 0)
+		return false;
+	if (sock->asked_us == 0)
+		sock->asked_us = now_us;
+	if (now_us - sock->asked_us < (int64_t)virtual_cluster.round_trip_ms * 1000)
+		return true;
+	sock->asked_us = 0;
+	return false;
+}
+
 static void serve(struct lockd__socket *sock) {
 	struct lockd__connection *connection = sock->connection;
 	bool idle = virtual_cluster.idle_ms > 0 && now_us - sock->used_us > (int64_t)virtual_cluster.idle_ms * 1000;
@@ -184,7 +196,7 @@ static void serve(struct lockd__socket *sock) {
 	if (connection->phase == LOCKD__CREATED &&
 	    now_us - sock->used_us >= (int64_t)virtual_cluster.dial_delay_ms * 1000)
 		lockd__connection_advance(connection, LOCKD__CONNECTING);
-	if (connection->phase == LOCKD__CREATED || is_silent(sock))
+	if (connection->phase == LOCKD__CREATED || is_silent(sock) || is_in_transit(sock))
 		return;
 	if (idle || passes_state(sock, VIRTUAL_STOPPED))
 		lockd__connection_fail(connection, "closed");

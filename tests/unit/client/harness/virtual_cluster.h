@@ -34,6 +34,7 @@ struct virtual_cluster {
 	bool advertises_balancer;                     /* as the client address of every node */
 	int idle_ms;                                  /* the balancer closes a connection after this; 0: never */
 	int dial_delay_ms;                            /* a new connection stays in LOCKD__CREATED for this long */
+	int round_trip_ms;                            /* the delay of each step of a connection, and of each reply */
 	uint32_t moved_slot, moved_to;                /* this slot has moved to that group; 0: to none */
 	unsigned refusals;                            /* a leader answers this many further requests with BUSY */
 	unsigned dials;                               /* connections to the balancer so far */

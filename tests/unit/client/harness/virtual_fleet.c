@@ -17,7 +17,7 @@ struct lockd__socket {
 	LIST_ENTRY(lockd__socket) link;
 	struct lockd__connection *connection;
 	uint32_t node;
-	bool greeted, has_news;
+	bool greeted, has_news, forgotten;
 	int64_t send_us, pause_us; /* the next retransmission, and the pause before it; 0: nothing was lost */
 	int64_t done_us;           /* when the node completes the work that has arrived; 0: there is none */
 	size_t arrived;            /* the bytes of the output that belong to that work */
@@ -184,9 +184,13 @@ static void step(void) {
 
 	now_us += STEP_US;
 	LIST_FOREACH (sock, &sockets, link)
-		if (!sock->connection->dead)
+		if (!sock->connection->dead && !sock->forgotten)
 			serve(sock);
 	for (unsigned i = 0; i < fleet.n_clients; i++) {
+		const struct lockd_session *session = RB_ROOT(&fleet.clients[i]->sessions);
+
+		if (session && session->lease_us > 0)
+			fleet.least_left_us = MIN(fleet.least_left_us, session->lease_us - now_us);
 		if (fleet.clients[i]->kicked || tick_us[i] <= now_us)
 			tick_us[i] = lockd__client_tick(fleet.clients[i]);
 		if (fleet.clients[i]->callbacks_due)
@@ -207,6 +211,13 @@ void fleet_elect(uint32_t node) {
 	term++;
 	LIST_FOREACH (sock, &sockets, link)
 		sock->has_news = sock->greeted;
+}
+
+void fleet_forget(void) {
+	struct lockd__socket *sock;
+
+	LIST_FOREACH (sock, &sockets, link)
+		sock->forgotten = true;
 }
 
 unsigned fleet_count_connected(uint32_t node, unsigned first, unsigned end) {
@@ -236,7 +247,7 @@ void fleet_begin(unsigned holders, unsigned idle, bool reports_spread) {
 	const struct lockd_session_options options = {.on_state = on_state};
 
 	assert(holders + idle <= FLEET_CLIENTS_MAX);
-	fleet = (struct virtual_fleet){0};
+	fleet = (struct virtual_fleet){.least_left_us = INT64_MAX};
 	memset(busy_until_us, 0, sizeof busy_until_us);
 	memcpy(random_state, (unsigned short[]){1, (unsigned short)holders, 2}, sizeof random_state);
 	now_us = 1000000000;

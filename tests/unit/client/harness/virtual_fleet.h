@@ -22,6 +22,7 @@ struct virtual_fleet {
 	bool frozen[FLEET_NODES + 1]; /* it accepts connections, but answers nothing */
 	struct fleet_work work;       /* of all nodes; a test may reset it */
 	unsigned lost;                /* sessions */
+	int64_t least_left_us;        /* of any lease so far */
 	unsigned n_clients;
 	struct lockd_client *clients[FLEET_CLIENTS_MAX]; /* the holders come first */
 };
@@ -37,6 +38,9 @@ void fleet_run(int ms);
 
 /* The running nodes send news of this leader, which may be 0. */
 void fleet_elect(uint32_t node);
+
+/* Drops all further packets of the open connections, like a firewall that has lost its state. */
+void fleet_forget(void);
 
 /* Returns how many of the clients from `first` to before `end` are connected to the node. */
 unsigned fleet_count_connected(uint32_t node, unsigned first, unsigned end);

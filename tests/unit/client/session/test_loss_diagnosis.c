@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 #include <fnmatch.h>
+#include <string.h>
 
 enum { TTL_MS = 12000, LATE_MS = 7000 };
 
@@ -75,6 +76,36 @@ static void test_loss__late_renewal_keeps_the_cause(void **unused) {
 	assert_int_equal(lockd_session_get_state(session), LOCKD_SAFE);
 }
 
+static void test_loss__broken_link_does_not_blame_the_cluster(void **unused) {
+	char text[512];
+
+	(void)unused;
+	virtual_cluster.unreachable[1] = true;
+	virtual_cluster.refuses_to_proxy[2] = true;
+	virtual_cluster.unreachable[3] = true;
+	virtual_run(client, 2700);
+	expect("no connection to the leader; *");
+	virtual_run(client, LATE_MS - 2700);
+	expect("no connection to the leader: node 1 does not answer this client; node1:7600: *");
+	lockd_last_error(client, text, sizeof text);
+	assert_non_null(strstr(text, "no connection to the leader"));
+	assert_null(strstr(text, "no leader"));
+	assert_null(strstr(text, "no quorum"));
+
+	virtual_cluster.unreachable[1] = virtual_cluster.unreachable[3] = false;
+	virtual_run(client, TTL_MS);
+	expect("no connection to the leader");
+}
+
+static void test_loss__a_crash_that_costs_the_quorum_is_no_broken_link(void **unused) {
+	(void)unused;
+	virtual_cluster.states[1] = virtual_cluster.states[2] = VIRTUAL_STOPPED;
+	virtual_run(client, 200);
+	virtual_cluster.states[3] = VIRTUAL_ISOLATED;
+	virtual_run(client, LATE_MS);
+	expect("no quorum*no leader");
+}
+
 static void test_loss__paused_process_does_not_blame_the_cluster(void **unused) {
 	(void)unused;
 	virtual_pause(20000);
@@ -110,6 +141,8 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_loss__no_quorum_despite_short_and_earlier_pauses, start, halt),
 		cmocka_unit_test_setup_teardown(test_loss__dropped_packets_are_no_connection, start, halt),
 		cmocka_unit_test_setup_teardown(test_loss__late_renewal_keeps_the_cause, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__broken_link_does_not_blame_the_cluster, start, halt),
+		cmocka_unit_test_setup_teardown(test_loss__a_crash_that_costs_the_quorum_is_no_broken_link, start, halt),
 		cmocka_unit_test_setup_teardown(test_loss__paused_process_does_not_blame_the_cluster, start, halt),
 		cmocka_unit_test_setup_teardown(test_loss__pause_during_an_outage_reports_both, start, halt),
 		cmocka_unit_test_setup_teardown(test_loss__ended_session, start, halt),

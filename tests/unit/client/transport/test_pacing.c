@@ -64,6 +64,15 @@ static void test_pacing__a_frozen_leader_costs_no_handshake(void **unused) {
 	check_linear(freeze_leader, (struct fleet_work){.dials = 0, .handshakes = 0, .questions = 100});
 }
 
+static void test_pacing__a_thousand_forgotten_clients_have_time_for_their_handshakes(void **unused) {
+	(void)unused;
+	fleet_begin(100, 0, true);
+	fleet_forget();
+	fleet_run(10000);
+	assert_in_range(fleet.least_left_us, 2000 * 1000, INT64_MAX);
+	fleet_end();
+}
+
 /* The control: the model is slow enough for the same disturbances to cost locks. */
 static void test_pacing__without_it_an_outage_or_a_crash_overloads_the_nodes(void **unused) {
 	(void)unused;
@@ -146,6 +155,7 @@ int main(void) {
 		cmocka_unit_test(test_pacing__an_outage_costs_few_handshakes),
 		cmocka_unit_test(test_pacing__a_crash_of_the_leader_costs_few_questions_and_dials),
 		cmocka_unit_test(test_pacing__a_frozen_leader_costs_no_handshake),
+		cmocka_unit_test(test_pacing__a_thousand_forgotten_clients_have_time_for_their_handshakes),
 		cmocka_unit_test(test_pacing__without_it_an_outage_or_a_crash_overloads_the_nodes),
 		cmocka_unit_test(test_pacing__a_restarted_node_gets_each_client_once_at_a_steady_rate),
 		cmocka_unit_test(test_pacing__holders_reach_a_restarted_leader_before_idle_clients),
