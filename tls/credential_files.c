@@ -99,19 +99,13 @@ static int read_certificates(const struct reading *reading, const char *path, ST
 }
 
 static int trust(const struct reading *reading, const STACK_OF(X509) * authorities) {
-	X509_STORE *store = SSL_CTX_get_cert_store(reading->context);
 	const char *path = reading->files->ca;
 
-	for (int i = 0; i < sk_X509_num(authorities); i++) {
-		X509 *authority = sk_X509_value(authorities, i);
-
-		if (X509_check_ca(authority) == 0)
+	for (int i = 0; i < sk_X509_num(authorities); i++)
+		if (X509_check_ca(sk_X509_value(authorities, i)) == 0)
 			return fail(reading, "%s: certificate number %d is not a CA certificate", path, i + 1);
-		if (X509_STORE_add_cert(store, authority) != 1)
-			return fail(reading, "%s: certificate number %d: %s", path, i + 1, openssl_reason());
-	}
-	/* An intermediate CA that is listed without its root is a trust anchor by itself. */
-	X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+	if (!trust_fill_store(SSL_CTX_get_cert_store(reading->context), authorities))
+		return fail(reading, "%s: %s", path, openssl_reason());
 	return 0;
 }
 
@@ -243,13 +237,15 @@ static int set_validity(const struct reading *reading, const X509_STORE_CTX *ver
 }
 
 /* A user's CA need not be in the CA file, so the certificate file is taken as it is. */
-static void describe_user(const STACK_OF(X509) * chain, struct tls_identity *identity) {
+static void describe_user(const struct reading *reading, struct tls_identity *identity) {
+	const STACK_OF(X509) *chain = reading->chain;
 	struct tls_validity *validity = &identity->validity;
 	const X509 *own = sk_X509_value(chain, 0);
 
 	for (int i = 0; i < sk_X509_num(chain); i++) {
-		const X509 *certificate = sk_X509_value(chain, i);
+		X509 *certificate = sk_X509_value(chain, i);
 
+		validity->revoked |= trust_revokes(&identity->trust, certificate, reading->issuers) > 0;
 		validity->begin = MAX(validity->begin, certificate_time(X509_get0_notBefore(certificate)));
 		validity->end = MIN(validity->end, certificate_time(X509_get0_notAfter(certificate)));
 	}
@@ -307,7 +303,7 @@ static int use_certificate(const struct reading *reading, enum tls_role role, st
 	if (r == 0 && role == TLS_NODE)
 		r = check_authority(reading, own, identity);
 	if (role == TLS_USER)
-		describe_user(chain, identity);
+		describe_user(reading, identity);
 	if (r == 0 && SSL_CTX_use_certificate(reading->context, own) != 1)
 		r = fail(reading, "%s: %s", path, openssl_reason());
 	for (int i = 1; r == 0 && i < sk_X509_num(chain); i++) {

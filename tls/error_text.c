@@ -7,9 +7,40 @@
 #include <openssl/ssl.h>
 #include <stdio.h>
 
+/* The last of these errors occurs if a different CA has the same name as a trusted one. */
+static bool is_untrusted(int error) {
+	return error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT || error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+	       error == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE || error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+	       error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN || error == X509_V_ERR_CERT_SIGNATURE_FAILURE;
+}
+
+const char *error_text_for_client(int error) {
+	if (is_untrusted(error))
+		return "no trusted CA has issued the client certificate; check its chain and the gateway's CA file";
+	switch (error) {
+	case X509_V_ERR_CERT_REVOKED: return "the client certificate or its CA is revoked";
+	case X509_V_ERR_CERT_NOT_YET_VALID: return "the client certificate is not valid yet; check the clocks";
+	case X509_V_ERR_CERT_HAS_EXPIRED: return "the client certificate or its CA has expired; connect with a new one";
+	case X509_V_ERR_PERMITTED_VIOLATION:
+	case X509_V_ERR_EXCLUDED_VIOLATION:
+		return "the client certificate has a name that its CA may not issue; get one from another CA";
+	case X509_V_ERR_INVALID_PURPOSE:
+		return "the key usages of the client certificate or its CA exclude clients; get one for clientAuth";
+	case X509_V_ERR_EE_KEY_TOO_SMALL:
+	case X509_V_ERR_CA_KEY_TOO_SMALL:
+	case X509_V_ERR_CA_MD_TOO_WEAK:
+		return "the client certificate or its CA has a weak key or signature; replace it";
+	default: return "the client certificate's chain is invalid; check it with 'openssl verify -purpose sslclient'";
+	}
+}
+
 enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *text, size_t max) {
 	char date[32];
 
+	if (is_untrusted(error)) {
+		snprintf(text, max, TLS_REASON_UNTRUSTED);
+		return TLS_FAILURE_UNTRUSTED;
+	}
 	switch (error) {
 	case X509_V_ERR_CERT_HAS_EXPIRED:
 		certificate_date(X509_get0_notAfter(certificate), date);
@@ -23,13 +54,6 @@ enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *t
 	case X509_V_ERR_INVALID_PURPOSE:
 		snprintf(text, max, "the peer's certificate has the wrong extended key usage");
 		break;
-	/* The last of these errors occurs if a different CA has the same name as a trusted one. */
-	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-	case X509_V_ERR_CERT_SIGNATURE_FAILURE: snprintf(text, max, TLS_REASON_UNTRUSTED); return TLS_FAILURE_UNTRUSTED;
 	default:
 		snprintf(text, max, "the peer's certificate failed verification: %s",
 			 X509_verify_cert_error_string(error));

@@ -11,6 +11,8 @@
 
 /* Describes why this end rejects the peer's certificate. `error` is an X509_V_ERR_ value. */
 enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *text, size_t max);
+/* The same for a gateway's client, as a static text with the remedy. It does not need the exit guard. */
+const char *error_text_for_client(int error);
 /* Describes an entry of OpenSSL's error queue, which reports an alert from the peer or a malformed message.
  * `is_usable` means that this end has a user's certificate that names a principal and has not expired. A rejection of
  * its dates then ends when the clocks agree or the certificate becomes valid, so it counts as an outage. */

@@ -192,13 +192,10 @@ static int judge(struct tls *tls, X509 *certificate) {
  * resumed connection has the chain and the time of the last full handshake. Returns 0 or an X509_V_ERR_ value. */
 static int accept_chain(struct tls *tls, const X509_STORE_CTX *verification) {
 	struct trust_chain chain;
-	int error = 0;
+	int error = trust_accept(&tls->identity->trust, verification, &chain);
 
-	if (!trust_chain_init(&chain, verification))
-		error = X509_V_ERR_CERT_CHAIN_TOO_LONG;
-	else if (trust_check(&tls->identity->trust, &chain) != TRUST_VALID)
-		error = X509_V_ERR_CERT_REVOKED;
-	else if (SSL_SESSION_set1_ticket_appdata(SSL_get_session(tls->ssl), &chain, trust_chain_bytes(&chain)) != 1)
+	if (!error &&
+	    SSL_SESSION_set1_ticket_appdata(SSL_get_session(tls->ssl), &chain, trust_chain_bytes(&chain)) != 1)
 		error = X509_V_ERR_OUT_OF_MEM;
 	if (error)
 		tls->failure = error_text_of_certificate(error, X509_STORE_CTX_get0_cert(verification), tls->reason,
@@ -479,20 +476,6 @@ bool tls_is_ready(const struct tls *tls) {
 
 const char *tls_principal(const struct tls *tls) {
 	return tls->principal;
-}
-
-void tls_client_principal(const unsigned char *der, size_t n, char ret[TLS_PRINCIPAL_BYTES_MAX]) {
-	X509 *certificate;
-
-	*ret = '\0';
-	if (!exit_guard_enter())
-		return;
-	certificate = d2i_X509(NULL, &der, (long)n);
-	if (certificate && certificate_is_for(certificate, CERTIFICATE_CLIENT) &&
-	    !certificate_principal(certificate, ret, TLS_PRINCIPAL_BYTES_MAX))
-		*ret = '\0';
-	X509_free(certificate);
-	exit_guard_leave();
 }
 
 int64_t tls_peer_end(const struct tls *tls) {

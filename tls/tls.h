@@ -103,7 +103,7 @@ struct tls_validity {
 	uint32_t missing_revocations; /* the enforced revocations that the CRL file lacks */
 };
 
-/* Only for identities of the role TLS_NODE. */
+/* For an identity of the role TLS_USER, only `begin`, `end` and `revoked` have a meaning. */
 struct tls_validity tls_identity_validity(const struct tls_identity *identity);
 /* Returns true if the identity's certificate is valid for the host of "host:port". */
 bool tls_identity_is_at(const struct tls_identity *identity, const char *address);
@@ -135,6 +135,34 @@ struct tls_crl_union {
  * used. */
 int tls_identity_enforce(struct tls_identity *identity, const struct tls_buffer *inputs, size_t n_inputs,
 			 struct tls_crl_union *ret);
+
+/* ---- Clients of another TLS library ---- */
+
+struct tls_verifier;
+
+enum tls_verifier_result {
+	TLS_VERIFIER_NO_MEMORY = -3,
+	TLS_VERIFIER_BAD_CAS,
+	TLS_VERIFIER_BAD_CRLS,
+	TLS_VERIFIER_OK,
+	TLS_VERIFIER_FOREIGN_CRLS, /* a success, but none of the CAs has signed a CRL */
+};
+
+struct tls_verdict {
+	const char *refusal; /* a static text with the cause and the remedy; NULL: the chain is valid */
+	bool is_revoked, is_premature;
+	int64_t end; /* of a valid chain: the earliest expiry of its certificates */
+};
+
+/* Takes PEM texts; `crl_text` may be NULL. Unlike a node's files, they may contain a trusted certificate that is not a
+ * CA's, and CRLs of other CAs. */
+enum tls_verifier_result tls_verifier_new(const char *ca_text, const char *crl_text, struct tls_verifier **ret);
+/* Accepts NULL. */
+void tls_verifier_free(struct tls_verifier *verifier);
+/* Verifies `n` DER certificates, the client's own first, as a node's handshake does. The client need not have a
+ * principal. Stores it even after a refusal, or "" if the certificate has none or lacks clientAuth. */
+struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct tls_buffer *chain, size_t n,
+			      int64_t now, char ret_principal[TLS_PRINCIPAL_BYTES_MAX]);
 
 /* ---- Connections ---- */
 
@@ -173,8 +201,6 @@ bool tls_is_ready(const struct tls *tls);
 /* Returns the first URI among the subject alternative names of the peer's certificate, or else its common names. A
  * node's certificate may have neither, and the result is then "". */
 const char *tls_principal(const struct tls *tls);
-/* Stores the principal of a DER certificate without verifying it, or "" if it has none or lacks clientAuth. */
-void tls_client_principal(const unsigned char *der, size_t n, char ret[TLS_PRINCIPAL_BYTES_MAX]);
 /* Returns the earliest expiry in the peer's chain, in seconds since the Unix epoch. CAs from this end's CA file do not
  * count: they can be renewed while the connection is open, and tls_identity_validity() reports them. */
 int64_t tls_peer_end(const struct tls *tls);

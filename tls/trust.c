@@ -15,6 +15,15 @@ static bool digest_key(const X509 *certificate, struct trust_digest *ret) {
 	return X509_pubkey_digest(certificate, EVP_sha256(), ret->bytes, NULL) == 1;
 }
 
+/* The hash is that of the name's canonical form. */
+static struct trust_digest digest_name(const X509_NAME *name) {
+	const unsigned long hash = X509_NAME_hash_ex(name, NULL, NULL, NULL);
+	struct trust_digest digest = {0};
+
+	memcpy(digest.bytes, &hash, sizeof hash);
+	return digest;
+}
+
 static bool digest_serial(const struct trust_digest *issuer, const ASN1_INTEGER *serial, struct trust_digest *ret) {
 	EVP_MD_CTX *context = EVP_MD_CTX_new();
 	bool done = context && EVP_DigestInit_ex(context, EVP_sha256(), NULL) == 1 &&
@@ -60,7 +69,7 @@ static void sort_revocations(struct trust *trust) {
 bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer) {
 	const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
 	int n = sk_X509_REVOKED_num(entries);
-	struct trust_digest issuer, *revoked;
+	struct trust_digest issuer = digest_name(X509_CRL_get_issuer(crl)), *revoked;
 
 	if (n <= 0)
 		return true;
@@ -68,7 +77,7 @@ bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer) {
 	if (!revoked)
 		return false;
 	trust->revoked = revoked;
-	if (!digest_key(signer, &issuer))
+	if (signer && !digest_key(signer, &issuer))
 		return false;
 	for (int i = 0; i < n; i++) {
 		const ASN1_INTEGER *serial = X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, i));
@@ -106,23 +115,38 @@ static X509 *find_issuer(X509 *certificate, const STACK_OF(X509) * issuers) {
 	return NULL;
 }
 
+int trust_revokes(const struct trust *trust, X509 *certificate, const STACK_OF(X509) * issuers) {
+	for (int depth = 0; certificate && depth < TRUST_CHAIN_MAX && trust->n_revoked > 0; depth++) {
+		X509 *issuer = X509_self_signed(certificate, 0) == 1 ? NULL : find_issuer(certificate, issuers);
+		const struct trust_digest name = digest_name(X509_get_issuer_name(certificate));
+		const ASN1_INTEGER *serial = X509_get0_serialNumber(certificate);
+		struct trust_digest key, by_name, by_key;
+
+		if (!digest_serial(&name, serial, &by_name) ||
+		    (issuer && (!digest_key(issuer, &key) || !digest_serial(&key, serial, &by_key))))
+			return -1;
+		if (is_revoked(trust, &by_name) || (issuer && is_revoked(trust, &by_key)))
+			return 1;
+		certificate = issuer;
+	}
+	return 0;
+}
+
 /* Verification stops at the first trusted CA, so the CAs above an intermediate anchor are checked here. */
 static bool init_anchor(const struct trust *trust, X509 *certificate, const STACK_OF(X509) * issuers,
 			struct trust_anchor *ret) {
-	if (!digest_key(certificate, &ret->key))
-		return false;
-	for (int depth = 0; depth < TRUST_CHAIN_MAX && trust->n_revoked > 0 && !ret->revoked; depth++) {
-		X509 *issuer = X509_self_signed(certificate, 0) == 1 ? NULL : find_issuer(certificate, issuers);
-		struct trust_digest key, serial;
+	const int r = trust_revokes(trust, certificate, issuers);
 
-		if (!issuer)
-			break;
-		if (!digest_key(issuer, &key) || !digest_serial(&key, X509_get0_serialNumber(certificate), &serial))
+	ret->revoked |= r > 0;
+	return r >= 0 && digest_key(certificate, &ret->key);
+}
+
+bool trust_fill_store(X509_STORE *store, const STACK_OF(X509) * anchors) {
+	for (int i = 0; i < sk_X509_num(anchors); i++)
+		if (X509_STORE_add_cert(store, sk_X509_value(anchors, i)) != 1)
 			return false;
-		ret->revoked = is_revoked(trust, &serial);
-		certificate = issuer;
-	}
-	return true;
+	/* An intermediate CA that is listed without its root is a trust anchor by itself. */
+	return X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1;
 }
 
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers) {
@@ -250,4 +274,10 @@ enum trust_verdict trust_check(const struct trust *trust, const struct trust_cha
 			}
 	}
 	return verdict;
+}
+
+int trust_accept(const struct trust *trust, const X509_STORE_CTX *verification, struct trust_chain *ret) {
+	if (!trust_chain_init(ret, verification))
+		return X509_V_ERR_CERT_CHAIN_TOO_LONG;
+	return trust_check(trust, ret) == TRUST_VALID ? 0 : X509_V_ERR_CERT_REVOKED;
 }

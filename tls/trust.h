@@ -53,11 +53,17 @@ enum trust_verdict { TRUST_VALID, TRUST_REVOKED, TRUST_UNKNOWN_CA };
 /* Returns the CA among `issuers` that has signed the CRL, or NULL. */
 const X509 *trust_find_signer(X509_CRL *crl, const STACK_OF(X509) * issuers);
 /* These return false if out of memory. Set the anchors after adding CRLs. `issuers` are all known CA certificates: an
- * anchor is revoked if it or one of its issuers is. A repeated call must have the same anchors. */
+ * anchor is revoked if it or one of its issuers is. A repeated call must have the same anchors. Without a
+ * `signer`, a CRL applies to every CA with its issuer's name, but only in trust_revokes() and for anchors. */
 bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer);
 bool trust_add_revocations(struct trust *trust, const struct trust *from);
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers);
 void trust_deinit(struct trust *trust);
+/* Returns 1 if the certificate or a CA above it among `issuers` is revoked, 0 if not, and -1 if out of memory.
+ * `issuers` may be NULL. */
+int trust_revokes(const struct trust *trust, X509 *certificate, const STACK_OF(X509) * issuers);
+/* Makes OpenSSL's verification end at any of the anchors. Returns false if out of memory. */
+bool trust_fill_store(X509_STORE *store, const STACK_OF(X509) * anchors);
 /* Returns the index of `serial` in trust->revoked, which must contain it. */
 size_t trust_find_revocation(const struct trust *trust, const struct trust_digest *serial);
 /* Returns true if `all` has every revocation of `some`. */
@@ -77,5 +83,7 @@ bool trust_chain_init(struct trust_chain *chain, const X509_STORE_CTX *verificat
 size_t trust_chain_bytes(const struct trust_chain *chain);
 
 enum trust_verdict trust_check(const struct trust *trust, const struct trust_chain *chain);
+/* Applies lockd's own checks to a chain that OpenSSL has verified. Returns 0 or an X509_V_ERR_ value. */
+int trust_accept(const struct trust *trust, const X509_STORE_CTX *verification, struct trust_chain *ret);
 
 #endif

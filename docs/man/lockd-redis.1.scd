@@ -52,7 +52,7 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 	Requires TLS from clients (_rediss://_), with this certificate and private key.
 
 *--server-ca* _FILE_
-	The certificate authority (CA) that verifies users' client certificates.
+	The certificate authority (CA) that verifies users' client certificates, as a node does.
 
 *--server-crl* _FILE_
 	Certificate revocation lists (CRLs) for users' client certificates, in PEM format. Include the list of every CA in

@@ -52,8 +52,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Serves HTTPS (TLS 1.2 and later) with this certificate and private key.
 
 *--https-ca* _FILE_
-	The certificate authority (CA) that verifies users' client certificates. A request whose certificate is not
-	valid yet gets status 503, so that clients wait until the gateway's clock is corrected.
+	The certificate authority (CA) that verifies users' client certificates, as a node does. A request whose
+	certificate is not valid yet gets status 503, so that clients wait until the gateway's clock is corrected.
 
 *--https-crl* _FILE_
 	Certificate revocation lists (CRLs) in PEM format. A client certificate is rejected if it, or any CA between it
@@ -286,8 +286,9 @@ whose user is missing causes a warning, and admits no client.
 
 _certificate_
 	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA
-	in *--https-ca* can issue every name. A bearer token or a listed key takes precedence. After refusing a
-	certificate, the gateway closes the connection, so that the client can present a new one.
+	in *--https-ca* can issue every name that its name constraints permit. A bearer token or a listed key takes
+	precedence. After refusing a certificate, the gateway closes the connection, so that the client can present a new
+	one.
 
 _subject_
 	Matches the claim _sub_ of a JSON Web Token that is sent as the bearer token. The token needs a signature with

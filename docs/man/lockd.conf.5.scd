@@ -111,7 +111,8 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 
 *tls-ca* (default $CREDENTIALS_DIRECTORY/lockd.ca.crt or none)
 	A PEM file with the certificate authorities (CAs) that sign node and client certificates. The system trust store
-	is not used.
+	is not used. A chain can have 10 certificates. It must satisfy its CAs' name constraints and key usages, and
+	OpenSSL's security level.
 
 *tls-cert* (default $CREDENTIALS_DIRECTORY/lockd.node.crt or none)
 	A PEM file with this node's certificate, followed by any intermediate certificates. The subject alternative

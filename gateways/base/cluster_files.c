@@ -2,7 +2,6 @@
 #include "gateways/base/cluster_files.h"
 #include "cli/base/report.h"
 #include "client-lib/src/driver/credentials.h"
-#include "gateways/base/client_trust.h"
 #include "gateways/base/file_watch.h"
 #include "gateways/base/log.h"
 #include "gateways/base/tls_status.h"
@@ -50,7 +49,7 @@ bool cluster_files_lack_certificate(const struct cluster_files *files) {
 }
 
 /* Returns NULL, or the reason why the library cannot use the files. */
-static const char *load(const struct lockd__credentials *paths, char why[TLS_REASON_BYTES_MAX]) {
+static const char *load(const struct lockd__credentials *paths, char why[TLS_REASON_BYTES_MAX], bool *ret_revoked) {
 	const struct tls_files files = {
 		.ca = paths->ca, .certificate = paths->certificate, .key = paths->key, .crl = paths->crl};
 	struct tls_identity *identity;
@@ -63,36 +62,33 @@ static const char *load(const struct lockd__credentials *paths, char why[TLS_REA
 		return NULL;
 	if (tls_identity_new(TLS_USER, &files, why, &identity) < 0)
 		return why;
+	*ret_revoked = tls_identity_validity(identity).revoked;
 	tls_identity_free(identity);
 	return NULL;
-}
-
-static enum tls_file_state check_revocation(const struct lockd__credentials *paths) {
-	if (paths->off || !paths->crl || !client_trust_file_is_revoked(paths->certificate, paths->ca, paths->crl))
-		return TLS_FILE_LOADED;
-	gateway_log(LOG_LEVEL_WARNING, "%s or a CA in its chain is revoked by %s; issue a new certificate",
-		    paths->certificate, paths->crl);
-	return TLS_FILE_REFUSED;
 }
 
 bool cluster_files_check(struct cluster_files *files) {
 	const struct lockd__credentials *paths = &files->paths;
 	struct tls_file certificate = {"user", TLS_FILE_CERTIFICATE, files->user, files->user_certificate};
 	char text[TLS_REASON_BYTES_MAX];
+	bool revoked = false;
 	const char *why;
 
 	file_watch_reset(&files->watch, PATHS(*paths, files->user_certificate));
-	why = load(paths, text);
+	why = load(paths, text, &revoked);
 	if (why && files->user)
 		report("user %s cannot connect to the cluster with these TLS files: %s",
 		       user_file_loggable_name(files->user), why);
 	else if (why)
 		report("cannot use the TLS files for the cluster: %s", why);
+	else if (revoked)
+		gateway_log(LOG_LEVEL_WARNING, "%s or a CA in its chain is revoked by %s; issue a new certificate",
+			    paths->certificate, paths->crl);
 	/* A fault of the settings needs an entry even if no certificate is set. */
 	if (!files->user)
 		certificate = (struct tls_file){"tls", TLS_FILE_CERTIFICATE, NULL,
 						why && !paths->certificate ? "" : paths->certificate};
-	tls_status_note(&certificate, why ? TLS_FILE_REJECTED : check_revocation(paths));
+	tls_status_note(&certificate, why ? TLS_FILE_REJECTED : revoked ? TLS_FILE_REFUSED : TLS_FILE_LOADED);
 	if (why || paths->off)
 		return !why;
 	tls_status_note(&(struct tls_file){"tls", TLS_FILE_CA, NULL, paths->ca}, TLS_FILE_LOADED);

@@ -61,14 +61,14 @@ bool users_can_serve(const struct users *users) {
 
 bool users_reload_cas(struct users *users) {
 	const struct options *options = users->options;
-	struct client_trust *trust, *old = users->trust;
+	struct tls_verifier *trust, *old = users->trust;
 	enum tls_file_state state;
 
 	file_watch_reset(&users->trust_watch, TRUST_FILES(users->options));
 	if (!users->options->server_ca)
 		return true;
-	state = client_trust_read(options->server_ca, options->server_crl, &trust) ? TLS_FILE_REJECTED
-										   : TLS_FILE_LOADED;
+	state = client_trust_read(options->server_ca, options->server_crl, &trust) ? TLS_FILE_LOADED
+										   : TLS_FILE_REJECTED;
 	tls_status_note(&(struct tls_file){program.tls_prefix, TLS_FILE_CA, NULL, options->server_ca}, state);
 	tls_status_note(&(struct tls_file){program.tls_prefix, TLS_FILE_CRL, NULL, options->server_crl}, state);
 	if (state == TLS_FILE_REJECTED)
@@ -77,7 +77,7 @@ bool users_reload_cas(struct users *users) {
 	users->trust = trust;
 	users_forget_verifications(IDENTITY_CERTIFICATE);
 	(void)pthread_mutex_unlock(&users->mutex);
-	client_trust_free(old);
+	tls_verifier_free(old);
 	return true;
 }
 

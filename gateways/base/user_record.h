@@ -39,7 +39,7 @@ struct users {
 	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */
 	struct user_record *anonymous; /* not in either list */
 	pthread_mutex_t mutex;         /* protects `anonymous`, the credentials and the members below */
-	struct client_trust *trust;    /* NULL without a CA for the users */
+	struct tls_verifier *trust;    /* NULL without a CA for the users */
 	struct jwt_keys *keys;         /* NULL without --jwt-keys */
 	struct patterns patterns;
 	struct user_record_list active, removed;

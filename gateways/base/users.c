@@ -402,7 +402,7 @@ void users_close(struct users *users) {
 	if (users->anonymous)
 		user_record_free(users->anonymous);
 	free_lines(users);
-	client_trust_free(users->trust);
+	tls_verifier_free(users->trust);
 	jwt_keys_free(users->keys);
 	patterns_deinit(&users->patterns);
 	(void)pthread_mutex_destroy(&users->mutex);

@@ -66,39 +66,43 @@ def key_set(*keys):
 
 
 class Authority:
-    """A CA whose certificate is in the file `certificate`. With a parent, it is an intermediate CA."""
+    """A CA whose certificate is in the file `certificate`. With a parent, it is an intermediate CA.
+    `extensions` replace the default ones of the same name. The other options are those of issue()."""
 
-    def __init__(self, directory, parent=None, seconds=86400):
+    def __init__(self, directory, parent=None, seconds=86400, extensions=(), subject=None, **options):
         self.directory = Path(tempfile.mkdtemp(prefix="ca", dir=directory)).resolve()
         (self.directory / "index").touch()
         (self.directory / "ca.cnf").write_text(
             "[ca]\ndefault_ca=ca\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\nunique_subject=no\n"
             "default_md=sha256\ndefault_crl_days=1\ncopy_extensions=copyall\npolicy=policy\n[policy]\n")
         self._chain = ""
+        defaults = "basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign,cRLSign"
+        self.subject = subject or f"/CN={self.directory.name}"
         self.certificate, self.key = (parent or self)._sign(
-            f"/CN={self.directory.name}", ["basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign,cRLSign"],
-            seconds, self_signed=not parent)
+            self.subject, {each.split("=")[0]: each for each in (*defaults, *extensions)}.values(), seconds,
+            self_signed=not parent, **options)
         self._chain = self.certificate.read_text() if parent else ""
 
     def _run(self, *arguments):
         return openssl("ca", "-batch", "-config", "ca.cnf", *arguments, cwd=self.directory).decode()
 
-    def _sign(self, subject, extensions, seconds, key=None, self_signed=False):
+    def _sign(self, subject, extensions, seconds, key=None, self_signed=False, begin=-60, digest="sha256"):
         files = Path(tempfile.mkdtemp(dir=self.directory))
         (files / "tls.key").write_bytes(key.read_bytes() if key else openssl("genpkey", *EC_KEY))
         openssl("req", "-new", "-key", files / "tls.key", "-subj", subject, "-out", files / "request",
                 *(f"-addext={extension}" for extension in extensions))
         signer = ["-selfsign", "-keyfile", files / "tls.key"] if self_signed else [
             "-cert", self.certificate, "-keyfile", self.key]
-        begin, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + offset)) for offset in (-60, seconds))
+        start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + offset)) for offset in (begin, seconds))
         (files / "tls.crt").write_text(self._run(*signer, "-preserveDN", "-notext", "-in", files / "request",
-                                                 "-startdate", begin, "-enddate", end) + self._chain)
+                                                 "-md", digest, "-startdate", start, "-enddate", end) + self._chain)
         return files / "tls.crt", files / "tls.key"
 
-    def issue(self, names, seconds=3600, subject="/O=company", usage="serverAuth,clientAuth", **options):
+    def issue(self, names, seconds=3600, subject="/O=company", usage="serverAuth,clientAuth", extensions=(), **options):
         """Returns the paths of a certificate and its key. `names` is, for example, URI:spiffe://corp/app or
-        IP:127.0.0.1. The options are `key`, a file to use instead of a new key, and `self_signed`."""
-        extensions = [f"subjectAltName={names}", *([f"extendedKeyUsage={usage}"] if usage else [])]
+        IP:127.0.0.1. The options are `key`, a file to use instead of a new key, `self_signed`, `digest`, and `begin`
+        in seconds from now."""
+        extensions = [f"subjectAltName={names}", *([f"extendedKeyUsage={usage}"] if usage else []), *extensions]
         return self._sign(subject, extensions, seconds, **options)
 
     def revoke(self, *certificates):
