@@ -47,6 +47,13 @@ class LeasesByName(GatewayTest):
         self.client.lease(self.name, token, "a").release()
         self.assertIsNone(self.holder())
 
+    def test_a_release_does_not_withdraw_the_callers_id(self):
+        """The caller may use the ID again, and a late withdrawal would end that lease."""
+        proxy = self.proxy(acquire=lambda x: x.relay() if x.number else x.drop())
+        with lockd.Client(proxy.url) as client:
+            client.acquire_lease(self.name, request_id="a", ttl=LONG_TTL).release()
+        self.client.acquire_lease(self.name, request_id="a", ttl=LONG_TTL).release()
+
     def test_a_repeated_release_awaits_the_first(self):
         healed = threading.Event()
         proxy = self.proxy(release=lambda x: x.relay() if healed.is_set() else x.drop())

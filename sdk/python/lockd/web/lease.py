@@ -212,7 +212,10 @@ class RemoteLease:
         return self.engine.clean_up(send(), max(self.ttl, cooldown_ms() / 1000))
 
     def withdraw(self) -> Release | None:
-        """Leave the queue or release the grant, and make the cluster refuse late copies of the acquire."""
+        """Leave the queue or release the grant, and make the cluster refuse late copies of the acquire.
+
+        An ID that the caller has chosen is never withdrawn, because that could end the lease of a later call with it.
+        """
 
         async def send(fields: Document) -> Failure | None:
             try:
@@ -221,7 +224,7 @@ class RemoteLease:
                 return failure
             return None
 
-        if not self._poll or not (self._was_accepted or self._poll.copies):
+        if not self._owns_id or not self._poll or not (self._was_accepted or self._poll.copies):
             return None
         self._poll.return_connection()
         self._poll, self._was_accepted, self._may_arrive = None, False, False

@@ -54,18 +54,14 @@ class WebLeaseAcquire(WebOperation, LeaseAcquire):
         try:
             await self.state.remote.acquire(self._terms, self, Warnings(self.engine), self._request.hold_ms)
         except Failure:
-            if withdrawal := self._withdraw():
+            if withdrawal := self.state.remote.withdraw():
                 await asyncio.wait([withdrawal], timeout=CLEANUP_SECONDS)
             raise
         self.adopt(self.state.result_since(self.started))
 
-    def _withdraw(self) -> Release | None:
-        """Another process may be repeating a request whose ID the caller has chosen."""
-        return self.state.remote.withdraw() if self.state.request_id is None else None
-
     def fail(self, error: Exception) -> None:
         super().fail(error)
-        self._withdraw()
+        self.state.remote.withdraw()
 
     def abandon(self) -> None:
         self.fail(Cancelled(self.doing))
