@@ -249,7 +249,7 @@ const struct verb verbs[] = {
 			       "The exit status is 75 if the lock is not acquired (--try, --wait).\n"
 			       "It is 69 if an outage of the cluster ends the wait; see --timeout and --wait.\n"
 			       "If lockctl fails or is interrupted, it withdraws the request, or prints the\n"
-			       "command that does so.\n"
+			       "command that does so. It never withdraws the ID of --request-id itself.\n"
 			       "Shared holders have the same token, so --shared requires --request-id, here and\n"
 			       "in every later command for the lease.\n"
 			       "\n"

@@ -37,6 +37,7 @@ enum {
 /* One asynchronous library call. Only its callback can read the lease's version. */
 struct call {
 	int64_t started_ms;
+	uint64_t number; /* of an acquire */
 	bool answered;
 	enum lockd_status status;
 	struct lockd_lease lease;
@@ -47,11 +48,12 @@ struct attempt {
 	struct lockd_client *client;
 	struct signals signals;
 	int poll_fd, signal;
-	const char *request_id;
-	bool has_random_id;
+	const char *request_id; /* the user's, or else `random_id` */
+	char random_id[2 * sizeof(uint64_t[2]) + 1];
 	int64_t wait_end_ms; /* INT64_MAX: no limit */
 	bool contended;      /* the cluster has reported that the lock is unavailable */
 	bool outstanding;    /* the request may wait or hold */
+	bool unconfirmed;    /* the cluster has not answered the withdrawal */
 	struct call call;
 	struct wait_notice notice;
 };
@@ -131,18 +133,17 @@ static enum lockd_status call_acquire(struct attempt *attempt, const struct lock
 	struct pollfd fds[] = {{.fd = attempt->poll_fd, .events = POLLIN},
 			       {.fd = attempt->signals.fd, .events = POLLIN}};
 	enum lockd_status status;
-	uint64_t number;
 
 	attempt->call = (struct call){.started_ms = clock_ms()};
 	status = lockd_lease_acquire_async(attempt->client, request,
 					   timeout_ms > INT_MAX ? LOCKD_FOREVER : (int)timeout_ms, on_done,
-					   &attempt->call, &number);
+					   &attempt->call, &attempt->call.number);
 	while (status == LOCKD_OK && !attempt->call.answered) {
 		(void)poll(fds, attempt->signal ? 1 : 2, REJECTION_CHECK_MS);
 		if (is_shut_out(attempt->client))
-			(void)lockd_lease_cancel(attempt->client, number);
+			(void)lockd_lease_cancel(attempt->client, attempt->call.number);
 		if (!attempt->signal && (attempt->signal = signals_next_end(&attempt->signals)))
-			(void)lockd_lease_cancel(attempt->client, number);
+			(void)lockd_lease_cancel(attempt->client, attempt->call.number);
 		status = lockd_dispatch(attempt->client);
 		if (!attempt->signal && !attempt->call.answered)
 			(void)wait_notice_step(&attempt->notice, attempt->client, attempt->wait_end_ms);
@@ -150,8 +151,8 @@ static enum lockd_status call_acquire(struct attempt *attempt, const struct lock
 	if (status == LOCKD_OK)
 		status = attempt->call.status;
 	/* With the user's ID, a revoked lease may belong to an earlier call whose caller is still working. */
-	if (status == LOCKD_OK || status == LOCKD_QUEUED || (status == LOCKD_RECALLED && attempt->has_random_id) ||
-	    lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN)
+	if (status == LOCKD_OK || status == LOCKD_QUEUED || lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN ||
+	    (status == LOCKD_RECALLED && attempt->request_id == attempt->random_id))
 		attempt->outstanding = true;
 	return status;
 }
@@ -228,9 +229,14 @@ static void print_release_command(const struct arguments *arguments, const char 
 	(void)putc('\n', stderr);
 }
 
-/* `status` is the result of the acquire. Returns OK if the request neither waits nor holds. */
+/* Only the random ID is withdrawn. A withdrawal of the user's ID could arrive after another command has repeated that
+ * ID, and would end its lease. That call is abandoned instead, which the library does itself unless it has reported a
+ * grant. The withdrawal of the unused random ID then follows it, and shows whether the cluster has received it.
+ *
+ * `status` is the result of the acquire. Returns OK if nothing is left to confirm. */
 static enum lockd_status withdraw(const struct arguments *arguments, struct attempt *attempt,
 				  enum lockd_status status) {
+	const char *name = arguments->operands[0];
 	int timeout_ms = WITHDRAW_MS;
 
 	if (!attempt->outstanding)
@@ -239,8 +245,11 @@ static enum lockd_status withdraw(const struct arguments *arguments, struct atte
 		timeout_ms = WITHDRAW_IN_OUTAGE_MS;
 	else if (!attempt->signal && status != LOCKD_DEADLINE && arguments_given(arguments, OPTION_TIMEOUT))
 		timeout_ms = arguments->timeout_ms;
-	status = lockd_lease_withdraw(attempt->client, arguments->operands[0], attempt->request_id, 0, timeout_ms);
-	attempt->outstanding = status != LOCKD_OK;
+	if (arguments->request_id && status == LOCKD_OK)
+		(void)lockd_lease_abandon(attempt->client, name, arguments->request_id, attempt->call.number);
+	status = lockd_lease_withdraw(attempt->client, name, attempt->random_id, 0, timeout_ms);
+	attempt->unconfirmed = status != LOCKD_OK;
+	attempt->outstanding = attempt->unconfirmed || arguments->request_id;
 	return status;
 }
 
@@ -259,6 +268,8 @@ static int give_up(const struct arguments *arguments, struct attempt *attempt, e
 		return report_failure(arguments, attempt->client, status);
 	if (!arguments_given(arguments, OPTION_QUIET))
 		refusal_report(arguments, attempt->client, arguments->operands[0], status);
+	else
+		attempt->outstanding = attempt->unconfirmed; /* --quiet covers every ordinary end of a wait */
 	return arguments->conflict_exit_code;
 }
 
@@ -279,19 +290,16 @@ static int deliver(const struct arguments *arguments, struct attempt *attempt) {
 }
 
 int verb_lease_acquire(const struct arguments *arguments) {
-	struct attempt attempt = {.request_id = arguments->request_id, .has_random_id = !arguments->request_id};
+	struct attempt attempt = {0};
 	uint64_t bits[2];
-	char random_id[2 * sizeof bits + 1];
 	enum lockd_status status;
 	int r;
 
 	nesting_warn(arguments);
-	if (!attempt.request_id) {
-		if (getrandom(bits, sizeof bits, 0) != sizeof bits)
-			return report_resource_error("generate a request ID", errno);
-		(void)snprintf(random_id, sizeof random_id, "%016" PRIx64 "%016" PRIx64, bits[0], bits[1]);
-		attempt.request_id = random_id;
-	}
+	if (getrandom(bits, sizeof bits, 0) != sizeof bits)
+		return report_resource_error("generate a request ID", errno);
+	(void)snprintf(attempt.random_id, sizeof attempt.random_id, "%016" PRIx64 "%016" PRIx64, bits[0], bits[1]);
+	attempt.request_id = arguments->request_id ? arguments->request_id : attempt.random_id;
 	/* SIGPIPE stays blocked, so that the lease is released if the reader of the token has gone. */
 	r = signals_block_for_lock(&attempt.signals);
 	if (r)
@@ -303,12 +311,16 @@ int verb_lease_acquire(const struct arguments *arguments) {
 	}
 	status = acquire(arguments, &attempt);
 	r = status == LOCKD_OK && !attempt.signal ? deliver(arguments, &attempt) : give_up(arguments, &attempt, status);
-	/* lockd_close() would wait again for a cluster that has not confirmed the withdrawal. */
-	if (attempt.outstanding)
+	if (attempt.outstanding && arguments->request_id)
+		report("lease acquire: %s: the request may still hold the lock, because lockctl does not withdraw an ID "
+		       "that you can repeat; to give up the ID and release the lock, run:",
+		       arguments->operands[0]);
+	else if (attempt.outstanding)
 		report("lease acquire: %s: the request may still hold the lock, because the cluster has not confirmed "
 		       "its withdrawal; to release the lock, run:",
 		       arguments->operands[0]);
-	else
+	/* lockd_close() would wait again for a cluster that has not confirmed the withdrawal. */
+	if (!attempt.unconfirmed)
 		lockd_close(attempt.client);
 	/* The exit status must show that a token was delivered, even if a signal ends this wait. */
 	(void)signals_flush_reports(&attempt.signals, attempt.signal);

@@ -262,6 +262,9 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 	cluster does not confirm that within about a second, *lockctl* prints the command that releases the lock, and a
 	wait that has ended gives status 69. *--wait* also limits the wait during an outage, as for *lock*.
 
+	With *--request-id*, it only abandons the request and prints that command, because a late withdrawal would end
+	the lease of a repeated acquire. Unless it is repeated, the request leaves the queue within 10 s by default.
+
 	If *lockctl* is killed between the grant and its output, the lock stays held for the TTL. With a long TTL, pass
 	*--request-id* and release that ID in a cleanup step.
 
@@ -957,10 +960,10 @@ See also *ENVIRONMENT* and *FILES*.
 
 *--request-id* _ID_
 	A string of 1 to 256 bytes that identifies one attempt to acquire a lease. The default for *lease acquire* is a
-	random ID. An acquire with the same name and ID finds the same grant or queue position, and withdraws it if it
-	fails. Use a new ID for each attempt: two jobs with the same ID are both told that they hold the lock, and the
-	cluster refuses an ID that was withdrawn recently, or whose shared lease was released recently. Beside a
-	_TOKEN_, the ID must be that of the lease.
+	random ID. An acquire with the same name and ID finds the same grant or queue position. Use a new ID for each
+	attempt: two jobs with the same ID are both told that they hold the lock, and the cluster refuses an ID that was
+	withdrawn recently, or whose shared lease was released recently. Beside a _TOKEN_, the ID must be that of the
+	lease.
 
 *--value* _VALUE_
 	The new value for *lease renew* to publish.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # failed_lease_acquire.sh BUILD: a `lockctl lease acquire` that fails in an outage ends with its wait, prints the
-# command that releases the lock, and does not start its TTL. Other failures leave no lock either.
+# command that releases the lock, and does not start its TTL. Other failures leave no lock either, and
+# never end the lease of another command with the same request ID.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 PATH=$bin/cli:$PATH
@@ -54,6 +55,33 @@ lockctl lease acquire unread --ttl 1h >"$folder/token" 2>/dev/null &
 expect_exit 0 lockctl lease release unread --request-id holder
 expect_exit 70 wait $!
 eventually is_free unread || fail "the lock is held although its token could not be written"
+
+# A step with the user's ID gives up only after its repetition has got the lease.
+expect_exit 0 lockctl lease acquire repeated --ttl 1h --request-id holder
+lockctl lease acquire repeated --ttl 1h --request-id step >/dev/null 2>"$folder/late" &
+late=$!
+eventually has_waiter repeated || fail "the first step does not wait"
+freeze $late
+kill $late
+expect_exit 0 lockctl lease release repeated --request-id holder
+expect_exit 0 lockctl lease acquire repeated --ttl 1h --request-id step --wait $patience
+thaw $late
+expect_exit 143 wait $late
+has_whole_lease() { lockctl show repeated --json | jq -e '.holders[0].ttl_ms == 3600000' >/dev/null; }
+has_whole_lease || fail "a failed step has ended the lease of its repetition"
+expect_text "$folder/late" '^  lockctl lease release repeated --request-id step$'
+lockctl lease acquire repeated --ttl 1h --request-id step >/dev/full 2>/dev/null && fail "a full output is a success"
+has_whole_lease || fail "a failed repetition has ended the lease"
+
+# Without a repetition, such a request leaves the queue, and its grant ends.
+expect_exit 75 lockctl lease acquire repeated --ttl 1h --request-id impatient --wait 1s --timeout $patience
+expect_text "$folder/err" '^  lockctl lease release repeated --request-id impatient$'
+expect_exit 3 lockctl lease acquire repeated --ttl 1h --request-id impatient --wait 1s --timeout $patience -q -E 3
+[ ! -s "$folder/err" ] || fail "-q prints $(<"$folder/err")"
+lockctl lease acquire unseen --ttl 1h --request-id step >/dev/full 2>/dev/null && fail "a full output is a success"
+eventually is_free unseen || fail "the lock is held although its token was not printed"
+has_no_waiter() { ! has_waiter "$1"; }
+eventually has_no_waiter repeated || fail "the request stays in the queue"
 
 # Repeating the acquire of a revoked lease does not release the lock under its holder.
 expect_exit 0 lockctl lease acquire revoked --ttl 1h --request-id job

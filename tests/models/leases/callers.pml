@@ -27,7 +27,7 @@
 #include "macros.inc"
 
 mtype:rule = {
-	CALLERS_NO_WITHDRAWAL, /* The library only abandons a failed acquire with an ID, and does not withdraw it. */
+	CALLERS_NO_WITHDRAWAL, /* A failed acquire with the caller's ID is only abandoned, and not withdrawn. */
 	CALLERS_SECOND_CALL,   /* Once a second call has found a claimed grant, no call can abandon it. */
 	CALLERS_DEFERRED,      /* The reply to a deferred acquire promises nothing, even if another call has claimed. */
 	CALLERS_ONCE_STAYS,    /* The library does not undo a failed acquire with LOCKD_LEASE_ONCE. */

@@ -24,6 +24,13 @@ enum lockd_status lockd_lease_acquire_async(struct lockd_client *client, const s
 	return LOCKD_TOO_OLD;
 }
 
+enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *name, const char *request_id,
+				      uint64_t call) {
+	(void)name;
+	(void)request_id;
+	return lockd_lease_cancel(client, call);
+}
+
 enum lockd_status lockd_lease_cancel(struct lockd_client *client, uint64_t call) {
 	(void)client;
 	(void)call;
