@@ -174,8 +174,11 @@ static int recover(const struct config *config) {
 }
 
 static int run_offline(int command, struct config *config) {
-	const struct service_data_query query = {
-		.root = "", .config = config->file, .is_default = config->data_is_default, .notes = stderr};
+	const struct service_data_query query = {.root = "",
+						 .config = config->file,
+						 .is_default = config->data_is_default,
+						 .creates = command == CONFIG_RESTORE && !config->recovery_drill,
+						 .notes = stderr};
 	struct store_error error;
 
 	if (service_data_resolve(&query, config->data, sizeof config->data, &error) < 0) {
@@ -191,7 +194,10 @@ static int run_offline(int command, struct config *config) {
 	return command == CONFIG_RESET ? reset(config) : recover(config);
 }
 
-static int check(const struct config *config) {
+static int check(struct config *config) {
+	const struct service_data_query query = {
+		.root = "", .config = config->file, .is_default = config->data_is_default};
+	struct store_error unused;
 	struct loop_error error;
 	char why[TLS_SETUP_REASON_BYTES_MAX];
 
@@ -199,6 +205,7 @@ static int check(const struct config *config) {
 		fprintf(stderr, "lockd: %s\n", why);
 		return EX_USAGE;
 	}
+	(void)service_data_resolve(&query, config->data, sizeof config->data, &unused); /* or else the default stays */
 	if (fit_stored_timing(config, &error) < 0) {
 		fprintf(stderr, "lockd: %s\n", error.text);
 		return EX_USAGE;

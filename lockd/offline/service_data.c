@@ -43,22 +43,34 @@ static void read_setting(struct unit *unit, const char *line) {
 	}
 }
 
-/* Returns false if the file cannot be opened. */
-static bool read_file(struct unit *unit, const char *path) {
-	FILE *stream = fopen(path, "re");
-	char *text = NULL, *rest;
+/* Returns the contents of a regular file, which the caller frees, or NULL if it is empty or cannot be read. */
+static char *read_text(const char *path) {
+	struct stat file;
+	FILE *stream = path && stat(path, &file) == 0 && S_ISREG(file.st_mode) ? fopen(path, "re") : NULL;
+	char *text = NULL;
 	size_t capacity = 0;
 
 	if (!stream)
-		return false;
-	if (getdelim(&text, &capacity, '\0', stream) > 0) {
-		for (char *at = text; (at = strstr(at, "\\\n"));)
-			at[0] = at[1] = ' ';
-		for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
-			read_setting(unit, line + strspn(line, " \t"));
+		return NULL;
+	if (getdelim(&text, &capacity, '\0', stream) <= 0) {
+		free(text);
+		text = NULL;
 	}
-	free(text);
 	(void)fclose(stream);
+	return text;
+}
+
+/* Returns false if the file has no text. */
+static bool read_file(struct unit *unit, const char *path) {
+	char *text = read_text(path), *rest;
+
+	if (!text)
+		return false;
+	for (char *at = text; (at = strstr(at, "\\\n"));)
+		at[0] = at[1] = ' ';
+	for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
+		read_setting(unit, line + strspn(line, " \t"));
+	free(text);
 	return true;
 }
 
@@ -69,11 +81,9 @@ static void read_unit(struct unit *unit, const char *root) {
 	glob_t drop_ins = {0};
 
 	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
-		struct stat file;
-
 		(void)snprintf(path, sizeof path, "%s%s/systemd/system/lockd.service", root, prefixes[i]);
 		/* A masked unit is a link to /dev/null, and its data is still where the real unit puts it. */
-		if (stat(path, &file) == 0 && S_ISREG(file.st_mode) && read_file(unit, path))
+		if (read_file(unit, path))
 			break;
 	}
 	(void)snprintf(path, sizeof path, "%s/etc/systemd/system/lockd.service.d/*.conf", root);
@@ -116,36 +126,76 @@ static void follow_private(const char *root, char *data, size_t data_bytes) {
 		memcpy(data, target, strlen(target) + 1);
 }
 
+static bool contains(const char *directory, const char *name) {
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof path, "%s/%s", directory, name);
+	return access(path, F_OK) == 0;
+}
+
+/* The installed configuration file has only comments. */
+static bool has_setting(const char *text) {
+	for (; text; text = strchr(text, '\n')) {
+		text += strspn(text, " \t\r\n");
+		if (*text != '#' && *text != ';')
+			return *text != '\0';
+	}
+	return false;
+}
+
+/* For a command without the service's configuration file. Every installation has the unit, so that alone is no reason
+ * to refuse the default directory to a node that is started by hand. */
+static bool may_mean_service(const struct service_data_query *query, const struct unit *unit, const char *service,
+			     const char *data) {
+	char *text = read_text(unit->config), *given = read_text(query->config);
+	bool is_copy = text && given && strcmp(text, given) == 0;
+	bool is_set_up = has_setting(text) || !*unit->config || may_exist(service) ||
+			 contains(query->root, "etc/credstore/lockd.node.key");
+
+	free(text);
+	free(given);
+	return may_exist(data) ? is_copy && may_exist(service) : query->creates && (is_copy || is_set_up);
+}
+
 static int choose_default(const struct service_data_query *query, char *data, size_t data_bytes,
 			  struct store_error *error) {
-	char service[PATH_MAX], superblock[PATH_MAX];
+	char service[PATH_MAX];
 	struct unit unit = {0};
+	bool is_own;
 
 	read_unit(&unit, query->root);
-	if (!*unit.config || !*unit.state)
+	if (!*unit.state)
 		return 0;
 	(void)snprintf(service, sizeof service, "%s/var/lib/%s", query->root, unit.state);
 	follow_private(query->root, service, sizeof service);
-	if (!query->config || !is_same_file(query->config, unit.config)) {
-		fprintf(query->notes, "lockd: note: using %s; for the data of lockd.service, specify --config %s\n",
-			data, unit.config);
+	is_own = query->config && is_same_file(query->config, unit.config);
+	if (!is_own && !may_mean_service(query, &unit, service, data)) {
+		if (query->notes && *unit.config)
+			fprintf(query->notes,
+				"lockd: note: using %s, which lockd.service does not use; for the service's data, "
+				"specify --config %s\n",
+				data, unit.config);
 		return 0;
 	}
-	if (unit.data_flag || unit.data_variable || strchr(unit.state, '%') || strlen(service) >= data_bytes)
+	if (!*unit.config || unit.data_flag || unit.data_variable || strchr(unit.state, '%') ||
+	    strlen(service) >= data_bytes)
 		return failure(error, -EINVAL,
-			       "lockd.service selects its data directory outside %s: find the directory with "
-			       "'systemctl cat lockd' and specify it",
-			       query->config);
+			       "lockd.service selects its data directory outside a configuration file: find the "
+			       "directory with 'systemctl cat lockd' and specify it");
+	if (!is_own)
+		return failure(error, -EINVAL,
+			       "the default directory is %s, which lockd.service does not use: for the service, put "
+			       "its settings in %s and give that file to --config; otherwise specify the directory",
+			       data, unit.config);
 
-	/* A node that is started by hand with the service's configuration uses the default. */
-	(void)snprintf(superblock, sizeof superblock, "%s/superblock", data);
-	if (access(superblock, F_OK) < 0)
-		memcpy(data, service, strlen(service) + 1);
-	else if (may_exist(service))
+	/* A node that is started by hand with the service's configuration uses the default, also after its reset. */
+	if (may_exist(service) ? contains(data, "superblock") : query->creates && contains(data, "previous-1"))
 		return failure(error, -EINVAL,
 			       "lockd.service uses %s, but %s also contains a node's data: specify one of the two "
 			       "directories",
 			       service, data);
+	if (!contains(data, "superblock"))
+		memcpy(data, service, strlen(service) + 1);
 	return 0;
 }
 

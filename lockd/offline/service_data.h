@@ -13,12 +13,13 @@ struct service_data_query {
 	const char *root;   /* prefix of the system's directories; empty except in tests */
 	const char *config; /* the argument of --config, or NULL */
 	bool is_default;    /* the command's directory is ./lockd-data because nothing has selected another */
-	FILE *notes;        /* receives a note if the command is about to bypass the service's data */
+	bool creates;       /* the command succeeds without a node's data, so it would not notice a wrong directory */
+	FILE *notes;        /* receives a note if the command is about to bypass the service's data; may be NULL */
 };
 
 /* Replaces `data`, the command's directory, with the service's if it is the default and the configuration file is the
  * service's. Also replaces a missing /var/lib/NAME with /var/lib/private/NAME, if systemd keeps the data there.
- * Returns 0, or a negative errno if the operator must specify the directory. */
+ * Returns 0, or a negative errno if the command could be meant for either directory, so that the operator must choose. */
 int service_data_resolve(const struct service_data_query *query, char *data, size_t data_bytes,
 			 struct store_error *error);
 

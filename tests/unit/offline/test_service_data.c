@@ -16,6 +16,7 @@
 
 static char root[64], data[256], notes[512];
 static struct store_error error;
+static bool restores;
 
 static void shell(const char *command) {
 	assert_int_equal(system(command), 0);
@@ -23,6 +24,7 @@ static void shell(const char *command) {
 
 static int setup(void **state) {
 	(void)state;
+	restores = false;
 	(void)snprintf(root, sizeof root, "/tmp/lockd-service-XXXXXX");
 	assert_non_null(mkdtemp(root));
 	assert_int_equal(chdir(root), 0);
@@ -45,7 +47,7 @@ static int teardown(void **state) {
 
 /* Returns the chosen directory, or the error. `given` is NULL for the default. */
 static const char *resolve(const char *config, const char *given) {
-	struct service_data_query query = {.root = ".", .config = config, .is_default = !given};
+	struct service_data_query query = {.root = ".", .config = config, .is_default = !given, .creates = restores};
 	int r;
 
 	memset(notes, 0, sizeof notes);
@@ -105,6 +107,51 @@ static void test_service_data__survives_the_removal_of_the_link_or_its_target(vo
 	assert_string_equal(resolve("service.conf", NULL), "./var/lib/lockd");
 }
 
+static void assert_refused(const char *config) {
+	assert_non_null(strstr(resolve(config, NULL), "put its settings in service.conf"));
+}
+
+static void test_service_data__restores_beside_an_unused_service(void **state) {
+	(void)state;
+	restores = true;
+	shell("rmdir lockd-data && printf '# node = 1\\n\\n ; tls = off' >service.conf && echo 'node = 2' >other.conf");
+	assert_string_equal(resolve("other.conf", NULL), "./lockd-data");
+	assert_string_equal(resolve(NULL, NULL), "./lockd-data");
+	assert_string_equal(resolve("service.conf", NULL), "./var/lib/lockd");
+	shell("cp service.conf other.conf");
+	assert_refused("other.conf");
+}
+
+static void test_service_data__does_not_restore_beside_a_used_service(void **state) {
+	(void)state;
+	restores = true;
+	shell("rmdir lockd-data && printf '# comment\\nnode = 1' >service.conf");
+	assert_refused("other.conf");
+	assert_refused(NULL);
+	assert_string_equal(resolve("other.conf", "./lockd-data"), "./lockd-data");
+	shell(": >service.conf && mkdir var/lib/private/lockd");
+	assert_refused(NULL);
+	shell("rmdir var/lib/private/lockd && mkdir etc/credstore && touch etc/credstore/lockd.node.key");
+	assert_refused("other.conf");
+	shell("rm -r etc/credstore && echo 'ExecStart=/sbin/lockd --node 2' >" DROP_IN);
+	assert_non_null(strstr(resolve(NULL, NULL), "systemctl cat lockd"));
+}
+
+static void test_service_data__keeps_the_directory_of_a_node_started_by_hand(void **state) {
+	(void)state;
+	shell("echo 'node = 1' | tee service.conf >copy.conf && mkdir lockd-data/previous-1");
+	restores = true;
+	assert_string_equal(resolve("copy.conf", NULL), "./lockd-data");
+	assert_non_null(strstr(resolve("service.conf", NULL), "specify one of the two directories"));
+	shell("mkdir var/lib/lockd");
+	assert_string_equal(resolve("other.conf", NULL), "./lockd-data");
+	assert_string_equal(resolve("service.conf", NULL), "./var/lib/lockd");
+	assert_refused("copy.conf");
+	restores = false;
+	assert_string_equal(resolve(NULL, NULL), "./lockd-data");
+	assert_refused("copy.conf");
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, setup, teardown)
 
 int main(void) {
@@ -113,6 +160,9 @@ int main(void) {
 		TEST(test_service_data__reads_drop_ins_and_a_masked_unit),
 		TEST(test_service_data__does_not_guess),
 		TEST(test_service_data__survives_the_removal_of_the_link_or_its_target),
+		TEST(test_service_data__restores_beside_an_unused_service),
+		TEST(test_service_data__does_not_restore_beside_a_used_service),
+		TEST(test_service_data__keeps_the_directory_of_a_node_started_by_hand),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
