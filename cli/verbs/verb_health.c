@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 
 enum {
 	RETRY_MS = 100,
@@ -26,17 +27,32 @@ struct examination {
 	struct cluster_summary summary;
 	int64_t election_ms; /* the time after which an election should be over; 0: no node responds */
 	/* For --can-stop. */
-	bool is_member;
+	bool is_member, cannot_restart;
 	uint32_t needed_by;   /* a group that has no quorum without the node; 0: none */
 	bool leads;           /* the node leads that group, and cannot reach a voter that is up */
 	uint32_t unconfirmed; /* a voter that is needed, but has given no evidence since the command began; 0: none */
 	uint32_t incomplete, missing_clients; /* another voter to which that many clients are still reconnecting */
 };
 
+static bool reports_failing_restart(const struct lockd_node_list *list, uint32_t node) {
+	char words[48];
+
+	(void)snprintf(words, sizeof words, "node %" PRIu32 " cannot restart", node);
+	for (size_t row = 0; row < list->n; row++) {
+		struct lockd_protection report = {.size = sizeof report};
+
+		(void)lockd_node_protection(list, row, &report); /* A failure leaves no text. */
+		if (report.ignored_settings && strstr(report.ignored_settings, words))
+			return true;
+	}
+	return false;
+}
+
 /* The nodes notice a failure only after some seconds. An approval therefore rests on evidence that is at most
  * `within_ms` old, which covers every failure that began before the command. */
 static void examine_stop(const struct lockd_node_list *list, uint32_t node, uint32_t within_ms,
 			 struct examination *result) {
+	result->cannot_restart = reports_failing_restart(list, node);
 	for (uint32_t group = 1; group <= result->summary.n_groups; group++) {
 		struct lockd_quorum quorum = {.size = sizeof quorum};
 		bool confirmed = lockd_group_can_stop(list, group, node, within_ms);
@@ -82,6 +98,11 @@ static void examine(struct lockd_client *client, const struct arguments *argumen
 	lockd_node_list_free(list);
 }
 
+/* Whether the stop is unsafe whatever the other voters are still to confirm. */
+static bool is_refused(const struct examination *result) {
+	return result->needed_by || result->cannot_restart;
+}
+
 static int exit_status_for(const struct examination *result, const struct arguments *arguments) {
 	if (result->summary.health == CLUSTER_UNAVAILABLE)
 		return EXIT_UNREACHABLE;
@@ -89,7 +110,7 @@ static int exit_status_for(const struct examination *result, const struct argume
 		return result->summary.health == CLUSTER_OK ? 0 : EXIT_DEGRADED;
 	if (!result->is_member)
 		return EXIT_USAGE;
-	return result->needed_by || result->unconfirmed || result->incomplete ? EXIT_DEGRADED : 0;
+	return is_refused(result) || result->unconfirmed || result->incomplete ? EXIT_DEGRADED : 0;
 }
 
 /* Whether an election, or the return of a node, may be about to end. Neither is worth reporting. */
@@ -114,9 +135,9 @@ static int64_t find_time_limit_ms(const struct examination *result, const struct
 		return INT64_MAX;
 	if (arguments->timeout_ms != LOCKD_FOREVER && limit_ms > arguments->timeout_ms)
 		limit_ms = arguments->timeout_ms;
-	if (result->unconfirmed && !result->needed_by)
+	if (result->unconfirmed && !is_refused(result))
 		limit_ms = CONFIRMATION_MS_MAX + result->election_ms;
-	if (result->incomplete && !result->needed_by && !arguments_given(arguments, OPTION_WAIT))
+	if (result->incomplete && !is_refused(result) && !arguments_given(arguments, OPTION_WAIT))
 		limit_ms = CLIENTS_MS_MAX;
 	return arguments_given(arguments, OPTION_WAIT) && arguments->wait_ms > limit_ms ? arguments->wait_ms : limit_ms;
 }
@@ -159,6 +180,9 @@ static void describe_stop(const struct examination *result, uint64_t node, char 
 			       result->needed_by);
 	else if (result->needed_by)
 		(void)snprintf(text + used, n - (size_t)used, "the cluster would lose its quorum");
+	else if (result->cannot_restart)
+		(void)snprintf(text + used, n - (size_t)used,
+			       "it cannot restart with its present files; correct them, and reload the node");
 	else if (result->unconfirmed)
 		(void)snprintf(text + used, n - (size_t)used,
 			       "node %" PRIu32 " has not confirmed that its disk and connections work",

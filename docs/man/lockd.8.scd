@@ -326,7 +326,7 @@ _backups_
 
 *SIGHUP*
 	The node reloads its certificates and some keys; see *lockd.conf*(5). It logs the changed keys that need a
-	restart. An invalid configuration is logged and ignored.
+	restart. An invalid configuration is logged and ignored, and *lockctl health* warns of it.
 
 # DATA DIRECTORY
 

@@ -20,7 +20,10 @@ runs with the log's value, and warns in its own log and in *lockctl health*, who
 - *drift-ppm* or *promise-ms* is set to another value, or *groups* to a higher one. SIGHUP checks these keys again.
 - The node's own *peer* line has another client address.
 - A *peer* line has another peer address, and the recorded one does not work.
-- After SIGHUP, *check-quorum-ms* is too short for the cluster's *promise-ms*, so the node would not start again.
+
+A node warns that it *cannot restart* if it has reloaded an invalid configuration, invalid TLS files, another *node*, or
+a *check-quorum-ms* that is too short for the cluster's *promise-ms*. *lockctl health --can-stop* refuses that node until
+it has reloaded valid files. A reload does not test a new listening address or data directory.
 
 # NODE AND CLUSTER
 

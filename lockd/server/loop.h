@@ -35,8 +35,9 @@ void loop_share_revocations(struct loop *loop, bool enabled);
 /* From the same thread: enforces, passes on and stores the revocations that have changed. Call it after
  * CRL_EXCHANGE_SIGNAL, after each reload, and regularly to repeat a failed write. */
 void loop_update_revocations(struct loop *loop);
-/* For any thread. Records for the metrics whether the last reload has rejected the configuration. */
-void loop_set_config_rejected(struct loop *loop, bool rejected);
+/* For any thread. Records for the metrics whether the last reload has rejected the configuration, and for the status
+ * why the node cannot restart. `obstacle` is a static text, or NULL. */
+void loop_report_reload(struct loop *loop, bool rejected, const char *obstacle);
 /* For any thread. Returns false if TLS is off. */
 bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret);
 /* Any thread, once: leadership is given up, what is admitted is answered within LOOP_STOP_MS_MAX. */

@@ -3,6 +3,7 @@
 
 #include "lockd/io/logging/log.h"
 #include "lockd/io/system/clock.h"
+#include "lockd/server/tls_setup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +37,25 @@ static void copy_tls(struct config *to, const struct config *from) {
 	memcpy(to->node_principals, from->node_principals, sizeof to->node_principals);
 }
 
+/* Any client can read the status, so the details are only in the log. */
+static const char *find_restart_obstacle(const struct reload *reload) {
+	const struct config *running = reload->running, *next = &reload->next;
+	char why[TLS_SETUP_REASON_BYTES_MAX];
+
+	if (reload->rejected)
+		return "its configuration is invalid; correct the error that its log shows, and reload the node";
+	/* A certificate for a changed peer line is rejected until the restart, and valid afterwards. */
+	if (*reload->error.text && tls_setup_check(next, why) < 0)
+		return "its TLS settings or files are invalid; correct the error that its log shows, and reload the node";
+	if (next->node.node != running->node.node && strcmp(next->data, running->data) == 0)
+		return "its configuration has another node ID than its data directory; correct the ID, and reload the node";
+	return NULL;
+}
+
+static void report_result(const struct reload *reload, struct loop *loop) {
+	loop_report_reload(loop, reload->rejected, find_restart_obstacle(reload));
+}
+
 /* A retry logs an error only if its cause has changed. */
 static void load_tls(struct reload *reload, struct loop *loop, const char *trigger, bool retry) {
 	struct loop_error error = {0};
@@ -50,6 +70,7 @@ static void load_tls(struct reload *reload, struct loop *loop, const char *trigg
 		log_error("cannot reload TLS, keeping the previous certificate: reason=\"%s\"", error.text);
 	}
 	reload->error = error;
+	report_result(reload, loop);
 }
 
 /* systemd copies credentials once, at the start. The shipped unit's ExecReload= provides newer copies elsewhere. */
@@ -73,7 +94,7 @@ static void change_log_level(enum log_level from, enum log_level to) {
 }
 
 void reload_init(struct reload *reload, struct config *running) {
-	*reload = (struct reload){.running = running, .wanted = *running};
+	*reload = (struct reload){.running = running, .wanted = *running, .next = *running};
 	stat_files(running, reload->loaded);
 }
 
@@ -82,12 +103,13 @@ void reload_config(struct reload *reload, int argc, char *const argv[], struct l
 	struct config_error error;
 	char keys[512];
 
-	if (config_parse(argc, argv, &config, &error) != 0) {
+	reload->rejected = config_parse(argc, argv, &config, &error) != 0;
+	if (reload->rejected) {
 		log_error("cannot reload the configuration, keeping the previous settings: reason=\"%s\"", error.text);
-		loop_set_config_rejected(loop, true);
+		report_result(reload, loop);
 		return;
 	}
-	loop_set_config_rejected(loop, false);
+	reload->next = config;
 	change_log_level(running->log_level, config.log_level);
 	running->log_level = config.log_level;
 	/* Sharing starts after the files are loaded, so that a CRL file that is being replaced is not shared. */
@@ -108,6 +130,7 @@ void reload_config(struct reload *reload, int argc, char *const argv[], struct l
 	}
 	if (config_list_changes(running, &config, keys, sizeof keys) > 0)
 		log_warning("changes to these keys require a restart: keys=\"%s\"", keys);
+	report_result(reload, loop);
 }
 
 bool reload_polls(const struct reload *reload) {

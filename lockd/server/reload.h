@@ -13,8 +13,10 @@ enum { RELOAD_POLL_SECONDS = 1, RELOAD_FILES = 4 };
 
 struct reload {
 	struct config *running;
-	struct config
-		wanted; /* `running` with the TLS settings that were last configured, even if they were rejected */
+	/* `running` with the TLS settings that were last configured, even if they were rejected. */
+	struct config wanted;
+	struct config next; /* the last valid configuration, which a restart would use */
+	bool rejected;      /* the last SIGHUP has found an invalid one */
 	/* The TLS files of `wanted` at the last attempt to load them, and at the last poll. */
 	struct stat loaded[RELOAD_FILES], seen[RELOAD_FILES];
 	struct loop_error error; /* of the last attempt; empty if it succeeded */

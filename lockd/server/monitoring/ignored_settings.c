@@ -18,6 +18,8 @@
 
 enum { INTERVAL_US = 1000 * 1000, LEADERLESS_ELECTIONS = 4 };
 
+/* `lockctl health --can-stop` recognizes these words; see client.Cover. */
+#define CANNOT_RESTART "node %u cannot restart"
 #define FIXED "the value is fixed at bootstrap, and a restore keeps it, so set "
 
 static __attribute__((format(printf, 2, 3))) void warn(struct ignored_settings *settings, const char *format, ...) {
@@ -39,8 +41,7 @@ static void check_timing(struct ignored_settings *settings, const struct raft_co
 	char heartbeat[48] = "";
 
 	if (fit_promise(config, members->promise_ms, members->drift_ppm, &error) < 0)
-		warn(settings, "node %u cannot restart with its reloaded configuration: %s", config->node.node,
-		     error.text);
+		warn(settings, CANNOT_RESTART " with its reloaded configuration: %s", config->node.node, error.text);
 	if (config->sets_drift_ppm && config->drift_ppm != members->drift_ppm)
 		warn(settings,
 		     "node %u ignores drift-ppm = %u, because the cluster uses %u; " FIXED
@@ -103,6 +104,8 @@ static void check(struct ignored_settings *settings, const struct node *node, co
 	(void)node_get_part(node, NODE_GROUP_MEMBERS, &first); /* Every node has this group. */
 	if (first.raft.leader != 0 || settings->led_at == 0)
 		settings->led_at = now;
+	if (settings->obstacle)
+		warn(settings, CANNOT_RESTART ", because %s", config->node.node, settings->obstacle);
 	check_timing(settings, raft_members(node_raft(node, NODE_GROUP_MEMBERS), &index));
 	/* A joining node reads older entries first. They lack later groups, and can list an earlier node with its ID. */
 	for (size_t i = 0; node_get_member(node, i, &member); i++) {
@@ -159,4 +162,11 @@ bool ignored_settings_reload(struct ignored_settings *settings, const struct con
 	is_initialised = settings->is_initialised;
 	pthread_mutex_unlock(&settings->mutex);
 	return is_initialised;
+}
+
+void ignored_settings_set_obstacle(struct ignored_settings *settings, const char *obstacle) {
+	pthread_mutex_lock(&settings->mutex);
+	settings->obstacle = obstacle;
+	settings->due = 0;
+	pthread_mutex_unlock(&settings->mutex);
 }

@@ -332,8 +332,9 @@ void loop_update_revocations(struct loop *loop) {
 	shared_revocations_store(&loop->revocations);
 }
 
-void loop_set_config_rejected(struct loop *loop, bool rejected) {
+void loop_report_reload(struct loop *loop, bool rejected, const char *obstacle) {
 	loop->config_rejected = rejected;
+	ignored_settings_set_obstacle(&loop->ignored_settings, obstacle);
 }
 
 bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret) {
