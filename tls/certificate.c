@@ -3,6 +3,7 @@
 
 #include "api/replaced_ca.h"
 #include "api/text.h"
+#include "tls.h"
 
 #include <arpa/inet.h>
 #include <limits.h>
@@ -210,4 +211,41 @@ bool certificate_principal(const X509 *certificate, char *ret, size_t max) {
 	taken = uri ? take_string(uri, ret, max) : take_common_names(certificate, ret, max);
 	GENERAL_NAMES_free(names);
 	return taken;
+}
+
+/* Returns a copy whose only alternative name is `uri`, or NULL. */
+static X509 *copy_with_uri(const X509 *certificate, const char *uri) {
+	GENERAL_NAME *name = a2i_GENERAL_NAME(NULL, NULL, NULL, GEN_URI, uri, 0);
+	GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
+	X509 *copy = X509_dup(certificate);
+	/* The last call decodes the extensions, which NAME_CONSTRAINTS_check() relies on. */
+	const bool done = name && names && copy && sk_GENERAL_NAME_push(names, name) > 0 &&
+			  X509_add1_ext_i2d(copy, NID_subject_alt_name, names, 0, X509V3_ADD_REPLACE) == 1 &&
+			  X509_check_purpose(copy, -1, 0) == 1;
+
+	sk_GENERAL_NAME_free(names);
+	GENERAL_NAME_free(name);
+	if (!done)
+		X509_free(copy);
+	return done ? copy : NULL;
+}
+
+int certificate_check_principal(const STACK_OF(X509) * chain) {
+	char principal[TLS_PRINCIPAL_BYTES_MAX];
+	int error = 0;
+
+	if (!certificate_principal(sk_X509_value(chain, 0), principal, sizeof principal) || !strstr(principal, "://"))
+		return 0;
+	for (int i = 1; !error && i < sk_X509_num(chain); i++) {
+		int critical; /* -1: the extension is absent */
+		NAME_CONSTRAINTS *limits =
+			X509_get_ext_d2i(sk_X509_value(chain, i), NID_name_constraints, &critical, NULL);
+		X509 *copy = limits ? copy_with_uri(sk_X509_value(chain, 0), principal) : NULL;
+
+		if (critical != -1)
+			error = copy ? NAME_CONSTRAINTS_check(copy, limits) : X509_V_ERR_OUT_OF_MEM;
+		X509_free(copy);
+		NAME_CONSTRAINTS_free(limits);
+	}
+	return error;
 }

@@ -277,6 +277,10 @@ enum trust_verdict trust_check(const struct trust *trust, const struct trust_cha
 }
 
 int trust_accept(const struct trust *trust, const X509_STORE_CTX *verification, struct trust_chain *ret) {
+	const int error = certificate_check_principal(X509_STORE_CTX_get0_chain(verification));
+
+	if (error)
+		return error;
 	if (!trust_chain_init(ret, verification))
 		return X509_V_ERR_CERT_CHAIN_TOO_LONG;
 	return trust_check(trust, ret) == TRUST_VALID ? 0 : X509_V_ERR_CERT_REVOKED;

@@ -115,7 +115,8 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 *tls-ca* (default $CREDENTIALS_DIRECTORY/lockd.ca.crt or none)
 	A PEM file with the certificate authorities (CAs) that sign node and client certificates. The system trust store
 	is not used. A chain can have 10 certificates. It must satisfy its CAs' name constraints and key usages, and
-	OpenSSL's security level.
+	OpenSSL's security level. Constraints on URIs also apply to a principal with _://_ in a common name, but not to
+	other common names, such as _user:admin_.
 
 *tls-cert* (default $CREDENTIALS_DIRECTORY/lockd.node.crt or none)
 	A PEM file with this node's certificate, followed by any intermediate certificates. The subject alternative

@@ -17,6 +17,7 @@ from resp import Connection
 from secured import SecuredCluster
 
 NAME = "spiffe://corp/ns/pay/api"
+AS_COMMON_NAME = "/CN=" + NAME.replace("/", r"\/")
 ACCEPTED = "accepted"
 ONLY_PARTNER = "2.5.29.30=critical,DER:301aa0183016a41430123110300e060355040a0c07706172746e6572"  # permits O=partner
 UNKNOWN = "1.3.6.1.4.1.32473.1=critical,DER:0500"
@@ -85,6 +86,8 @@ def make_table():
             "an expired intermediate before its renewal": sending(client(expired), expired, renewed),
             "a cross-signed root": sending(client(foreign), cross_signed),
             "a permitted URI": client(corp),
+            "a permitted URI as the common name": client(corp, "DNS:api", subject=AS_COMMON_NAME),
+            "a URI as the common name, without constraints": client(upper, "DNS:api", subject=AS_COMMON_NAME),
             "a URI that is not excluded": client(not_staging),
             "a permitted directory name": client(partner, subject="/O=partner/CN=api"),
             "a CA for clients": client(sub_ca("extendedKeyUsage=clientAuth")),
@@ -97,7 +100,9 @@ def make_table():
             "a URI that a higher CA does not permit": client(sub_ca(parent=staging)),
             "a URI that a CA in the CA file does not permit": client(
                 listed(sub_ca("nameConstraints=critical,permitted;URI:staging"))),
+            "a URI as the common name that is not permitted": client(staging, "DNS:api", subject=AS_COMMON_NAME),
             "an excluded URI": client(not_corp),
+            "an excluded URI as the common name": client(sub_ca(parent=not_corp), "DNS:api", subject=AS_COMMON_NAME),
             "a directory name that is not permitted": client(partner),
             "a DNS name that is not permitted": client(sub_ca("nameConstraints=critical,permitted;DNS:staging.test"),
                                                        f"URI:{NAME},DNS:api.corp.test")},
