@@ -13,6 +13,7 @@ from unittest import mock
 import lockd
 from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd import StopReason
+from lockd.library import queries
 from processes import TIMING, eventually
 
 
@@ -59,6 +60,18 @@ class Lock(Cluster):
             eventually(lambda: guard.remaining <= 0.4)
             reason = guard.wait_stop(0)
         self.assertEqual(reason, StopReason.LOST)
+
+    def test_the_library_learns_each_margin(self):
+        declare, results = queries.lockd_session_set_margin, []
+
+        def record(handle, margin_ms):
+            results.append((margin_ms, declare(handle, margin_ms)))
+
+        with mock.patch.object(queries, "lockd_session_set_margin", record):
+            for margin in 3, 0, None, 5:
+                with self.client.lock(self.name, margin=margin):
+                    pass
+        self.assertEqual(results, [(3000, 0), (1, 0), (1000, 0), (5000, 0)])
 
     def test_recall_is_no_error(self):
         with self.client.lock(self.name, max_hold=0.05) as guard:

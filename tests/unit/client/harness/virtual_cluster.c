@@ -344,6 +344,10 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 		do
 			sock->backend = 1 + virtual_random(VIRTUAL_NODES);
 		while (virtual_cluster.ejected[sock->backend]);
+		if (virtual_cluster.picks_of_node_1 > 0) {
+			virtual_cluster.picks_of_node_1--;
+			sock->backend = 1;
+		}
 	}
 	for (uint32_t i = 0; i < VIRTUAL_NODES && virtual_cluster.direct; i++)
 		if (strcmp(address, addresses[i]) == 0)

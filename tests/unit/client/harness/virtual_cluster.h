@@ -38,6 +38,7 @@ struct virtual_cluster {
 	uint32_t moved_slot, moved_to;                /* this slot has moved to that group; 0: to none */
 	unsigned refusals;                            /* a leader answers this many further requests with BUSY */
 	unsigned dials;                               /* connections to the balancer so far */
+	unsigned picks_of_node_1;                     /* the balancer picks node 1 for this many further connections */
 	uint32_t last_reader;                         /* the node that answered the latest List request */
 	bool direct;                                  /* the nodes' own addresses are reachable too */
 	uint64_t term;                                /* of every group */

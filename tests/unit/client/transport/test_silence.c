@@ -196,7 +196,8 @@ static void test_silence__the_wait_leaves_time_for_a_distant_node(void **unused)
 	}
 }
 
-/* Some of the clients have only one connection, because the balancer has picked the leader. */
+/* Some of the clients have only one connection, because the balancer has picked the leader. It also picks the dead
+ * leader again, until its checks have failed. */
 static void test_silence__the_wait_leaves_time_for_a_failover_behind_a_balancer(void **unused) {
 	(void)unused;
 	for (unsigned seed = 0; seed < 3 * SEEDS; seed++) {
@@ -208,6 +209,7 @@ static void test_silence__the_wait_leaves_time_for_a_failover_behind_a_balancer(
 		virtual_run(client, 2000 + (int)virtual_random(2000));
 		virtual_cluster.states[1] = VIRTUAL_VANISHED;
 		virtual_cluster.ejected[1] = true;
+		virtual_cluster.picks_of_node_1 = seed % 2 ? 1 : 2;
 		virtual_cluster.leaders[0] = 2;
 		assert_in_range(run_for_a_lease_ms(), 2001, 10000);
 		lockd_close(client);
