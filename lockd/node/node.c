@@ -303,7 +303,7 @@ static void node_notice_pause(struct node *node, const struct raft_clocks *befor
 
 	if (node->deadline == 0)
 		return;
-	if (node->clocks.mono > node->deadline + patience)
+	if (node->clocks.mono > node->deadline && node->clocks.mono - node->deadline > patience)
 		late = node->clocks.mono - node->deadline;
 	slept = slept > awake + patience ? slept - awake : 0;
 	if (late + slept == 0)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/node/harness/cluster.h"
 
+#include "lockd/node/replica.h"
 #include "lockd/node/write/lease.h"
 
 #include "api/command.pb-c.h"
@@ -78,6 +79,19 @@ static void test_lease__does_not_count_a_pause_of_the_leader(void **unused) {
 	assert_true(alive(&cluster, 1, opened));
 	cluster_advance(&cluster, 1200 * CLUSTER_MS);
 	assert_false(alive(&cluster, 1, opened));
+	cluster_deinit(&cluster);
+}
+
+/* An uninitialised node without health reports has no deadline. A pause would suspend lease_assert_promise(). */
+static void test_lease__sees_no_pause_in_a_wait_without_a_deadline(void **unused) {
+	struct cluster cluster;
+
+	(void)unused;
+	cluster_init(&cluster, 1);
+	cluster_settle(&cluster);
+	assert_int_equal(cluster_node(&cluster, 1)->deadline, UINT64_MAX);
+	cluster_found(&cluster);
+	assert_int_equal(cluster_node(&cluster, 1)->node->replicas[0]->leases.interrupted, 0);
 	cluster_deinit(&cluster);
 }
 
@@ -282,6 +296,7 @@ int main(void) {
 		cmocka_unit_test(test_lease__expires_a_silent_session_after_its_ttl_and_not_before),
 		cmocka_unit_test(test_lease__gives_the_rest_of_the_ttl_after_a_leader_change),
 		cmocka_unit_test(test_lease__does_not_count_a_pause_of_the_leader),
+		cmocka_unit_test(test_lease__sees_no_pause_in_a_wait_without_a_deadline),
 		cmocka_unit_test(test_lease__that_a_pause_has_outlived_is_granted_nothing),
 		cmocka_unit_test(test_lease__that_a_sleep_of_the_machine_has_outlived_is_granted_nothing),
 		cmocka_unit_test(test_lease__expires_nobody_while_it_cannot_prove_leadership),
