@@ -276,11 +276,14 @@ void keepalive_lease(struct replica *replica, const struct pending *pending, con
 	}
 }
 
-/* Marks that follow the query's RENEWED were computed for the earlier TTL, so they would cut a longer one short. */
+/* Marks that follow the query's RENEWED may count in a shorter TTL or in the claim period, even if the TTL is the same
+ * again, and would cut the promise short. The command that ended the shorter period has then caused a later RENEWED. */
 static void keepalive_reply_lease(struct replica *replica, const struct query *query) {
+	const struct lease *lease = lease_find(&replica->leases, query->session);
 	struct state_session session;
 
-	if (state_get_session(replica->state, query->session, &session) && session.ttl_ms > query->ttl_ms)
+	if (!lease || !state_get_session(replica->state, query->session, &session) || session.ttl_ms > query->ttl_ms ||
+	    lease->renewal > replica->pendings.applied)
 		named_lease_retry(replica, &query->asker);
 	else
 		named_lease_reply(replica, &query->asker, query->session, query->arrived);

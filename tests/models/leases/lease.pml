@@ -54,6 +54,7 @@ mtype:rule = {
 	VERSION,          /* An update needs the lease's version, which every logged renewal increments. */
 	EXPECT_TTL,       /* The arrival of an update restarts the timer, because later marks count in the new TTL. */
 	SAME_TTL,         /* A reply that has waited does not promise a TTL that has grown meanwhile. */
+	LATER_RENEWED,    /* Nor one that has fallen and risen: it promises nothing while a later RENEWED is pending. */
 	CALLER_SHORTENS,  /* The holder shortens its deadline before it sends an update that shortens the TTL. */
 	CALLER_DOUBTS,    /* While that update may still take effect, the holder renews only through the log. */
 	SOLE_CALL         /* Only the call that has claimed a grant, and no other, can make it unclaimed again. */
@@ -354,6 +355,16 @@ inline reply_to_lookup(x) { /* keepalive_reply_opened() */
 	fi
 }
 
+/* The holder does not rely on a call that it has given up, but another caller with the same token may have made it.
+ * No mark may then stand for more of the promised TTL than has passed since the arrival (lease_assert_promise()). */
+inline check_marks(x) {
+	amount = marks;
+	EACH(i, LOG) { WHEN(log[i].op == LATE) amount = MAX(amount, log[i].argument) END }
+	assert(request[x].awaited || request[x].kind == ABANDON || ttl * amount / 4 <= request[x].age * rate)
+}
+
+#define TTL_IS_COVERED(x) (ttl <= request[x].ttl_limit && (renewed_at == 0 || !HAS(LATER_RENEWED)))
+
 inline reply(x) {
 	WHEN(alive || !HAS(RECHECK))
 		if
@@ -361,8 +372,8 @@ inline reply(x) {
 			WHEN((!barred || !HAS(BAR)) && (request[x].ok || !HAS(ONLY_IF_HEARD))) promise(x, ttl) END
 		:: request[x].kind == LOOKUP -> reply_to_lookup(x)
 		:: else -> /* keepalive_reply_lease(), named_lease_reply() */
-			WHEN(!revoked && !unclaimed && (ttl <= request[x].ttl_limit || !HAS(SAME_TTL)))
-				promise(x, ttl)
+			WHEN(!revoked && !unclaimed && (TTL_IS_COVERED(x) || !HAS(SAME_TTL)))
+				check_marks(x); promise(x, ttl)
 			END
 		fi
 	END;
@@ -587,6 +598,7 @@ end:	do
 #ifdef CLAIMS
 	STEP(CAN_SEND, acquire(TTL))
 	STEP(CAN_SEND, acquire(LONG_TTL))
+	STEP(request[0].awaited || request[1].awaited, give_up_calls())
 	STEP(CAN_SEND, arrive(ABANDON, BACKLOG)) /* for a call that the holder has given up */
 #endif
 	od

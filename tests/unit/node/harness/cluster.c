@@ -798,6 +798,20 @@ void cluster_advance(struct cluster *cluster, raft_usec duration) {
 	}
 }
 
+void cluster_delay_heartbeats(struct cluster *cluster, uint32_t leader, unsigned n, raft_usec rtt) {
+	struct cluster_node *first = cluster_node(cluster, leader % 3 + 1);
+	struct cluster_node *second = cluster_node(cluster, first->id % 3 + 1);
+
+	for (unsigned i = 0; i < n; i++) {
+		first->paused = second->paused = true;
+		while (first->n_inbox == 0)
+			cluster_advance(cluster, cluster_node(cluster, leader)->deadline - cluster->now);
+		cluster_advance(cluster, rtt);
+		first->paused = second->paused = false;
+		cluster_settle(cluster);
+	}
+}
+
 uint32_t cluster_leader(struct cluster *cluster) {
 	return cluster_leader_of(cluster, CLUSTER_GROUP);
 }

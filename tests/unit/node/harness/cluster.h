@@ -155,6 +155,8 @@ bool cluster_step(struct cluster *cluster);
 /* Steps everybody until nothing is left to do at this moment. */
 void cluster_settle(struct cluster *cluster);
 void cluster_advance(struct cluster *cluster, raft_usec duration);
+/* The two followers of three nodes answer each of the next `n` heartbeats after `rtt`. */
+void cluster_delay_heartbeats(struct cluster *cluster, uint32_t leader, unsigned n, raft_usec rtt);
 /* The node that leads and may be reached, 0: none. */
 uint32_t cluster_leader(struct cluster *cluster);
 uint32_t cluster_leader_of(struct cluster *cluster, uint32_t group);

@@ -479,6 +479,79 @@ static void test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl
 	assert_int_equal(take(renewal).status, RETRY);
 }
 
+/* Slow replies to its heartbeats make the leader pipeline its entries. */
+static void advance_at_a_distance_ms(unsigned ms) {
+	cluster_delay_heartbeats(&cluster, leader, ms * CLUSTER_MS / cluster.config.timing.heartbeat,
+				 2 * (raft_usec)PENDING_NEAR_US_MAX);
+}
+
+/* Returns a lease whose second mark is due in 100 ms. From then on, the leader pipelines entries and commits none. */
+static struct result acquire_at_a_distance(void) {
+	struct result lease;
+
+	start(3);
+	lease = acquire(1, LIMIT_LEASE_QUEUE_TTL_MS);
+	advance_at_a_distance_ms(LIMIT_LEASE_QUEUE_TTL_MS / 2 - 100);
+	hold_commits(true);
+	return lease;
+}
+
+/* Each follower completes its `n` oldest saves, of one entry each. */
+static void commit_entries(int n) {
+	for (; n > 0; n--) {
+		for (uint32_t node = leader % 3 + 1; node != leader; node = node % 3 + 1) {
+			struct node_event saved = {.kind = NODE_SAVED, .group = CLUSTER_GROUP};
+
+			assert_int_not_equal(cluster_node(&cluster, node)->n_saves, 0);
+			saved.seq = cluster_node(&cluster, node)->saves[0].save.seq;
+			cluster_write_save(&cluster, node);
+			cluster_post(&cluster, node, &saved);
+		}
+		cluster_settle(&cluster);
+	}
+}
+
+/* The log has the renewal, a LATE, both updates, the renewal's RENEWED, and a LATE for a quarter of the short TTL. The
+ * next leader would deduct a quarter of the long one. */
+static void test_named_lease__waiting_renewal_does_not_report_a_ttl_that_fell_and_rose(void **unused) {
+	struct result lease = acquire_at_a_distance();
+	uint64_t renewal = send_update(lease.token, 0, 0), raise;
+
+	(void)unused;
+	advance_at_a_distance_ms(200);
+	send_update(lease.token, lease.ttl_version + 1, TTL_MS);
+	raise = send_update(lease.token, lease.ttl_version + 2, lease.ttl_ms);
+	commit_entries(3);
+	advance_at_a_distance_ms(TTL_MS / 4 + 100);
+	commit_entries(1);
+	assert_int_equal(take(renewal).status, -1);
+	commit_entries(1);
+	assert_int_equal(take(renewal).status, RETRY);
+	hold_commits(false);
+	assert_int_equal(take(raise).ttl_ms, lease.ttl_ms);
+}
+
+/* The TTL never changes, but the last LATE stands for a quarter of the claim period. */
+static void test_named_lease__waiting_acquire_does_not_report_a_grant_that_was_claimed_again(void **unused) {
+	struct result lease = acquire_at_a_distance();
+	uint64_t first = send_as(1, COMMAND__LEASE__ACTION__ACQUIRE, lease.ttl_ms), second;
+	Command__Lease again = COMMAND__LEASE__INIT;
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {1};
+
+	(void)unused;
+	advance_at_a_distance_ms(200);
+	send_as(1, COMMAND__LEASE__ACTION__ABANDON, 0);
+	again.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	again.ttl_ms = lease.ttl_ms;
+	second = send_lease(&again, 2);
+	commit_entries(3);
+	advance_at_a_distance_ms(CLAIM_MS / 4 + 100);
+	commit_entries(2);
+	assert_int_equal(take(first).status, RETRY);
+	hold_commits(false);
+	assert_int_equal(take(second).ttl_ms, lease.ttl_ms);
+}
+
 /* The withdrawal finds no lease, so the nodes know the request only from the withdrawal. */
 static void test_named_lease__next_leader_refuses_a_withdrawn_request(void **unused) {
 	(void)unused;
@@ -843,6 +916,10 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__timer_follows_an_update, halt),
 		cmocka_unit_test_teardown(test_named_lease__no_old_mark_follows_a_shorter_ttl, halt),
 		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl, halt),
+		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_ttl_that_fell_and_rose,
+					  halt),
+		cmocka_unit_test_teardown(
+			test_named_lease__waiting_acquire_does_not_report_a_grant_that_was_claimed_again, halt),
 		cmocka_unit_test_teardown(test_named_lease__next_leader_refuses_a_withdrawn_request, halt),
 		cmocka_unit_test_teardown(test_named_lease__withdrawal_overtakes_an_acquire_in_the_backlog, halt),
 		cmocka_unit_test(test_named_lease__withdrawals_are_bounded_by_number_and_time),

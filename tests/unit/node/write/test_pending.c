@@ -105,21 +105,6 @@ static void test_pending__waits_until_the_entry_before_is_applied(void **unused)
 	cluster_deinit(&cluster);
 }
 
-/* The followers answer each of the next `n` heartbeats after `rtt`. */
-static void delay_heartbeats(struct cluster *cluster, uint32_t leader, unsigned n, raft_usec rtt) {
-	struct cluster_node *first = cluster_node(cluster, leader % 3 + 1);
-	struct cluster_node *second = cluster_node(cluster, first->id % 3 + 1);
-
-	for (unsigned i = 0; i < n; i++) {
-		first->paused = second->paused = true;
-		while (first->n_inbox == 0)
-			cluster_advance(cluster, cluster_node(cluster, leader)->deadline - cluster->now);
-		cluster_advance(cluster, rtt);
-		first->paused = second->paused = false;
-		cluster_settle(cluster);
-	}
-}
-
 /* Sends three commands, and returns the number of entries that the leader proposes before the first commits. */
 static raft_index count_entries_in_flight(struct cluster *cluster, uint32_t leader) {
 	raft_index before = last_entry_of(cluster, leader);
@@ -142,7 +127,7 @@ static void test_pending__does_not_wait_for_a_majority_that_is_far_away(void **u
 		struct cluster cluster;
 		uint32_t leader = begin_three(&cluster);
 
-		delay_heartbeats(&cluster, leader, 100, cases[i].rtt);
+		cluster_delay_heartbeats(&cluster, leader, 100, cases[i].rtt);
 		assert_int_equal(count_entries_in_flight(&cluster, leader), cases[i].entries);
 		cluster_deinit(&cluster);
 	}
@@ -155,8 +140,8 @@ static void test_pending__keeps_batching_under_cpu_load(void **unused) {
 
 	(void)unused;
 	for (unsigned i = 0; i < 5; i++) {
-		delay_heartbeats(&cluster, leader, 1, 200);
-		delay_heartbeats(&cluster, leader, 20, 10 * CLUSTER_MS);
+		cluster_delay_heartbeats(&cluster, leader, 1, 200);
+		cluster_delay_heartbeats(&cluster, leader, 20, 10 * CLUSTER_MS);
 	}
 	hold_followers(&cluster, leader, true);
 	send_opens(&cluster, leader, 5, 1, "a");
