@@ -5,6 +5,7 @@
 #include "tests/scenarios/runner/scenario.h"
 #include "tests/scenarios/runner/story.h"
 #include "tests/scenarios/service/harness/slots_harness.h"
+#include "tests/sim/util/node_set.h"
 
 #include <inttypes.h>
 #include <lockd/status.h>
@@ -242,10 +243,53 @@ static void q22i_stuck_move(void) {
 	world_free(world);
 }
 
+/* The fault's own check bounds the handovers. It must allow for those that the cluster lease forces. */
+static void q22k_stalled_leaders(void) {
+	struct world *world = world_new(
+		&(struct world_setup){.nodes = 5, .programs = 1, .groups = 2, .seed = 1, .health_reports = true});
+	struct program *c1 = &world->programs[0];
+	struct sim *sim = world->sim;
+
+	story_act("Five nodes, two groups, and a replication factor of 3 for group 2.");
+	world_run(world, SECOND);
+	slots_arrange(world, CLIENT__ARRANGE__KIND__COPIES, 3, 0);
+	world_run(world, 20 * SECOND);
+
+	story_act("A write takes 2.4 s on each node that leads a group. c1 keeps opening sessions in group 1.");
+	sim->healed = false;
+	sim->plan.level = LEVEL_CALM;
+	slow_under_load_begin(sim, (node_set_of(sim->plan.nodes) - 1) << 1, 2400 * MS);
+	for (uint64_t nonce = 1; sim->now < sim->slow_under_load.began + (sim_usec)120 * SECOND; nonce++) {
+		Client__Request request = CLIENT__REQUEST__INIT;
+		Client__Open open = CLIENT__OPEN__INIT;
+		uint64_t bytes[2] = {nonce};
+
+		open.nonce = (ProtobufCBinaryData){sizeof bytes, (uint8_t *)bytes};
+		open.ttl_ms = 3000;
+		request.body_case = CLIENT__REQUEST__BODY_OPEN;
+		request.open = &open;
+		if (world_leader(world) && program_connect(c1, world_leader(world)))
+			(void)program_send(c1, &request);
+		world_run(world, 100 * MS);
+	}
+	world_expect(sim->slow_under_load.fenced > 0, "an expired cluster lease", "every leader has renewed it");
+	story_say("Leaders of group 2 apply group 1 too late to renew their cluster leases, and step down.");
+
+	story_act("The disks recover.");
+	sim->healed = true;
+	for (uint32_t node = 1; node <= sim->plan.nodes; node++)
+		disk_slow(sim, node, 0, 0);
+	world_run(world, 10 * SECOND);
+	world_expect(slots_leader(world, 2) != 0, "a leader", "group 2 has none");
+	story_answer("avoidance limits the handovers, but each cluster lease that ends causes an election.");
+	world_free(world);
+}
+
 const struct scenario copies_scenarios[] = {
 	{"q22g_census", "How does the controller know the load of a group that lives elsewhere?", q22g_census},
 	{"q22i_absent_target", "What becomes of a slot whose target is not ready?", q22i_absent_target},
 	{"q22i_stuck_move", "Which moves does a stuck move block?", q22i_stuck_move},
 	{"q22k_bystanders", "Can more nodes do more?", q22k_bystanders},
+	{"q22k_stalled_leaders", "What if the disk of every leader stalls?", q22k_stalled_leaders},
 	{0},
 };

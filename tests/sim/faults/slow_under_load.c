@@ -4,6 +4,8 @@
 #include "tests/sim/sim.h"
 #include "tests/sim/util/node_set.h"
 
+#include <string.h>
+
 enum {
 	MS = 1000,
 	SECOND = 1000 * MS,
@@ -37,7 +39,13 @@ static void check_handovers(struct sim *sim) {
 	for (uint32_t node = 1; node <= sim->plan.nodes; node++)
 		n += fault->handovers[node];
 	/* A new replication factor can remove the leader of a group, which then hands over to any voter. */
-	if (n > rounds * node_set_count(fault->nodes) + sim->totals.copies_set * (plan_groups(&sim->plan) - 1))
+	uint64_t forced = sim->totals.copies_set * (plan_groups(&sim->plan) - 1);
+
+	/* A stall can outlast the cluster lease (ADR 26). The leader then steps down, which is no failure that leads to
+	 * avoidance. The election that follows can choose an avoided node, which hands over once more. */
+	if (stalls(sim))
+		forced += 2 * (uint64_t)fault->fenced;
+	if (n > rounds * node_set_count(fault->nodes) + forced)
 		verdict_fail(VERDICT_LIVENESS, "L4 leadership-circles",
 			     "the %u nodes that are slow as leaders have handed over %u times in %.0f s",
 			     node_set_count(fault->nodes), n, (double)(sim->now - fault->began) / SECOND);
@@ -108,24 +116,41 @@ static void watch(struct sim *sim, void *item) {
 	queue_push(&sim->queue, sim->now + WATCH_US, watch, item);
 }
 
+void slow_under_load_begin(struct sim *sim, uint32_t nodes, sim_usec write_time) {
+	struct slow_under_load *fault = &sim->slow_under_load;
+
+	fault->nodes = nodes;
+	fault->write_time = write_time;
+	fault->began = sim->now;
+	TRACE("the disks of nodes %x take %.3f s under load", nodes, (double)write_time / SECOND);
+	watch(sim, NULL);
+}
+
+void slow_under_load_see_step(struct sim *sim, const struct node_effects *effects) {
+	static const char fenced[] = "event=group-fenced";
+
+	for (size_t i = 0; i < effects->n_traces && sim->slow_under_load.nodes; i++)
+		sim->slow_under_load.fenced += strncmp(effects->traces[i].text, fenced, sizeof fenced - 1) == 0;
+}
+
 /* The first node is a leader. The second is the next in priority, if there are priorities (host_found()). */
 static void begin(struct sim *sim, void *item) {
 	struct slow_under_load *fault = &sim->slow_under_load;
 	uint32_t founders = (node_set_of(plan_founders(&sim->plan)) - 1) << 1;
 	uint32_t first = node_set_of(node_set_draw(&fault->prng, find_leaders(sim) ? find_leaders(sim) : founders));
 	sim_usec stall = sim->plan.timing.election_max;
+	uint32_t nodes;
 
+	(void)item;
 	switch (prng_range(&fault->prng, 0, 3)) {
-	case 0: fault->nodes = first; break;
-	case 1: fault->nodes = founders; break;
-	default: fault->nodes = first | node_set_of(first == node_set_of(2) ? 1 : 2);
+	case 0: nodes = first; break;
+	case 1: nodes = founders; break;
+	default: nodes = first | node_set_of(first == node_set_of(2) ? 1 : 2);
 	}
-	fault->nodes &= first | founders;
-	fault->write_time = prng_chance(&fault->prng, 300000) ? prng_range(&fault->prng, stall * 3 / 2, 2 * stall)
-							      : prng_range(&fault->prng, 150 * MS, stall / 3);
-	fault->began = sim->now;
-	TRACE("the disks of nodes %x take %.3f s under load", fault->nodes, (double)fault->write_time / SECOND);
-	watch(sim, item);
+	sim_usec write_time = prng_chance(&fault->prng, 300000) ? prng_range(&fault->prng, stall * 3 / 2, 2 * stall)
+								: prng_range(&fault->prng, 150 * MS, stall / 3);
+
+	slow_under_load_begin(sim, nodes & (first | founders), write_time);
 }
 
 void slow_under_load_start(struct sim *sim) {

@@ -69,6 +69,7 @@ static void plan_of(const struct world_setup *setup, struct plan *ret) {
 		.save_min = or (setup->disk, 1 * MS),
 		.batch_max = 64,
 		.leader_lease = !setup->no_lease,
+		.health_reports = setup->health_reports,
 		.checkpoint_entries = setup->checkpoint_entries,
 		.trailing_entries = setup->trailing_entries,
 	};

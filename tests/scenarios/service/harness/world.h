@@ -32,6 +32,7 @@ struct world_setup {
 	raft_usec heartbeat, election;                 /* 0: 50 ms; 400 ms, up to twice that */
 	uint32_t promise_ms;                           /* 0: 200 */
 	bool no_lease;                                 /* every proof of leadership takes a round */
+	bool health_reports;                           /* without them, no node is avoided */
 	uint32_t checkpoint_entries, trailing_entries; /* 0: no checkpoint in this story */
 };
 
