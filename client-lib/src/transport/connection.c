@@ -163,7 +163,7 @@ void lockd__connection_advance(struct lockd__connection *connection, enum lockd_
 const char *lockd__connection_silence(const struct lockd__connection *connection) {
 	if (connection->phase == LOCKD__RESOLVING)
 		return "the DNS lookup timed out after 5 s";
-	if (connection->phase == LOCKD__HANDSHAKING)
+	if (connection->phase == LOCKD__HANDSHAKING && lockd__clock_us() >= connection->greet_by_us)
 		return "TLS failed: no answer within 20 s";
 	return lockd__clock_us() < connection->greet_by_us ? "cannot connect: timed out" : "no answer within 5 s";
 }

@@ -29,6 +29,7 @@ enum {
 	SOCKET_FAILURES_MAX = 8,
 	/* This many attempts at an address that worked until now get LOCKD__RECONNECT_US. */
 	RECONNECT_ATTEMPTS = 4,
+	REPICKS_MAX = 2,
 	/* How often to look whether nothing is outstanding any more at a node that left. */
 	LEAVE_US = 100 * 1000,
 	/* Of a node that does not know its cluster yet, and says no ρ: leases are counted with the default. */
@@ -191,12 +192,26 @@ static bool has_proxy_failed(struct lockd_client *client, const struct lockd__en
 	return proxy && proxy->failures > 0 && proxy->failing_us > endpoint->connection->phase_us;
 }
 
+/* A load balancer accepts connections for a frozen node until its checks fail. Returns when to give up such an attempt,
+ * or NEVER. Later attempts wait for a node that is merely busy, and so does a request that would fail with the attempt. */
+static int64_t find_repick_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	const struct lockd__connection *connection = endpoint->connection;
+	const struct lockd__endpoint *way = find_address(client->endpoints, lockd__endpoint_dialled(endpoint));
+
+	if (connection->phase <= LOCKD__CONNECTING || connection->heard_us > 0 || endpoint->unheard >= REPICKS_MAX ||
+	    endpoint->pinned > 0 || !way || !way->reached || !lockd__proxy_is_balancer(client, way))
+		return LOCKD__NEVER;
+	return connection->phase_us + LOCKD__RECONNECT_US + way->round_trip_us;
+}
+
 /* When its node has to have taken the connection. */
 static int64_t reach_by_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	const struct lockd__connection *connection = endpoint->connection;
 
 	if (has_proxy_failed(client, endpoint))
 		return connection->phase_us;
+	if (find_repick_us(client, endpoint) < connection->greet_by_us)
+		return find_repick_us(client, endpoint);
 	if (connection->phase == LOCKD__CONNECTING && connection->phase_us + LOCKD__RECONNECT_US < connection->greet_by_us &&
 	    (endpoint->through[0] || (endpoint->reached && (endpoint->failures <= RECONNECT_ATTEMPTS ||
 							    lockd__proxy_find_follower(client, endpoint)))))
@@ -351,6 +366,7 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 		if (e->connection && reach_by_us(client, e) <= now_us) {
 			if (!e->through[0])
 				e->timed_out = !e->reached;
+			e->unheard += e->connection->phase > LOCKD__CONNECTING;
 			lockd__connection_fail(e->connection, lockd__connection_silence(e->connection));
 		}
 		if (!e->connection && (lockd__endpoint_is_covered(client, e) || rests_for_socket(client, e)))
@@ -428,7 +444,7 @@ void lockd__endpoint_hurry(struct lockd_client *client, struct lockd__endpoint *
 static void note_working(struct lockd__endpoint *endpoint) {
 	endpoint->greeted = endpoint->tried = true;
 	endpoint->refused = endpoint->full = false;
-	endpoint->failures = 0;
+	endpoint->failures = endpoint->unheard = 0;
 	endpoint->proxies_tried = 0;
 	clear_error(endpoint);
 }

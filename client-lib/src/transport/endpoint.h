@@ -82,6 +82,7 @@ struct lockd__endpoint {
 	int64_t probed_us;                    /* while it is proxied: when its own address was last tried */
 	unsigned failures;                    /* in a row … */
 	int64_t failing_us;                   /* … since then */
+	unsigned unheard;                     /* of those, the established connections that timed out */
 	unsigned proxied_attempts;            /* since the last direct attempt */
 	uint64_t proxies_tried;               /* since then as well; bit i: client->endpoints[i] */
 	unsigned proxy_failures;              /* proxied attempts that failed */

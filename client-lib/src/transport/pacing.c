@@ -3,8 +3,8 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/transport/proxy.h"
 
-#include <string.h>
 #include <sys/param.h>
 
 enum {
@@ -83,27 +83,13 @@ static int64_t find_deadline_us(struct lockd_client *client) {
 	return deadline_us;
 }
 
-/* Whether the node may be reachable only through a proxy. Behind a load balancer, no member's own address answers. */
-static bool may_need_proxy(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	bool hidden = false;
-
-	if (endpoint->through[0])
-		return true;
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (!e->used || !e->learned)
-			continue;
-		if (e->reached && strcmp(e->address, endpoint->address) != 0)
-			return false;
-		hidden = true;
-	}
-	return hidden;
-}
-
 /* Returns the time from a dial until the leader's first reply. With a proxy, the leader's own address is tried first,
  * and a load balancer can pick a dead node for each of the two connections. */
 static int64_t connect_us(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	const bool may_need_proxy = endpoint->through[0] || lockd__proxy_is_balancer(client, endpoint);
+
 	return CONNECT_US + CONNECT_ROUND_TRIPS * endpoint->round_trip_us +
-	       (may_need_proxy(client, endpoint) ? LOCKD__REACH_US + 2 * LOCKD__RECONNECT_US : 0);
+	       (may_need_proxy ? LOCKD__REACH_US + 2 * LOCKD__RECONNECT_US : 0);
 }
 
 /* ---- Waits ------------------------------------------------------------------------------------------------------ */

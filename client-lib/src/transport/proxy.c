@@ -3,6 +3,8 @@
 
 #include "client-lib/src/client.h"
 
+#include <string.h>
+
 enum {
 	/* How long an address that has worked before must fail until a proxy is used. When a leader fails, the other
 	 * nodes name it until the election ends, and all its clients would ask them for a connection to it. */
@@ -56,6 +58,19 @@ static const struct lockd__endpoint *find_best(const struct lockd_client *client
 const struct lockd__endpoint *lockd__proxy_find(const struct lockd_client *client,
 						const struct lockd__endpoint *target) {
 	return find_best(client, target, rank_proxy);
+}
+
+bool lockd__proxy_is_balancer(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	bool hides = false;
+
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
+		if (!e->used || !e->learned)
+			continue;
+		if (e->reached && strcmp(e->address, endpoint->address) != 0)
+			return false;
+		hides = true;
+	}
+	return hides && endpoint->address[0] != '/';
 }
 
 uint64_t lockd__proxy_bit(const struct lockd_client *client, const struct lockd__endpoint *proxy) {

@@ -31,4 +31,7 @@ bool lockd__proxy_is_wanted(const struct lockd_client *client, const struct lock
 const struct lockd__endpoint *lockd__proxy_next(const struct lockd_client *client, const struct lockd__endpoint *target,
 						int64_t now_us);
 
+/* Whether the endpoint may be a load balancer that hides the members: none has answered at a learned address. */
+bool lockd__proxy_is_balancer(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
+
 #endif

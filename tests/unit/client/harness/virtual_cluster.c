@@ -172,6 +172,7 @@ static bool is_silent(const struct lockd__socket *sock) {
 	bool proxied = sock->node != 0 && sock->node != sock->backend;
 
 	return sock->silenced || sock->backend == 0 || virtual_cluster.unreachable[sock->backend] ||
+	       (passes_state(sock, VIRTUAL_FROZEN) && sock->connection->phase == LOCKD__CONNECTED) ||
 	       passes_state(sock, VIRTUAL_VANISHED) || (proxied && passes_state(sock, VIRTUAL_ISOLATED));
 }
 

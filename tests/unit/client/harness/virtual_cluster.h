@@ -20,6 +20,7 @@ enum virtual_state {
 	VIRTUAL_UP,
 	VIRTUAL_STOPPED,  /* its connections are closed */
 	VIRTUAL_VANISHED, /* its connections stay open and carry nothing; new ones are not established */
+	VIRTUAL_FROZEN,   /* the same, but new ones are established */
 	VIRTUAL_ISOLATED, /* it serves clients, but reaches no other node and knows no leader */
 	VIRTUAL_BLANK,    /* it has an empty data directory and has not joined the cluster */
 };

@@ -207,7 +207,7 @@ static void test_silence__the_wait_leaves_time_for_a_failover_behind_a_balancer(
 		assert_int_equal(lockd_session_open(client, NULL, 5000, &session), LOCKD_OK);
 		assert_int_equal(lockd_session_set_margin(session, 2000), LOCKD_OK);
 		virtual_run(client, 2000 + (int)virtual_random(2000));
-		virtual_cluster.states[1] = VIRTUAL_VANISHED;
+		virtual_cluster.states[1] = seed % 4 < 2 ? VIRTUAL_VANISHED : VIRTUAL_FROZEN;
 		virtual_cluster.ejected[1] = true;
 		virtual_cluster.picks_of_node_1 = seed % 2 ? 1 : 2;
 		virtual_cluster.leaders[0] = 2;
