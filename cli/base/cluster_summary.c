@@ -191,7 +191,8 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			source->node, source->node, source->node);
 	else if (summary->groups[0].silent_leader)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
-			    "no connection to the leader: node %" PRIu32 " does not answer this client, but node %" PRIu32
+			    "no connection to the leader: node %" PRIu32
+			    " does not answer this client, but node %" PRIu32
 			    " follows it; check that node and the network to it",
 			    summary->groups[0].silent_leader, source->node);
 	else if (summary->voters_up <= summary->voters / 2)

@@ -28,7 +28,7 @@ struct cluster_problem {
 
 /* The counts are those of the leader or, without one, of the most advanced replica. */
 struct group_summary {
-	uint32_t leader; /* 0: no responding node leads the group */
+	uint32_t leader;        /* 0: no responding node leads the group */
 	uint32_t silent_leader; /* without one: a node that does not respond, but that another names as the leader */
 	uint64_t term, commit, applied, sessions, locks, waiting;
 	uint32_t waiting_period_ms; /* the time left of the waiting period after a recovery; 0: none */

@@ -2,6 +2,7 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/rpc/link_probe.h"
+#include "client-lib/src/session/deadline.h"
 #include "client-lib/src/session/drain.h"
 
 #include "api/frame.h"
@@ -23,6 +24,10 @@ void lockd__client_requeue(struct lockd_client *client, const struct lockd__grou
 	lockd__observe_put_back(client, group, connection);
 	lockd__attend_put_back(client, group, connection);
 	lockd__watch_put_back(client, group, connection);
+}
+
+int64_t lockd__client_deadline_us(struct lockd_client *client, int64_t unknown_us) {
+	return lockd__deadline_find_us(client, unknown_us);
 }
 
 void lockd__client_kick(struct lockd_client *client) {

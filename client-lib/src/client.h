@@ -129,6 +129,9 @@ int64_t lockd__client_tick(struct lockd_client *client);
 /* Appends the current problems of the nodes to the `at` bytes in `text`. */
 void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at);
 
+/* Gives the transport the result of session/deadline.h. */
+int64_t lockd__client_deadline_us(struct lockd_client *client, int64_t unknown_us);
+
 /* Requests a tick. */
 void lockd__client_kick(struct lockd_client *client);
 

@@ -17,8 +17,6 @@ enum {
 	ASK_US_MAX = 400 * 1000,
 	/* Questions without a result, about half a second, after which nodes behind a proxy are asked too. */
 	ASKS_SEARCH = 16,
-	/* In a large cluster, questions are rare, and the search begins after this time instead. */
-	SEARCH_US = 1500 * 1000,
 	/* While the leader is known, but may hang, or its silence says nothing. */
 	ASK_DOUBTED_US = 250 * 1000,
 	ASK_PATIENT_US = 2 * 1000 * 1000,
@@ -353,7 +351,7 @@ static int64_t tick_leaderless(struct lockd__group *group, int64_t now_us) {
 		return LOCKD__NEVER;
 	if (leader->lost_us == 0)
 		leader->lost_us = now_us;
-	search_us = group->client->spread_us > 0 ? leader->lost_us + SEARCH_US : LOCKD__NEVER;
+	search_us = leader->searching ? LOCKD__NEVER : lockd__pacing_search_us(group->client, leader->lost_us);
 	if (leader->ask_us <= now_us) {
 		if (group->number != LOCKD__GROUP_MEMBERS)
 			lockd__parts_give_up(group, now_us);

@@ -40,8 +40,8 @@ bool lockd__quorum_describe_loss(const struct lockd__group *group, char *text, s
 		(void)snprintf(where, sizeof where, " in group %u", group->number);
 	/* The client may never have needed the leader of a further group. */
 	if (leader && leader->error[0] && (group->number == LOCKD__GROUP_MEMBERS || group->leader.cut_us > 0)) {
-		(void)snprintf(text, n, LOCKD__LEADER_UNREACHED "%s: node %u does not answer this client; %s: %s", where,
-			       leader->node, leader->address, leader->error);
+		(void)snprintf(text, n, LOCKD__LEADER_UNREACHED "%s: node %u does not answer this client; %s: %s",
+			       where, leader->node, leader->address, leader->error);
 		return true;
 	}
 	/* A voter that is still being connected for the first time may well be up. */

@@ -42,7 +42,7 @@ enum lockd__request_state { LOCKD__WAITING, LOCKD__SENT, LOCKD__FINISHED };
 struct lockd__waiter {
 	struct lockd__condition cond;
 	struct lockd__condition *together; /* signalled as well: of a thread that waits for several; NULL: none */
-	int64_t deadline_us;               /* for transport/pacing.h; 0: not known */
+	int64_t deadline_us;               /* for session/deadline.h; 0: not known */
 	bool done;
 	enum lockd_status status;
 	struct lockd_grant grant;

@@ -102,8 +102,9 @@ void lockd_session_last_error(struct lockd_session *session, char *text, size_t 
 			lockd__client_describe_nodes(session->client, details, sizeof details, 0);
 		lockd__client_leave(session->client);
 	}
-	if (text && ((loss.cause == no_quorum && strncmp(details, "no quorum", strlen("no quorum")) == 0) ||
-		     (loss.cause == leader_unreached && strncmp(details, leader_unreached, strlen(leader_unreached)) == 0)))
+	if (text &&
+	    ((loss.cause == no_quorum && strncmp(details, "no quorum", strlen("no quorum")) == 0) ||
+	     (loss.cause == leader_unreached && strncmp(details, leader_unreached, strlen(leader_unreached)) == 0)))
 		describe((struct lockd__loss){.cause = details, .paused_ds = loss.paused_ds}, "", "", text, n);
 	else if (text)
 		describe(loss, "; ", details, text, n);

@@ -124,8 +124,8 @@ static void leave(struct lockd__lease_call *call, enum lockd_status status) {
 
 /* The caller stops waiting for a release. It may still be in a socket whose output is discarded, so a copy remains. */
 static void repeat_release(const struct lockd__lease_call *call) {
-	struct lockd__lease_call *copy =
-		lockd__lease_call_new(call->client, COMMAND__LEASE__ACTION__RELEASE, call->request->name, NULL, NULL, NULL);
+	struct lockd__lease_call *copy = lockd__lease_call_new(call->client, COMMAND__LEASE__ACTION__RELEASE,
+							       call->request->name, NULL, NULL, NULL);
 
 	if (!copy)
 		return;

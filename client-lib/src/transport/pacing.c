@@ -16,8 +16,9 @@ enum {
 	RETRY_US_MAX = 750 * 1000,
 	/* A silent connection delays a call or an event by at most this time, however long the client's leases are. */
 	CALL_DELAY_US_MAX = 2500 * 1000,
-	/* The client does not look at more sessions or requests than this. */
-	SCAN_MAX = 32,
+	/* A large cluster gets this long for an election. The minimum is about the time that a small one gets. */
+	SEARCH_US_MIN = 500 * 1000,
+	SEARCH_US_MAX = 1500 * 1000,
 	/* For the name lookup, the handshake's computation and the timers of a new connection. */
 	CONNECT_US = 500 * 1000,
 	/* TCP, TLS, the HELLO and a request, for each of two connections: the first one may reach a follower. */
@@ -35,52 +36,9 @@ int64_t lockd__pacing_draw_us(struct lockd_client *client) {
 	return draw_us(client, client->spread_us);
 }
 
-/* ---- Deadlines -------------------------------------------------------------------------------------------------- */
-
-/* A program that reads the remaining time may stop by its own rule, so it gets the largest margin that it could declare. */
-static int64_t stop_us(const struct lockd_session *session) {
-	const struct lockd_session *whole = session->whole;
-
-	if (whole->run.margin_ms == 0 && whole->run.reads_remaining)
-		return session->lease_us - (int64_t)LOCKD__MARGIN_MS_MAX(whole->ttl_ms) * 1000;
-	return session->lease_us - lockd__signal_margin_us(whole);
-}
-
-/* The caller of an asynchronous request has its own timer, and other clients may be waiting for a release. An acquire
- * that is older than its session's last renewal has been queued, and has until the end of its wait. */
-static int64_t request_deadline_us(const struct lockd__request *request, int64_t unknown_us) {
-	if (request->waiter && request->waiter->deadline_us > 0)
-		return request->waiter->deadline_us;
-	if (request->kind == LOCKD__ACQUIRE && request->sent_us > 0 && request->sent_us < request->session->good_us)
-		return request->sent_us + (int64_t)request->wait_ms * 1000;
-	return unknown_us;
-}
-
-/* Returns the earliest time at which a holder must stop or a call fails. A deadline that the library cannot see, such
- * as that of a gateway's caller, counts as leaving only the time to connect. */
+/* A deadline that the library cannot see counts as leaving only the time to connect. */
 static int64_t find_deadline_us(struct lockd_client *client) {
-	const int64_t now_us = lockd__clock_us(), unknown_us = now_us + CONNECT_US;
-	int64_t deadline_us = LOCKD__NEVER;
-	const struct lockd__roll *roll;
-	struct lockd__request *request;
-	unsigned n = 0;
-
-	if (client->requests > SCAN_MAX || !RB_EMPTY(&client->leases.by_number) || client->leases.held_until_us > now_us)
-		return unknown_us;
-	TAILQ_FOREACH (roll, &client->rolls, link) {
-		n += roll->n - roll->gone;
-		if (n > SCAN_MAX)
-			return MIN(deadline_us, unknown_us);
-		for (uint32_t i = 0; i < roll->n; i++)
-			if (roll->places[i].session && roll->places[i].session->lease_us > now_us)
-				deadline_us = MIN(deadline_us, stop_us(roll->places[i].session));
-	}
-	RB_FOREACH (request, lockd__sent, &client->sent)
-		deadline_us = MIN(deadline_us, request_deadline_us(request, unknown_us));
-	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		RB_FOREACH (request, lockd__waiting, &group->waiting)
-			deadline_us = MIN(deadline_us, request_deadline_us(request, unknown_us));
-	return deadline_us;
+	return lockd__client_deadline_us(client, lockd__clock_us() + CONNECT_US);
 }
 
 /* Returns the time from a dial until the leader's first reply. With a proxy, the leader's own address is tried first,
@@ -92,8 +50,6 @@ static int64_t connect_us(const struct lockd_client *client, const struct lockd_
 	       (may_need_proxy ? LOCKD__REACH_US + 2 * LOCKD__RECONNECT_US : 0);
 }
 
-/* ---- Waits ------------------------------------------------------------------------------------------------------ */
-
 int64_t lockd__pacing_retry_us(struct lockd_client *client, const struct lockd__endpoint *dialled) {
 	int64_t deadline_us, left_us;
 
@@ -101,8 +57,17 @@ int64_t lockd__pacing_retry_us(struct lockd_client *client, const struct lockd__
 		return 0;
 	deadline_us = find_deadline_us(client);
 	left_us = deadline_us - lockd__clock_us() - (dialled ? connect_us(client, dialled) : 0);
-	return draw_us(client,
-		       MIN(client->spread_us / RETRY_DIVISOR, deadline_us == LOCKD__NEVER ? RETRY_US_MAX : left_us / 4));
+	return draw_us(client, MIN(client->spread_us / RETRY_DIVISOR,
+				   deadline_us == LOCKD__NEVER ? RETRY_US_MAX : left_us / 4));
+}
+
+int64_t lockd__pacing_search_us(struct lockd_client *client, int64_t lost_us) {
+	int64_t left_us;
+
+	if (client->spread_us == 0)
+		return LOCKD__NEVER;
+	left_us = find_deadline_us(client) - connect_us(client, &client->endpoints[0]) - lost_us;
+	return lost_us + MAX(SEARCH_US_MIN, MIN(SEARCH_US_MAX, left_us));
 }
 
 unsigned lockd__pacing_draw_outage_percent(struct lockd_client *client) {
@@ -115,7 +80,8 @@ unsigned lockd__pacing_draw_outage_percent(struct lockd_client *client) {
 static int64_t outage_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	const int64_t deadline_us = find_deadline_us(client), left_us = deadline_us - endpoint->silence.since_us;
 	const int64_t queue_us = client->spread_us < MAX(left_us, SPREAD_US_AFFORDABLE) ? client->spread_us / 2 : 0;
-	int64_t max_us = client->requests > 0 || deadline_us == LOCKD__NEVER ? CALL_DELAY_US_MAX : LIMIT_SILENCE_MS * 1000;
+	int64_t max_us =
+		client->requests > 0 || deadline_us == LOCKD__NEVER ? CALL_DELAY_US_MAX : LIMIT_SILENCE_MS * 1000;
 
 	max_us = MIN(MIN(max_us, client->spread_us), left_us - connect_us(client, endpoint) - queue_us);
 	return max_us / PERCENT * endpoint->silence.wait_percent;

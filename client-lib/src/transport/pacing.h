@@ -23,6 +23,10 @@ int64_t lockd__pacing_draw_us(struct lockd_client *client);
  * status request. */
 int64_t lockd__pacing_retry_us(struct lockd_client *client, const struct lockd__endpoint *dialled);
 
+/* Status requests are rare in a large cluster. Returns when a client that has known no leader since `lost_us` dials the
+ * other nodes too, however few requests it has made. */
+int64_t lockd__pacing_search_us(struct lockd_client *client, int64_t lost_us);
+
 /* All connections are silent. Returns how much of the possible time the client waits before it dials a replacement. */
 unsigned lockd__pacing_draw_outage_percent(struct lockd_client *client);
 

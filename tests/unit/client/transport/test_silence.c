@@ -216,6 +216,23 @@ static void test_silence__the_wait_leaves_time_for_a_failover_behind_a_balancer(
 	}
 }
 
+static void test_silence__the_search_for_a_leader_begins_before_the_margin(void **unused) {
+	(void)unused;
+	for (unsigned seed = 0; seed < 3 * SEEDS; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.spread_ms = LARGE_SPREAD_MS;
+		virtual_cluster.round_trip_ms = 100;
+		assert_int_equal(lockd_session_open(client, NULL, 5000, &session), LOCKD_OK);
+		assert_int_equal(lockd_session_set_margin(session, 5000), LOCKD_OK);
+		virtual_run(client, 2000 + (int)virtual_random(2000));
+		virtual_cluster.states[1] = VIRTUAL_ISOLATED;
+		virtual_cluster.ejected[1] = true;
+		virtual_cluster.leaders[0] = 2;
+		assert_in_range(run_for_a_lease_ms(), 5001, 10000);
+		lockd_close(client);
+	}
+}
+
 static void on_grant(void *result, enum lockd_status status, const struct lockd_grant *held) {
 	(void)held;
 	*(int *)result = (int)status;
@@ -226,7 +243,8 @@ static void test_silence__the_wait_ends_before_a_call_times_out(void **unused) {
 	for (unsigned seed = 0; seed < SEEDS; seed++) {
 		begin(seed, LARGE_SPREAD_MS, 600000);
 		forget_all_connections();
-		assert_int_equal(lockd_acquire(session, "a", NULL, LOCKD_TRY, 2500, &(struct lockd_grant){0}), LOCKD_OK);
+		assert_int_equal(lockd_acquire(session, "a", NULL, LOCKD_TRY, 2500, &(struct lockd_grant){0}),
+				 LOCKD_OK);
 		lockd_close(client);
 	}
 }
@@ -339,6 +357,7 @@ int main(void) {
 		cmocka_unit_test(test_silence__a_declared_margin_lets_such_a_program_wait),
 		cmocka_unit_test(test_silence__the_wait_leaves_time_for_a_distant_node),
 		cmocka_unit_test(test_silence__the_wait_leaves_time_for_a_failover_behind_a_balancer),
+		cmocka_unit_test(test_silence__the_search_for_a_leader_begins_before_the_margin),
 		cmocka_unit_test(test_silence__the_wait_ends_before_a_call_times_out),
 		cmocka_unit_test(test_silence__a_caller_with_its_own_deadline_does_not_wait),
 		cmocka_unit_test(test_silence__a_replacement_takes_the_releases_that_have_timed_out),
