@@ -61,8 +61,8 @@ If *--config* names the service's file and *data* is not set, the commands use t
 for the directory if the unit has its own *--data* or *LOCKD_CONF_DATA*, or if _./lockd-data_ also contains a node's
 data. Repeat any other flag or variable that you have added to the unit, such as *--node*.
 
-With another file or none, the default is _./lockd-data_. Except in a drill, *restore* refuses to create it if the service
-has settings, a data directory or a key in _/etc/credstore_, or if the file is a copy of the service's. All four commands
+With another file or none, the default is _./lockd-data_. Except in a drill, *restore* refuses that default if the service
+has settings, a data directory or a key in _/etc/credstore_, or if the file is a copy of the service's. The other commands
 refuse such a copy if both directories exist.
 
 Files that the commands create belong to the owner of the data directory, even if root runs them.

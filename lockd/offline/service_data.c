@@ -154,7 +154,7 @@ static bool may_mean_service(const struct service_data_query *query, const struc
 
 	free(text);
 	free(given);
-	return may_exist(data) ? is_copy && may_exist(service) : query->creates && (is_copy || is_set_up);
+	return query->creates ? is_copy || is_set_up : is_copy && may_exist(data) && may_exist(service);
 }
 
 static int choose_default(const struct service_data_query *query, char *data, size_t data_bytes,
@@ -183,10 +183,12 @@ static int choose_default(const struct service_data_query *query, char *data, si
 			       "lockd.service selects its data directory outside a configuration file: find the "
 			       "directory with 'systemctl cat lockd' and specify it");
 	if (!is_own)
-		return failure(error, -EINVAL,
-			       "the default directory is %s, which lockd.service does not use: for the service, put "
-			       "its settings in %s and give that file to --config; otherwise specify the directory",
-			       data, unit.config);
+		return failure(
+			error, -EINVAL,
+			"the default directory is %s, which lockd.service does not use: for the service, put "
+			"its settings in %s and give that file to --config; otherwise specify the directory with "
+			"--data, or as the operand of check",
+			data, unit.config);
 
 	/* A node that is started by hand with the service's configuration uses the default, also after its reset. */
 	if (may_exist(service) ? contains(data, "superblock") : query->creates && contains(data, "previous-1"))

@@ -137,14 +137,14 @@ static void test_service_data__does_not_restore_beside_a_used_service(void **sta
 	assert_non_null(strstr(resolve(NULL, NULL), "systemctl cat lockd"));
 }
 
-static void test_service_data__keeps_the_directory_of_a_node_started_by_hand(void **state) {
+static void test_service_data__asks_if_a_node_was_started_by_hand(void **state) {
 	(void)state;
 	shell("echo 'node = 1' | tee service.conf >copy.conf && mkdir lockd-data/previous-1");
 	restores = true;
-	assert_string_equal(resolve("copy.conf", NULL), "./lockd-data");
+	assert_refused("copy.conf");
 	assert_non_null(strstr(resolve("service.conf", NULL), "specify one of the two directories"));
 	shell("mkdir var/lib/lockd");
-	assert_string_equal(resolve("other.conf", NULL), "./lockd-data");
+	assert_refused("other.conf");
 	assert_string_equal(resolve("service.conf", NULL), "./var/lib/lockd");
 	assert_refused("copy.conf");
 	restores = false;
@@ -162,7 +162,7 @@ int main(void) {
 		TEST(test_service_data__survives_the_removal_of_the_link_or_its_target),
 		TEST(test_service_data__restores_beside_an_unused_service),
 		TEST(test_service_data__does_not_restore_beside_a_used_service),
-		TEST(test_service_data__keeps_the_directory_of_a_node_started_by_hand),
+		TEST(test_service_data__asks_if_a_node_was_started_by_hand),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
