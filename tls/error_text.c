@@ -2,6 +2,7 @@
 #include "error_text.h"
 
 #include "certificate.h"
+#include "trust.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -14,12 +15,17 @@ static bool is_untrusted(int error) {
 	       error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN || error == X509_V_ERR_CERT_SIGNATURE_FAILURE;
 }
 
+_Static_assert(TRUST_CHAIN_MAX == 10, "a text names the limit");
+
 const char *error_text_for_client(int error) {
 	if (is_untrusted(error))
 		return "no trusted CA has issued the client certificate; check its chain and the gateway's CA file";
 	switch (error) {
 	case X509_V_ERR_CERT_REVOKED: return "the client certificate or its CA is revoked";
-	case X509_V_ERR_CERT_NOT_YET_VALID: return "the client certificate is not valid yet; check the clocks";
+	case X509_V_ERR_CERT_NOT_YET_VALID:
+		return "the client certificate or its CA is not valid yet; check the clocks";
+	case X509_V_ERR_CERT_CHAIN_TOO_LONG:
+		return "the client certificate's chain has more than 10 certificates; shorten it";
 	case X509_V_ERR_CERT_HAS_EXPIRED: return "the client certificate or its CA has expired; connect with a new one";
 	case X509_V_ERR_PERMITTED_VIOLATION:
 	case X509_V_ERR_EXCLUDED_VIOLATION:

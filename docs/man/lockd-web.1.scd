@@ -286,9 +286,9 @@ whose user is missing causes a warning, and admits no client.
 
 _certificate_
 	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA
-	in *--https-ca* can issue every name that its name constraints permit. A bearer token or a listed key takes
-	precedence. After refusing a certificate, the gateway closes the connection, so that the client can present a new
-	one.
+	in *--https-ca* can issue every name that its name constraints permit; those on DNS names do not limit
+	URIs. A bearer token or a listed key takes precedence. After refusing a certificate, the gateway closes the
+	connection, so that the client can present a new one.
 
 _subject_
 	Matches the claim _sub_ of a JSON Web Token that is sent as the bearer token. The token needs a signature with

@@ -140,7 +140,8 @@ def make_table():
             "an issuer that is not a CA": client(sub_ca("basicConstraints=CA:FALSE")),
             "an issuer that may not sign certificates": client(sub_ca("keyUsage=cRLSign")),
             "an unknown critical extension": client(root, extensions=[UNKNOWN]),
-            "a CA with an unknown critical extension": client(sub_ca(UNKNOWN)),
+            "a CA with an unknown critical extension": client(sub_ca(UNKNOWN))},
+        "more than 10 certificates": {
             "eleven certificates": client(sub_ca(parent=deep))}}
     return {what: (files, verdict) for verdict, rows in verdicts.items() for what, files in rows.items()}
 
