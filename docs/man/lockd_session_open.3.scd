@@ -75,15 +75,15 @@ acknowledged keep-alive was sent, and is shortened to allow for clock drift. Che
 and stop using the locks when it is 0.
 
 *lockd_session_set_margin*() declares the safety margin: the program stops its work when _margin_ms_ of the lease
-remain. *LOCKD_SIGNAL_LOST* fires then (see *lockd_hold_wait*(3)), and the library replaces a silent connection early
-enough. The maximum is half of the TTL, and 0 restores the default of a tenth. If a program reads the remaining time
-without declaring a margin, the library reconnects as early as for the maximum. With thousands of such programs, that
-can overload the leader after a network outage.
+remain. *LOCKD_SIGNAL_LOST* fires then (see *lockd_hold_wait*(3)), and the library does not delay a reconnection
+beyond it. The maximum is half of the TTL, and 0 restores the default of a tenth. A greater margin lets a shorter
+disturbance stop the holder. If a program reads the remaining time without declaring a margin, the library reconnects as
+early as for the maximum. With thousands of such programs, that can overload the leader after a network outage.
 
 *lockd_session_last_error*() describes why the session has expired, or else why its renewal is or last was overdue: "no
-quorum", "no connection", "this process did not run for 4.2 s" or "the cluster ended the grant early". The current
-problems of the nodes follow the first two. The result is truncated to _n_ bytes and always NUL-terminated. It is empty
-if every renewal was on time. TROUBLESHOOTING.md explains the causes.
+quorum", "no connection to the leader", "no connection to any node", "this process did not run for 4.2 s" or "the
+cluster ended the grant early". The current problems of the nodes follow the first three. The result is truncated to _n_
+bytes and always NUL-terminated. It is empty if every renewal was on time. TROUBLESHOOTING.md explains the causes.
 
 *lockd_session_id*() returns the ID shown by *lockctl session ls*, in the form "epoch.group.opened".
 

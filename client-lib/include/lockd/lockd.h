@@ -166,7 +166,7 @@ LOCKD_PUBLIC enum lockd_session_state lockd_session_get_state(struct lockd_sessi
 LOCKD_PUBLIC int64_t lockd_session_remaining_ms(struct lockd_session *session);
 
 /* Declares that the program stops its work when `margin_ms` of the lease remain, at most half of the TTL; 0 restores the
- * default. LOCKD_SIGNAL_LOST fires at that time, and the library replaces a silent connection early enough for it. */
+ * default. LOCKD_SIGNAL_LOST fires at that time, and the library does not delay a reconnection beyond it. */
 LOCKD_PUBLIC enum lockd_status lockd_session_set_margin(struct lockd_session *session, uint32_t margin_ms);
 
 /* Like lockd_last_error(), but describes why the session has expired, or else why its renewal is or last was overdue. */

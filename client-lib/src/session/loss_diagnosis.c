@@ -92,6 +92,10 @@ void lockd__loss_publish(struct lockd_client *client, const char *name, struct l
 	describe(loss, "; lost the lock ", name, client->error, sizeof client->error);
 }
 
+static bool begins_with(const char *text, const char *prefix) {
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
 void lockd_session_last_error(struct lockd_session *session, char *text, size_t n) {
 	char details[LOCKD__REFUSAL_BYTES_MAX] = "";
 	struct lockd__loss loss = {0};
@@ -102,10 +106,14 @@ void lockd_session_last_error(struct lockd_session *session, char *text, size_t 
 			lockd__client_describe_nodes(session->client, details, sizeof details, 0);
 		lockd__client_leave(session->client);
 	}
-	if (text &&
-	    ((loss.cause == no_quorum && strncmp(details, "no quorum", strlen("no quorum")) == 0) ||
-	     (loss.cause == leader_unreached && strncmp(details, leader_unreached, strlen(leader_unreached)) == 0)))
+	if (!text)
+		return;
+	/* The details can begin with the same cause. They can also name a leader although no node has been heard. */
+	if ((loss.cause == no_quorum && begins_with(details, "no quorum")) ||
+	    (loss.cause == leader_unreached && begins_with(details, leader_unreached)))
 		describe((struct lockd__loss){.cause = details, .paused_ds = loss.paused_ds}, "", "", text, n);
-	else if (text)
+	else if (loss.cause == no_connection && begins_with(details, leader_unreached))
+		describe(loss, "", strchr(details, ';'), text, n);
+	else
 		describe(loss, "; ", details, text, n);
 }

@@ -61,6 +61,13 @@ static void test_loss__dropped_packets_are_no_connection(void **unused) {
 	(void)unused;
 	run_with(VIRTUAL_VANISHED, 3000);
 	expect("no connection*");
+	for (int ms = 0; ms < 3000; ms += 100) {
+		char text[512];
+
+		virtual_run(client, 100);
+		lockd_session_last_error(session, text, sizeof text);
+		assert_null(strstr(text, "to the leader"));
+	}
 	run_with(VIRTUAL_VANISHED, TTL_MS);
 	expect("no connection*node1:7600*");
 }
