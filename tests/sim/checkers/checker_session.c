@@ -122,11 +122,11 @@ static sim_usec deadline_of(struct sim *sim, const struct model_session *session
 
 /* The leader answers a keep-alive after what came with it: a lock that was asked back may be given back by then. */
 static void hear_barred(struct sim *sim, struct model_session *session) {
-	if (session->heard_barred == 0 || model_is_barred(&sim->model, session))
+	if (!session->was_heard_barred || model_is_barred(&sim->model, session))
 		return;
 	session->silent_since = session->heard_barred;
 	session->silent_marks = 0;
-	session->heard_barred = 0;
+	session->was_heard_barred = false;
 }
 
 /* The leader may restart the current quarter when it grants the lock to a lease by name. */
@@ -201,17 +201,19 @@ static void begin_anew(struct sim *sim, raft_term term, struct model_session *se
 	session->silent_since = sim->checker_session.counted;
 	session->silent_marks = 0;
 	session->heard_in = term;
-	session->heard_barred = 0;
+	session->was_heard_barred = false;
 }
 
 static void heard(struct sim *sim, raft_term term, uint64_t id) {
 	struct model_session *session = model_find(&sim->model, id);
 	if (!session || session->detached)
 		return;
-	if (model_is_barred(&sim->model, session))
+	if (model_is_barred(&sim->model, session)) {
 		session->heard_barred = sim->checker_session.counted;
-	else
+		session->was_heard_barred = true;
+	} else {
 		begin_anew(sim, term, session);
+	}
 }
 
 static void heard_lease(struct sim *sim, raft_term term, const Client__Request *request) {

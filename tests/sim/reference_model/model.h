@@ -89,7 +89,8 @@ struct model_session {
 	uint32_t marks;        /* quarters of its TTL without a sign of life, as recorded by LATE */
 	uint32_t silent_marks; /* marks when checker_session began to count … */
 	sim_usec silent_since; /* … there, on its own clock */
-	sim_usec heard_barred; /* heard there while it was not to be renewed; counts once it has given back; 0: not */
+	sim_usec heard_barred; /* heard there while it was not to be renewed; counts once it has given back */
+	bool was_heard_barred; /* `heard_barred` is valid; it is 0 at the beginning of a term */
 	uint64_t heard_in;     /* term of the leader that heard its client last */
 	sim_usec keep_until;   /* a successor or the caller of a lease by name relies on it until then */
 	sim_usec promised_until; /* by the replies of the nodes; no EXPIRE may be applied before either time */
