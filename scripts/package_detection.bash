@@ -11,6 +11,7 @@ probe_of() {
 	util-linux) echo program flock ;;
 	man-db) echo program man ;;
 	iproute2) echo program ip ;;
+	nftables) echo program nft ;;
 	iputils-arping) echo program arping ;;
 	e2fsprogs) echo program mkfs.ext4 ;;
 	xz-utils) echo program xz ;;

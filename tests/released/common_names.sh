@@ -32,7 +32,7 @@ upgrade() {
 # expect_principal NODE PRINCIPAL: makes the node the leader, and checks that both users can work.
 expect_principal() {
 	eventually lockctl cluster transfer "$1" || fail "the leadership is not transferred"
-	expect_exit 0 as_zoe old_lockctl lock zoe -- "$bin/cli/lockctl" session ls --json
+	expect_exit 0 as_zoe old_lockctl lock zoe -- env -u LD_LIBRARY_PATH "$bin/cli/lockctl" session ls --json
 	expect_exit 0 jq -e --arg want "$2" 'any(.. | .principal?; . == $want)' <<<"$(cat out)"
 	expect_exit 0 old_lockctl rule set node see
 }

@@ -248,7 +248,8 @@ on 1 lockctl wake nightly
 on 1 bash -c 'exec 3<>/dev/tcp/10.0.0.1/7602; printf "GET /metrics HTTP/1.0\r\n\r\n" >&3; cat <&3'
 while read -r metric; do
 	printed "^# TYPE $metric "
-done < <(grep -oE 'lockd_[a-z_]+' "${documents[0]}" | grep -vx -e lockd_session_open -e 'lockd_gateway_.*' | sort -u)
+done < <(grep -oE 'lockd_[a-z_]+' "${documents[0]}" | grep -vx -e lockd_session_open -e lockd_session_set_margin \
+	-e 'lockd_gateway_.*' | sort -u)
 
 section "Shard and back up"
 block 1 "SHARDING/Add Raft groups.1"
