@@ -431,11 +431,12 @@ static void start_write(struct sim *sim, uint32_t node) {
 	struct disk *disk = sim_disk(sim, node);
 	if (disk->writing || !disk->first || (disk->first->save.install && disk->checkpointing))
 		return;
+	/* Each part would cost another slow sync. P17 and P18 rely on the group commit of the real storage thread. */
+	bool writes_all = sim->plan.stop_drills || (sim->plan.covered && disk->slow_until > sim->now);
 	size_t n = 1;
 	if (!disk->first->save.install) {
 		for (struct disk_save *save = disk->first->next; save && !save->save.install; save = save->next) {
-			/* In a drill, a slow disk must keep up with the load, as a real one does by group commit. */
-			if (!sim->plan.stop_drills && prng_chance(&disk->prng, 100000))
+			if (!writes_all && prng_chance(&disk->prng, 100000))
 				break;
 			n++;
 		}
