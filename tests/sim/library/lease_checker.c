@@ -313,10 +313,11 @@ void lease_checker_updated(const struct lease_call *call, const struct lockd_lea
 	note_updated(call, change);
 }
 
+/* The library does not know of the copies that socket.c sends. If one overtakes the release, NOT_HOLDER is correct. */
 void lease_checker_released(const struct lease_call *call, bool repeated) {
 	const struct named_lease *lease = call->lease;
-	bool may_have_ended =
-		repeated || lease->valid_until <= sim_of(call)->now || is_revoked(library_of(call), lease, true);
+	bool may_have_ended = repeated || call->program->process.release_copied_at >= call->begun ||
+			      lease->valid_until <= sim_of(call)->now || is_revoked(library_of(call), lease, true);
 
 	checker_status(call->program, "lease_release", call->status,
 		       STATUS_NO_REPLY | (may_have_ended ? statuses_of_ended(call) : 0));

@@ -33,6 +33,8 @@ struct process {
 	uint32_t refusals;     /* its sockets answer this many further lease requests and reads with BUSY */
 	uint32_t busy_replies; /* after the faults have ended, including those */
 
+	sim_usec release_copied_at; /* when a socket last copied the release of a lease by name */
+
 	struct lockd_client *client; /* NULL unless it is open */
 	bool locked;                 /* the client's mutex */
 	bool peeking;                /* in process_peek_signal() */

@@ -130,6 +130,8 @@ static void delay_copy(const struct lockd__socket *socket, const struct frame *f
 		*copy = (struct delayed_copy){.connection = socket->id, .id = ~frame->id, .n = frame->body_bytes};
 		memcpy(copy->body, frame->body, copy->n);
 		queue_push(&sim->queue, sim->now + prng_range(&process->prng, 1, COPY_DELAY_US_MAX), send_copy, copy);
+		if (request->lease->action == COMMAND__LEASE__ACTION__RELEASE)
+			process->release_copied_at = sim->now;
 	}
 	client__request__free_unpacked(request, NULL);
 }
