@@ -431,7 +431,7 @@ static void start_write(struct sim *sim, uint32_t node) {
 	struct disk *disk = sim_disk(sim, node);
 	if (disk->writing || !disk->first || (disk->first->save.install && disk->checkpointing))
 		return;
-	/* Each part would cost another slow sync. P17 and P18 rely on the group commit of the real storage thread. */
+	/* The real storage thread commits all waiting saves with one sync. With a slow disk, P17 and P18 rely on that. */
 	bool writes_all = sim->plan.stop_drills || (sim->plan.covered && disk->slow_until > sim->now);
 	size_t n = 1;
 	if (!disk->first->save.install) {

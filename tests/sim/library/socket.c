@@ -172,8 +172,8 @@ static sim_usec draw_stall_end(struct process *process) {
 	return MIN(sim->now + prng_range(&process->prng, 1, limit), MAX(sim->now, sim->plan.chaos));
 }
 
-/* The kernel goes on retransmitting after close(), so the output of a stalled socket can arrive after the library has
- * repeated it elsewhere. */
+/* The real driver discards unsent output, but a proxy can deliver what it has already received. The output of a stalled
+ * socket can therefore arrive after the library has repeated it elsewhere. */
 static void close_stalled(struct lockd__socket *socket) {
 	struct process *process = socket->process;
 
