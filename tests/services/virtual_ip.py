@@ -78,7 +78,7 @@ def await_standby():
     eventually(lambda: [waiter["value"] for waiter in show("web/vip").get("waiters", [])] == [new.name], "no standby")
 
 
-def fail_over(fault, command, limit_ms=16000):
+def fail_over(fault, command, limit_ms=21000):
     global old, new
     await_standby()
     began = time.monotonic()
@@ -136,12 +136,12 @@ def test_planned():
 
 def test_faults():
     with candidates(candidate):
-        survive_faults(16000)
+        survive_faults(21000)
         fail_over("the death of the script", "pkill -KILL -f '^virtual-ip'", 2000)
         fail_over("the death of the watchdog", "pkill -KILL -o -x lockctl-guard")
-        fail_over("a freeze of the script", "pkill -STOP -f '^virtual-ip'")
+        fail_over("a freeze of the script", "pkill -STOP -f '^virtual-ip'", 16000)
         # Without a restart, no cleanup runs. In the second round, the last refresh is close to the end of the lease.
-        for delay in 0, 9:
+        for delay in 0, 14:
             fail_over("the death of lockctl and its watchdog",
                       f"touch off; pkill -STOP lockctl; sleep {delay}; pkill -KILL lockctl")
             assert not new.has_process("python3"), "the service survives"
@@ -155,14 +155,14 @@ def test_keepalived():
         host.run(f"mount -t tmpfs -o mode=755 tmpfs /etc/keepalived; mount -t tmpfs tmpfs /etc/sysctl.d\n{configure}")
         host.start(keepalived, "-keepalived")
     with candidates(keepalived_candidate):
-        survive_faults(20000)
-        fail_over("a recall", recall)
-        fail_over("SIGTERM", "pkill -x lockctl")
+        survive_faults(25000)
+        fail_over("a recall", recall, 16000)
+        fail_over("SIGTERM", "pkill -x lockctl", 16000)
         time.sleep(2)  # the first successful health check ends the start period
         fail_over("the stop of keepalived", "kill $(cat /run/keepalived.pid)", 20000)
         new.start(keepalived, "-keepalived")
         old.run("pkill -STOP -x keepalived; pkill -KILL -x keepalived")
-        fail_over("the death of keepalived and a recall", recall)
+        fail_over("the death of keepalived and a recall", recall, 16000)
 
 
 run(install)
