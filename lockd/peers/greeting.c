@@ -47,14 +47,14 @@ static void take_relayed_addresses(struct peers *peers, const struct link *link,
 	}
 }
 
-/* Whether this link replaces an outbound one because of a silence, and the peer's own connection is still silent. An
- * uninitialized peer has nothing to send. */
+/* Whether this link replaces an outbound one because of a silence, and the peer's own connection is still silent, or
+ * has had a reset that the peer may have missed. An uninitialized peer has nothing to send. */
 static bool is_unheard(const struct peers *peers, const struct link *link) {
 	const struct peer *peer = link->peer;
 
 	return link->purpose == PEER_PURPOSE_RAFT && peer->outbound && !peer->reachable && !peer->hello.blank &&
-	       peer->inbound &&
-	       connection_received_at(peer->inbound->connection) + PEERS_SILENCE_MS_MAX * 1000 <= peers->now;
+	       (!peer->inbound ||
+		connection_received_at(peer->inbound->connection) + PEERS_SILENCE_MS_MAX * 1000 <= peers->now);
 }
 
 void greeting_begin(struct peers *peers, struct link *link) {
@@ -462,7 +462,8 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 		return;
 	}
 	memset(peers->refused_with, 0, sizeof peers->refused_with);
-	peer->muted_until = is_unheard(peers, link) ? peers_after_ms(peers, PEERS_MUTE_MS_MAX) : 0;
+	/* A peer without a connection may be unable to dial this node, and must still get its messages. */
+	peer->muted_until = peer->inbound && is_unheard(peers, link) ? peers_after_ms(peers, PEERS_MUTE_MS_MAX) : 0;
 	if (peer->outbound)
 		link_replace(peers, peer->outbound);
 	link->kind = LINK_OUTBOUND;
