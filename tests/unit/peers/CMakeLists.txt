@@ -3,6 +3,10 @@ foreach(unit announced_address hello snapshot_receive succession)
   unit_test(peers-${unit} test_${unit}.c LIBS peers PkgConfig::XXHASH)
 endforeach()
 unit_test(peers-leader_probe test_leader_probe.c ../net/fake_resolver.c LIBS peers ${CMAKE_DL_LIBS})
+# The fakes take the place of the libraries' own connections and node.
+unit_test(peers-peers test_peers.c fake_network.c peers_stubs.c LIBS peers)
+target_link_options(test-peers-peers PRIVATE -Wl,--wrap=getrandom)
+target_compile_options(test-peers-peers PRIVATE $<$<CONFIG:Debug>:-O1>) # It runs for longer than it compiles.
 
 # These tests link only the listed files, and provide fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
@@ -25,6 +29,6 @@ unit_test(peers-peer_snapshots test_peer_snapshots.c ${peers}/peer_snapshots.c $
           ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c
           LIBS raft api PkgConfig::XXHASH)
 
-foreach(unit founding hello leader_probe peer_snapshots peer_table snapshot_receive succession urgent)
+foreach(unit founding hello leader_probe peer_snapshots peer_table peers snapshot_receive succession urgent)
   target_compile_definitions(test-peers-${unit} PRIVATE _GNU_SOURCE)
 endforeach()
