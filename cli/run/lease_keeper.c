@@ -53,7 +53,7 @@ bool lease_keeper_collect(struct lease_keeper *keeper) {
 
 int64_t lease_keeper_step(struct lease_keeper *keeper) {
 	bool idle = lease_keeper_collect(keeper);
-	int64_t interval_ms = keeper->ttl_ms / 5 < INTERVAL_MS_MAX ? keeper->ttl_ms / 5 : INTERVAL_MS_MAX;
+	int64_t interval_ms = keeper->ttl_ms / 6 < INTERVAL_MS_MAX ? keeper->ttl_ms / 6 : INTERVAL_MS_MAX;
 	int64_t now_ms = clock_ms();
 
 	keeper->paused_ms = keeper->step_due_ms ? now_ms - keeper->step_due_ms : 0;
