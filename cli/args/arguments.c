@@ -640,7 +640,7 @@ static int take_cleanup(struct parse *parse) {
 
 	if (r || !arguments->cleanup)
 		return r;
-	arguments->cleanup_margin_ms = arguments->ttl_ms / 10;
+	arguments->cleanup_margin_ms = arguments_default_cleanup_margin_ms(arguments->ttl_ms);
 	r = take_duration(parse, OPTION_CLEANUP_MARGIN, 0, INT_MAX, &arguments->cleanup_margin_ms);
 	if (r == 0 && arguments->cleanup_margin_ms > arguments->ttl_ms / 2 - arguments->kill_after_ms)
 		return usage(arguments->verb, "--cleanup-margin and --kill-after together exceed half of the TTL; "

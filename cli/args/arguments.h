@@ -107,4 +107,8 @@ static inline bool arguments_given(const struct arguments *arguments, enum optio
 
 int arguments_default_kill_after_ms(int ttl_ms);
 
+static inline int arguments_default_cleanup_margin_ms(int ttl_ms) {
+	return ttl_ms / 10;
+}
+
 #endif

@@ -291,7 +291,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
 		.takes_command = true,
-		.options = {OPTIONS_COMMON, OPTIONS_STOPPING, [OPTION_REQUEST_ID] = true},
+		.options = {OPTIONS_COMMON, OPTIONS_STOPPING, [OPTION_REQUEST_ID] = true, [OPTION_QUIET] = true},
 		.summary = "keep renewing a lease while a command runs",
 		.description = "COMMAND is required. If the lease is lost, revoked or recalled, lockctl stops\n"
 			       "the command and exits with status 79. Otherwise it exits with the command's\n"
@@ -299,6 +299,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl lease run deploy \"$token\" -- make deploy\n",
+		.overrides = OVERRIDES({OPTION_QUIET, "do not warn if the TTL is too short for --kill-after"}),
 		.run = verb_lease_run,
 	},
 	{

@@ -693,6 +693,7 @@ static int run_in_session(struct hold *hold) {
 
 	hold->ttl_ms = (int)lockd_session_ttl_ms(hold->session);
 	lease_declare_margin(hold->session, hold->arguments, hold->ttl_ms);
+	lease_check_margin(hold->arguments, hold->ttl_ms);
 	if (arguments_given(hold->arguments, OPTION_NOTIFY))
 		notice_begin(&hold->notice, hold->client);
 	hold->plain = false; /* the cluster may have been upgraded */

@@ -131,6 +131,33 @@ void lease_declare_margin(struct lockd_session *session, const struct arguments 
 	(void)lockd_session_set_margin(session, margin_ms > 0 ? (uint32_t)margin_ms : 1);
 }
 
+/* The condition of P17. When a disturbance begins, 0.65 TTL remain of the lease. The recovery needs 4.5 s of them. */
+static bool has_spare_time(const struct arguments *arguments, int ttl_ms, int cleanup_margin_ms) {
+	return (int64_t)ttl_ms * 65 / 100 - kill_after_ms(arguments, ttl_ms) - cleanup_margin_ms >= 4500;
+}
+
+void lease_check_margin(const struct arguments *arguments, int ttl_ms) {
+	static bool has_warned;
+	const bool cleanup_grows = arguments->cleanup && !arguments_given(arguments, OPTION_CLEANUP_MARGIN);
+	int needed_ms = ttl_ms - ttl_ms % 1000, cleanup_ms = arguments->cleanup_margin_ms;
+
+	/* A TTL below the default is a deliberate choice of a fast failover. */
+	if (has_warned || arguments_given(arguments, OPTION_QUIET) || ttl_ms < ARGUMENT_TTL_MS_DEFAULT ||
+	    has_spare_time(arguments, ttl_ms, cleanup_ms))
+		return;
+	do {
+		needed_ms += 1000;
+		if (cleanup_grows)
+			cleanup_ms = arguments_default_cleanup_margin_ms(needed_ms);
+	} while (!has_spare_time(arguments, needed_ms, cleanup_ms));
+	has_warned = true;
+	report("%s: %s: warning: %s too little of the TTL, so a node failure or a short outage can stop this holder; "
+	       "acquire the lock with --ttl %ds or more",
+	       arguments->verb->name, arguments->operands[0],
+	       arguments->cleanup ? "--kill-after and --cleanup-margin leave" : "--kill-after leaves",
+	       needed_ms / 1000);
+}
+
 void lease_begin(struct lease *lease, const struct arguments *arguments, int ttl_ms) {
 	const int64_t now_ms = clock_ms();
 

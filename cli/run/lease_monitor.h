@@ -31,6 +31,9 @@ struct lease {
 /* Tells the library how long before the end of the lease the work will be stopped. */
 void lease_declare_margin(struct lockd_session *session, const struct arguments *arguments, int ttl_ms);
 
+/* Warns, at most once per process, if the margins leave too little of this TTL for guarantee P17. */
+void lease_check_margin(const struct arguments *arguments, int ttl_ms);
+
 /* Sets up the ladder. Call it just before the work begins. */
 void lease_begin(struct lease *lease, const struct arguments *arguments, int ttl_ms);
 

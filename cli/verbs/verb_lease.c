@@ -506,6 +506,7 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 		       keeper->name);
 		return EXIT_UNREACHABLE;
 	}
+	lease_check_margin(arguments, (int)keeper->ttl_ms);
 	lease_begin(&lease, arguments, (int)keeper->ttl_ms);
 	r = job_run(&job, &lock);
 	job_end(&job);

@@ -278,8 +278,8 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 
 *lease run* _NAME_ _TOKEN_ -- _COMMAND_...
 	Renews the lease, runs the command, and keeps renewing until the command exits. The lease then stays held for
-	its TTL. Signals, *--kill-after*, *--kill-mode*, *--signal* and the exit status are the same as for *lock*; see
-	*RUNNING A COMMAND*.
+	its TTL. Signals, *--kill-after*, *--kill-mode*, *--signal*, *-q* and the exit status are the same as for
+	*lock*; see *RUNNING A COMMAND*.
 	*LOCKD_SESSION* and *LOCKD_CONTROL* are empty, and the command changes the value with *lease renew --value*.
 
 	If the lease has ended, or was revoked or recalled (also by *--max-hold*), *lockctl* stops the command, or does
@@ -843,7 +843,8 @@ See also *ENVIRONMENT* and *FILES*.
 	The exit status to use if the lock is not acquired, from 0 to 255. The default is 75.
 
 *-q*, *--quiet*
-	Print no message during the wait, or if the lock is not acquired. Other errors are still reported.
+	Print no message during the wait, or if the lock is not acquired, and no warning about the margins (see *Lease
+	expiry*). Other errors are still reported.
 
 *--kill-after* _DURATION_
 	The time between SIGTERM and SIGKILL when *lockctl* stops the command, at most a third of the TTL. It is also
@@ -1186,6 +1187,10 @@ the command. If the cluster stops responding, *lockctl* takes these steps:
 
 These steps stop the command before the cluster can grant the lock to another client. Once SIGTERM has been sent, the
 exit status is 79, even if a later renewal succeeds.
+
+The _spare time_ is 0.65 times the TTL, less *--kill-after* and any *--cleanup-margin*. The command survives a node
+failure or a network outage of 3s if the spare time is at least 4.5s, as with the defaults. With less, and a TTL of at
+least 10s, *lockctl* warns once and names a sufficient TTL.
 
 If the lease has already expired when *lockctl* runs again, as after a pause of the machine, the command receives only
 SIGKILL. An orderly stop could write old data over that of the next holder. Until the signal arrives, only fencing

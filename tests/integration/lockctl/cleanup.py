@@ -93,6 +93,14 @@ def test_signal_waits_for_the_cleanup_at_startup():
     assert holder.lines("done") and not holder.lines("ran")
 
 
+def test_short_ttl_is_reported_in_the_first_term_only():
+    holder = Lockctl("campaign", "margin", "a", "--forever", "--cleanup=true", script="note terms; idle")
+    holder.await_lines("terms")
+    cluster.lockctl("recall", "margin")
+    holder.await_lines("terms", 2)
+    assert holder.errors().count("--ttl 13s or more") == 1, holder.errors()
+
+
 def test_failure_at_startup():
     once = Lockctl("campaign", "startup", "a", "--cleanup=false", script="note ran")
     once.expect_exit(70)

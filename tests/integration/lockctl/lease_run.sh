@@ -42,6 +42,16 @@ expect_exit 64 "$lockctl" lease run job "$token" -- "$lockctl" set-value new
 expect_text "$folder/err" 'lease renew .* --value'
 expect_exit 79 "$lockctl" lease run job "$((token + 1))" -- touch "$folder/ran"
 
+# The warning about the margin depends on the TTL that the cluster reports.
+margin_token=$("$lockctl" lease acquire margin --ttl 14s) || fail "no lease on margin"
+expect_exit 0 "$lockctl" lease run margin "$margin_token" --kill-after 4601ms -- true
+expect_text "$folder/err" 'warning: --kill-after leaves too little .* --ttl 15s or more'
+for options in --kill-after=4600ms '--kill-after=4601ms --quiet'; do
+	# shellcheck disable=SC2086 # several options
+	expect_exit 0 "$lockctl" lease run margin "$margin_token" $options -- true
+	! grep warning "$folder/err" || fail "a warning with $options"
+done
+
 # A recall or revocation stops the step, and keeps later steps from starting.
 start job "touch $folder/terminated; exit" --kill-after 3m
 expect_exit 0 "$lockctl" recall job

@@ -388,6 +388,36 @@ static void test_verb_lock__tells_the_library_when_it_stops_the_command(void **s
 	unsetenv("FAKE_LOG_MARGIN");
 }
 
+#define MARGIN_WARNING(verb, cause, ttl)                                                                               \
+	"lockctl: " verb ": a: warning: --kill-after " cause " too little of the TTL, so a node failure or a short "   \
+	"outage can stop this holder; acquire the lock with --ttl " ttl " or more\n"
+#define KILL_AFTER_WARNING(ttl) MARGIN_WARNING("lock", "leaves", ttl)
+#define CLEANUP_WARNING(ttl) MARGIN_WARNING("campaign", "and --cleanup-margin leave", ttl)
+
+static void test_verb_lock__warns_if_the_margins_leave_too_little_spare_time(void **state) {
+	static const char *const cases[][2] = {
+		{"lock a -- true", ""},
+		{"lock a --ttl 24h -- true", ""},
+		{"lock a --kill-after 2001ms -- true", KILL_AFTER_WARNING("11s")},
+		{"lock a --kill-after 2001ms --quiet -- true", ""},
+		{"lock a --ttl 9999ms --kill-after 3s -- true", ""},
+		{"lock a --ttl 11500ms --kill-after 3300ms -- true", KILL_AFTER_WARNING("12s")},
+		{"lock a --ttl 12s --kill-after 3300ms -- true", ""},
+		{"lock a --ttl 12s --kill-after 3301ms -- true", KILL_AFTER_WARNING("13s")},
+		/* Both default margins grow with the TTL. */
+		{"campaign a me --cleanup true -- true", CLEANUP_WARNING("13s")},
+		{"campaign a me --cleanup true --ttl 12s -- true", CLEANUP_WARNING("13s")},
+		{"campaign a me --cleanup true --ttl 13s -- true", ""},
+		{"campaign a me --cleanup true --kill-after 3s -- true", CLEANUP_WARNING("14s")},
+		{"campaign a me --cleanup true --kill-after 3s --cleanup-margin 300ms -- true", CLEANUP_WARNING("12s")},
+		{"campaign a me --cleanup true --kill-after 1s -- true", ""},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+		expect(cases[i][0], 0, "", cases[i][1]);
+}
+
 static void test_verb_lock__jeopardy_warns_and_stops_nothing(void **state) {
 	struct process process;
 	char line[256] = "", *ready;
@@ -444,8 +474,7 @@ static void test_verb_lock__lost_lease_kills_other_sessions(void **state) {
 static void test_verb_lock__stops_the_command_before_the_lease_ends(void **state) {
 	(void)state;
 	/* Less is left than the ladder needs: it starts at once, with most of the lease still to run. */
-	expect("lock deploy --kill-after 3s -- sh -c 'trap \"exit 0\" TERM; echo JEOPARDY 2900 >$FAKE_FIFO; while :; "
-	       "do :; "
+	expect("lock deploy --ttl 15s -- sh -c 'trap \"exit 0\" TERM; echo JEOPARDY 2900 >$FAKE_FIFO; while :; do :; "
 	       "done'",
 	       EXIT_LEASE_LOST, "", "lockctl: lock: deploy: the lease is about to expire: stopping sh\n");
 }
@@ -589,6 +618,7 @@ int main(void) {
 		TEST(killed_it_takes_the_command_along),
 		TEST(stopped_it_does_not_let_the_command_outlive_the_lease),
 		TEST(tells_the_library_when_it_stops_the_command),
+		TEST(warns_if_the_margins_leave_too_little_spare_time),
 		TEST(jeopardy_warns_and_stops_nothing),
 		TEST(lost_lease_stops_the_command),
 		TEST(lost_lease_kills_a_command_that_does_not_stop),
