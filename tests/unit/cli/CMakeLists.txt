@@ -20,6 +20,8 @@ endforeach()
 
 lockd_test(unit.cli-manual-conf quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_conf.sh $<TARGET_FILE:lockd>
            ${PROJECT_SOURCE_DIR}/docs/man/lockd.conf.5.scd)
+lockd_test(unit.cli-manual-margins quick NEEDS lockctl-fake COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_margins.sh
+           $<TARGET_FILE:lockctl-fake> ${PROJECT_SOURCE_DIR})
 
 cli_test(help)
 cli_test(switchover)
