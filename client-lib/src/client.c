@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
-#include "client-lib/src/rpc/link_probe.h"
+#include "client-lib/src/transport/race.h"
 #include "client-lib/src/session/deadline.h"
 #include "client-lib/src/session/drain.h"
 
@@ -63,6 +63,7 @@ static int64_t tick_closing(struct lockd_client *client, int64_t now_us) {
 	if (client->requests == 0)
 		return LOCKD__NEVER;
 	next_us = lockd__endpoint_tick(client, now_us);
+	next_us = earlier(next_us, lockd__race_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_flush(client, now_us));
 	return earlier(next_us, lockd__leader_tick(client, now_us));
 }
@@ -79,6 +80,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__idle_sessions_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
+	next_us = earlier(next_us, lockd__race_tick(client, now_us));
 	next_us = earlier(next_us, lockd__link_probe_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
 	next_us = earlier(next_us, lockd__leases_tick(client, now_us));
@@ -104,8 +106,10 @@ static bool take_hello_reply(struct lockd_client *client, struct lockd__connecti
 
 	if (!hello || id != 0)
 		return false;
-	if (connection->endpoint == &client->probe)
+	if (connection->purpose == LOCKD__PROBE)
 		lockd__link_probe_answered(client, hello);
+	else if (connection->purpose == LOCKD__RACER)
+		lockd__race_answered(connection, hello);
 	else if (connection->endpoint->greeted)
 		lockd__endpoint_news(client, connection->endpoint, hello);
 	else
@@ -160,7 +164,7 @@ static void take_event(struct lockd_client *client, uint64_t id, const Client__E
 void lockd__client_frame(struct lockd_client *client, struct lockd__connection *connection, uint8_t type, uint64_t id,
 			 const uint8_t *body, size_t body_bytes) {
 	ProtobufCAllocator *allocator = &client->arena.allocator;
-	bool greeted = connection->endpoint->greeted;
+	bool greeted = connection->endpoint->greeted && connection->purpose == LOCKD__OWN;
 	Client__Reply *reply;
 	Client__Event *event;
 
@@ -170,7 +174,9 @@ void lockd__client_frame(struct lockd_client *client, struct lockd__connection *
 	}
 	if (type == FRAME_HELLO_REPLY && take_hello_reply(client, connection, id, body, body_bytes))
 		return;
-	if (type == FRAME_REPLY && greeted && (reply = client__reply__unpack(allocator, body_bytes, body)))
+	if (type == FRAME_REPLY && connection->purpose == LOCKD__PROBE && client->probe.questions > 0)
+		lockd__link_probe_replied(client);
+	else if (type == FRAME_REPLY && greeted && (reply = client__reply__unpack(allocator, body_bytes, body)))
 		take_reply(client, connection, id, reply, body, body_bytes);
 	else if (type == FRAME_EVENT && greeted && (event = client__event__unpack(allocator, body_bytes, body)))
 		take_event(client, id, event);
@@ -296,7 +302,7 @@ static void free_what_is_left(struct lockd_client *client) {
 }
 
 void lockd_close(struct lockd_client *client) {
-	struct lockd__connection *connection, *next;
+	struct lockd__connection *connection;
 	struct lockd_session *session;
 	int64_t deadline_us;
 
@@ -321,7 +327,7 @@ void lockd_close(struct lockd_client *client) {
 	while (client->callers > 0)
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	lockd__drain_finish(client, deadline_us);
-	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next)
+	while ((connection = TAILQ_FIRST(&client->connections)))
 		lockd__connection_fail(connection, "the handle was closed");
 	if (client->polled)
 		lockd__callbacks_complete(client, NULL);

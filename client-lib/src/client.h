@@ -8,6 +8,7 @@
 #include "client-lib/src/base/driver.h"
 #include "client-lib/src/transport/endpoint.h"
 #include "client-lib/src/rpc/group.h"
+#include "client-lib/src/rpc/link_probe.h"
 #include "client-lib/src/rpc/nowait.h"
 #include "client-lib/src/session/cooldown_release.h"
 #include "client-lib/src/session/idle_sessions.h"
@@ -67,7 +68,7 @@ struct lockd_client {
 	bool settled; /* a leader of it was found: from here on it stays that one */
 	int64_t foreign_us; /* when an endpoint was found `foreign` with no leader here; reset to 0 by a leader */
 	struct lockd__endpoint endpoints[LOCKD__ENDPOINTS_MAX];
-	struct lockd__endpoint probe;         /* see rpc/link_probe.h */
+	struct lockd__link_probe probe;
 	uint32_t members[LOCKD__MEMBERS_MAX]; /* as the leader last named them */
 	size_t n_members;                     /* 0: not known */
 	struct lockd__connections connections;

@@ -44,7 +44,7 @@ static void resolve(struct lockd__connector *connector) {
 	(void)snprintf(host, sizeof host, "%.*s", (int)(strrchr(address, ':') - address) - 2 * bracket,
 		       address + bracket);
 	lookup_last_good(host, &answer);
-	address_queue_init(&connector->queue, &answer, connector->connection->endpoint->first_address, NULL);
+	address_queue_init(&connector->queue, &answer, connector->connection->first_address, NULL);
 	connector->wait_end_us = lockd__clock_us() + ADDRESS_QUEUE_WAIT_MS * 1000;
 	r = lookup_begin(&connector->lookup, host, on_resolved, connector, &answer);
 	connector->resolving = r == 0;

@@ -167,11 +167,18 @@ void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *c
 	}
 }
 
-bool lockd__leader_concerns(const struct lockd_client *client, const struct lockd__connection *connection) {
+bool lockd__leader_leads_any(const struct lockd_client *client, uint32_t node) {
 	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.asked == connection || group->leader.node == connection->endpoint->node)
+		if (group->leader.node == node)
 			return true;
 	return false;
+}
+
+bool lockd__leader_concerns(const struct lockd_client *client, const struct lockd__connection *connection) {
+	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		if (group->leader.asked == connection)
+			return true;
+	return lockd__leader_leads_any(client, connection->endpoint->node);
 }
 
 static struct lockd__group *find_asking(struct lockd_client *client, uint64_t frame_id) {
@@ -205,16 +212,12 @@ bool lockd__leader_answered(struct lockd_client *client, struct lockd__connectio
 	return true;
 }
 
-static bool owes_answer(const struct lockd__connection *connection) {
-	return connection->asked_us > connection->heard_us;
-}
-
 void lockd__leader_send_question(const struct lockd__group *group, struct lockd__connection *connection,
 				 uint64_t frame_id, int64_t now_us) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__Status status = CLIENT__STATUS__INIT;
 
-	if (!owes_answer(connection))
+	if (!lockd__connection_owes_answer(connection))
 		connection->asked_us = now_us;
 	request.group = lockd__group_on_wire(group);
 	request.body_case = CLIENT__REQUEST__BODY_STATUS;
@@ -241,7 +244,7 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 		if (!endpoint->used || !endpoint->greeted || (leader->doubted && endpoint->node == leader->node))
 			continue;
 		/* Behind a load balancer this can be the only connection, and a new one can reach another node. */
-		if (leader->node == 0 && owes_answer(endpoint->connection) &&
+		if (leader->node == 0 && lockd__connection_owes_answer(endpoint->connection) &&
 		    now_us - endpoint->connection->asked_us >= SILENT_US) {
 			set_aside(endpoint->connection, LOCKD__FAILURE_OTHER);
 			continue;
@@ -269,7 +272,7 @@ static bool is_overdue(const struct lockd__group *group, int64_t now_us) {
 	const struct lockd__keepalive *keepalive = first_keepalive(group);
 	struct lockd__request *request;
 
-	if (owes_answer(connection) && now_us - connection->asked_us > OVERDUE_US)
+	if (lockd__connection_owes_answer(connection) && now_us - connection->asked_us > OVERDUE_US)
 		return true;
 	if (keepalive && now_us - keepalive->sent_us > OVERDUE_US)
 		return true;
@@ -289,7 +292,7 @@ static void probe(const struct lockd__group *group, struct lockd__connection *co
 		  enum lockd__failure failure, int64_t now_us) {
 	if (now_us - connection->asked_us < SILENT_US)
 		return;
-	if (owes_answer(connection))
+	if (lockd__connection_owes_answer(connection))
 		set_aside(connection, failure);
 	else
 		lockd__leader_send_question(group, connection, group->client->next_frame_id++, now_us);
@@ -374,7 +377,7 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 		return tick_leaderless(group, now_us);
 	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group)) {
 		/* check() no longer runs, and a doubt would keep the client dialling the nodes that have left. */
-		leader->doubted = leader->doubted && owes_answer(lockd__leader_connection(group));
+		leader->doubted = leader->doubted && lockd__connection_owes_answer(lockd__leader_connection(group));
 		/* A client with sessions ticks regularly. Any other stays watched until check_us, so that consecutive
 		 * calls do not each wake the I/O thread. */
 		if (!RB_EMPTY(&group->client->sessions))

@@ -10,7 +10,11 @@ enum {
 	/* The direct attempt may have failed only because the node was still starting. The delay lets the requests that
 	 * waited for the connection finish. */
 	FIRST_PROBE_US = 200 * 1000,
-	PROBE_US = 5 * 1000 * 1000, /* the interval of further probes, and the timeout of each */
+	PROBE_US = 5 * 1000 * 1000, /* the interval of further probes */
+	/* Even a link that loses 20% of its packets rarely passes this many round trips without a retransmission. */
+	QUESTIONS = 8,
+	/* An answer is prompt within two round trips and this time, which is less than TCP needs for a retransmission. */
+	SLACK_US = 100 * 1000,
 };
 
 /* A Unix socket determines the client's principal. A node that advertises a load balancer has no other address. */
@@ -26,7 +30,8 @@ static int64_t due_us(const struct lockd__endpoint *endpoint) {
 }
 
 int64_t lockd__link_probe_tick(struct lockd_client *client, int64_t now_us) {
-	struct lockd__endpoint *probe = &client->probe, *next = NULL;
+	struct lockd__link_probe *probe = &client->probe;
+	struct lockd__endpoint *next = NULL;
 
 	if (probe->connection && probe->connection->greet_by_us <= now_us)
 		lockd__connection_fail(probe->connection, "no answer");
@@ -39,10 +44,32 @@ int64_t lockd__link_probe_tick(struct lockd_client *client, int64_t now_us) {
 		return next ? due_us(next) : LOCKD__NEVER;
 
 	next->probed_us = now_us;
-	memcpy(probe->address, next->address, sizeof probe->address);
-	probe->first_address = next->rotation++;
-	probe->connection = lockd__connection_dial(client, probe, due_us(next));
+	probe->questions = 0;
+	probe->connection = lockd__connection_dial(client, next, LOCKD__PROBE, next, next->rotation++);
 	return due_us(next);
+}
+
+static void ask(struct lockd_client *client) {
+	struct lockd__connection *direct = client->probe.connection;
+	const int64_t now_us = lockd__clock_us();
+
+	client->probe.questions++;
+	direct->greet_by_us = now_us + 2 * direct->endpoint->round_trip_us + SLACK_US;
+	lockd__leader_send_question(&client->groups[0], direct, client->next_frame_id++, now_us);
+	lockd__client_kick(client);
+}
+
+/* The greeting of this connection is outdated by now, so the next probe follows at once and replaces the proxied one. */
+void lockd__link_probe_replied(struct lockd_client *client) {
+	struct lockd__connection *direct = client->probe.connection;
+
+	if (client->probe.questions < QUESTIONS) {
+		ask(client);
+		return;
+	}
+	direct->endpoint->suspect = false;
+	direct->endpoint->probed_us = 0;
+	lockd__connection_fail(direct, "the link works");
 }
 
 /* Closing the connection would end a backup, and could leave an outcome unknown. */
@@ -58,21 +85,21 @@ static bool is_needed(struct lockd_client *client, const struct lockd__endpoint 
 }
 
 void lockd__link_probe_answered(struct lockd_client *client, const Client__HelloReply *reply) {
-	struct lockd__endpoint *endpoint = lockd__endpoint_of_node(client, reply->node);
 	struct lockd__connection *direct = client->probe.connection;
+	struct lockd__endpoint *endpoint = direct->endpoint;
 
-	if (reply->status != LOCKD_OK || client->closing || !endpoint || !can_become_direct(endpoint) ||
-	    endpoint->process != reply->process || strcmp(endpoint->address, client->probe.address) != 0 ||
-	    is_needed(client, endpoint)) {
+	if (client->probe.questions > 0) /* news */
+		return;
+	if (reply->status != LOCKD_OK || client->closing || !can_become_direct(endpoint) ||
+	    endpoint->node != reply->node || endpoint->process != reply->process ||
+	    strcmp(endpoint->address, direct->address) != 0 || is_needed(client, endpoint)) {
 		lockd__connection_fail(direct, "the proxied connection stays in use");
 		return;
 	}
-	lockd__connection_fail_as(endpoint->connection, LOCKD__FAILURE_REPLACED, "replaced by a direct connection");
+	if (endpoint->suspect) {
+		ask(client);
+		return;
+	}
 	client->probe.connection = NULL;
-	direct->endpoint = endpoint;
-	endpoint->connection = direct;
-	endpoint->through[0] = '\0';
-	endpoint->proxied_attempts = 0;
-	endpoint->timed_out = false;
-	lockd__endpoint_greet(client, endpoint, reply);
+	lockd__endpoint_adopt(direct, reply);
 }

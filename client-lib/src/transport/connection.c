@@ -3,6 +3,7 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/transport/pacing.h"
+#include "client-lib/src/transport/race.h"
 #include "client-lib/src/transport/silence.h"
 
 #include "api/frame.h"
@@ -141,8 +142,7 @@ static void say_hello(struct lockd__connection *connection) {
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
 	hello.status_max = LOCKD_MOVED;
 	hello.follows = true;
-	if (connection->endpoint->through[0])
-		hello.toward = connection->endpoint->node;
+	hello.toward = connection->toward;
 	if (client->settled)
 		hello.incarnation = (ProtobufCBinaryData){.len = LIMIT_UUID_BYTES, .data = client->incarnation};
 	lockd__connection_send(connection, FRAME_HELLO, 0, &hello.base);
@@ -182,8 +182,11 @@ void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd_
 	connection->endpoint = NULL;
 	TAILQ_REMOVE(&client->connections, connection, link);
 	lockd__driver_disconnect(connection);
-	if (endpoint == &client->probe) {
-		endpoint->connection = NULL;
+	if (connection->purpose != LOCKD__OWN) {
+		if (connection->purpose == LOCKD__PROBE)
+			client->probe.connection = NULL;
+		else if (failure != LOCKD__FAILURE_REPLACED)
+			lockd__race_failed(client, endpoint);
 		lockd__client_kick(client);
 		return;
 	}
@@ -205,21 +208,38 @@ void lockd__connection_renew(struct lockd__connection *connection) {
 }
 
 struct lockd__connection *lockd__connection_dial(struct lockd_client *client, struct lockd__endpoint *endpoint,
-						 int64_t greet_by_us) {
+						 enum lockd__purpose purpose, const struct lockd__endpoint *way,
+						 unsigned first_address) {
 	struct lockd__connection *connection = calloc(1, sizeof *connection);
 
 	if (!connection)
 		return NULL;
 	connection->client = client;
 	connection->endpoint = endpoint;
-	connection->greet_by_us = greet_by_us;
-	connection->phase_us = lockd__clock_us();
-	if (!lockd__driver_connect(connection, lockd__endpoint_dialled(endpoint))) {
+	connection->purpose = purpose;
+	memcpy(connection->address, way->address, sizeof way->address);
+	connection->first_address = first_address;
+	connection->toward = way == endpoint ? 0 : endpoint->node;
+	connection->dialled_us = connection->phase_us = lockd__clock_us();
+	connection->greet_by_us = connection->dialled_us + LIMIT_HELLO_MS * 1000;
+	if (!lockd__driver_connect(connection, connection->address)) {
 		free(connection);
 		return NULL;
 	}
 	TAILQ_INSERT_TAIL(&client->connections, connection, link);
 	return connection;
+}
+
+void lockd__connection_attach(struct lockd__connection *connection) {
+	struct lockd__endpoint *endpoint = connection->endpoint;
+
+	assert(!endpoint->connection);
+	endpoint->connection = connection;
+	connection->purpose = LOCKD__OWN;
+	connection->silent = false;
+	memcpy(endpoint->through, connection->address, sizeof endpoint->through);
+	if (!connection->toward)
+		endpoint->through[0] = '\0';
 }
 
 void lockd__connection_free(struct lockd__connection *connection) {

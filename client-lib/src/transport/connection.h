@@ -4,6 +4,8 @@
 #ifndef CLIENT_CONNECTION_H
 #define CLIENT_CONNECTION_H
 
+#include "api/limits.h"
+
 #include <bsd/sys/queue.h>
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
@@ -13,6 +15,8 @@
 struct lockd_client;
 struct lockd__endpoint;
 
+enum { LOCKD__ADDRESS_BYTES_MAX = LIMIT_HOST_BYTES_MAX + sizeof "[]:65535" };
+
 struct lockd__buffer {
 	uint8_t *bytes;
 	size_t n, bytes_max;
@@ -20,6 +24,12 @@ struct lockd__buffer {
 
 /* In this order. A driver may skip any phase but the last. */
 enum lockd__phase { LOCKD__CREATED, LOCKD__RESOLVING, LOCKD__CONNECTING, LOCKD__HANDSHAKING, LOCKD__CONNECTED };
+
+enum lockd__purpose {
+	LOCKD__OWN,   /* the endpoint's connection, or its silent one */
+	LOCKD__RACER, /* race.h */
+	LOCKD__PROBE, /* rpc/link_probe.h */
+};
 
 /* The causes of a connection's failure that the library tells apart. */
 enum lockd__failure {
@@ -37,9 +47,14 @@ struct lockd__connection {
 	struct lockd__endpoint *endpoint; /* NULL once dead */
 	struct lockd__socket *socket;     /* belongs to the driver */
 	enum lockd__phase phase;
+	enum lockd__purpose purpose;
+	char address[LOCKD__ADDRESS_BYTES_MAX]; /* that was dialled */
+	unsigned first_address;                 /* of the host name's addresses, which to try first, modulo their number */
+	uint32_t toward;                        /* the node that is requested from a proxy; 0: the connection is direct */
 	bool dead;
 	bool silent;         /* see silence.h; the endpoint may have another connection meanwhile */
 	bool broken;         /* a frame could not be queued, so the next tick fails the connection */
+	int64_t dialled_us;  /* when the attempt began */
 	int64_t greet_by_us; /* the HELLO_REPLY must have come by then */
 	int64_t phase_us;    /* when the current phase began */
 	int64_t heard_us;    /* when something last came from the node; 0: never */
@@ -54,9 +69,18 @@ struct lockd__connection {
 
 TAILQ_HEAD(lockd__connections, lockd__connection);
 
-/* Dials. NULL: out of memory. Mutex held. */
+/* Dials the address of `way`, which is the endpoint itself or a proxy for its node. NULL: out of memory. */
 struct lockd__connection *lockd__connection_dial(struct lockd_client *client, struct lockd__endpoint *endpoint,
-						 int64_t greet_by_us);
+						 enum lockd__purpose purpose, const struct lockd__endpoint *way,
+						 unsigned first_address);
+
+/* Whether nothing has arrived since a status request was sent. */
+static inline bool lockd__connection_owes_answer(const struct lockd__connection *connection) {
+	return connection->asked_us > connection->heard_us;
+}
+
+/* Makes it the connection of its endpoint, which must have none. */
+void lockd__connection_attach(struct lockd__connection *connection);
 
 /* Input from the driver: progress in connecting, received bytes, and the removal of `n` bytes from `output`. */
 void lockd__connection_advance(struct lockd__connection *connection, enum lockd__phase phase);

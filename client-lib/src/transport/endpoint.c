@@ -3,6 +3,7 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/transport/pacing.h"
 #include "client-lib/src/transport/proxy.h"
+#include "client-lib/src/transport/race.h"
 #include "client-lib/src/transport/silence.h"
 
 #include "api/frame.h"
@@ -23,13 +24,8 @@ enum {
 	BACKOFF_US_MIN = 20 * 1000,
 	BACKOFF_US_EAGER = 1000 * 1000,
 	BACKOFF_US_MAX = 8 * 1000 * 1000,
-	/* From the beginning of a dial to HELLO_REPLY. */
-	GREET_US = LIMIT_HELLO_MS * 1000,
 	/* A node on this machine that is started anew is back at its socket by then, some seconds later. */
 	SOCKET_FAILURES_MAX = 8,
-	/* This many attempts at an address that worked until now get LOCKD__RECONNECT_US. */
-	RECONNECT_ATTEMPTS = 4,
-	REPICKS_MAX = 2,
 	/* How often to look whether nothing is outstanding any more at a node that left. */
 	LEAVE_US = 100 * 1000,
 	/* Of a node that does not know its cluster yet, and says no ρ: leases are counted with the default. */
@@ -178,50 +174,6 @@ struct lockd__endpoint *lockd__endpoint_for_read(const struct lockd__group *grou
 	return !no_standby && lockd__endpoint_all_tried(client) ? bystander : NULL;
 }
 
-/* ---- Through another node --------------------------------------------------------------------------------------- */
-
-const char *lockd__endpoint_dialled(const struct lockd__endpoint *endpoint) {
-	return endpoint->through[0] ? endpoint->through : endpoint->address;
-}
-
-/* A frozen proxy accepts the connection but never answers. Its own connection has then failed during the attempt. */
-static bool has_proxy_failed(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	const struct lockd__endpoint *proxy =
-		endpoint->through[0] ? find_address(client->endpoints, endpoint->through) : NULL;
-
-	return proxy && proxy->failures > 0 && proxy->failing_us > endpoint->connection->phase_us;
-}
-
-/* A load balancer accepts connections for a frozen node until its checks fail. Returns when to give up such an attempt,
- * or NEVER. Later attempts wait for a node that is merely busy, and so does a request that would fail with the attempt. */
-static int64_t find_repick_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	const struct lockd__connection *connection = endpoint->connection;
-	const struct lockd__endpoint *way = find_address(client->endpoints, lockd__endpoint_dialled(endpoint));
-
-	if (connection->phase <= LOCKD__CONNECTING || connection->heard_us > 0 || endpoint->unheard >= REPICKS_MAX ||
-	    endpoint->pinned > 0 || !way || !way->reached || !lockd__proxy_is_balancer(client, way))
-		return LOCKD__NEVER;
-	return connection->phase_us + LOCKD__RECONNECT_US + way->round_trip_us;
-}
-
-/* When its node has to have taken the connection. */
-static int64_t reach_by_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	const struct lockd__connection *connection = endpoint->connection;
-
-	if (has_proxy_failed(client, endpoint))
-		return connection->phase_us;
-	if (find_repick_us(client, endpoint) < connection->greet_by_us)
-		return find_repick_us(client, endpoint);
-	if (connection->phase == LOCKD__CONNECTING && connection->phase_us + LOCKD__RECONNECT_US < connection->greet_by_us &&
-	    (endpoint->through[0] || (endpoint->reached && (endpoint->failures <= RECONNECT_ATTEMPTS ||
-							    lockd__proxy_find_follower(client, endpoint)))))
-		return connection->phase_us + LOCKD__RECONNECT_US;
-	if (connection->phase > LOCKD__CONNECTING || endpoint->reached || endpoint->through[0] ||
-	    !lockd__proxy_is_wanted(client, endpoint))
-		return connection->greet_by_us;
-	return connection->greet_by_us - GREET_US + LOCKD__REACH_US;
-}
-
 /* ---- Nodes that left -------------------------------------------------------------------------------------------- */
 
 /* Nobody is known to lead, or no member is connected nor being dialled for the first time. Who is no member to an old
@@ -314,18 +266,15 @@ static const struct lockd__endpoint *find_socket(const struct lockd_client *clie
 	return found;
 }
 
-static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, int64_t now_us) {
+static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint) {
 	const struct lockd__endpoint *socket = endpoint->learned ? find_socket(client) : NULL;
-	const struct lockd__endpoint *way = socket ? socket : lockd__proxy_next(client, endpoint, now_us);
+	struct lockd__connection *connection =
+		lockd__connection_dial(client, endpoint, LOCKD__OWN, socket ? socket : endpoint, endpoint->rotation);
 
-	(void)snprintf(endpoint->through, sizeof endpoint->through, "%s", way ? way->address : "");
-	endpoint->proxied_attempts = way ? endpoint->proxied_attempts + 1 : 0;
-	endpoint->proxies_tried = way ? endpoint->proxies_tried | lockd__proxy_bit(client, way) : 0;
-	endpoint->first_address = way ? way->rotation + endpoint->proxy_failures : endpoint->rotation;
-	endpoint->timed_out = way && endpoint->timed_out;
 	endpoint->refused = endpoint->full = false;
-	endpoint->connection = lockd__connection_dial(client, endpoint, now_us + GREET_US);
-	if (!endpoint->connection)
+	if (connection)
+		lockd__connection_attach(connection);
+	else
 		lockd__endpoint_failed(client, endpoint, LOCKD__FAILURE_OTHER, "cannot connect: out of memory");
 }
 
@@ -363,19 +312,15 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 			next_us = due_us;
 		if (!e->used || e->greeted)
 			continue;
-		if (e->connection && reach_by_us(client, e) <= now_us) {
-			if (!e->through[0])
-				e->timed_out = !e->reached;
-			e->unheard += e->connection->phase > LOCKD__CONNECTING;
+		if (e->connection && e->connection->greet_by_us <= now_us)
 			lockd__connection_fail(e->connection, lockd__connection_silence(e->connection));
-		}
 		if (!e->connection && (lockd__endpoint_is_covered(client, e) || rests_for_socket(client, e)))
 			continue;
 		if (waits_for_use(client, e))
 			continue;
 		if (!e->connection && lockd__pacing_dial_us(client, e) <= now_us)
-			dial(client, e, now_us);
-		due_us = e->connection ? reach_by_us(client, e) : lockd__pacing_dial_us(client, e);
+			dial(client, e);
+		due_us = e->connection ? e->connection->greet_by_us : lockd__pacing_dial_us(client, e);
 		if (due_us < next_us)
 			next_us = due_us;
 	}
@@ -385,16 +330,18 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
 			    const char *reason) {
 	int64_t now_us = lockd__clock_us();
+	const struct lockd__connection *attempt = endpoint->connection;
 	bool was_greeted = endpoint->greeted;
 
 	if (strstr(reason, "out of memory")) /* the TLS plugin reports its failures only as text */
 		client->pauses.no_memory_us = now_us;
-	if (endpoint->through[0])
-		endpoint->proxy_failures += !was_greeted;
-	else if (endpoint->connection && endpoint->connection->phase > LOCKD__CONNECTING)
-		endpoint->rotation++;
-	if (endpoint->failures == 0)
-		endpoint->failing_us = now_us;
+	if (attempt && !attempt->toward) {
+		endpoint->rotation += attempt->phase > LOCKD__CONNECTING;
+		if (now_us - attempt->dialled_us >= LOCKD__REACH_US)
+			endpoint->timed_out = !endpoint->reached;
+		else if (failure != LOCKD__FAILURE_REPLACED)
+			endpoint->timed_out = false;
+	}
 	if (endpoint->failures == 0)
 		endpoint->backoff_us = BACKOFF_US_MIN;
 	else if (endpoint->backoff_us < BACKOFF_US_EAGER)
@@ -411,8 +358,8 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	endpoint->tried = true;
 	endpoint->failures++;
 	endpoint->dial_us = now_us + 1 + lockd__client_jitter_us(client, endpoint->backoff_us);
-	/* The first attempt is quick, because the fault may be that of one connection. So is the next proxy. */
-	if (!was_greeted && !(endpoint->through[0] && lockd__proxy_find_follower(client, endpoint)))
+	/* The first attempt is quick, because the fault may be that of one connection. */
+	if (!was_greeted)
 		endpoint->dial_us += lockd__pacing_retry_us(client, endpoint);
 	endpoint->spread_us = lockd__pacing_draw_us(client);
 	endpoint->wanted_us = now_us + 1 + lockd__client_jitter_us(client, BACKOFF_US_EAGER);
@@ -422,10 +369,12 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 		endpoint->failure = failure;
 	}
 	/* Requests that ask just this node end when an attempt to reach it does, and there is no other way. */
-	if (failure != LOCKD__FAILURE_REPLACED && (was_greeted || !lockd__proxy_next(client, endpoint, now_us)))
-		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
-	else if (!endpoint->through[0] || endpoint->pinned > 0)
+	if (failure == LOCKD__FAILURE_REPLACED)
 		lockd__endpoint_hurry(client, endpoint);
+	else if (was_greeted)
+		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
+	else
+		lockd__race_end_requests(client, endpoint);
 	lockd__driver_signal(&client->left);
 	lockd__client_kick(client);
 }
@@ -444,8 +393,7 @@ void lockd__endpoint_hurry(struct lockd_client *client, struct lockd__endpoint *
 static void note_working(struct lockd__endpoint *endpoint) {
 	endpoint->greeted = endpoint->tried = true;
 	endpoint->refused = endpoint->full = false;
-	endpoint->failures = endpoint->unheard = 0;
-	endpoint->proxies_tried = 0;
+	endpoint->failures = 0;
 	clear_error(endpoint);
 }
 
@@ -503,12 +451,13 @@ void lockd__endpoint_retry_all(struct lockd_client *client) {
 
 void lockd__endpoint_search(struct lockd_client *client) {
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (!e->used || e->greeted || e->reached || !lockd__proxy_is_wanted(client, e))
+		if (!e->used || e->greeted || e->reached || !lockd__proxy_is_needed(client, e) ||
+		    !lockd__proxy_exists(client, e))
 			continue;
 		e->backoff_us = BACKOFF_US_MIN;
 		lockd__endpoint_hurry(client, e);
 	}
-	lockd__client_kick(client); /* direct attempts in progress have a shorter timeout */
+	lockd__client_kick(client); /* attempts in progress now get racers */
 }
 
 bool lockd__endpoint_all_tried(const struct lockd_client *client) {
@@ -796,7 +745,7 @@ static bool is_wrong_node(const struct lockd_client *client, const struct lockd_
 	if (reply->status != LOCKD_OK || reply->node == endpoint->node)
 		return false;
 	return endpoint->through[0] ||
-	       (endpoint->learned && names(reply, endpoint->node) && lockd__proxy_find(client, endpoint));
+	       (endpoint->learned && names(reply, endpoint->node) && lockd__proxy_exists(client, endpoint));
 }
 
 /* Requests for one node follow that node, not the address. `previous` is the node that the endpoint led to before. */
@@ -833,8 +782,10 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	endpoint->foreign = endpoint->foreign && endpoint->through[0];
 	endpoint->passes = reply->passes;
 	endpoint->round_trip_us = lockd__clock_us() - endpoint->connection->phase_us;
-	if (!endpoint->through[0])
+	if (!endpoint->through[0]) {
 		endpoint->reached = true;
+		endpoint->timed_out = false;
+	}
 	if (endpoint->silence.connection)
 		lockd__connection_fail(endpoint->silence.connection, "replaced");
 	if (!lockd__endpoint_is_any_greeted(client))
@@ -850,7 +801,17 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	}
 	note_working(endpoint);
 	take_cluster(client, endpoint, reply);
+	lockd__race_greeted(client, endpoint);
 	take_leaders(client, endpoint, reply, false);
+}
+
+void lockd__endpoint_adopt(struct lockd__connection *connection, const Client__HelloReply *reply) {
+	struct lockd__endpoint *endpoint = connection->endpoint;
+
+	if (endpoint->connection)
+		lockd__connection_fail_as(endpoint->connection, LOCKD__FAILURE_REPLACED, "replaced by another path");
+	lockd__connection_attach(connection);
+	lockd__endpoint_greet(connection->client, endpoint, reply);
 }
 
 void lockd__endpoint_news(struct lockd_client *client, struct lockd__endpoint *endpoint,

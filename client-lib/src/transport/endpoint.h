@@ -4,7 +4,7 @@
  *
  * An address is not tied to a node: behind a load balancer or a DNS name, each connection can reach a different one.
  * `node` is the one that answered last. Every member has at least one endpoint, so when an endpoint changes its node, the
- * previous node gets another. A node that does not answer at its own address is reached through a proxy (proxy.h). */
+ * previous node gets another. A node that does not answer at its own address is reached on another path (race.h). */
 #ifndef CLIENT_ENDPOINT_H
 #define CLIENT_ENDPOINT_H
 
@@ -26,16 +26,12 @@ enum {
 	/* Given and learned ones. A learned one beyond it takes the place of a learned one that is not connected, or is
 	 * not dialled. */
 	LOCKD__ENDPOINTS_MAX = LOCKD__ENDPOINTS_GIVEN_MAX + LIMIT_NODES_MAX,
-	LOCKD__ADDRESS_BYTES_MAX = LIMIT_HOST_BYTES_MAX + sizeof "[]:65535",
 	/* Old and new members while they change. Of a longer list none is believed to be complete. */
 	LOCKD__MEMBERS_MAX = 2 * LIMIT_NODES_MAX,
 	LOCKD__ERROR_BYTES_MAX = 384,
 	LOCKD__REFUSAL_BYTES_MAX = 512,
-	/* A needed node that has not taken a connection by then is tried through another one. No round trip on earth takes so long. */
+	/* A node takes a connection or answers a status request within this time. No round trip on earth is as long. */
 	LOCKD__REACH_US = 500 * 1000,
-	/* The first attempts at an address that worked until now get this long to establish the TCP connection. A load
-	   balancer or DNS name may have led to a machine that has just failed, and the next attempt can reach another. */
-	LOCKD__RECONNECT_US = 1000 * 1000,
 };
 
 /* An endpoint's silent connection (silence.h), and the fields that later attempts may overwrite. */
@@ -45,7 +41,14 @@ struct lockd__silence {
 	unsigned wait_percent; /* of the time that pacing.h allows before the endpoint is dialled */
 	uint32_t node;
 	uint64_t process;
-	char through[LOCKD__ADDRESS_BYTES_MAX];
+};
+
+/* The search for another path to an endpoint's node (race.h). */
+struct lockd__race {
+	int64_t began_us;               /* 0: there is no race, and the other fields are 0 too */
+	int64_t last_us;                /* when the latest attempt began */
+	unsigned n_started;             /* racers */
+	uint64_t tried, tried_in_round; /* their paths; bit i: client->endpoints[i] */
 };
 
 struct lockd__endpoint {
@@ -64,6 +67,7 @@ struct lockd__endpoint {
 	bool foreign;                           /* given by the user, and its node is in another cluster with a leader */
 	bool other_cluster;                     /* has led to another cluster since lockd_nodes() last asked it */
 	bool timed_out;                         /* the last direct attempt timed out, and none has ever succeeded */
+	bool suspect;                           /* a direct connection has gone silent, and none has answered since */
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
 	char through[LOCKD__ADDRESS_BYTES_MAX]; /* of the other node that is dialled in its place; empty: none */
 	uint32_t node;                          /* which node answers there; 0: not known yet */
@@ -73,6 +77,7 @@ struct lockd__endpoint {
 	uint32_t ttl_ms_min; /* 0: the node does not report it */
 	uint32_t spread_ms;  /* as its node has last reported it (pacing.h) */
 	struct lockd__silence silence;
+	struct lockd__race race;
 	struct lockd__connection *connection; /* being dialled, or open */
 	int64_t dial_us;                      /* not before, while there is no connection … */
 	int64_t wanted_us;                    /* … or then, if a call needs the cluster and no node is connected */
@@ -80,14 +85,8 @@ struct lockd__endpoint {
 	int64_t backoff_us;                   /* the longest pause before the next dial */
 	int64_t round_trip_us;                /* the shortest since the last greeting */
 	int64_t probed_us;                    /* while it is proxied: when its own address was last tried */
-	unsigned failures;                    /* in a row … */
-	int64_t failing_us;                   /* … since then */
-	unsigned unheard;                     /* of those, the established connections that timed out */
-	unsigned proxied_attempts;            /* since the last direct attempt */
-	uint64_t proxies_tried;               /* since then as well; bit i: client->endpoints[i] */
-	unsigned proxy_failures;              /* proxied attempts that failed */
+	unsigned failures;                    /* in a row */
 	unsigned rotation;                    /* direct connections that were established and have ended */
-	unsigned first_address;               /* of the host name's addresses, which to try first, modulo their number */
 	unsigned pinned;                      /* requests for just this one */
 	char error[LOCKD__ERROR_BYTES_MAX];   /* why the last attempt ended; empty while all is well */
 	enum lockd__failure failure;          /* the kind of that error */
@@ -100,9 +99,6 @@ int lockd__endpoint_parse(const char *text, size_t n, char ret_address[LOCKD__AD
 /* Fills the array from "host:port, host:port". 0, -EINVAL: malformed, empty or too many. An address that is
  * named twice counts once. */
 int lockd__endpoint_parse_list(const char *list, struct lockd__endpoint *endpoints);
-
-/* The address that is dialled. */
-const char *lockd__endpoint_dialled(const struct lockd__endpoint *endpoint);
 
 /* All below: with the client's mutex held. */
 
@@ -139,6 +135,9 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us);
 /* The endpoint's connection is gone, for that reason; it is dialled again after a back-off. */
 void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
 			    const char *reason);
+
+/* A racer or a probe has been greeted, and replaces its endpoint's connection. */
+void lockd__endpoint_adopt(struct lockd__connection *connection, const Client__HelloReply *reply);
 
 /* The endpoint has its silent connection back (silence.h). Undoes the failure, and returns to the node's leaders. */
 void lockd__endpoint_resume(struct lockd_client *client, struct lockd__endpoint *endpoint);

@@ -23,6 +23,15 @@ enum {
 	CONNECT_US = 500 * 1000,
 	/* TCP, TLS, the HELLO and a request, for each of two connections: the first one may reach a follower. */
 	CONNECT_ROUND_TRIPS = 8,
+	/* For a race on a path with a proxy or a load balancer, which can pick a dead node several times. */
+	DETOUR_US = 2500 * 1000,
+	/* An established attempt gets this long, and the spread, before a racer follows it without need. */
+	ESTABLISHED_US = 2000 * 1000,
+	/* The least pause between racers. It grows to an eighth of the race's duration, within the second bound. */
+	RACE_US_MIN = 150 * 1000,
+	RACE_US_MAX = 1000 * 1000,
+	/* This many racers through a load balancer are not delayed by a crowd, because it may pick a dead node. */
+	REPICKS = 2,
 	/* Below this spread, a node can do the handshakes of all its clients within a default lease. */
 	SPREAD_US_AFFORDABLE = 6000 * 1000,
 	PERCENT = 100,
@@ -41,13 +50,29 @@ static int64_t find_deadline_us(struct lockd_client *client) {
 	return lockd__client_deadline_us(client, lockd__clock_us() + CONNECT_US);
 }
 
-/* Returns the time from a dial until the leader's first reply. With a proxy, the leader's own address is tried first,
- * and a load balancer can pick a dead node for each of the two connections. */
+/* Returns the time from a dial until the leader's first reply. */
 static int64_t connect_us(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	const bool may_need_proxy = endpoint->through[0] || lockd__proxy_is_balancer(client, endpoint);
 
-	return CONNECT_US + CONNECT_ROUND_TRIPS * endpoint->round_trip_us +
-	       (may_need_proxy ? LOCKD__REACH_US + 2 * LOCKD__RECONNECT_US : 0);
+	return CONNECT_US + CONNECT_ROUND_TRIPS * endpoint->round_trip_us + (may_need_proxy ? DETOUR_US : 0);
+}
+
+/* Each pause takes at most half of the time that remains, so a client that has time adds no load to a busy node, and one
+ * that has none tries several paths. A deadline that the library cannot see allows LOCKD__REACH_US. */
+int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__endpoint *endpoint,
+			      const struct lockd__endpoint *way, bool established) {
+	const struct lockd__race *race = &endpoint->race;
+	const int64_t ready_us = race->last_us + CONNECT_US + CONNECT_ROUND_TRIPS * way->round_trip_us;
+	const int64_t left_us = lockd__client_deadline_us(client, ready_us + 2 * LOCKD__REACH_US) - ready_us;
+	/* A SYN without an answer is no sign of load, and neither its repetition nor the first detour waits for a crowd. */
+	const bool is_unreachable = !established && endpoint->connection && (race->n_started == 0 || way == endpoint);
+	const int64_t spread_us = is_unreachable ? 0 : client->spread_us;
+	const int64_t patience_us = (established ? ESTABLISHED_US : LOCKD__REACH_US) + spread_us;
+	int64_t least_us = MAX(RACE_US_MIN, MIN(RACE_US_MAX, (race->last_us - race->began_us) / 8));
+
+	if (race->n_started >= REPICKS || !lockd__proxy_is_balancer(client, way))
+		least_us = MAX(least_us, spread_us / RETRY_DIVISOR);
+	return race->last_us + MAX(least_us, MIN(patience_us, left_us / 2));
 }
 
 int64_t lockd__pacing_retry_us(struct lockd_client *client, const struct lockd__endpoint *dialled) {

@@ -33,6 +33,11 @@ unsigned lockd__pacing_draw_outage_percent(struct lockd_client *client);
 /* Returns when to dial an endpoint that has no connection. The result changes with the client's needs. */
 int64_t lockd__pacing_dial_us(struct lockd_client *client, const struct lockd__endpoint *endpoint);
 
+/* Returns when the endpoint's race starts its next racer, on that way. `established`: an earlier attempt may only be
+ * waiting for a busy node. */
+int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__endpoint *endpoint,
+			      const struct lockd__endpoint *way, bool established);
+
 /* Whether the client has nothing to renew, wait for or watch. */
 bool lockd__pacing_is_idle(const struct lockd_client *client);
 

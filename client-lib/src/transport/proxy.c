@@ -1,63 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/transport/proxy.h"
 
+#include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 
 #include <string.h>
 
-enum {
-	/* How long an address that has worked before must fail until a proxy is used. When a leader fails, the other
-	 * nodes name it until the election ends, and all its clients would ask them for a connection to it. */
-	DIRECT_ONLY_US = 1000 * 1000,
-	/* Consecutive proxied attempts after a direct one has timed out. A load balancer may choose a failed node or
-	 * close an idle connection, and another direct attempt would delay the next keep-alive. */
-	PROXIED_ATTEMPTS_MAX = 3,
-};
+_Static_assert(LOCKD__ENDPOINTS_MAX <= 64, "race.tried has one bit for each endpoint");
 
-_Static_assert(LOCKD__ENDPOINTS_MAX <= 64, "proxies_tried has one bit for each endpoint");
+enum rank { UNUSABLE, LAST_RESORT, USABLE, FOLLOWER };
 
-enum rank { UNUSABLE, LAST_RESORT, USABLE };
-
-typedef enum rank rank_function(const struct lockd_client *client, const struct lockd__endpoint *proxy,
-				const struct lockd__endpoint *target);
-
-static enum rank rank_proxy(const struct lockd_client *client, const struct lockd__endpoint *proxy,
-			    const struct lockd__endpoint *target) {
-	bool works = !proxy->error[0] && !proxy->through[0];
-
-	if (proxy == target || !proxy->used || !proxy->passes)
-		return UNUSABLE;
-	if (proxy->greeted)
-		return works && proxy->node != target->node ? USABLE : UNUSABLE;
-	/* The address is not dialled while its last node is connected elsewhere, so an error may be outdated. */
-	if (lockd__endpoint_is_covered(client, proxy))
-		return works ? USABLE : LAST_RESORT;
-	return works ? LAST_RESORT : UNUSABLE; /* for example, its last node has left the cluster */
-}
-
-static const struct lockd__endpoint *find_best(const struct lockd_client *client, const struct lockd__endpoint *target,
-					       rank_function *rank_of) {
-	const struct lockd__endpoint *best[LOCKD__ENDPOINTS_MAX];
-	enum rank best_rank = LAST_RESORT;
-	size_t n = 0;
-
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		enum rank rank = rank_of(client, e, target);
-
-		if (rank > best_rank) {
-			best_rank = rank;
-			n = 0;
-		}
-		if (rank == best_rank)
-			best[n++] = e;
-	}
-	/* The process ID spreads clients over the proxies. */
-	return n > 0 ? best[(client->pid + target->proxy_failures) % n] : NULL;
-}
-
-const struct lockd__endpoint *lockd__proxy_find(const struct lockd_client *client,
-						const struct lockd__endpoint *target) {
-	return find_best(client, target, rank_proxy);
+static uint64_t bit_of(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	return UINT64_C(1) << (endpoint - client->endpoints);
 }
 
 bool lockd__proxy_is_balancer(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
@@ -73,69 +27,101 @@ bool lockd__proxy_is_balancer(const struct lockd_client *client, const struct lo
 	return hides && endpoint->address[0] != '/';
 }
 
-uint64_t lockd__proxy_bit(const struct lockd_client *client, const struct lockd__endpoint *proxy) {
-	return UINT64_C(1) << (proxy - client->endpoints);
+static bool is_needed_leader(const struct lockd__group *group, uint32_t node) {
+	return node != 0 && (group->leader.expected == node || group->leader.node == node);
+}
+
+bool lockd__proxy_is_needed(const struct lockd_client *client, const struct lockd__endpoint *target) {
+	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++) {
+		/* The only connected node may be cut off from the majority, and then cannot name the leader. */
+		const bool may_know_leader = group->leader.searching && !target->reached;
+
+		if (is_needed_leader(group, target->node) ||
+		    (may_know_leader && lockd__endpoint_is_any_greeted(client)))
+			return target->node != 0;
+	}
+	return target->node != 0 && target->pinned > 0;
 }
 
 static bool follows(const struct lockd_client *client, const struct lockd__endpoint *proxy, uint32_t leader) {
-	for (size_t i = 0; leader != 0 && i < client->n_groups; i++)
-		if (client->groups[i].leader.expected == leader && proxy->leaders[i] == leader)
+	for (size_t i = 0; i < client->n_groups; i++)
+		if (proxy->leaders[i] == leader && is_needed_leader(&client->groups[i], leader))
 			return true;
 	return false;
 }
 
-static enum rank rank_follower(const struct lockd_client *client, const struct lockd__endpoint *proxy,
-			       const struct lockd__endpoint *target) {
-	if (!proxy->greeted || !proxy->passes || proxy->node == target->node || !follows(client, proxy, target->node) ||
-	    target->proxies_tried & lockd__proxy_bit(client, proxy))
+static enum rank rank_proxy(const struct lockd_client *client, const struct lockd__endpoint *proxy,
+			    const struct lockd__endpoint *target) {
+	bool works = !proxy->error[0] && !proxy->through[0];
+
+	if (proxy == target || !proxy->used || !proxy->passes || (proxy->greeted && proxy->node == target->node))
 		return UNUSABLE;
+	if (proxy->greeted && lockd__connection_owes_answer(proxy->connection) &&
+	    lockd__clock_us() - proxy->connection->asked_us > LOCKD__REACH_US)
+		works = false;
+	if (proxy->greeted && works)
+		return follows(client, proxy, target->node) ? FOLLOWER : USABLE;
 	/* A connection stays proxied until the next probe of its link, so the node's own address may work again. */
-	if (proxy->through[0])
-		return target->reached ? LAST_RESORT : UNUSABLE;
-	return USABLE;
+	if (proxy->greeted && proxy->through[0])
+		return target->reached && follows(client, proxy, target->node) ? LAST_RESORT : UNUSABLE;
+	/* The address is not dialled while its last node is connected elsewhere, so an error may be outdated. */
+	if (!proxy->greeted && lockd__endpoint_is_covered(client, proxy))
+		return works ? USABLE : LAST_RESORT;
+	/* A load balancer's last connection says nothing about the node that it picks next. */
+	return works || (proxy->reached && lockd__proxy_is_balancer(client, proxy)) ? LAST_RESORT : UNUSABLE;
 }
 
-const struct lockd__endpoint *lockd__proxy_find_follower(const struct lockd_client *client,
-							 const struct lockd__endpoint *target) {
-	return find_best(client, target, rank_follower);
+/* A second attempt at a node's own address can only replace a lost SYN. */
+static enum rank rank_own_address(const struct lockd_client *client, const struct lockd__endpoint *target) {
+	if (!target->reached || !target->connection || target->address[0] == '/')
+		return UNUSABLE;
+	if (lockd__proxy_is_balancer(client, target))
+		return USABLE;
+	return target->connection->phase == LOCKD__CONNECTING ? LAST_RESORT : UNUSABLE;
 }
 
-static bool is_requested(const struct lockd_client *client, const struct lockd__endpoint *target) {
-	for (size_t i = 0; i < client->n_groups; i++)
-		if (client->groups[i].leader.expected == target->node)
-			return true;
-	return target->pinned > 0;
+/* Returns one of the best paths that have at least `rank_min` and are not in `excluded`, or NULL. */
+static const struct lockd__endpoint *find_best(const struct lockd_client *client, const struct lockd__endpoint *target,
+					       enum rank rank_min, uint64_t excluded) {
+	const struct lockd__endpoint *best[LOCKD__ENDPOINTS_MAX];
+	size_t n = 0;
+
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
+		enum rank rank = e == target ? rank_own_address(client, target) : rank_proxy(client, e, target);
+
+		if (excluded & bit_of(client, e) || rank < rank_min)
+			continue;
+		if (rank > rank_min)
+			n = 0;
+		rank_min = rank;
+		best[n++] = e;
+	}
+	/* The process ID spreads clients over the proxies. */
+	return n > 0 ? best[(client->pid + target->race.n_started) % n] : NULL;
 }
 
-/* The only connected node may be cut off from the majority, and then cannot name the leader. */
-static bool may_know_leader(const struct lockd_client *client, const struct lockd__endpoint *target) {
-	for (size_t i = 0; i < client->n_groups; i++)
-		if (client->groups[i].leader.searching)
-			return !target->reached;
-	return false;
+bool lockd__proxy_exists(const struct lockd_client *client, const struct lockd__endpoint *target) {
+	return find_best(client, target, LAST_RESORT, bit_of(client, target));
 }
 
-bool lockd__proxy_is_wanted(const struct lockd_client *client, const struct lockd__endpoint *target) {
-	return target->node != 0 && (is_requested(client, target) || may_know_leader(client, target)) &&
-	       lockd__proxy_find(client, target);
+const struct lockd__endpoint *lockd__proxy_next(const struct lockd_client *client,
+						const struct lockd__endpoint *target) {
+	const uint64_t excluded = lockd__proxy_is_needed(client, target) ? 0 : ~bit_of(client, target);
+	const struct lockd__endpoint *way =
+		find_best(client, target, LAST_RESORT, excluded | target->race.tried_in_round);
+
+	return way ? way : find_best(client, target, LAST_RESORT, excluded);
 }
 
-const struct lockd__endpoint *lockd__proxy_next(const struct lockd_client *client, const struct lockd__endpoint *target,
-						int64_t now_us) {
-	const struct lockd__endpoint *follower;
+void lockd__proxy_note_tried(const struct lockd_client *client, struct lockd__endpoint *target,
+			     const struct lockd__endpoint *way) {
+	struct lockd__race *race = &target->race;
+	const uint64_t bit = bit_of(client, way);
 
-	if (target->failures == 0 || target->refused || !lockd__proxy_is_wanted(client, target))
-		return NULL;
-	/* Pacing can delay the first attempt beyond that time. A proxied connection costs three handshakes in the end. */
-	if (target->reached && (now_us - target->failing_us < DIRECT_ONLY_US ||
-				(target->failures == 1 && client->spread_us > 0 && !target->through[0])))
-		return NULL;
-	follower = lockd__proxy_find_follower(client, target);
-	/* After a failed attempt, a direct one before the next follower would cost a second of the lease. */
-	if (follower && target->failures > 1)
-		return follower;
-	if (target->through[0] &&
-	    !(target->timed_out && target->proxied_attempts < PROXIED_ATTEMPTS_MAX && is_requested(client, target)))
-		return NULL;
-	return follower ? follower : lockd__proxy_find(client, target);
+	race->tried_in_round = race->tried_in_round & bit ? bit : race->tried_in_round | bit;
+	race->tried |= bit;
+}
+
+bool lockd__proxy_has_untried_follower(const struct lockd_client *client, const struct lockd__endpoint *target) {
+	return find_best(client, target, FOLLOWER, target->race.tried);
 }

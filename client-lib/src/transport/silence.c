@@ -6,7 +6,6 @@
 #include "client-lib/src/transport/pacing.h"
 
 #include <assert.h>
-#include <string.h>
 #include <sys/param.h>
 
 static const char reason[] = "no response for 1 s";
@@ -26,6 +25,7 @@ void lockd__silence_begin(struct lockd__connection *connection, enum lockd__fail
 	struct lockd__endpoint *endpoint = connection->endpoint;
 
 	assert(endpoint->greeted && endpoint->connection == connection);
+	endpoint->suspect = endpoint->suspect || !connection->toward;
 	/* Until the client has found a leader, it may still switch to another cluster. */
 	if (!client->settled || !endpoint->founded) {
 		lockd__connection_fail_as(connection, failure, reason);
@@ -39,7 +39,6 @@ void lockd__silence_begin(struct lockd__connection *connection, enum lockd__fail
 		.node = endpoint->node,
 		.process = endpoint->process,
 	};
-	memcpy(endpoint->silence.through, endpoint->through, sizeof endpoint->through);
 	lockd__endpoint_failed(client, endpoint, failure, reason);
 }
 
@@ -62,12 +61,10 @@ void lockd__silence_end(struct lockd__connection *connection) {
 	}
 	if (endpoint->connection)
 		lockd__connection_fail_as(endpoint->connection, LOCKD__FAILURE_REPLACED, reason);
-	connection->silent = false;
 	endpoint->silence.connection = NULL;
-	endpoint->connection = connection;
+	lockd__connection_attach(connection);
 	endpoint->node = endpoint->silence.node;
 	endpoint->process = endpoint->silence.process;
-	memcpy(endpoint->through, endpoint->silence.through, sizeof endpoint->through);
 	lockd__endpoint_resume(client, endpoint);
 }
 

@@ -325,7 +325,7 @@ static sim_usec resolve(struct lockd__socket *socket) {
 	if (socket->connection->phase == LOCKD__CREATED) {
 		lockd__connection_advance(socket->connection, LOCKD__RESOLVING);
 		answer = resolver_last_good(&process->resolver, socket->node, now);
-		address_queue_init(addresses, &answer, socket->connection->endpoint->first_address, NULL);
+		address_queue_init(addresses, &answer, socket->connection->first_address, NULL);
 		socket->lookup = resolver_begin(&process->resolver, socket->node, now, process->offline_until);
 		socket->wait_end_at = now + (sim_usec)ADDRESS_QUEUE_WAIT_MS * 1000;
 		socket->connect_at = NEVER;

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { STEP_US = 5000, BYTES_MAX = 4096 };
+enum { STEP_US = 5000, BYTES_MAX = 4096, RETRANSMIT_US = 200000, RETRANSMIT_US_MAX = 12800000 };
 
 struct lockd__socket {
 	LIST_ENTRY(lockd__socket) link;
@@ -20,6 +20,7 @@ struct lockd__socket {
 	uint32_t node;    /* the node that answers; 0: before the HELLO */
 	int64_t used_us;
 	int64_t asked_us; /* since when the client has waited for its next step or reply; 0: it does not */
+	int64_t stall_us; /* the retransmissions that delay this step or reply */
 	bool silenced;
 };
 
@@ -172,16 +173,28 @@ static bool is_silent(const struct lockd__socket *sock) {
 	bool proxied = sock->node != 0 && sock->node != sock->backend;
 
 	return sock->silenced || sock->backend == 0 || virtual_cluster.unreachable[sock->backend] ||
-	       (passes_state(sock, VIRTUAL_FROZEN) && sock->connection->phase == LOCKD__CONNECTED) ||
+	       (virtual_cluster.greets_only[sock->backend] && sock->node != 0) ||
+	       ((passes_state(sock, VIRTUAL_FROZEN) || virtual_cluster.connects_only[sock->backend]) &&
+		sock->connection->phase == LOCKD__CONNECTED) ||
 	       passes_state(sock, VIRTUAL_VANISHED) || (proxied && passes_state(sock, VIRTUAL_ISOLATED));
+}
+
+static int64_t draw_stall_us(unsigned loss_percent) {
+	int64_t stall_us = 0;
+
+	while (loss_percent > 0 && stall_us < RETRANSMIT_US_MAX && virtual_random(100) < loss_percent)
+		stall_us = 2 * stall_us + RETRANSMIT_US;
+	return stall_us;
 }
 
 static bool is_in_transit(struct lockd__socket *sock) {
 	if (sock->connection->phase == LOCKD__CONNECTED && sock->connection->output.n == 0)
 		return false;
-	if (sock->asked_us == 0)
+	if (sock->asked_us == 0) {
 		sock->asked_us = now_us;
-	if (now_us - sock->asked_us < (int64_t)virtual_cluster.round_trip_ms * 1000)
+		sock->stall_us = draw_stall_us(virtual_cluster.loss_percent[sock->backend]);
+	}
+	if (now_us - sock->asked_us < (int64_t)virtual_cluster.round_trip_ms * 1000 + sock->stall_us)
 		return true;
 	sock->asked_us = 0;
 	return false;
@@ -282,7 +295,8 @@ void virtual_run(struct lockd_client *client, int ms) {
 	struct lockd__socket *sock;
 
 	LIST_FOREACH (sock, &sockets, link)
-		if (!sock->connection->dead && sock->node && !is_silent(sock) && !passes_state(sock, VIRTUAL_STOPPED))
+		if (!sock->connection->dead && sock->node && !is_silent(sock) && !passes_state(sock, VIRTUAL_STOPPED) &&
+		    virtual_cluster.loss_percent[sock->backend] == 0)
 			send_hello_reply(sock);
 	for (int64_t end_us = now_us + (int64_t)ms * 1000; now_us < end_us;)
 		step(client);

@@ -121,8 +121,8 @@ static void end_work(struct lockd__socket *sock) {
 	if (connection->phase == LOCKD__HANDSHAKING) {
 		lockd__connection_advance(connection, LOCKD__CONNECTED);
 		lockd__connection_written(connection, connection->output.n); /* the HELLO is part of the handshake */
-		if (connection->endpoint->through[0])
-			sock->node = connection->endpoint->node;
+		if (connection->toward)
+			sock->node = connection->toward;
 		greet(sock);
 		return;
 	}

@@ -56,21 +56,20 @@ static void begin(unsigned seed) {
 
 /* The last direct attempt may have failed only because the node had not started yet. */
 static void test_follower_links__a_restarted_node_does_not_stay_proxied(void **unused) {
-	unsigned proxied = 0;
-
 	(void)unused;
 	for (unsigned seed = 0; seed < SEEDS; seed++) {
 		begin(seed);
 		virtual_cluster.states[3] = VIRTUAL_STOPPED;
 		virtual_run(client, 3000);
 		virtual_cluster.states[3] = VIRTUAL_UP;
+		virtual_cluster.unreachable[3] = true;
 		assert_int_equal(poll_nodes(), 3);
-		proxied += is_proxied(3);
+		assert_true(is_proxied(3));
+		virtual_cluster.unreachable[3] = false;
 		virtual_run(client, 300);
 		assert_false(is_proxied(3));
 		lockd_close(client);
 	}
-	assert_int_not_equal(proxied, 0);
 }
 
 /* Returns the node that proxies the connection to node 3. */

@@ -15,8 +15,8 @@ enum {
 	SEEDS = 12,
 	TOKEN = 1,
 	TIMEOUT_MS = 20000,
-	/* In virtual time: 1.6 s to give up a silent connection, 1 s for a direct attempt, and some round trips. */
-	SWITCH_MS = 2900,
+	/* In virtual time: 1.6 s to give up a silent connection, 0.5 s for a direct attempt, and some round trips. */
+	SWITCH_MS = 2400,
 };
 
 static struct lockd_client *client;

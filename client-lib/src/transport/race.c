@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/transport/race.h"
+
+#include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
+#include "client-lib/src/transport/pacing.h"
+#include "client-lib/src/transport/proxy.h"
+
+#include <assert.h>
+#include <string.h>
+#include <sys/param.h>
+
+enum {
+	/* For one endpoint. This bounds the handshakes that a client adds to the queue of an overloaded node. */
+	RACERS_MAX = 4,
+	/* A new racer costs no more than TCP's first repetition of a SYN, and does not back off. */
+	CONNECT_US = 1000 * 1000,
+};
+
+struct racers {
+	unsigned n;
+	bool established; /* one of them, or the endpoint's own attempt, may be in a node's queue of handshakes */
+	struct lockd__connection *newest;
+};
+
+static struct racers find_racers(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	struct racers racers = {0};
+	struct lockd__connection *connection;
+
+	TAILQ_FOREACH (connection, &client->connections, link) {
+		if (connection->endpoint != endpoint || connection->silent)
+			continue;
+		racers.established |= connection->phase > LOCKD__CONNECTING && connection->heard_us == 0;
+		if (connection->purpose == LOCKD__RACER) {
+			racers.n++;
+			racers.newest = connection;
+		}
+	}
+	return racers;
+}
+
+static bool is_wanted(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	if (!endpoint->used || endpoint->refused || (endpoint->full && !endpoint->connection) ||
+	    endpoint->through[0] == '/')
+		return false;
+	if (endpoint->greeted)
+		return endpoint->race.began_us > 0 && lockd__connection_owes_answer(endpoint->connection) &&
+		       lockd__leader_leads_any(client, endpoint->node);
+	if (lockd__endpoint_is_covered(client, endpoint))
+		return false;
+	return lockd__proxy_is_needed(client, endpoint) ||
+	       (endpoint->reached && !lockd__endpoint_is_any_greeted(client) && !lockd__pacing_is_idle(client));
+}
+
+/* Whether nothing that is in progress can succeed, so that a pause before the next racer would gain nothing. */
+static bool is_hopeless(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	if (endpoint->race.n_started > 0)
+		return !endpoint->greeted && lockd__proxy_has_untried_follower(client, endpoint);
+	return endpoint->timed_out || (!endpoint->connection && (!endpoint->reached || endpoint->pinned > 0));
+}
+
+static void start_racer(struct lockd_client *client, struct lockd__endpoint *endpoint,
+			const struct lockd__endpoint *way, int64_t now_us) {
+	struct lockd__race *race = &endpoint->race;
+
+	race->last_us = now_us;
+	lockd__proxy_note_tried(client, endpoint, way);
+	(void)lockd__connection_dial(client, endpoint, LOCKD__RACER, way, way->rotation + race->n_started++);
+}
+
+static int64_t tick(struct lockd_client *client, struct lockd__endpoint *endpoint, int64_t now_us) {
+	struct lockd__race *race = &endpoint->race;
+	const struct lockd__endpoint *way;
+	struct racers racers;
+	int64_t due_us;
+
+	/* The endpoint's own attempt goes first, so a race never shortens the waits of pacing.h. */
+	if (race->began_us == 0 && endpoint->connection) {
+		race->began_us = now_us;
+		race->last_us = endpoint->connection->dialled_us;
+	}
+	if (race->began_us == 0 || !(way = lockd__proxy_next(client, endpoint)))
+		return LOCKD__NEVER;
+	racers = find_racers(client, endpoint);
+	due_us = racers.n == 0 && is_hopeless(client, endpoint)
+			 ? now_us
+			 : lockd__pacing_race_us(client, endpoint, way, racers.established);
+	/* The older racers stay, because they keep their places if the node is merely busy. */
+	if (racers.n == RACERS_MAX)
+		due_us = MAX(due_us, race->last_us + CONNECT_US + client->spread_us);
+	if (due_us > now_us)
+		return due_us;
+	if (racers.n == RACERS_MAX)
+		lockd__connection_fail_as(racers.newest, LOCKD__FAILURE_REPLACED, "replaced");
+	start_racer(client, endpoint, way, now_us);
+	lockd__client_kick(client);
+	return LOCKD__NEVER;
+}
+
+static int64_t find_end_us(const struct lockd__connection *racer) {
+	return racer->phase == LOCKD__CONNECTING ? racer->phase_us + CONNECT_US : racer->greet_by_us;
+}
+
+int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us) {
+	struct lockd__connection *connection, *next;
+	int64_t next_us = LOCKD__NEVER, due_us;
+
+	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
+		if (e->race.began_us == 0 && (!e->used || e->greeted))
+			continue;
+		if (is_wanted(client, e)) {
+			due_us = tick(client, e, now_us);
+			next_us = MIN(next_us, due_us);
+			continue;
+		}
+		e->race = (struct lockd__race){0};
+		if (e->greeted && !e->through[0] && !lockd__connection_owes_answer(e->connection))
+			e->suspect = false;
+	}
+	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next) {
+		if (connection->purpose != LOCKD__RACER)
+			continue;
+		if (connection->endpoint->race.began_us == 0) {
+			lockd__connection_fail_as(connection, LOCKD__FAILURE_REPLACED, "the race has ended");
+		} else if (find_end_us(connection) <= now_us) {
+			/* This can close a second connection, so the next tick continues. */
+			lockd__connection_fail(connection, "no answer");
+			return now_us;
+		} else {
+			next_us = MIN(next_us, find_end_us(connection));
+		}
+	}
+	return next_us;
+}
+
+void lockd__race_greeted(struct lockd_client *client, struct lockd__endpoint *endpoint) {
+	struct lockd__connection *connection = endpoint->connection;
+
+	if (!endpoint->suspect || endpoint->race.began_us == 0)
+		return;
+	endpoint->race.last_us = connection->heard_us;
+	lockd__leader_send_question(&client->groups[0], connection, client->next_frame_id++, connection->heard_us + 1);
+}
+
+/* A greeted connection has lost if the racer has completed a later round trip than the one that it still owes. */
+static bool has_won(const struct lockd__connection *racer, const Client__HelloReply *reply) {
+	const struct lockd__endpoint *endpoint = racer->endpoint;
+
+	if (!is_wanted(racer->client, endpoint) || endpoint->race.began_us == 0)
+		return false;
+	if (racer->toward ? reply->node != endpoint->node : strcmp(racer->address, endpoint->address) != 0)
+		return false;
+	return !endpoint->greeted || endpoint->connection->asked_us <= racer->phase_us;
+}
+
+void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply) {
+	assert(racer->purpose == LOCKD__RACER);
+	if (reply->status != LOCKD_OK || !has_won(racer, reply))
+		lockd__connection_fail(racer, "another path is used");
+	else
+		lockd__endpoint_adopt(racer, reply);
+}
+
+void lockd__race_failed(struct lockd_client *client, struct lockd__endpoint *endpoint) {
+	struct lockd__connection *own = endpoint->connection;
+
+	/* The endpoint's error then names the cause at the node's own address. */
+	if (own && own->phase == LOCKD__CONNECTING && (endpoint->pinned > 0 || !endpoint->error[0]) &&
+	    lockd__clock_us() - own->phase_us >= LOCKD__REACH_US)
+		lockd__connection_fail(own, lockd__connection_silence(own));
+	else if (!own)
+		lockd__race_end_requests(client, endpoint);
+}
+
+void lockd__race_end_requests(struct lockd_client *client, struct lockd__endpoint *endpoint) {
+	if (endpoint->pinned == 0)
+		return;
+	if (is_wanted(client, endpoint) && endpoint->race.began_us > 0 &&
+	    (find_racers(client, endpoint).n > 0 ||
+	     (is_hopeless(client, endpoint) && lockd__proxy_next(client, endpoint))))
+		return;
+	lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
+	if (!is_wanted(client, endpoint))
+		endpoint->race = (struct lockd__race){0};
+}

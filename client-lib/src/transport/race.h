@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tries other paths to a node that the client needs, while the endpoint keeps its own attempt (ADR 82).
+ *
+ * A *racer* is a further connection attempt: through a proxy, or at the endpoint's own address, where a load balancer can
+ * pick another node and a lost SYN is sent again. It sends only a HELLO. The first one that is greeted becomes the
+ * endpoint's connection, and requests move to it as to any new connection. After a silence, a greeting proves nothing, so
+ * the race continues until a request is answered. All functions require the client's mutex. */
+#ifndef CLIENT_LIB_TRANSPORT_RACE_H
+#define CLIENT_LIB_TRANSPORT_RACE_H
+
+#include "client-lib/src/transport/endpoint.h"
+
+/* Starts the racers that are due, and closes those that are no longer needed. Returns when to call again. */
+int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us);
+
+/* The endpoint's own connection has been greeted. */
+void lockd__race_greeted(struct lockd_client *client, struct lockd__endpoint *endpoint);
+
+/* A racer has received its HELLO_REPLY. */
+void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply);
+
+/* A racer has failed. */
+void lockd__race_failed(struct lockd_client *client, struct lockd__endpoint *endpoint);
+
+/* The endpoint has no attempt of its own. Ends the requests for just this node, unless a racer may still reach it. */
+void lockd__race_end_requests(struct lockd_client *client, struct lockd__endpoint *endpoint);
+
+#endif
