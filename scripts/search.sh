@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 all_parts=(tests variants release current platforms packages clusters gitea services models simulator faults mutants
-	fuzzers sanitizers coverage busy timing)
+	fuzzers sanitizers coverage busy timing retention)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
@@ -37,6 +37,8 @@ Runs the given parts, or all of them:
   busy        the tests with real processes, ROUNDS times (default 3), beside
               one busy loop per core; prints the failures of each test
   timing      limits on durations and system calls; needs an idle machine
+  retention   every way of holding a lock in every disturbance, compared with
+              the previous release; needs root and an idle machine
 
 The seeded parts start at a random seed, which is printed. The simulator runs
 100,000 seeds, and the other parts fewer. FROM..TO selects the seeds instead.
@@ -219,6 +221,11 @@ part_timing() {
 	prepare all all tests
 	LOCKD_TEST_TIMING=1 step run_ctest release -L timed
 	step run_test bench/counts/check.py --build "$release"
+}
+
+part_retention() {
+	prepare all all
+	step run_test tests/retention/compare.sh build/release
 }
 
 parts=()

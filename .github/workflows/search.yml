@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The long searches, one job for each part. The part `timing` is omitted, because it needs an idle machine.
+# The long searches, one job for each part. `timing` and `retention` are omitted, because they need an idle machine.
 name: search
 
 on:

@@ -1,0 +1,7 @@
+module holders
+
+go 1.19
+
+require lockd v0.0.0
+
+replace lockd => ../../../../sdk/go
