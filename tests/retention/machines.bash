@@ -103,7 +103,7 @@ start_balancers() {
 }
 
 # connections MACHINE FILTER…: prints the local and the remote address of the connections that match a filter of ss(8).
-connections() { in_site "$1" ss -Htn state established "${@:2}" | awk '{print $3, $4}'; }
+connections() { in_site "$1" ss -Htn state established "${@:2}" | sed -E 's/\[::ffff:|\]//g' | awk '{print $3, $4}'; }
 
 cluster_is_ready() {
 	local machine
