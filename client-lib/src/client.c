@@ -141,6 +141,8 @@ static void take_reply(struct lockd_client *client, struct lockd__connection *co
 	struct lockd__group *group = find_answering(client, id);
 
 	lockd__drain_note_reply(connection, id);
+	if (id >= connection->question_id)
+		connection->question_us = 0;
 	if (group && reply->revision > group->seen)
 		group->seen = reply->revision;
 	if (reply->status != LOCKD_NOT_LEADER && reply->status != LOCKD_LEADER_CHANGED)

@@ -219,6 +219,10 @@ void lockd__leader_send_question(const struct lockd__group *group, struct lockd_
 
 	if (!lockd__connection_owes_answer(connection))
 		connection->asked_us = now_us;
+	if (connection->question_us == 0) {
+		connection->question_us = now_us;
+		connection->question_id = frame_id;
+	}
 	request.group = lockd__group_on_wire(group);
 	request.body_case = CLIENT__REQUEST__BODY_STATUS;
 	request.status = &status;

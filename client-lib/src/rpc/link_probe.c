@@ -72,18 +72,6 @@ void lockd__link_probe_replied(struct lockd_client *client) {
 	lockd__connection_fail(direct, "the link works");
 }
 
-/* Closing the connection would end a backup, and could leave an outcome unknown. */
-static bool is_needed(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	struct lockd__request *request;
-
-	RB_FOREACH (request, lockd__sent, &client->sent)
-		if (request->connection == endpoint->connection &&
-		    (lockd__request_type(request)->patient ||
-		     (request->kind == LOCKD__LEASE && request->as.lease.once)))
-			return true;
-	return false;
-}
-
 void lockd__link_probe_answered(struct lockd_client *client, const Client__HelloReply *reply) {
 	struct lockd__connection *direct = client->probe.connection;
 	struct lockd__endpoint *endpoint = direct->endpoint;
@@ -92,7 +80,8 @@ void lockd__link_probe_answered(struct lockd_client *client, const Client__Hello
 		return;
 	if (reply->status != LOCKD_OK || client->closing || !can_become_direct(endpoint) ||
 	    endpoint->node != reply->node || endpoint->process != reply->process ||
-	    strcmp(endpoint->address, direct->address) != 0 || is_needed(client, endpoint)) {
+	    strcmp(endpoint->address, direct->address) != 0 ||
+	    lockd__requests_depend_on(client, endpoint->connection)) {
 		lockd__connection_fail(direct, "the proxied connection stays in use");
 		return;
 	}

@@ -548,6 +548,16 @@ void lockd__request_put_back(struct lockd_client *client, const struct lockd__gr
 	}
 }
 
+bool lockd__requests_depend_on(struct lockd_client *client, const struct lockd__connection *connection) {
+	struct lockd__request *request;
+
+	RB_FOREACH (request, lockd__sent, &client->sent)
+		if (request->connection == connection &&
+		    (lockd__request_type(request)->patient || (request->kind == LOCKD__LEASE && request->as.lease.once)))
+			return true;
+	return false;
+}
+
 static int64_t overdue_us(const struct lockd__request *read) {
 	unsigned doublings = read->retries < READ_DOUBLINGS_MAX ? read->retries : READ_DOUBLINGS_MAX;
 

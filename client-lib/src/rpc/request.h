@@ -172,6 +172,9 @@ void lockd__requests_resume(struct lockd_session *session);
 void lockd__request_put_back(struct lockd_client *client, const struct lockd__group *group,
 			     const struct lockd__connection *connection);
 
+/* Whether closing the connection would end a backup, or could leave the outcome of a request unknown. */
+bool lockd__requests_depend_on(struct lockd_client *client, const struct lockd__connection *connection);
+
 /* Whether any request waits to be sent. */
 bool lockd__request_any_waits(const struct lockd_client *client);
 

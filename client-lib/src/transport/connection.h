@@ -59,6 +59,8 @@ struct lockd__connection {
 	int64_t phase_us;    /* when the current phase began */
 	int64_t heard_us;    /* when something last came from the node; 0: never */
 	int64_t asked_us;    /* of the first question since then that it must answer at once; before: none */
+	int64_t question_us; /* when the oldest unanswered status request was sent, whatever has come since; 0: none */
+	uint64_t question_id;
 	int64_t renew_us;    /* when a connection with the client's new certificate replaces it; 0: not planned */
 	bool read_timed_out; /* the next tick checks whether the connection still works */
 	bool draining;           /* the node may not have read the last requests of a closing client (session/drain.h) */

@@ -801,8 +801,8 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	}
 	note_working(endpoint);
 	take_cluster(client, endpoint, reply);
-	lockd__race_greeted(client, endpoint);
 	take_leaders(client, endpoint, reply, false);
+	lockd__race_greeted(client, endpoint);
 }
 
 void lockd__endpoint_adopt(struct lockd__connection *connection, const Client__HelloReply *reply) {

@@ -30,8 +30,6 @@ enum {
 	/* The least pause between racers. It grows to an eighth of the race's duration, within the second bound. */
 	RACE_US_MIN = 150 * 1000,
 	RACE_US_MAX = 1000 * 1000,
-	/* This many racers through a load balancer are not delayed by a crowd, because it may pick a dead node. */
-	REPICKS = 2,
 	/* Below this spread, a node can do the handshakes of all its clients within a default lease. */
 	SPREAD_US_AFFORDABLE = 6000 * 1000,
 	PERCENT = 100,
@@ -70,7 +68,8 @@ int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__e
 	const int64_t patience_us = (established ? ESTABLISHED_US : LOCKD__REACH_US) + spread_us;
 	int64_t least_us = MAX(RACE_US_MIN, MIN(RACE_US_MAX, (race->last_us - race->began_us) / 8));
 
-	if (race->n_started >= REPICKS || !lockd__proxy_is_balancer(client, way))
+	/* A crowd delays neither the first racer nor the second one through a load balancer, which may pick a dead node. */
+	if (race->n_started >= (lockd__proxy_is_balancer(client, way) ? 2 : 1))
 		least_us = MAX(least_us, spread_us / RETRY_DIVISOR);
 	return race->last_us + MAX(least_us, MIN(patience_us, left_us / 2));
 }

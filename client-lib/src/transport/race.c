@@ -15,6 +15,8 @@ enum {
 	RACERS_MAX = 4,
 	/* A new racer costs no more than TCP's first repetition of a SYN, and does not back off. */
 	CONNECT_US = 1000 * 1000,
+	/* On a lossy link, late replies keep a connection from counting as silent. */
+	LATE_US = 1000 * 1000,
 };
 
 struct racers {
@@ -30,7 +32,9 @@ static struct racers find_racers(const struct lockd_client *client, const struct
 	TAILQ_FOREACH (connection, &client->connections, link) {
 		if (connection->endpoint != endpoint || connection->silent)
 			continue;
-		racers.established |= connection->phase > LOCKD__CONNECTING && connection->heard_us == 0;
+		/* Nothing has followed the greeting of a connection that owes an answer, so it is in no queue. */
+		racers.established |=
+			connection->phase > LOCKD__CONNECTING && !lockd__connection_owes_answer(connection);
 		if (connection->purpose == LOCKD__RACER) {
 			racers.n++;
 			racers.newest = connection;
@@ -39,13 +43,21 @@ static struct racers find_racers(const struct lockd_client *client, const struct
 	return racers;
 }
 
+/* A slow link that is busy with a large reply is left only for the sake of a lease. */
+static bool is_late(const struct lockd_client *client, const struct lockd__connection *connection) {
+	const int64_t now_us = lockd__clock_us();
+
+	return now_us - connection->question_us >= LATE_US && connection->heard_us > connection->question_us &&
+	       (!RB_EMPTY(&client->sessions) || client->leases.held_until_us > now_us);
+}
+
 static bool is_wanted(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	if (!endpoint->used || endpoint->refused || (endpoint->full && !endpoint->connection) ||
 	    endpoint->through[0] == '/')
 		return false;
 	if (endpoint->greeted)
-		return endpoint->race.began_us > 0 && lockd__connection_owes_answer(endpoint->connection) &&
-		       lockd__leader_leads_any(client, endpoint->node);
+		return endpoint->connection->question_us > 0 && lockd__leader_leads_any(client, endpoint->node) &&
+		       (endpoint->race.began_us > 0 || is_late(client, endpoint->connection));
 	if (lockd__endpoint_is_covered(client, endpoint))
 		return false;
 	return lockd__proxy_is_needed(client, endpoint) ||
@@ -77,7 +89,7 @@ static int64_t tick(struct lockd_client *client, struct lockd__endpoint *endpoin
 	/* The endpoint's own attempt goes first, so a race never shortens the waits of pacing.h. */
 	if (race->began_us == 0 && endpoint->connection) {
 		race->began_us = now_us;
-		race->last_us = endpoint->connection->dialled_us;
+		race->last_us = MAX(endpoint->connection->dialled_us, endpoint->connection->heard_us);
 	}
 	if (race->began_us == 0 || !(way = lockd__proxy_next(client, endpoint)))
 		return LOCKD__NEVER;
@@ -106,7 +118,7 @@ int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us) {
 	int64_t next_us = LOCKD__NEVER, due_us;
 
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (e->race.began_us == 0 && (!e->used || e->greeted))
+		if (e->race.began_us == 0 && (!e->used || (e->greeted && e->connection->question_us == 0)))
 			continue;
 		if (is_wanted(client, e)) {
 			due_us = tick(client, e, now_us);
@@ -114,7 +126,7 @@ int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us) {
 			continue;
 		}
 		e->race = (struct lockd__race){0};
-		if (e->greeted && !e->through[0] && !lockd__connection_owes_answer(e->connection))
+		if (e->greeted && !e->through[0] && e->connection->question_us == 0)
 			e->suspect = false;
 	}
 	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next) {
@@ -136,7 +148,10 @@ int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us) {
 void lockd__race_greeted(struct lockd_client *client, struct lockd__endpoint *endpoint) {
 	struct lockd__connection *connection = endpoint->connection;
 
-	if (!endpoint->suspect || endpoint->race.began_us == 0)
+	if (endpoint->race.began_us == 0 || !endpoint->greeted || !lockd__leader_leads_any(client, endpoint->node))
+		return;
+	/* A load balancer can lead any endpoint to the link that has gone silent. */
+	if (!endpoint->suspect && !lockd__proxy_is_balancer(client, endpoint))
 		return;
 	endpoint->race.last_us = connection->heard_us;
 	lockd__leader_send_question(&client->groups[0], connection, client->next_frame_id++, connection->heard_us + 1);
@@ -150,15 +165,20 @@ static bool has_won(const struct lockd__connection *racer, const Client__HelloRe
 		return false;
 	if (racer->toward ? reply->node != endpoint->node : strcmp(racer->address, endpoint->address) != 0)
 		return false;
-	return !endpoint->greeted || endpoint->connection->asked_us <= racer->phase_us;
+	return !endpoint->greeted || (endpoint->connection->question_us <= racer->phase_us &&
+				      !lockd__requests_depend_on(racer->client, endpoint->connection));
 }
 
 void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply) {
+	struct lockd__endpoint *endpoint = racer->endpoint;
+
 	assert(racer->purpose == LOCKD__RACER);
-	if (reply->status != LOCKD_OK || !has_won(racer, reply))
+	if (reply->status != LOCKD_OK || !has_won(racer, reply)) {
 		lockd__connection_fail(racer, "another path is used");
-	else
-		lockd__endpoint_adopt(racer, reply);
+		return;
+	}
+	endpoint->suspect = endpoint->suspect || (endpoint->greeted && !endpoint->through[0]);
+	lockd__endpoint_adopt(racer, reply);
 }
 
 void lockd__race_failed(struct lockd_client *client, struct lockd__endpoint *endpoint) {

@@ -83,6 +83,39 @@ static void test_race__leaves_a_link_with_heavy_packet_loss(void **unused) {
 	}
 }
 
+/* News that keeps arriving stands for the late replies of a lossy link. */
+static void test_race__leaves_a_link_that_delivers_input_but_no_replies(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		begin(virtual_begin_all(seed));
+		virtual_cluster.greets_only[1] = true;
+		for (int i = 0; i < 20; i++) {
+			if (!is_proxied())
+				virtual_send_news(1, 1, 0);
+			expect_no_stop(300);
+		}
+		assert_true(is_proxied());
+		lockd_close(client);
+	}
+}
+
+static void test_race__does_not_wait_for_a_distant_deadline(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		const int64_t limit_us = seed % 2 ? 4000000 : 2400000;
+		int64_t began_us;
+
+		client = virtual_begin_all(seed);
+		virtual_cluster.spread_ms = seed % 2 ? 0 : 30000;
+		virtual_run(client, 1000);
+		*(seed % 2 ? &virtual_cluster.connects_only[1] : &virtual_cluster.greets_only[1]) = true;
+		began_us = lockd__clock_us();
+		assert_int_equal(lockd_lease_release(client, "a", TOKEN, 0, 60000), LOCKD_OK);
+		assert_in_range(lockd__clock_us() - began_us, 0, limit_us);
+		lockd_close(client);
+	}
+}
+
 /* The election takes 0.8 s, and the balancer picks the failed node for 2 s. */
 static void test_race__passes_a_failed_node_behind_a_balancer(void **unused) {
 	(void)unused;
@@ -169,6 +202,8 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_race__leaves_a_link_that_passes_only_handshakes_until_it_is_repaired),
 		cmocka_unit_test(test_race__leaves_a_link_with_heavy_packet_loss),
+		cmocka_unit_test(test_race__leaves_a_link_that_delivers_input_but_no_replies),
+		cmocka_unit_test(test_race__does_not_wait_for_a_distant_deadline),
 		cmocka_unit_test(test_race__passes_a_failed_node_behind_a_balancer),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
