@@ -18,6 +18,9 @@ enum {
 	SIM_PARTS_MAX = 48, /* clients, and the guests that were split from them (client_move.h) */
 	SIM_READERS_MAX = 2,
 	SIM_LOCKS_MAX = 10,
+	/* In a covered run, no program uses these two locks except the quiet ones (library/quiet_programs.c). */
+	SIM_GATEWAY_LOCK = SIM_LOCKS_MAX - 2,
+	SIM_SHARED_LOCK = SIM_LOCKS_MAX - 1,
 	SIM_GROUPS_MAX = 8,
 	SIM_SITES = 3,
 	SIM_GROUP = 1, /* the first group, which has every lock where there is no other */
@@ -69,6 +72,7 @@ struct plan {
 	uint32_t checkpoint_entries, trailing_entries, checkpoint_rows, append_entries, pending_requests, held_rows;
 	uint32_t read_work, news_per_turn;
 	sim_usec handshake; /* a long one makes a few clients behave like thousands (client_load.h) */
+	sim_usec spread;    /* in a covered run without `handshake`: about what the nodes report to clients */
 
 	/* Faults: mean time between two of them, 0 = never; mean time until it is mended. */
 	sim_usec crash_every, crash_for;
@@ -131,6 +135,8 @@ struct plan {
 	/* Programs that use the real client library. */
 	uint32_t programs;
 	sim_usec program_fault_every;
+	sim_usec round_trip; /* the longest between a program and the nodes; 0: as between nodes */
+	bool tls;            /* a program's new connection takes one more round trip */
 	bool calm;      /* only planned changes happen, so no session may expire */
 	bool orders;    /* the operator recalls and revokes locks */
 	bool handovers; /* sessions are handed over to successors */
@@ -141,7 +147,7 @@ struct plan {
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
 
 	/* Timed faults. Each has a file in faults/. */
-	bool disturbances, sites, slow_leader, dead_voters, slow_under_load, stop_drills;
+	bool disturbances, silent_failures, sites, slow_leader, dead_voters, slow_under_load, stop_drills;
 	bool leader_links;      /* the link between the leaders of two groups breaks (broken_links.h) */
 	sim_usec disturb_every; /* mean time between two disturbances, unless the run is covered */
 	bool covered;           /* LEVEL_COVERED: no running holder may lose a lock */
@@ -173,11 +179,6 @@ static inline uint32_t plan_founded_groups(const struct plan *plan) {
 /* Returns the site of a node, counted from 0. Five nodes are spread as 2, 2 and 1. */
 static inline uint32_t plan_site_of(uint32_t id) {
 	return id % SIM_SITES;
-}
-
-/* By default, lockctl stops its command when only this much of the lease is left. */
-static inline uint32_t plan_stop_margin_ms(const struct plan *plan) {
-	return plan->ttl_ms / 5;
 }
 
 void plan_draw(struct plan *plan, uint64_t seed, const struct plan_overrides *overrides);

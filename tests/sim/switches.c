@@ -10,6 +10,7 @@ enum { MS = 1000, SECOND = 1000 * MS };
 #define SWITCH(field, ...)                                                                                             \
 	{ #field, offsetof(struct plan, field), sizeof((struct plan){0}.field), __VA_ARGS__ }
 #define SIZE(field, percent, min, max) SWITCH(field, SWITCH_SIZE, LEVELS_ALL, percent, min, max, NULL)
+#define COVERED_SIZE(field, ...) SWITCH(field, SWITCH_SIZE, LEVEL_COVERED, __VA_ARGS__, NULL)
 #define FEATURE(field, ...) SWITCH(field, SWITCH_FEATURE, LEVELS_ALL, __VA_ARGS__)
 #define FAULT(field, ...) SWITCH(field, SWITCH_FAULT, LEVEL_UNRESTRICTED, __VA_ARGS__)
 #define CLIENT_FAULT(field, ...) SWITCH(field, SWITCH_FAULT, LEVELS_ALL, __VA_ARGS__, "clients")
@@ -55,6 +56,9 @@ const struct plan_switch switches[] = {
 	SIZE(full_for, 100, 50 * MS, SECOND),
 	SIZE(disturb_every, 100, SECOND, 8 * SECOND),
 	SIZE(stays_settled, 5, 1, 1),
+	COVERED_SIZE(spread, 75, 4 * SECOND, 6 * SECOND),
+	COVERED_SIZE(round_trip, 85, 200 * MS, 200 * MS),
+	COVERED_SIZE(tls, 60, 1, 1),
 
 	FEATURE(groups, 40, 2, 3, NULL),
 	FEATURE(more_groups, 20, 1, SIM_GROUPS_MAX - 3, "groups"),
@@ -119,8 +123,9 @@ const struct plan_switch switches[] = {
 	CLIENT_FAULT(client_crash_ppm, 50, 1000, 20000),
 	CLIENT_FAULT(duplicate_request_ppm, 50, 10000, 200000),
 
-	/* Below LEVEL_UNRESTRICTED, the chances are three times as high, and those of LEVEL_COVERED add up to 1. */
+	/* The chances are three times as high at LEVEL_CALM, and twice as high at LEVEL_COVERED, where they add up to 1. */
 	TIMED_FAULT(disturbances, LEVEL_COVERED | LEVEL_UNRESTRICTED, 20),
+	TIMED_FAULT(silent_failures, LEVEL_COVERED | LEVEL_UNRESTRICTED, 16),
 	TIMED_FAULT(leader_links, LEVEL_COVERED | LEVEL_UNRESTRICTED, 4),
 	TIMED_FAULT(sites, LEVEL_COVERED | LEVEL_UNRESTRICTED, 5),
 	TIMED_FAULT(slow_leader, LEVEL_COVERED | LEVEL_UNRESTRICTED, 5),

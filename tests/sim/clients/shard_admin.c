@@ -31,6 +31,8 @@ static void ask(struct sim *sim) {
 		arrange.n_slots = prng_range(prng, 1, SLOTS_MAX);
 		for (size_t i = 0; i < arrange.n_slots; i++)
 			slots[i] = model_slot_of((uint32_t)prng_range(prng, 0, sim->plan.locks - 1));
+		if (sim->plan.covered && prng_chance(prng, 300000))
+			slots[0] = model_slot_of((uint32_t)prng_range(prng, SIM_GATEWAY_LOCK, SIM_SHARED_LOCK));
 	}
 	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
 	request.arrange = &arrange;

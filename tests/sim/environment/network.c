@@ -489,6 +489,7 @@ void network_send_snapshot(struct sim *sim, uint32_t from, const struct node_sna
 
 enum { SILENCE_US = 15 * 1000 * 1000 }; /* until a node's TCP gives up a client that vanished without a word */
 enum { PROXY_DIAL_US = 2 * 1000 * 1000 }; /* PEERS_DIAL_MS_MAX */
+enum { RETRANSMIT_US_MIN = 200 * 1000 };
 
 struct message {
 	node_connection connection;
@@ -601,11 +602,30 @@ static void message_arrives(struct sim *sim, void *item) {
 	}
 }
 
+enum network_failure_kind network_failure_of(const struct sim *sim, uint32_t node) {
+	const struct network_failure *failure = &sim->network.failure;
+
+	return failure->node == node && failure->until > sim->now ? failure->kind : NETWORK_NO_FAILURE;
+}
+
+sim_usec network_draw_loss_delay(struct sim *sim, const struct connection *connection) {
+	sim_usec timeout = RETRANSMIT_US_MIN + (connection->balanced ? 0 : 2 * connection->distance), delay = 0;
+
+	if (network_failure_of(sim, connection->entry) != NETWORK_LOSSY)
+		return 0;
+	for (; sim->now + delay < sim->network.failure.until && chance(sim, NETWORK_LOSS_PPM); timeout *= 2)
+		delay += timeout;
+	return delay;
+}
+
 static void send_message(struct sim *sim, struct connection *connection, const struct message *head, const void *body) {
 	struct message *message = memory_new(sizeof(*message) + head->n);
 	sim_usec *last = head->to_node ? &connection->to_node_at : &connection->to_client_at;
 	sim_usec at = sim->now + latency(sim);
 
+	/* A proxy passes the HELLO on, which has crossed the client's link already. */
+	if (!connection->through || connection->met || !head->to_node)
+		at += connection->distance + network_draw_loss_delay(sim, connection);
 	*message = *head;
 	message->connection = connection->id;
 	if (head->n > 0)
@@ -654,7 +674,8 @@ static void pass_on(struct sim *sim, struct connection *connection, const struct
 	uint32_t by = connection->node;
 
 	close_at_node(sim, connection);
-	if (sim->plan.sites && cut_end(sim, by, hello->toward) > sim->now)
+	if ((sim->plan.sites && cut_end(sim, by, hello->toward) > sim->now) ||
+	    network_failure_of(sim, hello->toward) == NETWORK_POWER_OFF)
 		delay_until(connection, sim->now + PROXY_DIAL_US);
 	if (!link_of(sim, by, hello->toward)->connected || !to->up || is_cut(sim, by, hello->toward) ||
 	    is_cut(sim, hello->toward, by)) {
@@ -718,7 +739,7 @@ void network_break(struct sim *sim, node_connection id) {
 }
 
 void network_crash(struct sim *sim, uint32_t node) {
-	bool process_only = prng_chance(&sim->network.prng, 600000);
+	bool process_only = prng_chance(&sim->network.prng, 600000) && network_failure_of(sim, node) != NETWORK_POWER_OFF;
 	for (uint32_t other = 1; other <= sim->plan.nodes; other++) {
 		if (other == node)
 			continue;

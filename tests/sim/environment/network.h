@@ -40,6 +40,28 @@ struct connection {
 	bool met;              /* the node knows it */
 	bool lost_data; /* as in TCP, no data arrives after data that was lost */
 	sim_usec to_node_at, to_client_at; /* last arrival, for order */
+	sim_usec distance;                 /* added to the latency between the client and `entry` */
+	bool balanced;                     /* a load balancer close to the nodes has dialled `entry` */
+};
+
+enum network_failure_kind {
+	NETWORK_NO_FAILURE,
+	NETWORK_FROZEN, /* the node's kernel still accepts connections */
+	NETWORK_POWER_OFF,
+	/* These affect only the link between the clients and the node. */
+	NETWORK_TCP_ONLY,
+	NETWORK_GREETINGS_ONLY,
+	NETWORK_LOSSY,
+};
+
+enum { NETWORK_LOSS_PPM = 400000 }; /* of the packets in each direction of a lossy link */
+
+/* See faults/silent_failures.h. */
+struct network_failure {
+	enum network_failure_kind kind;
+	uint32_t node;
+	sim_usec until;
+	sim_usec ejected_at; /* the balancer picks the node until then */
 };
 
 struct network {
@@ -52,6 +74,7 @@ struct network {
 	uint32_t silenced;                               /* a group whose frames are all lost; 0: none */
 	struct connection connections[SIM_CONNECTIONS_MAX];
 	node_connection last_connection;
+	struct network_failure failure; /* the latest */
 };
 
 /* Begins dialling between all pairs. */
@@ -73,6 +96,11 @@ void network_sever(struct sim *sim, uint32_t lost, uint32_t other, sim_usec unti
 void network_heal(struct sim *sim);
 /* The process of that node is gone: its connections break. */
 void network_crash(struct sim *sim, uint32_t node);
+
+/* Returns the node's current failure. */
+enum network_failure_kind network_failure_of(const struct sim *sim, uint32_t node);
+/* Returns the time that TCP needs for retransmissions until a segment has crossed the connection's link. */
+sim_usec network_draw_loss_delay(struct sim *sim, const struct connection *connection);
 
 /* A new connection of a client, or 0 when the node is down. */
 node_connection network_connect(struct sim *sim, uint32_t client, uint32_t node);

@@ -20,9 +20,12 @@ sim_usec client_network_outage(struct sim *sim, struct prng *prng) {
 
 	if (program->exiting || program->process.offline_until > sim->now)
 		return 0;
-	TRACE("p%u loses the network", program->process.id);
+	TRACE("p%u and the quiet programs lose the network", program->process.id);
+	sim->disturbances.size.outage = until - sim->now;
 	sim->totals.client_outages++;
-	sockets_go_offline(&program->process, until);
+	for (size_t i = 0; i < library->n_programs; i++)
+		if (library->programs[i] == program || library->programs[i]->only_thread)
+			sockets_go_offline(&library->programs[i]->process, until);
 	return until;
 }
 

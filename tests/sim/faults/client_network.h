@@ -5,7 +5,7 @@
 
 #include "tests/sim/faults/disturbance.h"
 
-/* One program can reach neither the nodes nor its name server. */
+/* One random program and all quiet ones can reach neither the nodes nor their name server. */
 disturbance_function client_network_outage;
 /* The name server responds slowly or not at all, and the programs have to reconnect. */
 disturbance_function client_network_slow_lookups;

@@ -13,6 +13,8 @@ static sim_usec ttl_of(const struct sim *sim) {
 static void slow_down(struct sim *sim, struct prng *prng, sim_usec until) {
 	sim_usec by = prng_range(prng, 100 * MS, sim->plan.covered ? ttl_of(sim) / 16 : 2 * (sim_usec)SECOND);
 
+	sim->disturbances.size.sync = by;
+	sim->disturbances.size.overlaps = sim->plan.covered && prng_chance(prng, 250000);
 	for (uint32_t node = 1; node <= sim->plan.nodes; node++)
 		disk_slow(sim, node, prng_range(prng, by * 3 / 4, by), until);
 }
@@ -76,6 +78,7 @@ sim_usec slow_disks_stall_all(struct sim *sim, struct prng *prng) {
 	sim->totals.stalled_storage++;
 	sim->disturbances.stalled_from = sim->now + SKEW_US_MAX;
 	sim->disturbances.stalled_until = until;
+	sim->disturbances.size.stall = until + SKEW_US_MAX - sim->now;
 	for (uint32_t node = 1; node <= sim->plan.nodes; node++) {
 		struct stall stall = {node, until + prng_range(prng, 0, SKEW_US_MAX)};
 

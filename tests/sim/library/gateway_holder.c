@@ -3,6 +3,7 @@
  * that each renewal succeeds before it would have to stop (P17). It makes the calls of lockd-web or of lockd-redis. */
 #include "tests/sim/library/lease_checker.h"
 #include "tests/sim/library/program.h"
+#include "tests/sim/library/retention.h"
 #include "tests/sim/sim.h"
 
 #include <lockd/lease.h>
@@ -24,7 +25,7 @@ static struct named_lease *acquire(struct program *program) {
 
 	lease->busy = true; /* the threads of leases.c leave it alone */
 	lease->flags = lease->permits = lease->of = 0;
-	lease->lock = program->process.site;
+	lease->lock = program->only_thread ? SIM_GATEWAY_LOCK : program->process.site;
 	request.name = name_of(&call);
 	call.status =
 		lockd_lease_acquire(program->process.client, &request, WAIT_MS + GATEWAY_TIMEOUT_MS, &call.result);
@@ -50,10 +51,11 @@ static void renew_like_redis(struct lease_call *call) {
 						 &call->result);
 }
 
-static bool renew(struct program *program, struct named_lease *lease, bool like_redis) {
+static bool renew(struct program *program, struct named_lease *lease, bool like_redis, uint32_t margin_ms) {
 	struct sim *sim = program->library->sim;
 	struct lease_call call = {.program = program, .lease = lease, .begun = sim->now, .keeps_alive = !like_redis};
-	sim_usec margin = process_true_us(&program->process, (int64_t)plan_stop_margin_ms(&sim->plan) * MS);
+	sim_usec margin = process_true_us(&program->process, (int64_t)margin_ms * MS);
+	int64_t spare_ms = (int64_t)sim->plan.ttl_ms * RETENTION_LEASE_PERCENT / 100 - margin_ms;
 
 	if (like_redis)
 		renew_like_redis(&call);
@@ -61,10 +63,18 @@ static bool renew(struct program *program, struct named_lease *lease, bool like_
 		call.status = lockd_lease_keep_alive(program->process.client, name_of(&call), lease->token,
 						     GATEWAY_TIMEOUT_MS, &call.result);
 	lease->ended = lease_checker_is_revoked(program->library, lease);
-	if (!lease->ended && sim->now + margin >= lease->valid_until)
+	if (!lease->ended && sim->now + margin >= lease->valid_until &&
+	    retention_applies(program, spare_ms, like_redis))
 		verdict_fail(VERDICT_LIVENESS, "P17 gateway-holder-must-stop",
-			     "gateway p%u has not renewed lease %s for %.3f s", program->process.id, lease->label,
-			     (double)(sim->now - lease->renewed_at) / 1e6);
+			     "gateway p%u has not renewed lease %s for %.3f s after %s", program->process.id,
+			     lease->label, (double)(sim->now - lease->renewed_at) / 1e6, disturbances_name_latest(sim));
+	/* An ordinary renewal needs the disks, so it has the same conditions as a holder without a margin. */
+	if (!lease->ended && sim->now >= lease->valid_until &&
+	    (!like_redis || retention_applies(program, spare_ms + margin_ms, true)))
+		verdict_fail(VERDICT_LIVENESS, "P17 gateway-holder-lost-lock",
+			     "lease %s of gateway p%u expires after %s", lease->label, program->process.id,
+			     disturbances_name_latest(sim));
+	lease->ended = lease->ended || sim->now >= lease->valid_until;
 	lease_checker_renewed(&call);
 	sim->totals.gateway_renewals += call.status == LOCKD_OK && program->process.cut.until > sim->now;
 	return call.status == LOCKD_OK;
@@ -73,6 +83,7 @@ static bool renew(struct program *program, struct named_lease *lease, bool like_
 static void hold(struct program *program, struct named_lease *lease) {
 	const struct sim *sim = program->library->sim;
 	bool like_redis = program_chance(program, 50);
+	uint32_t margin_ms = retention_draw_margin_ms(program, sim->plan.ttl_ms, RETENTION_LEASE_PERCENT);
 
 	while (program_is_working(program) && !lease->ended) {
 		sim_usec due =
@@ -80,7 +91,7 @@ static void hold(struct program *program, struct named_lease *lease) {
 
 		if (sim->now < due)
 			process_sleep(due - sim->now);
-		else if (!renew(program, lease, like_redis))
+		else if (!renew(program, lease, like_redis, margin_ms))
 			process_sleep(RETRY_US);
 	}
 	lease->ended = true;

@@ -85,7 +85,16 @@ static void run_startup(void *argument) {
 	run_main(program);
 }
 
-static void start_program(struct library *library) {
+static sim_usec draw_distance(struct program *program) {
+	const struct plan *plan = &program->library->sim->plan;
+	uint32_t limit = (uint32_t)(plan->round_trip / 2 - plan->latency_min - plan->latency_mean);
+
+	if (program_chance(program, 30))
+		return 0;
+	return program_chance(program, 50) ? limit : program_draw(program, 0, limit);
+}
+
+static void start_program(struct library *library, void (*only_thread)(void *argument)) {
 	struct program *program = memory_new(sizeof *program);
 	const struct plan *plan = &library->sim->plan;
 	struct process *process = &program->process;
@@ -94,6 +103,7 @@ static void start_program(struct library *library) {
 				       sizeof(struct program *));
 	library->programs[library->n_programs++] = program;
 	program->library = library;
+	program->only_thread = only_thread;
 	*process = (struct process){
 		.sim = library->sim, .id = (uint32_t)library->n_programs, .prng = prng_fork(&library->prng)};
 	process->drift_ppm =
@@ -101,14 +111,15 @@ static void start_program(struct library *library) {
 	/* The process ID also selects the proxy, so it must not determine the site. */
 	process->site = plan_site_of(process->id + plan->site_shift);
 	process->polled = program_chance(program, 25);
-	process->behind_balancer = program_chance(program, 20) && !plan->sites;
+	process->behind_balancer = program_chance(program, only_thread ? 35 : 20) && !plan->sites;
+	process->distance = plan->round_trip ? draw_distance(program) : 0;
 	library->sim->totals.library_behind_balancer += process->behind_balancer;
-	TRACE("p%u starts%s%s", process->id, process->polled ? ", polled" : "",
-	      process->behind_balancer ? ", behind the balancer" : "");
+	TRACE("p%u starts %u ms away%s%s", process->id, (unsigned)(2 * process->distance / MS),
+	      process->polled ? ", polled" : "", process->behind_balancer ? ", behind the balancer" : "");
 	process_open(process);
-	if (process->id == 1)
-		process_start_thread(&program->process, operator_run, program);
-	process_start_thread(process, process->id == 1 ? run_main : run_startup, program);
+	if (process->id == 1 || only_thread)
+		process_start_thread(process, only_thread ? only_thread : operator_run, program);
+	process_start_thread(process, process->id == 1 || only_thread ? run_main : run_startup, program);
 }
 
 /* ---- Faults ----------------------------------------------------------------------------------------------------- */
@@ -118,7 +129,7 @@ static void end_program(struct library *library, struct program *program) {
 	TRACE("p%u %s", program->process.id, program->process.crashed ? "crashes" : "closes its client");
 	library->sim->totals.library_crashes += program->process.crashed;
 	begin_exit(program);
-	start_program(library);
+	start_program(library, NULL);
 }
 
 static void inject_fault(struct sim *sim, void *item) {
@@ -170,6 +181,9 @@ static void inject_stall(struct sim *sim, void *item) {
 }
 
 void library_start(struct sim *sim, struct prng prng) {
+	static void (*const quiet[])(void *argument) = {quiet_holder_run,  quiet_holder_run, quiet_holder_run,
+							quiet_holder_run,  quiet_caller_run, quiet_caller_run,
+							gateway_holder_run};
 	struct library *library;
 
 	if (sim->plan.programs == 0)
@@ -181,7 +195,9 @@ void library_start(struct sim *sim, struct prng prng) {
 	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
 		(void)model_name_of(lock, library->names[lock], sizeof library->names[lock]);
 	while (library->n_programs < 1 + sim->plan.programs)
-		start_program(library);
+		start_program(library, NULL);
+	for (size_t i = 0; i < sizeof quiet / sizeof *quiet && sim->plan.covered; i++)
+		start_program(library, quiet[i]);
 	if (sim->plan.program_fault_every) {
 		queue_push(&sim->queue, SECOND, inject_fault, NULL);
 		queue_push(&sim->queue, SECOND, inject_stall, NULL);

@@ -4,6 +4,7 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "tests/sim/library/fiber.h"
+#include "tests/sim/library/retention.h"
 #include "tests/sim/library/socket.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
@@ -233,6 +234,7 @@ static void run_io(struct sim *sim, void *item) {
 	check_not_spinning(process);
 	running = process;
 	lockd__driver_lock(client);
+	retention_check(process);
 	sockets_read(process);
 	if (client->kicked || lockd__clock_us() >= process->tick_us)
 		process->tick_us = lockd__client_tick(client);

@@ -19,6 +19,7 @@ struct process {
 	bool polled;          /* it runs its callbacks with lockd_dispatch() */
 	bool behind_balancer; /* it reaches the nodes only through one address */
 	bool crashed;         /* it has no network any more, and runs only to free its memory */
+	sim_usec distance;    /* added to the latency to each node and to the balancer */
 	sim_usec paused_until, paused_total;
 	sim_usec confined_until; /* until then it reaches only `confined_to` */
 	uint32_t confined_to;

@@ -2,8 +2,8 @@
 /* The simulated programs and their records of what the library has told them.
  *
  * A program has one or two sessions, each kept open by a thread of its own (sessions.c), worker threads that share these
- * sessions (locks.c), and a thread that reads and watches (reads.c). One more program is the operator (operator.c). All
- * records stay allocated until the simulation ends. */
+ * sessions (locks.c), and a thread that reads and watches (reads.c). One more program is the operator (operator.c).
+ * Covered runs also have quiet programs, with one thread each. All records stay allocated until the simulation ends. */
 #ifndef TESTS_SIM_LIBRARY_PROGRAM_H
 #define TESTS_SIM_LIBRARY_PROGRAM_H
 
@@ -26,8 +26,9 @@ enum phase {
 struct program_session {
 	struct program *program;
 	struct lockd_session *handle; /* NULL until it is open, and once a thread has begun to close it */
-	uint32_t number;              /* in its label */
-	uint64_t client_hash;         /* identifies its sub-sessions in the model */
+	uint32_t ttl_ms, margin_ms;
+	uint32_t number;      /* in its label */
+	uint64_t client_hash; /* identifies its sub-sessions in the model */
 	char id[48];
 	sim_usec begun;       /* before the first attempt to open it */
 	sim_usec valid_until; /* according to the last lockd_session_remaining_ms() */
@@ -149,6 +150,7 @@ struct revocation {
 struct program {
 	struct process process;
 	struct library *library;
+	void (*only_thread)(void *argument); /* of a quiet program; otherwise NULL */
 	struct program_session *sessions[PROGRAM_SESSIONS_MAX];
 	uint32_t n_sessions;
 	uint32_t n_calling; /* threads that are changing what the program holds */
@@ -213,6 +215,8 @@ void sessions_run(void *argument);
 void locks_run(void *argument);
 void leases_run(void *argument);
 void gateway_holder_run(void *argument);
+void quiet_holder_run(void *argument);
+void quiet_caller_run(void *argument);
 void reads_run(void *argument);
 void operator_run(void *argument);
 

@@ -4,6 +4,7 @@
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/nowait_checker.h"
 #include "tests/sim/library/program.h"
+#include "tests/sim/library/retention.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
 
@@ -26,6 +27,7 @@ struct program_session *program_session_new(struct program *program) {
 
 	*session = (struct program_session){.program = program, .number = ++program->library->n_sessions};
 	session->begun = program->library->sim->now;
+	session->ttl_ms = program->library->sim->plan.ttl_ms;
 	label_of(session, label);
 	hash = XXH3_64bits_withSeed("owner", strlen("owner"), program->process.id);
 	hash = XXH3_64bits_withSeed("host", strlen("host"), hash);
@@ -45,16 +47,14 @@ static void on_state(void *user, struct lockd_session *handle, enum lockd_sessio
 	session->program->library->sim->totals.library_expiries += state == LOCKD_EXPIRED;
 	session->told_expired = session->told_expired || state == LOCKD_EXPIRED;
 	program_delay_callback(session->program);
-	if (session->handle)
+	if (session->handle && !session->program->only_thread)
 		checker_sample(session);
 }
 
 static struct lockd_session_options options_of(struct program_session *session, char label[LABEL_BYTES]) {
-	const struct plan *plan = &session->program->library->sim->plan;
-
 	label_of(session, label);
 	return (struct lockd_session_options){
-		.ttl_ms = plan->ttl_ms, .label = label, .on_state = on_state, .user = session};
+		.ttl_ms = session->ttl_ms, .label = label, .on_state = on_state, .user = session};
 }
 
 /* ---- Opening ---------------------------------------------------------------------------------------------------- */
@@ -72,6 +72,7 @@ static void begin(struct program_session *session, struct lockd_session *handle)
 	(void)snprintf(session->id, sizeof session->id, "%s", lockd_session_id(handle));
 	TRACE("p%u s%u is %s, TTL %u ms", program->process.id, session->number, session->id,
 	      lockd_session_ttl_ms(handle));
+	retention_begin(session);
 	session->tracks_recalls = program_chance(program, 75);
 	if (session->tracks_recalls && program_chance(program, 70))
 		checker_status(program, "on_recall", lockd_session_on_recall(handle, locks_on_grant_recall, session),

@@ -32,9 +32,24 @@ struct lockd__socket {
 	struct resolver_lookup lookup;
 	sim_usec wait_end_at;
 	bool drops_input, drops_output;
+	bool passes_only_greeting;
 	uint8_t *input;
 	size_t n_input, input_size;
 };
+
+static sim_usec round_trip(const struct process *process) {
+	return 2 * (process->sim->plan.latency_min + process->distance);
+}
+
+/* The peer has lost the connection or given it up, and resets it when a packet arrives after the failure. */
+static void drop_all(struct lockd__socket *socket) {
+	struct process *process = socket->process;
+	sim_usec until = MAX(process->sim->network.failure.until, process->sim->now);
+
+	socket->drops_input = socket->drops_output = true;
+	socket->reset_at = until + prng_range(&process->prng, 0, until - process->sim->now);
+	process_wake_io(process, socket->reset_at);
+}
 
 bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
 	struct process *process = (struct process *)connection->client->driver;
@@ -45,7 +60,7 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 		.process = process,
 		.connection = connection,
 		.node = strcmp(address, SOCKET_BALANCER) == 0 ? 0 : (uint32_t)(address[1] - '0'),
-		.connect_at = process->sim->now + 2 * process->sim->plan.latency_min,
+		.connect_at = process->sim->now + round_trip(process),
 		.reset_at = NEVER,
 		.syn_retry = SYN_RETRY_US,
 		.resolving = process->sim->plan.disturbances, /* in other seeds, the names are addresses */
@@ -240,6 +255,9 @@ void socket_received(struct process *process, node_connection id, uint8_t type, 
 	memcpy(socket->input + socket->n_input + FRAME_HEADER_BYTES, body, n);
 	frame_seal(FRAME_CLIENT, type, frame, n, socket->input + socket->n_input);
 	socket->n_input += bytes;
+	if (socket->passes_only_greeting && process->sim->network.failure.until > process->sim->now)
+		drop_all(socket);
+	socket->passes_only_greeting = false;
 	process_wake_io(process, process->sim->now);
 }
 
@@ -305,13 +323,21 @@ static bool is_cut_off(const struct lockd__socket *socket) {
 	return process->cut.until > process->sim->now && process->cut.nodes >> socket->node & 1;
 }
 
+static bool is_backend(struct sim *sim, uint32_t node) {
+	if (network_failure_of(sim, node) != NETWORK_NO_FAILURE)
+		return checker_raft_member(sim, node) && sim->now < sim->network.failure.ejected_at;
+	return checker_raft_member(sim, node) && sim_host(sim, node)->up;
+}
+
 static uint32_t choose_backend(struct process *process) {
 	struct sim *sim = process->sim;
-	uint32_t node = (uint32_t)prng_range(&process->prng, 1, sim->plan.nodes);
+	uint32_t backends[SIM_NODES_MAX], n = 0;
 
-	for (uint32_t i = 0; i < sim->plan.nodes && !(sim_host(sim, node)->up && checker_raft_member(sim, node)); i++)
-		node = node % sim->plan.nodes + 1;
-	return node;
+	for (uint32_t node = 1; node <= sim->plan.nodes; node++)
+		if (is_backend(sim, node))
+			backends[n++] = node;
+	return n > 0 ? backends[prng_range(&process->prng, 0, n - 1)]
+		     : (uint32_t)prng_range(&process->prng, 1, sim->plan.nodes);
 }
 
 /* Follows client-lib/src/driver/connector.c, and leaves the choice of the address to the same code. Returns when to
@@ -341,7 +367,7 @@ static sim_usec resolve(struct lockd__socket *socket) {
 		process->sim->totals.last_good_addresses += addresses->resolving || addresses->lookup_error;
 		lockd__connection_advance(socket->connection, LOCKD__CONNECTING);
 		socket->resolving = false;
-		socket->connect_at = now + 2 * process->sim->plan.latency_min;
+		socket->connect_at = now + round_trip(process);
 		return NEVER;
 	}
 	if (address_queue_is_exhausted(addresses)) {
@@ -350,6 +376,57 @@ static sim_usec resolve(struct lockd__socket *socket) {
 	}
 	return socket->wait_end_at > now && socket->wait_end_at < socket->lookup.end_at ? socket->wait_end_at
 											: socket->lookup.end_at;
+}
+
+static bool loses_syn(struct lockd__socket *socket) {
+	struct process *process = socket->process;
+	enum network_failure_kind failure = network_failure_of(process->sim, socket->node);
+
+	if (process->offline_until > process->sim->now || is_cut_off(socket) || failure == NETWORK_POWER_OFF)
+		return true;
+	for (int direction = 0; direction < 2 && failure == NETWORK_LOSSY; direction++)
+		if (prng_chance(&process->prng, NETWORK_LOSS_PPM))
+			return true;
+	return false;
+}
+
+/* Returns false if the node refuses the connection. */
+static bool attach(struct lockd__socket *socket, uint32_t node) {
+	struct sim *sim = socket->process->sim;
+	enum network_failure_kind failure = network_failure_of(sim, node);
+
+	TRACE("p%u connects to n%u for n%u", socket->process->id, node, socket->connection->endpoint->node);
+	if (failure == NETWORK_POWER_OFF || failure == NETWORK_TCP_ONLY) {
+		drop_all(socket);
+		return true;
+	}
+	socket->passes_only_greeting = failure == NETWORK_GREETINGS_ONLY;
+	socket->id = network_connect(sim, CALLER_PROCESS + socket->process->id, node);
+	if (!socket->id)
+		return false;
+	network_get(sim, socket->id)->distance = socket->process->distance;
+	network_get(sim, socket->id)->balanced = socket->node == 0;
+	return true;
+}
+
+/* The handshake of TLS 1.3 takes one round trip, and needs the node's process. */
+static void begin_tls(struct lockd__socket *socket) {
+	struct sim *sim = socket->process->sim;
+	const struct connection *connection = network_get(sim, socket->id);
+
+	lockd__connection_advance(socket->connection, LOCKD__HANDSHAKING);
+	if (!connection)
+		return;
+	socket->connect_at =
+		network_failure_of(sim, connection->entry) == NETWORK_FROZEN ? sim->network.failure.until : sim->now;
+	socket->connect_at += round_trip(socket->process) + network_draw_loss_delay(sim, connection);
+	socket->connect_at += network_draw_loss_delay(sim, connection);
+}
+
+static void end_tls(struct lockd__socket *socket) {
+	socket->connect_at = socket->stalled_until > socket->process->sim->now ? socket->stalled_until : NEVER;
+	if (socket->connect_at == NEVER && !socket->drops_input)
+		lockd__connection_advance(socket->connection, LOCKD__CONNECTED);
 }
 
 /* A firewall either rejects a connection or drops it. */
@@ -362,21 +439,21 @@ static void try_connect(struct lockd__socket *socket) {
 		lockd__connection_fail(socket->connection, "no route to host");
 		return;
 	}
-	if (process->offline_until > process->sim->now || is_cut_off(socket)) {
+	if (loses_syn(socket)) {
 		socket->connect_at = process->sim->now + socket->syn_retry;
 		socket->syn_retry *= 2;
 		return;
 	}
 	socket->connect_at = NEVER;
-	if (is_reachable(process, socket->node))
-		socket->id = network_connect(process->sim, CALLER_PROCESS + process->id,
-					     socket->node ? socket->node : choose_backend(process));
-	else if (process->id % 2)
+	if (!is_reachable(process, socket->node) && process->id % 2)
 		return;
-	if (socket->id)
-		lockd__connection_advance(socket->connection, LOCKD__CONNECTED);
-	else
+	if (!is_reachable(process, socket->node) ||
+	    !attach(socket, socket->node ? socket->node : choose_backend(process)))
 		lockd__connection_fail(socket->connection, "connection refused");
+	else if (process->sim->plan.tls)
+		begin_tls(socket);
+	else
+		lockd__connection_advance(socket->connection, LOCKD__CONNECTED);
 }
 
 sim_usec sockets_tick(struct process *process) {
@@ -386,7 +463,7 @@ sim_usec sockets_tick(struct process *process) {
 		sim_usec due = !socket->connection->dead && socket->resolving ? resolve(socket) : NEVER;
 
 		if (!socket->connection->dead && socket->connect_at <= process->sim->now)
-			try_connect(socket);
+			(socket->connection->phase == LOCKD__HANDSHAKING ? end_tls : try_connect)(socket);
 		if (socket->connection->dead) {
 			*link = socket->next;
 			lockd__connection_free(socket->connection);
@@ -451,6 +528,32 @@ void sockets_cut(struct process *process, struct process_cut cut) {
 			socket->stalled_until = cut.until + prng_range(&process->prng, 0, cut.until - now);
 	}
 	process_wake_io(process, now);
+}
+
+void sockets_begin_failure(struct process *process) {
+	const struct network_failure *failure = &process->sim->network.failure;
+
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next) {
+		const struct connection *connection = network_get(process->sim, socket->id);
+
+		if (!connection || failure->kind == NETWORK_LOSSY)
+			continue;
+		if (failure->kind == NETWORK_FROZEN) {
+			if (connection->through == failure->node)
+				socket->stalled_until = failure->until;
+		} else if (connection->entry == failure->node ||
+			   (failure->kind == NETWORK_POWER_OFF &&
+			    (connection->through == failure->node || connection->node == failure->node))) {
+			drop_all(socket);
+		}
+	}
+	process_wake_io(process, process->sim->now);
+}
+
+void sockets_forget(struct process *process) {
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
+		if (socket->id)
+			socket->drops_input = socket->drops_output = true;
 }
 
 void sockets_heal(struct process *process) {

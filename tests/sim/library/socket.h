@@ -8,7 +8,8 @@
 
 struct lockd__socket;
 
-/* The address of a TCP load balancer, which forwards each connection to any running member. */
+/* The address of a TCP load balancer, which accepts each connection itself and forwards it to a random member. It
+ * skips a member that refuses connections, and ejects one that is silent only after some seconds. */
 #define SOCKET_BALANCER "balancer:7000"
 
 /* For the driver, with the client's mutex held. sockets_tick() connects and frees sockets, and returns when to call it
@@ -33,6 +34,10 @@ void socket_silence(struct lockd__socket *socket);
 void sockets_go_offline(struct process *process, sim_usec until);
 /* Cuts the process off from some nodes. */
 void sockets_cut(struct process *process, struct process_cut cut);
+/* Applies the network's latest failure to the existing connections. */
+void sockets_begin_failure(struct process *process);
+/* Makes the existing connections drop all data, without a reset until the faults end. */
+void sockets_forget(struct process *process);
 /* Ends an outage, a cut and slow name resolution. */
 void sockets_heal(struct process *process);
 /* Resets the interrupted connections, and those to nodes that the process can no longer reach. */

@@ -7,6 +7,7 @@
 #define MANY_SWAPS "unrestricted,programs=0,groups=0,clients=2,dead_voters,spare_after=1000000,spares=2"
 #define SLOW_NODES "calm,programs=0,groups=0,clients=2,slow_under_load"
 #define STOPS "calm,programs=0,groups=0,stop_drills"
+#define SILENT "covered,silent_failures,groups=0,clients=0"
 #define SITES "covered,sites,leases,groups=0,clients=0"
 
 #define EVENT(counter, ...)                                                                                            \
@@ -57,6 +58,11 @@ const struct rare_event rare_events[] = {
 	EVENT(site_links_of_clients, SITES),
 	EVENT(site_links_to_one_node, SITES),
 	EVENT(gateway_renewals, SITES),
+	EVENT(nodes_frozen, SILENT),
+	EVENT(nodes_powered_off, SILENT),
+	EVENT(links_tcp_only, SILENT),
+	EVENT(links_greetings_only, SILENT),
+	EVENT(links_lossy, SILENT),
 	EVENT(sites_lost, "calm,programs=0,groups=0,clients=2,dead_voters,spare_after,voters=5"),
 	EVENT(declined_by_request, "calm,programs=0,terms,groups=2,move_every=50000,locks=10,chaos=3000000"),
 	EVENT(stalled_renewals, "covered,disturbances,leases,once=0,groups=0,clients=0,locks=10,disturb_every=1000000"),

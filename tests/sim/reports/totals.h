@@ -242,6 +242,12 @@
 	X(client_outages, "network outages of a client")                                                               \
 	X(slow_lookups, "periods of slow name resolution")                                                             \
 	X(last_good_addresses, "connection attempts that used the last good address")                                  \
+	X(nodes_frozen, "frozen nodes")                                                                                \
+	X(nodes_powered_off, "machines that lost power without resets")                                                \
+	X(links_tcp_only, "links that pass only TCP handshakes")                                                       \
+	X(links_greetings_only, "links that pass only greetings")                                                      \
+	X(links_lossy, "links with heavy packet loss")                                                                 \
+	X(connections_forgotten, "times that a firewall forgot all connections")                                       \
 	X(snapshots_slowed, "snapshots on slow links")                                                                 \
 	X(stops_approved, "approved stops")                                                                            \
 	X(stops_refused, "refused stops")                                                                              \
