@@ -67,8 +67,9 @@ static enum rank rank_proxy(const struct lockd_client *client, const struct lock
 	/* The address is not dialled while its last node is connected elsewhere, so an error may be outdated. */
 	if (!proxy->greeted && lockd__endpoint_is_covered(client, proxy))
 		return works ? USABLE : LAST_RESORT;
-	/* A load balancer's last connection says nothing about the node that it picks next. */
-	return works || (proxy->reached && lockd__proxy_is_balancer(client, proxy)) ? LAST_RESORT : UNUSABLE;
+	/* A firewall may have forgotten only the idle connection, and a load balancer can pick another node next. */
+	works = works || proxy->greeted || (proxy->reached && lockd__proxy_is_balancer(client, proxy));
+	return works ? LAST_RESORT : UNUSABLE;
 }
 
 /* A second attempt at a node's own address can only replace a lost SYN. */

@@ -157,7 +157,8 @@ void lockd__race_greeted(struct lockd_client *client, struct lockd__endpoint *en
 	lockd__leader_send_question(&client->groups[0], connection, client->next_frame_id++, connection->heard_us + 1);
 }
 
-/* A greeted connection has lost if the racer has completed a later round trip than the one that it still owes. */
+/* A greeted connection that owes an answer loses against a racer that has completed a later round trip. A direct one also
+ * loses against any proxy, or a distant client would close the working path each time that both are dialled together. */
 static bool has_won(const struct lockd__connection *racer, const Client__HelloReply *reply) {
 	const struct lockd__endpoint *endpoint = racer->endpoint;
 
@@ -165,8 +166,10 @@ static bool has_won(const struct lockd__connection *racer, const Client__HelloRe
 		return false;
 	if (racer->toward ? reply->node != endpoint->node : strcmp(racer->address, endpoint->address) != 0)
 		return false;
-	return !endpoint->greeted || (endpoint->connection->question_us <= racer->phase_us &&
-				      !lockd__requests_depend_on(racer->client, endpoint->connection));
+	if (!endpoint->greeted)
+		return true;
+	return (endpoint->connection->question_us <= racer->phase_us || (racer->toward && !endpoint->through[0])) &&
+	       !lockd__requests_depend_on(racer->client, endpoint->connection);
 }
 
 void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply) {
