@@ -26,6 +26,11 @@ function(seeds_test name tier seeds)
              COMMAND lockd-sim --seeds ${seeds} --jobs 2 ${sim_options} ${ARGN})
 endfunction()
 seeds_test(seeds quick 1..200)
+# Few of those seeds make a holder wait before it reconnects. These small runs do.
+if(NOT LOCKD_SANITIZE MATCHES thread)
+  seeds_test(retention quick 1..12
+             --set covered,silent_failures,programs=2,clients=0,groups=0,leases=0,handshake=0,spread)
+endif()
 # Sanitizers make a step ten times slower: fewer seeds there, and no mutants.
 if(NOT LOCKD_SANITIZE)
   seeds_test(more_seeds full 201..1200)
