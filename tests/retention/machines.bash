@@ -25,6 +25,7 @@ machines_start() {
 	export LOCKD_BEARER_TOKEN GATEWAY_CA_FILE=$ca_directory/ca.crt
 	for machine in 4 5; do start_gateways $machine; done
 	start_balancers
+	eventually is_distant || fail "the holders are not $distance_ms ms away"
 	[ "$crowd" -eq 0 ] || "${python[@]}" "$here/crowd.py" "$crowd" 10.0.0.{1,2,3} 2>crowd.log &
 }
 
@@ -50,6 +51,11 @@ network_start() {
 		link set site9 master br1
 	END
 	nice -n -10 "${python[@]}" "$here/delay.py" near far "$distance_ms" 2>delay.log &
+}
+
+is_distant() {
+	in_site 9 curl -fsS -m 5 -o /dev/null -w '%{time_connect}' http://10.0.0.1:7602/readyz |
+		awk -v ms="$distance_ms" '{ far = $1 > 0 && $1 * 1000 >= ms } END { exit !far }'
 }
 
 start_node() {

@@ -48,7 +48,7 @@ if [ -z "${RETENTION_FOLDER:-}" ]; then
 	"${namespaces[@]}" ip link add br0 type bridge 2>/dev/null || { echo "skipped: namespaces need root"; exit 77; }
 	folder=$(mktemp -d "${TMPDIR:-/tmp}/lockd.XXXXXX")
 	trap 'if [ -n "${KEEP_FOLDER:-}" ]; then echo "kept: $folder" >&2; else rm -rf "$folder"; fi' EXIT
-	trap 'kill -KILL $!; wait; exit 130' HUP INT TERM
+	trap '{ kill -KILL $!; wait $!; } 2>/dev/null; exit 130' HUP INT TERM
 	RETENTION_FOLDER=$folder LOCKD_OWN_NETWORK=1 setpriv --pdeathsig KILL "${namespaces[@]}" "$0" "${arguments[@]}" &
 	wait $!
 	exit
@@ -79,7 +79,6 @@ machines_start
 holders_warm_up
 cells=0 failed=0
 for disturbance; do
-	round=$((round + 1))
 	length_s=${lengths_s[$disturbance]:-10}
 	eventually cluster_is_ready || fail "the cluster is not healthy, or lacks idle clients"
 	holders_start

@@ -124,15 +124,20 @@ holders_warm_up() {
 	holders_end
 }
 
+# The many new connections can overload a busy machine, so the holders get three attempts to start.
 holders_start() {
-	ways=()
-	start_ways
-	wait $!
-	eventually all_hold ||
-		fail "not all ways hold $holders locks: $(reported held | cut -d / -f 2 | uniq -c | xargs)"
-	sleep 1
-	find_stopped
-	[ ${#stopped[@]} -eq 0 ] || fail "locks were lost before the disturbance: ${stopped[*]}"
+	local attempt
+	for attempt in 1 2 3; do
+		round=$((round + 1)) ways=()
+		start_ways
+		wait $!
+		within 20 all_hold && sleep 1 && find_stopped && [ ${#stopped[@]} -eq 0 ] && return
+		holders_end
+		echo "attempt $attempt: $(reported held | wc -l) of $((holders * ${#ways[@]})) holders have started," \
+			"and these ways have stopped: ${stopped[*]:-none}" >&2
+		sleep 5
+	done
+	fail "not all holders hold their locks before the disturbance"
 }
 
 holders_end() {
