@@ -11,6 +11,8 @@
 #include "gateways/http/scheduler.h"
 
 #include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -54,6 +56,8 @@ static struct MHD_Daemon *start_daemon(const struct server *server, int fd) {
 	struct connections *connections = server->web->connections;
 	struct MHD_OptionItem items[5] = {{MHD_OPTION_END, 0, NULL}};
 
+	/* Connections inherit this option. Without it, the rest of a TLS handshake waits for the ACK of its first record. */
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
 	if (server->first)
 		add_https(server->first, items);
 	return MHD_start_daemon(flags, 0, NULL, NULL, exchange_continue, server->web, MHD_OPTION_LISTEN_SOCKET, fd,
