@@ -1190,7 +1190,7 @@ exit status is 79, even if a later renewal succeeds.
 
 The _spare time_ is 0.65 times the TTL, less *--kill-after* and any *--cleanup-margin*. The command survives a node
 failure or a network outage of 3s if the spare time is at least 4.5s, as with the defaults. With less, and a TTL of at
-least 10s, *lockctl* warns once and names a sufficient TTL.
+least 10s, *lockctl* warns once and names a sufficient TTL. A shorter TTL counts as a deliberate choice.
 
 If the lease has already expired when *lockctl* runs again, as after a pause of the machine, the command receives only
 SIGKILL. An orderly stop could write old data over that of the next holder. Until the signal arrives, only fencing

@@ -72,10 +72,25 @@ static enum rank rank_proxy(const struct lockd_client *client, const struct lock
 	return works ? LAST_RESORT : UNUSABLE;
 }
 
-/* A second attempt at a node's own address can only replace a lost SYN. */
+static bool is_only_address(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e != endpoint)
+			return false;
+	return true;
+}
+
+/* Without a load balancer, a second attempt at the same address can only replace a lost SYN. A new client's only address
+ * may be a load balancer too. It gets few racers, because the client does not know the spread yet. */
 static enum rank rank_own_address(const struct lockd_client *client, const struct lockd__endpoint *target) {
-	if (!target->reached || !target->connection || target->address[0] == '/')
+	enum { FIRST_RACERS_MAX = 2 };
+
+	if (!target->connection || target->address[0] == '/')
 		return UNUSABLE;
+	if (!target->reached)
+		return is_only_address(client, target) && target->connection->phase > LOCKD__CONNECTING &&
+				       target->race.n_started < FIRST_RACERS_MAX
+			       ? USABLE
+			       : UNUSABLE;
 	if (lockd__proxy_is_balancer(client, target))
 		return USABLE;
 	return target->connection->phase == LOCKD__CONNECTING ? LAST_RESORT : UNUSABLE;

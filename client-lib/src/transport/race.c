@@ -61,7 +61,8 @@ static bool is_wanted(const struct lockd_client *client, const struct lockd__end
 	if (lockd__endpoint_is_covered(client, endpoint))
 		return false;
 	return lockd__proxy_is_needed(client, endpoint) ||
-	       (endpoint->reached && !lockd__endpoint_is_any_greeted(client) && !lockd__pacing_is_idle(client));
+	       ((endpoint->reached || !endpoint->learned) && !lockd__endpoint_is_any_greeted(client) &&
+		!lockd__pacing_is_idle(client));
 }
 
 /* Whether nothing that is in progress can succeed, so that a pause before the next racer would gain nothing. */

@@ -133,6 +133,19 @@ static void test_race__passes_a_failed_node_behind_a_balancer(void **unused) {
 	}
 }
 
+static void test_race__passes_a_frozen_node_with_the_first_connection(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < 4; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.states[1] = VIRTUAL_FROZEN;
+		virtual_cluster.ejected[1] = true;
+		virtual_cluster.picks_of_node_1 = 1 + seed % 2;
+		virtual_cluster.leaders[0] = 2;
+		assert_int_equal(lockd_session_open(client, NULL, 5000, &session), LOCKD_OK);
+		lockd_close(client);
+	}
+}
+
 /* No connection of before or during the outage recovers, as when TCP's retransmissions come too late. */
 static void test_race__reconnects_soon_after_an_outage(void **unused) {
 	(void)unused;
@@ -205,6 +218,7 @@ int main(void) {
 		cmocka_unit_test(test_race__leaves_a_link_that_delivers_input_but_no_replies),
 		cmocka_unit_test(test_race__does_not_wait_for_a_distant_deadline),
 		cmocka_unit_test(test_race__passes_a_failed_node_behind_a_balancer),
+		cmocka_unit_test(test_race__passes_a_frozen_node_with_the_first_connection),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
 		cmocka_unit_test(test_race__adds_few_attempts_while_all_nodes_are_too_busy_to_answer),
