@@ -202,14 +202,14 @@ static void test_silence__the_wait_leaves_time_for_a_failover_behind_a_balancer(
 	(void)unused;
 	for (unsigned seed = 0; seed < 3 * SEEDS; seed++) {
 		client = virtual_begin(seed);
-		virtual_cluster.spread_ms = LARGE_SPREAD_MS;
+		virtual_cluster.spread_ms = seed % 8 == 0 ? 6000 : LARGE_SPREAD_MS;
 		virtual_cluster.round_trip_ms = seed % 2 ? 100 : 0;
 		assert_int_equal(lockd_session_open(client, NULL, 5000, &session), LOCKD_OK);
 		assert_int_equal(lockd_session_set_margin(session, 2000), LOCKD_OK);
 		virtual_run(client, 2000 + (int)virtual_random(2000));
 		virtual_cluster.states[1] = seed % 4 < 2 ? VIRTUAL_VANISHED : VIRTUAL_FROZEN;
 		virtual_cluster.ejected[1] = true;
-		virtual_cluster.picks_of_node_1 = seed % 2 ? 1 : 2;
+		virtual_cluster.picks_of_node_1 = seed % 2 ? 1 : seed % 8 == 0 ? 4 : 2;
 		virtual_cluster.leaders[0] = 2;
 		assert_in_range(run_for_a_lease_ms(), 2001, 10000);
 		lockd_close(client);
