@@ -64,13 +64,18 @@ int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__e
 	const int64_t left_us = lockd__client_deadline_us(client, ready_us + 2 * LOCKD__REACH_US) - ready_us;
 	/* A SYN without an answer is no sign of load, and neither its repetition nor the first detour waits for a crowd. */
 	const bool is_unreachable = !established && endpoint->connection && (race->n_started == 0 || way == endpoint);
+	const bool is_balanced = lockd__proxy_is_balancer(client, way);
 	const int64_t spread_us = is_unreachable ? 0 : client->spread_us;
 	const int64_t patience_us = (established ? ESTABLISHED_US : LOCKD__REACH_US) + spread_us;
 	int64_t least_us = MAX(RACE_US_MIN, MIN(RACE_US_MAX, (race->last_us - race->began_us) / 8));
 
-	/* A crowd delays neither the first racer nor the second one through a load balancer, which may pick a dead node. */
-	if (race->n_started >= (lockd__proxy_is_balancer(client, way) ? 2 : 1))
+	/* A crowd delays neither the first racer nor the second one through a load balancer, which may pick a dead node.
+	 * But after an outage, thousands of clients are near their deadlines, and a proxy would triple their handshakes. */
+	if (race->n_started >= (is_balanced ? 2 : 1))
 		least_us = MAX(least_us, spread_us / RETRY_DIVISOR);
+	if (!is_balanced && way != endpoint && endpoint->silence.connection && endpoint->silence.wait_percent > 0 &&
+	    client->spread_us > SPREAD_US_AFFORDABLE)
+		least_us = MAX(least_us, MIN(RACE_US_MAX, client->spread_us / RETRY_DIVISOR));
 	return race->last_us + MAX(least_us, MIN(patience_us, left_us / 2));
 }
 

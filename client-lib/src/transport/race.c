@@ -48,7 +48,7 @@ static bool is_late(const struct lockd_client *client, const struct lockd__conne
 	const int64_t now_us = lockd__clock_us();
 
 	return now_us - connection->question_us >= LATE_US && connection->heard_us > connection->question_us &&
-	       (!RB_EMPTY(&client->sessions) || client->leases.held_until_us > now_us);
+	       (!TAILQ_EMPTY(&client->keepalives) || client->leases.held_until_us > now_us);
 }
 
 static bool is_wanted(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
