@@ -167,18 +167,11 @@ void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *c
 	}
 }
 
-bool lockd__leader_leads_any(const struct lockd_client *client, uint32_t node) {
-	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.node == node)
-			return true;
-	return false;
-}
-
 bool lockd__leader_concerns(const struct lockd_client *client, const struct lockd__connection *connection) {
 	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
 		if (group->leader.asked == connection)
 			return true;
-	return lockd__leader_leads_any(client, connection->endpoint->node);
+	return lockd__endpoint_is_leader(client, connection->endpoint);
 }
 
 static struct lockd__group *find_asking(struct lockd_client *client, uint64_t frame_id) {

@@ -84,8 +84,6 @@ bool lockd__leader_answered(struct lockd_client *client, struct lockd__connectio
  * or vote are no majority. */
 bool lockd__leader_lacks_space(const struct lockd__group *group);
 
-bool lockd__leader_leads_any(const struct lockd_client *client, uint32_t node);
-
 /* Whether the node leads a group, or has been asked who does. */
 bool lockd__leader_concerns(const struct lockd_client *client, const struct lockd__connection *connection);
 

@@ -80,8 +80,7 @@ void lockd__link_probe_answered(struct lockd_client *client, const Client__Hello
 		return;
 	if (reply->status != LOCKD_OK || client->closing || !can_become_direct(endpoint) ||
 	    endpoint->node != reply->node || endpoint->process != reply->process ||
-	    strcmp(endpoint->address, direct->address) != 0 ||
-	    lockd__requests_depend_on(client, endpoint->connection)) {
+	    strcmp(endpoint->address, direct->address) != 0 || !lockd__endpoint_is_replaceable(endpoint)) {
 		lockd__connection_fail(direct, "the proxied connection stays in use");
 		return;
 	}

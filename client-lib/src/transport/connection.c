@@ -3,7 +3,6 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/transport/pacing.h"
-#include "client-lib/src/transport/race.h"
 #include "client-lib/src/transport/silence.h"
 
 #include "api/frame.h"
@@ -186,7 +185,7 @@ void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd_
 		if (connection->purpose == LOCKD__PROBE)
 			client->probe.connection = NULL;
 		else if (failure != LOCKD__FAILURE_REPLACED)
-			lockd__race_failed(client, endpoint);
+			lockd__endpoint_racer_failed(client, endpoint);
 		lockd__client_kick(client);
 		return;
 	}

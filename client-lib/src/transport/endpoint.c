@@ -327,6 +327,25 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 	return next_us;
 }
 
+/* The endpoint has no attempt of its own. */
+static void end_pinned_requests(struct lockd_client *client, struct lockd__endpoint *endpoint) {
+	if (endpoint->pinned == 0 || lockd__race_may_succeed(client, endpoint))
+		return;
+	lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
+	lockd__race_end_if_unwanted(client, endpoint);
+}
+
+void lockd__endpoint_racer_failed(struct lockd_client *client, struct lockd__endpoint *endpoint) {
+	struct lockd__connection *own = endpoint->connection;
+
+	/* The endpoint's error then names the cause at the node's own address. */
+	if (own && own->phase == LOCKD__CONNECTING && (endpoint->pinned > 0 || !endpoint->error[0]) &&
+	    lockd__clock_us() - own->phase_us >= LOCKD__REACH_US)
+		lockd__connection_fail(own, lockd__connection_silence(own));
+	else if (!own)
+		end_pinned_requests(client, endpoint);
+}
+
 void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
 			    const char *reason) {
 	int64_t now_us = lockd__clock_us();
@@ -374,7 +393,7 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	else if (was_greeted)
 		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
 	else
-		lockd__race_end_requests(client, endpoint);
+		end_pinned_requests(client, endpoint);
 	lockd__driver_signal(&client->left);
 	lockd__client_kick(client);
 }
@@ -413,6 +432,17 @@ bool lockd__endpoint_is_named_leader(const struct lockd__group *group, uint32_t 
 		if (e->used && e->greeted && e->leaders[group->number - 1] == node)
 			return true;
 	return false;
+}
+
+bool lockd__endpoint_is_leader(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		if (group->leader.node == endpoint->node)
+			return true;
+	return false;
+}
+
+bool lockd__endpoint_is_replaceable(const struct lockd__endpoint *endpoint) {
+	return !lockd__requests_depend_on(endpoint->connection->client, endpoint->connection);
 }
 
 bool lockd__endpoint_is_any_greeted(const struct lockd_client *client) {
@@ -802,7 +832,11 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	note_working(endpoint);
 	take_cluster(client, endpoint, reply);
 	take_leaders(client, endpoint, reply, false);
-	lockd__race_greeted(client, endpoint);
+	if (lockd__race_needs_proof(client, endpoint)) {
+		endpoint->race.last_us = endpoint->connection->heard_us;
+		/* The question must count as later than the greeting. */
+		lockd__leader_send_question(&client->groups[0], endpoint->connection, client->next_frame_id++, endpoint->connection->heard_us + 1);
+	}
 }
 
 void lockd__endpoint_adopt(struct lockd__connection *connection, const Client__HelloReply *reply) {

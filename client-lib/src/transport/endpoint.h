@@ -113,6 +113,12 @@ bool lockd__endpoint_is_new(const struct lockd__endpoint *endpoint);
 /* Another endpoint is connected to the process that this one leads to. */
 bool lockd__endpoint_is_covered(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
 
+/* Whether its node leads any group. */
+bool lockd__endpoint_is_leader(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
+
+/* Whether closing its connection would neither end a backup nor leave the outcome of a request unknown. */
+bool lockd__endpoint_is_replaceable(const struct lockd__endpoint *endpoint);
+
 bool lockd__endpoint_is_any_greeted(const struct lockd_client *client);
 
 /* Whether a connected node has last named `node` as the group's leader. */
@@ -135,6 +141,8 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us);
 /* The endpoint's connection is gone, for that reason; it is dialled again after a back-off. */
 void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, enum lockd__failure failure,
 			    const char *reason);
+
+void lockd__endpoint_racer_failed(struct lockd_client *client, struct lockd__endpoint *endpoint);
 
 /* A racer or a probe has been greeted, and replaces its endpoint's connection. */
 void lockd__endpoint_adopt(struct lockd__connection *connection, const Client__HelloReply *reply);

@@ -56,7 +56,7 @@ static bool is_wanted(const struct lockd_client *client, const struct lockd__end
 	    endpoint->through[0] == '/')
 		return false;
 	if (endpoint->greeted)
-		return endpoint->connection->question_us > 0 && lockd__leader_leads_any(client, endpoint->node) &&
+		return endpoint->connection->question_us > 0 && lockd__endpoint_is_leader(client, endpoint) &&
 		       (endpoint->race.began_us > 0 || is_late(client, endpoint->connection));
 	if (lockd__endpoint_is_covered(client, endpoint))
 		return false;
@@ -146,16 +146,10 @@ int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us) {
 	return next_us;
 }
 
-void lockd__race_greeted(struct lockd_client *client, struct lockd__endpoint *endpoint) {
-	struct lockd__connection *connection = endpoint->connection;
-
-	if (endpoint->race.began_us == 0 || !endpoint->greeted || !lockd__leader_leads_any(client, endpoint->node))
-		return;
-	/* A load balancer can lead any endpoint to the link that has gone silent. */
-	if (!endpoint->suspect && !lockd__proxy_is_balancer(client, endpoint))
-		return;
-	endpoint->race.last_us = connection->heard_us;
-	lockd__leader_send_question(&client->groups[0], connection, client->next_frame_id++, connection->heard_us + 1);
+/* A load balancer can lead any endpoint to the link that has gone silent. */
+bool lockd__race_needs_proof(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	return endpoint->race.began_us > 0 && endpoint->greeted && lockd__endpoint_is_leader(client, endpoint) &&
+	       (endpoint->suspect || lockd__proxy_is_balancer(client, endpoint));
 }
 
 /* A greeted connection that owes an answer loses against a racer that has completed a later round trip. A direct one also
@@ -169,8 +163,8 @@ static bool has_won(const struct lockd__connection *racer, const Client__HelloRe
 		return false;
 	if (!endpoint->greeted)
 		return true;
-	return (endpoint->connection->question_us <= racer->phase_us || (racer->toward && !endpoint->through[0])) &&
-	       !lockd__requests_depend_on(racer->client, endpoint->connection);
+	return lockd__endpoint_is_replaceable(endpoint) &&
+	       (endpoint->connection->question_us <= racer->phase_us || (racer->toward && !endpoint->through[0]));
 }
 
 void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply) {
@@ -185,25 +179,13 @@ void lockd__race_answered(struct lockd__connection *racer, const Client__HelloRe
 	lockd__endpoint_adopt(racer, reply);
 }
 
-void lockd__race_failed(struct lockd_client *client, struct lockd__endpoint *endpoint) {
-	struct lockd__connection *own = endpoint->connection;
-
-	/* The endpoint's error then names the cause at the node's own address. */
-	if (own && own->phase == LOCKD__CONNECTING && (endpoint->pinned > 0 || !endpoint->error[0]) &&
-	    lockd__clock_us() - own->phase_us >= LOCKD__REACH_US)
-		lockd__connection_fail(own, lockd__connection_silence(own));
-	else if (!own)
-		lockd__race_end_requests(client, endpoint);
+bool lockd__race_may_succeed(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	return is_wanted(client, endpoint) && endpoint->race.began_us > 0 &&
+	       (find_racers(client, endpoint).n > 0 ||
+		(is_hopeless(client, endpoint) && lockd__proxy_next(client, endpoint)));
 }
 
-void lockd__race_end_requests(struct lockd_client *client, struct lockd__endpoint *endpoint) {
-	if (endpoint->pinned == 0)
-		return;
-	if (is_wanted(client, endpoint) && endpoint->race.began_us > 0 &&
-	    (find_racers(client, endpoint).n > 0 ||
-	     (is_hopeless(client, endpoint) && lockd__proxy_next(client, endpoint))))
-		return;
-	lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
+void lockd__race_end_if_unwanted(const struct lockd_client *client, struct lockd__endpoint *endpoint) {
 	if (!is_wanted(client, endpoint))
 		endpoint->race = (struct lockd__race){0};
 }

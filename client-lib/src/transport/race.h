@@ -13,16 +13,16 @@
 /* Starts the racers that are due, and closes those that are no longer needed. Returns when to call again. */
 int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us);
 
-/* The endpoint's own connection has been greeted. */
-void lockd__race_greeted(struct lockd_client *client, struct lockd__endpoint *endpoint);
+/* Whether a connection that has just been greeted must answer a status request to end the race. */
+bool lockd__race_needs_proof(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
 
 /* A racer has received its HELLO_REPLY. */
 void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply);
 
-/* A racer has failed. */
-void lockd__race_failed(struct lockd_client *client, struct lockd__endpoint *endpoint);
+/* Whether a racer is in progress, or will start at once. */
+bool lockd__race_may_succeed(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
 
-/* The endpoint has no attempt of its own. Ends the requests for just this node, unless a racer may still reach it. */
-void lockd__race_end_requests(struct lockd_client *client, struct lockd__endpoint *endpoint);
+/* Lets the next request begin a new race, even if it comes before the next tick. */
+void lockd__race_end_if_unwanted(const struct lockd_client *client, struct lockd__endpoint *endpoint);
 
 #endif
