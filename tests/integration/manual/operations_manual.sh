@@ -231,7 +231,6 @@ block 3 "OPERATIONS/Upgrade.2"
 on 3 systemctl reload lockd
 block 1 "OPERATIONS/Upgrade.3"
 on 1 lockctl status --output node,machine
-block 1 "OPERATIONS/Timeouts.1"
 on 1 lockctl ls --read stale
 on 1 systemd-run --unit holder lockctl lock held -- sleep 600
 await is_held held
