@@ -72,12 +72,12 @@ refuses_unit 'override.conf resets ExecCondition=' "DropInPaths=$folder/a.servic
 accepts_unit "DropInPaths=$folder/a.service.d/10-early.conf $folder/a.service.d/other.conf"
 
 refuses_unit 'TemporaryFileSystem= on / .* BindPaths=/run BindReadOnlyPaths=/proc' TemporaryFileSystem=/:ro
-refuses_unit 'TemporaryFileSystem= on /run .*remove that mount$' 'TemporaryFileSystem=/var:ro /run/'
+refuses_unit 'TemporaryFileSystem= on /run .*remove that mount$' 'TemporaryFileSystem=/unused:ro /run/'
 refuses_unit 'BindReadOnlyPaths= on /run ' BindReadOnlyPaths=/run:/run:rbind
 refuses_unit 'BindPaths= on /run/systemd ' BindPaths=/a:/a:rbind BindPaths=-/srv:/run/systemd:rbind
 refuses_unit 'MountImages= on /sys ' MountImages=/a.raw:/sys
 refuses_unit "BindReadOnlyPaths=${gate%/*}" "TemporaryFileSystem=${gate%/*/*}"
-accepts_unit 'TemporaryFileSystem=/var:ro /ru /run/a' 'BindPaths=/run:/run:rbind /srv:/run/b:rbind'
+accepts_unit 'TemporaryFileSystem=/unused:ro /ru /run/a' 'BindPaths=/run:/run:rbind /srv:/run/b:rbind'
 
 unit 'b\x2dc.target' 'Before=d.target network.target'
 unit d.target Before=d.target
