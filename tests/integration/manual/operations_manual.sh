@@ -231,6 +231,7 @@ block 3 "OPERATIONS/Upgrade.2"
 on 3 systemctl reload lockd
 block 1 "OPERATIONS/Upgrade.3"
 on 1 lockctl status --output node,machine
+on 1 lockctl lock --ttl 5s brief -- true
 on 1 lockctl ls --read stale
 on 1 systemd-run --unit holder lockctl lock held -- sleep 600
 await is_held held
