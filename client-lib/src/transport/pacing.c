@@ -67,7 +67,7 @@ int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__e
 	const bool is_balanced = lockd__proxy_is_balancer(client, way);
 	const int64_t spread_us = is_unreachable ? 0 : client->spread_us;
 	const int64_t patience_us = (established ? ESTABLISHED_US : LOCKD__REACH_US) + spread_us;
-	int64_t least_us = MAX(RACE_US_MIN, MIN(RACE_US_MAX, (race->last_us - race->began_us) / 8));
+	int64_t least_us = MAX(RACE_US_MIN, (race->last_us - race->began_us) / 8);
 
 	/* A crowd delays neither the first racer nor the second one through a load balancer, which may pick a dead node.
 	 * But after an outage, thousands of clients are near their deadlines, and a proxy would triple their handshakes. */
@@ -75,8 +75,8 @@ int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__e
 		least_us = MAX(least_us, spread_us / RETRY_DIVISOR);
 	if (!is_balanced && way != endpoint && endpoint->silence.connection && endpoint->silence.wait_percent > 0 &&
 	    client->spread_us > SPREAD_US_AFFORDABLE)
-		least_us = MAX(least_us, MIN(RACE_US_MAX, client->spread_us / RETRY_DIVISOR));
-	return race->last_us + MAX(least_us, MIN(patience_us, left_us / 2));
+		least_us = MAX(least_us, client->spread_us / RETRY_DIVISOR);
+	return race->last_us + MAX(MIN(least_us, RACE_US_MAX), MIN(patience_us, left_us / 2));
 }
 
 int64_t lockd__pacing_retry_us(struct lockd_client *client, const struct lockd__endpoint *dialled) {

@@ -62,8 +62,11 @@ static enum rank rank_proxy(const struct lockd_client *client, const struct lock
 	if (proxy->greeted && works)
 		return follows(client, proxy, target->node) ? FOLLOWER : USABLE;
 	/* A connection stays proxied until the next probe of its link, so the node's own address may work again. */
-	if (proxy->greeted && proxy->through[0])
-		return target->reached && follows(client, proxy, target->node) ? LAST_RESORT : UNUSABLE;
+	if (proxy->greeted && proxy->through[0]) {
+		const bool reaches_nodes = target->reached && !lockd__proxy_is_balancer(client, target);
+
+		return reaches_nodes && follows(client, proxy, target->node) ? LAST_RESORT : UNUSABLE;
+	}
 	/* The address is not dialled while its last node is connected elsewhere, so an error may be outdated. */
 	if (!proxy->greeted && lockd__endpoint_is_covered(client, proxy))
 		return works ? USABLE : LAST_RESORT;

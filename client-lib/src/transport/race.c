@@ -51,13 +51,26 @@ static bool is_late(const struct lockd_client *client, const struct lockd__conne
 	       (!TAILQ_EMPTY(&client->keepalives) || client->leases.held_until_us > now_us);
 }
 
+static bool awaits_replies(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		if (group->leader.node == endpoint->node && group->leader.doubted)
+			return true;
+	return !TAILQ_EMPTY(&client->keepalives);
+}
+
+/* A lossy link passes some replies, so the status reply alone does not end a race against a direct connection. */
+static bool is_unproven(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	if (endpoint->race.began_us == 0)
+		return endpoint->connection->question_us > 0 && is_late(client, endpoint->connection);
+	return endpoint->connection->question_us > 0 || (!endpoint->through[0] && awaits_replies(client, endpoint));
+}
+
 static bool is_wanted(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	if (!endpoint->used || endpoint->refused || (endpoint->full && !endpoint->connection) ||
 	    endpoint->through[0] == '/')
 		return false;
 	if (endpoint->greeted)
-		return endpoint->connection->question_us > 0 && lockd__endpoint_is_leader(client, endpoint) &&
-		       (endpoint->race.began_us > 0 || is_late(client, endpoint->connection));
+		return lockd__endpoint_is_leader(client, endpoint) && is_unproven(client, endpoint);
 	if (lockd__endpoint_is_covered(client, endpoint))
 		return false;
 	return lockd__proxy_is_needed(client, endpoint) ||
@@ -156,6 +169,7 @@ bool lockd__race_needs_proof(const struct lockd_client *client, const struct loc
  * loses against any proxy, or a distant client would close the working path each time that both are dialled together. */
 static bool has_won(const struct lockd__connection *racer, const Client__HelloReply *reply) {
 	const struct lockd__endpoint *endpoint = racer->endpoint;
+	int64_t question_us;
 
 	if (!is_wanted(racer->client, endpoint) || endpoint->race.began_us == 0)
 		return false;
@@ -163,8 +177,9 @@ static bool has_won(const struct lockd__connection *racer, const Client__HelloRe
 		return false;
 	if (!endpoint->greeted)
 		return true;
+	question_us = endpoint->connection->question_us;
 	return lockd__endpoint_is_replaceable(endpoint) &&
-	       (endpoint->connection->question_us <= racer->phase_us || (racer->toward && !endpoint->through[0]));
+	       ((question_us > 0 && question_us <= racer->phase_us) || (racer->toward && !endpoint->through[0]));
 }
 
 void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply) {

@@ -99,6 +99,17 @@ static void test_race__leaves_a_link_that_delivers_input_but_no_replies(void **u
 	}
 }
 
+static void test_race__leaves_a_link_that_passes_only_status_replies_after_a_silence(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		begin(virtual_begin_all(seed));
+		virtual_silence(1);
+		virtual_cluster.drops_keepalives[1] = true;
+		expect_no_stop(6000);
+		lockd_close(client);
+	}
+}
+
 static void test_race__does_not_wait_for_a_distant_deadline(void **unused) {
 	(void)unused;
 	for (seed = 0; seed < SEEDS; seed++) {
@@ -131,6 +142,51 @@ static void test_race__passes_a_failed_node_behind_a_balancer(void **unused) {
 		expect_no_stop(6000);
 		lockd_close(client);
 	}
+}
+
+static void test_race__passes_a_frozen_node_in_any_crowd(void **unused) {
+	(void)unused;
+	client = virtual_begin(0);
+	virtual_cluster.spread_ms = 60000;
+	assert_int_equal(lockd_session_open(client, NULL, TIMEOUT_MS, &session), LOCKD_OK);
+	virtual_cluster.states[1] = VIRTUAL_FROZEN;
+	virtual_cluster.ejected[1] = true;
+	virtual_cluster.picks_of_node_1 = 5;
+	virtual_cluster.leaders[0] = 2;
+	virtual_cut(client);
+	assert_int_equal(lockd_lease_release(client, "a", TOKEN, 0, 4500), LOCKD_OK);
+	lockd_close(client);
+}
+
+/* The second group's leader is connected through the balancer, and names node 1 as leader of the first. */
+static void test_race__spends_no_turn_on_an_address_that_a_balancer_hides(void **unused) {
+	const struct lockd__connection *connection;
+	const struct lockd__endpoint *second;
+	unsigned n_racers = 0;
+
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.n_groups = 2;
+		virtual_cluster.leaders[1] = 2;
+		begin(client);
+		for (char name[] = "a"; name[0] < 'i'; name[0]++)
+			assert_int_equal(lockd_lease_release(client, name, TOKEN, 0, TIMEOUT_MS), LOCKD_OK);
+		virtual_cluster.states[1] = VIRTUAL_FROZEN;
+		virtual_cluster.picks_of_node_1 = 4;
+		for (int ms = 0; ms < 6000; ms += STEP_MS) {
+			virtual_run(client, STEP_MS);
+			second = lockd__endpoint_of_node(client, 2);
+			if (!second->greeted || !second->through[0])
+				continue;
+			TAILQ_FOREACH (connection, &client->connections, link)
+				if (connection->purpose == LOCKD__RACER)
+					assert_string_not_equal(connection->address, second->address);
+			n_racers += count_connections(LOCKD__RACER);
+		}
+		lockd_close(client);
+	}
+	assert_true(n_racers > 0);
 }
 
 static void test_race__passes_a_frozen_node_with_the_first_connection(void **unused) {
@@ -216,8 +272,11 @@ int main(void) {
 		cmocka_unit_test(test_race__leaves_a_link_that_passes_only_handshakes_until_it_is_repaired),
 		cmocka_unit_test(test_race__leaves_a_link_with_heavy_packet_loss),
 		cmocka_unit_test(test_race__leaves_a_link_that_delivers_input_but_no_replies),
+		cmocka_unit_test(test_race__leaves_a_link_that_passes_only_status_replies_after_a_silence),
 		cmocka_unit_test(test_race__does_not_wait_for_a_distant_deadline),
 		cmocka_unit_test(test_race__passes_a_failed_node_behind_a_balancer),
+		cmocka_unit_test(test_race__passes_a_frozen_node_in_any_crowd),
+		cmocka_unit_test(test_race__spends_no_turn_on_an_address_that_a_balancer_hides),
 		cmocka_unit_test(test_race__passes_a_frozen_node_with_the_first_connection),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
