@@ -19,6 +19,9 @@ struct disturbance_size {
 	sim_usec sync;   /* the longest time that one takes */
 	/* The operator may move leaders during these slow syncs. P17 does not cover that, but no lease may expire. */
 	bool overlaps;
+	/* A client cannot tell this from an outage, which it waits out in a crowd. */
+	bool needs_new_connections;
+	bool loses_packets; /* P17 does not cover that behind a load balancer */
 };
 
 struct disturbances {

@@ -38,6 +38,7 @@ static sim_usec begin(struct sim *sim, struct prng *prng, enum network_failure_k
 	};
 	for (size_t i = 0; sim->library && i < sim->library->n_programs; i++)
 		sockets_begin_failure(&sim->library->programs[i]->process);
+	sim->disturbances.size.loses_packets = kind == NETWORK_LOSSY;
 	sim->totals.nodes_frozen += kind == NETWORK_FROZEN;
 	sim->totals.nodes_powered_off += kind == NETWORK_POWER_OFF;
 	sim->totals.links_tcp_only += kind == NETWORK_TCP_ONLY;
@@ -60,6 +61,7 @@ sim_usec silent_failures_stop_node(struct sim *sim, struct prng *prng) {
 }
 
 sim_usec silent_failures_break_link(struct sim *sim, struct prng *prng) {
+	sim->disturbances.size.needs_new_connections = true;
 	return begin(sim, prng, (enum network_failure_kind)prng_range(prng, NETWORK_TCP_ONLY, NETWORK_LOSSY),
 		     nemesis_leader(sim));
 }
@@ -69,6 +71,7 @@ sim_usec silent_failures_forget(struct sim *sim, struct prng *prng) {
 	if (!sim->library)
 		return 0;
 	sim->totals.connections_forgotten++;
+	sim->disturbances.size.needs_new_connections = true;
 	for (size_t i = 0; i < sim->library->n_programs; i++)
 		sockets_forget(&sim->library->programs[i]->process);
 	return sim->now + NOTICE_US;

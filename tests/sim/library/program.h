@@ -155,6 +155,8 @@ struct program {
 	uint32_t n_sessions;
 	uint32_t n_calling; /* threads that are changing what the program holds */
 	bool exiting;       /* no thread may begin another call */
+	/* The spread that the library knew before the current disturbance, whose racers raise it. */
+	sim_usec calm_spread_us;
 	bool probed;
 	struct subscriber *subscriber; /* reads.c */
 };

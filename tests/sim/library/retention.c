@@ -11,6 +11,8 @@
 enum { MS = 1000, RECONNECT_US = 1500 * MS };
 /* So many syncs must fit into the spare time. An election can need several rounds, and a slot can move meanwhile. */
 enum { SYNCS_TO_READ = 10, SYNCS_TO_WRITE = 15 };
+/* The spread of 1,500 clients, above which the sizing in OPERATIONS asks for more spare time. */
+enum { LARGE_SPREAD_US = 6000 * MS, NOTICE_US = 2000 * MS };
 
 bool retention_applies(const struct program *program, int64_t spare_ms, bool writes) {
 	const struct sim *sim = program->library->sim;
@@ -18,6 +20,11 @@ bool retention_applies(const struct program *program, int64_t spare_ms, bool wri
 	sim_usec spare = process_true_us(&program->process, spare_ms * MS);
 	sim_usec outage = MAX(size->outage, writes || sim->plan.moves ? size->stall : 0);
 
+	if (size->loses_packets && program->process.behind_balancer)
+		return false;
+	if (size->needs_new_connections && program->calm_spread_us > LARGE_SPREAD_US &&
+	    spare < program->calm_spread_us + NOTICE_US)
+		return false;
 	return spare_ms >= RETENTION_SPARE_MS && spare >= outage + RECONNECT_US && !size->overlaps &&
 	       spare >= size->sync * (writes ? SYNCS_TO_WRITE : SYNCS_TO_READ);
 }
@@ -61,8 +68,10 @@ static void check_session(struct program_session *session) {
 }
 
 void retention_check(const struct process *process) {
-	const struct program *program = process->sim->library->programs[process->id - 1];
+	struct program *program = process->sim->library->programs[process->id - 1];
 
+	if (process->client && process->sim->now >= process->sim->disturbances.until)
+		program->calm_spread_us = (sim_usec)process->client->spread_us;
 	for (uint32_t i = 0; i < program->n_sessions && process->sim->plan.covered && !program->exiting; i++)
 		if (program->sessions[i] && program->sessions[i]->handle && !program->sessions[i]->disturbed)
 			check_session(program->sessions[i]);
