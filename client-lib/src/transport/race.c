@@ -51,10 +51,14 @@ static bool is_late(const struct lockd_client *client, const struct lockd__conne
 	       (!TAILQ_EMPTY(&client->keepalives) || client->leases.held_until_us > now_us);
 }
 
+/* A gateway renews its leases with ordinary requests. */
 static bool awaits_replies(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	const bool holds_leases = client->leases.held_until_us > lockd__clock_us();
+
 	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.node == endpoint->node && group->leader.doubted)
-			return true;
+		if (group->leader.node == endpoint->node &&
+		    (group->leader.doubted || (holds_leases && (group->sent > 0 || !RB_EMPTY(&group->waiting)))))
+			return lockd__endpoint_is_replaceable(endpoint);
 	return !TAILQ_EMPTY(&client->keepalives);
 }
 
@@ -170,6 +174,7 @@ bool lockd__race_needs_proof(const struct lockd_client *client, const struct loc
 static bool has_won(const struct lockd__connection *racer, const Client__HelloReply *reply) {
 	const struct lockd__endpoint *endpoint = racer->endpoint;
 	int64_t question_us;
+	bool is_failing;
 
 	if (!is_wanted(racer->client, endpoint) || endpoint->race.began_us == 0)
 		return false;
@@ -178,7 +183,9 @@ static bool has_won(const struct lockd__connection *racer, const Client__HelloRe
 	if (!endpoint->greeted)
 		return true;
 	question_us = endpoint->connection->question_us;
-	return lockd__endpoint_is_replaceable(endpoint) &&
+	/* A request that cannot be repeated keeps its connection, unless that is about to count as silent anyway. */
+	is_failing = question_us > endpoint->connection->heard_us && lockd__clock_us() - question_us >= LOCKD__REACH_US;
+	return (is_failing || lockd__endpoint_is_replaceable(endpoint)) &&
 	       ((question_us > 0 && question_us <= racer->phase_us) || (racer->toward && !endpoint->through[0]));
 }
 

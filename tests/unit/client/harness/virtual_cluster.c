@@ -147,9 +147,10 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 		assert(request->keep_alive->n_sessions == 1);
 		reply.keep_alives = renewed;
 		reply.n_keep_alives = 1;
-		replies = !virtual_cluster.drops_keepalives[sock->backend];
+		replies = !virtual_cluster.drops_renewals[sock->backend];
 	} else if (request->body_case == CLIENT__REQUEST__BODY_LEASE && virtual_cluster.answer_lease) {
-		replies = virtual_cluster.answer_lease(request, &reply);
+		replies =
+			!virtual_cluster.drops_renewals[sock->backend] && virtual_cluster.answer_lease(request, &reply);
 	} else if (request->session && virtual_cluster.answer_session) {
 		virtual_cluster.answer_session(request, &reply);
 	} else if (virtual_cluster.answer_command && (request->body_case == CLIENT__REQUEST__BODY_TAKE ||

@@ -32,7 +32,7 @@ struct virtual_cluster {
 	bool unreachable[VIRTUAL_NODES + 1];          /* packets between the client and this node are dropped */
 	bool greets_only[VIRTUAL_NODES + 1];          /* the same, from the end of each connection's handshake */
 	bool connects_only[VIRTUAL_NODES + 1];        /* the same, once a connection is established */
-	bool drops_keepalives[VIRTUAL_NODES + 1];     /* on the client's connections to this node */
+	bool drops_renewals[VIRTUAL_NODES + 1];       /* on the client's connections to this node */
 	unsigned loss_percent[VIRTUAL_NODES + 1];     /* of the round trips with this node; TCP repeats them */
 	bool refuses_to_proxy[VIRTUAL_NODES + 1];     /* although it names the leader */
 	unsigned proxy_requests[VIRTUAL_NODES + 1];   /* that this node has received so far */

@@ -104,7 +104,7 @@ static void test_race__leaves_a_link_that_passes_only_status_replies_after_a_sil
 	for (seed = 0; seed < SEEDS; seed++) {
 		begin(virtual_begin_all(seed));
 		virtual_silence(1);
-		virtual_cluster.drops_keepalives[1] = true;
+		virtual_cluster.drops_renewals[1] = true;
 		expect_no_stop(6000);
 		lockd_close(client);
 	}
@@ -251,6 +251,22 @@ static void test_race__sends_a_request_on_one_path_and_counts_its_lease_from_the
 	lockd_close(client);
 }
 
+static void test_race__lasts_until_a_gateway_has_renewed_its_lease(void **unused) {
+	struct lockd_lease lease;
+
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin_all(seed);
+		virtual_cluster.round_trip_ms = seed % 2 ? 200 : 0;
+		virtual_cluster.answer_lease = grant;
+		assert_int_equal(lockd_lease_keep_alive(client, "a", TOKEN, 4500, &lease), LOCKD_OK);
+		virtual_silence(1);
+		virtual_cluster.drops_renewals[1] = true;
+		assert_int_equal(lockd_lease_keep_alive(client, "a", TOKEN, 4500, &lease), LOCKD_OK);
+		lockd_close(client);
+	}
+}
+
 /* The balancer's endpoint and the leader's each have their own attempt and four racers. Only a small cluster lets them
  * replace a racer every second. The search for a leader can ask once for each other node. */
 static void test_race__adds_few_attempts_while_all_nodes_are_too_busy_to_answer(void **unused) {
@@ -280,6 +296,7 @@ int main(void) {
 		cmocka_unit_test(test_race__passes_a_frozen_node_with_the_first_connection),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
+		cmocka_unit_test(test_race__lasts_until_a_gateway_has_renewed_its_lease),
 		cmocka_unit_test(test_race__adds_few_attempts_while_all_nodes_are_too_busy_to_answer),
 	};
 
