@@ -139,6 +139,7 @@ sim_usec broken_links_begin(struct sim *sim, struct prng *prng) {
 		b = draw_voter(sim, prng, a, 0);
 	if (!a || !b || sim->plan.nodes < 3)
 		return 0;
+	sim->disturbances.size.needs_new_connections = true;
 	break_link(sim, prng, a, b, until);
 	/* Among three nodes, a second broken link isolates a node. */
 	c = (plan_founders(&sim->plan) >= 5 || !sim->plan.covered) && prng_chance(prng, 700000)

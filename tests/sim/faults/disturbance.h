@@ -21,7 +21,7 @@ struct disturbance_size {
 	bool overlaps;
 	/* A client cannot tell this from an outage, which it waits out in a crowd. */
 	bool needs_new_connections;
-	bool loses_packets; /* P17 does not cover that behind a load balancer */
+	bool loses_packets; /* P17 does not cover that behind a load balancer or lockd-redis */
 };
 
 struct disturbances {

@@ -68,6 +68,7 @@ sim_usec site_links_begin(struct sim *sim, struct prng *prng) {
 
 	if (node == 0)
 		return 0;
+	sim->disturbances.size.needs_new_connections = true;
 	TRACE("manner of the broken link: %s", names[manner]);
 	if (manner == ONE_NODE)
 		leave_one_node(sim, prng, until);

@@ -20,7 +20,10 @@ bool retention_applies(const struct program *program, int64_t spare_ms, bool wri
 	sim_usec spare = process_true_us(&program->process, spare_ms * MS);
 	sim_usec outage = MAX(size->outage, writes || sim->plan.moves ? size->stall : 0);
 
-	if (size->loses_packets && program->process.behind_balancer)
+	/* Each move during slow syncs is a disturbance, and this one lasts for many moves without the pause of P17. */
+	if (writes && sim->plan.moves && sim->plan.slow_leader)
+		return false;
+	if (size->loses_packets && (program->process.behind_balancer || writes))
 		return false;
 	if (size->needs_new_connections && program->calm_spread_us > LARGE_SPREAD_US &&
 	    spare < program->calm_spread_us + NOTICE_US)
