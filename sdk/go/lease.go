@@ -42,6 +42,7 @@ type Lease struct {
 	releaseErr  error
 
 	mutex   sync.Mutex
+	start   time.Duration // of the interval until the next renewal
 	end     time.Duration // of the lease, on the clock of now()
 	version uint64        // the highest ttl_version seen
 	err     error         // why the lock must not be used; set once, when `held` ends
@@ -164,7 +165,7 @@ func (l *Lease) endLocked(reason error) {
 func (l *Lease) extend(r response) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.end = longer(l.end, r.leaseEnd())
+	l.start, l.end = longer(l.start, r.leaseStart()), longer(l.end, r.leaseEnd())
 	if r.TTLVersion > l.version {
 		l.version = r.TTLVersion
 	}
@@ -175,8 +176,11 @@ func (l *Lease) extend(r response) {
 
 // nextRenewal rounds the time down, so that the renewals of many leases share batches.
 func (l *Lease) nextRenewal() time.Duration {
-	at, pause := now(), l.ttl/5
-	if left := l.validUntil() - at; left > 0 && l.held.Err() == nil {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	at := now()
+	pause := longer(l.start+l.ttl/5-at, 0)
+	if left := l.end - l.margin - at; left > 0 && l.held.Err() == nil {
 		pause = shorter(pause, left/3)
 	}
 	if rounded := (at + pause).Truncate(l.ttl / 200); rounded > at {
@@ -199,7 +203,11 @@ func (l *Lease) keepRenewing(due time.Duration) {
 		if errors.Is(err, ErrLost) {
 			return
 		}
-		if err == nil && now() > due+hedgeDelay {
+		if err != nil {
+			l.mutex.Lock()
+			l.start = now()
+			l.mutex.Unlock()
+		} else if now() > due+hedgeDelay {
 			l.client.admission.noteLateRenewal()
 		}
 	}

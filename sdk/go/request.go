@@ -69,6 +69,14 @@ type response struct {
 // leaseEnd counts from when the request was sent, not from when the response arrived.
 func (r response) leaseEnd() time.Duration { return r.sent + time.Duration(r.LeaseMs)*time.Millisecond }
 
+// leaseStart is when the request was sent, unless it has waited in the queue. Its lease is then longer than the TTL.
+func (r response) leaseStart() time.Duration {
+	if r.LeaseMs > r.TTLMs {
+		return now()
+	}
+	return r.sent
+}
+
 func (r response) isGrant() bool { return r.Held != nil && *r.Held && r.Token > 0 && r.TTLMs > 0 }
 
 // answers rejects a successful response that does not come from lockd-web.

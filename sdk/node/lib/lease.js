@@ -81,7 +81,8 @@ class Lease {
     this.#ended.onAbort(monitorEventLoop());
     this.#extend(grant);
     this.#watchClock();
-    this.#keepRenewing();
+    // The lease of a request that has waited in the queue is longer than the TTL, and has only just begun.
+    this.#keepRenewing(grant.body.lease_ms > this.#ttlMs ? now() : grant.sent);
     // close() waits for the holder's release.
     waiter.cluster.track(new Promise(resolve => this.#renewal.onAbort(() => resolve(undefined))));
   }
@@ -126,16 +127,19 @@ class Lease {
     }, {ref: false}));
   }
 
-  // Continues after the lock counts as lost. If the lease has survived, the next holder then does not start while this
-  // one is still stopping.
-  async #keepRenewing() {
+  /**
+   * Continues after the lock counts as lost. If the lease has survived, the next holder then does not start while this
+   * one is still stopping.
+   * @param {number} previous when the lease began
+   */
+  async #keepRenewing(previous) {
     const {admission, renewalTimer} = this.#waiter.cluster;
     const hedgeDelayMs = hedgeDelayFor(this.#ttlMs);
     // A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
     /** @type {Partial<import('./gateway').Request>} */
     const policy =
       {hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true, isFinal: error => error.httpStatus === 409};
-    for (let previous = now(); ;) {
+    for (;;) {
       const time = now();
       const due = this.#nextRenewal(previous, time);
       // An overdue renewal starts without a timer, because the next iteration of the event loop may be far away.

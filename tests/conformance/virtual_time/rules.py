@@ -60,6 +60,22 @@ def lone_requests(simulate):
     assert [x.kind for x in run.requests] == ["single"] * 4, run.requests
 
 
+@rule
+def renewal_interval(simulate):
+    """A lease counts from the sending of its request, so a slow response must not postpone the next renewal."""
+    def intervals(respond):
+        run = simulate([(0, 9000)], respond)
+        assert_results(run, ok=1)
+        times = [x.time for x in run.attempts("acquire")[-1:] + run.attempts("renew")]
+        return [later - earlier for earlier, later in zip(times, times[1:])]
+
+    slow = intervals(lambda request: request.serve(delay=800))
+    assert len(slow) >= 4 and all(1950 <= ms <= 2005 for ms in slow), slow
+    # A grant after a wait in the queue is fresh.
+    queued = intervals(grant_at([1500]))
+    assert 3400 <= queued[0] <= 3505, queued
+
+
 def first_polls(run, begin):
     """The first attempt of each acquire that starts from that time on."""
     firsts = {x.body["request_id"]: x for x in reversed(run.attempts("acquire"))}

@@ -34,6 +34,7 @@ class RenewedLease(RemoteLease):
     def __init__(self, engine: WebEngine, name: str) -> None:
         super().__init__(engine, name)
         self.granted_at = 0.0
+        self._start = 0.0  # of the interval until the next renewal
         self._losses: list[Loss] = []  # any thread may append, and the first is final
         self._failure = _NO_FAILURE  # the most informative one since the last renewal
         self._paused_before = 0.0
@@ -65,6 +66,8 @@ class RenewedLease(RemoteLease):
     def adopt(self, response: Document, sent: float) -> None:
         """Responses can arrive in any order, and the TTL never changes."""
         self.loss()
+        has_queued = response["lease_ms"] > response["ttl_ms"]
+        self._start = max(self._start, now() if has_queued else sent)
         lease_ms = max(response["lease_ms"], (self.end - sent) * 1000)
         super().adopt({**response, "lease_ms": lease_ms, "recalled": self.recalled or response.get("recalled")}, sent)
 
@@ -89,7 +92,7 @@ class RenewedLease(RemoteLease):
         def start() -> None:
             self._next_step = self.engine.spawn(self._keep_alive(on_result))
 
-        pause = min(self.ttl / 5, math.inf if self.loss() else self.until_margin() / 3)
+        pause = min(self._start + self.ttl / 5 - now(), math.inf if self.loss() else self.until_margin() / 3)
         self._next_step = self.engine.loop.call_later(pause, start)
 
     async def _keep_alive(self, on_result: Job) -> None:

@@ -79,7 +79,7 @@ final class RenewedLease extends Lease {
         synchronized (lease.requests) {
             try {
                 lease.extend(grant);
-                lease.scheduleRenewal();
+                lease.scheduleRenewal(grant.startMs());
                 lease.alarm.set(lease.checkDeadline());
                 lease.renewalAlarm.set(Call.checkAfter(lease.grantedMs));
             } catch (RuntimeException | Error error) {
@@ -335,9 +335,10 @@ final class RenewedLease extends Lease {
     }
 
     /** Renewals continue after a loss. If the lease has survived, the next holder waits while this one is stopping. */
-    private void scheduleRenewal() {
+    private void scheduleRenewal(long previousMs) {
         long nowMs = Time.now();
-        long dueMs = nowMs + (isValid() ? Math.min(ttlMs / 5, (validUntilMs - nowMs) / 3) : ttlMs / 5);
+        long pauseMs = Math.max(previousMs + ttlMs / 5 - nowMs, 0);
+        long dueMs = nowMs + (isValid() ? Math.min(pauseMs, (validUntilMs - nowMs) / 3) : pauseMs);
         long roundedMs = dueMs - dueMs % Math.max(1, ttlMs / 200); // so that many leases share a batch
         renewalDueMs = roundedMs > nowMs ? roundedMs : dueMs;
         renewalTimer = Threads.after(renewalDueMs - nowMs, renewIfDue);
@@ -371,7 +372,7 @@ final class RenewedLease extends Lease {
                 gateways.admission.noteLateRenewal();
             }
             if (renews && !reply.isConflict("RECALLED", "NOT_HOLDER")) {
-                scheduleRenewal();
+                scheduleRenewal(reply.error() == null ? reply.sentMs() : Time.now());
             } else {
                 renewalDueMs = Watchdog.NEVER;
             }
