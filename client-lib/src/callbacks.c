@@ -2,6 +2,7 @@
 /* Runs the program's callbacks: one at a time per client, with the mutex released. This file is compiled without
  * unwind tables, so that a C++ exception in a callback terminates the process; see unwinding.cmake. */
 #include "client-lib/src/client.h"
+#include "client-lib/src/session/lock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,9 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 	status = request->status;
 	opened = request->session_done != NULL;
 	TAILQ_REMOVE(&client->finished, request, link);
+	if (request->kind == LOCKD__ACQUIRE)
+		status = lockd__acquire_report(session->whole, request->name, status, &request->grant,
+					       &request->as.acquire.hold);
 	client->callback_limit = request->limit;
 	lockd__driver_unlock(client);
 	if (opened)
@@ -38,7 +42,7 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 	if (!session)
 		return true;
 	session->callbacks--;
-	if (session->closing)
+	if (lockd__session_is_closed(session))
 		lockd__driver_signal(&client->left);
 	if (opened)
 		lockd__session_handed_over(session, status);
@@ -101,7 +105,7 @@ static bool call_on_recall(struct lockd_client *client) {
 
 	if (!hold)
 		return false;
-	if (hold->session->closing)
+	if (lockd__session_is_closed(hold->whole))
 		return true;
 	on_recall = hold->on_recall;
 	user = hold->user;
@@ -123,7 +127,7 @@ static bool call_on_grant_recall(struct lockd_client *client) {
 		return false;
 	TAILQ_REMOVE(&client->notices, notice, link);
 	session = notice->whole;
-	if (!session->closing) {
+	if (!lockd__session_is_closed(session)) {
 		client->running = session;
 		lockd__driver_unlock(client);
 		session->on_recall(session->recall_user, notice->name, notice->token, notice->recall);

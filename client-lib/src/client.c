@@ -79,6 +79,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__signals_tick(client, now_us));
 	next_us = earlier(next_us, lockd__idle_sessions_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
+	lockd__detaches_tick(client);
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
 	next_us = earlier(next_us, lockd__race_tick(client, now_us));
 	next_us = earlier(next_us, lockd__link_probe_tick(client, now_us));

@@ -11,6 +11,7 @@
 #include "client-lib/src/rpc/link_probe.h"
 #include "client-lib/src/rpc/nowait.h"
 #include "client-lib/src/session/cooldown_release.h"
+#include "client-lib/src/session/detach.h"
 #include "client-lib/src/session/idle_sessions.h"
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive/keepalive.h"
@@ -20,6 +21,7 @@
 #include "client-lib/src/session/subsession.h"
 #include "client-lib/src/rpc/request.h"
 #include "client-lib/src/session/session.h"
+#include "client-lib/src/session/wait_diagnosis.h"
 #include "client-lib/src/read/watch.h"
 
 #include "api/arena.h"
@@ -33,6 +35,7 @@ struct lockd_client {
 	uint32_t pid;
 	char *owner, *host;
 	const char *ignored_settings; /* the driver's addition to a connection error, or NULL */
+	bool credentials_unusable;    /* the driver's latest attempt to load the TLS plug-in and files has failed */
 
 	/* Requests to the driver. */
 	bool kicked;         /* call lockd__client_tick() */
@@ -90,6 +93,7 @@ struct lockd_client {
 	struct lockd__rolls rolls;     /* the same sessions */
 	struct lockd__parts guests;    /* of all sessions, open or not */
 	int64_t guest_check_us;        /* none needs a look before */
+	LIST_HEAD(, lockd_session) detaches; /* the sessions whose detach continues in the background */
 	struct lockd__keepalives keepalives;
 	int64_t keepalive_us; /* no roll is due before */
 
@@ -98,6 +102,7 @@ struct lockd_client {
 	struct lockd__signals signals;
 	struct lockd__pauses pauses;
 	struct lockd__idle_sessions idle_sessions;
+	struct lockd__wait_diagnosis wait_diagnosis;
 
 	struct lockd__observations observations, eventful;
 	struct lockd__subscribed subscribed;

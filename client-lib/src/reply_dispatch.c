@@ -172,11 +172,26 @@ static bool retry_pipelined(struct lockd_client *client, struct lockd__request *
 		lockd__request_send_again(client, acquire, retry_delay_us(client, acquire));
 		return true;
 	}
-	if (status == LOCKD_WAIT_EXPIRED)
+	if (status == LOCKD_WAIT_EXPIRED && acquire->wait_ms > 0)
 		shorten_wait(acquire);
 	acquire->as.acquire.recalled = acquire->as.acquire.taken = false;
 	lockd__request_renumber(acquire);
 	return true;
+}
+
+/* The cluster lets a try-lock of one name wait for the recall of a cached lock. One of several names must ask for that. */
+static void await_recalls(struct lockd__request *acquire) {
+	Command__Take *take = (Command__Take *)acquire->command.body;
+
+	take->wait_ms = LIMIT_KEEP_ANSWER_MS;
+	take->decline_rest = true;
+	take->decline_circle = false;
+	lockd__request_renumber(acquire);
+}
+
+/* Such a request is still a try-lock, so it reports neither the end of its wait nor the quota of waiters. */
+static bool awaits_recalls(const struct lockd__request *acquire) {
+	return acquire->wait_ms == 0 && acquire->command.body && ((Command__Take *)acquire->command.body)->wait_ms > 0;
 }
 
 static void handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
@@ -184,7 +199,12 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 
 	if (request->as.acquire.pipelined && retry_pipelined(client, request, (enum lockd_status)reply->status))
 		return;
-	if (cancel && reply->status == LOCKD_OK && (cancel->sequence || !(request->done || request->hold_done))) {
+	if (reply->status == LOCKD_HELD && reply->recalled && request->as.acquire.hold && !cancel) {
+		await_recalls(request);
+		return;
+	}
+	if (cancel && reply->status == LOCKD_OK &&
+	    (cancel->sequence || request->as.acquire.taken || !(request->done || request->hold_done))) {
 		/* The lock was granted, but the cancellation releases it, and its reply ends the acquire. The
 		 * sequence stays open until then, because the cluster discards results below the low-water mark. */
 		request->in_doubt = true;
@@ -204,13 +224,19 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 			return;
 		}
 	}
-	finish_with(client, request, reply);
+	if (awaits_recalls(request) && (reply->status == LOCKD_WAIT_EXPIRED || reply->status == LOCKD_LIMIT))
+		lockd__request_finish(client, request, LOCKD_HELD, 0, reply->revision);
+	else
+		finish_with(client, request, reply);
 }
 
 static void handle_release(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	if (request->session)
 		lockd__keepalive_released(request->session);
-	finish_with(client, request, reply);
+	if (request->as.release.is_repeat && reply->status == LOCKD_NOT_HOLDER)
+		lockd__request_finish(client, request, LOCKD_OK, 0, reply->revision);
+	else
+		finish_with(client, request, reply);
 }
 
 static void handle_order(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
@@ -241,8 +267,9 @@ static bool is_unsupported(const struct lockd__request *request, const Client__R
 	static const char unknown[] = "unknown to this version";
 	size_t n = sizeof unknown - 1;
 
-	return (request->command.body || request->kind == LOCKD__CHANGE_MEMBERS) && reply->status == LOCKD_INVALID &&
-	       reply->text.len >= n && memcmp(reply->text.data + reply->text.len - n, unknown, n) == 0;
+	return (request->command.body || request->kind == LOCKD__CHANGE_MEMBERS || request->kind == LOCKD__DETACH) &&
+	       reply->status == LOCKD_INVALID && reply->text.len >= n &&
+	       memcmp(reply->text.data + reply->text.len - n, unknown, n) == 0;
 }
 
 /* An earlier transmission of the request may have removed the rule. */

@@ -679,6 +679,7 @@ void outcome_answer(struct state *state, state_session_id session, uint64_t sequ
 void outcome_answer_result(struct state *state, const struct result *result);
 void outcome_park(struct state *state);
 void outcome_detail(struct state *state);
+void outcome_recall(struct state *state);
 void outcome_answer_heir(struct state *state, const struct session *heir, int status);
 void outcome_resolve(struct state *state, const struct result *result);
 void outcome_session(struct state *state, enum state_outcome_kind kind, const struct session *session);

@@ -150,6 +150,7 @@ struct state_outcome {
 	uint8_t sixteenths;            /* RESTS */
 	uint16_t slot;                 /* STEPPED */
 	bool parked;                   /* ANSWERED with QUEUED: the command asked to be parked, and it is */
+	bool recalled;                 /* ANSWERED with HELD: only cached locks were in the way, and they are recalled */
 	bool seized;                   /* WANTED: the grant blocks the renewal of its session */
 	struct state_text name, value; /* CHANGED, RESTS, CROWDED; borrowed until the next apply */
 	const char *limit;             /* with LIMIT: a static text; NULL for a replayed result */

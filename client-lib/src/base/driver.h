@@ -53,6 +53,9 @@ void lockd__driver_wait(struct lockd_client *client, struct lockd__condition *co
 void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
 				    int64_t deadline_us, const struct lockd__cancellation *cancellation);
 
+/* Makes lockd_run_cancel() wake this client's waits. Returns false if out of resources. */
+bool lockd__driver_watch_cancellers(struct lockd_client *client);
+
 /* Disables cancellation of the calling thread. Returns the state for lockd__driver_restore_cancellation(). */
 int lockd__driver_defer_cancellation(void);
 void lockd__driver_restore_cancellation(int state);

@@ -9,8 +9,8 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/driver/threads.h"
 
+#include <pthread.h>
 #include <string.h>
 
 #ifndef __EXCEPTIONS
@@ -211,7 +211,7 @@ static bool has_bad_credentials(struct lockd_client *client) {
 
 	if (lockd__client_enter(client) != LOCKD_OK)
 		return false;
-	bad = client->driver->credentials_unusable || all_nodes_need_other_tls_files(client);
+	bad = client->credentials_unusable || all_nodes_need_other_tls_files(client);
 	lockd__client_leave(client);
 	return bad || lockd_is_rejected(client);
 }
@@ -440,7 +440,9 @@ static int start(struct run *run, const struct lockd_run_options *options) {
 			1000;
 	BEGIN_CLEANUP(finish, run);
 	if (nested)
-		lockd__nesting_warn(nested);
+		lockd__driver_warn(
+			"lockd: this thread already holds %s, so this nested request can deadlock as soon as another request waits; pass the hold to the inner code instead\n",
+			nested);
 	result = repeat(run);
 	END_CLEANUP();
 	return result;

@@ -233,7 +233,7 @@ static void start_tls(struct lockd__socket *sock) {
 	lockd__driver_lock(client);
 	sock->plugin = plugin;
 	sock->tls = tls;
-	client->driver->credentials_unusable = !client->driver->credentials.identity;
+	client->credentials_unusable = !client->driver->credentials.identity;
 	if (!tls)
 		fail(sock, "TLS failed", why);
 }

@@ -12,7 +12,6 @@
 #include "client-lib/src/driver/credentials.h"
 #include "client-lib/src/driver/output_timer.h"
 #include "client-lib/src/driver/poller.h"
-#include "client-lib/src/driver/wait_diagnosis.h"
 
 #include <bsd/sys/queue.h>
 #include <pthread.h>
@@ -34,18 +33,13 @@ struct lockd__driver {
 	struct lockd__condition callbacks;       /* the callback thread waits here */
 	int poll_fd;                             /* eventfd of lockd_poll_fd(), or -1 */
 	int canceller_fd;                        /* the eventfd of canceller.h once the I/O thread polls it, or -1 */
-	bool credentials_unusable;               /* the latest attempt to load the TLS plug-in and files has failed */
 	LIST_HEAD(, lockd__sleeper) cancellable; /* sleepers that have a canceller */
 	LIST_HEAD(, lockd__socket) sockets;
 	struct lockd__output_timer output_timer;
-	struct lockd__wait_diagnosis wait_diagnosis;
 	uint8_t input[32 << 10];
 };
 
 /* Returns false if out of memory, file descriptors or threads. */
 bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access);
-
-/* Makes lockd_run_cancel() wake this client's waits. Requires the mutex. Returns false if out of resources. */
-bool lockd__driver_watch_cancellers(struct lockd_client *client);
 
 #endif

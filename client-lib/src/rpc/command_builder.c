@@ -162,14 +162,6 @@ struct lockd__command lockd__command_confirm(void) {
 	return command;
 }
 
-struct lockd__command lockd__command_detach(void) {
-	Command__Detach *body = malloc(sizeof *body);
-
-	if (body)
-		command__detach__init(body);
-	return command_of(CLIENT__REQUEST__BODY_DETACH, body);
-}
-
 struct lockd__command lockd__command_inherit(const Command__Inherit *target, const char *secret) {
 	Command__Inherit *body = malloc(sizeof *body + strlen(secret) + 1);
 

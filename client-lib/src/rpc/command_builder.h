@@ -28,7 +28,6 @@ struct lockd__command lockd__command_set_value(const char *name, uint64_t token,
 struct lockd__command lockd__command_entrust(const char *secret, uint32_t linger_ms);
 struct lockd__command lockd__command_entrust_copy(const struct lockd__command *entrust);
 struct lockd__command lockd__command_confirm(void); /* ends the provisional state of a successor */
-struct lockd__command lockd__command_detach(void);
 /* `session` is the value for Order.session. */
 struct lockd__command lockd__command_order(const struct lockd_order *order, uint64_t session);
 /* A read-only request. */

@@ -128,6 +128,7 @@ void lockd__send_close(const struct lockd__request *request, Client__Request *me
 	bool detaches = request->kind == LOCKD__DETACH;
 	Client__SessionId id = CLIENT__SESSION_ID__INIT;
 	Client__Close close = CLIENT__CLOSE__INIT;
+	Command__Detach detach = COMMAND__DETACH__INIT;
 
 	if (cooldowns && cooldowns->current) {
 		send_cooldown_release(request, message);
@@ -142,12 +143,11 @@ void lockd__send_close(const struct lockd__request *request, Client__Request *me
 	id.opened = request->as.close.opened;
 	message->session = &id;
 	message->sequence = message->floor = request->sequence;
-	if (detaches) {
-		lockd__send_prebuilt(request, message);
-		return;
-	}
-	message->body_case = CLIENT__REQUEST__BODY_CLOSE;
-	message->close = &close;
+	message->body_case = detaches ? CLIENT__REQUEST__BODY_DETACH : CLIENT__REQUEST__BODY_CLOSE;
+	if (detaches)
+		message->detach = &detach;
+	else
+		message->close = &close;
 	send_frame(request, message);
 }
 

@@ -20,6 +20,7 @@ void lockd__nowait_add(struct lockd_client *client, struct lockd__request *reque
 }
 
 void lockd__nowait_remove(struct lockd_client *client, struct lockd__request *request) {
+	request->nowait.registered = false;
 	TAILQ_REMOVE(list_of(client, request), request, nowait.in_client);
 	if (request->session) {
 		TAILQ_REMOVE(&request->session->whole->nowait.releases, request, nowait.in_session);
@@ -134,16 +135,20 @@ bool lockd__nowait_may_explain(const struct lockd__request *acquire, enum lockd_
 /* ---- Waiting ---------------------------------------------------------------------------------------------------- */
 
 void lockd__nowait_throttle(struct lockd_session *whole, int64_t deadline_us) {
-	while (whole->nowait.n > LIMIT_SEQUENCE_WINDOW && lockd__clock_us() < deadline_us)
+	while (whole->nowait.n > LIMIT_SEQUENCE_WINDOW && !whole->detaching && lockd__clock_us() < deadline_us)
 		lockd__driver_wait(whole->client, &whole->resolved, deadline_us);
 }
 
 /* Closing a session replaces its releases with newer requests, so every CLOSE counts. */
 static bool has_unconfirmed(const struct lockd_client *client, uint64_t order_end) {
 	const struct lockd__request *request = TAILQ_FIRST(&client->nowait.releases);
+	const struct lockd_session *session;
 
 	if (request && request->order < order_end)
 		return true;
+	LIST_FOREACH (session, &client->detaches, detach)
+		if (session->state != LOCKD_EXPIRED)
+			return true;
 	TAILQ_FOREACH (request, &client->nowait.closes, nowait.in_client)
 		if (is_relevant(request))
 			return true;

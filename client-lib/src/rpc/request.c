@@ -281,8 +281,9 @@ static bool awaits_release(const struct lockd__request *request) {
 	if (request->kind != LOCKD__RELEASE || !request->session->whole->orders_releases)
 		return false;
 	while ((other = TAILQ_PREV(other, lockd__requests, member)))
-		if (other->kind == LOCKD__RELEASE && other->order < request->order &&
-		    (other->as.release.ordered || request->as.release.ordered))
+		if (other->order < request->order &&
+		    (other->kind == LOCKD__RELEASE ? other->as.release.ordered || request->as.release.ordered
+						   : other->kind == LOCKD__CANCEL && request->as.release.ordered))
 			return true;
 	return false;
 }
@@ -653,19 +654,15 @@ static void take_out(struct lockd_client *client, struct lockd__request *request
 		lockd__session_granted(request->session);
 	lockd__driver_signal(&request->session->whole->resolved);
 	(void)unblock(client, request->session);
+	if (request->session->whole->detaching)
+		lockd__client_kick(client);
 }
 
 /* An acquire that came to nothing leaves the program with the grant that its session has of that lock anyway. */
 static void keep_grant(const struct lockd__request *request, struct lockd_grant *grant) {
-	struct lockd_grant held;
-
-	if (request->kind != LOCKD__ACQUIRE || request->session->closing || request->session->state == LOCKD_EXPIRED)
-		return;
-	held = lockd__session_grant(request->session, request->name);
-	if (held.token == 0)
-		return;
-	grant->token = held.token;
-	grant->revision = held.revision;
+	if (request->kind == LOCKD__ACQUIRE && !lockd__session_is_closed(request->session) &&
+	    request->session->whole->state != LOCKD_EXPIRED)
+		lockd__session_find_grant(request->session->whole, request->name, grant);
 }
 
 /* A refusal from before this request was made does not explain why it went unanswered. */
@@ -690,22 +687,11 @@ static void end_acquire(struct lockd__request *acquire) {
 	}
 }
 
-void lockd__request_finish(struct lockd_client *client, struct lockd__request *request, enum lockd_status status,
-			   uint64_t token, uint64_t revision) {
+/* Passes the result on, and frees the request unless it has a callback. */
+static void report_result(struct lockd_client *client, struct lockd__request *request) {
 	struct lockd__waiter *waiter = request->waiter;
+	enum lockd_status status = request->status;
 
-	assert(request->state != LOCKD__FINISHED);
-	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE)
-		forget_earlier_refusal(client, request);
-	request->status = status;
-	request->grant = (struct lockd_grant){.token = token, .revision = revision, .sequence = request->number};
-	if (status != LOCKD_OK)
-		keep_grant(request, &request->grant);
-	take_out(client, request);
-	if (request->kind == LOCKD__ACQUIRE)
-		end_acquire(request);
-	else if (request->kind == LOCKD__CANCEL && request->as.cancel.target)
-		unlink_cancellation(request->as.cancel.target);
 	if (request->on_end)
 		request->on_end(request, status);
 	if (waiter) {
@@ -723,6 +709,23 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 		lockd__request_call_back(client, request);
 	else
 		lockd__request_free(request);
+}
+
+void lockd__request_finish(struct lockd_client *client, struct lockd__request *request, enum lockd_status status,
+			   uint64_t token, uint64_t revision) {
+	assert(request->state != LOCKD__FINISHED);
+	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE)
+		forget_earlier_refusal(client, request);
+	request->status = status;
+	request->grant = (struct lockd_grant){.token = token, .revision = revision, .sequence = request->number};
+	if (status != LOCKD_OK)
+		keep_grant(request, &request->grant);
+	take_out(client, request);
+	if (request->kind == LOCKD__ACQUIRE)
+		end_acquire(request);
+	else if (request->kind == LOCKD__CANCEL && request->as.cancel.target)
+		unlink_cancellation(request->as.cancel.target);
+	report_result(client, request);
 }
 
 void lockd__request_call_back(struct lockd_client *client, struct lockd__request *request) {
@@ -800,35 +803,48 @@ static struct lockd__request *take_spare(struct lockd__request *request) {
 	return cancel;
 }
 
-/* In the place of a release that ends before it was answered; NULL: it is none, or there is no memory. */
-static struct lockd__request *release_again(struct lockd_client *client, struct lockd__request *request) {
-	struct lockd__request *again = NULL;
+/* Reports `status` to the program, while the release continues under its sequence. A new request could end the grant of
+ * another shared hold. Returns false if out of memory. */
+static bool disown_release(struct lockd_client *client, struct lockd__request *release, enum lockd_status status) {
+	struct lockd__request *report = lockd__request_new(client, release->session, LOCKD__RELEASE, NULL, NULL);
 
-	if (request->kind == LOCKD__RELEASE)
-		again = lockd__request_new(client, request->session, LOCKD__RELEASE, request->name, NULL);
-	if (!again)
-		return NULL;
-	again->as.release.token = request->as.release.token;
-	again->slot = request->slot;
-	again->command = request->command;
-	request->command = (struct lockd__command){0};
-	return again;
+	if (!report)
+		return false;
+	report->status = release->status = status;
+	report->grant.sequence = release->grant.sequence = release->number;
+	if (release->number)
+		lockd__session_note(release->session, release);
+	if (release->nowait.registered && status == LOCKD_SESSION_EXPIRED)
+		lockd__nowait_remove(client, release);
+	report->as.release = release->as.release;
+	report->on_end = release->on_end;
+	report->waiter = release->waiter;
+	report->done = release->done;
+	report->user = release->user;
+	release->as.release.completion = NULL;
+	release->on_end = NULL;
+	release->waiter = NULL;
+	release->done = NULL;
+	release->number = 0;
+	lockd__driver_signal(&release->session->whole->resolved);
+	report_result(client, report);
+	return true;
 }
 
 void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session *session, enum lockd_status status) {
 	struct lockd__requests errands = TAILQ_HEAD_INITIALIZER(errands), later = TAILQ_HEAD_INITIALIZER(later);
 	struct lockd__request *request, *next, *errand;
+	/* A client that is being closed has no time left for the releases that the program has already waited for. */
+	bool keeps_releases = status == LOCKD_SESSION_EXPIRED || session->whole->detaching;
 
 	/* All end before anything is sent: that might be one of them. */
 	TAILQ_FOREACH_SAFE (request, &session->requests, member, next) {
 		if (request->kind == LOCKD__CANCEL || (status == LOCKD_CLOSED && lockd__request_is_lookup(request)))
 			continue;
+		if (request->kind == LOCKD__RELEASE && (keeps_releases || !request->number) &&
+		    disown_release(client, request, status))
+			continue;
 		errand = take_spare(request);
-		/* A handle that is being closed has no time left for another try. A migrated session exists in the
-		 * cluster before the client has looked it up. */
-		if (!errand && status == LOCKD_SESSION_EXPIRED &&
-		    (session->opened > 0 || session->slot != LOCKD__NO_SLOT))
-			errand = release_again(client, request);
 		/* A waiter that is not parked holds back the cluster's window, so its cancellation goes first. */
 		if (errand)
 			TAILQ_INSERT_TAIL(request->parked ? &later : &errands, errand, link);

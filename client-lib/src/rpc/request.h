@@ -221,7 +221,7 @@ bool lockd__request_is_lookup(const struct lockd__request *request);
 void lockd__request_cancel(struct lockd_client *client, struct lockd__request *acquire);
 
 /* Ends all requests of a session that its program has nothing more to expect of. Those that may have begun to wait or to
- * hold are cancelled, releases are asked for again if the lease is over, and the library goes on with that until the cluster
+ * hold are cancelled, releases continue after a detach or the end of the lease, and the library goes on with that until the cluster
  * has answered or the session is freed. */
 void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session *session, enum lockd_status status);
 /* Submits a request and waits for it. Acquires use lockd__acquire_run() instead. */

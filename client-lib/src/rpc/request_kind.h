@@ -76,7 +76,8 @@ union lockd__arguments {
 	} cancel;
 	struct {
 		uint64_t token; /* of a plain lock */
-		bool ordered;   /* it neither overtakes another release of its sub-session nor is overtaken by one */
+		bool ordered; /* it overtakes no release or cancellation of its sub-session, and no release overtakes it */
+		bool is_repeat; /* its stage was released by name, which does not make the release of the hold fail */
 		/* The release of a hold in several slots has one request per stage. Each points to an unsubmitted
 		 * request, which carries the callback and counts the stages that have not ended. */
 		struct lockd__request *completion;

@@ -10,10 +10,6 @@ static bool starts_cooldown(const struct lockd__request *request) {
 	       ((const Command__Give *)request->command.body)->rest_ms > 0;
 }
 
-static bool must_repeat(const struct lockd__request *request, bool detaches) {
-	return starts_cooldown(request) || (detaches && request->nowait.registered);
-}
-
 static void add(struct lockd__cooldown_releases *cooldowns, const struct lockd__request *request, uint64_t sequence) {
 	const Command__Give *give = (const Command__Give *)request->command.body;
 
@@ -21,12 +17,12 @@ static void add(struct lockd__cooldown_releases *cooldowns, const struct lockd__
 		.sequence = sequence, .target = give->target, .cooldown_ms = give->rest_ms, .slot = request->slot};
 }
 
-bool lockd__cooldown_releases_save(struct lockd_session *part, bool detaches) {
+bool lockd__cooldown_releases_save(struct lockd_session *part) {
 	const struct lockd__request *request;
 	size_t n = 0;
 
 	TAILQ_FOREACH (request, &part->requests, member)
-		n += must_repeat(request, detaches);
+		n += starts_cooldown(request);
 	if (n == 0 || part->cooldowns)
 		return true;
 	part->cooldowns = calloc(1, sizeof *part->cooldowns + n * sizeof *part->cooldowns->releases);
@@ -36,10 +32,10 @@ bool lockd__cooldown_releases_save(struct lockd_session *part, bool detaches) {
 
 	/* A release that was sent keeps its sequence, under which the cluster may have stored its result. */
 	TAILQ_FOREACH (request, &part->window.open, open)
-		if (must_repeat(request, detaches))
+		if (starts_cooldown(request))
 			add(part->cooldowns, request, request->sequence);
 	TAILQ_FOREACH (request, &part->requests, member)
-		if (must_repeat(request, detaches) && request->sequence == 0)
+		if (starts_cooldown(request) && request->sequence == 0)
 			add(part->cooldowns, request, part->window.next_sequence++);
 	return true;
 }

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Releases with a cooldown that are unconfirmed when their sub-session is closed. Closing a session releases its locks
  * without a cooldown, so the CLOSE request first repeats these releases, one at a time. It outlives the session's
- * handle, and so do they. If a lock's slot has moved, the request releases it in the migrated session.
- *
- * A DETACH also repeats the releases that the program has not waited for, because the successor must not inherit their
- * locks. */
+ * handle, and so do they. If a lock's slot has moved, the request releases it in the migrated session. */
 #ifndef CLIENT_LIB_SESSION_COOLDOWN_RELEASE_H
 #define CLIENT_LIB_SESSION_COOLDOWN_RELEASE_H
 
@@ -31,7 +28,7 @@ struct lockd__cooldown_releases {
 
 /* Saves the sub-session's unfinished releases with a cooldown in part->cooldowns. Call it before ending its requests.
  * Returns false if out of memory. */
-bool lockd__cooldown_releases_save(struct lockd_session *part, bool detaches);
+bool lockd__cooldown_releases_save(struct lockd_session *part);
 /* Chooses the next release of a CLOSE request. Call it whenever the request turns to another session. */
 void lockd__cooldown_releases_select(struct lockd__request *close);
 /* Returns false if the reply belongs to the close itself. Otherwise the request is sent again for its next step. */

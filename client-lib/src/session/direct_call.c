@@ -5,6 +5,7 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/rpc/direct_wait.h"
 #include "client-lib/src/session/hold.h"
+#include "client-lib/src/session/lock.h"
 
 #include <lockd/direct.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@ struct frame {
 	struct lockd_session *session;
 	struct lockd_direct *call;
 	struct lockd__direct_wait *wait;
+	const char *name;  /* of a plain acquire */
 	void *interpreter; /* the result of unlock() */
 };
 
@@ -57,7 +59,10 @@ static int end(struct frame *frame, enum lockd_status status) {
 	is_finished = waiter->done;
 	frame->wait->has_left = !is_finished;
 	if (is_finished) {
-		call->status = waiter->status;
+		call->status = frame->name || waiter->hold
+				       ? lockd__acquire_report(frame->session, frame->name, waiter->status,
+							       &waiter->grant, &waiter->hold)
+				       : waiter->status;
 		call->token = waiter->hold ? waiter->hold->locks[0].token : waiter->grant.token;
 		call->revision = waiter->grant.revision;
 		call->hold = waiter->hold;
@@ -78,6 +83,7 @@ int lockd_direct_acquire(struct lockd_session *session, const char *name, const 
 
 	if (!begin(session, call, false, &frame))
 		return 0;
+	frame.name = name;
 	unlock_interpreter(&frame);
 	return end(&frame, lockd_acquire_async(session, name, value, wait_ms, lockd__direct_wait_done, frame.wait,
 					       ret_sequence));

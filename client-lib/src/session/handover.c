@@ -28,9 +28,9 @@ static enum lockd_status entrust_parts(struct lockd_session *whole, const struct
 	whole->resolving++;
 	for (struct lockd_session *part = TAILQ_FIRST(&whole->parts); part && status == LOCKD_OK;
 	     part = TAILQ_NEXT(part, part)) {
-		if (whole->closing)
+		if (lockd__session_is_closed(whole))
 			status = LOCKD_CLOSED;
-		if (whole->closing || part->state == LOCKD_EXPIRED)
+		if (lockd__session_is_closed(whole) || part->state == LOCKD_EXPIRED)
 			continue;
 		left_us = deadline_us - lockd__clock_us();
 		if (left_us > (int64_t)INT32_MAX * 1000)
@@ -39,7 +39,8 @@ static enum lockd_status entrust_parts(struct lockd_session *whole, const struct
 		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0)
 				 : LOCKD_NO_MEMORY;
 		/* A sub-session that could not be opened has no locks to hand over. */
-		if (part->state == LOCKD_EXPIRED && !part->granted && !whole->closing && whole->state != LOCKD_EXPIRED)
+		if (part->state == LOCKD_EXPIRED && !part->granted && !lockd__session_is_closed(whole) &&
+		    whole->state != LOCKD_EXPIRED)
 			status = LOCKD_OK;
 	}
 	whole->resolving--;

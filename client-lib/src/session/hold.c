@@ -42,7 +42,6 @@ struct lockd_hold *lockd__hold_new(struct lockd_session *session, const char *co
 	hold->whole = session->whole;
 	hold->session = session;
 	hold->slot = lockd__multi_lock_slot(names, n);
-	hold->first = hold;
 	hold->ranges_target = 1;
 	hold->n = n;
 	at = (char *)&hold->locks[n];
@@ -140,7 +139,7 @@ static bool inherit_one(struct lockd_session *session, Client__Held *const *held
 		free(names[--copied]);
 	if (!hold)
 		return false;
-	hold->shared = held[0]->terms && held[0]->terms->of == UINT32_MAX;
+	hold->first = hold;
 	enter(hold, held[0]->sequence);
 	hold->revision = held[0]->granted;
 	for (size_t i = 0; i < n; i++) {
@@ -220,13 +219,43 @@ struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *n
 	struct lockd_hold *hold;
 
 	RB_FOREACH (hold, lockd__holds_by_sequence, &session->by_sequence)
-		if (!hold->idle && find_lock(hold, name, token))
+		if (hold->first && find_lock(hold, name, token))
 			return hold;
 	return NULL;
 }
 
-static void order_release(struct lockd__request *release) {
+static struct lockd__held *find_name(struct lockd_hold *hold, const char *name) {
+	for (size_t i = 0; i < hold->n; i++)
+		if (!hold->locks[i].released && strcmp(hold->locks[i].name, name) == 0)
+			return &hold->locks[i];
+	return NULL;
+}
+
+void lockd__hold_find_grant(struct lockd_session *whole, const char *name, struct lockd_grant *ret) {
+	const struct lockd__held *lock;
+	struct lockd_hold *hold;
+
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part)) {
+		TAILQ_FOREACH (hold, &part->holds, link) {
+			if (!hold->first || hold->taken || !(lock = find_name(hold, name)))
+				continue;
+			ret->token = lock->token;
+			ret->revision = hold->first->revision;
+			return;
+		}
+	}
+}
+
+bool lockd__hold_is_incomplete(const struct lockd_hold *first) {
+	for (const struct lockd_hold *hold = first; hold; hold = hold->next_stage)
+		if (lockd__hold_count_unreleased(hold) < hold->n)
+			return true;
+	return false;
+}
+
+void lockd__hold_order_release(struct lockd__request *release) {
 	release->as.release.ordered = release->session->whole->orders_releases = true;
+	release->order = release->session->client->next_order++;
 }
 
 /* The program holds nothing with this token, but the cluster could match it with a later use of a cached lock, or with
@@ -238,28 +267,40 @@ static void release_nothing(struct lockd__request *release) {
 	if (!session->whole->has_had_holds || session->whole->state == LOCKD_EXPIRED || session->grants.incomplete)
 		return;
 	release->as.release.token = UINT64_MAX;
-	order_release(release);
+	lockd__hold_order_release(release);
 }
 
-/* The cluster ends the session's oldest grant with the token. That can be one whose token the library does not know
- * yet, because its acquire or downgrade is unfinished. The program must not rely on such a grant. */
+static struct lockd_hold *find_older_hold(const struct lockd_hold *hold, const char *name) {
+	struct lockd_hold *older;
+
+	TAILQ_FOREACH (older, &hold->session->holds, link)
+		if (older->sequence < hold->sequence && (older->downgrade || (older->shared && !older->first)) &&
+		    find_name(older, name))
+			return older;
+	return NULL;
+}
+
+/* The cluster ends the session's oldest grant with the token. That could be one whose token the program does not know
+ * yet, because its acquire or downgrade is unfinished. Such grants are therefore ended first, by their sequence. */
 static void give_up_older_grants(const struct lockd_hold *hold, const char *name) {
 	struct lockd__request *request, *next;
 	struct lockd_hold *older;
 
-	TAILQ_FOREACH (older, &hold->session->holds, link) {
-		if (older->downgrade && older->sequence < hold->sequence && strcmp(older->locks[0].name, name) == 0) {
-			older->locks[0].released = true;
-			lockd__signal_update(older);
-		}
+	while ((older = find_older_hold(hold, name))) {
+		for (size_t i = 0; i < older->n; i++)
+			older->locks[i].released = true;
+		lockd__signal_update(older->first);
+		(void)lockd__request_submit_own(older->session, older->slot,
+						lockd__command_release_hold(older->sequence, 0));
+		if (older->request)
+			lockd__request_cancel(hold->client, older->request); /* may free `older` */
 	}
 	TAILQ_FOREACH_SAFE (request, &hold->session->requests, member, next) {
 		older = request->kind == LOCKD__ACQUIRE ? request->as.acquire.hold : NULL;
 		if (!older || !older->shared || request->sequence == 0 || request->sequence > hold->sequence ||
-		    !find_lock(older, name, 0))
+		    !find_name(older, name))
 			continue;
-		/* The grant can overtake the cancellation. */
-		request->as.acquire.recalled = request->as.acquire.taken = true;
+		request->as.acquire.taken = true; /* so the cancellation also undoes a grant that overtakes it */
 		lockd__request_cancel(hold->client, request);
 	}
 }
@@ -278,9 +319,8 @@ void lockd__hold_release_by_name(struct lockd__request *release) {
 	if (hold->n == 1) {
 		release->command = lockd__command_release_hold(hold->sequence, 0);
 	} else if (hold->shared) {
-		/* If the release of the whole hold came first, this one would end the grant of a later hold. */
-		order_release(release);
 		give_up_older_grants(hold, release->name);
+		lockd__hold_order_release(release);
 	}
 }
 
@@ -368,7 +408,7 @@ enum lockd_status lockd_hold_set_value(struct lockd_hold *hold, const char *name
 	return LOCKD_MISUSE;
 }
 
-/* Skips the holds of later stages, which the program never sees. */
+/* Skips the holds of later stages, and those that the program has not received. */
 static struct lockd_hold *skip_hidden(struct lockd_hold *hold) {
 	while (hold && hold->first != hold)
 		hold = TAILQ_NEXT(hold, link);

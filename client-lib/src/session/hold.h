@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Holds: the locks that one request with options has acquired. A hold belongs to its request until the cluster replies,
- * then to the program, and after its release possibly to the cache (lock_cache.h). */
+/* Holds: the locks that one request with options has acquired. A hold belongs to its request until the result is
+ * reported, then to the program, and after its release possibly to the cache (lock_cache.h). The member `first` is the
+ * only record of whether the program has it. */
 #ifndef CLIENT_LIB_SESSION_HOLD_H
 #define CLIENT_LIB_SESSION_HOLD_H
 
@@ -31,7 +32,7 @@ struct lockd_hold {
 	struct lockd_session *session; /* the owning sub-session; changes when the slot moves */
 	uint32_t slot;                 /* of all its locks, or LOCKD__NO_SLOT */
 	/* A multi-lock request has one hold per stage, linked by `next_stage`. The program gets the first one. */
-	struct lockd_hold *first, *next_stage; /* first: the program's hold; NULL until it has one */
+	struct lockd_hold *first, *next_stage; /* first: the program's hold; NULL unless it has this one */
 	struct lockd__request *request;        /* the multi-lock request that is acquiring further stages, or NULL */
 	struct lockd__request *downgrade;      /* the unfinished downgrade, or NULL */
 	uint64_t unreported_from;              /* the token before a downgrade that succeeded after its timeout, or 0 */
@@ -41,7 +42,8 @@ struct lockd_hold {
 	int64_t granted_us, idle_us;
 	const char *value;
 	const char *default_name; /* the argument of lockd_run() or lockd_lead(), or NULL */
-	bool keep, shared;
+	bool keep;
+	bool shared; /* it was requested as shared, or downgraded */
 	bool idle;
 	bool nowait;      /* LOCKD_RELEASE_NOWAIT, in every stage */
 	bool no_cooldown; /* LOCKD_RELEASE_NO_COOLDOWN */
@@ -87,9 +89,11 @@ void lockd__hold_release_in_background(struct lockd_hold *hold);
 /* Prepares `request` to acquire `with` in the sub-session `part`. Returns false if out of memory. */
 bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_session *part,
 				 const struct lockd_with *with);
-/* Joins the linked holds of all stages into one hold for the program. Returns `first`. */
+/* Call when the last stage has been granted. Returns `first`. */
 struct lockd_hold *lockd__hold_join(struct lockd_hold *first);
-/* Releases the holds of all stages after a multi-lock request has failed. */
+/* Gives the holds of all stages to the program, and queues the recalls that they have had so far. */
+void lockd__hold_deliver(struct lockd_hold *first);
+/* Releases the holds of all stages, which the program will not get. */
 void lockd__hold_give_up(struct lockd_hold *first);
 
 /* Returns the hold of the request with this sequence, or NULL. */
@@ -100,6 +104,12 @@ struct lockd_hold *lockd__hold_at_or_after(struct lockd_session *session, uint64
 size_t lockd__hold_count_unreleased(const struct lockd_hold *hold);
 /* Returns the program's hold that has this lock and fencing token, or NULL. */
 struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token);
+/* Stores the token and the revision with which the program holds the lock, if one of its holds has it. */
+void lockd__hold_find_grant(struct lockd_session *whole, const char *name, struct lockd_grant *ret);
+/* Whether a lock of any stage has been released by name. */
+bool lockd__hold_is_incomplete(const struct lockd_hold *first);
+/* Call before submitting a release that must not be reordered with the other releases of its sub-session. */
+void lockd__hold_order_release(struct lockd__request *release);
 /* Call before submitting the request of lockd_release(), whose lock may belong to a hold. */
 void lockd__hold_release_by_name(struct lockd__request *release);
 

@@ -68,8 +68,6 @@ bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_se
 	hold->shared = (with->flags & LOCKD_SHARED) || with->of == UINT32_MAX;
 	hold->on_recall = with->on_recall;
 	hold->user = with->user;
-	if (request->as.acquire.stages)
-		hold->first = NULL;
 	lockd__recall_subscribe(part);
 	return true;
 }
@@ -114,7 +112,9 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
 		status = LOCKD_NO_MEMORY;
 	hold = status == LOCKD_OK ? lockd__cache_take(part, &asked) : NULL;
-	if (status == LOCKD_OK && !hold) {
+	if (hold) {
+		lockd__hold_deliver(hold);
+	} else if (status == LOCKD_OK) {
 		request = acquire_new(part, &asked);
 		status = request ? lockd__acquire_run(part, names[0], request, timeout_ms, NULL, &hold)
 				 : LOCKD_NO_MEMORY;

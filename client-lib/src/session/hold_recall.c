@@ -54,15 +54,21 @@ bool lockd__hold_notify(struct lockd_session *session, uint64_t sequence, enum l
 
 struct lockd_hold *lockd__hold_join(struct lockd_hold *first) {
 	for (struct lockd_hold *hold = first; hold; hold = hold->next_stage) {
-		hold->first = first;
 		hold->request = NULL;
 		if (hold->staged)
 			(void)lockd__request_submit_own(hold->session, hold->slot, lockd__command_use(hold->sequence));
 	}
-	for (struct lockd_hold *hold = first; hold; hold = hold->next_stage)
-		if (hold->wanted || hold->taken)
-			call_back(hold, hold->taken ? LOCKD_TAKEN : LOCKD_WANTED);
 	return first;
+}
+
+void lockd__hold_deliver(struct lockd_hold *first) {
+	for (struct lockd_hold *hold = first; hold; hold = hold->next_stage) {
+		hold->first = first;
+		if (hold->wanted)
+			call_back(hold, LOCKD_WANTED);
+		if (hold->taken)
+			call_back(hold, LOCKD_TAKEN);
+	}
 }
 
 void lockd__holds_revoke_moved(struct lockd_session *session, const uint32_t *stays) {

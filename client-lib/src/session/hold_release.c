@@ -29,7 +29,8 @@ static void await_callback(struct lockd_client *client, const struct lockd_hold 
 
 /* Returns the request that releases the hold. Returns NULL, with the result in *ret, if the lock was cached instead,
  * the session is unusable or memory is exhausted. */
-static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t cooldown_ms, enum lockd_status *ret) {
+static struct lockd__request *release_new(struct lockd_hold *hold, bool is_stage, uint32_t cooldown_ms,
+					  enum lockd_status *ret) {
 	struct lockd_session *session = hold->session;
 	struct lockd__request *request;
 
@@ -42,7 +43,7 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t cool
 	}
 	if (*ret != LOCKD_OK && *ret != LOCKD_LIMIT) {
 		/* Release anyway, so that waiters need not wait until the session also expires on the cluster. */
-		if (*ret == LOCKD_SESSION_EXPIRED && !session->ended)
+		if (lockd__session_takes_releases(session, *ret) && !session->ended)
 			(void)lockd__request_submit_own(session, hold->slot,
 							lockd__command_release_hold(hold->sequence, cooldown_ms));
 		lockd__hold_free(hold);
@@ -50,6 +51,11 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t cool
 	}
 	request = lockd__request_new_command(session, hold->slot,
 					     lockd__command_release_hold(hold->sequence, cooldown_ms));
+	/* An earlier release by name would fail, or end the grant of another shared hold, if this one overtook it. */
+	if (request && lockd__hold_is_incomplete(hold)) {
+		lockd__hold_order_release(request);
+		request->as.release.is_repeat = is_stage && lockd__hold_count_unreleased(hold) == 0;
+	}
 	/* Only a committed release guarantees a cooldown, so the caller waits for that. */
 	if (request && hold->nowait && cooldown_ms == 0)
 		lockd__nowait_add(session->client, request, hold->slot);
@@ -77,14 +83,14 @@ static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t cooldo
 	struct lockd_session *whole = hold->whole;
 	struct lockd_client *client = hold->client;
 	enum lockd_status first = LOCKD_OK;
-	bool nowait = hold->nowait && cooldown_ms == 0;
+	bool nowait = hold->nowait && cooldown_ms == 0, has_stages = hold->next_stage != NULL;
 	int64_t deadline_us = 0;
 	size_t n = 0;
 
 	for (struct lockd_hold *next_stage; hold; hold = next_stage, n++) {
 		next_stage = detach_later_stages(hold);
 		waiters[n] = (struct lockd__waiter){0};
-		requests[n] = release_new(hold, cooldown_ms, &waiters[n].status);
+		requests[n] = release_new(hold, has_stages, cooldown_ms, &waiters[n].status);
 		if (!requests[n])
 			continue;
 		deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
@@ -143,10 +149,12 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t cooldow
 	enum lockd_status status = lockd__client_enter(client), first = LOCKD_OK;
 	struct lockd__request *completion = NULL;
 	struct lockd_session *whole;
+	bool has_stages;
 
 	if (status != LOCKD_OK)
 		return status;
 	whole = hold->whole;
+	has_stages = hold->next_stage != NULL;
 	if (whole->run.thread || cooldown_ms > LIMIT_COOLDOWN_MS_MAX) {
 		lockd__client_leave(client);
 		return LOCKD_MISUSE;
@@ -168,7 +176,7 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t cooldow
 		struct lockd__request *request;
 
 		next_stage = detach_later_stages(hold);
-		request = release_new(hold, cooldown_ms, &status);
+		request = release_new(hold, has_stages, cooldown_ms, &status);
 		if (request && completion) {
 			request->as.release.completion = completion;
 			request->on_end = end_stage_release;

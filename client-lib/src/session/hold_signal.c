@@ -17,19 +17,12 @@ struct lockd__signal_waiter {
 
 /* ---- Computing the signal --------------------------------------------------------------------------------------- */
 
-static bool is_released_by_name(const struct lockd_hold *hold) {
-	for (; hold; hold = hold->next_stage)
-		for (size_t i = 0; i < hold->n; i++)
-			if (hold->locks[i].released)
-				return true;
-	return false;
-}
-
 /* Returns 0 if the hold has ended for another reason than time or revocation. */
 static int64_t lease_end_us(const struct lockd_hold *hold) {
 	const struct lockd_session *whole = hold->whole;
 
-	if (whole->state == LOCKD_EXPIRED || whole->closing || hold->client->closing || is_released_by_name(hold))
+	if (whole->state == LOCKD_EXPIRED || lockd__session_is_closed(whole) || hold->client->closing ||
+	    lockd__hold_is_incomplete(hold))
 		return 0;
 	return lockd__session_lease_us(whole);
 }

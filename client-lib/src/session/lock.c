@@ -38,21 +38,37 @@ struct acquire_wait {
 
 static struct lockd__request *release_new(struct lockd_session *session, const char *name, uint64_t token);
 
-static bool is_closing(const struct lockd_session *whole) {
-	return whole->closing || whole->client->closing;
+static void give_up(struct lockd_session *whole, const char *name, uint64_t token, struct lockd_hold *hold) {
+	struct lockd__request *release;
+
+	if (hold)
+		lockd__hold_give_up(hold);
+	else if (!whole->closing && !whole->client->closing && (release = release_new(whole, name, token)))
+		lockd__request_submit(whole->client, release);
+}
+
+enum lockd_status lockd__acquire_report(struct lockd_session *whole, const char *name, enum lockd_status status,
+					struct lockd_grant *grant, struct lockd_hold **hold) {
+	if (status != LOCKD_OK)
+		return status;
+	if (!lockd__session_is_closed(whole) && !lockd__hold_is_incomplete(*hold)) {
+		lockd__hold_deliver(*hold);
+		return LOCKD_OK;
+	}
+	give_up(whole, name, grant->token, *hold);
+	*grant = (struct lockd_grant){.sequence = grant->sequence};
+	*hold = NULL;
+	status = lockd__session_is_closed(whole) ? LOCKD_CLOSED : LOCKD_CANCELLED;
+	lockd__session_amend(whole, grant, status);
+	return status;
 }
 
 static void unwind_acquire(void *arg) {
 	struct acquire_wait *wait = arg;
 	struct lockd_session *whole = wait->whole;
-	struct lockd__request *release;
 
-	if (lockd__waiter_wait(whole->client, &wait->waiter, wait->request, 0) == LOCKD_OK && !is_closing(whole)) {
-		if (wait->waiter.hold)
-			lockd__hold_give_up(wait->waiter.hold);
-		else if ((release = release_new(whole, wait->name, wait->waiter.grant.token)))
-			lockd__request_submit(whole->client, release);
-	}
+	if (lockd__waiter_wait(whole->client, &wait->waiter, wait->request, 0) == LOCKD_OK)
+		give_up(whole, wait->name, wait->waiter.grant.token, wait->waiter.hold);
 	lockd__session_leave(whole);
 }
 
@@ -65,9 +81,10 @@ enum lockd_status lockd__acquire_run(struct lockd_session *session, const char *
 
 	status = lockd__request_run_cancellable(session->client, request, &wait.waiter,
 						lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), &cancellation);
-	/* Another thread closed the session between the grant and this thread's wake-up. */
-	if (status == LOCKD_OK && is_closing(wait.whole))
+	/* Another thread closed the client between the grant and this thread's wake-up. */
+	if (status == LOCKD_OK && wait.whole->client->closing)
 		return LOCKD_CLOSED;
+	status = lockd__acquire_report(wait.whole, name, status, &wait.waiter.grant, &wait.waiter.hold);
 	if (ret_grant)
 		*ret_grant = wait.waiter.grant;
 	if (ret_hold)
@@ -152,19 +169,19 @@ static struct lockd__request *release_new(struct lockd_session *session, const c
  * need wait until its clock says so, too. */
 static enum lockd_status release_status(struct lockd_session *session, const char *name, uint64_t token) {
 	enum lockd_status status = lockd__session_status(session);
-	struct lockd_session *part = status == LOCKD_SESSION_EXPIRED ? find_holder(session, name, token) : NULL;
+	struct lockd_session *part = lockd__session_takes_releases(session, status) ? find_holder(session, name, token) : NULL;
+	bool is_plain = part && lockd__grants_remove(&part->grants, lockd_slot_of(name), token);
 	struct lockd__request *request;
 
 	if (status == LOCKD_LIMIT)
 		return LOCKD_OK;
-	if (part)
-		(void)lockd__grants_remove(&part->grants, lockd_slot_of(name), token);
 	if (!part || part->ended || part->opened == 0)
 		return status;
 	request = lockd__request_new(session->client, part, LOCKD__RELEASE, name, NULL);
 	if (request) {
 		request->as.release.token = token;
-		lockd__hold_release_by_name(request);
+		if (!is_plain)
+			lockd__hold_release_by_name(request);
 		lockd__request_submit(session->client, request);
 	}
 	return status;
@@ -309,7 +326,7 @@ static enum lockd_status resolve(struct lockd_session *session, uint64_t number,
 	if (number == 0 || number >= session->next_number)
 		return LOCKD_MISUSE;
 	session->resolving++;
-	while (find(session, number) && !session->closing && lockd__clock_us() < deadline_us)
+	while (find(session, number) && !lockd__session_is_closed(session) && lockd__clock_us() < deadline_us)
 		lockd__driver_wait(client, &session->resolved, deadline_us);
 	status = find(session, number) ? LOCKD_DEADLINE : recall(session, number, ret_grant);
 	session->resolving--;

@@ -72,6 +72,7 @@ void lockd__cache_keep(struct lockd_hold *hold, int64_t now_us) {
 	TAILQ_REMOVE(&session->holds, hold, link);
 	hold->idle_us = now_us;
 	hold->nowait = false;
+	hold->first = NULL;
 	lockd__cache_insert(hold);
 	if (session->n_kept > LOCKD__KEPT_MAX)
 		lockd__hold_release_in_background(TAILQ_FIRST(&session->kept));
@@ -176,10 +177,22 @@ enum lockd_status lockd__cache_await_tokens(struct lockd_session *session, const
 	return status;
 }
 
+/* The cluster would take the session's own cached locks for held ones, and report a deadlock. */
+static void release_cached(struct lockd_session *whole, const struct lockd_with *with) {
+	struct lockd_hold *hold;
+
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
+		for (size_t i = 0; i < with->n_names && part->n_kept > 0; i++)
+			if ((hold = lockd__cache_find(part, with->names[i])))
+				lockd__hold_release_in_background(hold);
+}
+
 struct lockd_hold *lockd__cache_take(struct lockd_session *session, const struct lockd_with *with) {
 	struct lockd_hold *hold = with->n_names == 1 ? lockd__cache_find(session, with->names[0]) : NULL;
 	const char *value = with->value ? with->value : "";
 
+	if (with->n_names > 1)
+		release_cached(session->whole, with);
 	if (!hold)
 		return NULL;
 	if (!(with->flags & LOCKD_CACHE) || with->flags & LOCKD_SHARED || with->of > 1 || with->delay_ms > 0 ||

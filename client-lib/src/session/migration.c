@@ -173,7 +173,7 @@ static void drop_unsendable_requests(struct lockd_session *migrated) {
 
 	if (migrated->state != LOCKD_EXPIRED || migrated->opened > 0 || !holds_nothing(migrated))
 		return;
-	if (!lockd__cooldown_releases_save(migrated, false))
+	if (!lockd__cooldown_releases_save(migrated))
 		return;
 	migrated->whole->left_to_expire = true;
 	while ((request = TAILQ_FIRST(&migrated->requests)))

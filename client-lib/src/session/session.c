@@ -33,7 +33,7 @@ enum lockd_status lockd__session_enter(struct lockd_session *whole) {
 
 void lockd__session_leave(struct lockd_session *whole) {
 	whole->callers--;
-	if (whole->closing)
+	if (lockd__session_is_closed(whole))
 		lockd__driver_signal(&whole->client->left);
 	lockd__client_leave_blocking(whole->client);
 }
@@ -88,12 +88,11 @@ static uint32_t hash_of(const char *name) {
 void lockd__session_note(struct lockd_session *session, const struct lockd__request *request) {
 	uint64_t token = request->kind == LOCKD__RELEASE ? request->as.release.token : 0;
 	const struct lockd__granted *grant = lockd__grants_find(&session->grants, request->slot, token);
-	uint32_t hash = hash_of(request->name);
 
 	*lockd__session_outcome(session, request->number) = (struct lockd__outcome){
 		.number = request->number,
 		.status = request->status,
-		.name = request->kind == LOCKD__ACQUIRE ? hash : ~hash,
+		.name = request->kind == LOCKD__ACQUIRE ? hash_of(request->name) : 0,
 		.grant = request->grant,
 	};
 	if (grant && grant->releasing && request->status != LOCKD_CLOSED)
@@ -102,29 +101,34 @@ void lockd__session_note(struct lockd_session *session, const struct lockd__requ
 		lockd__grant_begin(session, request);
 }
 
-/* The latest change decides. A release and the grant to another request of the same session have one revision. Those of a
- * lock that has moved are of several logs, and say nothing. */
-struct lockd_grant lockd__session_grant(const struct lockd_session *session, const char *name) {
-	uint32_t hash = hash_of(name);
-	bool moved = session->client->map.stays[lockd_slot_of(name)] > 0;
-	struct lockd_grant last = {0};
+void lockd__session_amend(struct lockd_session *whole, const struct lockd_grant *grant, enum lockd_status status) {
+	struct lockd__outcome *outcome = lockd__session_outcome(whole, grant->sequence);
 
-	session = session->whole;
-	for (uint32_t i = 0; i < session->n_outcomes; i++) {
-		const struct lockd__outcome *outcome = &session->outcomes[i];
-		uint64_t revision = outcome->grant.revision;
+	if (outcome->number == grant->sequence)
+		*outcome = (struct lockd__outcome){.number = grant->sequence, .status = status, .grant = *grant};
+}
 
-		if (moved && outcome->status == LOCKD_OK && outcome->name == hash &&
-		    lockd__part_holding(session->whole, name, outcome->grant.token))
-			return outcome->grant;
-		if (moved || outcome->status != LOCKD_OK || revision < last.revision)
+/* The outcomes only serve as an index by name. The grants and the holds say what the program has. */
+void lockd__session_find_grant(struct lockd_session *whole, const char *name, struct lockd_grant *ret) {
+	uint32_t hash = hash_of(name), slot = lockd_slot_of(name);
+	bool was_granted = false;
+
+	for (const struct lockd__outcome *past = whole->outcomes; past < whole->outcomes + whole->n_outcomes; past++) {
+		if (past->status != LOCKD_OK || past->name != hash)
 			continue;
-		if (outcome->name == hash)
-			last = outcome->grant;
-		else if (outcome->name == ~hash && revision > last.revision)
-			last = (struct lockd_grant){.revision = revision};
+		was_granted = true;
+		for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part)) {
+			const struct lockd__granted *grant = lockd__grants_find(&part->grants, slot, past->grant.token);
+
+			if (!grant || grant->releasing || strcmp(grant->name, name) != 0)
+				continue;
+			ret->token = grant->token;
+			ret->revision = past->grant.revision;
+			return;
+		}
 	}
-	return last;
+	if (was_granted)
+		lockd__hold_find_grant(whole, name, ret);
 }
 
 /* ---- The lease -------------------------------------------------------------------------------------------------- */
@@ -159,7 +163,7 @@ static void tell(struct lockd_session *whole) {
 	enum lockd_session_state state = state_of_all(whole);
 	struct lockd_client *client = whole->client;
 
-	if (state == whole->told || whole->closing || whole->awaited)
+	if (state == whole->told || lockd__session_is_closed(whole) || whole->awaited)
 		return;
 	whole->told = state;
 	if (!whole->on_state)
@@ -254,7 +258,7 @@ static void update_all(struct lockd_session *whole, int64_t now_us) {
 
 enum lockd_status lockd__session_status(struct lockd_session *session) {
 	update_all(session->whole, lockd__clock_us());
-	if (session->closing)
+	if (lockd__session_is_closed(session))
 		return LOCKD_CLOSED;
 	if (session->whole->state == LOCKD_EXPIRED)
 		return LOCKD_SESSION_EXPIRED;
@@ -446,6 +450,8 @@ void lockd__session_free(struct lockd_session *session) {
 		TAILQ_REMOVE(&client->guests, session, among_guests);
 	if (session->n_changes > 0)
 		TAILQ_REMOVE(&client->changed, session, changed);
+	if (session->detach.le_prev)
+		LIST_REMOVE(session, detach);
 	lockd__grants_deinit(&session->grants);
 	lockd__window_deinit(&session->window);
 	free(session->leavings);
@@ -631,7 +637,7 @@ uint32_t lockd__session_read_group(const char *id) {
 }
 
 /* Ends what a part still has under way, so that the floor of CLOSE lies above all of it. */
-static void stop(struct lockd_session *session, bool detaches, bool closes_nowait) {
+static void stop(struct lockd_session *session, bool closes_nowait) {
 	const struct lockd__request *release = lockd__nowait_last(session);
 	struct lockd__request *request;
 
@@ -644,7 +650,7 @@ static void stop(struct lockd_session *session, bool detaches, bool closes_nowai
 	if ((session->opened > 0 || session->slot != LOCKD__NO_SLOT) && !TAILQ_EMPTY(&session->requests))
 		session->granted = true;
 	session->leavings = lockd__leavings_new(session);
-	if (!lockd__cooldown_releases_save(session, detaches))
+	if (!lockd__cooldown_releases_save(session))
 		session->whole->left_to_expire = true;
 	lockd__roll_strike(session);
 	while ((request = TAILQ_FIRST(&session->requests)))
@@ -653,22 +659,19 @@ static void stop(struct lockd_session *session, bool detaches, bool closes_nowai
 	lockd__holds_expire(session);
 }
 
-/* Whatever the result, the cluster is told as soon as it can be reached. The command is a Detach, or none. */
-static void begin_farewell(struct lockd_session *session, struct lockd__command command,
-			   struct lockd__farewell *farewell) {
+/* Whatever the result, the cluster is told as soon as it can be reached. */
+static void begin_farewell(struct lockd_session *session, struct lockd__farewell *farewell) {
 	struct lockd_client *client = session->client;
 	struct lockd__request *request;
 
 	*farewell = (struct lockd__farewell){0};
 	(void)lockd__session_update(session, lockd__clock_us());
 	if (session->ended || (session->slot == LOCKD__NO_SLOT ? session->opened == 0 : !session->leavings)) {
-		free(command.body);
 		farewell->status = session->ended ? LOCKD_SESSION_EXPIRED : LOCKD_OK;
 		return;
 	}
-	request = lockd__request_new(client, NULL, command.body ? LOCKD__DETACH : LOCKD__CLOSE, NULL, NULL);
+	request = lockd__request_new(client, NULL, session->whole->detaching ? LOCKD__DETACH : LOCKD__CLOSE, NULL, NULL);
 	if (!request) {
-		free(command.body);
 		farewell->status = LOCKD_NO_MEMORY;
 		return;
 	}
@@ -677,7 +680,6 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 	request->as.close.opened = session->opened;
 	request->as.close.lease_us = session->lease_us;
 	request->sequence = session->window.next_sequence;
-	request->command = command;
 	request->waiter = &farewell->waiter;
 	request->as.close.leavings = session->leavings;
 	session->leavings = NULL;
@@ -708,15 +710,14 @@ static enum lockd_status end_farewell(struct lockd_session *session, struct lock
 }
 
 /* All parts at once. What went wrong with any of them; the whole has the first word. */
-static enum lockd_status close_all(struct lockd_session *whole, struct lockd__command command, int64_t deadline_us) {
-	bool detaches = command.body != NULL;
+static enum lockd_status close_all(struct lockd_session *whole, int64_t deadline_us) {
 	struct lockd__farewell farewell;
 	enum lockd_status status, other;
 	struct lockd_session *part;
 
-	begin_farewell(whole, command, &farewell);
+	begin_farewell(whole, &farewell);
 	TAILQ_FOREACH (part, &whole->parts, part)
-		begin_farewell(part, detaches ? lockd__command_detach() : (struct lockd__command){0}, part->farewell);
+		begin_farewell(part, part->farewell);
 	status = end_farewell(whole, &farewell, deadline_us);
 	TAILQ_FOREACH (part, &whole->parts, part) {
 		other = end_farewell(part, part->farewell, deadline_us);
@@ -735,55 +736,53 @@ static bool has_callbacks(struct lockd_session *whole) {
 	return false;
 }
 
-static enum lockd_status close_with(struct lockd_session *session, struct lockd__command command, int timeout_ms) {
-	struct lockd_client *client = session->client;
-	enum lockd_status status = lockd__client_enter_blocking(client);
-	bool closes_nowait;
+void lockd__session_await_callers(struct lockd_session *whole) {
+	struct lockd_client *client = whole->client;
 
-	if (status != LOCKD_OK) {
-		free(command.body);
-		return status;
-	}
-	closes_nowait = session->nowait.n > 0;
-	for (struct lockd_session *part = session; part; part = lockd__part_next(session, part))
-		stop(part, command.body != NULL, closes_nowait);
-	status = close_all(session, command, lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
-	while (client->running == session || session->callers > 0 || has_callbacks(session)) {
-		lockd__driver_signal(&session->resolved);
-		if (client->polled && !client->calling && has_callbacks(session))
-			lockd__callbacks_complete(client, session);
+	while (client->running == whole || whole->callers > 0 || has_callbacks(whole)) {
+		lockd__driver_signal(&whole->resolved);
+		if (client->polled && !client->calling && has_callbacks(whole))
+			lockd__callbacks_complete(client, whole);
 		else
 			lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	}
-	lockd__session_free(session);
+}
+
+static enum lockd_status close_with(struct lockd_session *session, bool detaches, int timeout_ms) {
+	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
+	struct lockd_client *client = session->client;
+	enum lockd_status status = timeout_ms < LOCKD_FOREVER ? LOCKD_MISUSE : lockd__client_enter_blocking(client);
+
+	if (status != LOCKD_OK)
+		return status;
+	if (detaches)
+		status = lockd__detach_prepare(session, deadline_us);
+	if (status == LOCKD_OK) {
+		bool closes_nowait = session->nowait.n > 0;
+
+		for (struct lockd_session *part = session; part; part = lockd__part_next(session, part))
+			stop(part, closes_nowait);
+		status = close_all(session, deadline_us);
+		lockd__session_await_callers(session);
+		lockd__session_free(session);
+	}
 	lockd__client_leave_blocking(client);
 	return status;
 }
 
 void lockd__session_discard(struct lockd_session *whole) {
 	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
-		stop(part, false, true);
-	(void)close_all(whole, (struct lockd__command){0}, 0); /* the requests continue in the background */
+		stop(part, true);
+	(void)close_all(whole, 0); /* the requests continue in the background */
 	lockd__session_free(whole);
 }
 
 enum lockd_status lockd_session_close(struct lockd_session *session, int timeout_ms) {
-	if (!session)
-		return LOCKD_OK;
-	if (timeout_ms < LOCKD_FOREVER)
-		return LOCKD_MISUSE;
-	return close_with(session, (struct lockd__command){0}, timeout_ms);
+	return session ? close_with(session, false, timeout_ms) : LOCKD_OK;
 }
 
 enum lockd_status lockd_session_detach(struct lockd_session *session, int timeout_ms) {
-	struct lockd__command command;
-
-	if (!session)
-		return LOCKD_OK;
-	if (timeout_ms < LOCKD_FOREVER)
-		return LOCKD_MISUSE;
-	command = lockd__command_detach();
-	return command.body ? close_with(session, command, timeout_ms) : LOCKD_NO_MEMORY;
+	return session ? close_with(session, true, timeout_ms) : LOCKD_OK;
 }
 
 /* ---- Queries ---------------------------------------------------------------------------------------------------- */

@@ -31,7 +31,7 @@ enum {
 struct lockd__outcome {
 	uint64_t number;
 	enum lockd_status status;
-	uint32_t name; /* hash of the lock's; of a release, its complement */
+	uint32_t name; /* hash of the lock that an acquire asked for; otherwise 0 */
 	struct lockd_grant grant;
 };
 
@@ -58,6 +58,7 @@ struct lockd_session {
 	struct lockd_client *client;
 	enum lockd_session_state state;
 	bool closing; /* lockd_session_close() is at work: no keep-alives, no callbacks */
+	bool detaching; /* of the whole: the program has called lockd_session_detach() (detach.h) */
 	bool ended;   /* the cluster has said so; otherwise an EXPIRED one may still stand there */
 	bool awaited; /* the program does not have it yet: no callbacks before that of the OPEN */
 	bool default_ttl; /* the program chose no TTL, so OPEN raises it to the leader's minimum */
@@ -88,6 +89,7 @@ struct lockd_session {
 	uint32_t nowait_slot;                       /* then, the slot of the last one, or LOCKD__NO_SLOT */
 
 	RB_ENTRY(lockd_session) node;       /* client->sessions, by `group` and `opened`, from OPEN's answer on */
+	LIST_ENTRY(lockd_session) detach;   /* client->detaches, if `le_prev` is set */
 	TAILQ_ENTRY(lockd_session) changed; /* client->changed, while n_changes > 0 */
 	uint32_t epoch, group;
 	uint64_t opened;
@@ -149,6 +151,16 @@ enum lockd_status lockd__session_open(struct lockd_client *client, const struct 
 
 /* All with the client's mutex held. */
 
+/* Whether the program has closed or detached the session. */
+static inline bool lockd__session_is_closed(const struct lockd_session *session) {
+	return session->whole->closing || session->whole->detaching;
+}
+
+/* Whether the cluster must hear of a release although the call fails with this result of lockd__session_status(). */
+static inline bool lockd__session_takes_releases(const struct lockd_session *session, enum lockd_status status) {
+	return status == LOCKD_SESSION_EXPIRED || (status == LOCKD_CLOSED && !session->closing);
+}
+
 /* Returns the end of the shortest lease among the sub-sessions that have been granted a lock. */
 int64_t lockd__session_lease_us(const struct lockd_session *whole);
 
@@ -185,8 +197,11 @@ struct lockd__outcome *lockd__session_outcome(const struct lockd_session *sessio
 /* Notes the outcome of a request that is over. */
 void lockd__session_note(struct lockd_session *session, const struct lockd__request *request);
 
-/* The grant under which the session holds the lock, as far as it remembers; without a token: none. */
-struct lockd_grant lockd__session_grant(const struct lockd_session *session, const char *name);
+/* Replaces the outcome of an acquire whose grant was released before the program received it. */
+void lockd__session_amend(struct lockd_session *whole, const struct lockd_grant *grant, enum lockd_status status);
+
+/* Stores the token and the revision of a grant that the program has of the lock, if it is from a recent request. */
+void lockd__session_find_grant(struct lockd_session *whole, const char *name, struct lockd_grant *ret);
 
 /* OPEN was answered: the session lives, with a lease that counts from `sent_us`. false: that lease is over already. */
 bool lockd__session_begin(struct lockd_session *session, const Client__Reply *reply, int64_t sent_us,
@@ -211,7 +226,10 @@ int64_t lockd__session_update(struct lockd_session *session, int64_t now_us);
 /* Updates all sessions that may need it. Returns when to come again. */
 int64_t lockd__session_tick(struct lockd_client *client, int64_t now_us);
 
-/* Closes and frees a session that has no callers or callbacks, without waiting for the cluster.
+/* Waits until no other thread is inside a call or a callback of a session that the program has closed. */
+void lockd__session_await_callers(struct lockd_session *whole);
+
+/* Closes or detaches, and frees, a session that has no callers or callbacks, without waiting for the cluster.
  * lockd__nowait_drain() waits for its CLOSE requests. */
 void lockd__session_discard(struct lockd_session *whole);
 

@@ -183,6 +183,10 @@ void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {
 	}
 	part->state = LOCKD_EXPIRED;
 	part->ended = true;
-	while ((request = TAILQ_FIRST(&part->requests)))
-		lockd__request_finish(part->client, request, status, 0, 0);
+	while ((request = TAILQ_FIRST(&part->requests))) {
+		/* A new sub-session holds nothing. */
+		bool is_stale = request->kind == LOCKD__RELEASE && part->slot == LOCKD__NO_SLOT;
+
+		lockd__request_finish(part->client, request, is_stale ? LOCKD_NOT_HOLDER : status, 0, 0);
+	}
 }

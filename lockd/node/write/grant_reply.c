@@ -65,10 +65,12 @@ void held_reply(struct replica *replica, const struct asker *asker, const struct
 		reply_denied(replica->node, asker->connection, asker->id);
 		return;
 	}
-	if (outcome->status != LOCKD_OK || !outcome->detailed) {
+	if (!outcome->recalled && (outcome->status != LOCKD_OK || !outcome->detailed)) {
 		client_reply_outcome(replica->node, asker, outcome);
 		return;
 	}
+	reply.status = (uint32_t)outcome->status;
+	reply.recalled = outcome->recalled;
 	reply.revision = outcome->revision;
 	reply.token = outcome->token;
 	held_fill(replica, outcome->session, outcome->sequence, outcome->sequence, LIMIT_NAMES_MAX, &reply);

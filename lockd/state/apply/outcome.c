@@ -73,6 +73,10 @@ void outcome_detail(struct state *state) {
 	state->outcomes.outcomes[state->outcomes.n - 1].detailed = true;
 }
 
+void outcome_recall(struct state *state) {
+	state->outcomes.outcomes[state->outcomes.n - 1].recalled = true;
+}
+
 /* Marks the answer to the current command, which other outcomes may have followed. */
 void outcome_park(struct state *state) {
 	struct state_outcome *outcome = &state->outcomes.outcomes[state->outcomes.n - 1];

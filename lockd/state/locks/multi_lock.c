@@ -203,6 +203,26 @@ static int multi_lock_status(struct state *state, const Command__Take *take) {
 	return state->tables[STATE_SEAT].n_rows < state->config.seats_max ? status : GROUP_LIMIT(state, "waiters");
 }
 
+/* Recalls the cached locks that made a try-lock of several names fail, unless something else is in its way too. This
+ * changes no state. The client then repeats its request with a short wait. */
+static bool multi_lock_recall_cached(struct state *state, const Command__Take *take) {
+	const struct grant *cached[LIMIT_NAMES_MAX];
+	size_t n = 0;
+
+	for (size_t i = 0; i < take->n_parts; i++) {
+		struct part part = part_of(take->parts[i]);
+		struct lock *lock = lock_find(state, part.name);
+
+		if (lock && lock_is_kept(lock))
+			cached[n++] = lock_leader(lock);
+		else if (lock && (lock->n_waiting > 0 || !lock_fits(lock, part.permits, part.of)))
+			return false;
+	}
+	for (size_t i = 0; i < n; i++)
+		outcome_grant(state, STATE_WANTED, cached[i], 0);
+	return n > 0;
+}
+
 void take_run(struct state *state, struct session *session, uint64_t sequence, uint64_t digest,
 	      const Command__Take *take) {
 	uint32_t slot = slot_of_name(take->parts[0]->name.data, take->parts[0]->name.len);
@@ -212,7 +232,11 @@ void take_run(struct state *state, struct session *session, uint64_t sequence, u
 	struct lock *lock;
 
 	if (status != LOCKD_OK && status != LOCKD_QUEUED) {
+		bool recalled = status == LOCKD_HELD && multi_lock_recall_cached(state, take);
+
 		outcome_answer_result(state, result_add(state, session, sequence, digest, status, 0, slot));
+		if (recalled)
+			outcome_recall(state);
 		return;
 	}
 	result = result_add(state, session, sequence, digest, LOCKD_QUEUED, 0, slot);

@@ -31,7 +31,6 @@ unit_test(client-pacing test_pacing.c harness/virtual_fleet.c harness/single_thr
 target_compile_definitions(test-client-pacing PRIVATE _GNU_SOURCE)
 foreach(noun rejection slowdown)
   target_sources(test-client-${noun} PRIVATE ${PROJECT_SOURCE_DIR}/client-lib/src/driver/run.c
-    ${PROJECT_SOURCE_DIR}/client-lib/src/driver/wait_diagnosis.c
     ${PROJECT_SOURCE_DIR}/client-lib/src/driver/warning.c)
   target_compile_options(test-client-${noun} PRIVATE -fexceptions)
 endforeach()

@@ -283,8 +283,9 @@ static void test_nowait__is_repeated_before_a_detach(void **state) {
 	struct scene *scene = *state;
 	struct fake_request give = release(scene, acquire(scene));
 
-	fake_request_free(&give);
 	start_thread(scene, detach);
+	fake_reply_status(scene->fake, &give, LOCKD_BUSY);
+	fake_request_free(&give);
 	expect(scene, CLIENT__REQUEST__BODY_GIVE, LOCKD_OK);
 	expect(scene, CLIENT__REQUEST__BODY_DETACH, LOCKD_OK);
 	join_thread(scene, LOCKD_OK);

@@ -5,7 +5,6 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/driver/threads.h"
 
 #include <limits.h>
 #include <setjmp.h>
@@ -260,7 +259,6 @@ static int never_elected(void *user, struct lockd_hold *hold) {
 static void test_slowdown__a_standby_forgets_earlier_outages(void **unused) {
 	(void)unused;
 	client = virtual_begin_direct(0);
-	client->driver = &(struct lockd__driver){0};
 	virtual_cluster.answer_command = expire_standby;
 	assert_int_equal(lockd_lead(client, "lock", NULL, never_elected, NULL), LOCKD_DENIED);
 	lockd_close(client);

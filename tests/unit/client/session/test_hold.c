@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* While the program relies on a cached or shared hold, another session cannot acquire its lock exclusively. The library
+/* While the program relies on a hold, another session cannot acquire its lock, and afterwards it can. The library
  * runs in virtual time, and the server's state machine answers its requests. */
+#include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
 #include "tests/unit/client/harness/virtual_cluster.h"
 #include "tests/unit/state/harness/replica.h"
 
 #include <lockd/hold.h>
+#include <string.h>
 
 enum { TTL_MS = 10000, TIMEOUT_MS = 300, RETRY_MS = 3000, HELD_MAX = 8 };
 
@@ -14,6 +17,7 @@ static uint64_t rival_sequence;
 static Client__Request__BodyCase refused; /* the leader answers requests of this kind with BUSY */
 static struct lockd_client *client;
 static struct lockd_session *session;
+static char reserved[HELD_MAX + 1]; /* the first letters of the locks that a DETACH has found, or "-" before it */
 
 /* ---- The leader ---- */
 
@@ -40,6 +44,10 @@ static bool translate(const Client__Request *request, struct script *ret) {
 	case CLIENT__REQUEST__BODY_TAKE:
 		script_take(ret, holder, request->sequence, 0);
 		ret->command.take = request->take;
+		return true;
+	case CLIENT__REQUEST__BODY_ACQUIRE:
+		script_acquire(ret, holder, request->sequence, "", request->acquire->wait_ms, "");
+		ret->body.acquire.name = request->acquire->name;
 		return true;
 	case CLIENT__REQUEST__BODY_RELEASE:
 		script_release(ret, holder, request->sequence, "", request->release->token);
@@ -71,10 +79,17 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 	} else if (request->body_case == CLIENT__REQUEST__BODY_ATTEND) {
 		reply->listed = true;
 		list_grants(1, UINT64_MAX, reply);
+	} else if (request->body_case == CLIENT__REQUEST__BODY_DETACH) {
+		list_grants(1, UINT64_MAX, reply);
+		memset(reserved, 0, sizeof reserved);
+		while (reply->n_held-- > 0)
+			reserved[reply->n_held] = (char)reply->held[reply->n_held]->name.data[0];
+		reply->n_held = 0;
 	} else if (translate(request, &script)) {
 		reply->status = (uint32_t)replica_request(&replica, &script);
 		reply->token = replica_only(&replica, STATE_ANSWERED)->token;
 		reply->revision = replica_only(&replica, STATE_ANSWERED)->revision;
+		reply->recalled = replica_only(&replica, STATE_ANSWERED)->recalled;
 		if (reply->status == LOCKD_OK)
 			list_grants(request->sequence, request->sequence, reply);
 	}
@@ -121,6 +136,11 @@ static struct lockd_hold *acquire(const char *first, const char *second, unsigne
 	return hold;
 }
 
+static void note_status(void *user, enum lockd_status status, struct lockd_hold *hold) {
+	(void)hold;
+	*(enum lockd_status *)user = status;
+}
+
 static void assert_excludes_rival(struct lockd_hold *hold, const char *name) {
 	assert_int_equal(lockd_hold_signal(hold), LOCKD_SIGNAL_NONE);
 	assert_int_not_equal(rival_try_lock(name), LOCKD_OK);
@@ -132,6 +152,7 @@ static int start(void **unused) {
 	holder = replica_open(&replica, 1);
 	rival = replica_open(&replica, 2);
 	rival_sequence = 0;
+	memcpy(reserved, "-", sizeof "-");
 	refused = CLIENT__REQUEST__BODY__NOT_SET;
 	client = virtual_begin_direct(0);
 	virtual_cluster.answer_session = answer;
@@ -165,6 +186,64 @@ static void test_hold__cache_is_not_used_after_a_pause_beyond_the_lease(void **u
 	replica_expire(&replica, holder);
 	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
 	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_SESSION_EXPIRED);
+}
+
+static void test_hold__cache_is_not_used_by_an_asynchronous_call_after_a_pause(void **unused) {
+	const struct lockd_with with = {
+		.size = sizeof with, .names = (const char *[]){"lock"}, .n_names = 1, .flags = LOCKD_CACHE};
+	enum lockd_status status;
+
+	(void)unused;
+	use_and_cache();
+	virtual_pause(TTL_MS);
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_SESSION_EXPIRED);
+}
+
+static void test_hold__is_not_cached_after_its_revocation(void **unused) {
+	struct lockd_hold *hold = acquire("lock", NULL, LOCKD_CACHE);
+	struct script script;
+
+	(void)unused;
+	script_order(&script, COMMAND__ORDER__KIND__BREAK, "lock", lockd_hold_token(hold, NULL), 0);
+	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
+	reconnect();
+	assert_int_equal(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_NOT_HOLDER);
+	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_HELD);
+}
+
+static void test_hold__own_cached_lock_is_no_deadlock(void **unused) {
+	const struct lockd_with with = {.size = sizeof with,
+					.names = (const char *[]){"a", "lock"},
+					.n_names = 2,
+					.wait_ms = TIMEOUT_MS,
+					.flags = LOCKD_UNLESS_DEADLOCK};
+	struct lockd_hold *hold;
+
+	(void)unused;
+	use_and_cache();
+	assert_int_equal(lockd_acquire_with(session, &with, TIMEOUT_MS, &hold), LOCKD_OK);
+}
+
+static void test_hold__try_lock_of_two_names_waits_for_a_cached_lock(void **unused) {
+	const struct lockd_with with = {.size = sizeof with, .names = (const char *[]){"a", "b"}, .n_names = 2};
+	enum lockd_status status = LOCKD_QUEUED;
+	struct script script;
+
+	(void)unused;
+	for (int releases = 0; releases < 2; releases++) {
+		script_take(&script, rival, ++rival_sequence, 0);
+		script_part(&script, "b", 0, 0);
+		script.body.take.keep = true;
+		assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+		assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+		virtual_run(client, TIMEOUT_MS);
+		if (!releases)
+			replica_timer(&replica, holder, 2);
+		rival_release("b");
+		reconnect();
+		assert_int_equal(status, releases ? LOCKD_OK : LOCKD_HELD);
+	}
 }
 
 static void test_hold__is_not_cached_during_a_downgrade(void **unused) {
@@ -257,11 +336,6 @@ static void test_hold__survives_a_delayed_partial_release_of_another_shared_hold
 	assert_int_equal(rival_try_lock("b"), LOCKD_OK);
 }
 
-static void note_status(void *user, enum lockd_status status, struct lockd_hold *hold) {
-	(void)hold;
-	*(enum lockd_status *)user = status;
-}
-
 /* The request holds "a" while it waits for "b". Its grant is the older one, so the release ends that. */
 static void test_hold__is_not_granted_with_a_lock_that_a_partial_release_has_ended(void **unused) {
 	const char *names[] = {"a", "b"};
@@ -274,12 +348,37 @@ static void test_hold__is_not_granted_with_a_lock_that_a_partial_release_has_end
 	assert_int_equal(rival_try_lock("b"), LOCKD_OK);
 	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
 	hold = acquire("a", "c", LOCKD_SHARED);
-	assert_int_equal(lockd_release(session, "a", lockd_hold_token(hold, "a"), TIMEOUT_MS), LOCKD_OK);
-	assert_int_equal(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_OK);
+	refused = CLIENT__REQUEST__BODY_CANCEL;
+	assert_int_equal(lockd_release(session, "a", lockd_hold_token(hold, "a"), TIMEOUT_MS), LOCKD_DEADLINE);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	virtual_run(client, RETRY_MS);
 	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
 	rival_release("b");
 	reconnect();
 	assert_int_equal(status, LOCKD_CANCELLED);
+}
+
+/* The first request is repeated after BUSY, and an overloaded leader delays its cancellation until the grant has come. */
+static void test_hold__is_not_granted_if_its_grant_overtakes_the_cancellation(void **unused) {
+	const struct lockd_with with = {
+		.size = sizeof with, .names = (const char *[]){"a"}, .n_names = 1, .flags = LOCKD_SHARED};
+	enum lockd_status status = LOCKD_QUEUED;
+	struct lockd_hold *hold;
+
+	(void)unused;
+	virtual_run(client, TIMEOUT_MS);
+	refused = CLIENT__REQUEST__BODY_TAKE;
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	virtual_run(client, 1);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	hold = acquire("a", "b", LOCKD_SHARED);
+	virtual_cluster.round_trip_ms = 200;
+	virtual_run(client, 100);
+	client->groups[0].prompt_max = 0;
+	client->groups[0].limited_until_us = lockd__clock_us() + (int64_t)TIMEOUT_MS * 1000;
+	assert_int_equal(lockd_release(session, "a", lockd_hold_token(hold, "a"), RETRY_MS), LOCKD_OK);
+	assert_int_equal(status, LOCKD_CANCELLED);
+	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
 }
 
 /* The cluster has applied the downgrade, but the library has no reply yet and does not know the new token. */
@@ -295,9 +394,102 @@ static void test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant(vo
 	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
 	second = acquire("a", "b", LOCKD_SHARED);
 	assert_int_equal(lockd_release(session, "a", lockd_hold_token(second, "a"), TIMEOUT_MS), LOCKD_OK);
-	assert_int_equal(lockd_hold_release(second, 0, TIMEOUT_MS), LOCKD_OK);
 	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
 	assert_int_equal(lockd_hold_signal(first), LOCKD_SIGNAL_LOST);
+}
+
+static void test_hold__release_by_name_spares_a_hold_that_the_program_has_not_received(void **unused) {
+	const struct lockd_with with = {
+		.size = sizeof with, .names = (const char *[]){"a"}, .n_names = 1, .flags = LOCKD_SHARED};
+	enum lockd_status status = LOCKD_QUEUED;
+	struct lockd_hold *hold;
+
+	(void)unused;
+	client->calling = true; /* as if another thread were in a slow callback */
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	hold = acquire("a", NULL, LOCKD_SHARED);
+	assert_ptr_equal(lockd_session_next_hold(session, NULL), hold);
+	assert_int_equal(lockd_release(session, "a", lockd_hold_token(hold, NULL), TIMEOUT_MS), LOCKD_OK);
+	assert_int_equal(lockd_hold_signal(hold), LOCKD_SIGNAL_LOST);
+	client->calling = false;
+	lockd__callbacks_run(client);
+	assert_int_equal(status, LOCKD_OK);
+	assert_excludes_rival(lockd_session_next_hold(session, NULL), "a");
+}
+
+/* ---- Failed acquires ---- */
+
+static uint64_t find_own_token(const char *name) {
+	struct lockd_grant grant;
+
+	assert_int_equal(lockd_acquire(session, name, NULL, LOCKD_TRY, TIMEOUT_MS, &grant), LOCKD_HELD);
+	return grant.token;
+}
+
+static void test_hold__failed_acquire_reports_only_a_current_grant(void **unused) {
+	struct lockd_hold *hold = acquire("a", NULL, 0);
+
+	(void)unused;
+	assert_int_equal(find_own_token("a"), lockd_hold_token(hold, NULL));
+	assert_int_equal(lockd_hold_share(hold, TIMEOUT_MS), LOCKD_OK);
+	assert_int_equal(find_own_token("a"), lockd_hold_token(hold, NULL));
+	assert_int_equal(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_OK);
+	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
+	assert_int_equal(find_own_token("a"), 0);
+}
+
+/* ---- Detaching ---- */
+
+/* Leaves "k" held. "lock" is cached, "p" is granted to an unfinished acquire, and the releases of "r" and "s" fail. */
+static void prepare_detach(enum lockd_status *ret_pending) {
+	const struct lockd_with with = {
+		.size = sizeof with, .names = (const char *[]){"p"}, .n_names = 1, .wait_ms = TTL_MS};
+	struct lockd_hold *hold = acquire("k", "s", 0);
+
+	use_and_cache();
+	assert_int_equal(rival_try_lock("p"), LOCKD_OK);
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, ret_pending, NULL), LOCKD_OK);
+	virtual_run(client, TIMEOUT_MS);
+	rival_release("p");
+	refused = CLIENT__REQUEST__BODY_RELEASE;
+	assert_int_equal(lockd_release(session, "s", lockd_hold_token(hold, "s"), TIMEOUT_MS), LOCKD_DEADLINE);
+	hold = acquire("r", NULL, 0);
+	assert_int_equal(lockd_release(session, "k", 1, 0), LOCKD_DEADLINE); /* later releases wait for this one */
+	assert_int_equal(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_DEADLINE);
+}
+
+static void test_hold__detach_reserves_only_what_the_program_holds(void **unused) {
+	enum lockd_status pending = LOCKD_QUEUED;
+
+	(void)unused;
+	prepare_detach(&pending);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	assert_int_equal(lockd_session_detach(session, RETRY_MS), LOCKD_OK);
+	assert_int_equal(pending, LOCKD_CLOSED);
+	assert_string_equal(reserved, "k");
+}
+
+static void test_hold__detach_continues_after_its_timeout_for_longer_than_a_ttl(void **unused) {
+	enum lockd_status pending;
+
+	(void)unused;
+	prepare_detach(&pending);
+	assert_int_equal(lockd_session_detach(session, TIMEOUT_MS), LOCKD_DEADLINE);
+	virtual_run(client, 2 * TTL_MS);
+	assert_string_equal(reserved, "-");
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	virtual_run(client, RETRY_MS);
+	assert_string_equal(reserved, "k");
+}
+
+static void test_hold__closing_the_client_completes_a_detach(void **unused) {
+	(void)unused;
+	acquire("k", NULL, 0);
+	use_and_cache();
+	assert_int_equal(lockd_session_detach(session, 0), LOCKD_DEADLINE);
+	lockd_close(client);
+	client = NULL;
+	assert_string_equal(reserved, "k");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, halt)
@@ -305,6 +497,10 @@ static void test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant(vo
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		TEST(test_hold__cache_is_not_used_after_a_pause_beyond_the_lease),
+		TEST(test_hold__cache_is_not_used_by_an_asynchronous_call_after_a_pause),
+		TEST(test_hold__is_not_cached_after_its_revocation),
+		TEST(test_hold__own_cached_lock_is_no_deadlock),
+		TEST(test_hold__try_lock_of_two_names_waits_for_a_cached_lock),
 		TEST(test_hold__is_not_cached_during_a_downgrade),
 		TEST(test_hold__leaves_the_cache_after_a_lost_revocation),
 		TEST(test_hold__survives_a_release_with_the_token_of_an_earlier_use),
@@ -313,7 +509,13 @@ int main(void) {
 		TEST(test_hold__repeated_release_waits_for_the_first),
 		TEST(test_hold__survives_a_delayed_partial_release_of_another_shared_hold),
 		TEST(test_hold__is_not_granted_with_a_lock_that_a_partial_release_has_ended),
+		TEST(test_hold__is_not_granted_if_its_grant_overtakes_the_cancellation),
 		TEST(test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant),
+		TEST(test_hold__release_by_name_spares_a_hold_that_the_program_has_not_received),
+		TEST(test_hold__failed_acquire_reports_only_a_current_grant),
+		TEST(test_hold__detach_reserves_only_what_the_program_holds),
+		TEST(test_hold__detach_continues_after_its_timeout_for_longer_than_a_ttl),
+		TEST(test_hold__closing_the_client_completes_a_detach),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

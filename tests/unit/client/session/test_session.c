@@ -421,9 +421,10 @@ static void test_session__goes_on_to_release_when_it_expires(void **test) {
 	session = fake_session(client, 600);
 	assert_int_equal(lockd_release_async(session, "a", 7, fake_done, &result, NULL), LOCKD_OK);
 	release = fake_take_kind(fake, CLIENT__REQUEST__BODY_RELEASE);
-	fake_request_free(&release);
 	fake_await(&result);
 	assert_int_equal(result.status, LOCKD_SESSION_EXPIRED);
+	fake_reply_status(fake, &release, LOCKD_BUSY);
+	fake_request_free(&release);
 	release = fake_take_kind(fake, CLIENT__REQUEST__BODY_RELEASE);
 	assert_int_equal(release.message->release->token, 7);
 	fake_reply_status(fake, &release, LOCKD_OK);

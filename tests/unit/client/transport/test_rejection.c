@@ -4,7 +4,6 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/driver/threads.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,8 +14,6 @@
 #include <lockd/run.h>
 
 enum { WAIT_MS = 60000, PROMPT_MS = 10000 };
-
-static struct lockd__driver driver;
 
 /* lockd_run() calls this part of the real driver only with a canceller. */
 bool lockd__driver_watch_cancellers(struct lockd_client *unused) {
@@ -48,7 +45,6 @@ static void expect_wait(struct lockd_client *client, const char *nodes, bool is_
 	int64_t waited_ms;
 	char error[512];
 
-	client->driver = &driver;
 	set_nodes(nodes);
 	virtual_cut(client);
 	assert_int_equal(lockd_run(client, "lock", WAIT_MS, NULL, never_runs, NULL), LOCKD_UNREACHABLE);

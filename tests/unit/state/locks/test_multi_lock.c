@@ -140,6 +140,29 @@ static void test_multi_lock__what_is_kept_is_asked_for(void **test) {
 	replica_deinit(&t.replica);
 }
 
+static void test_multi_lock__try_lock_of_several_names_recalls_cached_locks(void **test) {
+	struct script script;
+	struct three t;
+
+	(void)test;
+	three_init(&t);
+	script_take(&script, t.a, 1, 0);
+	script_part(&script, "a", 0, 0);
+	script.body.take.keep = true;
+	assert_int_equal(replica_request(&t.replica, &script), LOCKD_OK);
+	/* A recall is useless while another of the names is held. */
+	assert_int_equal(replica_acquire(&t.replica, t.c, 1, "b", 0), LOCKD_OK);
+	for (uint64_t sequence = 1; sequence <= 2; sequence++) {
+		script_take(&script, t.b, sequence, 0);
+		script_part(&script, "a", 0, 0);
+		script_part(&script, sequence == 1 ? "b" : "c", 0, 0);
+		assert_int_equal(replica_request(&t.replica, &script), LOCKD_HELD);
+		assert_int_equal(replica_count(&t.replica, STATE_WANTED), sequence - 1);
+		assert_int_equal(replica_only(&t.replica, STATE_ANSWERED)->recalled, sequence - 1);
+	}
+	replica_deinit(&t.replica);
+}
+
 static void test_multi_lock__tokens_of_a_kept_lock_are_its_own(void **test) {
 	struct script script;
 	struct three t;
@@ -215,6 +238,7 @@ int main(void) {
 		cmocka_unit_test(test_multi_lock__permits_are_counted),
 		cmocka_unit_test(test_multi_lock__several_are_held_together_or_not_at_all),
 		cmocka_unit_test(test_multi_lock__what_is_kept_is_asked_for),
+		cmocka_unit_test(test_multi_lock__try_lock_of_several_names_recalls_cached_locks),
 		cmocka_unit_test(test_multi_lock__tokens_of_a_kept_lock_are_its_own),
 		cmocka_unit_test(test_multi_lock__downgrade_lets_others_in_under_a_new_token),
 		cmocka_unit_test(test_multi_lock__a_crowd_comes_in_portions),

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Explains two waits of lockd_run() and lockd_lead() that may never end: for a lock that the thread already shares, and
  * for a semaphore whose holders use another size. */
-#ifndef CLIENT_LIB_DRIVER_WAIT_DIAGNOSIS_H
-#define CLIENT_LIB_DRIVER_WAIT_DIAGNOSIS_H
+#ifndef CLIENT_LIB_SESSION_WAIT_DIAGNOSIS_H
+#define CLIENT_LIB_SESSION_WAIT_DIAGNOSIS_H
 
 #include <bsd/sys/queue.h>
 #include <lockd/lockd.h>
@@ -23,16 +23,12 @@ struct lockd__wait_diagnosis {
 	uint64_t error_order; /* equals that of the client while its error text names two sizes */
 };
 
-/* These two require the client's mutex. The first returns the name to pass to lockd__nesting_warn(), or NULL. */
+/* These two require the client's mutex. The first returns the name to warn about, or NULL. */
 const char *lockd__nesting_enter(struct lockd_client *client, struct lockd__shared_call *call,
 				 const struct lockd_with *request);
 void lockd__nesting_leave(struct lockd__shared_call *call);
 
-/* The following functions can block, so the caller must not hold the mutex. */
-
-void lockd__nesting_warn(const char *name);
-
-/* Call after HELD or WAIT_EXPIRED. If the sizes differ, lockd_last_error() then names both. */
+/* Call after HELD or WAIT_EXPIRED, without the mutex. If the sizes differ, lockd_last_error() then names both. */
 void lockd__semaphore_explain(struct lockd_client *client, const struct lockd_with *request);
 
 #endif

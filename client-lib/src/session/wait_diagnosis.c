@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/driver/wait_diagnosis.h"
+#include "client-lib/src/session/wait_diagnosis.h"
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/driver/threads.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,7 +23,7 @@ static const char *find_common_name(const struct lockd_with *a, const struct loc
 
 const char *lockd__nesting_enter(struct lockd_client *client, struct lockd__shared_call *call,
 				 const struct lockd_with *request) {
-	struct lockd__wait_diagnosis *diagnosis = &client->driver->wait_diagnosis;
+	struct lockd__wait_diagnosis *diagnosis = &client->wait_diagnosis;
 	const struct lockd__shared_call *outer;
 
 	if (diagnosis->has_warned || (!(request->flags & LOCKD_SHARED) && request->of == 0))
@@ -48,12 +47,6 @@ void lockd__nesting_leave(struct lockd__shared_call *call) {
 		LIST_REMOVE(call, link);
 }
 
-void lockd__nesting_warn(const char *name) {
-	lockd__driver_warn(
-		"lockd: this thread already holds %s, so this nested request can deadlock as soon as another request waits; pass the hold to the inner code instead\n",
-		name);
-}
-
 /* Returns 0 if the lock is not a semaphore or cannot be read. */
 static uint32_t read_size(struct lockd_client *client, const char *name, int64_t deadline_us) {
 	const int64_t left_ms = (deadline_us - lockd__clock_us()) / 1000;
@@ -68,7 +61,7 @@ static uint32_t read_size(struct lockd_client *client, const char *name, int64_t
 }
 
 void lockd__semaphore_explain(struct lockd_client *client, const struct lockd_with *request) {
-	struct lockd__wait_diagnosis *diagnosis = &client->driver->wait_diagnosis;
+	struct lockd__wait_diagnosis *diagnosis = &client->wait_diagnosis;
 	const int64_t now_us = lockd__clock_us();
 	const char *name = NULL;
 	uint32_t size = 0;
