@@ -4,9 +4,12 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
 list(REMOVE_ITEM sources disk/unbacked.c test_plan.c)
 add_library(sim OBJECT ${sources})
 target_include_directories(sim PUBLIC ${PROJECT_SOURCE_DIR})
-# The core of the client library, without its driver.
-add_library(sim-client STATIC $<TARGET_OBJECTS:lockd-core>)
-target_include_directories(sim-client INTERFACE ${PROJECT_SOURCE_DIR}/client-lib/include)
+# The core of the client library, and lockd_run(), without the rest of the driver.
+set(driver ${PROJECT_SOURCE_DIR}/client-lib/src/driver)
+add_library(sim-client STATIC $<TARGET_OBJECTS:lockd-core> ${driver}/canceller.c ${driver}/run.c)
+target_compile_definitions(sim-client PRIVATE _GNU_SOURCE)
+target_compile_options(sim-client PRIVATE -fexceptions)
+target_include_directories(sim-client PUBLIC ${PROJECT_SOURCE_DIR}/client-lib/include PRIVATE ${LIBBSD_INCLUDE_DIRS})
 target_link_libraries(sim-client PUBLIC api lookup PkgConfig::LIBMD)
 target_link_libraries(sim PUBLIC node sim-client)
 add_executable(lockd-sim disk/unbacked.c)

@@ -26,8 +26,8 @@ bool checker_is_valid(const struct program_session *session);
 void checker_refused(struct claim *claim, enum lockd_status status);
 /* Call when the claim has become CLAIM_HELD, or has a new token. An inherited claim keeps its predecessor's token. */
 void checker_granted(struct claim *claim, bool inherited);
-/* Call with the result of a release, for which the claim must be CLAIM_RELEASING. */
-void checker_released(struct claim *claim, enum lockd_status status);
+/* Call with the result of a release of these locks of the claim. */
+void checker_released(struct claim *claim, uint32_t locks, enum lockd_status status);
 void checker_recalled(struct claim *claim, enum lockd_recall recall);
 /* `n_before` is the number of revocations when the operator's call began. */
 void checker_broken(struct library *library, uint32_t lock, size_t n_before, enum lockd_status status);
@@ -42,6 +42,8 @@ void checker_inherited(const struct handover *handover, const struct program_ses
 bool checker_is_revoked(const struct claim *claim);
 /* The lock in the model, in whichever group it is. */
 const struct model_lock *checker_model_lock(const struct sim *sim, uint32_t lock);
+/* Whether the model's grant can be that of one lock of the claim. Shared grants with one token look alike. */
+bool checker_is_grant_of(const struct model_grant *grant, const struct claim *claim, uint32_t lock);
 /* Returns the model's grant for one lock of the claim, or NULL. */
 const struct model_grant *checker_model_grant(const struct claim *claim, uint32_t lock);
 

@@ -54,6 +54,8 @@ static void run_main(void *argument) {
 	sim_usec begun;
 
 	while (!program->exiting) {
+		if (!program_is_working(program))
+			lockd_run_cancel(&program->canceller);
 		if (program->library->phase == PHASE_CLOSING && !has_sessions(program) && program->n_calling == 0)
 			begin_exit(program);
 		else
@@ -77,6 +79,8 @@ static void run_startup(void *argument) {
 		process_start_thread(&program->process, locks_run, program);
 	if (program_chance(program, 40))
 		process_start_thread(&program->process, reads_run, program);
+	if (program_chance(program, 35))
+		process_start_thread(&program->process, runs_run, program);
 	for (uint32_t n = program->library->sim->plan.leases ? 2 : 0; n > 0; n--)
 		process_start_thread(&program->process, leases_run, program);
 	if (program->library->sim->plan.sites && program->library->sim->plan.covered &&
@@ -191,6 +195,7 @@ void library_start(struct sim *sim, struct prng prng) {
 	library = sim->library = memory_new(sizeof *library);
 	library->sim = sim;
 	library->prng = prng;
+	library->style = (enum style)prng_range(&library->prng, 0, STYLES - 1);
 	TAILQ_INIT(&library->live);
 	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
 		(void)model_name_of(lock, library->names[lock], sizeof library->names[lock]);
@@ -243,6 +248,8 @@ static const char *look_at_phase(struct library *library) {
 		missing = look_at_program(library->programs[i], library->phase);
 	if (!missing && library->phase == PHASE_COMPARING)
 		missing = checker_compare(library);
+	if (library->phase == PHASE_TRYING && !library->all_tried)
+		missing = "a try-lock does not get a lock that no program holds";
 	if (library->phase == PHASE_RELEASING && !library->all_acquired)
 		missing = "a lock that no program holds cannot be acquired";
 	return missing;

@@ -9,6 +9,7 @@
 
 struct library;
 struct model_grant;
+struct model_session;
 struct sim;
 
 /* Does nothing unless the plan has programs. */
@@ -30,6 +31,8 @@ void library_note_grant(struct sim *sim, uint32_t lock);
 void library_note_revocation(struct sim *sim, uint32_t lock, const struct model_grant *grant, bool immediate);
 /* The grant has reached its max-hold period, which an access rule may have set. That ends its reservation (P14). */
 void library_note_overdue(struct sim *sim, uint32_t lock, const struct model_grant *grant);
+/* From the model: the session detaches, and its grants are reserved for a successor. */
+void library_note_detach(struct sim *sim, const struct model_session *detached);
 /* A protocol client asks for the immediate revocation of this grant. */
 void library_note_rival_revocation(struct sim *sim, uint32_t lock, uint64_t token);
 

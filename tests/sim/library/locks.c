@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker threads of a program: they acquire, cancel, downgrade and release locks with every call that the library has
- * for it. Any worker may act on any claim of its program. */
+/* The worker threads of a program: they acquire, cancel, downgrade and release (releases.c) locks with every call that
+ * the library has for it. Any worker may act on any claim of its program. */
 #include "tests/sim/library/checker.h"
+#include "tests/sim/library/hold_checker.h"
 #include "tests/sim/library/nowait_checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/sim.h"
@@ -39,106 +40,24 @@ struct claim *claim_new(struct program_session *session, uint32_t locks) {
 	*claim = (struct claim){.session = session, .locks = locks, .begun = library->sim->now};
 	memcpy(claim->tokens_before, library->tokens, sizeof library->tokens);
 	claim->n_nowait_before = library->n_nowait;
+	claim->first_step = ++library->steps;
 	LIST_INSERT_HEAD(&library->claims, claim, link);
+	LIST_INSERT_HEAD(&session->claims, claim, in_session);
 	TAILQ_INSERT_TAIL(&library->live, claim, live);
 	return claim;
 }
 
 void claim_set_state(struct claim *claim, enum claim_state state) {
-	if (claim->state <= CLAIM_HELD && state > CLAIM_HELD)
+	if (claim->state <= CLAIM_HELD && state > CLAIM_HELD) {
 		TAILQ_REMOVE(&program_of(claim)->library->live, claim, live);
+		FOR_EACH_LOCK(lock, claim_locks(claim))
+		claim->last_steps[lock] = ++program_of(claim)->library->steps;
+	}
 	claim->state = state;
 	claim->valid_until = claim->session->valid_until;
 	if (state == CLAIM_HELD)
 		claim->release_at = sim_of(claim)->now +
 				    prng_exponential(&program_of(claim)->process.prng, sim_of(claim)->plan.hold_mean);
-}
-
-/* ---- Releasing -------------------------------------------------------------------------------------------------- */
-
-static void end_release(struct claim *claim, enum lockd_status status) {
-	sim_of(claim)->totals.library_releases_timed_out += status == LOCKD_DEADLINE;
-	checker_released(claim, status);
-	claim_set_state(claim, CLAIM_ENDED);
-}
-
-static void on_released(void *user, enum lockd_status status, const struct lockd_grant *grant) {
-	struct claim *claim = user;
-
-	(void)grant;
-	program_delay_callback(program_of(claim));
-	end_release(claim, status);
-}
-
-static void release_by_name(struct claim *claim, bool may_block) {
-	struct lockd_session *handle = claim->session->handle;
-	uint64_t token = claim->tokens[first_lock(claim)];
-	enum lockd_status status;
-
-	if (may_block && program_chance(program_of(claim), 60)) {
-		end_release(claim, lockd_release(handle, first_name(claim), token,
-						 program_draw_timeout_ms(program_of(claim))));
-		return;
-	}
-	status = lockd_release_async(handle, first_name(claim), token, on_released, claim, NULL);
-	if (status != LOCKD_OK)
-		end_release(claim, status);
-}
-
-/* The hold stays allocated after lockd_release(), and releasing it too must not affect a later grant. */
-static void release_hold_by_name(struct claim *claim) {
-	struct program_session *session = claim->session;
-	uint64_t token = lockd_hold_token(claim->hold, NULL);
-
-	sim_of(claim)->totals.library_mixed_releases++;
-	checker_released(claim, lockd_release(session->handle, first_name(claim), token,
-					      program_draw_timeout_ms(session->program)));
-	if (session->handle)
-		checker_session_status(session, "second release",
-				       lockd_hold_release(claim->hold, 0, program_draw_timeout_ms(session->program)),
-				       STATUS(DEADLINE) | STATUS(NOT_HOLDER));
-	claim_set_state(claim, CLAIM_ENDED);
-}
-
-static void release_nowait(struct claim *claim, bool may_block) {
-	struct program *program = program_of(claim);
-	enum lockd_status status = lockd_hold_set_release_mode(claim->hold, LOCKD_RELEASE_NOWAIT);
-
-	checker_status(program, "set release mode", status, 0);
-	if (may_block && program_chance(program, 80))
-		status = lockd_hold_release(claim->hold, 0, program_draw_timeout_ms(program));
-	else
-		status = lockd_hold_release_async(claim->hold, 0);
-	checker_session_status(claim->session, "release without waiting", status, 0);
-	if (status == LOCKD_OK)
-		nowait_checker_released(claim);
-	claim_set_state(claim, CLAIM_ENDED);
-}
-
-static void release(struct claim *claim, bool may_block) {
-	struct program *program = program_of(claim);
-	uint32_t cooldown_ms = program_chance(program, 5) ? program_draw(program, 1, 500) : 0;
-	uint32_t way = program_draw(program, may_block ? 0 : 6, 9);
-	enum lockd_status status;
-
-	TRACE("p%u s%u releases locks %x", program->process.id, claim->session->number, claim->locks);
-	claim_set_state(claim, CLAIM_RELEASING);
-	if (!claim->hold) {
-		release_by_name(claim, may_block);
-	} else if (sim_of(claim)->plan.nowait && program_chance(program, 75)) {
-		release_nowait(claim, may_block);
-	} else if (way == 0 && claim->locks == 1U << first_lock(claim) && claim->of != UINT32_MAX) {
-		release_hold_by_name(claim);
-	} else if (way < 6) {
-		end_release(claim, lockd_hold_release(claim->hold, cooldown_ms, program_draw_timeout_ms(program)));
-	} else if (way < 8) {
-		checker_session_status(claim->session, "release", lockd_hold_release_async(claim->hold, cooldown_ms),
-				       0);
-		claim_set_state(claim, CLAIM_ENDED);
-	} else {
-		status = lockd_hold_release_async_with(claim->hold, cooldown_ms, on_released, claim);
-		checker_status(program, "release", status, 0);
-	}
 }
 
 /* ---- Recalls ---------------------------------------------------------------------------------------------------- */
@@ -155,16 +74,15 @@ static void react_to_recall(struct claim *claim, enum lockd_recall recall) {
 	checker_recalled(claim, recall);
 	program_delay_callback(program);
 	if (is_usable(claim) && program_is_working(program) && program_chance(program, 50))
-		release(claim, false);
+		releases_release(claim, false);
 }
 
 static void on_hold_recall(void *user, struct lockd_hold *hold, enum lockd_recall recall) {
 	struct claim *claim = user;
 
-	if (claim->session->closed || (claim->hold && claim->hold != hold) ||
-	    (claim->state == CLAIM_ENDED && claim->session->handle))
+	if (claim->session->closed || (claim->session->handle && (claim->hold != hold || claim->state == CLAIM_ENDED)))
 		verdict_fail(VERDICT_SAFETY, "P16 callback-after-release",
-			     "s%u gets a recall of a hold that it has freed", claim->session->number);
+			     "s%u gets a recall of a hold that it does not have", claim->session->number);
 	react_to_recall(claim, recall);
 }
 
@@ -191,6 +109,11 @@ static void end_acquire(struct claim *claim, enum lockd_status status, uint64_t 
 		verdict_fail(VERDICT_SAFETY, "P16 result-after-close",
 			     "an acquire of s%u ends after the session was closed", claim->session->number);
 	nowait_checker_acquired(claim, status);
+	if (status == LOCKD_OK && claim->session->detaches)
+		verdict_fail(VERDICT_SAFETY, "P16 granted-during-detach", "s%u gets a lock after its detach has begun",
+			     claim->session->number);
+	if (status != LOCKD_OK && claim->plain && claim->session->handle)
+		hold_checker_refused(claim, status, token);
 	if (status != LOCKD_OK || !claim->session->handle) {
 		library->sim->totals.library_acquires_timed_out += status == LOCKD_DEADLINE;
 		library->sim->totals.library_cancelled += status == LOCKD_CANCELLED;
@@ -202,19 +125,28 @@ static void end_acquire(struct claim *claim, enum lockd_status status, uint64_t 
 	FOR_EACH_LOCK(lock, claim->locks)
 	claim->tokens[lock] = hold ? lockd_hold_token(hold, library->names[lock]) : token;
 	library->sim->totals.library_grants++;
-	library->sim->totals.library_cache_hits += claim->cached && claim->begun == library->sim->now;
 	claim_set_state(claim, CLAIM_HELD);
 	checker_granted(claim, false);
+	hold_checker_granted(claim);
 }
 
-static void on_acquired(void *user, enum lockd_status status, const struct lockd_grant *grant) {
-	program_delay_callback(program_of(user));
+static void finish_plain(void *user, enum lockd_status status, const struct lockd_grant *grant) {
 	end_acquire(user, status, grant->token, NULL);
 }
 
-static void on_hold_acquired(void *user, enum lockd_status status, struct lockd_hold *hold) {
-	program_delay_callback(program_of(user));
+static void finish_hold(void *user, enum lockd_status status, struct lockd_hold *hold) {
 	end_acquire(user, status, 0, hold);
+}
+
+static void on_acquired(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+	finish_plain(user, status, grant);
+	program_delay_callback(program_of(user));
+}
+
+/* The delay comes last, because the program has the lock from the start of the callback. */
+static void on_hold_acquired(void *user, enum lockd_status status, struct lockd_hold *hold) {
+	finish_hold(user, status, hold);
+	program_delay_callback(program_of(user));
 }
 
 static void check_duration(const struct claim *claim, enum lockd_status status, int timeout_ms,
@@ -251,8 +183,7 @@ static void acquire_plain(struct claim *claim, int timeout_ms) {
 
 	claim->plain = true;
 	if (claim->asynchronous) {
-		status = lockd_acquire_async(session->handle, first_name(claim), "value", claim->wait_ms, on_acquired,
-					     claim, &claim->sequence);
+		status = direct_acquire(claim, first_name(claim), on_acquired, finish_plain);
 		if (status != LOCKD_OK)
 			end_acquire(claim, status, 0, NULL);
 		return;
@@ -267,7 +198,8 @@ static void acquire_plain(struct claim *claim, int timeout_ms) {
 
 static void draw_options(struct claim *claim, struct lockd_with *with) {
 	struct program *program = program_of(claim);
-	uint32_t kind = program_draw(program, 0, 9);
+	enum style style = program_chance(program, 70) ? program->library->style : STYLE_MIXED;
+	uint32_t kind = style == STYLE_CACHED ? 0 : style == STYLE_SHARED ? 3 : program_draw(program, 0, 9);
 
 	if (kind < 3) {
 		claim->cached = true;
@@ -282,7 +214,7 @@ static void draw_options(struct claim *claim, struct lockd_with *with) {
 		claim->permits = with->permits = program_draw(program, 1, 2);
 		claim->of = with->of = 3;
 	}
-	while (program_chance(program, 30))
+	while (program_chance(program, style == STYLE_SHARED ? 60 : 30))
 		claim->locks |= 1U << program_draw(program, 0, sim_of(claim)->plan.locks - 1);
 	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_RESTING : 0;
 	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_CIRCLE : 0;
@@ -306,7 +238,7 @@ static void acquire_with(struct claim *claim, struct lockd_with with, int timeou
 	with.on_recall = program_chance(session->program, 80) ? on_hold_recall : NULL;
 	with.user = claim;
 	if (claim->asynchronous) {
-		status = lockd_acquire_with_async(session->handle, &with, on_hold_acquired, claim, &claim->sequence);
+		status = direct_acquire_with(claim, &with, on_hold_acquired, finish_hold);
 		if (status != LOCKD_OK)
 			end_acquire(claim, status, 0, NULL);
 		return;
@@ -329,7 +261,7 @@ static void acquire(struct program_session *session) {
 
 	claim->wait_ms = draw_wait_ms(program);
 	claim->asynchronous = program_chance(program, 35);
-	if (program_chance(program, 35)) {
+	if (program_chance(program, program->library->style == STYLE_MIXED ? 35 : 15)) {
 		acquire_plain(claim, program_draw_timeout_ms(program));
 		return;
 	}
@@ -337,27 +269,43 @@ static void acquire(struct program_session *session) {
 	acquire_with(claim, with, program_draw_timeout_ms(program));
 }
 
-/* Acquires a lock again right after its release, which the cache may serve. */
-static void acquire_cached(struct program_session *session, uint32_t locks) {
+static struct claim *acquire_cached(struct program_session *session, uint32_t locks, int wait_ms, bool asynchronous) {
 	struct claim *claim = claim_new(session, locks);
 
 	claim->cached = true;
-	claim->asynchronous = program_chance(session->program, 30);
-	claim->wait_ms = draw_wait_ms(session->program);
+	claim->asynchronous = asynchronous;
+	claim->wait_ms = wait_ms;
 	acquire_with(claim, (struct lockd_with){.flags = LOCKD_KEEP}, program_draw_timeout_ms(session->program));
+	return claim;
 }
 
-/* Repeating the release of an exclusive hold must not affect the next use of the lock. */
-static void release_again(const struct claim *released) {
-	struct program_session *session = released->session;
+/* The process stops for longer than its lease, so the next call may run before the library's own thread. */
+static void suspend(struct program_session *session) {
+	struct sim *sim = session->program->library->sim;
 
-	if (released->of > 0 || !session->handle || !program_chance(session->program, 15))
-		return;
-	checker_session_status(session, "repeated release",
-			       lockd_release(session->handle, first_name(released),
-					     released->tokens[first_lock(released)],
-					     program_draw_timeout_ms(session->program)),
-			       STATUS(DEADLINE) | STATUS(NOT_HOLDER));
+	TRACE("p%u is suspended", session->program->process.id);
+	process_pause(&session->program->process, sim->now + (sim_usec)session->ttl_ms * 1000);
+	process_sleep(1);
+}
+
+/* Acquires a lock again right after its release, which the cache may serve. */
+static void use_again(const struct claim *released) {
+	struct program_session *session = released->session;
+	struct program *program = session->program;
+	const struct plan *plan = &program->library->sim->plan;
+
+	if (released->cached && plan->program_fault_every && program_chance(program, 4))
+		suspend(session);
+	while (session->handle && program_is_working(program)) {
+		struct claim *claim =
+			acquire_cached(session, released->locks, draw_wait_ms(program), program_chance(program, 30));
+
+		releases_repeat(released);
+		if (!is_usable(claim) || !program_chance(program, 70))
+			return;
+		releases_release_all(claim, true);
+		released = claim;
+	}
 }
 
 /* The next call after a release without waiting, while that release is still in flight. */
@@ -383,7 +331,7 @@ static void acquire_burst(struct program_session *session) {
 	uint32_t lock = program_draw(session->program, 0, session->program->library->sim->plan.locks - 1);
 
 	session->program->library->sim->totals.library_bursts++;
-	for (int i = 0; i < BURST; i++) {
+	for (int i = 0; i < BURST && session->handle; i++) {
 		struct claim *claim = claim_new(session, 1U << lock);
 
 		claim->wait_ms = LOCKD_FOREVER;
@@ -421,8 +369,10 @@ static void downgrade(struct claim *claim) {
 		status = lockd_hold_share(claim->hold, program_draw_timeout_ms(session->program));
 	}
 	claim->busy = false;
-	checker_session_status(session, "downgrade", status,
-			       STATUS_NO_REPLY | (checker_is_revoked(claim) ? STATUS(NOT_HOLDER) : 0));
+	checker_session_status(
+		session, "downgrade", status,
+		STATUS_NO_REPLY |
+			(checker_is_revoked(claim) || claim->lost || claim->released ? STATUS(NOT_HOLDER) : 0));
 	if (status != LOCKD_OK || !session->handle)
 		return;
 	claim->tokens[first_lock(claim)] = lockd_hold_token(claim->hold, NULL);
@@ -435,7 +385,8 @@ static bool is_due(const struct claim *claim) {
 }
 
 static bool is_downgradable(const struct claim *claim) {
-	return is_usable(claim) && claim->hold && claim->of == 0 && claim->locks == 1U << first_lock(claim);
+	return is_usable(claim) && claim->hold && claim->of == 0 && claim_locks(claim) == claim->locks &&
+	       claim->locks == 1U << first_lock(claim);
 }
 
 static bool is_requested(const struct claim *claim) {
@@ -466,14 +417,13 @@ static void work(struct program *program) {
 	} else if (program_chance(program, 20) && (claim = pick(program, is_usable, NULL))) {
 		values_change(claim);
 	} else if (program_chance(program, 80) && (claim = pick(program, is_due, NULL))) {
-		release(claim, true);
-		if (claim->nowait_number && claim->session->handle && program_is_working(program)) {
+		releases_release(claim, true);
+		if (claim->nowait_number && claim->session->handle && program_is_working(program))
 			follow_release(claim);
-		} else if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim) &&
-			   claim->session->handle && program_is_working(program)) {
-			acquire_cached(claim->session, claim->locks);
-			release_again(claim);
-		}
+		else if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim))
+			use_again(claim);
+		else
+			releases_repeat(claim);
 	} else if (program_chance(program, n_requested >= REQUESTS_MAX ? 50 : 10) &&
 		   (claim = pick(program, is_cancellable, NULL))) {
 		cancel(claim);
@@ -512,7 +462,21 @@ static void probe(struct program *program) {
 
 		acquire_plain(claim, LOCKD_FOREVER);
 		if (is_usable(claim))
-			release(claim, false);
+			releases_release_all(claim, false);
+	}
+}
+
+/* Leaves cached locks for rival.c. */
+static void fill_cache(struct program *program) {
+	struct program_session *session = program->sessions[0];
+
+	program->has_cached = true;
+	for (uint32_t lock = 0; lock < program->library->sim->plan.locks && session && session->handle; lock++) {
+		struct claim *claim =
+			program_chance(program, 40) ? acquire_cached(session, 1U << lock, LOCKD_TRY, false) : NULL;
+
+		if (claim && is_usable(claim))
+			releases_release_all(claim, true);
 	}
 }
 
@@ -522,10 +486,12 @@ static void finish(struct program *program) {
 
 	if (phase == PHASE_PROBING && !program->probed)
 		probe(program);
+	if (phase == PHASE_TRYING && !program->has_cached)
+		fill_cache(program);
 	while (phase >= PHASE_COMPARING && (claim = pick(program, is_cancellable, NULL)))
 		cancel(claim);
 	while (phase >= PHASE_RELEASING && !program->exiting && (claim = pick(program, is_usable, NULL)))
-		release(claim, true);
+		releases_release_all(claim, true);
 }
 
 void locks_run(void *argument) {

@@ -23,7 +23,7 @@ void nowait_checker_released(struct claim *claim) {
 	struct library *library = library_of(claim);
 
 	library->sim->totals.nowait_releases++;
-	if (claim->cached || claim->of == UINT32_MAX)
+	if (claim->cached || claim->of == UINT32_MAX || claim->released)
 		return;
 	claim->nowait_number = ++library->n_nowait;
 	claim->n_grants = library->n_grants[first_lock(claim)];

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/library/process.h"
 
+#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "tests/sim/library/fiber.h"
@@ -16,6 +17,7 @@
 enum {
 	MILLION = 1000 * 1000,
 	WAKE_US_MEAN = 30, /* between a signal and the moment when the thread runs */
+	CANCELLER_POLL_US = 100 * 1000,
 	IO_RUNS_PER_SECOND_MAX = 10000,
 };
 
@@ -288,8 +290,18 @@ void lockd__driver_poll_reset(struct lockd_client *client) {
 
 void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
 				    int64_t deadline_us, const struct lockd__cancellation *cancellation) {
-	(void)cancellation;
-	lockd__driver_wait(client, condition, deadline_us);
+	int64_t poll_us = cancellation->canceller ? lockd__clock_us() + CANCELLER_POLL_US : LOCKD__NEVER;
+
+	lockd__driver_wait(client, condition, poll_us < deadline_us ? poll_us : deadline_us);
+}
+
+bool lockd__driver_watch_cancellers(struct lockd_client *client) {
+	(void)client;
+	return true;
+}
+
+void lockd__driver_warn(const char *format, ...) {
+	(void)format;
 }
 
 int lockd__driver_defer_cancellation(void) {

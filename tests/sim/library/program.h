@@ -2,7 +2,7 @@
 /* The simulated programs and their records of what the library has told them.
  *
  * A program has one or two sessions, each kept open by a thread of its own (sessions.c), worker threads that share these
- * sessions (locks.c), and a thread that reads and watches (reads.c). One more program is the operator (operator.c).
+ * sessions (locks.c), a thread that reads and watches (reads.c), and one in lockd_run() (runs.c). One more program is the operator (operator.c).
  * Covered runs also have quiet programs, with one thread each. All records stay allocated until the simulation ends. */
 #ifndef TESTS_SIM_LIBRARY_PROGRAM_H
 #define TESTS_SIM_LIBRARY_PROGRAM_H
@@ -19,6 +19,7 @@ enum phase {
 	PHASE_WORKING,   /* random calls, under faults */
 	PHASE_PROBING,   /* no lock is released, and waiters must not block other requests */
 	PHASE_COMPARING, /* all waits are cancelled, and the cluster must hold exactly what the programs believe */
+	PHASE_TRYING,    /* the programs cache locks, and the operator's try-locks must get all that nobody holds */
 	PHASE_RELEASING, /* all locks are released, and the operator must be able to acquire each one */
 	PHASE_CLOSING,
 };
@@ -40,7 +41,13 @@ struct program_session {
 	bool ended_by_order;             /* it may have lost all its locks at once */
 	uint64_t overdue[SIM_LOCKS_MAX]; /* the token of its latest grant that has reached a max-hold period */
 	uint32_t linger_ms;              /* lockd_session_entrust() has returned OK; otherwise 0 */
-	LIST_HEAD(, claim) nowait;       /* its claims that have a `nowait_number` */
+	bool of_run;                     /* it stands for all sessions of a thread in lockd_run(), and has no handle */
+	bool detaches, detached;         /* lockd_session_detach() has been called; it has returned OK */
+	uint64_t taken[SIM_LOCKS_MAX];   /* the token of the latest cached lock that it released after LOCKD_TAKEN */
+	/* The latest step that released the lock by name from a shared hold of several locks. */
+	uint64_t ambiguous_release[SIM_LOCKS_MAX];
+	LIST_HEAD(, claim) claims; /* the latest first */
+	LIST_HEAD(, claim) nowait; /* its claims that have a `nowait_number` */
 	LIST_ENTRY(program_session) link;
 };
 
@@ -51,8 +58,13 @@ struct claim {
 	struct program_session *session;
 	enum claim_state state;
 	uint32_t locks;       /* bit mask */
+	uint32_t released;    /* of them, those that the program has released by name while it keeps the hold */
 	uint32_t permits, of; /* 0 of 0: exclusive */
-	bool plain, cached, asynchronous, max_hold;
+	bool plain, cached, asynchronous, max_hold, inherited;
+	bool lost;      /* the signal has reported that the release of another hold has ended this one */
+	bool passed_on; /* it was held when its session was closed */
+	/* Values of library->steps: when the acquire began, and when the program gave each lock up (0: not yet). */
+	uint64_t first_step, last_steps[SIM_LOCKS_MAX];
 	int wait_ms;
 	uint64_t sequence; /* of an asynchronous acquire */
 	bool cancelled;
@@ -69,7 +81,7 @@ struct claim {
 	uint64_t nowait_number, n_nowait_before;
 	uint64_t n_grants;    /* of its first lock, at that release */
 	bool was_only_holder; /* of its first lock, at that release */
-	LIST_ENTRY(claim) nowait;
+	LIST_ENTRY(claim) nowait, in_session;
 	sim_usec begun, release_at;
 	sim_usec valid_until;    /* of its session, when the release began */
 	TAILQ_ENTRY(claim) live; /* library->live, while it is requested or held */
@@ -158,13 +170,20 @@ struct program {
 	/* The spread that the library knew before the current disturbance, whose racers raise it. */
 	sim_usec calm_spread_us;
 	bool probed;
+	bool has_cached; /* in PHASE_TRYING */
+	struct lockd_canceller canceller;
 	struct subscriber *subscriber; /* reads.c */
 };
+
+/* The kind of request that the programs of a run prefer, so that such requests often meet. */
+enum style { STYLE_MIXED, STYLE_CACHED, STYLE_SHARED, STYLES };
 
 struct library {
 	struct sim *sim;
 	struct prng prng;
 	enum phase phase;
+	enum style style;
+	uint64_t steps; /* orders the programs' calls */
 	char names[SIM_LOCKS_MAX][PROGRAM_NAME_BYTES];
 	struct program **programs; /* by process ID - 1; the first is the operator */
 	size_t n_programs, programs_size;
@@ -184,6 +203,7 @@ struct library {
 	uint64_t rival_tokens[SIM_LOCKS_MAX]; /* the greatest that a protocol client has tried to revoke */
 	uint64_t n_nowait;                    /* releases without waiting */
 	uint32_t breaks_in_doubt;             /* locks for which a revocation has timed out */
+	bool all_tried;                       /* by the operator, in PHASE_TRYING */
 	bool all_acquired;                    /* by the operator, in PHASE_RELEASING */
 	char missing[160];
 };
@@ -205,6 +225,11 @@ static inline bool program_is_working(const struct program *program) {
 	return !program->exiting && program->library->phase == PHASE_WORKING;
 }
 
+/* The locks of the claim that the program has not released by name. */
+static inline uint32_t claim_locks(const struct claim *claim) {
+	return claim->locks & ~claim->released;
+}
+
 /* library.c */
 
 /* From 0 to a few seconds, often about as long as a commit. */
@@ -220,6 +245,7 @@ void gateway_holder_run(void *argument);
 void quiet_holder_run(void *argument);
 void quiet_caller_run(void *argument);
 void reads_run(void *argument);
+void runs_run(void *argument);
 void operator_run(void *argument);
 
 /* sessions.c */
@@ -236,6 +262,27 @@ void program_session_abandon(struct program_session *session, bool hands_over);
 struct claim *claim_new(struct program_session *session, uint32_t locks);
 void claim_set_state(struct claim *claim, enum claim_state state);
 lockd_grant_recall_fn locks_on_grant_recall;
+
+/* releases.c */
+
+/* Releases all locks of the claim, or only one of its hold. `may_block` is false in a callback. */
+void releases_release(struct claim *claim, bool may_block);
+void releases_release_all(struct claim *claim, bool may_block);
+/* Repeats the release of a claim that has ended. That must not affect the next use of the lock. */
+void releases_repeat(const struct claim *released);
+
+/* direct.c. These call like the asynchronous functions, or sometimes through <lockd/direct.h>. */
+
+enum lockd_status direct_acquire(struct claim *claim, const char *name, lockd_grant_fn *done, lockd_grant_fn *finished);
+enum lockd_status direct_acquire_with(struct claim *claim, const struct lockd_with *with, lockd_hold_fn *done,
+				      lockd_hold_fn *finished);
+/* Releases the claim's hold, or its plain lock. Returns false if it has made no call. */
+bool direct_release(struct claim *claim, lockd_grant_fn *done, lockd_grant_fn *finished);
+
+/* rival.c */
+
+/* Returns true once try-locks have got every lock that no program holds. */
+bool rival_try_all(struct program *program);
 
 /* leases.c */
 

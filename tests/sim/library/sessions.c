@@ -2,6 +2,7 @@
 /* The thread that owns a session of a program: it opens or inherits the session, watches its lease, and closes it while
  * other threads may be using it. */
 #include "tests/sim/library/checker.h"
+#include "tests/sim/library/hold_checker.h"
 #include "tests/sim/library/nowait_checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/library/retention.h"
@@ -127,7 +128,7 @@ static void adopt(struct program_session *session, struct lockd_hold *hold) {
 	const char *name;
 
 	claim->hold = hold;
-	claim->cached = claim->max_hold = true;
+	claim->cached = claim->max_hold = claim->inherited = true;
 	for (size_t i = 0; (name = lockd_hold_name(hold, i)); i++) {
 		uint32_t lock = model_lock_of(name, strlen(name));
 		const struct model_grant *grant;
@@ -174,6 +175,8 @@ static void inherit(struct program_session *session, struct handover *handover) 
 		adopt(session, hold);
 	if (!program->exiting)
 		checker_inherited(handover, session->handle ? session : NULL, status);
+	if (session->handle && handover->predecessor->detached)
+		hold_checker_inherited(handover->predecessor, session);
 }
 
 static void offer(struct program_session *session) {
@@ -184,8 +187,8 @@ static void offer(struct program_session *session) {
 	handover->predecessor = session;
 	handover->reserved_until = library->sim->now + (sim_usec)session->linger_ms * 900;
 	TAILQ_FOREACH (claim, &library->live, live)
-		if (claim->session == session && claim->state == CLAIM_HELD && !claim->max_hold)
-			FOR_EACH_LOCK(lock, claim->locks)
+		if (claim->session == session && claim->state == CLAIM_HELD && !claim->max_hold && !claim->lost)
+			FOR_EACH_LOCK(lock, claim_locks(claim))
 	handover->tokens[lock] = claim->tokens[lock];
 	LIST_INSERT_HEAD(&library->handovers, handover, link);
 }
@@ -217,9 +220,12 @@ void program_session_abandon(struct program_session *session, bool hands_over) {
 	if (hands_over && session->linger_ms > 0 && checker_is_valid(session))
 		offer(session);
 	session->handle = NULL;
-	TAILQ_FOREACH_SAFE (claim, &session->program->library->live, live, next)
-		if (claim->session == session && claim->state == CLAIM_HELD)
-			claim_set_state(claim, CLAIM_ENDED);
+	TAILQ_FOREACH_SAFE (claim, &session->program->library->live, live, next) {
+		if (claim->session != session || claim->state != CLAIM_HELD)
+			continue;
+		claim->passed_on = true;
+		claim_set_state(claim, CLAIM_ENDED);
+	}
 }
 
 void program_session_close(struct program_session *session, bool detach, int timeout_ms) {
@@ -230,8 +236,10 @@ void program_session_close(struct program_session *session, bool detach, int tim
 	TRACE("p%u s%u %s", session->program->process.id, session->number, detach ? "detaches" : "closes");
 	session->program->library->sim->totals.library_closes_during_calls += session->program->n_calling > 1;
 	program_session_abandon(session, detach);
+	session->detaches = detach;
 	status = detach ? lockd_session_detach(handle, timeout_ms) : lockd_session_close(handle, timeout_ms);
 	session->closed = status != LOCKD_CLOSED;
+	session->detached = detach && status == LOCKD_OK;
 	checker_closed(session, detach, status);
 	if (status == LOCKD_OK && detach)
 		nowait_checker_answered(session, n_nowait, "a detach");
@@ -251,20 +259,30 @@ static void open_any(struct program_session *session) {
 		(void)program_session_open(session, program_draw_timeout_ms(program));
 }
 
+static bool holds_any(const struct program_session *session) {
+	const struct claim *claim;
+
+	TAILQ_FOREACH (claim, &session->program->library->live, live)
+		if (claim->session == session && claim->state == CLAIM_HELD)
+			return true;
+	return false;
+}
+
 static void tend(struct program_session *session) {
 	struct program *program = session->program;
 	const struct plan *plan = &program->library->sim->plan;
+	uint32_t close_percent = session->linger_ms == 0 ? 1 : holds_any(session) ? 25 : 5;
 
 	checker_sample(session);
 	if (program->library->phase == PHASE_CLOSING)
 		program_session_close(session, false, LOCKD_FOREVER);
 	else if (session->told_expired && program_chance(program, 30))
 		program_session_close(session, false, program_draw_timeout_ms(program));
-	else if (program_is_working(program) && program_chance(program, session->linger_ms > 0 ? 8 : 1))
+	else if (program_is_working(program) && program_chance(program, close_percent))
 		program_session_close(session, session->linger_ms > 0 && program_chance(program, 90),
 				      program_draw_timeout_ms(program));
 	else if (program_is_working(program) && plan->handovers && session->linger_ms == 0 &&
-		 program_chance(program, 20))
+		 program_chance(program, 50))
 		entrust(session);
 }
 

@@ -31,7 +31,8 @@ void values_check(const struct claim *claim, uint32_t at_least, uint64_t value, 
 
 static void end_change(struct claim *claim, enum lockd_status status) {
 	struct totals *totals = &claim->session->program->library->sim->totals;
-	bool may_be_refused = claim->state != CLAIM_HELD || claim->of > 0 || checker_is_revoked(claim);
+	bool may_be_refused = claim->state != CLAIM_HELD || claim->of > 0 || checker_is_revoked(claim) ||
+			      claim->released >> claim->value_lock & 1;
 
 	totals->library_value_changes += status == LOCKD_OK;
 	totals->library_value_changes_timed_out += status == LOCKD_DEADLINE;
@@ -62,7 +63,10 @@ static void change_once(struct claim *claim) {
 			end_change(claim, status);
 		return;
 	}
-	status = lockd_set_value(handle, name, token, value, program_draw_timeout_ms(program));
+	if (claim->hold && program_chance(program, 50))
+		status = lockd_hold_set_value(claim->hold, name, value, program_draw_timeout_ms(program));
+	else
+		status = lockd_set_value(handle, name, token, value, program_draw_timeout_ms(program));
 	end_change(claim, status);
 	if (status != LOCKD_OK)
 		return;

@@ -175,7 +175,12 @@
 	X(library_windows_widened, "windows widened after an overload")                                                \
 	X(library_value_changes, "value changes")                                                                      \
 	X(library_value_changes_timed_out, "value changes that timed out")                                             \
-	X(library_mixed_releases, "holds released by name")                                                            \
+	X(library_mixed_releases, "locks of holds released by name")                                                   \
+	X(library_partial_releases, "of them from shared holds of several locks")                                      \
+	X(library_direct_calls, "direct calls")                                                                        \
+	X(library_runs, "functions run by lockd_run() or lockd_lead()")                                                \
+	X(library_rival_tries, "try-locks of cached locks by a rival")                                                 \
+	X(library_detaches, "detaches checked")                                                                        \
 	X(library_recalls, "recalls reported")                                                                         \
 	X(library_revocations, "revocations reported")                                                                 \
 	X(library_bursts, "bursts of waiters")                                                                         \

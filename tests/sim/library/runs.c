@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The thread of a program that calls lockd_run() and lockd_lead(). Its function relies on the hold's signal alone. */
+#include "tests/sim/library/checker.h"
+#include "tests/sim/library/program.h"
+#include "tests/sim/sim.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { FAILED = -1 }; /* a result of the function */
+
+struct run {
+	struct program_session *session;
+	uint32_t locks, permits, of;
+	uint64_t tokens_before[SIM_LOCKS_MAX];
+	bool leads;
+	struct claim *claim; /* of the latest call of the function, or NULL */
+	int result;          /* of that call */
+};
+
+static void use_hold(struct program *program, struct lockd_hold *hold, bool is_exclusive) {
+	int hold_ms = (int)(prng_exponential(&program->process.prng, program->library->sim->plan.hold_mean) / 1000);
+
+	if (is_exclusive && program_chance(program, 20))
+		checker_status(program, "set value",
+			       lockd_hold_set_value(hold, NULL, "new", program_draw_timeout_ms(program)),
+			       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(NOT_HOLDER));
+	if (lockd_hold_wait(hold, hold_ms) != LOCKD_SIGNAL_NONE && program_chance(program, 50))
+		(void)lockd_hold_wait_lost(hold, hold_ms);
+	if (program_chance(program, 30))
+		checker_status(program, "set release mode",
+			       lockd_hold_set_release_mode(hold, (enum lockd_release_mode)program_draw(program, 0, 2)),
+			       0);
+}
+
+static int run_function(void *user, struct lockd_hold *hold) {
+	struct run *run = user;
+	struct program *program = run->session->program;
+	struct claim *claim;
+
+	if (program->exiting)
+		return run->result = FAILED;
+	claim = run->claim = claim_new(run->session, run->locks);
+	claim->hold = hold;
+	claim->permits = run->permits;
+	claim->of = run->of;
+	memcpy(claim->tokens_before, run->tokens_before, sizeof claim->tokens_before);
+	FOR_EACH_LOCK(lock, claim->locks)
+	claim->tokens[lock] = lockd_hold_token(hold, program->library->names[lock]);
+	program->library->sim->totals.library_runs++;
+	claim_set_state(claim, CLAIM_HELD);
+	checker_granted(claim, false);
+	use_hold(program, hold, run->of == 0);
+	claim_set_state(claim, CLAIM_ENDED);
+	return run->result = program_chance(program, run->leads ? 40 : 10) ? FAILED : 0;
+}
+
+static void draw_options(struct run *run, struct lockd_run_options *options, int wait_ms) {
+	struct program *program = run->session->program;
+	uint32_t kind = program_draw(program, 0, 9);
+
+	if (kind < 2) {
+		options->flags = LOCKD_SHARED;
+		run->permits = 1;
+		run->of = UINT32_MAX;
+	} else if (kind < 3) {
+		run->permits = options->permits = program_draw(program, 1, 2);
+		run->of = options->of = 3;
+	} else if (kind < 6 && wait_ms == LOCKD_TRY) {
+		options->once_per_ms = program_draw(program, 1, 500);
+	}
+	options->lock_delay_ms = program_chance(program, 10) ? program_draw(program, 1, 500) : 0;
+	options->max_hold_ms = program_chance(program, 10) ? program_draw(program, 1, 1000) : 0;
+}
+
+static void check_result(const struct run *run, int result, int wait_ms, sim_usec begun) {
+	const struct program *program = run->session->program;
+	uint64_t allowed = STATUS(CANCELLED) | checker_rule_statuses(program, STATE_MAY_LOCK, UINT32_MAX, begun);
+	bool has_run = run->claim != NULL;
+
+	if ((result == FAILED) != (run->result == FAILED) || (result == LOCKD_OK && !has_run))
+		verdict_fail(VERDICT_SAFETY, "P16 run-result", "s%u: the call returns %d, and its function %s %d",
+			     run->session->number, result, has_run ? "returned" : "has not run:", run->result);
+	if (result == FAILED)
+		return;
+	/* The lock of a moved slot can expire during the release. */
+	if (has_run && (checker_is_revoked(run->claim) || program->library->sim->plan.moves))
+		allowed |= STATUS(NOT_HOLDER);
+	if (has_run && !run->leads)
+		allowed = (allowed & STATUS(NOT_HOLDER)) | STATUS(SESSION_EXPIRED) | STATUS(DEADLINE);
+	else if (wait_ms != LOCKD_FOREVER)
+		allowed |= STATUS(UNREACHABLE) | STATUS(DISK_FULL) |
+			   (wait_ms == LOCKD_TRY ? STATUS(HELD) : STATUS(WAIT_EXPIRED)) | STATUS(RESTING);
+	checker_status(program, "run", (enum lockd_status)result, allowed);
+}
+
+static void run_once(struct program_session *session, const char *label) {
+	struct program *program = session->program;
+	struct library *library = program->library;
+	const char *names[SIM_LOCKS_MAX];
+	struct lockd_run_options options = {.size = sizeof options, .label = label, .ttl_ms = session->ttl_ms};
+	struct run run = {.session = session, .leads = program_chance(program, 20)};
+	int wait_ms = program_chance(program, 40) ? LOCKD_TRY : (int)program_draw(program, 20, 1500), result;
+	size_t n = 0;
+
+	if (run.leads || program_chance(program, 20))
+		wait_ms = LOCKD_FOREVER;
+	do
+		run.locks |= 1U << program_draw(program, 0, library->sim->plan.locks - 1);
+	while (program_chance(program, 25));
+	FOR_EACH_LOCK(lock, run.locks)
+	names[n++] = library->names[lock];
+	options.more_names = names;
+	options.n_more_names = --n;
+	options.canceller = &program->canceller;
+	draw_options(&run, &options, wait_ms);
+	memcpy(run.tokens_before, library->tokens, sizeof run.tokens_before);
+	result = run.leads ? lockd_lead(program->process.client, names[n], &options, run_function, &run)
+			   : lockd_run(program->process.client, names[n], wait_ms, &options, run_function, &run);
+	check_result(&run, result, wait_ms, session->begun);
+}
+
+void runs_run(void *argument) {
+	struct program *program = argument;
+	struct program_session *session = program_session_new(program);
+	char label[PROGRAM_NAME_BYTES];
+
+	session->of_run = true;
+	(void)snprintf(label, sizeof label, "s%u", session->number);
+	while (program_is_working(program)) {
+		program->n_calling++;
+		run_once(session, label);
+		program->n_calling--;
+		process_sleep(1 +
+			      prng_exponential(&program->process.prng, 2 * program->library->sim->plan.client_tick));
+	}
+}
