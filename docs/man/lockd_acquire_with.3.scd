@@ -89,7 +89,8 @@ _flags_ is a bitwise OR of the following:
 
 *LOCKD_SHARED*
 	Acquires in shared mode, like a read lock. Overlapping shared holders have the same fencing token. A shared
-	request does not overtake a waiting exclusive request.
+	request does not overtake a waiting exclusive request. With _permits_, the result is *MISUSE*, unless _of_
+	divided by _permits_ is at least 4194304, which limits nothing.
 
 *LOCKD_CACHE*
 	Caches the lock. After a release, the session keeps it for up to a minute, or until another session requests it.

@@ -42,7 +42,7 @@ check lockd/server  'api/|net/|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(s
 check client-lib 'api/|net/(address_queue|lookup|tcp_options)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
 check cli        'api/(duration|limits|replaced_ca|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 # The gateways share cli/base with lockctl, and the log with lockd.
-gateway='api/(limits|log_quote|settings|share|text)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|gateways/base/'
+gateway='api/(limits|log_quote|permits|settings|share|text)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
 # Their common code also checks TLS files and measures as the node and the library do.
 reused='tls/(tls|expiry_warning)\.h|client-lib/src/driver/credentials\.h'

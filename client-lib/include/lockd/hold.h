@@ -21,7 +21,9 @@ struct lockd_hold;
 
 /* Flags of struct lockd_with. */
 enum lockd_with_flag {
-	LOCKD_SHARED = 1 << 0, /* Acquire in shared mode, like a read lock. */
+	/* Acquire in shared mode, like a read lock. With `permits` and `of`, the result is MISUSE, unless of / permits is
+	 * at least 4194304, which limits nothing. */
+	LOCKD_SHARED = 1 << 0,
 	/* Cache the lock in the session until another session requests it, so that acquiring it again needs no round
 	 * trip. Valid only for a single exclusive lock. */
 	LOCKD_CACHE = 1 << 1,

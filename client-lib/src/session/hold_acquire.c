@@ -8,6 +8,7 @@
 #include "client-lib/src/session/multi_lock.h"
 #include "client-lib/src/session/recall_subscription.h"
 
+#include "api/permits.h"
 #include "api/text.h"
 
 #include <stdlib.h>
@@ -41,6 +42,8 @@ static bool read_with(const struct lockd_with *given, struct lockd_with *ret, co
 	if (ret->flags & ~(unsigned)(LOCKD_SHARED | LOCKD_CACHE | LOCKD_UNLESS_COOLDOWN | LOCKD_UNLESS_DEADLOCK))
 		return false;
 	if (ret->flags & LOCKD_CACHE && (ret->n_names > 1 || ret->flags & LOCKD_SHARED || ret->of > 1))
+		return false;
+	if (ret->flags & LOCKD_SHARED && permits_limit_holders(ret->permits, ret->of))
 		return false;
 	return bytes <= LIMIT_NAMES_BYTES_MAX && text_fits(ret->value, LIMIT_VALUE_BYTES_MAX) &&
 	       ret->wait_ms >= LOCKD_FOREVER && ret->permits <= ret->of && (ret->permits > 0 || ret->of == 0);

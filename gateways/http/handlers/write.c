@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/write.h"
 #include "api/log_quote.h"
+#include "api/permits.h"
 #include "api/text.h"
 #include "gateways/base/ip_address.h"
 #include "gateways/base/options.h"
@@ -162,6 +163,11 @@ void post_acquire(struct request *request) {
 	if (with.permits > with.of || (with.of > 0 && with.permits == 0)) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, "permits",
 			       "'permits' and 'of' must be given together, and 'permits' must not exceed 'of'");
+		return;
+	}
+	if (with.flags & LOCKD_SHARED && permits_limit_holders(with.permits, with.of)) {
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "shared",
+			       "'shared' cannot be combined with 'permits' and 'of'; choose one mode");
 		return;
 	}
 	request->state = poll = calloc(1, sizeof *poll);

@@ -142,6 +142,10 @@ static void test_lock_options__refuses_bad_arguments(void **test) {
 	asked.permits = 3;
 	asked.of = 2;
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
+	asked = with(names, LOCKD_SHARED); /* would remove the limit */
+	asked.permits = 1;
+	asked.of = 2;
+	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
 	asked = with(names, 0);
 	asked.size = 8;
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
