@@ -107,7 +107,7 @@ class Session(Scope, SessionBase):
             names: Up to 64 distinct names, which are acquired in sorted order.
             value, wait, timeout, on_recall: As for acquire().
             shared: Acquire in shared mode, like a read lock.
-            permits: (count, size) acquires `count` permits of a semaphore that has `size` permits.
+            permits: (count, size) acquires `count` permits of a semaphore that has `size` permits. Not with `shared`.
             cache: Cache the lock until another session requests it, so that acquiring it again needs no round trip.
             unless_cooldown: Raise InCooldown instead of waiting for a cooldown to end.
             unless_deadlock: Raise Deadlock if waiting would create a wait-for cycle. Detection is per Raft group.

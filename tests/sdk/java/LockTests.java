@@ -74,6 +74,7 @@ final class LockTests {
         LockOptions daily = DEFAULTS.oncePer(Duration.ofDays(1));
         for (Suite.Action action : List.<Suite.Action>of(() -> DEFAULTS.permits(0, 2), () -> DEFAULTS.permits(3, 2),
                 () -> DEFAULTS.shared().permits(1, 2), () -> DEFAULTS.permits(1, 2).shared(), daily::shared,
+                () -> DEFAULTS.shared().permits(1, 1), () -> DEFAULTS.permits(1, 1).shared(),
                 () -> daily.permits(1, 2), () -> DEFAULTS.oncePer(Duration.ofDays(31)),
                 () -> DEFAULTS.oncePer(Duration.ofNanos(-1)), () -> client.reentrantLock("a", daily),
                 () -> client.reentrantLock("a", DEFAULTS.moreNames("b")), () -> client.lead("a", daily, Lease::token),

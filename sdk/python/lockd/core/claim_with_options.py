@@ -31,6 +31,7 @@ from lockd.library import (
 
 NAMES_RULE = f"{NAME_RULE}; give 1 to 64 distinct names of at most 4096 bytes together"
 _RULE = f"{NAMES_RULE}; permits must be (count, size); cache=True requires a single exclusive lock"
+_HOLDERS_MAX = 4 << 20  # of one lock; a semaphore that admits this many limits nothing
 
 
 class Flag(enum.IntFlag):
@@ -71,6 +72,8 @@ class HoldClaim(Claim):
     ) -> None:
         encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
         count, size = check_permits(permits) if permits else (0, 0)
+        if shared and count * _HOLDERS_MAX > size:
+            raise ValueError("shared and permits cannot be combined; pass only one of them")
         subject = about(f"the locks {', '.join(map(repr, names))}", names[0] if names else None)
         super().__init__(lease, subject, wait, timeout, on_recall, _RULE)
         flags = zip(_FLAGS, (shared, cache, unless_cooldown, unless_deadlock))

@@ -303,7 +303,7 @@ def _check_permits(options: LeaseOptions) -> tuple[int, int]:
     if options.permits is None:
         return 0, 0
     if options.shared:
-        raise ValueError("shared and permits cannot be combined")
+        raise ValueError("shared and permits cannot be combined; pass only one of them")
     count, size = options.permits
     if not 1 <= count <= size < 2**32 - 1:
         raise ValueError(f"permits must be (count, size) with 1 <= count <= size < 2**32 - 1, not {options.permits!r}")

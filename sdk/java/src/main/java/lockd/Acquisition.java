@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
-import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -119,7 +118,7 @@ final class Acquisition {
         if (stop.isDone()) {
             return Reply.closed();
         }
-        Map<String, Object> fields = new HashMap<>(options.fields);
+        Map<String, Object> fields = options.requestFields();
         fields.putIfAbsent("label", DefaultLabel.TEXT);
         fields.putAll(identity());
         long waitMs = options.maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, waitEndMs - Time.now()));

@@ -178,11 +178,7 @@ public final class LockOptions {
             throw new IllegalArgumentException(permits + " of " + of + " permits is invalid; acquire at least one, "
                     + "and no more than the semaphore has");
         }
-        Map<String, Object> changed = new HashMap<>(with("of", of).with("permits", permits).fields);
-        if (of == 1) { // an exclusive lock
-            changed.keySet().removeAll(List.of("permits", "of"));
-        }
-        return new LockOptions(changed, maxWaitMs, marginMs, interrupts, moreNames, periodMs, isCampaign);
+        return with("of", of).with("permits", permits);
     }
 
     /**
@@ -235,9 +231,12 @@ public final class LockOptions {
         return names;
     }
 
-    /** Returns the mode as a grant names it. */
+    /** Returns the mode as a grant names it. A semaphore of size 1 is an exclusive lock. */
     String mode() {
-        return fields.containsKey("shared") ? "shared" : fields.containsKey("of") ? "semaphore" : "exclusive";
+        if (fields.containsKey("shared")) {
+            return "shared";
+        }
+        return (Integer) fields.getOrDefault("of", 1) > 1 ? "semaphore" : "exclusive";
     }
 
     boolean isExclusive() {
@@ -245,8 +244,17 @@ public final class LockOptions {
     }
 
     boolean hasModeOf(LockOptions other) {
-        return Stream.of("shared", "permits", "of")
+        return isExclusive() && other.isExclusive() || Stream.of("shared", "permits", "of")
                 .allMatch(field -> Objects.equals(fields.get(field), other.fields.get(field)));
+    }
+
+    /** Returns a copy of the fields. An exclusive lock has none for its mode, which older gateways would refuse. */
+    Map<String, Object> requestFields() {
+        Map<String, Object> copy = new HashMap<>(fields);
+        if (isExclusive()) {
+            copy.keySet().removeAll(List.of("permits", "of"));
+        }
+        return copy;
     }
 
     /** Returns the requested TTL, or the cluster's usual default. */
