@@ -3,6 +3,9 @@
 add_executable(driver-c drivers/driver.c)
 target_link_libraries(driver-c PRIVATE lockd-shared Threads::Threads)
 target_compile_definitions(driver-c PRIVATE _GNU_SOURCE)
+add_executable(mode-calls drivers/mode_calls.c)
+target_link_libraries(mode-calls PRIVATE lockd-shared Threads::Threads)
+target_compile_definitions(mode-calls PRIVATE _GNU_SOURCE)
 
 if(LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   set(languages --languages c,go,java,node)
@@ -20,9 +23,10 @@ integration_test(run full NAME conformance.balancers TIMED WAITS PROCESSORS 4 AR
 integration_test(run full NAME conformance.rotation WAITS PROCESSORS 4 ARGS ${languages} rotation)
 integration_test(run full NAME conformance.burst TIMED ALONE ARGS ${languages} burst)
 integration_test(run full NAME conformance.open ${options} --open exclusion)
+integration_test(run full NAME conformance.modes PROCESSORS 2 ARGS ${languages} --open modes)
 integration_test(run search NAME conformance.variants PROCESSORS 2 ARGS ${languages} variants)
 foreach(part waits faults outage kinds options batches intermediaries balancers signals requests renewals burst open
-             rotation connections variants)
+             rotation connections modes variants)
   set_tests_properties(conformance.${part} PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
 endforeach()
 

@@ -241,9 +241,9 @@ public final class Driver {
     private static LockOptions optionsOfCall(String ttlMs, String[] words) {
         LockOptions options = options(ttlMs, words[2]).maxHold(duration(words[8])).lockDelay(duration(words[9]));
         options = words[1].isEmpty() ? options : options.moreNames(words[1]);
-        options = words[4].equals("0") ? options : options.shared();
-        options = words[6].equals("0") ? options
+        options = words[5].equals("0") && words[6].equals("0") ? options
                 : options.permits(Integer.parseInt(words[5]), Integer.parseInt(words[6]));
+        options = words[4].equals("0") ? options : options.shared();
         options = words[7].equals("0") ? options : options.oncePer(duration(words[7]));
         return words[10].equals("-1") ? options : options.maxWait(duration(words[10]));
     }

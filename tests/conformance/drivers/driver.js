@@ -82,7 +82,7 @@ async function makeCall(client, ttlMs, text, finished) {
   const [shared, permits, of, oncePerMs, maxHoldMs, lockDelayMs, waitMs] = numbers.map(Number);
   const options = {
     ttlMs, value, oncePerMs, maxHoldMs, lockDelayMs, shared: shared > 0, moreNames: more ? [more] : [],
-    ...of > 0 && {permits, of}, ...waitMs >= 0 && {waitMs},
+    ...permits + of > 0 && {permits, of}, ...waitMs >= 0 && {waitMs},
   };
   const failure = new Error('the job has failed');
   try {

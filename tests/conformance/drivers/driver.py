@@ -222,8 +222,8 @@ def reporting_call(text):
     try:
         yield name, ending, dict(
             name=[name, more_name] if more_name else name, value=value, ttl=ttl(), shared=bool(shared),
-            permits=(permits, of) if of else None, once_per=period_ms / 1000 or None, max_hold=max_hold_ms / 1000,
-            lock_delay=lock_delay_ms / 1000, wait=None if wait_ms < 0 else wait_ms / 1000)
+            permits=(permits, of) if permits or of else None, once_per=period_ms / 1000 or None,
+            max_hold=max_hold_ms / 1000, lock_delay=lock_delay_ms / 1000, wait=None if wait_ms < 0 else wait_ms / 1000)
     except Exception as error:
         report(name, "done", next(word for kind, word in results.items() if isinstance(error, kind)), error)
     else:
