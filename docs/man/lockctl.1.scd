@@ -237,8 +237,9 @@ lockctl lease run deploy "$token" -- make deploy
 lockctl lease release deploy "$token"
 ```
 
-Any process on any host can renew or release the lease with its token. With access rules, that process must have the
-same principal as the one that acquired the lease. To end another principal's lease, use *revoke --now*.
+Any process on any host can renew or release the lease with the token that *lease acquire* printed. One from *show* can
+belong to an acquire that later fails. With access rules, that process must have the same principal as the one that
+acquired the lease. To end another principal's lease, use *revoke --now*.
 
 Shared holders have the same token. *--shared* therefore requires *--request-id*, and every later command for that lease
 takes the ID beside the token:

@@ -83,8 +83,9 @@ enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *n
 # DESCRIPTION
 
 A *lease by name* is a lock that is addressed by its name and fencing token. Any client handle in any process
-can renew or release it, and the library never renews it in the background. Use it in gateways, and where the steps of a
-job are separate processes. A long-running program should use a session; see *lockd_run*(3).
+can renew or release it once the acquire has returned, and the library never renews it in the background. Use it in
+gateways, and where the steps of a job are separate processes. A long-running program should use a session; see
+*lockd_run*(3).
 
 Leases and sessions compete for the same locks in the same queues. A lease appears in listings as a session with one
 lock and process ID 0, and counts as a session in the limits of access rules.

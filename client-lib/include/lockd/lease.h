@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Leases by name: locks that are addressed by lock name and fencing token instead of a session. Any client handle, in
- * any process, can renew or release a lease. The library never renews one in the background. <lockd/lockd.h> describes
- * the conventions for all calls.
+ * any process, can renew or release a lease once its acquire has returned. The library never renews one in the
+ * background. <lockd/lockd.h> describes the conventions for all calls.
  *
  * Shared holders have a common token. A shared lease therefore needs a request ID, and is renewed and released by
  * lockd_lease_update() with both. The calls that take only a token return INVALID for it.
