@@ -33,6 +33,9 @@ seeds_test(seeds quick 1..200)
 if(NOT LOCKD_SANITIZE MATCHES thread)
   seeds_test(retention quick 1..12
              --set covered,silent_failures,programs=2,clients=0,groups=0,leases=0,handshake=0,spread)
+  # Few of them use many cached, shared or inherited holds.
+  seeds_test(holds quick 1..100 --seconds 5
+             --set programs=2,busy_workers,handovers,clients=0,readers=0,leases=0,voters=3,rules_every=0)
 endif()
 # Sanitizers make a step ten times slower: fewer seeds there, and no mutants.
 if(NOT LOCKD_SANITIZE)

@@ -145,6 +145,7 @@ struct plan {
 	bool modes;     /* most leases by name are shared or hold permits */
 	bool nowait;    /* programs also release holds without waiting */
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
+	bool busy_workers; /* the programs' workers make ten times as many calls, and hold locks briefly */
 
 	/* Timed faults. Each has a file in faults/. */
 	bool disturbances, silent_failures, sites, slow_leader, dead_voters, slow_under_load, stop_drills;

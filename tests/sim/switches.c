@@ -83,6 +83,7 @@ const struct plan_switch switches[] = {
 	FEATURE(orders, 50, 1, 1, "programs"),
 	FEATURE(handovers, 40, 1, 1, "programs"),
 	FEATURE(bursts, 15, 1, 1, "programs"),
+	FEATURE(busy_workers, 15, 1, 1, "programs"),
 	FEATURE(clients, 20, 2, SIM_CLIENTS_MAX, NULL),
 	FEATURE(older_clients, 25, 1, 2, "clients"),
 	FEATURE(gives_up, 25, 1, 1, "clients"),

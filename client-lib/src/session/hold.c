@@ -140,6 +140,7 @@ static bool inherit_one(struct lockd_session *session, Client__Held *const *held
 	if (!hold)
 		return false;
 	hold->first = hold;
+	hold->shared = held[0]->terms && held[0]->terms->of == UINT32_MAX;
 	enter(hold, held[0]->sequence);
 	hold->revision = held[0]->granted;
 	for (size_t i = 0; i < n; i++) {

@@ -42,8 +42,7 @@ struct lockd_hold {
 	int64_t granted_us, idle_us;
 	const char *value;
 	const char *default_name; /* the argument of lockd_run() or lockd_lead(), or NULL */
-	bool keep;
-	bool shared; /* it was requested as shared, or downgraded */
+	bool keep, shared;
 	bool idle;
 	bool nowait;      /* LOCKD_RELEASE_NOWAIT, in every stage */
 	bool no_cooldown; /* LOCKD_RELEASE_NO_COOLDOWN */

@@ -25,6 +25,10 @@ static struct sim *sim_of(const struct claim *claim) {
 	return claim->session->program->library->sim;
 }
 
+static sim_usec speed_of(const struct plan *plan) {
+	return plan->busy_workers ? 10 : 1;
+}
+
 static uint32_t first_lock(const struct claim *claim) {
 	return (uint32_t)__builtin_ctz(claim->locks);
 }
@@ -48,16 +52,16 @@ struct claim *claim_new(struct program_session *session, uint32_t locks) {
 }
 
 void claim_set_state(struct claim *claim, enum claim_state state) {
-	if (claim->state <= CLAIM_HELD && state > CLAIM_HELD) {
+	if (claim->state <= CLAIM_HELD && state > CLAIM_HELD)
 		TAILQ_REMOVE(&program_of(claim)->library->live, claim, live);
-		FOR_EACH_LOCK(lock, claim_locks(claim))
-		claim->last_steps[lock] = ++program_of(claim)->library->steps;
-	}
+	FOR_EACH_LOCK(lock, state == CLAIM_ENDED ? claim_locks(claim) : 0)
+	claim->last_steps[lock] = ++program_of(claim)->library->steps;
 	claim->state = state;
 	claim->valid_until = claim->session->valid_until;
 	if (state == CLAIM_HELD)
 		claim->release_at = sim_of(claim)->now +
-				    prng_exponential(&program_of(claim)->process.prng, sim_of(claim)->plan.hold_mean);
+				    prng_exponential(&program_of(claim)->process.prng, sim_of(claim)->plan.hold_mean) /
+					    speed_of(&sim_of(claim)->plan);
 }
 
 /* ---- Recalls ---------------------------------------------------------------------------------------------------- */
@@ -256,7 +260,11 @@ static int draw_wait_ms(struct program *program) {
 
 static void acquire(struct program_session *session) {
 	struct program *program = session->program;
-	struct claim *claim = claim_new(session, 1U << program_draw(program, 0, program->library->sim->plan.locks - 1));
+	uint32_t n_locks = program->library->sim->plan.locks;
+	/* A lock stays in the cache only while no other session asks for it. */
+	bool prefers_own = program->library->style == STYLE_CACHED && program_chance(program, 80);
+	struct claim *claim = claim_new(
+		session, 1U << (prefers_own ? session->number % n_locks : program_draw(program, 0, n_locks - 1)));
 	struct lockd_with with = {0};
 
 	claim->wait_ms = draw_wait_ms(program);
@@ -505,6 +513,6 @@ void locks_run(void *argument) {
 		else
 			finish(program);
 		program->n_calling--;
-		process_sleep(1 + prng_exponential(&program->process.prng, plan->client_tick));
+		process_sleep(1 + prng_exponential(&program->process.prng, plan->client_tick) / speed_of(plan));
 	}
 }

@@ -63,7 +63,7 @@ struct claim {
 	bool plain, cached, asynchronous, max_hold, inherited;
 	bool lost;      /* the signal has reported that the release of another hold has ended this one */
 	bool passed_on; /* it was held when its session was closed */
-	/* Values of library->steps: when the acquire began, and when the program gave each lock up (0: not yet). */
+	/* Values of library->steps: when the acquire began, and when the program had given each lock up (0: not yet). */
 	uint64_t first_step, last_steps[SIM_LOCKS_MAX];
 	int wait_ms;
 	uint64_t sequence; /* of an asynchronous acquire */
