@@ -100,7 +100,8 @@ _flags_ is a bitwise OR of the following:
 
 	If the lock has no waiter, another session's *LOCKD_TRY* waits up to 300 ms for that release. It returns *HELD*
 	as soon as the holder reports that the lock is in use. If the holder does not answer in time, it returns *HELD*
-	even though the lock is idle.
+	even though the lock is idle. A request for several names uses the whole 300 ms if a cached lock is in use, and
+	holds its earlier names meanwhile.
 
 *LOCKD_UNLESS_COOLDOWN*
 	Returns *COOLDOWN* instead of waiting for a cooldown to end.
@@ -184,6 +185,11 @@ Handover passes a session's locks to a successor process, for example during an 
   holds the locks. The call waits while the old lease is valid, so the two processes never hold the locks at the same
   time.
 . The successor lists the locks with *lockd_session_next_hold*().
+
+A detach passes on exactly the locks that the program holds. It first releases cached locks and completes unconfirmed
+releases. Acquires that have not reported a result end with *CLOSED*, and hold nothing. After *DEADLINE*, the handle is
+invalid and the detach continues in the background; *lockd_close*(3) and *exit*(3) wait up to 3 s for it. If the session
+expires first, the cluster cannot tell those locks apart, and reserves them too.
 
 If *lockd_session_inherit*() times out (*DEADLINE* or *UNREACHABLE*) or the successor crashes during the call, the locks
 stay reserved, and the call can be repeated with the same ID. The next attempt may have to wait for one TTL.

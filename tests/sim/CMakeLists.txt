@@ -20,6 +20,9 @@ target_include_directories(test-sim-plan PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(test-sim-plan PRIVATE node case-filter)
 lockd_test(sim.plan quick COMPUTES COMMAND test-sim-plan)
 
+lockd_test(sim.calls quick COMPUTES NEEDS sim
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/calls.sh ${PROJECT_SOURCE_DIR} $<TARGET_OBJECTS:sim>)
+
 # ThreadSanitizer does not follow the fibers of the simulated programs.
 if(LOCKD_SANITIZE MATCHES thread)
   set(sim_options --set programs=0)

@@ -180,7 +180,8 @@ LOCKD_PUBLIC int lockd_grant_recall(struct lockd_session *session, const char *n
 LOCKD_PUBLIC enum lockd_status lockd_session_entrust(struct lockd_session *session, const char *secret,
 						     uint32_t linger_ms, int timeout_ms);
 
-/* Ends the session like lockd_session_close(), but leaves its locks for the successor, which can take over at once. */
+/* Ends the session like lockd_session_close(), but leaves the program's locks for the successor, which can take over at
+ * once. Cached locks, unconfirmed releases and unfinished acquires are ended first, if necessary in the background. */
 LOCKD_PUBLIC enum lockd_status lockd_session_detach(struct lockd_session *session, int timeout_ms);
 
 /* Opens a session that takes over the locks of session `id` (see lockd_session_id()). Waits while that session's lease

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Releases by token: while a program relies on a shared hold, no other session can acquire the lock exclusively. The
- * code is lockd__hold_release_by_name() in client-lib/src/session/hold.c, and crowd_find() in the state machine.
+/* Releases by token: while a program relies on a shared hold, no other session can acquire the lock exclusively, and
+ * once all requests have ended, the cluster has exactly the grants of the program's holds. The code is
+ * lockd__hold_release_by_name() in client-lib/src/session/hold.c, and crowd_find() in the state machine.
  *
  * A session can hold a shared lock several times. Each acquire has a sequence number, and gives the program a handle,
  * the hold. The library normally releases a hold by that number. lockd_release() instead takes a name and a fencing
@@ -14,7 +15,8 @@
 mtype:rule = {
 	SHARED_STALE_TOKEN,   /* The library does not send a token that none of its holds has. */
 	SHARED_RELEASE_ORDER, /* No later release overtakes a release by token. */
-	SHARED_OLDER_GRANTS   /* The library first gives up older grants whose token it does not know. */
+	SHARED_OLDER_GRANTS,  /* The library first gives up older grants whose token the program does not know. */
+	SHARED_EARLIER_FIRST  /* A release by token waits for earlier releases and cancellations. */
 }
 
 /* ---- Bounds ---- */
@@ -33,7 +35,8 @@ typedef Hold {
 	bool applied;  /* the cluster has applied the acquire, or its cancellation */
 	bool granted;  /* the cluster has the grant */
 	bool giving;   /* a release by sequence number or a cancellation is in flight */
-	byte after     /* the releases by token that must precede it, as a bit set */
+	byte after;    /* the releases by token that must precede it, as a bit set */
+	byte awaits    /* the holds whose `giving` must precede this hold's release by token */
 }
 Hold hold[HOLDS]; /* by sequence number */
 byte by_token;    /* the releases by token in flight: a bit for each hold, and STALE */
@@ -56,9 +59,13 @@ inline release_by_name(partial) {
 	:: else ->
 		hold[oldest].state = RELEASED; by_token = by_token | 1 << oldest;
 		EACH(i, oldest) { /* give_up_older_grants() */
-			WHEN(hold[i].state == DOWNGRADING && HAS(SHARED_OLDER_GRANTS)) hold[i].state = RELEASED END;
-			WHEN(hold[i].state == ACQUIRING && HAS(SHARED_OLDER_GRANTS))
+			WHEN((hold[i].state == ACQUIRING || hold[i].state == DOWNGRADING) && HAS(SHARED_OLDER_GRANTS))
 				hold[i].state = FREED; hold[i].giving = true
+			END
+		}
+		EACH(i, HOLDS) { /* awaits_release() */
+			WHEN(hold[i].giving && HAS(SHARED_EARLIER_FIRST))
+				hold[oldest].awaits = hold[oldest].awaits | 1 << i
 			END
 		}
 	fi;
@@ -86,8 +93,10 @@ inline steps(x) {
 	:: d_step { hold[x].state == HELD || hold[x].state == DOWNGRADING || hold[x].state == RELEASED ->
 		hold[x].state = FREED; give(x) }
 	:: d_step { hold[x].giving && hold[x].after == 0 ->
-		hold[x].giving = false; hold[x].applied = true; hold[x].granted = false }
-	:: d_step { by_token & 1 << x -> apply_release((1 << x)) }
+		hold[x].giving = false; hold[x].applied = true; hold[x].granted = false;
+		EACH(i, HOLDS) { hold[i].awaits = hold[i].awaits & ~(1 << x) }
+		done() }
+	:: d_step { by_token & 1 << x && hold[x].awaits == 0 -> apply_release((1 << x)) }
 	fi
 }
 
@@ -101,6 +110,12 @@ active proctype session() {
 	:: d_step {
 		FIND_OLDEST(hold[oldest].granted);
 		EACH(i, HOLDS) { assert(oldest < HOLDS || (hold[i].state != HELD && hold[i].state != DOWNGRADING)) }
+		done() }
+	:: d_step { by_token == 0 ->
+		FIND_OLDEST(hold[oldest].giving || hold[oldest].state == ACQUIRING);
+		EACH(i, HOLDS) {
+			assert(oldest < HOLDS || hold[i].granted == (hold[i].state == HELD || hold[i].state == DOWNGRADING))
+		}
 		done() }
 	:: d_step { release_by_name(false) }
 	:: d_step { release_by_name(true) }

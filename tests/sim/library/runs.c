@@ -27,6 +27,9 @@ static void use_hold(struct program *program, struct lockd_hold *hold, bool is_e
 			       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(NOT_HOLDER));
 	if (lockd_hold_wait(hold, hold_ms) != LOCKD_SIGNAL_NONE && program_chance(program, 50))
 		(void)lockd_hold_wait_lost(hold, hold_ms);
+	if (lockd_hold_signal(hold) < LOCKD_SIGNAL_LOST && lockd_hold_remaining_ms(hold) == 0)
+		verdict_fail(VERDICT_SAFETY, "P3 signal-outlasts-lease", "p%u has no time left, and no signal",
+			     program->process.id);
 	if (program_chance(program, 30))
 		checker_status(program, "set release mode",
 			       lockd_hold_set_release_mode(hold, (enum lockd_release_mode)program_draw(program, 0, 2)),
