@@ -19,6 +19,7 @@ enum {
 	/* A slot move usually completes within one commit. */
 	MOVED_US = 1000,
 	MOVED_DOUBLINGS_MAX = 6,
+	RECALL_POLLS_MAX = 5, /* take about LIMIT_KEEP_ANSWER_MS */
 };
 
 static int64_t retry_delay_us(struct lockd_client *client, struct lockd__request *request) {
@@ -175,34 +176,32 @@ static bool retry_pipelined(struct lockd_client *client, struct lockd__request *
 	if (status == LOCKD_WAIT_EXPIRED && acquire->wait_ms > 0)
 		shorten_wait(acquire);
 	acquire->as.acquire.recalled = acquire->as.acquire.taken = false;
-	lockd__request_renumber(acquire);
+	lockd__request_renumber(acquire, 0);
 	return true;
 }
 
-/* The cluster lets a try-lock of one name wait for the recall of a cached lock. One of several names must ask for that. */
-static void await_recalls(struct lockd__request *acquire) {
+/* The cluster lets a try-lock of one name wait for the recall of a cached lock. One of several names must ask for that.
+ * If the quota of waiters is used up, it polls instead. Returns false if the reply is final. */
+static bool await_recalls(struct lockd_client *client, struct lockd__request *acquire, const Client__Reply *reply) {
 	Command__Take *take = (Command__Take *)acquire->command.body;
+	bool polls = reply->status == LOCKD_LIMIT && take->wait_ms > 0 && acquire->retries < RECALL_POLLS_MAX;
 
+	if (!polls && (reply->status != LOCKD_HELD || !reply->recalled))
+		return false;
 	take->wait_ms = LIMIT_KEEP_ANSWER_MS;
 	take->decline_rest = true;
-	take->decline_circle = false;
-	lockd__request_renumber(acquire);
-}
-
-/* Such a request is still a try-lock, so it reports neither the end of its wait nor the quota of waiters. */
-static bool awaits_recalls(const struct lockd__request *acquire) {
-	return acquire->wait_ms == 0 && acquire->command.body && ((Command__Take *)acquire->command.body)->wait_ms > 0;
+	lockd__request_renumber(acquire, polls ? retry_delay_us(client, acquire) : 0);
+	return true;
 }
 
 static void handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__request *cancel = request->as.acquire.cancel;
+	const Command__Take *try_lock = request->wait_ms == 0 ? (Command__Take *)request->command.body : NULL;
 
 	if (request->as.acquire.pipelined && retry_pipelined(client, request, (enum lockd_status)reply->status))
 		return;
-	if (reply->status == LOCKD_HELD && reply->recalled && request->as.acquire.hold && !cancel) {
-		await_recalls(request);
+	if (try_lock && !cancel && await_recalls(client, request, reply))
 		return;
-	}
 	if (cancel && reply->status == LOCKD_OK &&
 	    (cancel->sequence || request->as.acquire.taken || !(request->done || request->hold_done))) {
 		/* The lock was granted, but the cancellation releases it, and its reply ends the acquire. The
@@ -224,7 +223,7 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 			return;
 		}
 	}
-	if (awaits_recalls(request) && (reply->status == LOCKD_WAIT_EXPIRED || reply->status == LOCKD_LIMIT))
+	if (try_lock && try_lock->wait_ms > 0 && (reply->status == LOCKD_WAIT_EXPIRED || reply->status == LOCKD_LIMIT))
 		lockd__request_finish(client, request, LOCKD_HELD, 0, reply->revision);
 	else
 		finish_with(client, request, reply);
@@ -381,7 +380,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 					      reply->status == LOCKD_QUEUED && reply->parking && request->park);
 	/* The request waited in a migrated session that expired before this client looked it up. */
 	if (reply->status == LOCKD_STALE && request->parked && !lockd__request_cancellation(request)) {
-		lockd__request_renumber(request);
+		lockd__request_renumber(request, 0);
 		return true;
 	}
 	if (request->kind == LOCKD__LEASE && lockd__lease_answered(client, request, reply))

@@ -96,7 +96,7 @@ _flags_ is a bitwise OR of the following:
 	Caches the lock. After a release, the session keeps it for up to a minute, or until another session requests it.
 	Acquiring a cached lock needs no round trip and still returns a greater token each time. Use this when one
 	client acquires a lock repeatedly. Other sessions need longer to acquire a cached lock than a free one, because
-	its holder must release it first.
+	its holder must release it first. A cached lock counts towards quotas.
 
 	If the lock has no waiter, another session's *LOCKD_TRY* waits up to 300 ms for that release. It returns *HELD*
 	as soon as the holder reports that the lock is in use. If the holder does not answer in time, it returns *HELD*
@@ -179,15 +179,20 @@ a revocation whose notification was lost.
 Handover passes a session's locks to a successor process, for example during an upgrade or after a crash.
 
 . The holder calls *lockd_session_entrust*() with _secret_, an unguessable string of at least 16 bytes. The cluster
-  stores only its digest. NULL disables handover again.
+  stores only its digest. NULL disables handover again. After *DEADLINE*, the change continues, and a detach waits for it.
 . The session expires, or the holder ends it with *lockd_session_detach*(). Its locks stay reserved for _linger_ms_.
 . The successor calls *lockd_session_inherit*() with the old session's ID and the secret, and gets a new session that
   holds the locks. The call waits while the old lease is valid, so the two processes never hold the locks at the same
   time.
-. The successor lists the locks with *lockd_session_next_hold*().
+. The successor lists the locks with *lockd_session_next_hold*(). Before the next handover, it must call
+  *lockd_session_entrust*() itself.
+
+The locks keep their tokens, except that a *LOCKD_CACHE* lock gets a greater one. With several Raft groups, a hold of
+several names can arrive as several holds.
 
 A detach passes on exactly the locks that the program holds. It first releases cached locks and completes unconfirmed
-releases. Acquires that have not reported a result end with *CLOSED*, and hold nothing. After *DEADLINE*, the handle is
+releases. Acquires that have not reported a result end with *CLOSED*, and hold nothing. The call waits for the
+session's callbacks, even beyond its timeout. After *DEADLINE*, the handle is
 invalid and the detach continues in the background; *lockd_close*(3) and *exit*(3) wait up to 3 s for it. If the session
 expires first, the cluster cannot tell those locks apart, and reserves them too.
 
@@ -242,10 +247,10 @@ After *DEADLINE*, the library releases any late grant.
 	The cluster does not support this yet.
 
 *MISUSE*
-	A name is missing, invalid or repeated; a flag is unknown; _permits_ is not between 1 and _of_; or *LOCKD_CACHE*
-	is set for anything but a single exclusive lock. A name has at most 512 bytes and a value at most 4096, in UTF-8
-	without control characters. Also returned for a sequence number that the session has not used, a blocking call
-	from a callback, and the release of a hold that belongs to *lockd_run*(3).
+	A name is missing, invalid or repeated; a flag is unknown; _permits_ is not between 1 and _of_, or limits
+	*LOCKD_SHARED*; or *LOCKD_CACHE* is set for anything but a single exclusive lock. A name has at most 512 bytes
+	and a value at most 4096, in UTF-8 without control characters. Also returned for a sequence number that the session
+	has not used, a blocking call from a callback, and the release of a hold that belongs to *lockd_run*(3).
 
 # OWNERSHIP
 

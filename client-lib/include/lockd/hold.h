@@ -191,7 +191,8 @@ LOCKD_PUBLIC enum lockd_status lockd_session_inherit(struct lockd_client *client
 						     const struct lockd_session_options *options, const char *id,
 						     const char *secret, int timeout_ms, struct lockd_session **ret);
 
-/* Iterates over the session's holds in request order. Pass NULL to get the first. Returns NULL after the last. */
+/* Iterates over the session's holds, in request order within each Raft group. Pass NULL to get the first.
+ * Returns NULL after the last. */
 LOCKD_PUBLIC struct lockd_hold *lockd_session_next_hold(struct lockd_session *session, struct lockd_hold *hold);
 
 #ifdef __cplusplus

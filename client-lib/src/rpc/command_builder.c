@@ -60,7 +60,7 @@ struct lockd__command lockd__command_take(const struct lockd_with *with, const c
 	take->body.hold_ms = with->hold_ms;
 	take->body.keep = (with->flags & LOCKD_CACHE) != 0;
 	take->body.decline_rest = (with->flags & LOCKD_UNLESS_COOLDOWN) != 0;
-	take->body.decline_circle = (with->flags & LOCKD_UNLESS_DEADLOCK) != 0;
+	take->body.decline_circle = (with->flags & LOCKD_UNLESS_DEADLOCK) && with->wait_ms != LOCKD_TRY;
 	return command_of(CLIENT__REQUEST__BODY_TAKE, &take->body);
 }
 

@@ -257,8 +257,10 @@ static bool awaits_entrust(const struct lockd__request *request) {
 	       (!request->sequence || entrust->sequence || lockd__window_admits(&request->session->window, entrust));
 }
 
-/* Returns NULL unless the request changes the value of a lock. */
+/* Returns NULL unless the request changes the value of a lock, or the handover secret, which has the empty name. */
 static const char *value_change_name(const struct lockd__request *request) {
+	if (lockd__request_is_entrust(request))
+		return "";
 	if (request->command.body_case != CLIENT__REQUEST__BODY_SET_VALUE)
 		return NULL;
 	return (const char *)((const Command__SetValue *)request->command.body)->name.data;
@@ -527,11 +529,11 @@ void lockd__request_advance_window(struct lockd__request *request, bool parked) 
 	}
 }
 
-void lockd__request_renumber(struct lockd__request *request) {
+void lockd__request_renumber(struct lockd__request *request, int64_t delay_us) {
 	lockd__window_remove(&request->session->window, request, false);
 	request->sequence = 0;
 	request->in_doubt = false;
-	lockd__request_send_again(request->session->client, request, 0);
+	lockd__request_send_again(request->session->client, request, delay_us);
 }
 
 void lockd__request_put_back(struct lockd_client *client, const struct lockd__group *group,
@@ -690,10 +692,11 @@ static void end_acquire(struct lockd__request *acquire) {
 /* Passes the result on, and frees the request unless it has a callback. */
 static void report_result(struct lockd_client *client, struct lockd__request *request) {
 	struct lockd__waiter *waiter = request->waiter;
-	enum lockd_status status = request->status;
+	enum lockd_status status;
 
 	if (request->on_end)
-		request->on_end(request, status);
+		request->on_end(request, request->status);
+	status = request->status;
 	if (waiter) {
 		waiter->hold = request->kind == LOCKD__ACQUIRE ? request->as.acquire.hold : NULL;
 		waiter->status = status;
@@ -803,46 +806,54 @@ static struct lockd__request *take_spare(struct lockd__request *request) {
 	return cancel;
 }
 
-/* Reports `status` to the program, while the release continues under its sequence. A new request could end the grant of
- * another shared hold. Returns false if out of memory. */
-static bool disown_release(struct lockd_client *client, struct lockd__request *release, enum lockd_status status) {
-	struct lockd__request *report = lockd__request_new(client, release->session, LOCKD__RELEASE, NULL, NULL);
+/* Reports `status` to the program, while the request continues under its sequence. A second release could end the grant
+ * of another shared hold. Returns false if out of memory. */
+static bool disown(struct lockd_client *client, struct lockd__request *request, enum lockd_status status) {
+	struct lockd__request *report = lockd__request_new(client, request->session, request->kind, NULL, NULL);
 
 	if (!report)
 		return false;
-	report->status = release->status = status;
-	report->grant.sequence = release->grant.sequence = release->number;
-	if (release->number)
-		lockd__session_note(release->session, release);
-	if (release->nowait.registered && status == LOCKD_SESSION_EXPIRED)
-		lockd__nowait_remove(client, release);
-	report->as.release = release->as.release;
-	report->on_end = release->on_end;
-	report->waiter = release->waiter;
-	report->done = release->done;
-	report->user = release->user;
-	release->as.release.completion = NULL;
-	release->on_end = NULL;
-	release->waiter = NULL;
-	release->done = NULL;
-	release->number = 0;
-	lockd__driver_signal(&release->session->whole->resolved);
+	report->status = request->status = status;
+	report->grant.sequence = request->grant.sequence = request->number;
+	if (request->number)
+		lockd__session_note(request->session, request);
+	if (request->nowait.registered && status == LOCKD_SESSION_EXPIRED)
+		lockd__nowait_remove(client, request);
+	if (request->kind == LOCKD__RELEASE) {
+		report->as.release = request->as.release;
+		report->on_end = request->on_end;
+		request->as.release.completion = NULL;
+		request->on_end = NULL;
+	}
+	report->waiter = request->waiter;
+	report->done = request->done;
+	report->user = request->user;
+	request->waiter = NULL;
+	request->done = NULL;
+	request->number = 0;
+	lockd__driver_signal(&request->session->whole->resolved);
 	report_result(client, report);
 	return true;
+}
+
+/* A client that is being closed has no time left for the releases that the program has already waited for. */
+static bool outlives_withdrawal(const struct lockd__request *request, enum lockd_status status) {
+	bool detaches = request->session->whole->detaching;
+
+	if (request->kind == LOCKD__RELEASE)
+		return status == LOCKD_SESSION_EXPIRED || detaches || !request->number;
+	return lockd__request_is_entrust(request) && detaches && status == LOCKD_CLOSED;
 }
 
 void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session *session, enum lockd_status status) {
 	struct lockd__requests errands = TAILQ_HEAD_INITIALIZER(errands), later = TAILQ_HEAD_INITIALIZER(later);
 	struct lockd__request *request, *next, *errand;
-	/* A client that is being closed has no time left for the releases that the program has already waited for. */
-	bool keeps_releases = status == LOCKD_SESSION_EXPIRED || session->whole->detaching;
 
 	/* All end before anything is sent: that might be one of them. */
 	TAILQ_FOREACH_SAFE (request, &session->requests, member, next) {
 		if (request->kind == LOCKD__CANCEL || (status == LOCKD_CLOSED && lockd__request_is_lookup(request)))
 			continue;
-		if (request->kind == LOCKD__RELEASE && (keeps_releases || !request->number) &&
-		    disown_release(client, request, status))
+		if (outlives_withdrawal(request, status) && disown(client, request, status))
 			continue;
 		errand = take_spare(request);
 		/* A waiter that is not parked holds back the cluster's window, so its cancellation goes first. */

@@ -97,7 +97,7 @@ struct lockd__request {
 	struct lockd__command command; /* owned; the prebuilt body of the kinds that have one */
 	union lockd__arguments as;
 
-	/* Called when the request ends, before its outcome is reported. May be NULL. */
+	/* Called when the request ends, before its outcome is reported. It can change `status`. May be NULL. */
 	void (*on_end)(struct lockd__request *request, enum lockd_status status);
 	/* Who wants to know: a waiting thread, or a callback, or nobody (any more). */
 	struct lockd__waiter *waiter;
@@ -117,6 +117,10 @@ RB_HEAD(lockd__waiting, lockd__request);
 
 static inline const struct lockd__request_type *lockd__request_type(const struct lockd__request *request) {
 	return &lockd__request_types[request->kind];
+}
+
+static inline bool lockd__request_is_entrust(const struct lockd__request *request) {
+	return request->command.body_case == CLIENT__REQUEST__BODY_ENTRUST;
 }
 
 /* Returns the submitted cancellation of an acquire, and NULL for any other request. */
@@ -165,7 +169,7 @@ void lockd__request_send_again(struct lockd_client *client, struct lockd__reques
 /* The request was answered, or with `parked`, it has left the window. Sends the requests that this makes room for. */
 void lockd__request_advance_window(struct lockd__request *request, bool parked);
 /* Sends a request again under a new sequence. The cluster must not have executed it, or must have refused it. */
-void lockd__request_renumber(struct lockd__request *request);
+void lockd__request_renumber(struct lockd__request *request, int64_t delay_us);
 /* The session is open: what has waited for that may go. */
 void lockd__requests_resume(struct lockd_session *session);
 /* Puts back what is outstanding: on that connection, or in that group on any but its leader's. The other one is NULL. */

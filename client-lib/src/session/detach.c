@@ -26,7 +26,8 @@ static bool is_ready(struct lockd_session *whole) {
 		if (part->opened == 0 && part->state == LOCKD_EXPIRED)
 			continue;
 		TAILQ_FOREACH (request, &part->requests, member)
-			if (request->kind == LOCKD__RELEASE || request->kind == LOCKD__CANCEL)
+			if (request->kind == LOCKD__RELEASE || request->kind == LOCKD__CANCEL ||
+			    lockd__request_is_entrust(request))
 				return false;
 	}
 	return true;

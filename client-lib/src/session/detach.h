@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The first step of lockd_session_detach() (ADR 83). The cluster reserves everything that the session has, so the
  * library first ends what the program does not hold: cached locks, acquires that have not reported a grant, and
- * unconfirmed releases. Meanwhile the session is closed to the program, but it is still renewed and follows its slots. */
+ * unconfirmed releases. A change of the handover secret is completed too. Meanwhile the session is closed to the
+ * program, but it is still renewed and follows its slots. */
 #ifndef CLIENT_LIB_SESSION_DETACH_H
 #define CLIENT_LIB_SESSION_DETACH_H
 

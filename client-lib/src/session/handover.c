@@ -14,45 +14,45 @@ enum { UPGRADE_RETRY_US = 50 * 1000 };
 
 /* ---- The predecessor -------------------------------------------------------------------------------------------- */
 
-/* Sub-sessions that are opened later get the same secret. */
-static enum lockd_status entrust_parts(struct lockd_session *whole, const struct lockd__command *command,
-				       int64_t deadline_us) {
-	enum lockd_status status = LOCKD_OK;
-	struct lockd__request *request;
-	int64_t left_us;
+/* The sub-sessions follow group 1, even if the caller has timed out. Those that are opened later get the same secret. */
+static void end_entrust(struct lockd__request *request, enum lockd_status status) {
+	struct lockd_session *whole = request->session, *part;
+	bool has_memory = true;
 
+	if (status != LOCKD_OK)
+		return;
 	free(whole->entrust.body);
-	whole->entrust = lockd__command_entrust_copy(command);
-	if (!whole->entrust.body)
-		return LOCKD_NO_MEMORY;
-	whole->resolving++;
-	for (struct lockd_session *part = TAILQ_FIRST(&whole->parts); part && status == LOCKD_OK;
-	     part = TAILQ_NEXT(part, part)) {
-		if (lockd__session_is_closed(whole))
-			status = LOCKD_CLOSED;
-		if (lockd__session_is_closed(whole) || part->state == LOCKD_EXPIRED)
-			continue;
-		left_us = deadline_us - lockd__clock_us();
-		if (left_us > (int64_t)INT32_MAX * 1000)
-			left_us = (int64_t)INT32_MAX * 1000;
-		request = lockd__request_new_command(part, LOCKD__NO_SLOT, lockd__command_entrust_copy(command));
-		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0)
-				 : LOCKD_NO_MEMORY;
-		/* A sub-session that could not be opened has no locks to hand over. */
-		if (part->state == LOCKD_EXPIRED && !part->granted && !lockd__session_is_closed(whole) &&
-		    whole->state != LOCKD_EXPIRED)
-			status = LOCKD_OK;
-	}
-	whole->resolving--;
-	lockd__driver_signal(&whole->client->left);
-	return status;
+	whole->entrust = request->command;
+	request->command = (struct lockd__command){0};
+	TAILQ_FOREACH (part, &whole->parts, part)
+		has_memory = (part->state == LOCKD_EXPIRED || lockd__subsession_entrust(part)) && has_memory;
+	if (!has_memory)
+		request->status = LOCKD_NO_MEMORY;
+}
+
+static bool is_entrusting(const struct lockd_session *whole) {
+	const struct lockd_session *part;
+
+	TAILQ_FOREACH (part, &whole->parts, part)
+		if (part->entrusting)
+			return true;
+	return false;
+}
+
+static enum lockd_status await_subsessions(struct lockd_session *whole, int64_t deadline_us) {
+	while (is_entrusting(whole) && !lockd__session_is_closed(whole) && lockd__clock_us() < deadline_us)
+		lockd__driver_wait(whole->client, &whole->resolved, deadline_us);
+	if (TAILQ_EMPTY(&whole->parts))
+		return LOCKD_OK;
+	if (lockd__session_is_closed(whole) || whole->client->closing)
+		return LOCKD_CLOSED;
+	return whole->state == LOCKD_EXPIRED ? LOCKD_SESSION_EXPIRED : is_entrusting(whole) ? LOCKD_DEADLINE : LOCKD_OK;
 }
 
 enum lockd_status lockd_session_entrust(struct lockd_session *session, const char *secret, uint32_t linger_ms,
 					int timeout_ms) {
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
-	struct lockd__command command;
-	struct lockd__request *request;
+	struct lockd__request *request = NULL;
 	enum lockd_status status;
 
 	if (!session || timeout_ms < LOCKD_FOREVER || (secret && (!*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)))
@@ -61,16 +61,15 @@ enum lockd_status lockd_session_entrust(struct lockd_session *session, const cha
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(session);
-	command = lockd__command_entrust(secret, linger_ms);
-	if (status == LOCKD_OK && !command.body)
+	if (status == LOCKD_OK &&
+	    !(request = lockd__request_new_command(session, LOCKD__NO_SLOT, lockd__command_entrust(secret, linger_ms))))
 		status = LOCKD_NO_MEMORY;
-	if (status == LOCKD_OK) {
-		request = lockd__request_new_command(session, LOCKD__NO_SLOT, lockd__command_entrust_copy(&command));
-		status = request ? lockd__request_run(session, request, timeout_ms) : LOCKD_NO_MEMORY;
+	if (request) {
+		request->on_end = end_entrust;
+		status = lockd__request_run(session, request, timeout_ms);
 	}
 	if (status == LOCKD_OK)
-		status = entrust_parts(session, &command, deadline_us);
-	free(command.body);
+		status = await_subsessions(session, deadline_us);
 	lockd__session_leave(session);
 	return status;
 }

@@ -237,7 +237,11 @@ void lockd__hold_find_grant(struct lockd_session *whole, const char *name, struc
 	struct lockd_hold *hold;
 
 	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part)) {
-		TAILQ_FOREACH (hold, &part->holds, link) {
+		size_t n = 0;
+
+		TAILQ_FOREACH_REVERSE(hold, &part->holds, lockd__holds, link) {
+			if (++n > LOCKD__OUTCOMES)
+				break;
 			if (!hold->first || hold->taken || !(lock = find_name(hold, name)))
 				continue;
 			ret->token = lock->token;

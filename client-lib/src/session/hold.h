@@ -103,7 +103,7 @@ struct lockd_hold *lockd__hold_at_or_after(struct lockd_session *session, uint64
 size_t lockd__hold_count_unreleased(const struct lockd_hold *hold);
 /* Returns the program's hold that has this lock and fencing token, or NULL. */
 struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token);
-/* Stores the token and the revision with which the program holds the lock, if one of its holds has it. */
+/* Stores the token and the revision with which the program holds the lock, if one of its latest holds has it. */
 void lockd__hold_find_grant(struct lockd_session *whole, const char *name, struct lockd_grant *ret);
 /* Whether a lock of any stage has been released by name. */
 bool lockd__hold_is_incomplete(const struct lockd_hold *first);

@@ -32,8 +32,8 @@ void lockd__hold_record_recall(struct lockd_hold *hold, enum lockd_recall recall
 			lockd__hold_release_in_background(hold);
 		return;
 	}
-	/* Report that the cached lock is in use. Another session's try-lock waits for this report. */
-	if (hold->keep && !hold->use_reported && !hold->taken) {
+	/* Report that the cached lock, which may be inherited, is in use. Another session's try-lock waits for this. */
+	if ((hold->keep || (hold->last > 0 && !hold->shared)) && !hold->use_reported && !hold->taken) {
 		hold->use_reported = true;
 		(void)lockd__request_submit_own(hold->session, hold->slot, lockd__command_use(hold->sequence));
 	}

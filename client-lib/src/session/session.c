@@ -108,15 +108,13 @@ void lockd__session_amend(struct lockd_session *whole, const struct lockd_grant 
 		*outcome = (struct lockd__outcome){.number = grant->sequence, .status = status, .grant = *grant};
 }
 
-/* The outcomes only serve as an index by name. The grants and the holds say what the program has. */
+/* The outcomes only serve as an index of the plain grants by name. */
 void lockd__session_find_grant(struct lockd_session *whole, const char *name, struct lockd_grant *ret) {
 	uint32_t hash = hash_of(name), slot = lockd_slot_of(name);
-	bool was_granted = false;
 
 	for (const struct lockd__outcome *past = whole->outcomes; past < whole->outcomes + whole->n_outcomes; past++) {
 		if (past->status != LOCKD_OK || past->name != hash)
 			continue;
-		was_granted = true;
 		for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part)) {
 			const struct lockd__granted *grant = lockd__grants_find(&part->grants, slot, past->grant.token);
 
@@ -127,8 +125,7 @@ void lockd__session_find_grant(struct lockd_session *whole, const char *name, st
 			return;
 		}
 	}
-	if (was_granted)
-		lockd__hold_find_grant(whole, name, ret);
+	lockd__hold_find_grant(whole, name, ret);
 }
 
 /* ---- The lease -------------------------------------------------------------------------------------------------- */

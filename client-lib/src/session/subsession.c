@@ -50,22 +50,26 @@ static void end_entrust(struct lockd__request *request, enum lockd_status status
 		lockd__requests_resume(part);
 }
 
-void lockd__subsession_open(struct lockd_session *part, struct lockd__request *open) {
-	struct lockd__request *entrust = NULL;
+bool lockd__subsession_entrust(struct lockd_session *part) {
+	struct lockd__request *entrust = lockd__request_new(part->client, part, LOCKD__COMMAND, NULL, NULL);
 
-	if (part->whole->entrust.body)
-		entrust = lockd__request_new(part->client, part, LOCKD__COMMAND, NULL, NULL);
-	lockd__request_submit(part->client, open);
 	if (!entrust)
-		return;
+		return false;
 	entrust->command = lockd__command_entrust_copy(&part->whole->entrust);
 	if (!entrust->command.body) {
 		lockd__request_free(entrust);
-		return;
+		return false;
 	}
 	entrust->on_end = end_entrust;
 	part->entrusting = entrust;
 	lockd__request_submit(part->client, entrust);
+	return true;
+}
+
+void lockd__subsession_open(struct lockd_session *part, struct lockd__request *open) {
+	lockd__request_submit(part->client, open);
+	if (part->whole->entrust.body)
+		(void)lockd__subsession_entrust(part);
 }
 
 /* Creates a sub-session and submits its OPEN. `command`, if not empty, replaces the request body. `waiter` may be

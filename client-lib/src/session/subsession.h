@@ -17,6 +17,8 @@ struct lockd_session *lockd__part_holding(struct lockd_session *whole, const cha
 struct lockd_session *lockd__subsession_new(struct lockd_session *whole, uint32_t group);
 /* Submits the OPEN request, followed by the session's handover secret if it has one. */
 void lockd__subsession_open(struct lockd_session *part, struct lockd__request *open);
+/* Submits the session's handover secret to the sub-session. Returns false if out of memory. */
+bool lockd__subsession_entrust(struct lockd_session *part);
 /* Opens a sub-session in `group` with an Inherit command, which it frees. Blocks until the cluster replies. */
 enum lockd_status lockd__subsession_inherit(struct lockd_session *whole, uint32_t group, struct lockd__command command,
 					    int64_t deadline_us);

@@ -203,8 +203,8 @@ static int multi_lock_status(struct state *state, const Command__Take *take) {
 	return state->tables[STATE_SEAT].n_rows < state->config.seats_max ? status : GROUP_LIMIT(state, "waiters");
 }
 
-/* Recalls the cached locks that made a try-lock of several names fail, unless something else is in its way too. This
- * changes no state. The client then repeats its request with a short wait. */
+/* Recalls the cached locks that made a try-lock of several names fail, unless another holder is in its way too. This
+ * changes no state. The client then repeats its request with a short wait, and learns of a cooldown that way. */
 static bool multi_lock_recall_cached(struct state *state, const Command__Take *take) {
 	const struct grant *cached[LIMIT_NAMES_MAX];
 	size_t n = 0;
@@ -215,7 +215,8 @@ static bool multi_lock_recall_cached(struct state *state, const Command__Take *t
 
 		if (lock && lock_is_kept(lock))
 			cached[n++] = lock_leader(lock);
-		else if (lock && (lock->n_waiting > 0 || !lock_fits(lock, part.permits, part.of)))
+		else if (lock && !(lock->crowded && lock->crowd.rest) &&
+			 (lock->n_waiting > 0 || !lock_fits(lock, part.permits, part.of)))
 			return false;
 	}
 	for (size_t i = 0; i < n; i++)

@@ -76,12 +76,16 @@ bool direct_release(struct claim *claim, lockd_grant_fn *done, lockd_grant_fn *f
 	const char *name = claim->session->program->library->names[lock];
 	struct lockd_hold *hold = claim->hold;
 	struct lockd_direct call;
+	int used;
 
 	if (!draw_call(claim, &call))
 		return false;
 	call.done = done;
-	if (!(hold ? lockd_direct_hold_release(&hold, &call)
-		   : lockd_direct_release(claim->session->handle, name, claim->tokens[lock], &call)))
+	claim->session->n_delayed += call.unlock != NULL;
+	used = hold ? lockd_direct_hold_release(&hold, &call)
+		    : lockd_direct_release(claim->session->handle, name, claim->tokens[lock], &call);
+	claim->session->n_delayed -= call.unlock != NULL;
+	if (!used)
 		return false;
 	finish(claim, &call, finished);
 	return true;

@@ -70,9 +70,9 @@ void hold_checker_refused(const struct claim *claim, enum lockd_status status, u
 			continue;
 		if (token && may_have_token(other, lock, token))
 			return;
-		if (!token && status == LOCKD_HELD && other->plain && other->state == CLAIM_HELD &&
-		    other->release_at < claim->begun && !checker_is_revoked(other) && checker_is_valid(session) &&
-		    session->program->library->steps - other->first_step < RECENT_STEPS)
+		if (!token && status == LOCKD_HELD && other->state == CLAIM_HELD && !other->lost &&
+		    !(other->released >> lock & 1) && other->release_at < claim->begun && !checker_is_revoked(other) &&
+		    checker_is_valid(session) && session->program->library->steps - other->first_step < RECENT_STEPS)
 			verdict_fail(VERDICT_SAFETY, "P16 own-grant-omitted",
 				     "s%u holds lock-%u, and HELD has no token", session->number, lock);
 	}
@@ -134,7 +134,8 @@ void library_note_detach(struct sim *sim, const struct model_session *detached) 
 	while (session && session->client_hash != detached->client_hash)
 		session = LIST_NEXT(session, link);
 	/* After the end of its lease, a migrated session cannot send releases. */
-	if (!session || !session->detaches || (detached->guest.is && sim->now >= session->valid_until))
+	if (!session || !session->detaches ||
+	    (detached->guest.is && (sim->now >= session->valid_until || session->ended_by_order)))
 		return;
 	sim->totals.library_detaches++;
 	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)

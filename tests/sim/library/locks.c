@@ -87,7 +87,9 @@ static void on_hold_recall(void *user, struct lockd_hold *hold, enum lockd_recal
 	if (claim->session->closed || (claim->session->handle && (claim->hold != hold || claim->state == CLAIM_ENDED)))
 		verdict_fail(VERDICT_SAFETY, "P16 callback-after-release",
 			     "s%u gets a recall of a hold that it does not have", claim->session->number);
+	claim->in_callback = true;
 	react_to_recall(claim, recall);
+	claim->in_callback = false;
 }
 
 /* The callback can overtake the return of a blocking acquire, and follow a release. */
@@ -428,7 +430,7 @@ static void work(struct program *program) {
 		releases_release(claim, true);
 		if (claim->nowait_number && claim->session->handle && program_is_working(program))
 			follow_release(claim);
-		else if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim))
+		else if (program_chance(program, claim->cached ? 60 : 10) && claim->locks == 1U << first_lock(claim))
 			use_again(claim);
 		else
 			releases_repeat(claim);

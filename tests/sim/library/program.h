@@ -40,8 +40,10 @@ struct program_session {
 	bool established;                /* it has had half its TTL left outside a disturbance, so P17 applies to it */
 	bool ended_by_order;             /* it may have lost all its locks at once */
 	uint64_t overdue[SIM_LOCKS_MAX]; /* the token of its latest grant that has reached a max-hold period */
-	uint32_t linger_ms;              /* lockd_session_entrust() has returned OK; otherwise 0 */
+	uint32_t linger_ms;              /* lockd_session_entrust() has returned OK or DEADLINE; otherwise 0 */
+	bool entrust_in_doubt;           /* it has returned DEADLINE, so only a confirmed detach reserves the locks */
 	bool of_run;                     /* it stands for all sessions of a thread in lockd_run(), and has no handle */
+	uint32_t n_delayed;              /* its releases whose call may not have reached the library's records yet */
 	bool detaches, detached;         /* lockd_session_detach() has been called; it has returned OK */
 	uint64_t taken[SIM_LOCKS_MAX];   /* the token of the latest cached lock that it released after LOCKD_TAKEN */
 	/* The latest step that released the lock by name from a shared hold of several locks. */
@@ -61,8 +63,9 @@ struct claim {
 	uint32_t released;    /* of them, those that the program has released by name while it keeps the hold */
 	uint32_t permits, of; /* 0 of 0: exclusive */
 	bool plain, cached, asynchronous, max_hold, inherited;
-	bool lost;      /* the signal has reported that the release of another hold has ended this one */
-	bool passed_on; /* it was held when its session was closed */
+	bool lost;        /* the signal has reported that the release of another hold has ended this one */
+	bool in_callback; /* its recall callback is running, and a release waits for that */
+	bool passed_on;   /* it was held when its session was closed */
 	/* Values of library->steps: when the acquire began, and when the program had given each lock up (0: not yet). */
 	uint64_t first_step, last_steps[SIM_LOCKS_MAX];
 	int wait_ms;

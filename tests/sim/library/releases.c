@@ -86,14 +86,16 @@ void releases_release_all(struct claim *claim, bool may_block) {
 	struct program *program = program_of(claim);
 	uint32_t cooldown_ms = program_chance(program, 5) ? program_draw(program, 1, 500) : 0;
 	uint32_t way = program_draw(program, may_block ? 0 : 6, 9);
+	bool is_delayed = claim->in_callback;
 
 	TRACE("p%u s%u releases locks %x", program->process.id, claim->session->number, claim->locks);
 	hold_checker_releasing(claim);
 	claim_set_state(claim, CLAIM_RELEASING);
+	claim->session->n_delayed += is_delayed;
 	if (claim->hold && program->library->sim->plan.nowait && program_chance(program, 75)) {
 		release_nowait(claim, may_block);
 	} else if (may_block && direct_release(claim, on_released, finish_release)) {
-		return;
+		TRACE("p%u has made a direct call", program->process.id);
 	} else if (!claim->hold) {
 		release_plain(claim, may_block);
 	} else if (way < 6) {
@@ -106,6 +108,7 @@ void releases_release_all(struct claim *claim, bool may_block) {
 		checker_status(program, "release",
 			       lockd_hold_release_async_with(claim->hold, cooldown_ms, on_released, claim), 0);
 	}
+	claim->session->n_delayed -= is_delayed;
 }
 
 /* ---- One lock of a hold ----------------------------------------------------------------------------------------- */
@@ -199,10 +202,12 @@ static void release_by_name(struct claim *claim, bool may_block) {
 	(void)poll_downgrades(session, lock, true);
 }
 
+/* A release by name could pick the hold that another thread is about to release. */
 void releases_release(struct claim *claim, bool may_block) {
 	uint32_t percent = claim->locks & (claim->locks - 1) ? 50 : 15;
 
-	if (claim->hold && claim_locks(claim) && !claim->lost && program_chance(program_of(claim), percent))
+	if (claim->hold && claim_locks(claim) && !claim->lost && claim->session->n_delayed == 0 &&
+	    program_chance(program_of(claim), percent))
 		release_by_name(claim, may_block);
 	else
 		releases_release_all(claim, may_block);
@@ -225,7 +230,7 @@ void releases_repeat(const struct claim *released) {
 	struct program_session *session = released->session;
 	uint32_t lock = draw_lock(released, released->locks);
 
-	if (released->state != CLAIM_ENDED || !session->handle || !is_stale(released, lock) ||
+	if (released->state != CLAIM_ENDED || !session->handle || session->n_delayed > 0 || !is_stale(released, lock) ||
 	    !program_chance(session->program, 15))
 		return;
 	checker_session_status(session, "repeated release",

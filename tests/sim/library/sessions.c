@@ -208,8 +208,9 @@ static void entrust(struct program_session *session) {
 		lockd_session_entrust(session->handle, SECRET, linger_ms, program_draw_timeout_ms(session->program));
 
 	checker_session_status(session, "entrust", status, STATUS_NO_REPLY);
-	if (status == LOCKD_OK)
+	if (status == LOCKD_OK || status == LOCKD_DEADLINE)
 		session->linger_ms = linger_ms;
+	session->entrust_in_doubt = status == LOCKD_DEADLINE;
 }
 
 /* ---- Closing ---------------------------------------------------------------------------------------------------- */

@@ -15,6 +15,7 @@ static struct replica replica;
 static state_session_id holder, rival;
 static uint64_t rival_sequence;
 static Client__Request__BodyCase refused; /* the leader answers requests of this kind with BUSY */
+static bool has_waiter_quota;             /* it answers a Take that would wait for "b" with LIMIT */
 static struct lockd_client *client;
 static struct lockd_session *session;
 static char reserved[HELD_MAX + 1]; /* the first letters of the locks that a DETACH has found, or "-" before it */
@@ -54,7 +55,7 @@ static bool translate(const Client__Request *request, struct script *ret) {
 		ret->body.release.name = request->release->name;
 		return true;
 	case CLIENT__REQUEST__BODY_GIVE:
-		script_give(ret, holder, request->sequence, request->give->target, 0);
+		script_give(ret, holder, request->sequence, request->give->target, request->give->rest_ms);
 		return true;
 	case CLIENT__REQUEST__BODY_CANCEL:
 		script_cancel(ret, holder, request->sequence, request->cancel->target);
@@ -76,6 +77,9 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 
 	if (request->body_case == refused) {
 		reply->status = LOCKD_BUSY;
+	} else if (has_waiter_quota && request->body_case == CLIENT__REQUEST__BODY_TAKE && request->take->wait_ms > 0 &&
+		   replica_holder(&replica, "b")) {
+		reply->status = LOCKD_LIMIT;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_ATTEND) {
 		reply->listed = true;
 		list_grants(1, UINT64_MAX, reply);
@@ -112,6 +116,15 @@ static int rival_share(const char *name) {
 	script_take(&script, rival, ++rival_sequence, 0);
 	script_part(&script, name, 1, STATE_OF_MANY);
 	return replica_request(&replica, &script);
+}
+
+static void rival_cache(const char *name) {
+	struct script script;
+
+	script_take(&script, rival, ++rival_sequence, 0);
+	script_part(&script, name, 0, 0);
+	script.body.take.keep = true;
+	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
 }
 
 static void rival_release(const char *name) {
@@ -152,6 +165,7 @@ static int start(void **unused) {
 	holder = replica_open(&replica, 1);
 	rival = replica_open(&replica, 2);
 	rival_sequence = 0;
+	has_waiter_quota = false;
 	memcpy(reserved, "-", sizeof "-");
 	refused = CLIENT__REQUEST__BODY__NOT_SET;
 	client = virtual_begin_direct(0);
@@ -228,14 +242,10 @@ static void test_hold__own_cached_lock_is_no_deadlock(void **unused) {
 static void test_hold__try_lock_of_two_names_waits_for_a_cached_lock(void **unused) {
 	const struct lockd_with with = {.size = sizeof with, .names = (const char *[]){"a", "b"}, .n_names = 2};
 	enum lockd_status status = LOCKD_QUEUED;
-	struct script script;
 
 	(void)unused;
 	for (int releases = 0; releases < 2; releases++) {
-		script_take(&script, rival, ++rival_sequence, 0);
-		script_part(&script, "b", 0, 0);
-		script.body.take.keep = true;
-		assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+		rival_cache("b");
 		assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
 		virtual_run(client, TIMEOUT_MS);
 		if (!releases)
@@ -268,6 +278,36 @@ static void test_hold__leaves_the_cache_after_a_lost_revocation(void **unused) {
 	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
 	reconnect();
 	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_HELD);
+}
+
+/* The second request, which may wait, meets the quota of waiters. */
+static void test_hold__try_lock_of_two_names_polls_without_a_place_in_the_queue(void **unused) {
+	const struct lockd_with with = {.size = sizeof with, .names = (const char *[]){"a", "b"}, .n_names = 2};
+	enum lockd_status status = LOCKD_QUEUED;
+
+	(void)unused;
+	rival_cache("b");
+	has_waiter_quota = true;
+	assert_int_equal(lockd_acquire_with(session, &with, RETRY_MS, &(struct lockd_hold *){NULL}), LOCKD_HELD);
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	virtual_run(client, 20);
+	rival_release("b");
+	virtual_run(client, RETRY_MS);
+	assert_int_equal(status, LOCKD_OK);
+}
+
+static void test_hold__try_lock_of_two_names_reports_a_cooldown_behind_a_cached_lock(void **unused) {
+	const struct lockd_with with = {.size = sizeof with, .names = (const char *[]){"a", "b"}, .n_names = 2};
+	enum lockd_status status = LOCKD_QUEUED;
+
+	(void)unused;
+	assert_int_equal(lockd_hold_release(acquire("b", NULL, 0), TTL_MS, TIMEOUT_MS), LOCKD_OK);
+	rival_cache("a");
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	virtual_run(client, 20);
+	rival_release("a");
+	reconnect();
+	assert_int_equal(status, LOCKD_RESTING);
 }
 
 /* ---- Releases by token ---- */
@@ -436,6 +476,8 @@ static void test_hold__failed_acquire_reports_only_a_current_grant(void **unused
 	assert_int_equal(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_OK);
 	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
 	assert_int_equal(find_own_token("a"), 0);
+	hold = acquire("b", "c", 0);
+	assert_int_equal(find_own_token("c"), lockd_hold_token(hold, "c"));
 }
 
 /* ---- Detaching ---- */
@@ -503,6 +545,8 @@ int main(void) {
 		TEST(test_hold__try_lock_of_two_names_waits_for_a_cached_lock),
 		TEST(test_hold__is_not_cached_during_a_downgrade),
 		TEST(test_hold__leaves_the_cache_after_a_lost_revocation),
+		TEST(test_hold__try_lock_of_two_names_polls_without_a_place_in_the_queue),
+		TEST(test_hold__try_lock_of_two_names_reports_a_cooldown_behind_a_cached_lock),
 		TEST(test_hold__survives_a_release_with_the_token_of_an_earlier_use),
 		TEST(test_hold__keeps_its_value_against_the_token_of_an_earlier_use),
 		TEST(test_hold__survives_the_repeated_release_of_an_earlier_shared_hold),
