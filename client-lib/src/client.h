@@ -21,7 +21,7 @@
 #include "client-lib/src/session/subsession.h"
 #include "client-lib/src/rpc/request.h"
 #include "client-lib/src/session/session.h"
-#include "client-lib/src/session/wait_diagnosis.h"
+#include "client-lib/src/read/wait_diagnosis.h"
 #include "client-lib/src/read/watch.h"
 
 #include "api/arena.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/session/wait_diagnosis.h"
+#include "client-lib/src/read/wait_diagnosis.h"
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"

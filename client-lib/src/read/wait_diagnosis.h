@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Explains two waits of lockd_run() and lockd_lead() that may never end: for a lock that the thread already shares, and
  * for a semaphore whose holders use another size. */
-#ifndef CLIENT_LIB_SESSION_WAIT_DIAGNOSIS_H
-#define CLIENT_LIB_SESSION_WAIT_DIAGNOSIS_H
+#ifndef CLIENT_LIB_READ_WAIT_DIAGNOSIS_H
+#define CLIENT_LIB_READ_WAIT_DIAGNOSIS_H
 
 #include <bsd/sys/queue.h>
 #include <lockd/lockd.h>
