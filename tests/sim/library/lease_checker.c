@@ -341,7 +341,11 @@ void lease_checker_withdrawn(const struct lease_call *call) {
 /* ---- Calls that take effect at most once ------------------------------------------------------------------------ */
 
 uint64_t lease_checker_nonce_losses(const struct sim *sim) {
-	return sim->totals.restarts + sim->totals.clones + sim->totals.snapshots_installed;
+	uint64_t losses = sim->totals.clones + sim->totals.snapshots_installed;
+
+	for (uint32_t i = 0; i < sim->plan.nodes; i++)
+		losses += sim->hosts[i].boot;
+	return losses;
 }
 
 void lease_checker_resolve_doubt(struct lease_call *call) {
