@@ -52,6 +52,7 @@ struct plan {
 	sim_usec latency_min, latency_mean;
 	uint32_t loss_ppm, duplicate_ppm, reorder_ppm;
 	sim_usec reorder_delay;
+	uint32_t late_transfer_ppm; /* of the requests to take over leadership: they may outlast their transfer */
 
 	/* Disk. */
 	sim_usec save_min, save_mean;
@@ -102,6 +103,7 @@ struct plan {
 
 	/* Administration. */
 	sim_usec change_every;   /* of members */
+	bool sole_voter;         /* such a change may leave only one voter */
 	sim_usec transfer_every; /* of leadership, on request */
 	sim_usec backup_every;
 	sim_usec spare_after; /* as in node_config; 0: no learner is marked as a spare */

@@ -93,6 +93,8 @@ const struct plan_switch switches[] = {
 	SWITCH(duplicate_ppm, SWITCH_FAULT, LEVELS_ALL, 30, 10000, 300000, NULL),
 	FAULT(loss_ppm, 60, 2000, 300000, NULL),
 	FAULT(reorder_ppm, 40, 10000, 300000, NULL),
+	FAULT(late_transfer_ppm, 15, 700000, 1000000, "transfer_every"),
+	FAULT(sole_voter, 15, 1, 1, "change_every"),
 	FAULT(stall_ppm, 40, 1000, 20000, NULL),
 	FAULT(checkpoint_failure_ppm, 40, 200000, 200000, NULL),
 	FAULT(pending_requests, 15, 2, 8, NULL),

@@ -421,6 +421,7 @@ static void commit_entry(struct sim *sim, uint32_t node, raft_index index, raft_
 		return;
 	place->committed = term;
 	place->committed_term = node_term;
+	place->committed_at = sim->now;
 	sim->totals.entries++;
 	if (sim->checker_raft.commit < index)
 		sim->checker_raft.commit = index;
@@ -723,6 +724,8 @@ uint32_t checker_raft_frame(struct sim *sim, uint32_t node, const struct node_pe
 		check_removed(sim, node, message->term);
 		note_transfer(&sim->checker_raft, message);
 		check_vote(sim, node, disk, message);
+		if (message->flags & RAFT_FLAG_TRANSFER)
+			checker_lease_transfer(sim, node, message->index, message->index_term);
 		break;
 	case RAFT_PREVOTE: check_not_beyond(node, message, message->index <= disk_last(disk), "the log"); break;
 	case RAFT_VOTE_REPLY: check_vote_reply(sim, node, disk, message); break;

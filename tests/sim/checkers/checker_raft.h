@@ -25,6 +25,7 @@ struct checker_place {
 	size_t n, size;
 	raft_term committed;      /* 0: not yet */
 	raft_term committed_term; /* term of the node that was first to know */
+	sim_usec committed_at;
 	bool hashed;
 	struct state_hash hash; /* of the state behind it */
 };

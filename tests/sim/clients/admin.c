@@ -90,6 +90,10 @@ static void wish_exchange(struct sim *sim, uint32_t n) {
 	}
 }
 
+static bool can_spare_voter(const struct sim *sim) {
+	return count_voters(sim) > (sim->plan.sole_voter ? 1 : VOTERS_MIN);
+}
+
 static void wish_addition(struct sim *sim) {
 	bool voter = count_voters(sim) < VOTERS_MAX && prng_chance(prng_of(sim), 600000);
 	wish(sim, pick(sim, 0), voter ? CLIENT__MEMBER_CHANGE__KIND__VOTER : CLIENT__MEMBER_CHANGE__KIND__LEARNER);
@@ -108,9 +112,9 @@ static void wish_removal(struct sim *sim) {
 
 	if (learner && prng_chance(prng_of(sim), 400000))
 		wish(sim, learner, CLIENT__MEMBER_CHANGE__KIND__ABSENT);
-	else if (count_voters(sim) > VOTERS_MIN && leader && prng_chance(prng_of(sim), 400000))
+	else if (can_spare_voter(sim) && leader && prng_chance(prng_of(sim), 400000))
 		wish(sim, leader, CLIENT__MEMBER_CHANGE__KIND__ABSENT);
-	else if (count_voters(sim) > VOTERS_MIN)
+	else if (can_spare_voter(sim))
 		wish(sim, pick(sim, RAFT_ROLE_VOTER), CLIENT__MEMBER_CHANGE__KIND__ABSENT);
 }
 
@@ -119,7 +123,7 @@ static void wish_rank(struct sim *sim) {
 
 	if (learner && count_voters(sim) < VOTERS_MAX && prng_chance(prng_of(sim), 600000))
 		wish(sim, learner, CLIENT__MEMBER_CHANGE__KIND__VOTER);
-	else if (count_voters(sim) > VOTERS_MIN)
+	else if (can_spare_voter(sim))
 		wish(sim, pick(sim, RAFT_ROLE_VOTER), CLIENT__MEMBER_CHANGE__KIND__LEARNER);
 }
 

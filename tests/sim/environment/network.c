@@ -69,6 +69,20 @@ static sim_usec queueing(struct sim *sim, struct link *link, size_t n) {
 	return link->busy_until - sim->now;
 }
 
+static const Peer__Message *unpack(struct sim *sim, const struct node_peer_frame *frame) {
+	struct arena *arena = &sim->model_arena;
+
+	if (frame->type != FRAME_PEER_MESSAGE || arena_reset(arena, frame->body_bytes) < 0)
+		return NULL;
+	return network_unwrap(arena, peer__message__unpack(&arena->allocator, frame->body_bytes, frame->body));
+}
+
+static bool is_late_transfer(struct sim *sim, const struct node_peer_frame *frame) {
+	const Peer__Message *message = sim->plan.late_transfer_ppm ? unpack(sim, frame) : NULL;
+
+	return message && message->type == RAFT_TIMEOUT_NOW && chance(sim, sim->plan.late_transfer_ppm);
+}
+
 static void send_packet(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, uint32_t of_leader) {
 	uint32_t to = frame->peer;
 	size_t n = frame->body_bytes;
@@ -89,6 +103,8 @@ static void send_packet(struct sim *sim, uint32_t from, const struct node_peer_f
 		delay += prng_range(&sim->network.prng, 0, sim->plan.reorder_delay);
 		sim->totals.reorders++;
 	}
+	if (is_late_transfer(sim, frame))
+		delay += prng_range(&sim->network.prng, sim->plan.timing.election_min, sim->plan.timing.election_max);
 	queue_push(&sim->queue, sim->now + delay, packet_arrives, packet);
 }
 
@@ -101,12 +117,8 @@ const Peer__Message *network_unwrap(struct arena *arena, const Peer__Message *me
 }
 
 static bool is_silenced(struct sim *sim, const struct node_peer_frame *frame) {
-	struct arena *arena = &sim->model_arena;
+	const Peer__Message *message = sim->network.silenced ? unpack(sim, frame) : NULL;
 
-	if (!sim->network.silenced || frame->type != FRAME_PEER_MESSAGE || arena_reset(arena, frame->body_bytes) < 0)
-		return false;
-	const Peer__Message *message =
-		network_unwrap(arena, peer__message__unpack(&arena->allocator, frame->body_bytes, frame->body));
 	return message && message->group == sim->network.silenced;
 }
 
