@@ -134,6 +134,10 @@ static void compare_sessions(const struct sim *sim, uint32_t node, const struct 
 			verdict_fail(VERDICT_SAFETY, "P5 guest-differs",
 				     "node %u, guest %" PRIx64 ": %u marks, an heir for %u ms; should be %u and %u", node,
 				     model->id, session.quarters, session.linger_ms, model->marks, model->linger_ms);
+		if (model->detached && session.quarters != model->marks)
+			verdict_fail(VERDICT_SAFETY, "P14 reservation-differs",
+				     "node %u, session %" PRIx64 ": %u marks, should be %u", node, model->id,
+				     session.quarters, model->marks);
 		if (model_is_lease(model) &&
 		    (session.ttl_ms != model->ttl_ms || (session.renewable && session.abandoned != model->abandoned) ||
 		     session.ttl_version != model->ttl_version))

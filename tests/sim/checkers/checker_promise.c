@@ -5,6 +5,7 @@
 #include "lockd/state/locks/timer.h"
 #include "tests/sim/checkers/node_timers.h"
 #include "tests/sim/reference_model/model_lease.h"
+#include "tests/sim/reference_model/model_lock.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
 
@@ -12,6 +13,7 @@
 #include <lockd/status.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
 	QUARTERS = 4,
@@ -33,22 +35,58 @@ static void expect_covered(const struct sim *sim, const char *violation, uint32_
 			     session->id, sim->group, (double)until / 1e6, node, (double)end / 1e6);
 }
 
+/* Until a migrated session is looked up, its timer can be that of the import. */
+static bool may_have_import_timer(const struct model_session *session) {
+	return session->guest.is && !session->id_is_known;
+}
+
+void checker_promise_note(struct sim *sim) {
+	for (size_t i = 0; i < sim->model.n_sessions; i++) {
+		struct model_session *session = sim->model.sessions[i];
+
+		if (!session->was_barred || !session->live)
+			continue;
+		if (!model_is_barred(&sim->model, session)) {
+			session->barred_since = session->timer_until = 0;
+		} else if (session->barred_since == 0) {
+			session->barred_since = sim->now;
+			if (!may_have_import_timer(session))
+				session->timer_until = sim->now + shortest(sim, (uint64_t)session->ttl_ms * 1000);
+		}
+	}
+}
+
+static void check_timer_runs(const struct sim *sim, uint32_t node, const struct model_session *session, bool runs) {
+	bool needed = session->barred_since > 0 ? sim->model.version >= STATE_MACHINE_VERSION_CLOCK
+						: session->awaits_lookup && !session->was_barred;
+
+	if (needed && !runs)
+		verdict_fail(VERDICT_SAFETY, "P5 timer-missing", "session %" PRIx64 " is %s, and has no timer on n%u",
+			     session->id, session->barred_since > 0 ? "revoked" : "imported", node);
+	if (runs && session->barred_since == 0 && !may_have_import_timer(session))
+		verdict_fail(VERDICT_SAFETY, "P4 timer-not-stopped",
+			     "session %" PRIx64 " can be renewed, but has a timer on n%u", session->id, node);
+}
+
 /* A new leader grants what the marks and the replicated timer leave of the TTL. */
 static void check_replica(struct sim *sim, uint32_t node, const struct model_session *model) {
 	const struct host *host = sim_host(sim, node);
 	struct state_session session;
 
-	if (model->promised_until <= sim->now || !model->live || model->detached ||
+	if (!model->live || model->detached ||
 	    !state_get_session(node_state(host->node, sim->group), model->id, &session))
 		return;
+	check_timer_runs(sim, node, model, state_timer_is_running(session.timer));
 	uint64_t left_us = (uint64_t)session.ttl_ms * 1000 / QUARTERS * (QUARTERS - session.quarters);
 	if (state_timer_is_running(session.timer)) {
 		uint64_t clock_us = node_timers_group_clock(host->node, sim->group, host_clocks(host, sim->now).mono);
 		uint64_t timer_us = state_timer_left_us(session.timer, clock_us);
 
+		expect_covered(sim, "P4 timer-ends-early", node, model, model->timer_until, timer_us);
 		left_us = timer_us < left_us ? timer_us : left_us;
 	}
-	expect_covered(sim, "P4 promise-not-replicated", node, model, model->promised_until, left_us);
+	expect_covered(sim, "P4 promise-not-replicated", node, model, MAX(model->promised_until, model->keep_until),
+		       left_us);
 }
 
 void checker_promise_replica(struct sim *sim, uint32_t node) {
@@ -66,6 +104,9 @@ static void promise(struct sim *sim, uint32_t node, struct model_session *sessio
 		verdict_fail(VERDICT_SAFETY, "P4 kept-yet-expired",
 			     "session %" PRIx64 " expired at %.6f, and a request sent at %.6f is acknowledged",
 			     session->id, (double)session->ended_at / 1e6, (double)sent / 1e6);
+	if (session->detached && session->ended_at < sent)
+		verdict_fail(VERDICT_SAFETY, "P4 kept-yet-detached",
+			     "session %" PRIx64 " can be inherited, and a later request is acknowledged", session->id);
 	if (node_timers_lease_left(sim_host(sim, node)->node, sim->group, session->id, &left_us))
 		expect_covered(sim, "P4 promise-without-timer", node, session, until, left_us);
 	session->id_is_known = true;
@@ -89,6 +130,9 @@ static struct model_session *find_session(const struct sim *sim, uint64_t id) {
 }
 
 static void renew(struct sim *sim, uint32_t node, struct model_session *session, sim_usec sent) {
+	if (session->barred_since > 0 && session->barred_since < sent)
+		verdict_fail(VERDICT_SAFETY, "P5 kept-yet-revoked",
+			     "session %" PRIx64 " is revoked, and a later request renews it", session->id);
 	promise(sim, node, session, sent, session->ttl_ms);
 	if (session->renewal_sent < sent)
 		session->renewal_sent = sent;
@@ -113,12 +157,20 @@ static void check_keep_alive(struct sim *sim, uint32_t node, const struct promis
 static void check_lease(struct sim *sim, uint32_t node, const struct promise_request *asked,
 			const Client__Reply *reply) {
 	const Command__Lease *lease = asked->request->lease;
+	const struct model_lock *lock = &sim->model.locks[model_lock_of(lease->name.data, lease->name.len)];
 	struct model_session *session = model_lease_holder(
-		&sim->model.locks[model_lock_of(lease->name.data, lease->name.len)], reply->held[0]->token,
-		lease->nonce.len > 0 ? lease->nonce : asked->request->lease_holder);
+		lock, reply->held[0]->token, lease->nonce.len > 0 ? lease->nonce : asked->request->lease_holder);
 
-	if (session && session->ttl_version == reply->ttl_version)
-		promise(sim, node, session, asked->sent, reply->ttl_ms);
+	if (!session || session->ttl_version != reply->ttl_version)
+		return;
+	/* Only the call that acquired an exclusive lease can have revealed its token. A call that has abandoned the
+	 * lease since its request does not read the reply. */
+	if (session->call > 0 && session->call != asked->request->call && session->abandoned_at < asked->sent &&
+	    (lease->nonce.len > 0 || model_grant_of(lock, session, 1)->terms.of == UINT32_MAX))
+		verdict_fail(VERDICT_SAFETY, "P4 promised-yet-abandonable",
+			     "lease %" PRIx64 " is promised to one call, and another can still abandon it",
+			     session->id);
+	promise(sim, node, session, asked->sent, reply->ttl_ms);
 }
 
 static void check_reply(struct sim *sim, uint32_t node, const struct promise_request *asked,

@@ -4,6 +4,7 @@
 #include "api/client.pb-c.h"
 #include "api/frame.h"
 #include "lockd/state/state.h"
+#include "tests/sim/library/deadline_checker.h"
 #include "tests/sim/reference_model/model_lock.h"
 #include "tests/sim/reference_model/model_lease.h"
 #include "tests/sim/sim.h"
@@ -179,6 +180,7 @@ static void look_at_group(struct sim *sim, uint32_t unused) {
 static void look(struct sim *sim, void *item) {
 	(void)item;
 	groups_each(sim, look_at_group, 0);
+	deadline_checker_look(sim);
 	queue_push(&sim->queue, sim->now + LOOK_US, look, NULL);
 }
 
@@ -201,6 +203,7 @@ static void begin_anew(struct sim *sim, raft_term term, struct model_session *se
 	session->silent_since = sim->checker_session.counted;
 	session->silent_marks = 0;
 	session->heard_in = term;
+	session->awaits_lookup = false;
 	session->was_heard_barred = false;
 }
 
@@ -257,4 +260,6 @@ void checker_session_opened(struct sim *sim, raft_term term, uint64_t id) {
 void checker_session_arrived(struct sim *sim, struct model_session *guest) {
 	begin_anew(sim, 0, guest);
 	guest->silent_marks = guest->marks;
+	guest->awaits_lookup = sim->model.version >= STATE_MACHINE_VERSION_CLOCK;
+	guest->timer_until = 0;
 }

@@ -16,6 +16,7 @@ enum { OPERATIONS_MAX = 5, KEEP_ALIVE_SESSIONS_MAX = 8 };
 struct race {
 	uint32_t group, lock;
 	uint64_t session;
+	enum { RACE_ANY, RACE_LOOKUP, RACE_REVOCATION } kind;
 };
 
 static uint64_t draw(struct sim *sim, uint64_t min, uint64_t max) {
@@ -90,6 +91,10 @@ static void keep_alive(struct sim *sim, const struct model_session *target) {
 		       (Client__Request){.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE, .keep_alive = &body});
 }
 
+static bool can_be_looked_up(const struct model_session *session) {
+	return session->guest.is && !model_is_lease(session);
+}
+
 /* Repeats the lookup of a migrated session. */
 static void look_up(struct sim *sim, const struct race *race, struct model_session *target) {
 	Command__Guest guest = COMMAND__GUEST__INIT;
@@ -105,6 +110,19 @@ static void look_up(struct sim *sim, const struct race *race, struct model_sessi
 		       (Client__Request){.stay = sim->model.locks[race->lock].place.stay,
 					 .body_case = CLIENT__REQUEST__BODY_OPEN,
 					 .open = &body});
+}
+
+/* Repeats the request of a successor whose reply was lost. Without the secret, it only finds a session by nonce. */
+static void repeat_inherit(struct sim *sim, struct model_session *target) {
+	Command__Inherit body = COMMAND__INHERIT__INIT;
+	Command__Open open = COMMAND__OPEN__INIT;
+
+	open.nonce = body.secret = (ProtobufCBinaryData){sizeof target->nonce, target->nonce};
+	open.ttl_ms = target->ttl_ms;
+	body.open = &open;
+	body.from = target->id;
+	send_to_leader(sim, sim->group,
+		       (Client__Request){.body_case = CLIENT__REQUEST__BODY_INHERIT, .inherit = &body});
 }
 
 static void revoke(struct sim *sim, const struct race *race, Command__Order__Kind kind) {
@@ -166,8 +184,12 @@ static void operate(struct sim *sim, void *item) {
 	uint64_t choice = draw(sim, 0, 99);
 
 	sim->totals.race_operations++;
-	if (choice < 12 && target->guest.is && !model_is_lease(target))
+	if (race->kind == RACE_REVOCATION)
+		revoke(sim, race, target->barred_since ? COMMAND__ORDER__KIND__BREAK : COMMAND__ORDER__KIND__SEIZE);
+	else if (race->kind == RACE_LOOKUP || (choice < 12 && can_be_looked_up(target)))
 		look_up(sim, race, target);
+	else if (choice < 8 && !target->guest.is)
+		repeat_inherit(sim, target);
 	else if (choice < 35 && can_be_kept_alive(target))
 		keep_alive(sim, target);
 	else if (choice < 58)
@@ -206,7 +228,12 @@ static void consider(struct sim *sim, uint64_t id) {
 	    !prng_chance(&races->prng, sim->plan.race_ppm))
 		return;
 	TRACE("race around session %" PRIx64 " of group %u and lock-%u", id, race.group, race.lock);
-	for (uint64_t n = draw(sim, 1, OPERATIONS_MAX); n > 0; n--) {
+	/* A revocation begins or ends between two lookups. Chance would rarely produce that sequence. */
+	bool alternates = can_be_looked_up(session) && session->marks > 0 && draw(sim, 0, 1);
+
+	for (uint64_t n = alternates ? 3 : draw(sim, 1, OPERATIONS_MAX); n > 0; n--) {
+		if (alternates)
+			race.kind = n % 2 ? RACE_LOOKUP : RACE_REVOCATION;
 		at += draw(sim, 0, 1) ? draw(sim, 1, commit_time(&sim->plan)) : 0;
 		queue_push(&sim->queue, at, operate, memory_copy(&race, sizeof race));
 	}
@@ -246,13 +273,22 @@ void races_see_request(struct sim *sim, const void *body, size_t n) {
 	client__request__free_unpacked(request, NULL);
 }
 
+static void see_expiry(struct sim *sim, uint64_t id) {
+	struct model_session *session = model_find(&sim->model, id);
+
+	consider(sim, id);
+	if (session && session->linger_ms > 0 && !session->guest.is &&
+	    prng_chance(&sim->races.prng, sim->plan.race_ppm))
+		repeat_inherit(sim, session);
+}
+
 static void see_command(struct sim *sim, const Command__Command *command) {
 	if (command->body_case == COMMAND__COMMAND__BODY_LATE)
 		for (size_t i = 0; i < command->late->n_opened; i++)
 			consider(sim, command->late->opened[i]);
 	else if (command->body_case == COMMAND__COMMAND__BODY_EXPIRE)
 		for (size_t i = 0; i < command->expire->n_opened; i++)
-			consider(sim, command->expire->opened[i]);
+			see_expiry(sim, command->expire->opened[i]);
 	else if (command->body_case == COMMAND__COMMAND__BODY_ORDER)
 		consider_holders(sim, lock_named(command->order->name));
 	else if (command->body_case == COMMAND__COMMAND__BODY_MOVE)

@@ -29,6 +29,12 @@ static const struct model_grant *grant_of(const struct sim *sim, const struct na
 	return NULL;
 }
 
+const struct model_session *lease_checker_session(const struct sim *sim, const struct named_lease *lease) {
+	const struct model_grant *grant = grant_of(sim, lease);
+
+	return grant ? grant->session : NULL;
+}
+
 static bool holds_or_waits(const struct sim *sim, const struct named_lease *lease) {
 	const struct model_lock *lock = checker_model_lock(sim, lease->lock);
 

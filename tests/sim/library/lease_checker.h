@@ -14,12 +14,15 @@ struct lease_call {
 	struct named_lease *lease;
 	sim_usec begun;
 	bool done, keeps_alive;
+	uint64_t racing_version; /* not 0: the call is timed to meet a mark, and the lease had this version */
 	enum lockd_status status;
 	struct lockd_lease result;
 	uint64_t ttl_version; /* only an asynchronous call reports it */
 };
 
 void lease_checker_start(struct sim *sim);
+/* Returns the lease in the model, or NULL if it does not hold its lock. */
+const struct model_session *lease_checker_session(const struct sim *sim, const struct named_lease *lease);
 
 /* Call before sending an update with this TTL. The caller adopts the earlier deadline. */
 void lease_checker_shorten(const struct lease_call *call, uint32_t ttl_ms);

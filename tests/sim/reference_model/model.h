@@ -78,6 +78,7 @@ struct model_session {
 	bool undelivered; /* a lease by name whose caller has not been told of a grant */
 	bool abandoned;   /* of a lease by name: as in record.Session, like the next two */
 	uint64_t ttl_version, call;
+	sim_usec abandoned_at; /* most recently */
 	bool updated;
 	bool was_unclaimed; /* when checker_session last looked */
 	bool found_twice;   /* two acquire calls may have reported the grant of a lease by name */
@@ -101,6 +102,9 @@ struct model_session {
 	bool was_anonymous;
 	bool detached, evicted, ended_by_order;
 	bool was_barred; /* its keep-alives were to be refused once */
+	sim_usec barred_since; /* they have been refused since then; 0: they are not */
+	sim_usec timer_until;  /* the timer of the current revocation must not end sooner */
+	bool awaits_lookup;    /* it was imported with a timer, and nothing has renewed it since */
 	bool evict_ordered, end_ordered; /* in group 1: for its sub-sessions too */
 	uint8_t heir[32];      /* digest of the secret of whom it is entrusted to … */
 	uint32_t linger_ms;    /* … 0: nobody */
