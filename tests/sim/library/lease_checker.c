@@ -29,6 +29,12 @@ static const struct model_grant *grant_of(const struct sim *sim, const struct na
 	return NULL;
 }
 
+const struct model_session *lease_checker_session(const struct sim *sim, const struct named_lease *lease) {
+	const struct model_grant *grant = grant_of(sim, lease);
+
+	return grant ? grant->session : NULL;
+}
+
 static bool holds_or_waits(const struct sim *sim, const struct named_lease *lease) {
 	const struct model_lock *lock = checker_model_lock(sim, lease->lock);
 
@@ -341,7 +347,11 @@ void lease_checker_withdrawn(const struct lease_call *call) {
 /* ---- Calls that take effect at most once ------------------------------------------------------------------------ */
 
 uint64_t lease_checker_nonce_losses(const struct sim *sim) {
-	return sim->totals.restarts + sim->totals.clones + sim->totals.snapshots_installed;
+	uint64_t losses = sim->totals.clones + sim->totals.snapshots_installed;
+
+	for (uint32_t i = 0; i < sim->plan.nodes; i++)
+		losses += sim->hosts[i].boot;
+	return losses;
 }
 
 void lease_checker_resolve_doubt(struct lease_call *call) {
