@@ -238,8 +238,10 @@ void checker_session_event(struct sim *sim, uint32_t leader, const struct node_e
 	    arena_reset(arena, event->body_bytes) < 0)
 		return;
 	const Client__Request *request = client__request__unpack(&arena->allocator, event->body_bytes, event->body);
+	/* A change of the TTL restarts the timer when it is admitted, even if it is then refused. */
 	if (request && request->body_case == CLIENT__REQUEST__BODY_LEASE &&
-	    request->lease->action == COMMAND__LEASE__ACTION__RENEW && request->lease->ttl_version == 0)
+	    request->lease->action == COMMAND__LEASE__ACTION__RENEW &&
+	    (request->lease->ttl_version == 0 || request->lease->ttl_ms > 0))
 		heard_lease(sim, host_term(sim_host(sim, leader)), request);
 	if (!request || request->body_case != CLIENT__REQUEST__BODY_KEEP_ALIVE ||
 	    request->keep_alive->group != sim->group)

@@ -27,7 +27,7 @@ void deadline_checker_look(const struct sim *sim) {
 	TAILQ_FOREACH (claim, &sim->library->live, live) {
 		if (claim->state != CLAIM_HELD || !checker_is_valid(claim->session))
 			continue;
-		FOR_EACH_LOCK(lock, claim->locks)
+		FOR_EACH_LOCK(lock, claim_locks(claim))
 		check_deadline(sim, claim, lock);
 	}
 }

@@ -416,6 +416,15 @@ static struct claim *pick(struct program *program, bool (*matches)(const struct 
 	return picked;
 }
 
+/* The cluster can confuse the grants of a session's shared holds, if their releases are in flight together. */
+static void release_neighbours(const struct claim *shared) {
+	struct claim *claim;
+
+	LIST_FOREACH (claim, &shared->session->claims, in_session)
+		if (is_usable(claim) && (claim->locks & shared->locks) && program_chance(program_of(claim), 50))
+			releases_release(claim, false);
+}
+
 static void work(struct program *program) {
 	struct program_session *session = program->sessions[program_draw(program, 0, program->n_sessions - 1)];
 	struct claim *claim;
@@ -427,6 +436,10 @@ static void work(struct program *program) {
 	} else if (program_chance(program, 20) && (claim = pick(program, is_usable, NULL))) {
 		values_change(claim);
 	} else if (program_chance(program, 80) && (claim = pick(program, is_due, NULL))) {
+		if (claim->of == UINT32_MAX && program_chance(program, 30)) {
+			release_neighbours(claim);
+			return;
+		}
 		releases_release(claim, true);
 		if (claim->nowait_number && claim->session->handle && program_is_working(program))
 			follow_release(claim);

@@ -92,6 +92,16 @@ static Client__Request__BodyCase kind_of(const struct frame *frame) {
 	return kind;
 }
 
+/* A request that is refused and repeated runs after the session's later ones. */
+static bool is_reordered(struct process *process, Client__Request__BodyCase kind) {
+	const struct sim *sim = process->sim;
+
+	return sim->plan.busy_workers && sim->plan.level == LEVEL_UNRESTRICTED && !sim->healed &&
+	       (kind == CLIENT__REQUEST__BODY_TAKE || kind == CLIENT__REQUEST__BODY_GIVE ||
+		kind == CLIENT__REQUEST__BODY_RELEASE || kind == CLIENT__REQUEST__BODY_CANCEL) &&
+	       prng_chance(&process->prng, 150000);
+}
+
 /* Imitates an overload. A node also rarely refuses a release and accepts the request behind it, so the socket does. */
 static bool refuse(struct lockd__socket *socket, const struct frame *frame) {
 	struct process *process = socket->process;
@@ -107,7 +117,7 @@ static bool refuse(struct lockd__socket *socket, const struct frame *frame) {
 	else if (sim->plan.nowait && sim->plan.level == LEVEL_UNRESTRICTED && !sim->healed &&
 		 kind_of(frame) == CLIENT__REQUEST__BODY_GIVE && prng_chance(&process->prng, 200000))
 		sim->totals.nowait_refusals++;
-	else
+	else if (!is_reordered(process, kind_of(frame)))
 		return false;
 	reply.status = LOCKD_BUSY;
 	socket_received(process, socket->id, FRAME_REPLY, frame->id, body, client__reply__pack(&reply, body));

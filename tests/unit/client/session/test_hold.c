@@ -457,6 +457,35 @@ static void test_hold__release_by_name_spares_a_hold_that_the_program_has_not_re
 	assert_excludes_rival(lockd_session_next_hold(session, NULL), "a");
 }
 
+/* The release of the older hold is delayed, so the token alone would select its grant. */
+static void test_hold__inherited_shared_hold_is_released_in_order(void **unused) {
+	Record__Terms shared = RECORD__TERMS__INIT;
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	struct lockd_hold *older;
+	struct script script;
+
+	(void)unused;
+	for (; session->window.next_sequence <= 2; session->window.next_sequence++) {
+		script_take(&script, holder, session->window.next_sequence, 0);
+		script_part(&script, "a", 1, STATE_OF_MANY);
+		script_part(&script, "b", 1, STATE_OF_MANY);
+		assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+	}
+	list_grants(1, UINT64_MAX, &reply);
+	shared.of = UINT32_MAX;
+	for (size_t i = 0; i < reply.n_held; i++)
+		reply.held[i]->terms = &shared;
+	assert_true(lockd__holds_inherit(session, &reply));
+
+	refused = CLIENT__REQUEST__BODY_GIVE;
+	older = lockd_session_next_hold(session, NULL);
+	assert_int_equal(lockd_hold_release(older, 0, TIMEOUT_MS), LOCKD_DEADLINE);
+	(void)lockd_release(session, "a", replica_token(&replica, "a"), TIMEOUT_MS);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	virtual_run(client, RETRY_MS);
+	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
+}
+
 /* ---- Failed acquires ---- */
 
 static uint64_t find_own_token(const char *name) {
@@ -556,6 +585,7 @@ int main(void) {
 		TEST(test_hold__is_not_granted_if_its_grant_overtakes_the_cancellation),
 		TEST(test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant),
 		TEST(test_hold__release_by_name_spares_a_hold_that_the_program_has_not_received),
+		TEST(test_hold__inherited_shared_hold_is_released_in_order),
 		TEST(test_hold__failed_acquire_reports_only_a_current_grant),
 		TEST(test_hold__detach_reserves_only_what_the_program_holds),
 		TEST(test_hold__detach_continues_after_its_timeout_for_longer_than_a_ttl),
