@@ -418,6 +418,14 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		else
 			lockd__request_send_again(client, request, retry_delay_us(client, request));
 		break;
+	case LOCKD_WINDOW:
+		/* A withdrawn waiter holds the cluster's window back until its own cancellation has arrived. */
+		if (request->kind == LOCKD__CANCEL ? !request->as.cancel.target
+						   : request->kind == LOCKD__RELEASE && !request->number)
+			lockd__request_send_again(client, request, retry_delay_us(client, request));
+		else
+			handle_result(client, request, reply, body, body_bytes);
+		break;
 	case LOCKD_TOO_OLD:
 		/* Group 1 has accepted this command, so the sub-session's group is about to be upgraded. */
 		if (request->session && request->session->entrusting == request)

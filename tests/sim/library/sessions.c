@@ -185,6 +185,7 @@ static void offer(struct program_session *session) {
 	const struct claim *claim;
 
 	handover->predecessor = session;
+	handover->taken = session->entrust_in_doubt; /* until the detach is confirmed */
 	handover->reserved_until = library->sim->now + (sim_usec)session->linger_ms * 900;
 	TAILQ_FOREACH (claim, &library->live, live)
 		if (claim->session == session && claim->state == CLAIM_HELD && !claim->max_hold && !claim->lost)
@@ -232,6 +233,7 @@ void program_session_abandon(struct program_session *session, bool hands_over) {
 void program_session_close(struct program_session *session, bool detach, int timeout_ms) {
 	uint64_t n_nowait = session->program->library->n_nowait;
 	struct lockd_session *handle = session->handle;
+	struct handover *handover;
 	enum lockd_status status;
 
 	TRACE("p%u s%u %s", session->program->process.id, session->number, detach ? "detaches" : "closes");
@@ -241,6 +243,9 @@ void program_session_close(struct program_session *session, bool detach, int tim
 	status = detach ? lockd_session_detach(handle, timeout_ms) : lockd_session_close(handle, timeout_ms);
 	session->closed = status != LOCKD_CLOSED;
 	session->detached = detach && status == LOCKD_OK;
+	LIST_FOREACH (handover, &session->program->library->handovers, link)
+		if (handover->predecessor == session && session->entrust_in_doubt)
+			handover->taken = !session->detached;
 	checker_closed(session, detach, status);
 	if (status == LOCKD_OK && detach)
 		nowait_checker_answered(session, n_nowait, "a detach");

@@ -14,8 +14,9 @@ enum { TTL_MS = 10000, TIMEOUT_MS = 300, RETRY_MS = 3000, HELD_MAX = 8 };
 static struct replica replica;
 static state_session_id holder, rival;
 static uint64_t rival_sequence;
-static Client__Request__BodyCase refused; /* the leader answers requests of this kind with BUSY */
-static bool has_waiter_quota;             /* it answers a Take that would wait for "b" with LIMIT */
+static Client__Request__BodyCase refused; /* the leader answers requests of this kind with `refusal` */
+static enum lockd_status refusal;
+static bool has_waiter_quota; /* it answers a Take that would wait for "b" with LIMIT */
 static struct lockd_client *client;
 static struct lockd_session *session;
 static char reserved[HELD_MAX + 1]; /* the first letters of the locks that a DETACH has found, or "-" before it */
@@ -76,7 +77,7 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 	struct script script;
 
 	if (request->body_case == refused) {
-		reply->status = LOCKD_BUSY;
+		reply->status = refusal;
 	} else if (has_waiter_quota && request->body_case == CLIENT__REQUEST__BODY_TAKE && request->take->wait_ms > 0 &&
 		   replica_holder(&replica, "b")) {
 		reply->status = LOCKD_LIMIT;
@@ -166,6 +167,7 @@ static int start(void **unused) {
 	rival = replica_open(&replica, 2);
 	rival_sequence = 0;
 	has_waiter_quota = false;
+	refusal = LOCKD_BUSY;
 	memcpy(reserved, "-", sizeof "-");
 	refused = CLIENT__REQUEST__BODY__NOT_SET;
 	client = virtual_begin_direct(0);
@@ -553,6 +555,20 @@ static void test_hold__detach_continues_after_its_timeout_for_longer_than_a_ttl(
 	assert_string_equal(reserved, "k");
 }
 
+/* The cluster's window can lag behind the library's while other cancellations are delayed. */
+static void test_hold__detach_repeats_a_cancellation_beyond_the_window(void **unused) {
+	enum lockd_status pending;
+
+	(void)unused;
+	prepare_detach(&pending);
+	refused = CLIENT__REQUEST__BODY_CANCEL;
+	refusal = LOCKD_WINDOW;
+	assert_int_equal(lockd_session_detach(session, RETRY_MS), LOCKD_DEADLINE);
+	refused = CLIENT__REQUEST__BODY__NOT_SET;
+	virtual_run(client, RETRY_MS);
+	assert_string_equal(reserved, "k");
+}
+
 static void test_hold__closing_the_client_completes_a_detach(void **unused) {
 	(void)unused;
 	acquire("k", NULL, 0);
@@ -589,6 +605,7 @@ int main(void) {
 		TEST(test_hold__failed_acquire_reports_only_a_current_grant),
 		TEST(test_hold__detach_reserves_only_what_the_program_holds),
 		TEST(test_hold__detach_continues_after_its_timeout_for_longer_than_a_ttl),
+		TEST(test_hold__detach_repeats_a_cancellation_beyond_the_window),
 		TEST(test_hold__closing_the_client_completes_a_detach),
 	};
 
