@@ -76,9 +76,11 @@ static void draw_options(struct run *run, struct lockd_run_options *options, int
 	options->max_hold_ms = program_chance(program, 10) ? program_draw(program, 1, 1000) : 0;
 }
 
-static void check_result(const struct run *run, int result, int wait_ms, sim_usec begun) {
+static void check_result(const struct run *run, int result, int wait_ms) {
 	const struct program *program = run->session->program;
-	uint64_t allowed = STATUS(CANCELLED) | checker_rule_statuses(program, STATE_MAY_LOCK, UINT32_MAX, begun);
+	uint64_t allowed = STATUS(CANCELLED) |
+			   checker_claim_statuses(&(struct claim){
+				   .session = run->session, .locks = UINT32_MAX, .begun = run->session->begun});
 	bool has_run = run->claim != NULL;
 
 	if ((result == FAILED) != (run->result == FAILED) || (result == LOCKD_OK && !has_run))
@@ -120,7 +122,7 @@ static void run_once(struct program_session *session, const char *label) {
 	memcpy(run.tokens_before, library->tokens, sizeof run.tokens_before);
 	result = run.leads ? lockd_lead(program->process.client, names[n], &options, run_function, &run)
 			   : lockd_run(program->process.client, names[n], wait_ms, &options, run_function, &run);
-	check_result(&run, result, wait_ms, session->begun);
+	check_result(&run, result, wait_ms);
 }
 
 void runs_run(void *argument) {

@@ -443,18 +443,20 @@ static void test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant(vo
 static void test_hold__release_by_name_spares_a_hold_that_the_program_has_not_received(void **unused) {
 	const struct lockd_with with = {
 		.size = sizeof with, .names = (const char *[]){"a"}, .n_names = 1, .flags = LOCKD_SHARED};
-	enum lockd_status status = LOCKD_QUEUED;
-	struct lockd_hold *hold;
+	enum lockd_status status = LOCKD_QUEUED, released;
+	struct lockd_hold *hold, *listed;
 
 	(void)unused;
 	client->calling = true; /* as if another thread were in a slow callback */
 	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
 	hold = acquire("a", NULL, LOCKD_SHARED);
-	assert_ptr_equal(lockd_session_next_hold(session, NULL), hold);
-	assert_int_equal(lockd_release(session, "a", lockd_hold_token(hold, NULL), TIMEOUT_MS), LOCKD_OK);
-	assert_int_equal(lockd_hold_signal(hold), LOCKD_SIGNAL_LOST);
+	listed = lockd_session_next_hold(session, NULL);
+	released = lockd_release(session, "a", lockd_hold_token(hold, NULL), TIMEOUT_MS);
 	client->calling = false;
 	lockd__callbacks_run(client);
+	assert_ptr_equal(listed, hold);
+	assert_int_equal(released, LOCKD_OK);
+	assert_int_equal(lockd_hold_signal(hold), LOCKD_SIGNAL_LOST);
 	assert_int_equal(status, LOCKD_OK);
 	assert_excludes_rival(lockd_session_next_hold(session, NULL), "a");
 }
