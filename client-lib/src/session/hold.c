@@ -310,6 +310,18 @@ static void give_up_older_grants(const struct lockd_hold *hold, const char *name
 	}
 }
 
+/* The slot can move as soon as the hold has locks in no other one. */
+static void update_slot(struct lockd_hold *hold) {
+	const char *names[LIMIT_NAMES_MAX];
+	size_t n = 0;
+
+	for (size_t i = 0; i < hold->n; i++)
+		if (!hold->locks[i].released)
+			names[n++] = hold->locks[i].name;
+	if (n > 0)
+		hold->slot = lockd__multi_lock_slot(names, n);
+}
+
 void lockd__hold_release_by_name(struct lockd__request *release) {
 	struct lockd_hold *hold = lockd__hold_find(release->session, release->name, release->as.release.token);
 
@@ -319,6 +331,7 @@ void lockd__hold_release_by_name(struct lockd__request *release) {
 		return;
 	}
 	find_lock(hold, release->name, release->as.release.token)->released = true;
+	update_slot(hold);
 	lockd__signal_update(hold->first);
 	/* The cluster does not know which token a cached lock has reached, or whether a downgrade is still in flight. */
 	if (hold->n == 1) {

@@ -30,7 +30,7 @@ struct lockd_hold {
 	struct lockd_client *client;
 	struct lockd_session *whole;   /* the program's session */
 	struct lockd_session *session; /* the owning sub-session; changes when the slot moves */
-	uint32_t slot;                 /* of all its locks, or LOCKD__NO_SLOT */
+	uint32_t slot;                 /* of all its unreleased locks, or LOCKD__NO_SLOT */
 	/* A multi-lock request has one hold per stage, linked by `next_stage`. The program gets the first one. */
 	struct lockd_hold *first, *next_stage; /* first: the program's hold; NULL unless it has this one */
 	struct lockd__request *request;        /* the multi-lock request that is acquiring further stages, or NULL */

@@ -78,7 +78,7 @@ void lockd__holds_revoke_moved(struct lockd_session *session, const uint32_t *st
 		for (size_t i = 0; i < hold->n && hold->slot == LOCKD__NO_SLOT && !hold->taken; i++) {
 			uint32_t slot = lockd_slot_of(hold->locks[i].name);
 
-			hold->taken = session->client->map.stays[slot] != stays[slot];
+			hold->taken = !hold->locks[i].released && session->client->map.stays[slot] != stays[slot];
 			if (hold->taken)
 				call_back(hold, LOCKD_TAKEN);
 		}

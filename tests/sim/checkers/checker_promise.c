@@ -96,11 +96,13 @@ void checker_promise_replica(struct sim *sim, uint32_t node) {
 
 static void promise(struct sim *sim, uint32_t node, struct model_session *session, sim_usec sent, uint32_t ttl_ms) {
 	sim_usec until = sent + shortest(sim, (uint64_t)ttl_ms * 1000);
+	bool is_given_up =
+		session->detached && session->expired_by == 0; /* by a DETACH, before its reservation ended */
 	uint64_t left_us;
 
 	sim->totals.promises++;
 	/* An operator's immediate end voids earlier promises, but no request that is sent after it may get one. */
-	if (session->expired && session->ended_at < (session->ended_by_order ? sent : until))
+	if (session->expired && !is_given_up && session->ended_at < (session->ended_by_order ? sent : until))
 		verdict_fail(VERDICT_SAFETY, "P4 kept-yet-expired",
 			     "session %" PRIx64 " expired at %.6f, and a request sent at %.6f is acknowledged",
 			     session->id, (double)session->ended_at / 1e6, (double)sent / 1e6);

@@ -145,7 +145,7 @@ bool liveness_is_reached(struct sim *sim) {
 		missing = "a group grants no lock";
 	if (!missing)
 		return true;
-	if (sim->now > liveness->healed_at + sim->plan.liveness) {
+	if (sim->now > liveness->healed_at + sim->plan.liveness + library_pacing_us(sim)) {
 		groups_each(sim, trace_nodes, 0);
 		verdict_fail(VERDICT_LIVENESS,
 			     sim->majority.minority ? "P12 majority-grants-nothing" : "P12 no-progress",

@@ -2,6 +2,7 @@
 /* Starts the programs, injects the faults of client machines, and takes a run through its phases. */
 #include "tests/sim/library/library.h"
 
+#include "client-lib/src/client.h"
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/lease_checker.h"
 #include "tests/sim/library/program.h"
@@ -10,6 +11,7 @@
 #include "tests/sim/util/memory.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { MS = 1000, SECOND = 1000 * MS };
 
@@ -255,6 +257,11 @@ static const char *look_at_phase(struct library *library) {
 	return missing;
 }
 
+/* Behind a load balancer, the path to the leader can be the third one that a client tries. */
+sim_usec library_pacing_us(const struct sim *sim) {
+	return sim->library ? 2 * sim->library->spread_max_us : 0;
+}
+
 const char *library_look(struct sim *sim) {
 	struct library *library = sim->library;
 	const char *missing;
@@ -265,6 +272,12 @@ const char *library_look(struct sim *sim) {
 		library->programs[i]->process.confined_until = 0;
 		sockets_heal(&library->programs[i]->process);
 		sockets_reset(&library->programs[i]->process);
+	}
+	for (size_t i = 0; i < library->n_programs; i++) {
+		const struct process *process = &library->programs[i]->process;
+
+		if (process->client && process->behind_balancer)
+			library->spread_max_us = MAX(library->spread_max_us, (sim_usec)process->client->spread_us);
 	}
 	missing = library->phase == PHASE_WORKING ? NULL : look_at_phase(library);
 	if (missing || library->phase == PHASE_CLOSING)

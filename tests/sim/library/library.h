@@ -20,6 +20,10 @@ void library_free(struct library *library);
  * missing, or NULL once all have exited. */
 const char *library_look(struct sim *sim);
 
+/* A call without a timeout waits for the spread between two paths (docs/internals/CONNECTIONS.md). Returns the time
+ * that this can add to the final checks. */
+sim_usec library_pacing_us(const struct sim *sim);
+
 /* From the network. */
 void library_received(struct sim *sim, uint32_t process, node_connection id, uint8_t type, uint64_t frame,
 		      const uint8_t *body, size_t n);

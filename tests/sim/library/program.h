@@ -186,7 +186,8 @@ struct library {
 	struct prng prng;
 	enum phase phase;
 	enum style style;
-	uint64_t steps; /* orders the programs' calls */
+	sim_usec spread_max_us; /* that a program has known after the faults */
+	uint64_t steps;         /* orders the programs' calls */
 	char names[SIM_LOCKS_MAX][PROGRAM_NAME_BYTES];
 	struct program **programs; /* by process ID - 1; the first is the operator */
 	size_t n_programs, programs_size;
