@@ -21,7 +21,7 @@
 
 enum {
 	JOBS_MAX = 64,
-	MEMORY_BYTES_MAX = 1 << 30,
+	MEMORY_GIB_MAX = 3,
 	EXTRA_MAX = 32,
 	PROGRESS_SECONDS = 5,
 };
@@ -229,10 +229,11 @@ static int run_rare_events(const struct options *options) {
 	return VERDICT_OK;
 }
 
-/* A run needs some ten megabytes; one that eats the machine is a bug and shall die like one. */
+/* Most runs need some ten megabytes. The reference model keeps a copy of a session for each move, so thousands of moves
+ * can take 2 GiB. A run that needs more has a bug. */
 static void limit_memory(void) {
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-	(void)setrlimit(RLIMIT_AS, &(struct rlimit){MEMORY_BYTES_MAX, MEMORY_BYTES_MAX});
+	(void)setrlimit(RLIMIT_AS, &(struct rlimit){(rlim_t)MEMORY_GIB_MAX << 30, (rlim_t)MEMORY_GIB_MAX << 30});
 #endif
 }
 

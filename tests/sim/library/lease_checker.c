@@ -127,12 +127,13 @@ static bool nonces_are_kept(const struct sim *sim, const struct named_lease *lea
 }
 
 /* The nodes recognize only the copies of an acquire that they have applied, and only if the lease was released before it
- * could expire. They cannot tell another acquire from a new attempt with the same ID. */
+ * could expire. They cannot tell another acquire, even one that overlaps the release, from a new attempt with the same
+ * ID. */
 static void note_released(const struct lease_call *call) {
 	struct named_lease *lease = call->lease;
 
 	if (call->status == LOCKD_OK && lease->valid_until > sim_of(call)->now && !lease->unanswered &&
-	    lease->n_acquiring == 0 && !is_revoked(library_of(call), lease, false) &&
+	    lease->n_acquiring == 0 && lease->left_at <= call->begun && !is_revoked(library_of(call), lease, false) &&
 	    !sim_of(call)->plan.versions_behind)
 		lease->removed = true;
 }

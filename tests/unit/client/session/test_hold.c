@@ -6,6 +6,7 @@
 #include "tests/unit/client/harness/virtual_cluster.h"
 #include "tests/unit/state/harness/replica.h"
 
+#include <lockd/groups.h>
 #include <lockd/hold.h>
 #include <string.h>
 
@@ -461,6 +462,20 @@ static void test_hold__release_by_name_spares_a_hold_that_the_program_has_not_re
 	assert_excludes_rival(lockd_session_next_hold(session, NULL), "a");
 }
 
+/* With one group, one request acquires names of several slots. These cannot move until one is released. */
+static void test_hold__follows_its_slot_after_a_release_by_name(void **unused) {
+	struct lockd_hold *hold = acquire("a", "b", 0);
+
+	(void)unused;
+	assert_int_equal(lockd_release(session, "a", lockd_hold_token(hold, "a"), TIMEOUT_MS), LOCKD_OK);
+	virtual_cluster.n_groups = virtual_cluster.moved_to = 2;
+	virtual_cluster.leaders[1] = 1;
+	virtual_cluster.moved_slot = lockd_slot_of("b");
+	reconnect();
+	assert_int_equal(lockd_group_of(client, "b"), 2);
+	assert_int_equal(lockd_hold_recall(hold), 0);
+}
+
 /* The release of the older hold is delayed, so the token alone would select its grant. */
 static void test_hold__inherited_shared_hold_is_released_in_order(void **unused) {
 	Record__Terms shared = RECORD__TERMS__INIT;
@@ -603,6 +618,7 @@ int main(void) {
 		TEST(test_hold__is_not_granted_if_its_grant_overtakes_the_cancellation),
 		TEST(test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant),
 		TEST(test_hold__release_by_name_spares_a_hold_that_the_program_has_not_received),
+		TEST(test_hold__follows_its_slot_after_a_release_by_name),
 		TEST(test_hold__inherited_shared_hold_is_released_in_order),
 		TEST(test_hold__failed_acquire_reports_only_a_current_grant),
 		TEST(test_hold__detach_reserves_only_what_the_program_holds),
