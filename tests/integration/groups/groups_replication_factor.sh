@@ -39,9 +39,10 @@ token=$($lockctl show job --json | jq -r .token)
 held=".token == \"$token\""
 await_json '.place.locks == 1 and .place.load > 0' cluster groups job
 
-expect_json "$held" show job --read stale --node 5
+# A standby replica catches up for a stale read only once its state is older than an election timeout.
+await_json "$held" show job --read stale --node 5
 expect_text "$folder/node5.log" event=snapshot-installed
-lockctl="old_lockctl --timeout 40s" expect_json "$held" show job --read stale --node 1
+lockctl="old_lockctl --timeout 40s" await_json "$held" show job --read stale --node 1
 lockctl="old_lockctl --timeout 40s" expect_json '[.locks[].name] == ["job"]' ls
 expect_json '.groups == 3' backup "$folder/backup" --node 1
 
