@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-/* The library remembers the grants of its last 1,024 requests. So many steps make far fewer. */
+/* The library remembers the grants of its last 1,024 requests. A session makes far fewer in this number of steps. */
 enum { RECENT_STEPS = 100 };
 
 static struct sim *sim_of(const struct program_session *session) {

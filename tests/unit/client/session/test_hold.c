@@ -59,6 +59,7 @@ static bool translate(const Client__Request *request, struct script *ret) {
 	case CLIENT__REQUEST__BODY_GIVE:
 		script_give(ret, holder, request->sequence, request->give->target, request->give->rest_ms);
 		return true;
+	case CLIENT__REQUEST__BODY_USE: script_use(ret, holder, request->sequence, request->use->target); return true;
 	case CLIENT__REQUEST__BODY_CANCEL:
 		script_cancel(ret, holder, request->sequence, request->cancel->target);
 		return true;
@@ -311,6 +312,24 @@ static void test_hold__try_lock_of_two_names_reports_a_cooldown_behind_a_cached_
 	rival_release("a");
 	reconnect();
 	assert_int_equal(status, LOCKD_RESTING);
+}
+
+/* Otherwise each try-lock of a rival would wait for a release. */
+static void test_hold__inherited_cached_lock_is_reported_as_in_use(void **unused) {
+	const uint64_t sequence = session->window.next_sequence++;
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	struct script script;
+
+	(void)unused;
+	script_take(&script, holder, sequence, 0);
+	script_part(&script, "lock", 0, 0);
+	script.body.take.keep = true;
+	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+	list_grants(1, UINT64_MAX, &reply);
+	assert_true(lockd__holds_inherit(session, &reply));
+	assert_true(lockd__hold_notify(session, sequence, LOCKD_WANTED));
+	virtual_run(client, TIMEOUT_MS);
+	assert_int_equal(rival_try_lock("lock"), LOCKD_HELD);
 }
 
 /* ---- Releases by token ---- */
@@ -609,6 +628,7 @@ int main(void) {
 		TEST(test_hold__leaves_the_cache_after_a_lost_revocation),
 		TEST(test_hold__try_lock_of_two_names_polls_without_a_place_in_the_queue),
 		TEST(test_hold__try_lock_of_two_names_reports_a_cooldown_behind_a_cached_lock),
+		TEST(test_hold__inherited_cached_lock_is_reported_as_in_use),
 		TEST(test_hold__survives_a_release_with_the_token_of_an_earlier_use),
 		TEST(test_hold__keeps_its_value_against_the_token_of_an_earlier_use),
 		TEST(test_hold__survives_the_repeated_release_of_an_earlier_shared_hold),
