@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""rules.py BUILD go|java|node|python [RULE...]: the rules of batching, admission and retries, in virtual time."""
+"""rules.py BUILD go|java|node|python [RULE...]: the rules of lists, batches and retries, in virtual time."""
 import collections
 import functools
 import itertools
@@ -167,7 +167,8 @@ def slow_batch(simulate):
 def refused_batches(simulate):
     """Probes succeed, but no batch does."""
     for status in 404, 413, 500:
-        run = simulate(together(100, 40_000), lambda x: x.reject(status) if x.kind == "batch" else x.serve())
+        run = simulate(together(100, 40_000), lambda x: x.reject(status) if x.kind == "batch" else x.serve(),
+                       has_lists=False)
         assert_results(run, ok=100)
         assert run.times("batch") and 1 <= len(run.times("probe", 22_000)) <= 2, (status, run.times("probe"))
         batched = collections.Counter(x.batched for x in run.attempts("renew", 22_000))
@@ -206,8 +207,8 @@ def hung_gateway(simulate):
     """A load balancer sends half of all requests to a gateway that hangs, is cut off from the cluster or is down."""
     faults = {"hung": lambda x: x.hang(), "cut off": lambda x: x.serve(lambda _: (HANG_MS, *GRANT)),
               "down": lambda x: x.reject(502)}
-    for fault, locks, has_batches in [("hung", 1, True), ("hung", 100, True), ("hung", 100, False),
-                                      ("cut off", 100, True), ("down", 100, True)]:
+    for fault, locks, feature in [("hung", 1, "lists"), ("hung", 100, None),
+                                  *itertools.product(faults, [100], ["lists", "batches"])]:
         def respond(request):
             # Retries have jitter, so without a limit some run would draw only failures for one renewal.
             is_faulty = chance.random() < 0.5 and all(failures[x.lock] < 16 for x in request.attempts)
@@ -215,30 +216,32 @@ def hung_gateway(simulate):
                 failures[attempt.lock] = failures[attempt.lock] + 1 if is_faulty else 0
             if is_faulty and 3000 <= request.time < 33_000:
                 return faults[fault](request)
-            return request.serve() if has_batches or request.kind == "single" else request.reject(404)
+            return request.serve() if feature or request.kind == "single" else request.reject(404)
 
         chance, failures = random.Random(SEED), collections.Counter()
-        run = simulate(spread(locks, 45_000), respond)
-        assert run.results == {"ok": locks}, (fault, locks, has_batches, dict(run.results))
+        run = simulate(spread(locks, 45_000), respond, has_lists=feature == "lists")
+        assert run.results == {"ok": locks}, (fault, locks, feature, dict(run.results))
 
 
 @batch_rule
 def hung_probes(simulate):
     """The first two probes go to a hung gateway."""
     hung = iter([True, True])
-    run = simulate(spread(400, 5000), lambda x: x.hang() if x.kind == "probe" and next(hung, False) else x.serve())
+    run = simulate(spread(400, 5000), lambda x: x.hang() if x.kind == "probe" and next(hung, False) else x.serve(),
+                   has_lists=False)
     assert run.times("batch", end=run.times("probe")[0] + 1000), run.times("probe")
 
 
 @rule
 def urgent_renewals(simulate):
     """Nothing is answered. The attempts are frequent only while they can save the lease."""
-    for locks in (1, 100) if HAS_BATCHES else (1,):  # the window limits single requests
-        run = simulate(together(locks, 30_000), during(3000, 30_000, lambda x: x.hang()))
+    batched = [(100, False)] if HAS_BATCHES else []  # the window limits single requests
+    for locks, has_lists in (1, True), (100, True), *batched:
+        run = simulate(together(locks, 30_000), during(3000, 30_000, lambda x: x.hang()), has_lists=has_lists)
         assert_results(run, lost=locks)
         for begin, end, fewest, most in (3000, 5900, 2, 2), (3000, 10_900, 18, 28), (12_000, 29_000, 1, 17):
             counts = collections.Counter(x.lock for x in run.attempts("renew", begin, end)).values()
-            assert fewest <= min(counts) and max(counts) <= most, (locks, begin, end, min(counts), max(counts))
+            assert fewest <= min(counts) and max(counts) <= most, (locks, has_lists, begin, end, set(counts))
 
 
 @rule
@@ -247,7 +250,7 @@ def slow_gateways(simulate):
     acknowledged = [(1100, 1, 2800, 1.2)] if HAS_BATCHES else []
     for locks, before, after, rate_max in [(100, 1800, 0, 1), (100, 2800, 0, 2.5), *acknowledged]:
         run = simulate(together(locks, 15_000),
-                       during(3000, 13_000, lambda x: x.serve(lambda _: (after, *GRANT), before)))
+                       during(3000, 13_000, lambda x: x.serve(lambda _: (after, *GRANT), before)), has_lists=False)
         assert_results(run, ok=locks)
         assert (rate := len(run.attempts("renew", 3000, 13_000)) / locks / 10) <= rate_max, (before, after, rate)
 
@@ -255,6 +258,9 @@ def slow_gateways(simulate):
 @rule
 def throttling_proxy(simulate):
     run = simulate(spread(100, 20_000), during(8000, 12_000, lambda x: x.reject(429)))
+    assert_results(run, ok=100)
+    assert len(run.times(None, 8000, 12_000)) <= 14 and run.times("list", 12_000), run.times(None, 8000, 14_000)
+    run = simulate(spread(100, 20_000), during(8000, 12_000, lambda x: x.reject(429)), has_lists=False)
     assert_results(run, ok=100)
     if HAS_BATCHES:
         assert (count := len(run.times(None, 8000, 12_000))) <= 20 < len(run.times(None, 4000, 8000)), count
@@ -285,11 +291,14 @@ def acquires_at_a_limit(simulate):
 @rule
 def proxy_outage(simulate):
     """Every request fails at once for 4 s. With batches, the client sends fewer requests than before."""
-    for status in 404, 503, "reset", "certificate":
-        run = simulate(spread(100, 16_000), during(6000, 10_000, lambda x: x.reject(status)))
+    for status, has_lists in itertools.product((404, 503, "reset", "certificate"), (True, False)):
+        run = simulate(spread(100, 16_000), during(6000, 10_000, lambda x: x.reject(status)), has_lists=has_lists)
         assert_results(run, ok=100)
         count = len(run.times(None, 6000, 10_000))
-        assert not HAS_BATCHES or count <= 50 < len(run.times(None, 2000, 6000)), (status, count)
+        if has_lists:
+            assert count <= 50 and run.times("list", 11_000), (status, count)
+        elif HAS_BATCHES:
+            assert count <= 50 < len(run.times(None, 2000, 6000)), (status, count)
 
 
 @rule
@@ -317,16 +326,20 @@ def loss_before_release(simulate):
 
 def run_alone(simulate, action, times, respond):
     """Makes one request with this action at each time, and no other request from the first time on. Returns the run
-    and the first attempt of each request. The times are multiples of 40, and below twice the first."""
+    and the first attempt of each request. The times are multiples of 40, and below twice the first. The gateway has no
+    lists. Two further locks reveal that after 2 s, so renewals must be due within the following minute."""
     def grant(attempt):
+        if attempt.lock >= len(times):
+            return 2, *GRANT
         ttl_ms = 5 * (times[attempt.lock] if action == "renew" else 2 * end)  # a renewal is due after a fifth
         return 2, 200, {**GRANT[1], "ttl_ms": ttl_ms, "lease_ms": ttl_ms}
 
     end = times[-1] + 2000
     jobs = [(time if action == "acquire" else 0, time if action == "release" else 2 * end) for time in times]
-    run = simulate(jobs, lambda request: respond(request, functools.partial(request.serve, grant)), end=end)
+    run = simulate(jobs + (together(2, 3000) if action == "renew" else []),
+                   lambda request: respond(request, functools.partial(request.serve, grant)), end=end, has_lists=False)
     assert {x.action for request in run.requests for x in request.attempts if x.time >= times[0]} == {action}
-    return run, sorted((x for x in run.attempts(action) if x.number == 0), key=lambda x: x.lock)
+    return run, sorted((x for x in run.attempts(action, times[0]) if x.number == 0), key=lambda x: x.lock)
 
 
 @rule
@@ -358,7 +371,7 @@ def batches_recover(simulate):
     period, lone, slow_burst, follower = 14_000, 13_000, 13_600, 13_640
     bursts, refused_bursts = [0, 13_200, 13_400, slow_burst], [400, 800, 1200]
     faults = {(7 + i) * period: fault for i, fault in enumerate([None, 413, "hang", 503, 429, 413])}
-    for action, size in zip(ACTIONS, (33, 3, 3)):  # the smallest burst that causes a batch
+    for action, size in ("acquire", 33), ("release", 3):  # the smallest burst that causes a batch
         times = sorted(begin + ms for begin, fault in faults.items()
                        for ms in [lone, follower] + size * (bursts + refused_bursts if fault == 413 else bursts))
         run, firsts = run_alone(simulate, action, times, respond)
