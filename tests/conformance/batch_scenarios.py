@@ -5,6 +5,7 @@ import time
 from batch_proxy import BatchProxy
 from driver import OVER_HTTP, WITH_BATCHES
 from processes import TIMING, eventually, frozen, killed
+from proxy import LeaseList
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, outlast_ttl, scenario, send
 
 # Only an idle machine is sure to move hundreds of leases to another gateway within the default TTL.
@@ -12,7 +13,8 @@ FAILOVER_TTL_MS = TTL_MS if TIMING else 2 * TTL_MS
 
 
 def start_proxy(run, buffers=False, **rules):
-    return run.enter_context(BatchProxy(run.cluster.gateways[0].port, rules, buffers))
+    """It refuses lists, so that renewals are batched too."""
+    return run.enter_context(BatchProxy(run.cluster.gateways[0].port, {"list": LeaseList.refuse, **rules}, buffers))
 
 
 def hold(run, urls, locks, waiters=0, ttl_ms=LONG_TTL_MS, **options):

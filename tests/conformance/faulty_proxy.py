@@ -21,7 +21,7 @@ class _Handler(Handler):
     def serve(self, action, body):
         requests = [json.loads(line) for line in body.splitlines()]
         if action != "batch":
-            requests = [{"action": action, "body": fields} for fields in requests]
+            requests = [{"action": action, "body": x} for fields in requests for x in fields.get("leases", [fields])]
         fault, seconds = self.server.draw([(x["action"], x["body"]["name"]) for x in requests] or [(action, "")])
         if isinstance(fault, int):
             return self.send_error(fault)

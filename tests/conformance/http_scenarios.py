@@ -10,7 +10,7 @@ import time
 
 from driver import OVER_HTTP, PYTHON_OVER_HTTP, WITH_BATCHES
 from processes import PATIENCE, TIMING, eventually, expect_fast, frozen, killed
-from proxy import Exchange, Proxy, SlowHandshakes
+from proxy import Exchange, LeaseList, Proxy, SlowHandshakes
 from scenario import (LONG_TTL_MS, NO_LIMIT, TTL_MS, Run, await_renewals, complete, expect, finish, outlast_ttl,
                       scenario, send)
 
@@ -204,7 +204,7 @@ def dead_connections(run):
             time.sleep(0.2)
             exchange.fail(409, "NOT_HOLDER")
 
-    proxy = start_proxy(run, renew=renew)
+    proxy = start_proxy(run, renew=renew, list=LeaseList.refuse)
     drivers = run.start_all("burst", TTL_MS, 30, 30, urls=[proxy.url])
     expect(drivers, "holding")
     eventually(lambda: all(any(x.status for x in proxy.received(f"{driver.name}/{i}", "renew"))

@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import http.server
 import json
+import queue
 import socket
 import socketserver
 import threading
@@ -16,7 +17,7 @@ from processes import PATIENCE
 class Exchange:
     """One request, and the ways to answer it. `number` counts the earlier ones with the same lock name and action."""
 
-    batched = False
+    batched = listed = False
 
     def __init__(self, handler, action, fields):
         self._handler, self._proxy = handler, handler.server
@@ -63,6 +64,63 @@ class Exchange:
         self.drop()
 
 
+class Entry(Exchange):
+    """One lease of a list. The rule for "renew" answers it like a single renewal."""
+
+    listed = True
+
+    def __init__(self, handler, fields, index, answers):
+        self.index, self._answers = index, answers
+        super().__init__(handler, "renew", fields)
+
+    def reply(self, status, body, **headers):
+        self.status = status
+        self._answers.put((self.index, status, body, headers))
+
+    def drop(self):
+        """Closes the connection of the whole list."""
+        self._answers.put(None)
+
+    def hang(self):
+        """Leaves the entry unanswered."""
+
+
+class LeaseList(Exchange):
+    """A list of renewals. Unless the rule for "list" answers it, it combines its entries' answers as a gateway does."""
+
+    def __init__(self, handler, fields):
+        self.entries = fields["leases"]
+        super().__init__(handler, "list", {**fields, "name": self.entries[0]["name"]})
+
+    def serve(self):
+        self._proxy.rules.get("list", LeaseList.combine)(self)
+
+    def forward(self):
+        return self.post("renew", {"leases": self.entries})
+
+    def refuse(self):
+        """Answers like a gateway without lists."""
+        message = "unknown field leases for /v1/lease/renew; valid fields: name"
+        self.reply(400, {"error": {"status": "MISUSE", "field": "leases", "message": message}})
+
+    def combine(self):
+        answers, results = queue.SimpleQueue(), [-1] * len(self.entries)
+        for entry in [Entry(self._handler, fields, i, answers) for i, fields in enumerate(self.entries)]:
+            threading.Thread(target=entry.serve, daemon=True).start()
+        with contextlib.suppress(queue.Empty):
+            for _ in results:
+                if not (answer := answers.get(timeout=0.2 if max(results) >= 0 else PATIENCE)):
+                    return self.drop()
+                index, status, body, headers = answer
+                if status == 401 or not isinstance(body, dict):  # such a response is not about one lease
+                    return self.reply(status, body, **headers)
+                if status < 500:
+                    results[index] = body["lease_ms"] if status == 200 and not body.get("recalled") else 0
+        if max(results) >= 0:
+            return self.reply(200, {"leases_ms": results}, **headers)
+        self.fail(504, "DEADLINE")
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -85,8 +143,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if action == "batch":
             self.server.serve_batch(self, body)
         else:
-            query = urllib.parse.urlsplit(self.path).query
-            Exchange(self, action, json.loads(body) if body else dict(urllib.parse.parse_qsl(query))).serve()
+            fields = json.loads(body) if body else dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query))
+            (LeaseList(self, fields) if "leases" in fields else Exchange(self, action, fields)).serve()
 
     def log_message(self, *_):
         pass
