@@ -61,13 +61,14 @@ static const struct field lease_acquire_fields[] = {
 	{"of", FIELD_NUMBER, false, 1, UINT32_MAX - 1},
 };
 static const struct field lease_renew_fields[] = {
-	NAME,
-	TOKEN,
+	{"name", FIELD_TEXT, false, 1, LIMIT_NAME_BYTES_MAX},
+	{"token", FIELD_ID, false, 0, 0},
 	{"request_id", FIELD_TEXT, false, 1, LIMIT_REQUEST_ID_BYTES_MAX},
 	{"ttl_ms", FIELD_NUMBER, false, LIMIT_TTL_MS_MIN, LIMIT_TTL_MS_MAX},
 	{"value", FIELD_TEXT, false, 0, LIMIT_VALUE_BYTES_MAX},
 	{"ttl_version", FIELD_NUMBER, false, 0, (INT64_C(1) << 53) - 1},
 	{"keep_alive", FIELD_FLAG, false, 0, 0},
+	{"leases", FIELD_LIST, false, 1, WEB_BATCH_LINES_MAX},
 };
 static const struct field lease_release_fields[] = {
 	NAME,

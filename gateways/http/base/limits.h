@@ -19,7 +19,7 @@ enum {
 	WEB_HEAD_BYTES_MAX = 32 << 10,
 	/* A longer body gets status 413. */
 	WEB_BODY_BYTES_MAX = 128 << 10,
-	/* Requests in one batch, and unanswered ones in all batches. */
+	/* Requests in one batch or list of renewals, and unanswered ones in all of them. */
 	WEB_BATCH_LINES_MAX = 1000,
 	WEB_BATCHED_MAX = 65536,
 	/* Idle connections are closed after this time. */

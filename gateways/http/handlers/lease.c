@@ -4,6 +4,7 @@
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/handlers/acquire_failure.h"
+#include "gateways/http/handlers/lease_list.h"
 #include "gateways/http/handlers/size_check.h"
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/request.h"
@@ -294,6 +295,16 @@ void post_lease_renew(struct request *request) {
 	const int timeout_ms = request->web->options->timeout_ms;
 	enum lockd_status status;
 
+	if (json_object_get(request->arguments, "leases")) {
+		lease_list_renew(request);
+		return;
+	}
+	if (!change.name || !request_text(request, "token")) {
+		const char *missing = change.name ? "token" : "name";
+
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, missing, "%s is missing", missing);
+		return;
+	}
 	if (updates && version < 0) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, "ttl_version",
 			       "ttl_version is missing; to change ttl_ms or value, send the ttl_version of the latest "

@@ -163,10 +163,11 @@ static void refuse(struct request *request, unsigned http_status, enum lockd_sta
 
 void request_refuse(struct request *request, unsigned http_status, const char *field, const char *format, ...) {
 	char message[1024];
+	const int n = request->entry ? snprintf(message, sizeof message, "entry %zu: ", request->entry) : 0;
 	va_list arguments;
 
 	va_start(arguments, format);
-	(void)vsnprintf(message, sizeof message, format, arguments);
+	(void)vsnprintf(message + n, sizeof message - (size_t)n, format, arguments);
 	va_end(arguments);
 	refuse(request, http_status, LOCKD_MISUSE, field, message);
 }
@@ -204,6 +205,8 @@ static unsigned http_status_of(enum lockd_status status) {
 
 void request_fail(struct request *request, enum lockd_status status, const char *field) {
 	char message[1024], why[512] = "";
+	const json_t *first = json_array_get(json_object_get(request->arguments, "leases"), 0);
+	const char *name = json_string_value(json_object_get(first ? first : request->arguments, "name"));
 	const char *outage = NULL;
 
 	/* The library's text consists of the status text and the groups that lack the change. */
@@ -225,8 +228,8 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 			       request->user->name);
 	if (status == LOCKD_DEADLINE && request->user->removed && !request->user->replaced)
 		(void)snprintf(why, sizeof why, "the user was removed from the gateway's user file, or has changed");
-	if ((status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE) && request_text(request, "name"))
-		outage = node_poller_outage(request->web->poller, request_text(request, "name"));
+	if ((status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE) && name)
+		outage = node_poller_outage(request->web->poller, name);
 	(void)snprintf(message, sizeof message, "%s%s%s%s%s%s", outage ? outage : "", outage ? "; " : "",
 		       lockd_status_text(status), *why ? " (" : "", why, *why ? ")" : "");
 	refuse(request, http_status_of(status), status, field,
@@ -317,6 +320,13 @@ static bool check_field(struct request *request, const struct field *field, cons
 	switch (field->kind) {
 	case FIELD_TEXT: return check_text(request, field->name, value, field->min, field->max);
 	case FIELD_TEXTS: return check_texts(request, field, value);
+	case FIELD_LIST:
+		if ((int64_t)json_array_size(value) >= field->min && (int64_t)json_array_size(value) <= field->max)
+			return true;
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, field->name,
+			       "%s must be an array of %" PRId64 " to %" PRId64 " objects", field->name, field->min,
+			       field->max);
+		return false;
 	case FIELD_FLAG: return json_is_boolean(value) || wrong(request, field->name, "must be true or false");
 	case FIELD_ID:
 		return parse_digits(json_string_value(value), &id) ||
@@ -348,8 +358,7 @@ static const struct field *find_field(const struct route *route, const char *nam
 	return NULL;
 }
 
-static bool refuse_unknown(struct request *request, const char *name) {
-	const struct route *route = request->route;
+static bool refuse_unknown(struct request *request, const struct route *route, const char *name) {
 	char allowed[512] = "";
 	size_t used = 0;
 
@@ -361,22 +370,22 @@ static bool refuse_unknown(struct request *request, const char *name) {
 	return false;
 }
 
-static bool check_arguments(struct request *request) {
+static bool check_object(struct request *request, const struct route *route, json_t *object) {
 	const char *name;
 	json_t *value;
 
-	json_object_foreach(request->arguments, name, value) {
-		const struct field *field = find_field(request->route, name);
+	json_object_foreach(object, name, value) {
+		const struct field *field = find_field(route, name);
 
 		if (!field)
-			return refuse_unknown(request, name);
+			return refuse_unknown(request, route, name);
 		if (!check_field(request, field, value))
 			return false;
 	}
-	for (size_t i = 0; i < request->route->n_fields; i++) {
-		const struct field *field = &request->route->fields[i];
+	for (size_t i = 0; i < route->n_fields; i++) {
+		const struct field *field = &route->fields[i];
 
-		if (field->required && !json_object_get(request->arguments, field->name))
+		if (field->required && !json_object_get(object, field->name))
 			return wrong(request, field->name, "is missing");
 	}
 	return true;
@@ -418,21 +427,21 @@ static enum MHD_Result take_argument(void *user, enum MHD_ValueKind kind, const 
 bool request_take_query(struct request *request) {
 	request->arguments = json_object();
 	(void)MHD_get_connection_values(request->connection, MHD_GET_ARGUMENT_KIND, take_argument, request);
-	return !request->response && check_arguments(request);
+	return !request->response && check_object(request, request->route, request->arguments);
 }
 
 /* ---- Body ------------------------------------------------------------------------------------------------------- */
 
 /* Many JSON encoders write null for an unset field, and 10000.0 for a computed integer. */
-static void normalize_field(struct request *request, const struct field *field) {
-	const json_t *value = json_object_get(request->arguments, field->name);
+static void normalize_field(json_t *object, const struct field *field) {
+	const json_t *value = json_object_get(object, field->name);
 	double number = json_real_value(value);
 
 	if (json_is_null(value))
-		(void)json_object_del(request->arguments, field->name);
+		(void)json_object_del(object, field->name);
 	else if (field->kind == FIELD_NUMBER && json_is_real(value) && number >= (double)field->min &&
 		 number <= (double)field->max && number == (double)(json_int_t)number)
-		(void)json_object_set_new(request->arguments, field->name, json_integer((json_int_t)number));
+		(void)json_object_set_new(object, field->name, json_integer((json_int_t)number));
 }
 
 /* Moves the field `older` to its standard name. Returns false after setting an error response, which names the field
@@ -446,7 +455,7 @@ static bool resolve_alias(struct request *request, const char *older, const char
 		return true;
 	alias = *field;
 	alias.name = older;
-	normalize_field(request, &alias);
+	normalize_field(request->arguments, &alias);
 	value = json_object_get(request->arguments, older);
 	other = json_object_get(request->arguments, standard);
 	if (!value)
@@ -473,11 +482,29 @@ bool request_take_object(struct request *request, json_t *object) {
 		return false;
 	}
 	for (size_t i = 0; i < request->route->n_fields; i++)
-		normalize_field(request, &request->route->fields[i]);
+		normalize_field(request->arguments, &request->route->fields[i]);
 	for (size_t i = 0; i < sizeof field_aliases / sizeof *field_aliases; i++)
 		if (!resolve_alias(request, field_aliases[i].older, field_aliases[i].standard))
 			return false;
-	return check_arguments(request);
+	return check_object(request, request->route, request->arguments);
+}
+
+bool request_check_entries(struct request *request, const char *name, const struct field *fields, size_t n_fields) {
+	const struct route schema = {.path = name, .fields = fields, .n_fields = n_fields};
+	json_t *entry;
+	size_t index;
+
+	json_array_foreach(json_object_get(request->arguments, name), index, entry) {
+		request->entry = index + 1;
+		if (!json_is_object(entry))
+			return wrong(request, name, "must contain only objects");
+		for (size_t i = 0; i < n_fields; i++)
+			normalize_field(entry, &fields[i]);
+		if (!check_object(request, &schema, entry))
+			return false;
+	}
+	request->entry = 0;
+	return true;
 }
 
 bool request_take_body(struct request *request, const char *body, size_t n) {

@@ -22,6 +22,7 @@ struct request {
 	struct user *user; /* counted reference; the request uses this user's client handle */
 	struct sign_in sign_in;
 	json_t *arguments; /* checked against the route's fields */
+	size_t entry;      /* of a list that is being checked, counted from 1; 0: none */
 	bool head;         /* the method is HEAD */
 	char *body;
 	size_t n_body;
@@ -86,6 +87,7 @@ void request_unref(struct request *request);
 bool request_take_query(struct request *request);
 bool request_take_body(struct request *request, const char *body, size_t n);
 bool request_take_object(struct request *request, json_t *object); /* takes the reference */
+bool request_check_entries(struct request *request, const char *name, const struct field *fields, size_t n_fields);
 
 /* For an absent field, these return NULL, `otherwise`, 0 and false respectively. */
 const char *request_text(const struct request *request, const char *name);

@@ -13,6 +13,7 @@ struct request;
 enum field_kind {
 	FIELD_TEXT,   /* min to max bytes of UTF-8 without control characters */
 	FIELD_TEXTS,  /* min to max distinct strings of 1 to LIMIT_NAME_BYTES_MAX bytes; POST only */
+	FIELD_LIST,   /* min to max elements, which the handler checks with request_check_entries(); POST only */
 	FIELD_NUMBER, /* min to max */
 	FIELD_ID,     /* fencing token or revision; a string of digits, because JavaScript would round it */
 	FIELD_FLAG,   /* true or false */
