@@ -4,6 +4,7 @@
 #include "gateways/http/base/asset.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/cache/node_poller.h"
+#include "gateways/http/handlers/lease.h"
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/protocol/origin_check.h"
 #include "gateways/http/protocol/request.h"
@@ -21,6 +22,7 @@ struct exchange {
 	int64_t began_us;
 	bool is_check; /* a load balancer's health check, which the request metrics omit */
 	bool unread;   /* the response is sent without reading the body */
+	bool drained;  /* the response sends the client to another gateway */
 };
 
 static void answer_asset(struct request *request, const struct asset *asset) {
@@ -54,9 +56,10 @@ static bool admit_method(struct request *request, const char *method) {
 	return false;
 }
 
+/* A draining gateway stays ready, because the load balancer may have no other. */
 static void answer_readiness(struct request *request) {
 	if (!request->web->stopping && node_poller_reaches_cluster(request->web->poller))
-		request_reply(request, json_object());
+		request_reply(request, request->web->drain.began_ms ? json_pack("{s:b}", "draining", 1) : json_object());
 	else
 		request_fail_with(request, LOCKD_UNREACHABLE, NULL,
 				  "lockd-web cannot reach the cluster or is shutting down; use another instance");
@@ -135,6 +138,11 @@ static void take_piece(struct request *request, const char *piece, size_t n) {
 	request->n_body += n;
 }
 
+/* A drain moves the requests that clients repeat regularly. Those of a session need this gateway. */
+static bool can_move(const struct route *route) {
+	return route->purpose == ROUTE_BATCH || route->answer == post_lease_acquire || route->answer == post_lease_renew;
+}
+
 /* Returns whether the request needs its handler. Otherwise it has a response. */
 static bool prepare(struct exchange *exchange) {
 	struct request *request = exchange->request;
@@ -149,6 +157,9 @@ static bool prepare(struct exchange *exchange) {
 		answer_asset(request, exchange->asset);
 		return false;
 	}
+	exchange->drained = can_move(request->route) && !drain_admits(request);
+	if (exchange->drained)
+		return false;
 	return request->route->purpose == ROUTE_WRITE ? request_take_body(request, request->body, request->n_body)
 						      : request_take_query(request);
 }
@@ -187,7 +198,7 @@ static enum MHD_Result respond(const struct exchange *exchange) {
 	if (!exchange->is_check)
 		count(exchange);
 	add_headers(request->response);
-	if (request->web->stopping || user_needs_handshake(request))
+	if (request->web->stopping || exchange->drained || user_needs_handshake(request))
 		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONNECTION, "close");
 	return MHD_queue_response(request->connection, request->status, request->response);
 }

@@ -40,7 +40,16 @@ static void reload(struct web *web, struct server *server) {
 	users_report_reload(server_reload(server) && users);
 }
 
-/* Returns on SIGTERM or SIGINT. */
+/* Returns whether the gateway must stop. The first SIGTERM begins the drain, if there is one. */
+static bool must_stop(struct web *web, int number) {
+	if (number == SIGTERM && !web->drain.began_ms && web_options_of(web->options)->drain_ms > 0) {
+		gateway_log(LOG_LEVEL_INFO, "moving the clients to other gateways; a second SIGTERM stops at once");
+		drain_begin(web);
+		number = 0;
+	}
+	return number == SIGTERM || number == SIGINT || (web->drain.began_ms && drain_is_over(web));
+}
+
 static void handle_signals(struct web *web, struct server *server, const sigset_t *awaited) {
 	const struct timespec poll_interval = {.tv_nsec = 500 * 1000 * 1000};
 	int number;
@@ -59,7 +68,7 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 		node_poller_use(web->poller, users_ref_for_polling(web->users));
 		connections_sweep(web->connections);
 		users_sweep(web->users);
-	} while (number != SIGTERM && number != SIGINT);
+	} while (!must_stop(web, number));
 }
 
 static bool start_components(struct web *web) {

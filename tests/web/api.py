@@ -90,7 +90,8 @@ def fields_of(found: dict[str, Any]) -> dict[str, Any]:
 
 def required_of(found: dict[str, Any]) -> list[str]:
     if "requestBody" in found:
-        return found["requestBody"]["content"]["application/json"]["schema"].get("required", [])
+        schema = found["requestBody"]["content"]["application/json"]["schema"]
+        return schema.get("oneOf", [schema])[0].get("required", [])
     return [each["name"] for each in found.get("parameters", []) if each["required"]]
 
 
@@ -413,6 +414,15 @@ def test_leases() -> None:
     for path in ("/v1/lease/renew", "/v1/lease/release"):
         refused(path, 409, "NOT_HOLDER", "token", "does not match a current lease", name="lease", token=token)
         refused(path, 400, "MISUSE", "token", "must not be 0", name="lease", token="0")
+
+
+def test_list_of_renewals() -> None:
+    path, token = "/v1/lease/renew", ask("/v1/lease/acquire", name="listed", ttl_ms=LONG_TTL_MS)["token"]
+    leases = [{"name": "listed", "token": token}, {"name": "unlisted", "token": token}]
+    check({"leases": leases}, operation(path)[1]["requestBody"]["content"]["application/json"]["schema"])
+    kept, lost = ask(path, leases=leases)["leases_ms"]
+    assert kept > 0 == lost
+    ask("/v1/lease/release", name="listed", token=token)
 
 
 def test_batch() -> None:

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/base/options.h"
+#include "cli/base/duration.h"
 #include "cli/base/report.h"
 #include "gateways/base/program.h"
 
@@ -30,6 +31,12 @@ static int take_host(const struct option_value *value, struct options *common) {
 		return options_refuse(value, "at most 16 names are allowed");
 	check_host(value, common);
 	options->hosts[options->n_hosts++] = value->text;
+	return 0;
+}
+
+static int take_drain(const struct option_value *value, struct options *common) {
+	if (duration_parse(value->text, &((struct web_options *)common)->drain_ms) < 0)
+		return options_refuse(value, "invalid duration; expected " DURATION_FORM);
 	return 0;
 }
 
@@ -68,6 +75,7 @@ static const struct gateway_option rows[] = {
 	{"jwt-issuer", "ISSUER", "required issuer of signed tokens", MEMBER(common.jwt_issuer)},
 	{"jwt-audience", "NAME", "required audience of signed tokens (default lockd)", MEMBER(common.jwt_audience)},
 	{"host", "NAME", "also accept this Host header; may be repeated", .take = take_host, .repeatable = true},
+	{"drain", "DURATION", "after SIGTERM, move clients away for up to this long", .take = take_drain},
 	{0},
 };
 

@@ -11,6 +11,7 @@ struct web_options {
 	struct options common;
 	const char *hosts[OPTIONS_HOSTS_MAX]; /* additional names accepted in the Host header */
 	size_t n_hosts;
+	int drain_ms;      /* 0: SIGTERM stops the gateway at once */
 	bool allow_writes; /* allow anonymous writes from this host */
 	bool no_anonymous; /* require credentials from this host too */
 };

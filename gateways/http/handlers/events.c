@@ -206,6 +206,9 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 			return write_text(stream, buffer, max, ": error: " LIMIT_TEXT "\nretry: 5000\n\n");
 		if (ended)
 			return MHD_CONTENT_READER_END_OF_STREAM;
+		/* This closes the connection, so that a load balancer can choose another gateway. */
+		if (drain_ends_stream(request))
+			return MHD_CONTENT_READER_END_WITH_ERROR;
 		/* The error is a comment, because existing clients expect no other event types. */
 		stream->failed = lockd_is_rejected(request->user->client);
 		if (stream->failed)

@@ -25,6 +25,7 @@ enum {
 struct connection {
 	TAILQ_ENTRY(connection) next;
 	int fd;
+	struct connection_origin origin;
 	struct user *idle_user; /* counted reference; NULL: the connection is not in the idle list */
 	bool replaced;
 	struct credentials *credentials; /* counted reference; NULL: the daemon's */
@@ -37,6 +38,7 @@ struct connections {
 	atomic_uint n_lingering;
 
 	pthread_mutex_t mutex;           /* protects the members below and all connections */
+	uint32_t n_opened;
 	TAILQ_HEAD(, connection) idle;   /* least recently used first */
 	struct credentials *credentials; /* counted reference; NULL before the first reload */
 };
@@ -122,7 +124,7 @@ static struct connection *add(struct connections *connections, int fd) {
 		limit_note_reached(limit, oldest->idle_user, NULL);
 		close_idle(connections, oldest);
 	}
-	*connection = (struct connection){.fd = fd};
+	*connection = (struct connection){.fd = fd, .origin = {++connections->n_opened, clock_ms()}};
 	set_idle(connections, connection, &limit_no_user);
 	connections->limit->used++;
 	return connection;
@@ -152,9 +154,19 @@ void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 	(void)pthread_mutex_unlock(&connections->mutex);
 }
 
+/* Returns NULL if add() was out of memory. */
+static struct connection *connection_of(struct MHD_Connection *handle) {
+	return MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
+const struct connection_origin *connections_origin(struct MHD_Connection *handle) {
+	const struct connection *connection = connection_of(handle);
+
+	return connection ? &connection->origin : NULL;
+}
+
 void connections_set_idle(struct connections *connections, struct MHD_Connection *handle, struct user *user) {
-	struct connection *connection =
-		MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+	struct connection *connection = connection_of(handle);
 
 	(void)pthread_mutex_lock(&connections->mutex);
 	if (connection && !connection->replaced)

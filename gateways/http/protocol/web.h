@@ -3,6 +3,7 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_WEB_H
 #define GATEWAYS_HTTP_PROTOCOL_WEB_H
 
+#include "gateways/http/protocol/drain.h"
 #include "gateways/http/protocol/user_auth.h"
 
 #include <stdatomic.h>
@@ -16,6 +17,7 @@ struct web {
 	struct connections *connections;
 	struct scheduler *scheduler;
 	struct suspensions *suspensions;
+	struct drain drain;
 	atomic_bool stopping; /* new requests are rejected, and event streams end */
 };
 
