@@ -4,6 +4,7 @@
 import collections
 import functools
 import itertools
+import json
 import os
 import random
 import subprocess
@@ -13,7 +14,7 @@ import traceback
 from pathlib import Path
 from unittest import mock
 
-from simulation import GRANT, HANG_MS, Simulation, failure
+from simulation import GRANT, HANG_MS, NO_LISTS, Simulation, failure
 
 HERE = Path(__file__).resolve().parent
 SEED = int(os.environ.get("SEED", 1))
@@ -66,14 +67,149 @@ def renewal_interval(simulate):
     def intervals(respond):
         run = simulate([(0, 9000)], respond)
         assert_results(run, ok=1)
-        times = [x.time for x in run.attempts("acquire")[-1:] + run.attempts("renew")]
-        return [later - earlier for earlier, later in zip(times, times[1:])]
+        return gaps([x.time for x in run.attempts("acquire")[-1:] + run.attempts("renew")])
 
     slow = intervals(lambda request: request.serve(delay=800))
     assert len(slow) >= 4 and all(1950 <= ms <= 2005 for ms in slow), slow
     # A grant after a wait in the queue is fresh.
     queued = intervals(grant_at([1500]))
     assert 3400 <= queued[0] <= 3505, queued
+
+
+def gaps(times):
+    return [later - earlier for earlier, later in zip(times, times[1:])]
+
+
+def renewal_times(run, lock):
+    return [x.time for x in run.attempts("renew") if x.lock == lock]
+
+
+def for_lists(respond, begin=0, end=float("inf")):
+    return during(begin, end, lambda request: respond(request) if request.kind == "list" else request.serve())
+
+
+def results_of_list(request, results):
+    return [(request.time + 1, 200), (request.time + 1, json.dumps({"leases_ms": results}))]
+
+
+@rule
+def one_list(simulate):
+    """The locks are acquired at different times. The last has a TTL of a minute, so it is due after 12 s."""
+    def answer(attempt):
+        return 2, 200, {**GRANT[1], **({"ttl_ms": 60_000, "lease_ms": 59_000} if attempt.lock == 100 else {})}
+
+    run = simulate(spread(100, 19_000) + [(0, 19_000)], lambda request: request.serve(answer))
+    assert_results(run, ok=101)
+    requests = [x for x in run.requests if 3000 <= x.time < 19_000]
+    assert [(x.kind, len(x.attempts) >= 100) for x in requests] == [("list", True)] * 8, run.times(None, 3000, 19_000)
+    assert all(x.body == {"name": str(x.lock), "token": "1"} for x in run.attempts("renew"))
+    assert len(times := renewal_times(run, 100)) == 1 and 9700 <= times[0] <= 12_005, times
+
+
+@rule
+def long_lists(simulate):
+    """Simulation checks the limits of each list."""
+    run = simulate(together(1100, 7000), end=5000)
+    requests = [x for x in run.requests if 3000 <= x.time < 5000]
+    assert [x.kind for x in requests] == ["list"] * 2, run.times(None, 3000, 5000)
+    assert sorted(x.lock for request in requests for x in request.attempts) == list(range(1100))
+
+
+@rule
+def late_list(simulate):
+    """One copy of the first list is answered after 1.5 s, and no other. A release shows whether a lease was valid."""
+    for copy, valid_until in (0, 10_900), (1, 11_900):
+        def respond(request):
+            if request.attempts and request.attempts[0].action == "renew":
+                is_answered = request.kind == "list" and request.attempts[0].number == copy
+                return request.serve(lambda _: (1500, *GRANT)) if is_answered else request.hang()
+            return request.serve()
+
+        run = simulate([(0, valid_until - 100), (0, valid_until + 50), (0, valid_until + 50)], respond)
+        assert_results(run, ok=1, lost=2)
+
+
+@rule
+def stalled_group(simulate):
+    """From 3 s on, the group of 20 locks has no quorum. That of the other ten is not affected."""
+    def answer(attempt):
+        is_stalled = attempt.action == "renew" and attempt.lock >= 10
+        return (5000, *failure(504, "DEADLINE")) if is_stalled else (2, *GRANT)
+
+    for end, results in (8000, {"ok": 30}), (30_000, {"ok": 10, "lost": 20}):
+        run = simulate(together(30, 20_000), during(3000, end, lambda request: request.serve(answer)))
+        assert_results(run, **results)
+        assert all(max(gaps(renewal_times(run, lock) + [20_000])) <= 2005 for lock in range(10)), renewal_times(run, 0)
+        assert {x.kind for x in run.requests if 3000 <= x.time < 10_000} == {"list"}
+        assert 4100 < renewal_times(run, 10)[2] <= 4260, renewal_times(run, 10)
+
+    # Each response answers only one entry, and arrives at once.
+    run = simulate(together(5, 3000), for_lists(lambda x: results_of_list(x, [9900] + [-1] * (len(x.attempts) - 1))))
+    assert_results(run, ok=5)
+    requests = [x for x in run.requests if 1000 <= x.time < 3000]
+    assert [len(x.attempts) for x in requests] == [5, 4, 3, 2, 1], requests
+    assert all(50 <= ms <= 105 for ms in gaps([x.time for x in requests])), run.times(None, 1000, 3000)
+
+
+@rule
+def ended_lease_in_list(simulate):
+    """At 3 s, lock 0 is revoked and lock 1 is recalled. The single renewal that reveals the revocation is slow."""
+    def respond(request):
+        answers = {0: (2 if request.kind == "list" else 900, *failure(409, "NOT_HOLDER")),
+                   1: (2, 200, {**GRANT[1], "recalled": True})}
+        return request.serve(lambda attempt: answers.get(attempt.lock, (2, *GRANT)))
+
+    run = simulate(together(10, 15_000), during(3000, 20_000, respond))
+    assert_results(run, ok=9, lost=1)
+    first = run.times("list", 3000)[0]
+    alone = [x for request in run.requests if request.kind != "list" for x in request.attempts if x.action == "renew"]
+    assert sorted(x.lock for x in alone if x.time <= first + 15) == [0, 1] and {x.lock for x in alone} == {0, 1}, alone
+    assert renewal_times(run, 0)[-1] <= first + 15, renewal_times(run, 0)
+    for lock in range(1, 10):
+        assert max(gaps(renewal_times(run, lock) + [15_000])) <= 2005, (lock, renewal_times(run, lock))
+
+
+@rule
+def malformed_list(simulate):
+    """The responses have one element too few or too many in turn. None of them renews a lease."""
+    sizes = itertools.cycle([2, 4])
+    run = simulate(together(3, 12_000), for_lists(lambda x: results_of_list(x, [9900] * next(sizes))))
+    assert_results(run, lost=3)
+    assert len(run.times("list", end=3000)) > 2, run.times("list")
+
+
+@rule
+def unanswered_list(simulate):
+    """A long list is expensive, so its attempts become frequent only in the last two hedge delays of its leases."""
+    run = simulate(together(101, 12_000), for_lists(lambda x: x.hang(), begin=3000))
+    assert_results(run, lost=101)
+    assert len(run.times("list", 3000, 8800)) == 5 and len(run.times("list", 8800, 10_900)) >= 8, run.times("list")
+
+    # The attempts end with the release of the last lease.
+    run = simulate([(0, 4500), (0, 6500)], for_lists(lambda x: x.hang(), begin=3000))
+    assert_results(run, ok=2)
+    assert run.times("list", 4600) and 5500 < renewal_times(run, 1)[-1] <= 6500, renewal_times(run, 1)
+
+
+@rule
+def refused_lists(simulate):
+    """Each refusal is followed by a minute of single renewals. An outage is not."""
+    def respond(request):
+        if (status := next(statuses, None)) == "older gateway":
+            return [(request.time + 1, NO_LISTS[0]), (request.time + 1, json.dumps(NO_LISTS[1]))]
+        return request.reject(status) if status else request.serve()
+
+    outages, refusals = [401, None, 404, None, 408, None, 429, None, 502, None], ["older gateway", 400, 403, 413, 500]
+    statuses = iter(outages + refusals)
+    run = simulate(together(3, 340_000), for_lists(respond), end=341_000)
+    assert_results(run, ok=3)
+    lists = run.times("list")
+    alone = [x for request in run.requests if request.kind != "list" for x in request.attempts if x.action == "renew"]
+    assert len(lists) > len(outages + refusals) + 2, lists
+    for status, begin, end in zip(refusals, lists[len(outages):], lists[len(outages) + 1:]):
+        assert 60_000 <= end - begin <= 62_100, (status, begin, end)
+        assert {x.lock for x in alone if begin <= x.time <= begin + 15} == {0, 1, 2}, (status, begin)
+    assert lists[len(outages)] <= alone[0].time and alone[-1].time < lists[len(outages + refusals)], lists
 
 
 def first_polls(run, begin):
@@ -143,7 +279,7 @@ def slow_handshakes(simulate):
     polls = collections.defaultdict(list)
     for poll in run.attempts("acquire"):
         polls[poll.body["request_id"]].append(poll.time)
-    pause = max(later - earlier for times in polls.values() for earlier, later in zip(times, times[1:]))
+    pause = max(ms for times in polls.values() for ms in gaps(times))
     assert pause < 10_000, f"a waiter would lose its queue position: {pause}"
 
 
