@@ -51,8 +51,9 @@ class FormsTest(unittest.TestCase):
             print("skipped: bench/chart, because gnuplot is not installed")
 
     def test_each_language_holds_its_locks(self) -> None:
-        rows = bench("--held --locks 3 --share 0")
-        self.assertEqual({case: row[:2] for case, row in rows.items()}, dict.fromkeys(held.CASES.values(), ["3", "0"]))
+        rows = bench(f"--held --locks 3 --share 0 --services lockd,lockd-secured --languages {','.join(held.CASES)}")
+        cases = [case + suffix for case in held.CASES.values() for suffix in ("", ", secured")]
+        self.assertEqual({case: row[:2] for case, row in rows.items()}, dict.fromkeys(cases, ["3", "0"]))
 
 
 def is_installed() -> bool:

@@ -25,14 +25,15 @@ class Program(NamedTuple):
         return Generator(self.command, stage.service.folder / "load.log", patience_s, self.environment)
 
 
-def for_lockd(form: str, service: Lockd, gateway: Gateway) -> Program:
+def for_lockd(form: str, service: Lockd, gateway: Gateway, python_http: bool = False) -> Program:
     """This tree's generator, with the library and the package of the service's build."""
     programs, prefix, nodes = Lockd.build / "bench/load", service.label_prefix, service.endpoints()
+    python = gateway.url if python_http else nodes
     commands = {
         forms.SESSION: [str(programs / "load-forms"), nodes, "session"],
         forms.C: [str(programs / "load-forms"), nodes, "run"],
-        forms.PYTHON: [INTERPRETER, "-B", str(SOURCES / "forms.py"), nodes],
-        forms.ASYNCIO: [INTERPRETER, "-B", str(SOURCES / "forms_asyncio.py"), nodes],
+        forms.PYTHON: [INTERPRETER, "-B", str(SOURCES / "forms.py"), python],
+        forms.ASYNCIO: [INTERPRETER, "-B", str(SOURCES / "forms_asyncio.py"), python],
         forms.GO: [str(programs / f"{prefix}load-forms-go"), gateway.url],
         # A JVM that is killed would leave its performance counters in /tmp.
         forms.JAVA: ["java", "-XX:+PerfDisableSharedMem", "-cp", str(programs / f"{prefix}forms-java"), "Forms",

@@ -25,7 +25,7 @@ class Held(Workload):
 
     name = held.WORKLOAD
     about = "one process of each language holds 10,000 locks under a CPU quota; runs only if selected"
-    services = ("lockd",)
+    services = ("lockd", "lockd-secured")
     first_round_only = True
 
     def run(self, stage: Stage) -> None:
@@ -38,7 +38,8 @@ class Held(Workload):
             try:
                 with ExitStack() as stack:
                     gateway = stack.enter_context(run_gateway(stage, service.build, https=options.https))
-                    program = form_programs.for_lockd(forms.LANGUAGES[language], service, gateway)
+                    form, _, http = language.partition("-")
+                    program = form_programs.for_lockd(forms.LANGUAGES[form], service, gateway, bool(http))
                     measure(stage, held.CASES[language], start(stack, stage, program), gateway)
             except Failure as failure:
                 failures.append(f"{language}: {failure}")
@@ -48,9 +49,8 @@ class Held(Workload):
 
 def recreate(service: Lockd) -> None:
     service.stop()
-    for node in service.ids():
-        shutil.rmtree(service.data(node))
-    (service.folder / "load.log").unlink(missing_ok=True)
+    shutil.rmtree(service.folder)
+    service.folder.mkdir()
     service.start()
 
 
@@ -77,7 +77,7 @@ def count_locks(stage: Stage) -> int:
 def measure(stage: Stage, case: str, generator: Generator, gateway: Gateway) -> None:
     def cpu() -> dict[str, float]:
         return {held.CLIENT: cpu_seconds(generator.pid), held.GATEWAY: cpu_seconds(gateway.pid),
-                held.NODES: stage.service.cpu_seconds()}
+                held.NODES: stage.service.cpu_seconds(stage.service.ids())}
 
     options, began = stage.scale.forms, time.monotonic()
     generator.go()
@@ -85,6 +85,7 @@ def measure(stage: Stage, case: str, generator: Generator, gateway: Gateway) -> 
     stage.record(case, held.TIME, time.monotonic() - began, "s")
     stage.record(case, held.ACQUIRED, acquired, "locks")
 
+    time.sleep(options.settle)
     before = cpu()
     time.sleep(options.hold_s)
     for metric, used in cpu().items():

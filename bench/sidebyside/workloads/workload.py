@@ -27,6 +27,7 @@ class FormsOptions:
     sample_s: float = 0.4
     warmup: float = 120  # The limit in seconds.
     locks: int = 10_000
+    settle: int = 0  # The seconds between the last acquire and `hold_s`.
     hold_s: float = 120
     share: float = 0.5  # The holder's CPU quota in cores; 0 for none.
     cgroup: str = ""  # The parent of its cgroup, unless it is the default.
