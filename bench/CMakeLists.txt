@@ -21,4 +21,6 @@ if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers, and they 
              ENVIRONMENT LOCKD_BUILD=${PROJECT_BINARY_DIR} COMMAND python3 -B -m sidebyside.test_mistakes)
   lockd_test(bench.fleet search TIMEOUT 600 WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
              ENVIRONMENT LOCKD_BUILD=${PROJECT_BINARY_DIR} COMMAND python3 -B -m sidebyside.test_fleet)
+  lockd_test(bench.http_fleet search TIMEOUT 600 WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+             ENVIRONMENT LOCKD_BUILD=${PROJECT_BINARY_DIR} COMMAND python3 -B -m sidebyside.test_http_fleet)
 endif()

@@ -82,6 +82,7 @@ var workloads = map[string]func(*load) (fields, error){
 	"holder":    (*load).holder,
 	"probe":     (*load).probe,
 	"fleet":     (*load).fleet,
+	"mutexes":   (*load).mutexes,
 	"steady":    (*load).steady,
 	"fill":      (*load).fill,
 	"watches":   (*load).watches,
@@ -121,7 +122,7 @@ func parse(args []string) (options, error) {
 	f.Float64Var(&o.warmup, "warmup", 1, "duration of the warm-up before the measurement, in seconds")
 	f.IntVar(&ttlMs, "ttl-ms", 10000, "lease TTL in milliseconds, rounded up to whole seconds for etcd")
 	f.StringVar(&o.prefix, "prefix", "bench", "prefix of all lock names")
-	f.IntVar(&o.locks, "locks", 1000, "number of locks in the hold workload")
+	f.IntVar(&o.locks, "locks", 1000, "number of locks in the hold workload, or of each client in mutexes")
 	f.IntVar(&o.first, "first", 0, "number of the first client in the fleet workload")
 	if err := f.Parse(args); err != nil {
 		return o, err
@@ -153,7 +154,7 @@ func parse(args []string) (options, error) {
 func run(o options) error {
 	l := &load{options: o}
 	defer l.close()
-	if o.workload != "fleet" { // It connects each client when it starts it.
+	if o.workload != "fleet" && o.workload != "mutexes" { // These connect each client when they start it.
 		if err := l.connect(o.endpoints); err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ class FleetCluster(Service):
 
     def __init__(self, folder: Path, ports: Ports) -> None:
         super().__init__(folder, ports)
-        self._ended_seconds = dict.fromkeys(self.ids(), 0.0)
+        self._ended_seconds = dict.fromkeys(self.process_ids(), 0.0)
 
     def load_command(self, first: int, count: int, ttl_s: int) -> list[str]:
         """The command that runs some of the clients."""

@@ -55,7 +55,7 @@ def spawn(
             out.close()
 
 
-def end(child: subprocess.Popen, how: int = signal.SIGKILL, patience_s: float = 20) -> None:
+def end(child: subprocess.Popen, how: int = signal.SIGKILL, patience_s: float = 30) -> None:
     """Ends a process, stopped ones too, and waits for it; one that does not heed the signal is killed."""
     if child.poll() is None:
         if how == signal.SIGKILL:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command forms is the generator of the workloads "forms" and "held" for Go (bench/README.md). Its arguments are
-// GATEWAY [LOCKS].
+// GATEWAY [LOCKS]. For bench/http-fleet, they are GATEWAYS LOCKS CLIENTS TTL_S PREFIX.
 package main
 
 import (
@@ -18,12 +18,14 @@ import (
 )
 
 func main() {
+	if len(os.Args) > 5 {
+		fleet(os.Args[1], os.Args[5], number(3), number(2), time.Duration(number(4))*time.Second)
+		return
+	}
 	client, err := lockd.New(lockd.Config{Gateways: os.Args[1:2], BearerToken: os.Getenv("LOCKD_BEARER_TOKEN")})
 	check(err)
 	if len(os.Args) > 2 {
-		locks, err := strconv.Atoi(os.Args[2])
-		check(err)
-		hold(client, locks)
+		hold(client, number(2))
 		return
 	}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
@@ -63,6 +65,12 @@ func cpuMs() float64 {
 	var usage syscall.Rusage
 	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e6
+}
+
+func number(argument int) int {
+	value, err := strconv.Atoi(os.Args[argument])
+	check(err)
+	return value
 }
 
 func check(err error) {

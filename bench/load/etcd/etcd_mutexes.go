@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// The etcd clients of bench/http-fleet, which describes their input and output. Each has its own connections, one
+// session and --locks mutexes.
+
+package main
+
+import (
+	"bufio"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"sync/atomic"
+	"time"
+
+	v3 "go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
+)
+
+// repeat retries a call that an overloaded cluster has refused, as lockd's package does by itself.
+func repeat(call func() error) {
+	for err := call(); err != nil; err = call() {
+		log.Print(err)
+		time.Sleep(time.Second)
+	}
+}
+
+// holdMutexes returns when the session has expired.
+func (l *load) holdMutexes(number int, security *tls.Config, pending *atomic.Int64) {
+	// DialTimeout also limits the wait for the first renewal.
+	client, err := v3.New(v3.Config{Endpoints: l.endpoints, DialTimeout: l.ttl, LogConfig: &logging, TLS: security})
+	if err != nil {
+		log.Fatal(err)
+	}
+	var session *concurrency.Session
+	repeat(func() (err error) {
+		session, err = concurrency.NewSession(client, concurrency.WithTTL(l.ttlSeconds()))
+		return err
+	})
+	for i := 0; i < l.locks; i++ {
+		mutex := concurrency.NewMutex(session, fmt.Sprintf("%s/%d/%d", l.prefix, number, i))
+		go repeat(func() error {
+			if err := mutex.Lock(client.Ctx()); err != nil && !hasExpired(session) {
+				return err
+			}
+			pending.Add(-1)
+			return nil
+		})
+	}
+	<-session.Done()
+}
+
+func (l *load) mutexes() (fields, error) {
+	security, err := clientTLS()
+	if err != nil {
+		return nil, err
+	}
+	if security == nil {
+		return nil, errors.New("ETCDCTL_CERT is missing")
+	}
+	var pending, expired, handshakes atomic.Int64
+	security.VerifyConnection = func(tls.ConnectionState) error {
+		handshakes.Add(1)
+		return nil
+	}
+
+	input := bufio.NewScanner(os.Stdin)
+	input.Scan()
+	pending.Store(int64(l.options.sessions * l.locks))
+	for i := 0; i < l.options.sessions; i++ {
+		go func(number int) {
+			l.holdMutexes(number, security, &pending)
+			expired.Add(1)
+		}(i)
+	}
+	for err == nil && input.Scan() {
+		unfinished, ended := pending.Load(), int(expired.Load())
+		err = printLine(fields{"pending": unfinished, "lost": ended * l.locks, "intact": l.options.sessions - ended,
+			"handshakes": handshakes.Load()})
+	}
+	return nil, err
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"lockd"
+)
+
+// A holder has the leases of one client. An element is nil until its acquire has succeeded.
+type holder struct {
+	client *lockd.Client
+	leases []atomic.Pointer[lockd.Lease]
+	failed atomic.Int64
+}
+
+// fleet is the generator of bench/http-fleet, which describes its input and output.
+func fleet(gateways, prefix string, clients, locks int, ttl time.Duration) {
+	var pending, handshakes atomic.Int64
+	security := &tls.Config{VerifyConnection: func(tls.ConnectionState) error {
+		handshakes.Add(1)
+		return nil
+	}}
+	holders := make([]holder, clients)
+	for i := range holders {
+		client, err := lockd.New(lockd.Config{Gateways: strings.Split(gateways, ","), TLS: security,
+			BearerToken: os.Getenv("LOCKD_BEARER_TOKEN")})
+		check(err)
+		holders[i].client, holders[i].leases = client, make([]atomic.Pointer[lockd.Lease], locks)
+	}
+
+	input := bufio.NewScanner(os.Stdin)
+	input.Scan()
+	pending.Store(int64(clients * locks))
+	for i := 0; i < clients*locks; i++ {
+		go func(h *holder, i int) {
+			defer pending.Add(-1)
+			lease, err := h.client.Acquire(context.Background(), fmt.Sprint(prefix, "/", i), &lockd.Options{TTL: ttl})
+			if err != nil {
+				log.Print(err)
+				h.failed.Add(1)
+			}
+			h.leases[i%locks].Store(lease)
+		}(&holders[i/locks], i)
+	}
+	for input.Scan() {
+		unfinished, lost, intact := pending.Load(), 0, 0
+		for i := range holders {
+			count := holders[i].countLost()
+			if lost += count; count == 0 {
+				intact++
+			}
+		}
+		fmt.Printf(`{"pending": %d, "lost": %d, "intact": %d, "handshakes": %d}`+"\n", unfinished, lost, intact,
+			handshakes.Load())
+	}
+}
+
+func (h *holder) countLost() int {
+	lost := int(h.failed.Load())
+	for i := range h.leases {
+		if lease := h.leases[i].Load(); lease != nil && !lease.Valid() {
+			lost++
+		}
+	}
+	return lost
+}

@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The clusters of bench/http-fleet."""
+
+import ssl
+import time
+import urllib.request
+from pathlib import Path
+
+from sidebyside import generator
+from sidebyside.services.fleet import FleetCluster, FleetEtcd, FleetLockd
+from sidebyside.services.lockd import Lockd
+from sidebyside.services.other_build import OtherLockd
+from sidebyside.services.service import GATEWAY
+from sidebyside.system.ports import Ports
+from sidebyside.system.process import output
+
+RENEWALS_PER_TTL = 5
+
+
+class HttpCluster(FleetCluster):
+    """The gateways are processes like the nodes, with the numbers that follow theirs."""
+
+    gateways: tuple[int, ...] = ()
+    ttl_s = 10
+
+    def process_ids(self) -> list[int]:
+        return [*self.ids(), *self.gateways]
+
+    def holders_command(self, prefix: str, clients: int, locks: int) -> list[str]:
+        """The command that runs some of the clients."""
+        raise NotImplementedError
+
+    def restore(self) -> None:
+        """Starts the processes that do not run, and waits until all serve."""
+        for process in self.process_ids():
+            if process not in self._running:
+                self.start_node(process)
+        self.wait_ready()
+
+    def busiest_gateway(self) -> int:
+        """Takes the time in which every client renews once."""
+        before = {gateway: self.cpu_seconds([gateway]) for gateway in self.gateways}
+        time.sleep(self.ttl_s / RENEWALS_PER_TTL)
+        return max(self.gateways, key=lambda gateway: self.cpu_seconds([gateway]) - before[gateway])
+
+
+class HttpLockd(HttpCluster, FleetLockd):
+    gateways = (4, 5)
+    drain_s = 20
+
+    def __init__(self, folder: Path, ports: Ports) -> None:
+        super().__init__(folder, ports)
+        self._addresses = {gateway: f"127.0.0.1:{ports.take()}" for gateway in self.gateways}
+        self._can_drain = "--drain" in output([str(self.build / "web/lockd-web"), "--help"])
+
+    def command(self, node: int) -> list[str]:
+        if node not in self.gateways:
+            return super().command(node)
+        command = super().command(GATEWAY)
+        command[command.index("--listen") + 1] = self._addresses[node]
+        return command + (["--drain", f"{self.drain_s}s"] if self._can_drain and self.drain_s else [])
+
+    def ready(self) -> bool:
+        try:
+            for gateway in self._running.keys() & self.gateways:
+                context = ssl.create_default_context(cafile=self.folder / "certs/ca.crt")
+                urllib.request.urlopen(f"https://{self._addresses[gateway]}/readyz", timeout=5, context=context).close()
+        except OSError:
+            return False
+        return super().ready()
+
+    def holders_command(self, prefix: str, clients: int, locks: int) -> list[str]:
+        urls = ",".join(f"https://{address}" for address in self._addresses.values())
+        program = Lockd.build / f"bench/load/{self.label_prefix}load-forms-go"
+        return [str(program), urls, str(locks), str(clients), str(self.ttl_s), prefix]
+
+    def load_environment(self) -> dict[str, str]:
+        return {**super().load_environment(), "SSL_CERT_FILE": f"{self.folder}/certs/ca.crt"}
+
+
+class OtherHttpLockd(OtherLockd, HttpLockd):
+    """The nodes, the gateways and the Go package of the second build."""
+
+
+class HttpEtcd(HttpCluster, FleetEtcd):
+    def holders_command(self, prefix: str, clients: int, locks: int) -> list[str]:
+        flags = generator.flags(endpoints=self.endpoints(), prefix=prefix, sessions=clients, locks=locks,
+                                ttl_ms=1000 * self.ttl_s)
+        return [str(Lockd.build / "bench/load/load-etcd"), "mutexes", *flags]
