@@ -10,7 +10,7 @@ const {LockdError, because} = require('./error');
 const {Gateway} = require('./gateway');
 const {RecentWaits} = require('./recent_waits');
 const {Reloader} = require('./reloader');
-const {RenewalTimer} = require('./renewal_timer');
+const {Scheduler} = require('./scheduler');
 const {Targets} = require('./targets');
 const {Window} = require('./window');
 
@@ -62,7 +62,7 @@ class Cluster {
     this.windows = {acquire: new Window(), renew: new Window(), release: new Window()};
     this.admission = new Admission();
     this.recentWaits = new RecentWaits();
-    this.renewalTimer = new RenewalTimer();
+    this.scheduler = new Scheduler(this);
     this.onError = options.onError;
     this.nextLog = {failure: -Infinity, wait: -Infinity};
     this.closing = new Scope(); // aborted when close() begins

@@ -18,26 +18,28 @@ const seconds = ms => `${(ms / 1000).toFixed(1)} s`;
 
 /** What a lease has observed since its last renewal. */
 class Evidence {
-  wakeUp = Infinity; // the lease reads the clock again by this time, unless the process is paused
-  #pausedMs = 0;
-  #atRenewal = {pausedMs: 0, blockedMs: blockedMs()};
+  #scheduler;
+  #atRenewal;
   /** @type {LockdError | undefined} the latest of the most informative kind */
   #failure;
 
-  /** @param {number} time */
-  noteRunning(time) {
-    this.#pausedMs += Math.max(time - this.wakeUp, 0);
-    this.wakeUp = Math.max(this.wakeUp, time);
+  /** @param {import('./scheduler').Scheduler} scheduler */
+  constructor(scheduler) {
+    this.#scheduler = scheduler;
+    this.#atRenewal = {pausedMs: scheduler.pausedMs(), blockedMs: blockedMs()};
   }
 
-  /** @param {LockdError} failure */
-  noteFailure(failure) {
+  /**
+   * @param {LockdError} failure
+   * @param {string} route
+   */
+  noteFailure(failure, route) {
     if (kindOf(failure) >= kindOf(this.#failure)) this.#failure = failure;
   }
 
   /** Returns the function to call if the renewal succeeds. A pause before its response still counts afterwards. */
   beginRenewal() {
-    const totals = {pausedMs: this.#pausedMs, blockedMs: blockedMs()};
+    const totals = {pausedMs: this.#scheduler.pausedMs(), blockedMs: blockedMs()};
     return () => {
       this.#atRenewal = totals;
       this.#failure = undefined;
@@ -47,7 +49,7 @@ class Evidence {
   /** @param {number} ttlMs */
   explainExpiry(ttlMs) {
     const blockMs = blockedMs() - this.#atRenewal.blockedMs;
-    const pauseMs = Math.max(this.#pausedMs - this.#atRenewal.pausedMs, blockMs);
+    const pauseMs = Math.max(this.#scheduler.pausedMs() - this.#atRenewal.pausedMs, blockMs);
     let text = 'the lease could not be renewed in time';
     if (blockMs >= Math.max(ttlMs / 5, pauseMs / 2)) {
       text += `; the event loop was blocked for ${seconds(blockMs)} since the last renewal, or this process did not ` +

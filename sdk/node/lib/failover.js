@@ -4,8 +4,8 @@
 'use strict';
 const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
-const {Failures, isAtLimit, isThrottled, isUnrouted} = require('./failures');
-const {RELEASE, RENEW, SHORT_POLL_MS, noResponse} = require('./gateway');
+const {Failures, isAtLimit, isThrottled, isUnrouted, refusesList} = require('./failures');
+const {RELEASE, RENEW, SHORT_POLL_MS, endsWithin, noResponse} = require('./gateway');
 
 /** @typedef {import('./gateway').Response} Response */
 /** @typedef {import('./targets').Target} Target */
@@ -21,6 +21,7 @@ const {RELEASE, RENEW, SHORT_POLL_MS, noResponse} = require('./gateway');
 
 const MIN_HEDGE_DELAY_MS = 300;
 const MAX_HEDGE_DELAY_MS = 1000;
+const SHORT_LIST_MAX = 100; // early copies of a longer list would add too much load
 
 /** @param {number} ttlMs */
 const hedgeDelayFor = ttlMs => Math.max(MIN_HEDGE_DELAY_MS, Math.min(ttlMs / 10, MAX_HEDGE_DELAY_MS));
@@ -52,7 +53,7 @@ class Call {
     this.latest = undefined;
     this.scope = new Scope(); // aborted when the call has ended
     // A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
-    this.scopeOfAttempts = request.persistent ? parent : this.scope;
+    this.scopeOfAttempts = request.persistent ? request.scopeOfAttempts ?? parent : this.scope;
     /** @type {(() => void) | undefined} */
     this.cancelTimer = undefined;
     this.forgetParent = parent.onAbort(() => {
@@ -142,8 +143,7 @@ class Call {
   awaitsConnection({gateway, address}) {
     const {request} = this;
     if (!request.persistent || !gateway.poolFor(request, address).connecting.has(address)) return false;
-    const leftMs = (request.validUntil ?? 0) - now();
-    return this.attempts >= this.cluster.targets.all().length && (leftMs <= 0 || leftMs > 2 * this.hedgeDelayMs);
+    return this.attempts >= this.cluster.targets.all().length && !endsWithin(request, 2);
   }
 
   /**
@@ -185,8 +185,9 @@ class Call {
    * hung gateway, so a few attempts are not enough.
    */
   currentHedgeDelayMs() {
-    const leftMs = this.attempts > 2 ? (this.request.validUntil ?? -Infinity) - now() : 0;
-    return leftMs > 0 && leftMs < 6 * this.hedgeDelayMs ? this.hedgeDelayMs / 5 : this.hedgeDelayMs;
+    const {request, hedgeDelayMs} = this;
+    const isUrgent = this.attempts > 2 && endsWithin(request, (request.leases?.length ?? 1) > SHORT_LIST_MAX ? 2 : 6);
+    return isUrgent ? hedgeDelayMs / 5 : hedgeDelayMs;
   }
 
   /**
@@ -233,7 +234,7 @@ class Call {
     const {request} = this;
     if (request.path === RELEASE && request.attempts && (isUnrouted(error) || isThrottled(error))) request.attempts--;
     if (request.isNew && isAtLimit(error)) this.atLimit = true;
-    if (this.failures.add(target, error)) {
+    if (this.failures.add(target, error) || request.leases && refusesList(error)) {
       this.reject(this.failures.last);
       this.end();
     } else if (!overdue) {

@@ -50,6 +50,13 @@ const isUnrouted = error =>
 const isThrottled = error => proxyStatus(error) === 429;
 
 /**
+ * Recognizes a proxy that may forward single renewals, although it has rejected a list.
+ * @param {unknown} error
+ */
+const refusesList = (error, status = proxyStatus(error) ?? 0) =>
+  status >= 400 && status <= 500 && ![401, 404, 408, 429].includes(status);
+
+/**
  * Recognizes a quota, and a limit of the gateway or the cluster.
  * @param {unknown} error
  */
@@ -107,7 +114,7 @@ class Failures {
     gateway.resolver?.noteFailure(request.fields.token !== undefined);
     targets.avoid(target);
     cluster.report(failure);
-    request.onFailure?.(failure);
+    request.onFailure?.(failure, route);
     if (isAtLimit(error)) (this.limits ??= new Map()).set(route, failure);
     else this.limits?.delete(route);
     if (this.credentials !== reloader.current) misconfigured.clear();
@@ -128,4 +135,4 @@ class Failures {
   }
 }
 
-module.exports = {Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isRejection, isThrottled, isUnrouted};
+module.exports = {Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isRejection, isThrottled, isUnrouted, refusesList};

@@ -27,6 +27,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {string} path below /v1/
  * @property {Record<string, string | number | boolean | {toJSON(): number} | undefined>} fields the JSON body, or the
  *   query of a GET
+ * @property {object[]} [leases] makes the body a list of renewals; `fields` then names its first lease
  * @property {boolean} [get]
  * @property {boolean} [isLongRunning] of lead() or observe()
  * @property {boolean} [single] never batched
@@ -34,11 +35,12 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {boolean} [isNew] an acquire without a queue position, which a delayed retry could lose
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
- * @property {number} [validUntil] of the lease that a renewal extends
+ * @property {(time: number) => number} [validUntil] of the lease that a renewal extends, or the next of a list to end
  * @property {number} [maxBackoffMs]
  * @property {(error: LockdError) => boolean} [isFinal] whether an error from lockd-web ends the call
- * @property {(error: LockdError) => void} [onFailure] receives each failed attempt
+ * @property {(error: LockdError, route: string) => void} [onFailure] receives each failed attempt
  * @property {boolean} [persistent] continue even if all gateways are misconfigured
+ * @property {Scope} [scopeOfAttempts] ends the unanswered copies of a persistent request, instead of the call's parent
  * @property {(body: any) => boolean} [isAnswer] rejects a successful response that does not come from lockd-web
  * @property {number} [attempts] counts the copies that were sent, except for those of a release that a proxy rejected
  */
@@ -96,7 +98,18 @@ const toQuery = fields => Object.entries(fields).filter(([, value]) => value !==
   .map(([key, value]) => `${key}=${encodeURIComponent(String(value))}`).join('&');
 
 /** @param {Request} request */
-const bodyOf = ({fields, waitMs}) => JSON.stringify(waitMs === undefined ? fields : {wait_ms: waitMs, ...fields});
+const bodyOf = ({fields, waitMs, leases}) =>
+  JSON.stringify(leases ? {leases} : waitMs === undefined ? fields : {wait_ms: waitMs, ...fields});
+
+/**
+ * Whether the request renews a lease that is valid for less than this number of hedge delays.
+ * @param {Request} request
+ * @param {number} count
+ */
+function endsWithin({validUntil, hedgeDelayMs = 0}, count) {
+  const leftMs = validUntil ? validUntil(now()) - now() : 0;
+  return leftMs > 0 && leftMs < count * hedgeDelayMs;
+}
 
 /**
  * Recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores.
@@ -302,5 +315,5 @@ class Gateway {
 
 module.exports = {
   ACQUIRE, ATTEMPT_TIMEOUT_MS, Gateway, NoResponse, RELEASE, RENEW, RESPONSE_LENGTH_MAX, SHORT_POLL_MS, bodyOf,
-  failureOf, interpret, malformed, noResponse, parse, readJson,
+  endsWithin, failureOf, interpret, malformed, noResponse, parse, readJson,
 };

@@ -6,11 +6,11 @@
 const {CALL_OPTIONS, checkOptions, checkText} = require('./arguments');
 const {Scope, scopeOf, waitFor, within} = require('./cancellation');
 const {cleanUp} = require('./clean_up');
-const {at, now} = require('./clock');
+const {now} = require('./clock');
 const {LockdError, because, codeOf, statusOf} = require('./error');
 const {monitorEventLoop} = require('./event_loop');
 const {Evidence} = require('./evidence');
-const {call, hedgeDelayFor} = require('./failover');
+const {call} = require('./failover');
 const {isClientError} = require('./failures');
 const {RENEW} = require('./gateway');
 const {CLEAN_UP_WAIT_MS, MAX_COOLDOWN_MS, isGrant} = require('./waiter');
@@ -46,15 +46,13 @@ const dispose = (lease, cluster) => lease.release().catch(error => {
 /** The lease of one lock. index.d.ts documents the public members. */
 class Lease {
   #waiter;
-  #ttlMs;
+  /** @type {import('./scheduler').Entry} */
+  #entry;
   #granted = now(); // the period of oncePerMs begins here
   #stop; // tells the holder to stop
   #ended = new Scope();
   /** @type {AbortSignal | undefined} created on demand, because few holders need it */
   #endedSignal;
-  #renewal; // aborted by the release
-  #validUntil = -Infinity; // the end of the lease less the margin, on the clock of now()
-  #evidence = new Evidence();
   #version = 0; // the highest ttl_version seen
   /** @type {Promise<unknown>} settles after all calls of setValue() so far */
   #changes = Promise.resolve();
@@ -69,9 +67,7 @@ class Lease {
    */
   constructor(waiter, grant, parent, renewalParent) {
     this.#waiter = waiter;
-    this.#ttlMs = grant.body.ttl_ms;
     this.#stop = new Scope([parent]);
-    this.#renewal = new Scope([renewalParent]);
     this.name = waiter.name;
     this.token = BigInt(grant.body.token);
     this.tokens = new Map([[this.name, this.token]]);
@@ -79,12 +75,21 @@ class Lease {
     Object.defineProperty(this, 'ended', ENDED_PROPERTY);
     Object.freeze(this);
     this.#ended.onAbort(monitorEventLoop());
+    const {cluster, mode, id} = waiter;
+    const renewal = new Scope([renewalParent]); // aborted by the release
+    this.#entry = {
+      // Shared holders have the same token.
+      identity: {name: this.name, token: String(this.token), request_id: mode === 'shared' ? id : undefined},
+      ttlMs: grant.body.ttl_ms, validUntil: -Infinity, due: Infinity, renewal, evidence: new Evidence(cluster.scheduler),
+      isValid: () => this.isValid(), extend: response => this.#extend(response),
+      // keep_alive is safe because this package never shortens a TTL.
+      renewAlone: policy => this.#renew({keep_alive: true}, renewal, policy),
+    };
     this.#extend(grant);
-    this.#watchClock();
     // The lease of a request that has waited in the queue is longer than the TTL, and has only just begun.
-    this.#keepRenewing(grant.body.lease_ms > this.#ttlMs ? now() : grant.sent);
+    cluster.scheduler.add(this.#entry, this.#ended, grant.body.lease_ms > grant.body.ttl_ms ? now() : grant.sent);
     // close() waits for the holder's release.
-    waiter.cluster.track(new Promise(resolve => this.#renewal.onAbort(() => resolve(undefined))));
+    cluster.track(new Promise(resolve => renewal.onAbort(() => resolve(undefined))));
   }
 
   get ended() {
@@ -93,12 +98,11 @@ class Lease {
 
   isValid() {
     if (this.#ended.aborted) return false;
-    const time = now();
-    this.#evidence.noteRunning(time);
-    if (time < this.#validUntil) return true;
-    const {text, unavailable} = this.#renewal.aborted ?
+    const {validUntil, renewal, evidence, ttlMs} = this.#entry;
+    if (now() < validUntil) return true;
+    const {text, unavailable} = renewal.aborted ?
       {text: 'the lease was not renewed, because the client is closed', unavailable: false} :
-      this.#evidence.explainExpiry(this.#ttlMs);
+      evidence.explainExpiry(ttlMs);
     this.#end(new LockdError('LOST', `${LOST_TEXT}: ${text}`, {lockName: this.name, unavailable}));
     return false;
   }
@@ -111,67 +115,11 @@ class Lease {
 
   /** @param {import('./gateway').Response} response */
   #extend({body, sent}) {
+    const entry = this.#entry;
     // The lease counts from when the request was sent, not from when the response arrived.
-    this.#validUntil = Math.max(this.#validUntil, sent + body.lease_ms - this.#waiter.marginMs(this.#ttlMs));
+    entry.validUntil = Math.max(entry.validUntil, sent + body.lease_ms - this.#waiter.marginMs(entry.ttlMs));
     this.#version = Math.max(this.#version, body.ttl_version ?? 0);
     if (body.recalled) this.#stop.abort(new LockdError('RECALLED', 'the lock was recalled', {lockName: this.name}));
-  }
-
-  // The loss does not wait for pending I/O, because the holder's code could run first and would miss the signal.
-  #watchClock() {
-    if (!this.isValid()) return;
-    this.#evidence.wakeUp = Math.min(this.#validUntil, now() + 1000);
-    const forget = this.#ended.onAbort(at(this.#evidence.wakeUp, () => {
-      forget();
-      this.#watchClock();
-    }, {ref: false}));
-  }
-
-  /**
-   * Continues after the lock counts as lost. If the lease has survived, the next holder then does not start while this
-   * one is still stopping.
-   * @param {number} previous when the lease began
-   */
-  async #keepRenewing(previous) {
-    const {admission, renewalTimer} = this.#waiter.cluster;
-    const hedgeDelayMs = hedgeDelayFor(this.#ttlMs);
-    // A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
-    /** @type {Partial<import('./gateway').Request>} */
-    const policy =
-      {hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true, isFinal: error => error.httpStatus === 409};
-    for (;;) {
-      const time = now();
-      const due = this.#nextRenewal(previous, time);
-      // An overdue renewal starts without a timer, because the next iteration of the event loop may be far away.
-      if (due > time) await renewalTimer.sleepUntil(due, this.#renewal);
-      if (this.#renewal.aborted) return;
-      try {
-        // keep_alive is safe because this package never shortens a TTL.
-        previous = await this.#renew({keep_alive: true}, this.#renewal, {...policy, validUntil: this.#validUntil});
-        if (now() > due + hedgeDelayMs) admission.noteLateRenewal();
-      } catch (error) {
-        if (statusOf(error) === 'RECALLED' || statusOf(error) === 'NOT_HOLDER') return;
-        previous = now();
-      }
-    }
-  }
-
-  /**
-   * The result is rounded down, so that the renewals of many leases share batches.
-   * @param {number} previous when the previous renewal was sent
-   * @param {number} time the current time
-   */
-  #nextRenewal(previous, time) {
-    const due = Math.min(previous + this.#ttlMs / 5, this.isValid() ? time + (this.#validUntil - time) / 3 : Infinity);
-    const stepMs = this.#ttlMs / 200;
-    const rounded = Math.floor(due / stepMs) * stepMs;
-    return rounded > time ? rounded : Math.max(due, time);
-  }
-
-  // Shared holders have the same token.
-  #identity() {
-    const {mode, id} = this.#waiter;
-    return {name: this.name, token: String(this.token), request_id: mode === 'shared' ? id : undefined};
   }
 
   /**
@@ -181,10 +129,10 @@ class Lease {
    * @param {Partial<import('./gateway').Request>} policy
    */
   async #renew(change, scope, policy) {
-    const request = {...policy, path: RENEW, fields: {...this.#identity(), ...change}, isAnswer: isGrant};
-    request.onFailure = failure => this.#evidence.noteFailure(failure);
-    this.#evidence.noteRunning(now());
-    const noteSuccess = this.#evidence.beginRenewal();
+    const {identity, evidence} = this.#entry;
+    const request = {...policy, path: RENEW, fields: {...identity, ...change}, isAnswer: isGrant};
+    request.onFailure = (failure, route) => evidence.noteFailure(failure, route);
+    const noteSuccess = evidence.beginRenewal();
     try {
       const response = await call(this.#waiter.cluster, request, scope);
       noteSuccess();
@@ -267,15 +215,16 @@ class Lease {
   /** @param {number | undefined} requestedMs the cooldown */
   async #sendRelease(requestedMs) {
     const waiter = this.#waiter;
+    const {identity, renewal, ttlMs} = this.#entry;
     const lost = this.isValid() ? undefined : /** @type {LockdError} */ (this.#ended.reason);
     this.#end(RELEASED);
-    this.#renewal.abort();
+    renewal.abort();
 
     const cooldownMs = this.#cooldownMs(requestedMs);
-    const fields = {...this.#identity(), ...cooldownMs > 0 && {rest_ms: {toJSON: () => this.#cooldownMs(requestedMs)}}};
+    const fields = {...identity, ...cooldownMs > 0 && {rest_ms: {toJSON: () => this.#cooldownMs(requestedMs)}}};
     /** @type {{error: unknown, repeated: boolean} | undefined} */
     let result;
-    const sending = cleanUp(waiter.cluster, fields, Math.max(this.#ttlMs, cooldownMs), (error, repeated) => {
+    const sending = cleanUp(waiter.cluster, fields, Math.max(ttlMs, cooldownMs), (error, repeated) => {
       result = {error, repeated};
       // A late copy of the acquire would take the lock again. An earlier withdrawal would skip the cooldown.
       if (waiter.mayArrive && codeOf(error) !== 'UNAVAILABLE') waiter.withdraw();
