@@ -23,6 +23,7 @@ SHORT_POLL = 0.02  # for an acquire that may need a new connection, so that it s
 BACKOFF_MIN = 0.05
 HEDGE_MIN, HEDGE_MAX = 0.3, 1.0
 ATTEMPT_SECONDS = 10.0
+_LONG_LIST = 100  # entries, above which a copy adds much to the load of a slow cluster
 
 
 class Failures:
@@ -96,7 +97,8 @@ class Call:
         wait: float = 0,
         previous: Call | None = None,
         needs_upgrade: bool = False,
-        valid_until: float | None = None,
+        time_left: Callable[[], float] | None = None,
+        entries: int = 1,
         is_campaign: bool = False,
         window: Window | None = None,
         lane: object = None,
@@ -108,7 +110,9 @@ class Call:
             wait: How long an acquire waits for the lock.
             previous: The last poll of a waiter, which must keep its queue position.
             needs_upgrade: An older cluster cannot serve the request, so TOO_OLD ends it.
-            valid_until: Makes this a background renewal, which only the cluster's verdict on the lease ends.
+            time_left: Makes this a background renewal, which only the cluster's verdict on the lease ends. It returns
+                the shortest validity of the leases that are still valid.
+            entries: Above 1, the renewal is a list, which also ends if lists are refused.
             is_campaign: The request belongs to lead().
             window: Replaces the window of the path.
             lane: In that window.
@@ -116,9 +120,9 @@ class Call:
         self.copies = 0  # that were sent and not refused, so that they may take effect
         self.sent = 0.0  # when the attempt that succeeded was sent
         self._engine, self._path, self._fields, self._hedge_delay = engine, path, fields, hedge_delay
-        self._wait, self._needs_upgrade, self._valid_until = wait, needs_upgrade, valid_until
+        self._wait, self._needs_upgrade, self._time_left, self._entries = wait, needs_upgrade, time_left, entries
         self._is_new = path == ACQUIRE and not previous
-        self._is_persistent, self._is_for_holder = valid_until is not None, path in (RENEW, RELEASE)
+        self._is_persistent, self._is_for_holder = time_left is not None, path in (RENEW, RELEASE)
         self._window, self._lane = window or engine.windows[path], lane
         self._failures = Failures(engine, report, is_campaign)
         self._result: asyncio.Future[Document | Failure] = engine.loop.create_future()
@@ -183,8 +187,11 @@ class Call:
 
     def _current_hedge_delay(self) -> float:
         """A load balancer can send every second attempt to a hung gateway, so a lease needs many before it ends."""
-        is_urgent = self._attempts > 2 and 0 < (self._valid_until or 0) - now() < 6 * self._hedge_delay
+        is_urgent = self._attempts > 2 and self._ends_within(2 if self._entries > _LONG_LIST else 6)
         return self._hedge_delay / 5 if is_urgent else self._hedge_delay
+
+    def _ends_within(self, hedge_delays: int) -> bool:
+        return self._time_left is not None and self._time_left() < hedge_delays * self._hedge_delay
 
     def _set_timer(self, seconds: float, then: Callable[[], None]) -> None:
         if self._timer:
@@ -225,9 +232,8 @@ class Call:
         Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a hung
         gateway, so it is left for the end of the lease.
         """
-        return (self._valid_until is not None and self._pool(target).is_connecting
-                and self._attempts >= len(self._engine.gateways.targets())
-                and not 0 < self._valid_until - now() <= 2 * self._hedge_delay)
+        return (self._is_persistent and self._pool(target).is_connecting
+                and self._attempts >= len(self._engine.gateways.targets()) and not self._ends_within(2))
 
     async def _attempt(self, number: int, target: Target, wait: float) -> None:
         limit: asyncio.TimerHandle | None = None
@@ -279,7 +285,7 @@ class Call:
             self._kept, self._pool(target).answered = (target, connection), now()
         else:
             self._pool(target).put(connection)
-        if http_status not in (200, 202) or document is None or not _is_answer(self._path, document):
+        if http_status not in (200, 202) or document is None or not _is_answer(self._path, self._entries, document):
             raise of_response(http_status, document)
         if not self._result.done():
             self.sent = sent
@@ -297,18 +303,20 @@ class Call:
             target.gateway.resolver.note_response()
         # A gateway can refuse the user by mistake, which must not end the renewals.
         is_final = failure.is_verdict and (not self._is_persistent or failure.status in ("NOT_HOLDER", "RECALLED"))
+        refuses_lists = self._entries > 1 and failure.refuses_lists()
+        is_final |= refuses_lists and bool(failure.status)  # an older gateway has not failed
         if is_final or (self._needs_upgrade and (failure.http_status, failure.status) == (503, "TOO_OLD")):
             self._finish(target, failure)
             return
         self._failures.add(target, failure, used)
         if number == self._attempts and not self._has_latest_failed and self._timer:
             self._timer.cancel()  # a slow read of the files is no silence of the gateway
-        is_permanent = not self._is_persistent and await self._failures.are_permanent()
+        is_permanent = refuses_lists or (not self._is_persistent and await self._failures.are_permanent())
         if self._result.done():  # for example, the receiver of the report has cancelled the call
             return
         self._is_at_limit |= self._is_new and failure.status in ("LIMIT", "BUSY")
         if is_permanent:
-            self._result.set_result(self._failures.last)
+            self._result.set_result(failure if refuses_lists else self._failures.last)
         elif number == self._attempts and not self._has_latest_failed:
             self._has_latest_failed = True
             pause = self._failures.backoff(self._hedge_delay / 4 if self._is_persistent else 1)
@@ -316,8 +324,11 @@ class Call:
             self._set_timer(pause + is_throttled * self._current_hedge_delay(), self._retry)
 
 
-def _is_answer(path: str, document: Document) -> bool:
+def _is_answer(path: str, entries: int, document: Document) -> bool:
     """Reject a successful response that does not come from lockd-web."""
+    if entries > 1:
+        lengths = document.get("leases_ms")
+        return isinstance(lengths, list) and len(lengths) == entries and set(map(type, lengths)) == {int}
     if path == RELEASE or (path == ACQUIRE and document.get("held") is False):
         return True
     if path not in (ACQUIRE, RENEW):

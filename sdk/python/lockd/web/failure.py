@@ -30,6 +30,11 @@ class Failure(Exception):
         """For an attempt that is repeated. A limit counts as an outage."""
         return not (self.status and self.is_misconfiguration)
 
+    def refuses_lists(self) -> bool:
+        if self.status:
+            return self.http_status == 400
+        return 400 <= self.http_status <= 500 and self.http_status not in (401, 404, 408, 429)
+
     def to_error(self, doing: str) -> errors.Error:
         return errors.error_of(NUMBERS.get(self.status, errors.Unreachable.number), doing, text=str(self))
 

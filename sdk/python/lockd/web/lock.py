@@ -20,6 +20,7 @@ from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import BACKOFF_MIN
 from lockd.web.failure import Failure
 from lockd.web.lease import CLEANUP_SECONDS, Release, Terms
+from lockd.web.renewals import Renewals
 from lockd.web.renewed_lease import ENDED_EARLY, Loss, RenewedLease
 
 _RELEASE_SECONDS = 3.0  # after this time, the release continues in the background
@@ -34,6 +35,7 @@ class WebLock(WebOperation, Attempt):
     def __init__(
         self,
         engine: WebEngine,
+        renewals: Renewals,
         options: LockOptions,
         wait: float | None = None,
         timeout: float | None = None,
@@ -51,7 +53,7 @@ class WebLock(WebOperation, Attempt):
         self.left = WebOperation(engine, self.left.doing)
         self.names: tuple[str, ...] = options.names
         self.released: bool = False
-        self._thread, self._warnings = get_native_id(), Warnings(engine)
+        self._thread, self._warnings, self._renewals = get_native_id(), Warnings(engine), renewals
         self._leases: list[RenewedLease] = []
         self._losses: list[Loss] = []  # any thread may append, and the first is final
         self._changes: set[WebOperation] = set()
@@ -154,7 +156,7 @@ class WebLock(WebOperation, Attempt):
             # Max-hold must not run while the call waits for a later lock.
             hold_ms = self.options.max_hold_ms if name == names[-1] else 0
             await lease.acquire(self._terms, self, self._warnings, hold_ms)
-            lease.start_renewals(self._poll)
+            self._renewals.start(lease, self._poll)
         if self._restart_if_disturbed():
             raise asyncio.CancelledError
         self.tokens = {lease.name: lease.token for lease in self._leases}
@@ -173,7 +175,7 @@ class WebLock(WebOperation, Attempt):
         return True
 
     def _poll(self) -> None:
-        """Called after each renewal, and periodically if this thread must react to an expiry."""
+        """Called after each single renewal, and periodically if this thread must react to an expiry."""
         if not self.is_done():
             self._restart_if_disturbed()
             return
@@ -182,6 +184,8 @@ class WebLock(WebOperation, Attempt):
                 change.fail(errors.NotHolder(change.doing, text=_ENDED))
             if self.released or self.engine.closing:
                 self._detach()
+        elif not self._changes and not self.engine.closing:
+            self.engine.polls.discard(self._poll)
         if self._notified_signals < len(self._signals):
             self._notified_signals = len(self._signals)
             self.notify()
@@ -252,7 +256,7 @@ class WebLock(WebOperation, Attempt):
             return max(1, self.options.period_ms - int((now() - lease.granted_at) * 1000))
 
         for lease in self._leases:
-            lease.stop_renewals()
+            self._renewals.stop(lease)
             if release := lease.release(partial(find_cooldown_ms, lease)) if lease.token else lease.withdraw():
                 releases.append(release)
                 if lease.token and not is_awaited:
@@ -271,7 +275,7 @@ class WebLock(WebOperation, Attempt):
         super().prepare_close()
         if self.holds_locks():
             for lease in self._leases:
-                lease.stop_renewals()
+                self._renewals.stop(lease)
             self.engine.polls.add(self._poll)
             self._was_closed |= self.stop_reason() is None
             self.cancel()

@@ -3,16 +3,14 @@
 
 from __future__ import annotations
 
-import asyncio
-import math
+import functools
+import json
 from typing import NamedTuple
 
 from lockd.core.attempt import StopReason
-from lockd.core.callbacks import Job
 from lockd.core.clock import now
 from lockd.web.connection import Document
 from lockd.web.engine import WebEngine
-from lockd.web.failover import RENEW, Call
 from lockd.web.failure import Failure
 from lockd.web.lease import RemoteLease
 
@@ -38,7 +36,6 @@ class RenewedLease(RemoteLease):
         self._losses: list[Loss] = []  # any thread may append, and the first is final
         self._failure = _NO_FAILURE  # the most informative one since the last renewal
         self._paused_before = 0.0
-        self._next_step: asyncio.TimerHandle | asyncio.Task[None] | None = None
 
     # ---- For any thread ----
 
@@ -63,13 +60,26 @@ class RenewedLease(RemoteLease):
 
     # ---- For the engine's thread ----
 
+    @functools.cached_property
+    def entry_bytes(self) -> int:
+        return len(json.dumps(self.identity()) + ", ")
+
     def adopt(self, response: Document, sent: float) -> None:
+        if response["lease_ms"] > response["ttl_ms"]:  # the request has waited in the queue
+            self._start = now()
+        self.extend(response["lease_ms"], sent)
+        self.adopt_terms({**response, "recalled": self.recalled or response.get("recalled")})
+
+    def extend(self, lease_ms: int, sent: float) -> None:
         """Responses can arrive in any order, and the TTL never changes."""
         self.loss()
-        has_queued = response["lease_ms"] > response["ttl_ms"]
-        self._start = max(self._start, now() if has_queued else sent)
-        lease_ms = max(response["lease_ms"], (self.end - sent) * 1000)
-        super().adopt({**response, "lease_ms": lease_ms, "recalled": self.recalled or response.get("recalled")}, sent)
+        self._start, self.end = max(self._start, sent), max(self.end, sent + lease_ms / 1000)
+
+    def begin_interval(self, paused: float) -> float:
+        """Return when the next renewal is due. `paused` is the engine's total from before the last request."""
+        self._failure, self._paused_before = _NO_FAILURE, paused
+        due, time = self._start + self.ttl / 5, now()
+        return due if self._losses else min(due, time + (self.end - self.margin - time) / 3)
 
     def note(self, failure: Failure) -> None:
         rank = 2 if failure.status else int(failure.is_silence)
@@ -77,33 +87,3 @@ class RenewedLease(RemoteLease):
             self._losses.append(self.loss() or _VERDICTS[failure.status])
         elif rank >= self._failure[0]:
             self._failure = rank, str(failure), failure.is_outage()
-
-    def start_renewals(self, on_result: Job) -> None:
-        """They continue after the lock counts as lost. If the lease has survived, the next holder then does not start
-        while this one is still stopping."""
-        self.granted_at, self._paused_before = now(), self.engine.paused_seconds()
-        self._schedule(on_result)
-
-    def stop_renewals(self) -> None:
-        if self._next_step:
-            self._next_step.cancel()
-
-    def _schedule(self, on_result: Job) -> None:
-        def start() -> None:
-            self._next_step = self.engine.spawn(self._keep_alive(on_result))
-
-        pause = min(self._start + self.ttl / 5 - now(), math.inf if self.loss() else self.until_margin() / 3)
-        self._next_step = self.engine.loop.call_later(pause, start)
-
-    async def _keep_alive(self, on_result: Job) -> None:
-        paused = self.engine.paused_seconds()
-        call = Call(self.engine, RENEW, lambda: self.identity(keep_alive=True), self.hedge_delay, report=self.note,
-                    valid_until=self.end - self.margin)
-        try:
-            self.adopt(await call.run(), call.sent)
-        except Failure as failure:
-            self.note(failure)
-        else:
-            self._failure, self._paused_before = _NO_FAILURE, paused
-            self._schedule(on_result)
-        on_result()
