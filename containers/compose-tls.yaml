@@ -11,6 +11,7 @@ x-node: &node
 x-gateway: &gateway
   <<: *reader
   entrypoint: [bash, -c, "set -aef; . /etc/lockd/web/options; exec lockd-web $$OPTIONS"]
+  stop_grace_period: 30s  # for the drain
   healthcheck:
     test: bash -c 'true </dev/tcp/127.0.0.1/7680'
 

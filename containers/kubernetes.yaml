@@ -120,6 +120,10 @@ spec:
           readinessProbe:
             httpGet: {path: /memberz, port: metrics}
             periodSeconds: 2
+          # The node runs until lockd-web has drained, so that the drain does not lengthen its absence.
+          lifecycle:
+            preStop:
+              exec: {command: [bash, -c, "while ((SECONDS <= 20)) && true </dev/tcp/127.0.0.1/7680; do sleep 0.2; done"]}
           resources:
             requests:
               cpu: 100m
@@ -132,6 +136,7 @@ spec:
           env:
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: LOCKD_WEB_DRAIN, value: 20s}
           # Without the secret, the gateway has no users and refuses every client outside the pod.
           # SERVICE.NAMESPACE can also be a public domain, so only a gateway that requires a user accepts that name.
           command:

@@ -13,3 +13,4 @@ spec:
         startupProbe: null
         livenessProbe: null
         readinessProbe: null
+        lifecycle: null

@@ -82,12 +82,19 @@ static void begin_options(FILE *out, const struct host_list *list, const char *g
 }
 
 void template_web(FILE *out, const struct host_list *list, const struct hosts *names) {
+	size_t n_gateways = 0;
+
 	begin_options(out, list, "web", "https", PORT_WEB);
 	for (size_t i = 0; i < names->n; i++)
 		(void)fprintf(out, " \\\n  --host %s", names->names[i]);
 	if (list->no_anonymous)
 		(void)fputs(" \\\n  --no-anonymous", out);
 	(void)fputs("\"\n", out);
+	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
+		n_gateways += host->active && host->has_gateway;
+	/* Older gateways ignore the variable, but would refuse the option. The unit allows 30 s for the stop. */
+	if (n_gateways > 1)
+		(void)fputs("LOCKD_WEB_DRAIN=20s\n", out);
 }
 
 void template_redis(FILE *out, const struct host_list *list, const struct setup_host *host) {

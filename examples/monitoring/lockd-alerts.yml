@@ -329,6 +329,15 @@ groups:
           summary: "{{ $labels.instance }} has reached its limit on {{ $labels.limit }}"
           description: Its log gives the effect and the remedy.
 
+      # Holders keep their locks with their previous token, so this can be the only sign until that token expires.
+      - alert: LockdGatewaySignInsFail
+        expr: increase(lockd_gateway_sign_ins_failed_total[2m]) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing tokens or certificates"
+          description: Its log gives the reason in event=sign-in-failed. If the issuer has a new key, update the JWKS.
+
       # Some Redis libraries hide REFUSED from the program. A caller that gives up has the code 499.
       - alert: LockdGatewayRequestsFail
         expr: >-

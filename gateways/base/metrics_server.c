@@ -7,6 +7,7 @@
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 #include "gateways/base/prometheus.h"
+#include "gateways/base/refusal_log.h"
 #include "gateways/base/request_metrics.h"
 #include "gateways/base/tls_status.h"
 #include "gateways/base/users.h"
@@ -43,6 +44,8 @@ static void write_metrics(FILE *out) {
 		      gateway_version);
 	cluster_contact_write_metrics(out);
 	request_metrics_write(out);
+	prometheus_write(out, "lockd_gateway_sign_ins_failed_total", "counter", "Refused tokens and certificates.",
+			 (double)refusal_log_failed_sign_ins);
 	limits_write_metrics(out);
 	tls_status_write_metrics(out);
 	prometheus_write(out, "lockd_config_reload_failed", "gauge", "1 while the changed user file is rejected.",

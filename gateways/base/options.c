@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <getopt.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { TIMEOUT_MS_MIN = 100, TIMEOUT_MS_MAX = 20000, ROWS_MAX = 32, LONG_BASE = 256 };
@@ -28,7 +29,7 @@ static int usage(const char *dashes, const char *what, const char *why) {
 }
 
 int options_refuse(const struct option_value *value, const char *why) {
-	return usage("--", value->name, why);
+	return usage(value->correction ? "--" : "", value->name, why);
 }
 
 void options_warn(struct options *options, const char *name, const char *problem) {
@@ -155,7 +156,10 @@ static int take_all(struct parse *parse, int argc, char **argv) {
 	for (size_t i = 0, n = 0; i < parse->n_rows; i++) {
 		const struct gateway_option *row = parse->rows[i];
 		const int argument = row->argument ? required_argument : no_argument;
+		const char *preset = row->variable ? getenv(row->variable) : NULL;
 
+		if (r == 0 && preset && *preset)
+			r = row->take(&(struct option_value){.name = row->variable, .text = preset}, parse->options);
 		longs[n++] = (struct option){row->name, argument, NULL, LONG_BASE + (int)i};
 		if (row->older_name)
 			longs[n++] = (struct option){row->older_name, argument, NULL, LONG_BASE + (int)i};

@@ -32,8 +32,8 @@ struct options {
 /* The value of an option, and its place in the command line. */
 struct option_value {
 	const char *name, *text;
-	struct correction *correction;
-	int index; /* in argv */
+	struct correction *correction; /* NULL for a variable of the environment */
+	int index;                     /* in argv */
 };
 
 struct gateway_option {
@@ -43,6 +43,7 @@ struct gateway_option {
 	/* If set, stores the value instead. Returns 0, or the result of options_refuse(). */
 	int (*take)(const struct option_value *value, struct options *options);
 	const char *older_name; /* is also accepted; NULL: none */
+	const char *variable;   /* of the environment, whose value `take` receives first; NULL: none */
 	bool repeatable;
 	char letter; /* 0: none */
 };

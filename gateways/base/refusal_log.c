@@ -10,6 +10,8 @@
 
 enum { PERIOD_MS = 60000, LINES_MAX = 100, LINES_PER_ADDRESS_MAX = 10 };
 
+_Atomic uint64_t refusal_log_failed_sign_ins;
+
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static unsigned n_unreported;
 static struct line {
@@ -25,6 +27,7 @@ void refusal_log_write(const char *event, struct in6_addr from, const char *work
 	struct line *unused = NULL;
 	unsigned used = 0; /* by this address; the same line uses up all */
 
+	refusal_log_failed_sign_ins += !strcmp(event, "sign-in-failed");
 	(void)pthread_mutex_lock(&mutex);
 	for (struct line *line = lines; line < lines + LINES_MAX; line++)
 		if (line->until_ms <= now_ms)

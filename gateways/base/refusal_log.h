@@ -4,6 +4,10 @@
 #define GATEWAYS_BASE_REFUSAL_LOG_H
 
 #include <netinet/in.h>
+#include <stdint.h>
+
+/* Counts the event "sign-in-failed", whether or not it was logged. */
+extern _Atomic uint64_t refusal_log_failed_sign_ins;
 
 /* Logs each combination once a minute. `event` and `reason` are static; `workload` is that of struct sign_in. Any
  * thread may call it. */

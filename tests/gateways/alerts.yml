@@ -91,6 +91,22 @@ tests:
             exp_annotations:
               summary: 50% of the requests to bad fail or are refused
 
+  - name: failed sign-ins, unlike one mistyped token
+    interval: 1m
+    input_series:
+      - series: 'lockd_gateway_sign_ins_failed_total{job="lockd-gateway", instance="bad"}'
+        values: 0+1x10
+      - series: 'lockd_gateway_sign_ins_failed_total{job="lockd-gateway", instance="good"}'
+        values: 0 0 0 0 0 1 1 1
+    alert_rule_test:
+      - alertname: LockdGatewaySignInsFail
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd-gateway, instance: bad}
+            exp_annotations:
+              summary: bad keeps refusing tokens or certificates
+              description: Its log gives the reason in event=sign-in-failed. If the issuer has a new key, update the JWKS.
+
   - name: slow renewals, unlike long polls
     interval: 1m
     input_series:

@@ -45,6 +45,7 @@ def test_web_requests() -> None:
         web.get("nodes", "Authorization: Bearer wrong")
         assert requests(web) == {("/v1/lease/acquire", "200"): 1, ("/v1/lease/acquire", "409"): 1,
                                  ("other", "404"): 1, ("/v1/nodes", "401"): 1}
+        assert scrape(web)["sign_ins_failed_total"] == 1
         assert scrape(web)['request_seconds_count{request="/v1/lease/acquire"}'] == 2
         assert scrape(web)['request_seconds_sum{request="/v1/lease/acquire"}'] > 0.2
         session = web.post("open", ttl_ms=LONG_TTL_MS)["session"]

@@ -73,7 +73,8 @@ start_gateways() {
 		files=$ca_directory/hosts/$host/$kind
 		# shellcheck disable=SC1091,SC2153 # The generated file sets OPTIONS.
 		read -ra options < <(. "$files/options" && echo "--endpoints $LOCKD_ENDPOINTS ${OPTIONS/$host:7379/10.0.0.$1:7379}")
-		spawn_in_site "$1" "$clients/bin/lockd-$kind" "${options[@]/#\/etc\/lockd\/$kind/$files}" >>"$kind$1.log" 2>&1
+		LOCKD_WEB_DRAIN=$(sed -n 's/^LOCKD_WEB_DRAIN=//p' "$files/options") \
+			spawn_in_site "$1" "$clients/bin/lockd-$kind" "${options[@]/#\/etc\/lockd\/$kind/$files}" >>"$kind$1.log" 2>&1
 		pids[$1]+=" $!"
 	done
 	eventually is_listening "10.0.0.$1" 7680 && eventually is_listening "10.0.0.$1" 7379 ||

@@ -6,11 +6,15 @@
 {{- $clientCa := default dict .Values.clientCa }}
 {{- $name := include "lockd.name" . }}
 {{- $domain := include "lockd.domain" . }}
+{{- $drain := include "lockd.drainSeconds" . | int }}
 {{- $web := eq .kind "web" }}
 {{- $port := ternary 7680 7379 $web }}
 {{- $metrics := ternary 7681 7380 $web -}}
 - name: lockd-{{ .kind }}
   {{- include "lockd.container" . | nindent 2 }}
+  {{- if $web }}
+    - {name: LOCKD_WEB_DRAIN, value: {{ $drain }}s}
+  {{- end }}
   {{- if $tls.setup }}
   command: [sh, -c, 'set -aef; . /etc/lockd/{{ .kind }}/options; exec lockd-{{ .kind }} $OPTIONS "$@"', sh]
   args:
@@ -51,6 +55,10 @@
     {{- end }}
     {{- end }}
   {{- end }}
+    {{- if and $web $tls.setup (lt $drain 20) }}
+    {{- /* This overrides the variable in the file `options`. */}}
+    - --drain={{ $drain }}s
+    {{- end }}
     {{- range ternary .Values.hosts list $web }}
     - --host={{ . }}
     {{- end }}

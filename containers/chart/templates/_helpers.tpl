@@ -36,3 +36,9 @@ env:
   - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
   - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 {{- end }}
+
+{{- /* The drain of lockd-web leaves 10 s of the grace period for pending requests and for the node. */}}
+{{- define "lockd.drainSeconds" -}}
+{{- $grace := dig "terminationGracePeriodSeconds" 30 (default dict .Values.podSpec) | int -}}
+{{ ternary (min 20 (sub $grace 10) | max 0) 0 (gt (int .Values.replicas) 1) }}
+{{- end }}

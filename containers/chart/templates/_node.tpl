@@ -67,6 +67,12 @@
   readinessProbe:
     httpGet: {path: /memberz, port: metrics}
     periodSeconds: 2
+  {{- with include "lockd.drainSeconds" . | int }}
+  # The node runs until lockd-web has drained, so that the drain does not lengthen its absence.
+  lifecycle:
+    preStop:
+      exec: {command: [bash, -c, "while ((SECONDS <= {{ . }})) && true </dev/tcp/127.0.0.1/7680; do sleep 0.2; done"]}
+  {{- end }}
   {{- end }}
   resources: {{- toYaml .Values.resources.node | nindent 4 }}
   volumeMounts:

@@ -75,7 +75,8 @@ static const struct gateway_option rows[] = {
 	{"jwt-issuer", "ISSUER", "required issuer of signed tokens", MEMBER(common.jwt_issuer)},
 	{"jwt-audience", "NAME", "required audience of signed tokens (default lockd)", MEMBER(common.jwt_audience)},
 	{"host", "NAME", "also accept this Host header; may be repeated", .take = take_host, .repeatable = true},
-	{"drain", "DURATION", "after SIGTERM, move clients away for up to this long", .take = take_drain},
+	{"drain", "DURATION", "after SIGTERM, move clients away for up to this long", .take = take_drain,
+	 .variable = "LOCKD_WEB_DRAIN"},
 	{0},
 };
 

@@ -33,6 +33,9 @@ for host in n1 10.0.0.2 fd00::3; do
 done
 expect_text $hosts/fd00::3/redis/options '--announce \[fd00::3\]:7379'
 expect_text $hosts/n1/web/options '--host locks.example'
+expect_text $hosts/n1/web/options '^LOCKD_WEB_DRAIN=20s$'
+expect_exit 0 "$lockctl" setup hosts alone --dir single
+! grep DRAIN single/hosts/alone/web/options || fail "an only gateway drains"
 ! grep -r visitor\ = $hosts || fail "the gateways have the administrator"
 
 for name in '' ../x 'a b' '$(x)'; do refuses 'invalid name|is empty' user "$name"; done
