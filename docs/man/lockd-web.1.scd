@@ -70,6 +70,10 @@ several instances can run at once. By default, it is read-only and listens on 12
 *--timeout* _DURATION_
 	The timeout for requests to the cluster, from 100ms to 20s. Default: 5s.
 
+*--drain* _DURATION_
+	After SIGTERM, moves the clients to other gateways for up to this long. Default: the variable _LOCKD_WEB_DRAIN_,
+	or 0. See *DRAINING*.
+
 *--log-format* _FORMAT_
 	The format of the log on standard error. *text*, the default, begins each line with the time and the level,
 	except in the systemd journal, which records both itself. *plain* omits them. *json* writes one object per line,
@@ -124,7 +128,7 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 |  /v1/lease/acquire
 :  acquires an exclusive or shared lease or semaphore permits, or waits for them
 |  /v1/lease/renew
-:  renews a lease, and can change its TTL or value
+:  renews a lease or a list of leases, or changes a TTL or value
 |  /v1/lease/release
 :  releases a lease, optionally with a cooldown, or withdraws a request
 |  /v1/lease/batch
@@ -202,6 +206,16 @@ A leader election, or a single Raft group without a quorum, affects all instance
 The check accepts GET and HEAD, without authentication and with any Host header or none. The request metrics omit it.
 
 Do not use it as a liveness probe, or as the readiness probe of a pod that also contains a node.
+
+# DRAINING
+
+A drain spreads the TLS handshakes of a restart. Each open connection gets a turn in its first three quarters. The turn
+aborts an event stream. The next acquire, renewal or batch within 4 seconds gets status 503, and the connection closes.
+The packages then try their next gateway; waiters keep their positions.
+
+New connections and sessions are served to the end, and _/readyz_ answers 200 with _"draining": true_, because clients
+may have no other gateway. A load balancer can therefore send some of them back. The drain ends early after 4 seconds
+without such requests or streams. Allow 10 seconds more for the stop.
 
 # LOAD BALANCERS
 
@@ -409,6 +423,9 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 *lockd_gateway_request_seconds*{_request_}
 	A histogram of the time until the response begins. It includes the wait for a lock.
 
+*lockd_gateway_sign_ins_failed_total*
+	Refused tokens and certificates.
+
 *lockd_gateway_limit_used*, *lockd_gateway_limit_max*{_limit_}
 	The use and the capacity of each limit under *LIMITS* that applies to the whole instance, such as _connections_.
 
@@ -446,7 +463,7 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 	Its locks, and the sessions that hold them, last until their TTL has passed.
 
 *SIGTERM*, *SIGINT*
-	Responds to pending requests and exits.
+	Responds to pending requests and exits. With *--drain*, the first SIGTERM begins the drain instead.
 
 # SECURITY
 
@@ -467,8 +484,8 @@ values as plain text.
 
 The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Status 400 names the limit that was exceeded.
 
-Each instance supports 256 users, in a file below 1 MiB. A request body can be up to 128 KiB, and a batch can have 1000
-requests. When one of the following limits is reached, requests get status 503 and do not renew their session, and a
+Each instance supports 256 users, in a file below 1 MiB. A request body can be up to 128 KiB, and a batch or a list can have
+1000 entries. When one of the following limits is reached, requests get status 503 and do not renew their session, and a
 warning is logged at most every 10 seconds. The warning names the affected user and the largest one. Single requests to
 renew, release or close are always admitted.
 
@@ -494,7 +511,7 @@ Each shared limit has a reserve for light users, so *lockd_gateway_limit_used* c
 |  requests
 :  2048 other pending requests
 |  batched_requests
-:  65536 unanswered requests in all batches
+:  65536 unanswered entries in all batches and lists
 |  workers
 :  256 threads; a request waits at most *--timeout* for one
 |  sessions

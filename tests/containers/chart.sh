@@ -56,10 +56,10 @@ expect 'ids: null' '[pod, .Job.spec.template.spec | .securityContext | .runAsUse
 # shellcheck disable=SC2016 # Kubernetes must not expand the variable either.
 expect 'config: {a-b: 30000000, c: no, d: "x: $(POD)"}' \
 	'pod.containers[0].env | from_entries | [.LOCKD_CONF_A_B, .LOCKD_CONF_C, .LOCKD_CONF_D] == ["30000000", "no", "x: $$(POD)"]'
-drain='[(pod.containers[1] | (.env | from_entries).LOCKD_WEB_DRAIN, option("drain")), pod.containers[0].lifecycle != null]'
+drain='[(pod.containers[1] | (.env | from_entries).LOCKD_WEB_DRAIN, (.command[2] | scan("DRAIN=[0-9]+s"))), pod.containers[0].lifecycle != null]'
 expect '{}' "$drain"' == ["20s", true]'
 expect 'replicas: 1' "$drain"' == ["0s", false]'
-expect '{podSpec: {terminationGracePeriodSeconds: 15}, tls: {setup: a}}' "$drain"' == ["5s", "5s", true]'
+expect '{podSpec: {terminationGracePeriodSeconds: 15}, tls: {setup: a}}' "$drain"' == ["5s", "DRAIN=5s", true]'
 expect '{hosts: [a, b, c, d, e], clusterDomain: example}' 'pod.containers[1] | tostring |
 	([scan("--host=")] | length == 16) and contains("svc.example") and (contains("cluster.local") | not)'
 expect '{storage: {className: fast}, usersSecret: "1"}' \

@@ -16,7 +16,7 @@
     - {name: LOCKD_WEB_DRAIN, value: {{ $drain }}s}
   {{- end }}
   {{- if $tls.setup }}
-  command: [sh, -c, 'set -aef; . /etc/lockd/{{ .kind }}/options; exec lockd-{{ .kind }} $OPTIONS "$@"', sh]
+  command: [sh, -c, 'set -aef; . /etc/lockd/{{ .kind }}/options; {{ if and $web (lt $drain 20) }}LOCKD_WEB_DRAIN={{ $drain }}s; {{ end }}exec lockd-{{ .kind }} $OPTIONS "$@"', sh]
   args:
   {{- else }}
   # Without the secret, the gateway has no users and refuses every client outside the pod.
@@ -55,10 +55,6 @@
     {{- end }}
     {{- end }}
   {{- end }}
-    {{- if and $web $tls.setup (lt $drain 20) }}
-    {{- /* This overrides the variable in the file `options`. */}}
-    - --drain={{ $drain }}s
-    {{- end }}
     {{- range ternary .Values.hosts list $web }}
     - --host={{ . }}
     {{- end }}
