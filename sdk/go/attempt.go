@@ -87,7 +87,7 @@ func (a *attempt) end(result response, err error) {
 	if a.batcher != nil {
 		a.batcher.load.Add(-a.request.load())
 	}
-	if err == nil && !result.answers(a.request.path) {
+	if err == nil && !result.answers(a.request) {
 		err = errMalformed
 	} else if errors.Is(err, context.DeadlineExceeded) {
 		err = errNoResponse

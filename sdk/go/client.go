@@ -63,6 +63,8 @@ type Client struct {
 	acquires, renewals, releases *window
 	admission                    admission
 	recentWaits                  recentWaits
+	scheduler                    scheduler
+	singlyUntil                  atomic.Int64 // no list of renewals is sent until then
 
 	closing        chan struct{}   // closed when Close begins
 	background     context.Context // of releases, withdrawals and the renewals for Acquire; ends when Close returns
@@ -84,9 +86,10 @@ func New(config Config) (*Client, error) {
 		releases:  newWindow(windowSize),
 		admission: admission{always: newWindow(admittedMax), ifBehind: newWindow(admittedMaxIfBehind),
 			retries: make(chan struct{}, retriesMax)},
-		cancels: map[context.Context]func(error){},
-		closing: make(chan struct{}),
-		pending: map[chan struct{}]bool{},
+		scheduler: scheduler{wakeUp: never},
+		cancels:   map[context.Context]func(error){},
+		closing:   make(chan struct{}),
+		pending:   map[chan struct{}]bool{},
 	}
 	if len(config.Gateways) == 0 {
 		config.Gateways = []string{defaultGateway}
@@ -107,6 +110,8 @@ func New(config Config) (*Client, error) {
 			return nil, errors.New("lockd: WrapTransport has returned nil; return its argument or another transport")
 		}
 	}
+	c.scheduler.timer = time.AfterFunc(never, c.serveAlarms)
+	c.scheduler.timer.Stop()
 	c.background, c.stopBackground = context.WithCancel(context.Background())
 	return c, nil
 }

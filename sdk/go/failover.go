@@ -144,7 +144,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			if ctx.Err() != nil {
 				break
 			}
-			if failures.add(a.target, a.err); failures.arePermanent() {
+			if failures.add(a.target, a.err); failures.arePermanent() || len(r.leases) > 1 && refusesLists(a.err) {
 				return a.response, failures.last
 			}
 			if r.path == pathRelease && (isUnrouted(a.err) || isThrottled(a.err)) {
@@ -168,25 +168,25 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 // connecting. Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a
 // hung gateway, so it is left for the end of the lease.
 func (c *Client) awaitsConnection(a *attempt, attempts int) bool {
-	if !a.request.persistent || !a.pool().isConnecting(a.target) || attempts < len(c.gateways.targets()) {
-		return false
-	}
-	left := a.request.validUntil - now()
-	return left <= 0 || left > 2*a.request.hedgeDelay
+	return a.request.persistent && a.pool().isConnecting(a.target) && attempts >= len(c.gateways.targets()) &&
+		!a.request.endsWithin(2)
 }
 
 // hedgeDelayAfter is short for a renewal whose lease is about to end. A load balancer can send every second attempt to
 // a hung gateway, so a few attempts are not enough.
 func (r request) hedgeDelayAfter(attempts int) time.Duration {
-	if attempts > 2 {
-		if left := r.validUntil - now(); left > 0 && left < 6*r.hedgeDelay {
-			return r.hedgeDelay / 5 // below the longest pause between batches, so that the copy is in the next one
-		}
+	if attempts > 2 && (len(r.leases) <= longList && r.endsWithin(6) || r.endsWithin(2)) {
+		return r.hedgeDelay / 5 // below the longest pause between batches, so that the copy is in the next one
 	}
 	return r.hedgeDelay
 }
 
-func (r request) name() string { return r.fields["name"].(string) }
+func (r request) name() string {
+	if r.leases != nil {
+		return r.leases[0].name
+	}
+	return r.fields["name"].(string)
+}
 
 func (r request) describe(t target, err error) *LockError {
 	return about(r.name(), fmt.Errorf("lockd: %s of %q through %s: %w", r.path, r.name(), t, err))
@@ -214,7 +214,7 @@ func (f *failures) cause() error {
 
 // add reports the failure, and directs other requests away from the target.
 func (f *failures) add(t target, err error) {
-	t.gateway.resolver.noteFailure(f.request.fields["token"] != nil)
+	t.gateway.resolver.noteFailure(f.request.fields["token"] != nil || f.request.persistent)
 	f.client.gateways.avoid(t)
 	if current := f.client.reloader.current.Load(); f.credentials != current {
 		f.credentials, f.misconfigured = current, map[*gateway]bool{}
@@ -230,8 +230,8 @@ func (f *failures) add(t target, err error) {
 		f.limit = nil
 	}
 	f.client.report(described)
-	if f.request.onFailure != nil {
-		f.request.onFailure(described)
+	for _, l := range f.request.leases {
+		l.noteFailure(described)
 	}
 	// Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
 	if t.address == "" && isMisconfigured {

@@ -35,7 +35,10 @@ func appendValue(text []byte, value any) []byte {
 	if s, ok := value.(string); ok && strings.IndexFunc(s, needsEscape) < 0 {
 		return append(append(append(text, '"'), s...), '"')
 	}
-	encoded, _ := json.Marshal(value) // cannot fail for strings, integers and booleans
+	encoded, isEncoded := value.(json.RawMessage)
+	if !isEncoded {
+		encoded, _ = json.Marshal(value) // cannot fail for strings, integers and booleans
+	}
 	return append(text, encoded...)
 }
 

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
 	"sync"
 	"time"
@@ -36,7 +35,7 @@ type Lease struct {
 	endHold     context.CancelFunc
 	renewal     context.Context // ends with the release
 	stopRenewal context.CancelFunc
-	starter     *time.Timer   // starts the renewals and the watch for expiry
+	due, expiry alarm         // `due` is not set during a renewal
 	changing    chan struct{} // a semaphore that orders the calls of SetValue
 	releaseOnce sync.Once
 	releaseErr  error
@@ -58,17 +57,10 @@ func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease
 	}
 	l.begin(parent, grant.leaseEnd())
 	l.renewal, l.stopRenewal = context.WithCancel(renewal)
-	l.extend(grant)
-	// Most leases are released before they need these goroutines.
-	due := l.nextRenewal()
-	at := now()
-	l.seen.wakeUp = shorter(due, at+time.Second)
-	l.starter = time.AfterFunc(l.seen.wakeUp-at, func() {
-		go l.keepRenewing(due)
-		for l.Valid() {
-			sleepUntil(l.held, l.planWakeUp())
-		}
-	})
+	s := &l.client.scheduler
+	l.due, l.expiry = alarm{lease: l, heap: &s.renewals, needed: l.renewal}, alarm{lease: l, heap: &s.expiries, needed: l.held}
+	l.extend(grant, s.pausedSoFar())
+	l.plan(0)
 	return l
 }
 
@@ -119,27 +111,10 @@ func (l *Lease) check() error {
 	}
 	l.begun().mutex.Lock()
 	defer l.mutex.Unlock()
-	at := now()
-	l.seen.noteRunning(at)
-	if l.err == nil && at >= l.end-l.margin {
-		l.endLocked(l.seen.explainExpiry(l.name, l.ttl, l.renewal.Err() != nil))
+	if l.err == nil && now() >= l.end-l.margin {
+		l.endLocked(l.explainExpiry())
 	}
 	return l.err
-}
-
-// planWakeUp returns the time of the next check for expiry. A late check reveals a pause of the process.
-func (l *Lease) planWakeUp() time.Duration {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	l.seen.wakeUp = shorter(l.end-l.margin, l.seen.wakeUp.Truncate(time.Second)+time.Second)
-	return l.seen.wakeUp
-}
-
-func (l *Lease) observe(change func(seen *evidence)) {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	l.seen.noteRunning(now())
-	change(&l.seen)
 }
 
 func (l *Lease) validUntil() time.Duration {
@@ -162,9 +137,11 @@ func (l *Lease) endLocked(reason error) {
 	}
 }
 
-func (l *Lease) extend(r response) {
+// extend takes the scheduler's total of pauses from before the request, because a later pause still counts.
+func (l *Lease) extend(r response, paused time.Duration) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
+	l.seen = evidence{pausedBefore: longer(l.seen.pausedBefore, paused)}
 	l.start, l.end = longer(l.start, r.leaseStart()), longer(l.end, r.leaseEnd())
 	if r.TTLVersion > l.version {
 		l.version = r.TTLVersion
@@ -174,56 +151,30 @@ func (l *Lease) extend(r response) {
 	}
 }
 
-// nextRenewal rounds the time down, so that the renewals of many leases share batches.
-func (l *Lease) nextRenewal() time.Duration {
+// plan sets the alarms. The interval until the renewal starts no earlier than `start`. Its end is rounded down, so that
+// single renewals share batches.
+func (l *Lease) plan(start time.Duration) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	at := now()
-	pause := longer(l.start+l.ttl/5-at, 0)
+	due := longer(l.start, start) + l.ttl/5
 	if left := l.end - l.margin - at; left > 0 && l.held.Err() == nil {
-		pause = shorter(pause, left/3)
+		due = shorter(due, at+left/3)
 	}
-	if rounded := (at + pause).Truncate(l.ttl / 200); rounded > at {
-		return rounded
+	if rounded := due.Truncate(l.ttl / 200); rounded > at {
+		due = rounded
 	}
-	return at + pause
+	l.client.scheduler.set(&l.due, longer(due, at))
+	l.client.scheduler.set(&l.expiry, l.end-l.margin)
 }
 
-// keepRenewing continues after the lock counts as lost. If the lease has survived, the next holder then does not start
-// while this one is still stopping.
-func (l *Lease) keepRenewing(due time.Duration) {
-	hedgeDelay := hedgeDelayFor(l.ttl)
-	for ; sleepUntil(l.renewal, due); due = l.nextRenewal() {
-		renewal := l.fields()
-		renewal["keep_alive"] = true // safe because this package never shortens a TTL
-		// A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
-		err := l.renew(l.renewal, request{fields: renewal, hedgeDelay: hedgeDelay, maxBackoff: hedgeDelay / 4,
-			validUntil: l.validUntil(), persistent: true,
-			isFinal: func(e *Error) bool { return e.HTTPStatus == http.StatusConflict }})
-		if errors.Is(err, ErrLost) {
-			return
-		}
-		if err != nil {
-			l.mutex.Lock()
-			l.start = now()
-			l.mutex.Unlock()
-		} else if now() > due+hedgeDelay {
-			l.client.admission.noteLateRenewal()
-		}
-	}
-}
-
-// renew sends a renewal or a change, and applies its result.
+// renew sends a single renewal or a change, and applies its result.
 func (l *Lease) renew(ctx context.Context, r request) error {
-	r.path = pathRenew
-	r.onFailure = func(err error) { l.observe(func(seen *evidence) { seen.noteFailure(err) }) }
-	var pausedBefore time.Duration // a pause before the response still counts afterwards
-	l.observe(func(seen *evidence) { pausedBefore = seen.paused })
+	paused := l.client.scheduler.pausedSoFar()
 	result, err := l.client.call(ctx, r)
 	switch {
 	case err == nil:
-		l.extend(result)
-		l.observe(func(seen *evidence) { seen.paused, seen.failure = longer(seen.paused-pausedBefore, 0), nil })
+		l.extend(result, paused)
 	case errors.Is(err, ErrUnavailable):
 	case statusOf(err) == "RECALLED":
 		err = ErrRevoked
@@ -269,7 +220,7 @@ func (l *Lease) SetValue(ctx context.Context, value string) error {
 		return l.setValues(limited, value)
 	}
 
-	r := request{hedgeDelay: maxHedgeDelay, maxBackoff: maxBackoff,
+	r := request{path: pathRenew, leases: []*Lease{l}, hedgeDelay: maxHedgeDelay, maxBackoff: maxBackoff,
 		isFinal: func(e *Error) bool { return isClientError(e) || e.Status == "TOO_OLD" }}
 	for l.Valid() && ctx.Err() == nil {
 		r.fields = l.fields()
@@ -327,8 +278,8 @@ func (l *Lease) release(cooldown, wait time.Duration) error {
 }
 
 func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {
-	l.starter.Stop()
 	l.stopRenewal()
+	l.plan(0) // removes the alarms
 	release := cleanUp{fields: l.fields(), wait: wait, limit: longer(l.ttl, cooldown)}
 	if lost != nil {
 		release.wait = cleanUpWait

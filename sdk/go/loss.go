@@ -11,9 +11,8 @@ import (
 
 // evidence is what a lease has observed since its last renewal. The lease's mutex protects it.
 type evidence struct {
-	wakeUp  time.Duration // the lease reads the clock again by this time, unless the process is paused
-	paused  time.Duration
-	failure error // the latest of the most informative kind
+	pausedBefore time.Duration // the scheduler's total at that renewal
+	failure      error         // the latest of the most informative kind
 }
 
 // The kinds of failures, with the most informative last.
@@ -33,27 +32,25 @@ func kindOfFailure(err error) int {
 	return failedToConnect
 }
 
-func (e *evidence) noteRunning(at time.Duration) {
-	e.paused += longer(at-e.wakeUp, 0)
-	e.wakeUp = longer(e.wakeUp, at)
-}
-
-func (e *evidence) noteFailure(err error) {
-	if kindOfFailure(err) >= kindOfFailure(e.failure) {
-		e.failure = err
+func (l *Lease) noteFailure(err error) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if kindOfFailure(err) >= kindOfFailure(l.seen.failure) {
+		l.seen.failure = err
 	}
 }
 
-func (e *evidence) explainExpiry(name string, ttl time.Duration, isClosed bool) error {
-	if isClosed {
+func (l *Lease) explainExpiry() error {
+	e, name, ttl, paused := l.seen, l.name, l.ttl, l.client.scheduler.pausedSoFar()-l.seen.pausedBefore
+	if l.renewal.Err() != nil {
 		return about(name, because(ErrLost, errors.New("the lease was not renewed, because the client is closed")))
 	}
 	text, unavailable := "the lease could not be renewed in time", false
-	if e.paused >= ttl/5 {
-		text += fmt.Sprintf("; this process did not run for %.1f s or longer", e.paused.Seconds())
+	if paused >= ttl/5 {
+		text += fmt.Sprintf("; this process did not run for %.1f s or longer", paused.Seconds())
 	}
 	// A long pause makes any request overdue.
-	if kind := kindOfFailure(e.failure); e.failure != nil && (kind == failedWithAnswer || e.paused < ttl/2) {
+	if kind := kindOfFailure(e.failure); e.failure != nil && (kind == failedWithAnswer || paused < ttl/2) {
 		text += "; " + [...]string{"no connection: ", "no connection or no quorum: ", ""}[kind] +
 			strings.TrimPrefix(e.failure.Error(), "lockd: ")
 		unavailable = isOutage(e.failure)

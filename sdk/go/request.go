@@ -36,10 +36,9 @@ type request struct {
 
 	wait          time.Duration // how long an acquire waits for the lock
 	hedgeDelay    time.Duration // after `wait` and this time, the next gateway gets the request too
-	validUntil    time.Duration // of the lease that a renewal extends
+	leases        []*Lease      // that a renewal extends; more than one form a list
 	maxBackoff    time.Duration
 	isFinal       func(*Error) bool // whether an error from lockd-web ends the call; nil: isClientError
-	onFailure     func(error)       // if set, receives each failed attempt
 	persistent    bool              // continue even if all gateways are misconfigured
 	isLongRunning bool              // of Lead or Observe
 	single        bool              // never batched
@@ -52,6 +51,7 @@ type response struct {
 	Held       *bool   `json:"held"`
 	Token      uint64  `json:"token,string"`
 	LeaseMs    int64   `json:"lease_ms"`
+	LeasesMs   []int64 `json:"leases_ms"` // 0: renew the lease alone; -1: no answer yet
 	TTLMs      int64   `json:"ttl_ms"`
 	TTLVersion uint64  `json:"ttl_version"`
 	Recalled   bool    `json:"recalled"`
@@ -80,11 +80,14 @@ func (r response) leaseStart() time.Duration {
 func (r response) isGrant() bool { return r.Held != nil && *r.Held && r.Token > 0 && r.TTLMs > 0 }
 
 // answers rejects a successful response that does not come from lockd-web.
-func (r response) answers(path string) bool {
-	switch path {
+func (r response) answers(asked request) bool {
+	switch asked.path {
 	case pathAcquire:
 		return r.isGrant() || r.Held != nil && !*r.Held
 	case pathRenew:
+		if len(asked.leases) > 1 {
+			return len(r.LeasesMs) == len(asked.leases)
+		}
 		return r.isGrant()
 	case "election":
 		return r.Name != ""
