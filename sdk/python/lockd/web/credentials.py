@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import os
 import ssl
 from typing import NamedTuple
@@ -17,7 +18,7 @@ from lockd.errors import Misuse
 from lockd.web.credential_files import ca_source, new_context, pair_source, token_source
 from lockd.web.workers import Workers
 
-_READ_INTERVAL = 1.0
+_READ_INTERVAL = _TRIAL_INTERVAL = 1.0
 _READ_SECONDS = 2.0  # for which a refused call awaits a file; parsing does not count
 
 
@@ -48,6 +49,34 @@ class Credentials:
         self._update_snapshot()
         self._due, self._is_reading = now() + _READ_INTERVAL, False
         self._next_read: asyncio.Future[None] | None = None  # requested, but not yet begun
+        self._accepted, self._accepted_at = "", -math.inf  # the last token that a gateway accepted, and its last change
+        self._refused, self._next_trial = "", -math.inf  # a newer one from the file
+
+    def choose_token(self, may_fall_back: bool) -> str:
+        """Requests that keep a lock or a position try a refused token only once in an interval."""
+        if may_fall_back and self._accepted and self.current.token == self._refused:
+            if now() < self._next_trial:
+                return self._accepted
+            self._next_trial = now() + _TRIAL_INTERVAL
+        return self.current.token
+
+    def note_accepted(self, token: str, sent: float) -> None:
+        if token != self._accepted and (sent > self._accepted_at or token == self.current.token):
+            self._accepted, self._accepted_at = token, now()
+
+    def note_refused(self, token: str, reason: object) -> str:
+        """Call this after status 401. Return the token with which the request can be repeated, if there is one."""
+
+        def warn() -> None:
+            allow_waits()
+            log.warn("the new bearer token was refused, so the previous token stays in use: %s", str(reason))
+
+        if token == self._accepted:
+            self._accepted, self._accepted_at = "", now()
+        elif self._accepted and token == self.current.token != self._refused:
+            self._refused, self._next_trial = token, now() + _TRIAL_INTERVAL
+            self._workers.run(warn)
+        return self._accepted
 
     def read_if_due(self) -> None:
         if self.has_files and not self._is_reading and now() >= self._due:

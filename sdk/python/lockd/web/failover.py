@@ -36,15 +36,17 @@ class Failures:
         self.count, self._is_endless = 0, is_endless
         self._engine, self._gateways, self._report = engine, engine.gateways, report
         self._misconfigured: dict[Gateway, Snapshot] = {}  # with the credentials of the attempt
-        self._limits: dict[Target, Failure] = {}
+        self._causes: dict[Target, tuple[int, int, str]] = {}  # the rank, number and text of the latest failure
 
     def add(self, target: Target, failure: Failure, used: Snapshot | None = None) -> None:
+        """The failure gets the text and the rank of the most specific cause, which another gateway may have given."""
         self.count += 1
         if failure.is_misconfiguration:
             self._gateways.note_refusal(target)
         self._gateways.avoid(target)
         may_need_tls = failure.is_disconnect and not (target.gateway.uses_tls or target.gateway.has_answered)
-        failure.args = (f"{target}: {failure}" + may_need_tls * "; if the gateway uses TLS, write https://",)
+        text = f"{target}: {failure}" + may_need_tls * "; if the gateway uses TLS, write https://"
+        self._causes[target] = failure.rank, self.count, text
         # Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if target.address:
             if target.gateway in self._misconfigured:
@@ -53,12 +55,10 @@ class Failures:
             self._misconfigured[target.gateway] = used
         else:
             self._misconfigured.pop(target.gateway, None)
-        self.last, self._engine.last_failure = failure, str(failure)
-        self._limits.pop(target, None)
-        if failure.status == "LIMIT":
-            self._limits[target] = failure
-        if self._report:  # a gateway that is down must not hide the limit that another one reports
-            self._report(next(iter(self._limits.values()), failure))
+        failure.rank, _, text = max(self._causes.values())
+        self.last, failure.args, self._engine.last_failure = failure, (text,), text
+        if self._report:
+            self._report(failure)
 
     def _may_pass(self, target: Target, failure: Failure) -> bool:
         if failure.is_unauthenticated and self._is_endless and self._gateways.credentials.has_identity_files:
@@ -240,19 +240,27 @@ class Call:
 
         def begin() -> None:
             nonlocal limit
+            if limit:
+                limit.cancel()
             limit = self._engine.loop.call_later(wait + ATTEMPT_SECONDS, self._running[number].cancel)
             self._began[number] = now()
 
-        used = self._engine.gateways.credentials.current
+        gateways, token = self._engine.gateways, ""
+        used = gateways.credentials.current
         try:
             if number == 1:
                 self.return_connection()  # the pool hands out its latest connection first
-            connection = await self._engine.gateways.connect(target, self._pool(target), begin, self._dns_patience())
-            used = Snapshot(used.token, connection.tls)
-            if self._result.done():
-                self._pool(target).put(connection)
-            else:
-                await self._exchange(connection, target, wait)
+            while not self._result.done():
+                connection = await gateways.connect(target, self._pool(target), begin, self._dns_patience())
+                if self._result.done():
+                    return self._pool(target).put(connection)
+                may_fall_back = self._is_for_holder or (self._path == ACQUIRE and (self.copies > 0 or not self._is_new))
+                used = Snapshot(token or gateways.credentials.choose_token(may_fall_back), connection.tls)
+                if not (failure := await self._exchange(connection, target, wait, used)):
+                    return
+                if not (failure.http_status == 401 and (token := gateways.credentials.note_refused(used.token, failure))
+                        and may_fall_back):
+                    raise failure
         except Exception as error:
             if limit:
                 limit.cancel()  # it must not interrupt _fail(), which schedules the next attempt
@@ -269,14 +277,14 @@ class Call:
         """A DNS outage must not prevent a renewal or a release; see Resolver.resolve()."""
         return 2 * (self._hedge_delay if self._is_persistent else HEDGE_MAX) if self._is_for_holder else None
 
-    async def _exchange(self, connection: Connection, target: Target, wait: float) -> None:
+    async def _exchange(self, connection: Connection, target: Target, wait: float, used: Snapshot) -> Failure | None:
         gateways = self._engine.gateways
         try:
             fields, sent = self._fields(), now()
             if self._path == ACQUIRE:
                 fields = {**fields, "wait_ms": math.ceil(round(wait * 1000, 3))}
             self.copies += 1
-            http_status = await connection.send(gateways.format_request(target.gateway, self._path, fields))
+            http_status = await connection.send(gateways.format_request(target.gateway, self._path, fields, used.token))
             document = await connection.read_document()
         except BaseException:
             connection.close()
@@ -286,10 +294,16 @@ class Call:
         else:
             self._pool(target).put(connection)
         if http_status not in (200, 202) or document is None or not _is_answer(self._path, self._entries, document):
-            raise of_response(http_status, document)
+            failure = of_response(http_status, document)
+            self.copies -= 400 <= http_status < 500 and http_status != 408
+            if http_status == 409 and failure.status:
+                gateways.credentials.note_accepted(used.token, sent)
+            return failure
+        gateways.credentials.note_accepted(used.token, sent)
         if not self._result.done():
             self.sent = sent
             self._finish(target, document)
+        return None
 
     def _finish(self, target: Target, result: Document | Failure) -> None:
         self._engine.gateways.preferred, target.gateway.has_answered = target, True
@@ -297,8 +311,6 @@ class Call:
         self._result.set_result(result)
 
     async def _fail(self, number: int, target: Target, failure: Failure, used: Snapshot) -> None:
-        if 400 <= failure.http_status < 500 and failure.http_status != 408:
-            self.copies -= 1
         if failure.status:
             target.gateway.resolver.note_response()
         # A gateway can refuse the user by mistake, which must not end the renewals.

@@ -10,13 +10,14 @@ from lockd import errors
 from lockd.core.statuses import NUMBERS
 from lockd.web.connection import Document
 
+NO_CONNECTION, SILENCE, STATUS, REFUSAL = range(4)  # the ranks of causes, from the least specific
 _TLS_REFUSALS = "CERTIFICATE", "UNKNOWN_CA", "WRONG_VERSION_NUMBER"
 
 
 class Failure(Exception):
     """`status` is a name from lockd(3). It is empty unless lockd-web has answered."""
 
-    is_silence = is_disconnect = False
+    rank, is_disconnect = NO_CONNECTION, False
     is_misconfiguration = False  # the URL, the certificate or the credentials are wrong, as opposed to an outage
     is_unrouted = False  # like a proxy without a route to lockd-web, as an ingress is while it restarts
     is_unauthenticated = False  # the gateway has refused the token or the client certificate
@@ -56,6 +57,8 @@ def of_response(http_status: int, document: Document | None) -> Failure:
         status, message = "INVALID", f"the TTL is out of range; in milliseconds, {message}"
     failure = Failure(message, status, http_status)
     failure.is_misconfiguration, failure.is_verdict = is_refusal, is_verdict
+    if status:
+        failure.rank = REFUSAL if 400 <= http_status < 500 or status in ("LIMIT", "BUSY") else STATUS
     failure.is_unrouted = http_status == 404 and not status
     failure.is_unauthenticated = http_status == 401
     return failure
@@ -66,13 +69,13 @@ def of_exception(error: BaseException) -> Failure:
         return error
     if isinstance(error, (asyncio.TimeoutError, asyncio.CancelledError)):
         failure = Failure("no response in time from the gateway or from the cluster behind it")
-        failure.is_silence = True
+        failure.rank = SILENCE
     elif isinstance(error, ssl.SSLCertVerificationError):
         failure = Failure(f"{error}; check the host name, and the CA in LOCKD_TLS_CA, ca_file or ssl_context")
-        failure.is_misconfiguration = failure.is_unrouted = True
+        failure.is_misconfiguration, failure.is_unrouted, failure.rank = True, True, REFUSAL
     elif isinstance(error, ssl.SSLError) and any(word in str(error) for word in _TLS_REFUSALS):
         failure = Failure(f"{error}; check that the gateway serves HTTPS, and accepts any client certificate in use")
-        failure.is_misconfiguration, failure.is_unauthenticated = True, "ALERT" in str(error)
+        failure.is_misconfiguration, failure.is_unauthenticated, failure.rank = True, "ALERT" in str(error), REFUSAL
     else:
         failure = Failure(repr(error)[:200])
         failure.is_disconnect = isinstance(error, ConnectionResetError)

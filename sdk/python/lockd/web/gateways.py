@@ -197,9 +197,8 @@ class Gateways:
                 return None
         raise Failure("too many open files; raise the limit with `ulimit -n`")
 
-    def format_request(self, gateway: Gateway, path: str, fields: Document) -> bytes:
+    def format_request(self, gateway: Gateway, path: str, fields: Document, token: str) -> bytes:
         self.credentials.read_if_due()
-        token = self.credentials.current.token
         authorization = f"Authorization: Bearer {token}\r\n" if token else ""
         headers = f"HTTP/1.1\r\nHost: {gateway.authority}\r\nUser-Agent: lockd-python\r\n{authorization}"
         if not path.startswith("lease/"):

@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import json
 
+from lockd.core.clock import now
 from lockd.core.read import Holder, HolderRead
 from lockd.core.subscription import Subscription
 from lockd.errors import Closed, about
@@ -13,7 +14,7 @@ from lockd.observation import Event, EventKind, check_arguments
 from lockd.web.connection import Connection, Document
 from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import ATTEMPT_SECONDS, Call, Failures
-from lockd.web.failure import Failure, of_exception, of_response
+from lockd.web.failure import SILENCE, Failure, of_exception, of_response
 from lockd.web.gateways import Target
 
 # lockd-web starts a stream within a second, and then writes at least every 5.5 s.
@@ -78,14 +79,16 @@ class WebObservation(WebOperation, Subscription[Event]):
     async def _observe(self) -> None:
         target = self.engine.gateways.preferred
         while True:
-            failure = await self._follow(target)
+            failure: Failure | str = ""
+            while isinstance(failure, str):
+                failure = await self._follow(target, failure)
             if self.closed.is_done():
                 return
             if failure.is_verdict:
                 break
             if self._used != self.engine.gateways.credentials.current and not failure.is_misconfiguration:
                 continue  # a stream ends with its credentials
-            if failure.is_silence:  # the idle connections may be broken too
+            if failure.rank == SILENCE:  # the idle connections may be broken too
                 self.engine.gateways.pool(target).close()
             self._failures.add(target, failure, self._used)
             if await self._failures.are_permanent():
@@ -96,8 +99,8 @@ class WebObservation(WebOperation, Subscription[Event]):
         self._refusal = failure.to_error(self.doing).status, str(failure)
         self.notify()
 
-    async def _follow(self, target: Target) -> Failure:
-        """A timer cancels the task when the gateway is silent for too long."""
+    async def _follow(self, target: Target, fallback: str) -> Failure | str:
+        """A string is a token for another attempt. A timer cancels the task when the gateway is silent for too long."""
         timer: asyncio.TimerHandle | None = None
 
         def allow(seconds: float) -> None:
@@ -115,15 +118,21 @@ class WebObservation(WebOperation, Subscription[Event]):
             allow(start_seconds)  # for the handshakes of other requests
             connection = await gateways.connect(target, gateways.pool(target), lambda: allow(start_seconds))
             self._used = self._used._replace(tls=connection.tls)
-            status = await connection.send(gateways.format_request(target.gateway, "observe", self._query))
+            token, sent = fallback or gateways.credentials.choose_token(self._state is not None), now()
+            status = await connection.send(gateways.format_request(target.gateway, "observe", self._query, token))
             if status != 200:
-                return of_response(status, await connection.read_document())
+                failure = of_response(status, await connection.read_document())
+                if status == 401 and (accepted := gateways.credentials.note_refused(token, failure)) and self._state:
+                    return accepted
+                return failure
             while len(rest) < _LINE_MAX and (part := await connection.read()):
                 allow(_IDLE_SECONDS)
                 target.gateway.resolver.note_response()
                 *lines, rest = (rest + part).split(b"\n")
                 for line in lines:
                     self._read_line(target, line.rstrip(b"\r").decode())
+                if self._state:
+                    gateways.credentials.note_accepted(token, sent)
             return Failure("the event stream has ended")
         except (Exception, asyncio.CancelledError) as error:
             return of_exception(error)

@@ -11,7 +11,7 @@ from lockd.core.attempt import StopReason
 from lockd.core.clock import now
 from lockd.web.connection import Document
 from lockd.web.engine import WebEngine
-from lockd.web.failure import Failure
+from lockd.web.failure import SILENCE, Failure
 from lockd.web.lease import RemoteLease
 
 
@@ -24,7 +24,7 @@ class Loss(NamedTuple):
 ENDED_EARLY = Loss(StopReason.LOST, "the cluster ended the grant early")
 _VERDICTS = {"NOT_HOLDER": ENDED_EARLY, "RECALLED": Loss(StopReason.REVOKED, ENDED_EARLY.cause)}
 # By the rank of a failure. A gateway also stays silent while it waits for the cluster.
-_CAUSES = "no connection: ", "no connection or no quorum: ", ""
+_CAUSES = "no connection: ", "no connection or no quorum: ", "", ""
 _NO_FAILURE = -1, "", False  # the rank, the text, and whether it shows an outage
 
 
@@ -82,8 +82,7 @@ class RenewedLease(RemoteLease):
         return due if self._losses else min(due, time + (self.end - self.margin - time) / 3)
 
     def note(self, failure: Failure) -> None:
-        rank = 2 if failure.status else int(failure.is_silence)
         if failure.is_verdict and failure.status in _VERDICTS:
             self._losses.append(self.loss() or _VERDICTS[failure.status])
-        elif rank >= self._failure[0]:
-            self._failure = rank, str(failure), failure.is_outage()
+        elif not failure.rank == SILENCE < self._failure[0]:
+            self._failure = failure.rank, str(failure), failure.is_outage()
