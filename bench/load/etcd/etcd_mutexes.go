@@ -27,8 +27,8 @@ func repeat(call func() error) {
 	}
 }
 
-// holdMutexes returns when the session has expired.
-func (l *load) holdMutexes(number int, security *tls.Config, pending *atomic.Int64) {
+// lockMutexes returns a new client's session when it holds all its mutexes or has expired.
+func (l *load) lockMutexes(number int, security *tls.Config) *concurrency.Session {
 	// DialTimeout also limits the wait for the first renewal.
 	client, err := v3.New(v3.Config{Endpoints: l.endpoints, DialTimeout: l.ttl, LogConfig: &logging, TLS: security})
 	if err != nil {
@@ -39,17 +39,17 @@ func (l *load) holdMutexes(number int, security *tls.Config, pending *atomic.Int
 		session, err = concurrency.NewSession(client, concurrency.WithTTL(l.ttlSeconds()))
 		return err
 	})
-	for i := 0; i < l.locks; i++ {
+	_ = parallel(l.locks, l.locks, func(i int) error {
 		mutex := concurrency.NewMutex(session, fmt.Sprintf("%s/%d/%d", l.prefix, number, i))
-		go repeat(func() error {
+		repeat(func() error {
 			if err := mutex.Lock(client.Ctx()); err != nil && !hasExpired(session) {
 				return err
 			}
-			pending.Add(-1)
 			return nil
 		})
-	}
-	<-session.Done()
+		return nil
+	})
+	return session
 }
 
 func (l *load) mutexes() (fields, error) {
@@ -66,16 +66,23 @@ func (l *load) mutexes() (fields, error) {
 		return nil
 	}
 
-	input := bufio.NewScanner(os.Stdin)
-	input.Scan()
-	pending.Store(int64(l.options.sessions * l.locks))
+	var startingMax int
+	if _, err := fmt.Scanln(&startingMax); err != nil {
+		return nil, err
+	}
+	starting := make(chan struct{}, startingMax)
+	pending.Store(int64(l.options.sessions))
 	for i := 0; i < l.options.sessions; i++ {
 		go func(number int) {
-			l.holdMutexes(number, security, &pending)
+			starting <- struct{}{}
+			session := l.lockMutexes(number, security)
+			<-starting
+			pending.Add(-1)
+			<-session.Done()
 			expired.Add(1)
 		}(i)
 	}
-	for err == nil && input.Scan() {
+	for input := bufio.NewScanner(os.Stdin); err == nil && input.Scan(); {
 		unfinished, ended := pending.Load(), int(expired.Load())
 		err = printLine(fields{"pending": unfinished, "lost": ended * l.locks, "intact": l.options.sessions - ended,
 			"handshakes": handshakes.Load()})

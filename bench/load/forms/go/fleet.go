@@ -10,6 +10,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,21 +39,20 @@ func fleet(gateways, prefix string, clients, locks int, ttl time.Duration) {
 		holders[i].client, holders[i].leases = client, make([]atomic.Pointer[lockd.Lease], locks)
 	}
 
-	input := bufio.NewScanner(os.Stdin)
-	input.Scan()
-	pending.Store(int64(clients * locks))
-	for i := 0; i < clients*locks; i++ {
-		go func(h *holder, i int) {
-			defer pending.Add(-1)
-			lease, err := h.client.Acquire(context.Background(), fmt.Sprint(prefix, "/", i), &lockd.Options{TTL: ttl})
-			if err != nil {
-				log.Print(err)
-				h.failed.Add(1)
-			}
-			h.leases[i%locks].Store(lease)
-		}(&holders[i/locks], i)
+	var startingMax int
+	_, err := fmt.Scanln(&startingMax)
+	check(err)
+	starting := make(chan struct{}, startingMax)
+	pending.Store(int64(clients))
+	for i := range holders {
+		go func(i int) {
+			starting <- struct{}{}
+			holders[i].acquire(fmt.Sprint(prefix, "/", i), ttl)
+			<-starting
+			pending.Add(-1)
+		}(i)
 	}
-	for input.Scan() {
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		unfinished, lost, intact := pending.Load(), 0, 0
 		for i := range holders {
 			count := holders[i].countLost()
@@ -63,6 +63,23 @@ func fleet(gateways, prefix string, clients, locks int, ttl time.Duration) {
 		fmt.Printf(`{"pending": %d, "lost": %d, "intact": %d, "handshakes": %d}`+"\n", unfinished, lost, intact,
 			handshakes.Load())
 	}
+}
+
+func (h *holder) acquire(prefix string, ttl time.Duration) {
+	var calls sync.WaitGroup
+	calls.Add(len(h.leases))
+	for i := range h.leases {
+		go func(i int) {
+			defer calls.Done()
+			lease, err := h.client.Acquire(context.Background(), fmt.Sprint(prefix, "/", i), &lockd.Options{TTL: ttl})
+			if err != nil {
+				log.Print(err)
+				h.failed.Add(1)
+			}
+			h.leases[i].Store(lease)
+		}(i)
+	}
+	calls.Wait()
 }
 
 func (h *holder) countLost() int {
