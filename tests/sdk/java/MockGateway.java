@@ -5,10 +5,12 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -21,9 +23,10 @@ final class MockGateway implements AutoCloseable {
     record Answer(int code, String body) {
     }
 
-    // Other answers, by action and name, such as "renew a".
+    // Other answers, by action and name, such as "renew a". The key "list" stands for all lists of renewals.
     final Map<String, Answer> once = new ConcurrentHashMap<>();
     final Map<String, Answer> always = new ConcurrentHashMap<>();
+    final List<Integer> lists = new CopyOnWriteArrayList<>(); // the length of each
 
     private final Map<String, Integer> counts = new ConcurrentHashMap<>();
     /** An HTTP client that fails can leave a request incomplete, which must not block the others. */
@@ -60,11 +63,28 @@ final class MockGateway implements AutoCloseable {
                 case "batch" -> answerAll(body.lines().toList());
                 case "election" -> new Answer(200, "{\"leader\":{\"token\":\"" + (1 + counts.getOrDefault(
                         exchange.getRequestURI().getQuery().replace("name=", "renew "), 0)) + "\"}}");
-                default -> answer(action, body);
+                default -> body.startsWith("{\"leases\"") ? answerList(body) : answer(action, body);
             };
             exchange.sendResponseHeaders(answer.code(), 0);
             exchange.getResponseBody().write(answer.body().getBytes(UTF_8));
         }
+    }
+
+    /** A lease with another answer must be renewed alone. */
+    private Answer answerList(String body) {
+        List<String> entries = List.of(body.split("},"));
+        lists.add(entries.size());
+        if (body.getBytes(UTF_8).length > 128 << 10 || always.containsKey("list")) {
+            return always.getOrDefault("list", new Answer(413, ""));
+        }
+        List<Integer> results = new ArrayList<>();
+        for (String entry : entries) {
+            String key = "renew " + field(entry, "name");
+            boolean isSpecial = always.containsKey(key) || once.containsKey(key);
+            counts.merge(key, isSpecial ? 0 : 1, Integer::sum);
+            results.add(isSpecial ? 0 : 600_000);
+        }
+        return new Answer(200, "{\"leases_ms\":" + results + "}");
     }
 
     private Answer answerAll(List<String> lines) {

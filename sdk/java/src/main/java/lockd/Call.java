@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Repeats a request through the gateways until it has an answer. The event loop owns the private fields.
@@ -19,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 final class Call {
     private static final long CHECK_INTERVAL_MS = 1000;
+    private static final int SHORT_LIST_MAX = 100; // early copies of a longer list would be a considerable load
 
     /** The answer, or the last failure with the code 0. */
     final CompletableFuture<Reply> result = new CompletableFuture<>();
@@ -27,17 +29,19 @@ final class Call {
     volatile boolean repeated;
     /** Whether the answer came in a batch that still occupies its connection. */
     volatile boolean leftNoConnection;
+    volatile long finishedMs = Time.FOREVER_MS;
 
     private final Gateways gateways;
     private final boolean isRenewal;
     private final List<Attempt> unanswered = new ArrayList<>(1);
     private final AtomicBoolean awaitsAdmission = new AtomicBoolean();
+    private final AtomicInteger droppedLeases = new AtomicInteger();
     private final Watchdog.Alarm alarm;
     private final long endMs;
     private volatile boolean cancelled;
     private long begunMs = Time.now();
     private Request request; // of the next attempt
-    private long validUntilMs; // of the lease that a renewal extends
+    private List<RenewedLease> leases = List.of(); // that a renewal extends
     private boolean isNew; // an acquire without a queue position, which a delayed retry could lose
     private boolean needsAdmission;
     private boolean lacksPermit;
@@ -69,11 +73,15 @@ final class Call {
         return new Call(gateways, request, limitMs, false).submit();
     }
 
-    /** Starts a renewal, which has no time limit. */
-    static Call startRenewal(Gateways gateways, Request request, long validUntilMs) {
+    /** Starts a renewal, which has no time limit. Only for the event loop. */
+    static Call startRenewal(Gateways gateways, Request request, List<RenewedLease> leases) {
         Call call = new Call(gateways, request, Time.FOREVER_MS, false);
-        call.validUntilMs = validUntilMs;
-        return call.submit();
+        call.leases = leases;
+        call.submit();
+        for (int i = 0; i < leases.size(); i++) { // an iterator would need memory
+            leases.get(i).beginRenewal(call, call.begunMs);
+        }
+        return call;
     }
 
     /** The first call of an acquire needs admission, except for a long poll, which would keep its place there. */
@@ -100,6 +108,13 @@ final class Call {
     /** Returns true if the call has not been admitted. It then never sends anything. */
     boolean preventAdmission() {
         return awaitsAdmission.getAndSet(false);
+    }
+
+    /** Cancels a renewal once none of its leases needs it. */
+    void dropLease() {
+        if (droppedLeases.incrementAndGet() == leases.size()) {
+            cancel();
+        }
     }
 
     void cancel() {
@@ -135,7 +150,9 @@ final class Call {
         }
         atLimit |= isNew && reply.isAtLimit();
         failures.add(attempt.target, request, reply, attempt.credentialsVersion);
-        if (!isRenewal && failures.arePermanent() && gateways.credentials.hasFiles()) {
+        if (reply.fault() == Reply.Fault.LIST_REFUSED) {
+            finish(reply, true);
+        } else if (!isRenewal && failures.arePermanent() && gateways.credentials.hasFiles()) {
             if (!attempt.failed) {
                 timer.cancel(false); // a slow read is no silence of the gateway
             }
@@ -249,9 +266,15 @@ final class Call {
      */
     private boolean awaitsConnection(Target target) {
         Gateway gateway = target.gateway();
-        long leftMs = validUntilMs - Time.now();
         return isRenewal && (gateway.poolFor(request).isConnecting(target) || gateway.forBatches.isConnecting(target))
-                && attempts >= gateways.targets().size() && (leftMs <= 0 || leftMs > 2 * request.hedgeMs());
+                && attempts >= gateways.targets().size() && !expiresWithin(2);
+    }
+
+    /** Returns whether a lease of this renewal is valid, but for less than that many hedge delays. */
+    private boolean expiresWithin(int hedges) {
+        long nowMs = Time.now();
+        return isRenewal && leases.stream().anyMatch(
+                lease -> lease.validUntilMs > nowMs && lease.validUntilMs < nowMs + hedges * request.hedgeMs());
     }
 
     /** The target may have changed during the wait, or its probe may have succeeded. */
@@ -284,8 +307,7 @@ final class Call {
      * hung gateway, so a few attempts are not enough.
      */
     private long hedgeMs() {
-        long leftMs = attempts > 2 ? validUntilMs - Time.now() : 0;
-        return leftMs > 0 && leftMs < 6 * request.hedgeMs() ? request.hedgeMs() / 5 : request.hedgeMs();
+        return request.hedgeMs() / (attempts > 2 && expiresWithin(leases.size() > SHORT_LIST_MAX ? 2 : 6) ? 5 : 1);
     }
 
     private void hedge() {
@@ -353,6 +375,7 @@ final class Call {
             }
         }
         repeated = hasOtherCopies;
+        finishedMs = Time.now();
         alarm.cancel();
         result.complete(reply);
         gateways.removeUser();

@@ -14,10 +14,11 @@ final class Gateways {
     final ErrorLog errors;
     final Admission admission = new Admission();
     final RecentWaits recentWaits = new RecentWaits();
+    final Renewals renewals = new Renewals(this);
 
-    private final Window acquires = new Window(Descriptors.WINDOW_SIZE);
-    private final Window renewals = new Window(Descriptors.WINDOW_SIZE);
-    private final Window releases = new Window(Descriptors.WINDOW_SIZE);
+    private final Window acquireWindow = new Window(Descriptors.WINDOW_SIZE);
+    private final Window renewalWindow = new Window(Descriptors.WINDOW_SIZE);
+    private final Window releaseWindow = new Window(Descriptors.WINDOW_SIZE);
     private Target preferred; // of the next request; protected by this object's monitor
     private int users = 1; // the open client, its calls, observers and renewed leases; likewise
     private Future<?> readTimer; // of the credential files, or null; likewise
@@ -105,9 +106,9 @@ final class Gateways {
             return new Window(1); // an earlier poll has left an idle connection
         }
         return switch (request.kind()) {
-            case RENEW, CHANGE -> renewals;
-            case RELEASE -> releases;
-            default -> acquires;
+            case RENEW, CHANGE -> renewalWindow;
+            case RELEASE -> releaseWindow;
+            default -> acquireWindow;
         };
     }
 }

@@ -23,7 +23,7 @@ final class Json {
         this.text = text;
     }
 
-    /** Encodes an object whose members are strings, numbers, suppliers of numbers, and booleans. */
+    /** Encodes an object of strings, numbers, suppliers of numbers, booleans, and lists of JSON texts. */
     static String encode(Map<String, ?> object) {
         StringJoiner json = new StringJoiner(",", "{", "}");
         object.forEach((key, value) -> json.add(quote(key) + ":"

@@ -6,11 +6,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Future;
 import java.util.function.LongSupplier;
 
 /**
- * A lease that the cluster has granted. The event loop renews it, and the watchdog ends it at its deadline. The
+ * A lease that the cluster has granted. Renewals schedules it, and the watchdog ends it at its deadline. The
  * inherited mutex protects the deadline, the pauses and the cause of a loss.
  */
 final class RenewedLease extends Lease {
@@ -20,9 +19,12 @@ final class RenewedLease extends Lease {
     private static final long CHANGE_MS_MAX = 10_000;
     private static final String ENDED_EARLY = "the cluster ended the grant early: ";
 
+    final long ttlMs;
+    volatile long validUntilMs; // the end of the lease, less the safety margin
+    volatile long renewalDueMs = Watchdog.NEVER;
+
     private final Gateways gateways;
     private final Releases releases;
-    private final long ttlMs;
     private final long marginMs;
     private final long periodMs; // 0: none
     private final long lockDelayMs;
@@ -35,15 +37,10 @@ final class RenewedLease extends Lease {
     // These exist in advance, because the heap may be full when they are needed.
     private final List<RenewedLease> alone = List.of(this);
     private final Watchdog.Alarm alarm = Watchdog.DEADLINES.new Alarm(this::checkDeadline);
-    private final Watchdog.Alarm renewalAlarm = Watchdog.RECOVERY.new Alarm(this::checkRenewal);
-    private final Runnable renewIfDue = this::renewIfDue;
 
-    private volatile long validUntilMs; // the end of the lease, less the safety margin
     private volatile long version;
-    private volatile long renewalDueMs = Watchdog.NEVER;
     private long renewalDelayMs; // by which the event loop has started the latest renewal late
     private volatile boolean renews = true;
-    private Future<?> renewalTimer;
     private volatile Call renewal; // in progress, or null
     private Call release; // or null
     private long wakeUpMs = Long.MAX_VALUE; // of the alarm, which is late only if the process is paused
@@ -79,9 +76,9 @@ final class RenewedLease extends Lease {
         synchronized (lease.requests) {
             try {
                 lease.extend(grant);
+                gateways.renewals.add(lease);
                 lease.scheduleRenewal(grant.startMs());
                 lease.alarm.set(lease.checkDeadline());
-                lease.renewalAlarm.set(Call.checkAfter(lease.grantedMs));
             } catch (RuntimeException | Error error) {
                 lease.abandon();
                 throw error;
@@ -93,7 +90,7 @@ final class RenewedLease extends Lease {
     @Override
     public boolean isValid() {
         synchronized (mutex) {
-            if (noteRunning() >= validUntilMs && !loss.isDone()) {
+            if (noteRunning(Time.now()) >= validUntilMs && !loss.isDone()) {
                 expiredClosed = !renews;
                 Call current = renewal;
                 expiredReply = current == null ? null : current.failures.mostInformative;
@@ -107,9 +104,7 @@ final class RenewedLease extends Lease {
         }
     }
 
-    /** Returns the current time. */
-    private long noteRunning() {
-        long nowMs = Time.now();
+    private long noteRunning(long nowMs) {
         pausedMs += Math.max(0, nowMs - wakeUpMs);
         wakeUpMs = Math.max(wakeUpMs, nowMs);
         return nowMs;
@@ -211,15 +206,12 @@ final class RenewedLease extends Lease {
                 return;
             }
             renews = false;
-            renewalAlarm.cancel();
+            gateways.renewals.remove(this);
             try {
                 if (renewal != null) {
-                    renewal.cancel();
+                    renewal.dropLease();
                 }
                 gateways.removeUser();
-                if (renewalTimer != null) {
-                    renewalTimer.cancel(false);
-                }
             } catch (OutOfMemoryError ignored) {
                 // No further renewal starts, and the caller may have other leases to stop.
             }
@@ -320,18 +312,10 @@ final class RenewedLease extends Lease {
         }
     }
 
-    /** Replaces a renewal timer that an error has lost or a system sleep has delayed. */
-    private long checkRenewal() {
-        synchronized (requests) {
-            if (isRenewalDue()) {
-                Threads.offer(Threads.LOOP, renewIfDue);
-            }
-        }
-        return Call.checkAfter(Time.now());
-    }
-
-    private boolean isRenewalDue() {
-        return renews && Time.now() >= renewalDueMs && (renewal == null || renewal.result.isDone());
+    /** A call that has ended is replaced or removed within the back-off, unless an error has lost that action. */
+    boolean awaitsRenewal() {
+        Call current = renewal;
+        return current == null || Time.now() > current.finishedMs + 2 * Failures.BACKOFF_MS_MIN;
     }
 
     /** Renewals continue after a loss. If the lease has survived, the next holder waits while this one is stopping. */
@@ -341,29 +325,32 @@ final class RenewedLease extends Lease {
         long dueMs = nowMs + (isValid() ? Math.min(pauseMs, (validUntilMs - nowMs) / 3) : pauseMs);
         long roundedMs = dueMs - dueMs % Math.max(1, ttlMs / 200); // so that many leases share a batch
         renewalDueMs = roundedMs > nowMs ? roundedMs : dueMs;
-        renewalTimer = Threads.after(renewalDueMs - nowMs, renewIfDue);
+        gateways.renewals.runBy(renewalDueMs);
     }
 
-    private void renewIfDue() {
-        Map<String, Object> fields = identity();
-        fields.put("keep_alive", true); // safe because this package never shortens a TTL
+    /** This cannot fail, so that the call learns of the end of each of its leases. */
+    void beginRenewal(Call call, long nowMs) {
         synchronized (requests) {
-            if (isRenewalDue()) {
-                synchronized (mutex) {
-                    noteRunning();
-                    pausedBeforeRenewalMs = pausedMs;
-                    renewalDelayMs = Time.now() - renewalDueMs;
-                }
-                renewal = Call.startRenewal(gateways,
-                        new Request(Request.Kind.RENEW, fields, 0, Request.hedgeMsFor(ttlMs)), validUntilMs);
-                renewal.result.thenAccept(this::concludeRenewal);
+            synchronized (mutex) {
+                noteRunning(nowMs);
+                pausedBeforeRenewalMs = pausedMs;
+                renewalDelayMs = renewal == null ? nowMs - renewalDueMs : renewalDelayMs;
+            }
+            renewal = call;
+            if (!renews) {
+                call.dropLease();
             }
         }
     }
 
-    private void concludeRenewal(Reply reply) {
+    /** The reply is that of a single renewal, or of a list in which the lease has the result {@code leaseMs}. */
+    void concludeRenewal(Reply reply, long leaseMs) {
         synchronized (requests) {
-            apply(reply);
+            if (leaseMs > 0) {
+                extend(new Grant(token(), ttlMs, reply.sentMs(), reply.sentMs() + leaseMs, 0, false));
+            } else {
+                apply(reply);
+            }
             renewal = null;
             synchronized (mutex) {
                 pausedMs -= reply.error() == null ? pausedBeforeRenewalMs : 0;
@@ -418,7 +405,7 @@ final class RenewedLease extends Lease {
         }
     }
 
-    private Map<String, Object> identity() {
+    Map<String, Object> identity() {
         Map<String, Object> fields = new HashMap<>(Map.of("name", name(), "token", Long.toUnsignedString(token())));
         if (shared) {
             fields.put("request_id", requestId); // the other holders have the same token

@@ -6,13 +6,14 @@ import java.net.URLEncoder;
 import java.net.http.HttpRequest;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
  * An HTTP request that can be repeated safely.
  *
  * @param kind the operation
- * @param fields the JSON body, or the query of a read
+ * @param fields the JSON body, or the query of a read; a list sends only the encoded entries in {@code leases}
  * @param waitMs how long an acquire waits for the lock
  * @param hedgeMs after {@code waitMs} and this time, the next gateway gets the request too
  * @param single whether the request must not be batched
@@ -64,6 +65,10 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         return kind == Kind.RENEW || kind == Kind.CHANGE || kind == Kind.RELEASE;
     }
 
+    boolean isList() {
+        return fields.containsKey("leases");
+    }
+
     boolean isLongPoll() {
         return waitMs > SHORT_POLL_MS;
     }
@@ -79,7 +84,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         }
         // A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends a renewal.
         if (kind == Kind.RENEW) {
-            return reply.code() == Reply.CONFLICT;
+            return reply.code() == Reply.CONFLICT || reply.code() == Reply.BAD_REQUEST && isList();
         }
         return reply.code() != 0 && !reply.misconfigured() && Reply.isClientError(reply.code())
                 || (kind == Kind.CHANGE || hasMode()) && !reply.misconfigured()
@@ -88,7 +93,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
 
     /** Recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores. */
     boolean isUnknownTo(int code, String message) {
-        boolean ofSharedHolder = fields.containsKey("token") && fields.containsKey("request_id");
+        boolean ofSharedHolder = fields.containsKey("token") && fields.containsKey("request_id") && !isList();
         return code == Reply.BAD_REQUEST && (hasMode() || ofSharedHolder)
                 && (message.startsWith("unknown field") || message.startsWith("token and request_id cannot"));
     }
@@ -101,6 +106,13 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
     void verify(Reply reply) {
         if (kind == Kind.ACQUIRE && Boolean.FALSE.equals(reply.body().get("held"))) {
             return;
+        }
+        if (fields.get("leases") instanceof List<?> entries) {
+            if (reply.body().get("leases_ms") instanceof List<?> results && results.size() == entries.size()
+                    && results.stream().allMatch(Double.class::isInstance)) {
+                return;
+            }
+            throw new IllegalArgumentException("leases_ms does not have one number for each lease");
         }
         switch (kind) {
             case ACQUIRE, RENEW, CHANGE -> Grant.of(reply);
@@ -133,7 +145,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
 
     private String body() {
         if (kind != Kind.ACQUIRE) {
-            return Json.encode(fields);
+            return Json.encode(isList() ? Map.of("leases", fields.get("leases")) : fields);
         }
         Map<String, Object> body = new HashMap<>(fields);
         body.put("wait_ms", waitMs);
