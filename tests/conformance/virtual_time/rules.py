@@ -46,6 +46,11 @@ def spread(count, finish):
     return [(i * 2000 // count, finish) for i in range(count)]
 
 
+def spread_singly(count, finish):
+    """The first two locks reveal that the gateway has no lists. A refused list would align the renewals of the rest."""
+    return together(2, finish) + [(2010 + start, finish) for start, _ in spread(count - 2, finish)]
+
+
 def during(begin, end, respond):
     return lambda request: respond(request) if begin <= request.time < end else request.serve()
 
@@ -317,7 +322,7 @@ def single_retries(simulate):
     def answer(attempt):
         return (2, *failure(503, "UNREACHABLE")) if attempt.batched else (100, *GRANT)
 
-    run = simulate(together(30, 3000), during(3000, 9000, lambda request: request.serve(answer)))
+    run = simulate(together(30, 3000), during(3000, 9000, lambda request: request.serve(answer)), has_lists=False)
     assert_results(run, ok=30)
     retries = [x for x in run.attempts("release") if x.number > 0]
     assert len(retries) > 20 and not any(x.batched for x in retries), retries
@@ -355,7 +360,8 @@ def hung_gateway(simulate):
             return request.serve() if feature or request.kind == "single" else request.reject(404)
 
         chance, failures = random.Random(SEED), collections.Counter()
-        run = simulate(spread(locks, 45_000), respond, has_lists=feature == "lists")
+        run = simulate((spread if feature == "lists" else spread_singly)(locks, 45_000), respond,
+                       has_lists=feature == "lists")
         assert run.results == {"ok": locks}, (fault, locks, feature, dict(run.results))
 
 
@@ -363,8 +369,8 @@ def hung_gateway(simulate):
 def hung_probes(simulate):
     """The first two probes go to a hung gateway."""
     hung = iter([True, True])
-    run = simulate(spread(400, 5000), lambda x: x.hang() if x.kind == "probe" and next(hung, False) else x.serve(),
-                   has_lists=False)
+    run = simulate(spread_singly(400, 7000),
+                   lambda x: x.hang() if x.kind == "probe" and next(hung, False) else x.serve(), has_lists=False)
     assert run.times("batch", end=run.times("probe")[0] + 1000), run.times("probe")
 
 
@@ -396,7 +402,7 @@ def throttling_proxy(simulate):
     run = simulate(spread(100, 20_000), during(8000, 12_000, lambda x: x.reject(429)))
     assert_results(run, ok=100)
     assert len(run.times(None, 8000, 12_000)) <= 14 and run.times("list", 12_000), run.times(None, 8000, 14_000)
-    run = simulate(spread(100, 20_000), during(8000, 12_000, lambda x: x.reject(429)), has_lists=False)
+    run = simulate(spread_singly(100, 20_000), during(8000, 12_000, lambda x: x.reject(429)), has_lists=False)
     assert_results(run, ok=100)
     if HAS_BATCHES:
         assert (count := len(run.times(None, 8000, 12_000))) <= 20 < len(run.times(None, 4000, 8000)), count
@@ -428,13 +434,14 @@ def acquires_at_a_limit(simulate):
 def proxy_outage(simulate):
     """Every request fails at once for 4 s. With batches, the client sends fewer requests than before."""
     for status, has_lists in itertools.product((404, 503, "reset", "certificate"), (True, False)):
-        run = simulate(spread(100, 16_000), during(6000, 10_000, lambda x: x.reject(status)), has_lists=has_lists)
+        run = simulate(spread_singly(100, 18_000), during(8000, 12_000, lambda x: x.reject(status)),
+                       has_lists=has_lists)
         assert_results(run, ok=100)
-        count = len(run.times(None, 6000, 10_000))
+        count = len(run.times(None, 8000, 12_000))
         if has_lists:
-            assert count <= 50 and run.times("list", 11_000), (status, count)
+            assert count <= 50 and run.times("list", 13_000), (status, count)
         elif HAS_BATCHES:
-            assert count <= 50 < len(run.times(None, 2000, 6000)), (status, count)
+            assert count <= 50 < len(run.times(None, 4000, 8000)), (status, count)
 
 
 @rule
