@@ -29,8 +29,17 @@ class Batch {
     this.lines = lines;
     this.background = background;
     this.listener = listener;
-    this.renews = lines.some(line => line.request.path === RENEW);
-    this.pool = target.gateway.poolForHolders(this.renews, target.address);
+    const renews = lines.some(line => line.request.path === RENEW);
+    /** @type {import('./gateway').Message} */
+    this.message = {
+      path: lines.length > 0 ? 'lease/batch' : 'lease/batch?probe=true', type: 'jsonl', renews,
+      body: lines.map(line => line.text).join(''), isOngoing: !lines.some(line => line.request.isNew),
+      pool: target.gateway.poolForHolders(renews, target.address),
+      onSocket: socket => {
+        this.socket = socket;
+        socket.unref?.(); // the user's agent can supply any stream
+      },
+    };
     this.scope = new Scope();
     this.acknowledged = false;
     this.progress = now(); // when the batch was sent, or the latest line of its response arrived
@@ -44,18 +53,11 @@ class Batch {
 
   /** @param {number} timeoutMs */
   async send(timeoutMs) {
-    const {target: {gateway, address}, lines, pool, renews, scope} = this;
+    const {target: {gateway, address}, lines, message, scope} = this;
     scope.onAbort(onTimeout(timeoutMs, () => this.end('timeout', noResponse()), {ref: false}));
     if (lines.length === 0) this.endWithClient();
     try {
-      const response = await gateway.exchange({
-        path: lines.length > 0 ? 'lease/batch' : 'lease/batch?probe=true', type: 'jsonl',
-        body: lines.map(line => line.text).join(''), pool, renews,
-        onSocket: socket => {
-          this.socket = socket;
-          socket.unref?.(); // the user's agent can supply any stream
-        },
-      }, address, scope);
+      const response = await gateway.exchange(message, address, scope);
       const {statusCode = 0} = response;
       if (statusCode !== 200) {
         const body = await readJson(response).catch(() => null);
@@ -77,7 +79,7 @@ class Batch {
     const texts = chunk.split('\n');
     texts[0] = this.partialLine + texts[0];
     this.partialLine = texts.pop() ?? '';
-    if (texts.length > 0) this.progress = this.pool.answered = now();
+    if (texts.length > 0) this.progress = this.message.pool.answered = now();
     if (!texts.every(text => this.scope.aborted || this.accept(parse(text))) ||
         this.partialLine.length > RESPONSE_LENGTH_MAX)
       this.end('malformed', malformed());
@@ -90,8 +92,10 @@ class Batch {
   accept(answer) {
     if (!this.acknowledged) {
       this.acknowledged = answer?.accepted === this.lines.length;
-      if (this.acknowledged) this.listener.onAcknowledged();
-      return this.acknowledged;
+      if (!this.acknowledged) return false;
+      this.target.gateway.reloader.noteAccepted(this.message);
+      this.listener.onAcknowledged();
+      return true;
     }
     const line = Number.isInteger(answer?.index) && Number.isInteger(answer.status) && this.lines[answer.index];
     if (!line) return false;

@@ -14,6 +14,7 @@ const FILE_BYTES_MAX = 4 << 20;
  * What an attempt presents and trusts. A change creates a new object.
  * @typedef {object} Credentials
  * @property {string} [bearerToken]
+ * @property {number} [tokenNumber] counts the tokens that the file has held
  * @property {import('../index').TlsOptions} [tls]
  * @property {import('node:tls').SecureContext} [secureContext] made from `tls`
  * @property {number} [migrationEnd] set while an attempt may get a connection with earlier TLS files
@@ -123,7 +124,7 @@ function parseToken([bearerToken], previous) {
     throw new Error('the file has several lines or a control character; store only the token');
   if (isJwt(previous.bearerToken) && bearerToken.startsWith('eyJ') && !isJwt(bearerToken))
     throw new Error('the JWT is incomplete; replace the file atomically');
-  return {...previous, bearerToken};
+  return {...previous, bearerToken, tokenNumber: (previous.tokenNumber ?? 0) + 1};
 }
 
 /** @type {Parser} */

@@ -2,6 +2,7 @@
 /* eslint-env node */
 'use strict';
 const {blockedMs} = require('./event_loop');
+const {mostSpecific, rankOf} = require('./failures');
 const {NoResponse} = require('./gateway');
 
 /** @typedef {import('./error').LockdError} LockdError */
@@ -20,8 +21,8 @@ const seconds = ms => `${(ms / 1000).toFixed(1)} s`;
 class Evidence {
   #scheduler;
   #atRenewal;
-  /** @type {LockdError | undefined} the latest of the most informative kind */
-  #failure;
+  /** @type {Map<string, LockdError> | undefined} the latest failure of each target, in the order of their times */
+  #failures;
 
   /** @param {import('./scheduler').Scheduler} scheduler */
   constructor(scheduler) {
@@ -34,7 +35,11 @@ class Evidence {
    * @param {string} route
    */
   noteFailure(failure, route) {
-    if (kindOf(failure) >= kindOf(this.#failure)) this.#failure = failure;
+    const failures = this.#failures ??= new Map();
+    // A gateway takes longer than the hedge delay to report an outage again, so its silence does not replace that.
+    if (kindOf(failure) === SILENT && kindOf(failures.get(route)) === ANSWERED) return;
+    failures.delete(route);
+    failures.set(route, failure);
   }
 
   /** Returns the function to call if the renewal succeeds. A pause before its response still counts afterwards. */
@@ -42,7 +47,7 @@ class Evidence {
     const totals = {pausedMs: this.#scheduler.pausedMs(), blockedMs: blockedMs()};
     return () => {
       this.#atRenewal = totals;
-      this.#failure = undefined;
+      this.#failures = undefined;
     };
   }
 
@@ -57,10 +62,11 @@ class Evidence {
     } else if (pauseMs >= ttlMs / 5) {
       text += `; this process did not run for ${seconds(pauseMs)} or longer`;
     }
+    const failure = mostSpecific(this.#failures?.values() ?? [], each => 3 * rankOf(each) + kindOf(each));
+    const kind = kindOf(failure);
     // A long pause makes any request overdue.
-    const kind = kindOf(this.#failure);
-    if (!this.#failure || kind !== ANSWERED && pauseMs >= ttlMs / 2) return {text, unavailable: false};
-    return {text: `${text}; ${PREFIXES[kind]}${this.#failure.message}`, unavailable: this.#failure.unavailable};
+    if (!failure || kind !== ANSWERED && pauseMs >= ttlMs / 2) return {text, unavailable: false};
+    return {text: `${text}; ${PREFIXES[kind]}${failure.message}`, unavailable: failure.unavailable};
   }
 }
 

@@ -109,8 +109,9 @@ class Call {
       this.hedge(this.latest = {target, batcher: undefined, line: undefined, overdue: false}, now());
       return undefined;
     }
-    // A long poll would keep the connection of a batch for seconds.
-    const canBeBatched = !request.get && !request.single && (request.waitMs ?? 0) <= SHORT_POLL_MS;
+    // A long poll would keep the connection of a batch for seconds. A new acquire needs the file's token.
+    const canBeBatched = !request.get && !request.single && (request.waitMs ?? 0) <= SHORT_POLL_MS &&
+      !(request.isNew && cluster.reloader.usesPreviousToken);
     const batcher = canBeBatched ? cluster.batcherFor(target) : undefined;
     // A load balancer can repeat a single request on another gateway, but not a line of a batch.
     const prefersSingle = hasSlot && latest?.line?.batch?.acknowledged && this.attempts >= targets.all().length;
@@ -207,7 +208,7 @@ class Call {
       attempt.overdue = true;
       this.failures.add(target, noResponse());
       const {gateway, address} = target;
-      (line ? line.batch?.pool ?? gateway.forHolders : gateway.poolFor(this.request, address)).closeIfSilent(sent);
+      (line ? line.batch?.message.pool ?? gateway.forHolders : gateway.poolFor(this.request, address)).closeIfSilent(sent);
       if (this.attempts % this.cluster.targets.all().length === 0 && !this.request.persistent)
         this.hedgeDelayMs = Math.min(2 * this.hedgeDelayMs, MAX_HEDGE_DELAY_MS);
       this.next();
@@ -233,9 +234,10 @@ class Call {
     if (this.scope.aborted) return;
     const {request} = this;
     if (request.path === RELEASE && request.attempts && (isUnrouted(error) || isThrottled(error))) request.attempts--;
-    if (request.isNew && isAtLimit(error)) this.atLimit = true;
-    if (this.failures.add(target, error) || request.leases && refusesList(error)) {
-      this.reject(this.failures.last);
+    if (request.isNew && !request.get && isAtLimit(error)) this.atLimit = true;
+    const refusal = this.failures.add(target, error);
+    if (refusal || request.leases && refusesList(error)) {
+      this.reject(refusal);
       this.end();
     } else if (!overdue) {
       this.cancelTimer?.();

@@ -16,15 +16,16 @@ const isClientError = ({httpStatus = 500}) => httpStatus < 500 && httpStatus !==
 const isGatewayRefusal = ({httpStatus, status}) =>
   (httpStatus === 401 || httpStatus === 403) && status === 'MISUSE' || httpStatus === 400 && status === 'TOO_OLD';
 
+/** @param {any} error */
+const isCertificateError = error => /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA|INVALID_CA|INVALID_PURPOSE|CRL/.test(error.code) ||
+  /alert .*(certificate|unknown ca)/.test(error.message);
+
 /**
  * Whether the error shows a wrong URL, certificate or agent, as opposed to an outage.
  * @param {any} error
  */
-function isMisconfiguration(error) {
-  if (error instanceof LockdError) return isClientError(error);
-  return /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA|INVALID_CA|INVALID_PURPOSE|CRL|ERR_INVALID_PROTOCOL/.test(error.code) ||
-    /wrong version number|alert .*(certificate|unknown ca)/.test(error.message);
-}
+const isMisconfiguration = error => error instanceof LockdError ? isClientError(error) :
+  isCertificateError(error) || error.code === 'ERR_INVALID_PROTOCOL' || /wrong version number/.test(error.message);
 
 /**
  * Whether other credentials could avoid the error.
@@ -62,6 +63,22 @@ const refusesList = (error, status = proxyStatus(error) ?? 0) =>
  */
 const isAtLimit = error => error instanceof LockdError && (error.status === 'LIMIT' || error.status === 'BUSY');
 
+/**
+ * How specific the cause of a failed attempt is.
+ * @param {LockdError} failure
+ * @returns {number}
+ */
+function rankOf(failure) {
+  if (failure.status === undefined) return isCertificateError(failure.cause) ? 3 : 1;
+  return (failure.httpStatus ?? 500) < 500 || isAtLimit(failure) ? 3 : 2;
+}
+
+/**
+ * Returns the last failure of the highest rank.
+ * @param {Iterable<LockdError>} failures
+ */
+const mostSpecific = (failures, rank = rankOf) => [...failures].sort((a, b) => rank(a) - rank(b)).pop();
+
 /** The consecutive failed attempts of one request. */
 class Failures {
   /**
@@ -72,24 +89,22 @@ class Failures {
     this.cluster = cluster;
     this.request = request;
     this.count = 0;
-    /** @type {LockdError | undefined} */
-    this.last = undefined;
     /** @type {Set<import('./gateway').Gateway>} */
     this.misconfigured = new Set();
     this.credentials = cluster.reloader.current; // to which `misconfigured` applies
-    /** @type {Map<string, LockdError> | undefined} the latest failure of each target, if that was a limit */
-    this.limits = undefined;
+    /** @type {Map<string, LockdError>} the latest failure of each target, in the order of their times */
+    this.latest = new Map();
   }
 
-  /** The error for a call whose time has run out. The failure of another gateway must not hide a limit. */
+  /** The error for a call whose time has run out. */
   unavailable() {
-    const [cause = this.last] = this.limits?.values() ?? [];
+    const cause = mostSpecific(this.latest.values());
     return because('UNAVAILABLE', 'no gateway served the request', cause, String(this.request.fields.name));
   }
 
   /**
-   * Returns true if further attempts are futile. Unless the error is the cluster's answer, it reports the failure and
-   * directs other requests away from the target.
+   * Returns the call's error if further attempts are futile. Unless the error is the cluster's answer, it reports the
+   * failure and directs other requests away from the target.
    * @param {import('./targets').Target} target
    * @param {unknown} error
    */
@@ -107,23 +122,23 @@ class Failures {
       `${request.path} of ${JSON.stringify(name)} through ${route}`, error, name);
     if (isFinal) {
       targets.prefer(target);
-      this.last = failure;
-      return true;
+      return failure;
     }
     this.count++;
     gateway.resolver?.noteFailure(request.fields.token !== undefined);
     targets.avoid(target);
     cluster.report(failure);
     request.onFailure?.(failure, route);
-    if (isAtLimit(error)) (this.limits ??= new Map()).set(route, failure);
-    else this.limits?.delete(route);
+    this.latest.delete(route);
+    this.latest.set(route, failure);
     if (this.credentials !== reloader.current) misconfigured.clear();
     this.credentials = reloader.current;
     // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
     if (!address && failure.code === 'REFUSED') misconfigured.add(gateway);
     else if (!address) misconfigured.delete(gateway);
-    if (!address || !misconfigured.has(gateway)) this.last = failure;
-    return !request.persistent && misconfigured.size === targets.gateways.length && this.count >= targets.all().length;
+    if (request.persistent || misconfigured.size < targets.gateways.length || this.count < targets.all().length)
+      return undefined;
+    return mostSpecific([...this.latest.values()].filter(other => other.code === 'REFUSED'));
   }
 
   /** The pause before the next attempt. There is one only after each round through the targets. */
@@ -135,4 +150,7 @@ class Failures {
   }
 }
 
-module.exports = {Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isRejection, isThrottled, isUnrouted, refusesList};
+module.exports = {
+  Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isRejection, isThrottled, isUnrouted, mostSpecific, rankOf,
+  refusesList,
+};

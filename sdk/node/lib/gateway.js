@@ -32,7 +32,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {boolean} [isLongRunning] of lead() or observe()
  * @property {boolean} [single] never batched
  * @property {boolean} [lacksPermit] a long poll is gathered into a batch, or else becomes a short one
- * @property {boolean} [isNew] an acquire without a queue position, which a delayed retry could lose
+ * @property {boolean} [isNew] a read, an observation before its first event, or an acquire without a queue position
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
  * @property {(time: number) => number} [validUntil] of the lease that a renewal extends, or the next of a list to end
@@ -60,6 +60,8 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {string} [body]
  * @property {Pool} pool
  * @property {boolean} renews whether it contains a renewal
+ * @property {boolean} isOngoing it contains no new request, so it may use the previous token
+ * @property {import('./credential_files').Credentials} [credentials] of its latest copy, if they come from files
  * @property {(socket: import('node:net').Socket) => void} [onSocket]
  */
 
@@ -155,9 +157,6 @@ function interpret(request, httpStatus, body) {
 
 /** One URL of the configuration. In its methods, `address` selects one of the addresses of its DNS name. */
 class Gateway {
-  /** @type {Record<string, http.OutgoingHttpHeaders>} by the type of a message */
-  #headers = {};
-
   /**
    * @param {URL} url
    * @param {import('./reloader').Reloader} reloader
@@ -183,17 +182,11 @@ class Gateway {
     /** @type {Map<string | undefined, import('./batcher').Batcher>} by address */
     this.batchers = new Map();
     this.hasAnswered = false; // the URL has led to lockd-web at least once
-    this.useCredentials(reloader.current);
+    this.useTls(reloader.current.secureContext);
   }
 
-  /** @param {import('./credential_files').Credentials} credentials */
-  useCredentials({bearerToken, secureContext}) {
-    // The header carries the token's bytes in UTF-8, as in the user file.
-    const token = bearerToken && Buffer.from(bearerToken).toString('latin1');
-    // An agent verifies the name in the Host header, also if it connects to an address.
-    const get = {Host: this.authority, ...token && {Authorization: `Bearer ${token}`}};
-    this.#headers =
-      {get, json: {...get, 'Content-Type': 'application/json'}, jsonl: {...get, 'Content-Type': 'application/jsonl'}};
+  /** @param {import('node:tls').SecureContext | undefined} secureContext */
+  useTls(secureContext) {
     if (this.protocol === https) for (const pool of [this.forWaiters, this.forHolders]) pool.useTls(secureContext);
   }
 
@@ -223,9 +216,9 @@ class Gateway {
    */
   encode(request, address) {
     const {path, fields, get} = request;
-    const pool = this.poolFor(request, address);
-    if (get) return {path: `${path}?${toQuery(fields)}`, type: 'get', pool, renews: false};
-    return {path, type: 'json', body: bodyOf(request), pool, renews: path === RENEW};
+    const message = {pool: this.poolFor(request, address), renews: path === RENEW, isOngoing: !request.isNew};
+    if (get) return {path: `${path}?${toQuery(fields)}`, type: 'get', ...message};
+    return {path, type: 'json', body: bodyOf(request), ...message};
   }
 
   /**
@@ -237,7 +230,7 @@ class Gateway {
    */
   exchange(message, address, scope) {
     if (!this.reloader.usesFiles) return this.exchangeOnce(message, address, scope);
-    return this.reloader.send(async () => {
+    return this.reloader.send(message, async () => {
       const response = await this.exchangeOnce(message, address, scope);
       if (response.statusCode === 401) throw failureOf({}, 401, await readJson(response));
       return response;
@@ -250,7 +243,12 @@ class Gateway {
    * @param {Scope} scope
    * @returns {Promise<http.IncomingMessage>}
    */
-  exchangeOnce({path, type, body, pool, renews, onSocket}, address, scope) {
+  exchangeOnce({path, type, body, pool, renews, onSocket, credentials = this.reloader.current}, address, scope) {
+    /** @type {http.OutgoingHttpHeaders} an agent verifies the name in Host, also if it connects to an address */
+    const headers = {Host: this.authority};
+    // The header carries the token's bytes in UTF-8, as in the user file.
+    if (credentials.bearerToken) headers.Authorization = `Bearer ${Buffer.from(credentials.bearerToken).toString('latin1')}`;
+    if (type !== 'get') headers['Content-Type'] = `application/${type}`;
     return new Promise((resolve, reject) => {
       scope.throwIfAborted();
       const outgoing = this.protocol.request({
@@ -259,7 +257,7 @@ class Gateway {
         port: this.port,
         method: type === 'get' ? 'GET' : 'POST',
         path: this.prefix + path,
-        headers: this.#headers[type],
+        headers,
       });
       if (!outgoing.reusedSocket) outgoing.on('socket', socket => pool.noteSocket(socket, address));
       if (onSocket) outgoing.on('socket', onSocket);
@@ -287,7 +285,9 @@ class Gateway {
    * @param {Scope} scope
    */
   async open(request, address, scope) {
-    const response = await this.exchange(this.encode(request, address), address, scope);
+    const message = this.encode(request, address);
+    const response = await this.exchange(message, address, scope);
+    if (response.headers['content-type']?.startsWith('text/event-stream')) this.reloader.noteAccepted(message);
     if (isSuccess(response.statusCode)) return response;
     throw failureOf(request.fields, response.statusCode, await readJson(response));
   }
@@ -302,8 +302,13 @@ class Gateway {
   send(request, address, scope) {
     return within([scope], (request.waitMs ?? 0) + ATTEMPT_TIMEOUT_MS, async limited => {
       const sent = now();
-      const response = await this.exchange(this.encode(request, address), address, limited);
-      return {body: interpret(request, response.statusCode, await readJson(response)), sent};
+      const message = this.encode(request, address);
+      const response = await this.exchange(message, address, limited);
+      const json = await readJson(response);
+      if (response.statusCode === 409 && json?.error?.status) this.reloader.noteAccepted(message);
+      const body = interpret(request, response.statusCode, json);
+      this.reloader.noteAccepted(message);
+      return {body, sent};
     });
   }
 

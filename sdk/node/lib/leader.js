@@ -34,7 +34,8 @@ const toLeader = ({token, value, owner, host}) =>
 async function readLeader(cluster, name, scope) {
   /** @type {import('./gateway').Request} */
   const request = {
-    path: 'election', fields: {name}, get: true, isAnswer: body => body.leader === null || isHolder(body.leader),
+    path: 'election', fields: {name}, get: true, isNew: true,
+    isAnswer: body => body.leader === null || isHolder(body.leader),
   };
   try {
     const {body} = await within([scope], READ_TIMEOUT_MS, limited => call(cluster, request, limited));
@@ -87,7 +88,7 @@ async function* readEvents({gateway, address}, request, startTimeoutMs, parent) 
  */
 async function* observeLeader(cluster, name, scope) {
   /** @type {import('./gateway').Request} */
-  const request = {path: 'observe', fields: {name}, get: true, isLongRunning: true};
+  const request = {path: 'observe', fields: {name}, get: true, isNew: true, isLongRunning: true};
   let failures = new Failures(cluster, request);
   let lastState;
   const {targets} = cluster;
@@ -108,6 +109,7 @@ async function* observeLeader(cluster, name, scope) {
         if (id) request.fields.since = change.event === 'gap' ? undefined : id;
         if (change.event !== 'leader' && change.event !== 'vacant') continue;
         failures = new Failures(cluster, request);
+        request.isNew = false;
         const leader = change.event === 'leader' ? toLeader(change) : null;
         const state = leader && `${leader.token} ${leader.value}`;
         if (state !== lastState) yield leader;
@@ -116,7 +118,8 @@ async function* observeLeader(cluster, name, scope) {
     } catch (error) {
       scope.throwIfAborted();
       if (cluster.reloader.current !== used) continue; // a stream ends with its credentials
-      if (failures.add(target, error)) throw failures.last;
+      const refusal = failures.add(target, error);
+      if (refusal) throw refusal;
     }
     await sleep(failures.backoffMs(), scope);
   }

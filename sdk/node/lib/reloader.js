@@ -4,21 +4,29 @@
 const {waitFor} = require('./cancellation');
 const {at, now} = require('./clock');
 const {sourcesOf, withTls} = require('./credential_files');
-const {because} = require('./error');
+const {LockdError, because} = require('./error');
 const {isRejection} = require('./failures');
 const {MIGRATION_MS} = require('./pool');
 
 const RELOAD_INTERVAL_MS = 1000;
 const RELOAD_WAIT_MS = 250; // of a rejected attempt; below every hedge delay
 const FILE_GRACE_MS = 2000; // a file may be unusable for this time while it is being replaced
+const TRIAL_INTERVAL_MS = 1000; // of a refused token
+const REPEATS_MAX = 2; // with the accepted token, and with newer files
+
+/** @typedef {import('./credential_files').Credentials} Credentials */
 
 /** Keeps a client's credentials equal to their files, which it reads while the client is in use. */
 class Reloader {
   #cluster;
   #sources;
-  /** @type {import('./credential_files').Credentials} private, so that logging a client reveals no secret */
+  /** @type {Credentials} private, so that logging a client reveals no secret */
   #current;
-  #hasAuthenticated = false;
+  /** @type {Credentials | undefined} with the latest token that a gateway has accepted, unless it was refused since */
+  #accepted;
+  #acceptedNumber = -1; // of that token
+  #refusedNumber = -1; // of the latest token that was refused while another one was accepted
+  #nextTrial = -Infinity;
   /** @type {WeakSet<object>} the rejections of credentials that the files still held afterwards */
   #confirmed = new WeakSet();
   #isPolling = false;
@@ -46,26 +54,58 @@ class Reloader {
     return this.#current;
   }
 
+  /** Whether the file's token has been refused, and ongoing work uses the accepted one instead. */
+  get usesPreviousToken() {
+    const {tokenNumber, bearerToken} = this.#current;
+    return tokenNumber === this.#refusedNumber && (this.#accepted?.bearerToken ?? bearerToken) !== bearerToken;
+  }
+
+  /** @param {import('./gateway').Message} message has got a response from lockd-web with the status 2xx or 409 */
+  noteAccepted({credentials}) {
+    const number = credentials?.tokenNumber ?? 0;
+    if (number >= this.#acceptedNumber) [this.#accepted, this.#acceptedNumber] = [credentials, number];
+  }
+
   /**
-   * Repeats a rejected request, which has had no effect, if the files hold newer credentials.
+   * @param {Credentials} credentials
+   * @param {unknown} error with the status 401
+   */
+  noteRefused({bearerToken, tokenNumber = 0}, error) {
+    if (bearerToken === this.#accepted?.bearerToken) this.#accepted = undefined;
+    if (!this.#accepted || tokenNumber !== this.#current.tokenNumber) return;
+    this.#nextTrial = now() + TRIAL_INTERVAL_MS;
+    if (tokenNumber === this.#refusedNumber) return;
+    this.#refusedNumber = tokenNumber;
+    this.#cluster.report(
+      because('REFUSED', 'the new token in bearerTokenFile was refused, and the previous token stays in use', error), true);
+  }
+
+  /**
+   * Chooses the message's credentials. Repeats a rejected request, which has had no effect, if others may work.
+   * @param {import('./gateway').Message} message
    * @param {() => Promise<import('node:http').IncomingMessage>} attempt
    * @param {import('./cancellation').Scope} scope
    */
-  async send(attempt, scope) {
+  async send(message, attempt, scope) {
     if (!this.#isPolling) this.poll();
-    for (let isRepeated = false; ; isRepeated = true) {
-      const used = this.#current;
+    for (let repeats = 0; ; repeats++) {
+      let used = this.#current;
+      if (message.isOngoing && this.usesPreviousToken) {
+        if (now() < this.#nextTrial) used = this.#accepted ?? used;
+        else this.#nextTrial = now() + TRIAL_INTERVAL_MS;
+      }
+      message.credentials = used;
       try {
-        const response = await attempt();
-        this.#hasAuthenticated ||= [200, 202, 409].includes(response.statusCode ?? 0);
-        return response;
+        return await attempt();
       } catch (error) {
         if (scope.aborted || !isRejection(error)) throw error;
-        const wasRead = this.#current === used && await this.readNow(scope);
+        if (error instanceof LockdError) this.noteRefused(used, error);
+        const fallsBack = error instanceof LockdError && message.isOngoing && this.usesPreviousToken;
+        const wasRead = !fallsBack && this.#current === used && await this.readNow(scope);
         this.endMigration();
-        const isStale = this.#current !== used;
+        const isStale = fallsBack || this.#current !== used;
         if (!isStale && wasRead) this.#confirmed.add(/** @type {Error} */ (error));
-        if (!isStale || isRepeated || scope.aborted) throw error;
+        if (!isStale || repeats === REPEATS_MAX || scope.aborted) throw error;
       }
     }
   }
@@ -76,7 +116,7 @@ class Reloader {
    */
   mayResolve(error, isLongRunning = false) {
     return this.usesFiles && isRejection(error) &&
-      (!this.#confirmed.has(error) || isLongRunning && this.#hasAuthenticated);
+      (!this.#confirmed.has(error) || isLongRunning && this.#acceptedNumber >= 0);
   }
 
   /**
@@ -126,7 +166,7 @@ class Reloader {
     if (next !== previous) {
       const migrationEnd = next.tls === previous.tls ? this.#current.migrationEnd : now() + MIGRATION_MS;
       this.#current = {...next, migrationEnd};
-      for (const gateway of this.#cluster.targets.gateways) gateway.useCredentials(next);
+      for (const gateway of this.#cluster.targets.gateways) gateway.useTls(next.secureContext);
     }
     if (now() >= (this.#current.migrationEnd ?? Infinity)) this.endMigration();
   }

@@ -49,7 +49,7 @@ http.request = ({path}) => {
     if (response.destroyed) return;
     const code = {reset: 'ECONNRESET', certificate: 'DEPTH_ZERO_SELF_SIGNED_CERT'}[status];
     if (code) outgoing.emit('error', Object.assign(new Error(status), {code}));
-    else outgoing.emit('response', Object.assign(response, {statusCode: Number(status)}));
+    else outgoing.emit('response', Object.assign(response, {statusCode: Number(status), headers: {}}));
     for (const [due, line] of lines) {
       if (due > time) await sleep(due - time);
       response.write(`${line}\n`);
