@@ -24,6 +24,7 @@ final class Acquisition {
     private final CompletableFuture<?> stop; // ends the wait as if the client was closed
     private final String name;
     private final LockOptions options;
+    private final long maxWaitMs;
     private final long waitEndMs;
     private final long callEndMs;
     private final PollPermit permit = new PollPermit();
@@ -43,8 +44,11 @@ final class Acquisition {
         this.stop = stop;
         this.name = name;
         this.options = options;
-        this.waitEndMs = beginMs + options.maxWaitMs;
-        this.callEndMs = Math.max(waitEndMs + GRACE_MS, beginMs + CALL_MS_MIN);
+        this.maxWaitMs = options.periodMs > 0 ? 0 : options.maxWaitMs;
+        this.waitEndMs = beginMs + maxWaitMs;
+        long limitMs = options.periodMs == 0 ? maxWaitMs + GRACE_MS
+                : options.maxWaitMs < Time.FOREVER_MS ? options.maxWaitMs : 0;
+        this.callEndMs = beginMs + Math.max(limitMs, CALL_MS_MIN);
     }
 
     RenewedLease run() throws LockdException, InterruptedException {
@@ -121,7 +125,7 @@ final class Acquisition {
         Map<String, Object> fields = options.requestFields();
         fields.putIfAbsent("label", DefaultLabel.TEXT);
         fields.putAll(identity());
-        long waitMs = options.maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, waitEndMs - Time.now()));
+        long waitMs = maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, waitEndMs - Time.now()));
         boolean wasQueued = mayBeQueued;
         Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
                 Request.hedgeMsFor(options.expectedTtlMs()), needsConnection);
@@ -169,12 +173,12 @@ final class Acquisition {
             return options.periodMs > 0 ? new SkippedException(status, message, name)
                     : new NotAcquiredException(status, message, null, name, false);
         }
-        boolean timedOut = options.maxWaitMs > 0 && reply.code() == 0 && !reply.misconfigured() && !stop.isDone();
+        boolean timedOut = maxWaitMs > 0 && reply.code() == 0 && !reply.misconfigured() && !stop.isDone();
         return timedOut ? timeout(reply.error()) : reply.toException(Request.Kind.ACQUIRE, name);
     }
 
     private NotAcquiredException timeout(LockdException cause) {
-        return new NotAcquiredException("WAIT_EXPIRED", "cannot acquire " + name + " within " + options.maxWaitMs
+        return new NotAcquiredException("WAIT_EXPIRED", "cannot acquire " + name + " within " + maxWaitMs
                 + " ms" + (cause == null ? "" : ": " + cause.getMessage()), cause, name,
                 cause != null && cause.isUnavailable());
     }

@@ -15,12 +15,13 @@ final class Attempt {
     final Request request;
     final long startedMs = Time.now();
     final int credentialsVersion; // the request has these credentials or later ones
+    final Call call;
+    Credentials.Token token; // null until the attempt is sent
     byte[] line; // null unless the batcher has taken the attempt
     Batch batch; // null until the batcher has sent it
     boolean failed; // the call has reported it, and has scheduled the next one
     boolean ended;
 
-    private final Call call;
     private int load; // its part of the batcher's load
     private CompletableFuture<Reply> single; // or null
     private Window.Slot slot; // of the single request
@@ -58,8 +59,9 @@ final class Attempt {
             target.batcher.noteSingleSent();
         }
         slot.expireWithBackoff();
-        single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(target, request)
-                : target.gateway().send(target, request, BodyHandlers.ofString(StandardCharsets.UTF_8));
+        token = target.gateway().credentials.tokenFor(call.continues(), true);
+        single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(this)
+                : target.gateway().send(target, request, token, BodyHandlers.ofString(StandardCharsets.UTF_8));
         Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> {
             single.cancel(true);
             conclude(null); // an error may have lost the action below
@@ -77,12 +79,18 @@ final class Attempt {
 
     /** Passes the first result to the call. It is null after a timeout, which the call has usually reported. */
     void conclude(Reply reply) {
-        if (end() && (reply != null || !failed)) {
+        Credentials credentials = target.gateway().credentials;
+        if (reply != null && (reply.error() == null || reply.code() == Reply.CONFLICT)) {
+            credentials.noteAccepted(token);
+        }
+        if (reply != null && reply.isUnauthorized() && credentials.noteRefused(token, call.continues(), reply.error())) {
+            takeBack();
+        } else if (end() && (reply != null || !failed)) {
             call.conclude(this, reply != null ? reply : Reply.silence(target));
         }
     }
 
-    /** Returns a line that no gateway has run to the call. */
+    /** Returns a request that no gateway has run to the call. */
     void takeBack() {
         if (end()) {
             call.restart(this);

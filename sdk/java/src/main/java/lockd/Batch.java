@@ -31,9 +31,14 @@ final class Batch implements BatchStream.Listener {
     }
 
     void send(byte[] body) {
-        attempts.forEach(attempt -> attempt.batch = this);
+        Credentials.Token token = target.gateway().credentials.tokenFor(
+                attempts.stream().allMatch(attempt -> attempt.call.continues()), false);
+        for (Attempt attempt : attempts) {
+            attempt.batch = this;
+            attempt.token = token;
+        }
         timer = Threads.after(CHECK_INTERVAL_MS, this::check);
-        stream.send("", body);
+        stream.send("", token, body);
     }
 
     int size() {

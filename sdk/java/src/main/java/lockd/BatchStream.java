@@ -43,8 +43,8 @@ final class BatchStream implements BodySubscriber<String> {
         this.listener = listener;
     }
 
-    void send(String query, byte[] body) {
-        work = Threads.WORKERS.submit(() -> exchange(query, body));
+    void send(String query, Credentials.Token token, byte[] body) {
+        work = Threads.WORKERS.submit(() -> exchange(query, token, body));
     }
 
     void abort() {
@@ -83,11 +83,11 @@ final class BatchStream implements BodySubscriber<String> {
         Threads.LOOP.execute(() -> end(Reply.OK, () -> Reply.invalid(target, "the batch has ended early", null)));
     }
 
-    private void exchange(String query, byte[] body) {
+    private void exchange(String query, Credentials.Token token, byte[] body) {
         try {
             HttpRequest.Builder message = HttpRequest.newBuilder(URI.create(target.url() + "/v1/lease/batch" + query))
                     .header("Content-Type", "application/jsonl").POST(HttpRequest.BodyPublishers.ofByteArray(body));
-            int code = target.gateway().forBatches.send(target, target.gateway().withHeaders(target, message),
+            int code = target.gateway().forBatches.send(target, target.gateway().withHeaders(target, token, message),
                     response -> response.statusCode() == Reply.OK ? this : BodySubscribers.replacing("")).statusCode();
             if (code == Reply.UNAUTHORIZED) {
                 target.gateway().noteRefusal();

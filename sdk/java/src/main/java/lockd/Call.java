@@ -110,6 +110,11 @@ final class Call {
         return awaitsAdmission.getAndSet(false);
     }
 
+    /** Returns whether the call serves a lease, or a waiter that may be queued. */
+    boolean continues() {
+        return request.isFromHolder() || request.kind() == Request.Kind.ACQUIRE && !isNew;
+    }
+
     /** Cancels a renewal once none of its leases needs it. */
     void dropLease() {
         if (droppedLeases.incrementAndGet() == leases.size()) {
@@ -167,7 +172,7 @@ final class Call {
             return;
         }
         if (!isRenewal && failures.arePermanent()) {
-            finish(failures.last, attempts > 1);
+            finish(failures.toReport(), attempts > 1);
         } else if (!attempt.failed) {
             attempt.failed = true;
             timer.cancel(false);

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -18,16 +19,22 @@ final class Credentials {
     private static final long READ_MS_MAX = 2000;
     /** A certificate and its key are often replaced one after the other, so only a lasting problem is reported. */
     private static final long REPORT_MS = 1500;
+    private static final long TRIAL_INTERVAL_MS = 1000; // of a refused token, while the previous one works
+
+    record Token(String text, int version) { }
 
     /** Increases whenever a new attempt may succeed where an earlier one was refused. */
     final AtomicInteger version = new AtomicInteger();
-    volatile String bearerToken; // or null
     volatile SSLContext tls;
     volatile KeyManager[] identity; // from files, or null
     volatile long tlsChangedMs;
 
     private final ErrorLog errors;
     private final List<Source> sources = new ArrayList<>();
+    private volatile Token latest; // its text can be null
+    private Token accepted; // most recently, or null; protected by this object's monitor, like the next two fields
+    private Token refused;
+    private long trialMs;
     private TrustManager[] trust; // or null
     private boolean hasTokenFile;
     private CompletableFuture<Void> nextRead; // requested but not begun, or null; protected by this object's monitor
@@ -35,7 +42,7 @@ final class Credentials {
     private volatile long openedMs = Time.FOREVER_MS; // of the file that is being read
 
     Credentials(String bearerToken, SSLContext tls, ErrorLog errors) {
-        this.bearerToken = bearerToken;
+        this.latest = new Token(bearerToken, 0);
         this.tls = tls;
         this.errors = errors;
     }
@@ -44,7 +51,8 @@ final class Credentials {
     void follow(Path token, Path ca, Path certificate, Path key) throws IOException {
         if (token != null) {
             hasTokenFile = true;
-            sources.add(new Source(List.of(token), files -> bearerToken = files.get(0).bearerToken()));
+            sources.add(new Source(List.of(token),
+                    files -> latest = new Token(files.get(0).bearerToken(), latest.version + 1)));
         }
         if (ca != null) {
             sources.add(new Source(List.of(ca), files -> setTls(identity, Pem.trust(files.get(0)))));
@@ -64,6 +72,36 @@ final class Credentials {
 
     boolean hasIdentityFiles() {
         return hasTokenFile || identity != null;
+    }
+
+    /** A request that {@code continues} a lease, a wait or an observation keeps the token that works. */
+    synchronized Token tokenFor(boolean continues, boolean mayBeTrial) {
+        if (continues && latest == refused && accepted != null && !(mayBeTrial && Time.now() >= trialMs)) {
+            return accepted;
+        }
+        trialMs = continues ? Time.now() + TRIAL_INTERVAL_MS : trialMs;
+        return latest;
+    }
+
+    synchronized void noteAccepted(Token used) {
+        accepted = accepted == null || used.version > accepted.version ? used : accepted;
+    }
+
+    /** Records the status 401, and returns whether the request must be repeated at once with another token. */
+    synchronized boolean noteRefused(Token used, boolean continues, LockdException error) {
+        readSoon();
+        if (accepted != null && Objects.equals(used.text, accepted.text)) {
+            accepted = null;
+        }
+        if (used == latest && accepted != null) {
+            if (refused != used) {
+                errors.warn(new LockdException(error.status(), "the new bearer token is refused: " + error.getMessage()
+                        + "; the previous token stays in use for held locks and waits", null));
+            }
+            refused = used;
+            trialMs = Time.now() + TRIAL_INTERVAL_MS;
+        }
+        return used != latest || continues && accepted != null;
     }
 
     /** The result completes after a read that begins after this call. One worker reads at a time. */

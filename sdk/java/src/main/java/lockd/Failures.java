@@ -2,7 +2,7 @@
 package lockd;
 
 import java.util.HashMap;
-import java.util.List;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -11,16 +11,14 @@ final class Failures {
     static final long BACKOFF_MS_MIN = 50;
     static final long BACKOFF_MS_MAX = 1000;
 
-    private static final List<String> CAUSES = List.of("no connection: ", "no connection or no quorum: ", "");
-
     int count;
     volatile Reply last; // or null
-    volatile Reply mostInformative; // or null
+    volatile Reply mostSpecific; // or null
 
     private final Gateways gateways;
     private final boolean isEndless;
     private final Map<Gateway, Integer> misconfigured = new HashMap<>(); // with the version of the credentials
-    private final Map<Target, Reply> limits = new HashMap<>();
+    private final Map<Target, Reply> latest = new LinkedHashMap<>(); // the most recent is last
 
     /** A campaign or an observation is endless. It waits for new credentials as in an outage. */
     Failures(Gateways gateways, boolean isEndless) {
@@ -31,16 +29,15 @@ final class Failures {
     /** Reports the failure, and directs other requests away from the target. */
     void add(Target target, Request request, Reply reply, int credentialsVersion) {
         count++;
-        limits.compute(target, (any, earlier) -> reply.isAtLimit() ? reply : null);
+        latest.remove(target);
+        latest.put(target, reply);
+        mostSpecific = latest.values().stream().reduce(Failures::moreSpecific).orElseThrow();
         if (reply.misconfigured()) {
             target.gateway().noteRefusal();
         }
         target.gateway().resolver.noteFailure(request.fields().containsKey("token"));
         gateways.avoid(target);
         gateways.errors.report(reply.toException(request));
-        if (mostInformative == null || rank(reply) >= rank(mostInformative)) {
-            mostInformative = reply;
-        }
         // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if (target.isAddress()) {
             last = misconfigured.containsKey(target.gateway()) ? last : reply;
@@ -54,9 +51,13 @@ final class Failures {
         }
     }
 
-    /** Returns the failure for the caller. A gateway that is down must not hide the limit that another one reports. */
+    /** Returns the failure for the caller. A gateway that is down must not hide the cause that another one reports. */
     Reply toReport() {
-        return limits.values().stream().findAny().orElse(last);
+        return mostSpecific == null ? last : moreSpecific(mostSpecific, last);
+    }
+
+    private static Reply moreSpecific(Reply earlier, Reply later) {
+        return earlier.specificity() > later.specificity() ? earlier : later;
     }
 
     private boolean mayPass(Target target, Reply reply) {
@@ -68,12 +69,11 @@ final class Failures {
 
     /** Returns a clause for an error message, or "". After a pause of the process, any request is overdue. */
     static String explain(Reply reply, boolean afterPause) {
-        return reply == null || afterPause && reply.code() == 0 ? ""
-                : "; " + CAUSES.get(rank(reply)) + reply.error().getMessage();
-    }
-
-    private static int rank(Reply reply) {
-        return reply.code() != 0 ? 2 : reply.fault() == Reply.Fault.SILENT ? 1 : 0;
+        if (reply == null || afterPause && reply.code() == 0) {
+            return "";
+        }
+        String cause = reply.fault() == Reply.Fault.SILENT ? "no connection or no quorum: " : "no connection: ";
+        return "; " + (reply.code() != 0 ? "" : cause) + reply.error().getMessage();
     }
 
     /** Returns whether every target has failed, and every URL because of its configuration or current credentials. */

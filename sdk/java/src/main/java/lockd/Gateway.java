@@ -72,9 +72,19 @@ final class Gateway {
     }
 
     /** Starts one attempt, which has no time limit. Cancelling the future aborts it. */
-    CompletableFuture<Reply> send(Target target, Request request, HttpResponse.BodyHandler<String> handler) {
+    CompletableFuture<Reply> send(Target target, Request request, Credentials.Token token,
+            HttpResponse.BodyHandler<String> handler) {
         CompletableFuture<Reply> reply = new CompletableFuture<>();
-        Future<?> work = Threads.WORKERS.submit(() -> reply.complete(exchange(target, request, handler)));
+        Future<?> work = Threads.WORKERS.submit(() -> {
+            long sentMs = Time.now();
+            try {
+                HttpResponse<String> response = poolFor(request).send(target,
+                        withHeaders(target, token, request.toHttp(target.url())), handler);
+                reply.complete(Reply.of(target, request, sentMs, response.statusCode(), response.body()));
+            } catch (IOException | InterruptedException | RuntimeException | Error error) {
+                reply.complete(Reply.of(target, error));
+            }
+        });
         reply.exceptionally(cancelled -> {
             work.cancel(true);
             return null;
@@ -82,26 +92,14 @@ final class Gateway {
         return reply;
     }
 
-    HttpRequest withHeaders(Target target, HttpRequest.Builder message) {
-        String bearerToken = credentials.bearerToken;
-        if (bearerToken != null) {
-            message.header("Authorization", "Bearer " + bearerToken);
+    HttpRequest withHeaders(Target target, Credentials.Token token, HttpRequest.Builder message) {
+        if (token.text() != null) {
+            message.header("Authorization", "Bearer " + token.text());
         }
         if (target.isAddress() && MAY_SET_HOST) {
             message.header("Host", uri.getRawAuthority());
         }
         return message.build();
-    }
-
-    private Reply exchange(Target target, Request request, HttpResponse.BodyHandler<String> handler) {
-        long sentMs = Time.now();
-        HttpResponse<String> response;
-        try {
-            response = poolFor(request).send(target, withHeaders(target, request.toHttp(target.url())), handler);
-        } catch (IOException | InterruptedException | RuntimeException | Error error) {
-            return Reply.of(target, error);
-        }
-        return Reply.of(target, request, sentMs, response.statusCode(), response.body());
     }
 
     private List<Target> lookUp(List<Target> known) throws UnknownHostException {

@@ -32,7 +32,7 @@ final class GatewayClient extends LockdClient {
     @Override
     public Lease acquire(String name, LockOptions options) throws LockdException, InterruptedException {
         holds.rejectSelfDeadlock(name, options);
-        LockOptions effective = options.effective();
+        LockOptions effective = options.periodMs > 0 ? options.failOnCooldown(true) : options;
         CompletableFuture<Void> ended = new CompletableFuture<>();
         acquires.add(ended);
         try {

@@ -195,8 +195,9 @@ public final class LockOptions {
 
     /**
      * Grants the lock at most once in a period. An acquire throws {@link SkippedException} if the lock is held or has a
-     * cooldown, so {@link #maxWait} and {@link #failOnCooldown} do not apply. {@link Lease#close} starts a cooldown for
-     * the rest of the period, which is measured from the grant. The cooldown applies to {@link #moreNames} too.
+     * cooldown, so {@link #failOnCooldown} does not apply, and {@link #maxWait} only extends the 5 s in which the
+     * gateways must answer. {@link Lease#close} starts a cooldown for the rest of the period, which is measured from
+     * the grant. The cooldown applies to {@link #moreNames} too.
      *
      * @param period under 31 days; zero, the default, sets no period
      * @return the changed options
@@ -208,11 +209,6 @@ public final class LockOptions {
                     + "31 days");
         }
         return new LockOptions(fields, maxWaitMs, marginMs, interrupts, moreNames, Time.millis(period), isCampaign);
-    }
-
-    /** Returns the options of the request, with those that a period implies. */
-    LockOptions effective() {
-        return periodMs == 0 ? this : maxWait(Duration.ZERO).failOnCooldown(true);
     }
 
     /**

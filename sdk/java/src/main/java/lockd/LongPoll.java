@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
-import java.net.http.HttpClient;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodySubscribers;
 import java.nio.charset.StandardCharsets;
@@ -15,22 +14,20 @@ import java.util.concurrent.CompletionException;
  * Only that future reports a failed connection. While the pool is busy, the call notices this after its hedge delay.
  */
 final class LongPoll {
-    private final Target target;
-    private final Request request;
+    private final Attempt attempt;
     private final Pool pool;
     private final long sentMs = Time.now();
     private final CompletableFuture<Reply> reply = new CompletableFuture<>();
 
-    private LongPoll(Target target, Request request) {
-        this.target = target;
-        this.request = request;
-        this.pool = target.gateway().poolFor(request);
+    private LongPoll(Attempt attempt) {
+        this.attempt = attempt;
+        this.pool = attempt.pool();
     }
 
     /** The exchange has no time limit. Cancelling the future aborts it. */
-    static CompletableFuture<Reply> start(Target target, Request request) {
-        LongPoll poll = new LongPoll(target, request);
-        target.polls.execute(() -> {
+    static CompletableFuture<Reply> start(Attempt attempt) {
+        LongPoll poll = new LongPoll(attempt);
+        attempt.target.polls.execute(() -> {
             try {
                 poll.send();
             } catch (RuntimeException | Error error) {
@@ -44,9 +41,9 @@ final class LongPoll {
         if (reply.isDone()) {
             return;
         }
-        HttpClient http = pool.http();
-        CompletableFuture<HttpResponse<String>> exchange = http.sendAsync(
-                target.gateway().withHeaders(target, request.toHttp(target.url())),
+        Target target = attempt.target;
+        CompletableFuture<HttpResponse<String>> exchange = pool.http().sendAsync(
+                target.gateway().withHeaders(target, attempt.token, attempt.request.toHttp(target.url())),
                 response -> BodySubscribers.mapping(BodySubscribers.ofString(StandardCharsets.UTF_8),
                         body -> answer(response.statusCode(), body)));
         exchange.whenComplete((response, error) -> {
@@ -67,12 +64,12 @@ final class LongPoll {
     private String answer(int code, String body) {
         if (!reply.isDone()) {
             pool.noteResponse();
-            reply.complete(Reply.of(target, request, sentMs, code, body));
+            reply.complete(Reply.of(attempt.target, attempt.request, sentMs, code, body));
         }
         return body;
     }
 
     private void fail(Throwable error) {
-        reply.complete(Reply.of(target, error));
+        reply.complete(Reply.of(attempt.target, error));
     }
 }

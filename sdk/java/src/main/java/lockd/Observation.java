@@ -23,6 +23,7 @@ final class Observation {
     private final String name;
     private final Consumer<? super Optional<Leader>> listener;
     private Failures failures;
+    private Credentials.Token token; // of the current stream
     private String revision = ""; // of the last complete event; empty to start with the current state
     private boolean started;
     private Optional<Leader> current = Optional.empty();
@@ -37,12 +38,14 @@ final class Observation {
     }
 
     void run() throws LockdException, InterruptedException {
-        for (Target target = gateways.first(); !closed.isDone(); target = gateways.after(target)) {
+        for (Target next = gateways.first(); !closed.isDone();) {
+            Target target = next;
             Request request = Request.read(Request.Kind.OBSERVE,
                     revision.isEmpty() ? Map.of("name", name) : Map.of("name", name, "since", revision));
             int credentialsVersion = gateways.credentials.version.get();
+            token = gateways.credentials.tokenFor(started, true);
             Lines lines = new Lines();
-            CompletableFuture<Reply> response = target.gateway().send(target, request, lines::subscriberFor);
+            CompletableFuture<Reply> response = target.gateway().send(target, request, token, lines::subscriberFor);
             Reply failure;
             try {
                 failure = follow(target, lines, response);
@@ -56,6 +59,10 @@ final class Observation {
             if (request.isAnsweredBy(failure)) {
                 throw failure.toException(request);
             }
+            if (failure.isUnauthorized() && gateways.credentials.noteRefused(token, started, failure.error())) {
+                continue;
+            }
+            next = gateways.after(target);
             if (credentialsVersion != gateways.credentials.version.get() && !failure.misconfigured()) {
                 continue; // a stream ends with its credentials
             }
@@ -64,7 +71,7 @@ final class Observation {
                 Time.awaitEither(Time.FOREVER_MS, gateways.credentials.refresh(), closed);
             }
             if (failures.arePermanent() && !closed.isDone()) {
-                throw failures.last.toException(request);
+                throw failures.toReport().toException(request);
             }
             Time.await(failures.backoffMs(Failures.BACKOFF_MS_MAX), closed);
         }
@@ -86,12 +93,14 @@ final class Observation {
             if (line.matches("id: ?[0-9]+")) {
                 id = line.substring("id:".length()).strip();
                 target.gateway().hasAnswered = true;
+                gateways.credentials.noteAccepted(token);
             } else if (line.startsWith("data:")) {
                 data += line.substring("data:".length());
             } else if (line.startsWith(": unavailable") && gateways.targets().size() > 1) {
                 return Reply.failure("UNREACHABLE", target + ": the gateway cannot reach the cluster", null,
                         Reply.Fault.NONE);
             } else if (line.equals(":")) { // a heartbeat; a resumed stream may have no event for days
+                gateways.credentials.noteAccepted(token);
                 failures = new Failures(gateways, true);
             } else if (line.isEmpty()) {
                 if (!dispatch(id, data)) {

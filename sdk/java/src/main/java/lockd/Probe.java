@@ -36,7 +36,7 @@ final class Probe {
             intervalMs = Math.min(2 * intervalMs, INTERVAL_MS_MAX);
             Exchange exchange = new Exchange();
             running.add(exchange);
-            exchange.stream.send("?probe=true", new byte[0]);
+            exchange.stream.send("?probe=true", target.gateway().credentials.tokenFor(true, false), new byte[0]);
         }
     }
 

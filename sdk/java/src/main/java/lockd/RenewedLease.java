@@ -93,7 +93,7 @@ final class RenewedLease extends Lease {
             if (noteRunning(Time.now()) >= validUntilMs && !loss.isDone()) {
                 expiredClosed = !renews;
                 Call current = renewal;
-                expiredReply = current == null ? null : current.failures.mostInformative;
+                expiredReply = current == null ? null : current.failures.mostSpecific;
                 expiredFailure = Threads.failedMs >= renewedMs ? Threads.failure : null;
                 // The event loop can be starved while the watchdog runs on time.
                 long delayMs = current == null ? Time.now() - renewalDueMs : renewalDelayMs;
