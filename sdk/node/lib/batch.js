@@ -4,7 +4,8 @@
 const {Scope} = require('./cancellation');
 const {now, onTimeout} = require('./clock');
 const {isClientError, isThrottled} = require('./failures');
-const {RENEW, RESPONSE_LENGTH_MAX, failureOf, interpret, malformed, noResponse, parse, readJson} = require('./gateway');
+const {RENEW, RESPONSE_LENGTH_MAX, endsWithin, failureOf, interpret, malformed, noResponse, parse, readJson} =
+  require('./gateway');
 
 /** @typedef {import('./batcher').Line} Line */
 
@@ -35,6 +36,7 @@ class Batch {
       path: lines.length > 0 ? 'lease/batch' : 'lease/batch?probe=true', type: 'jsonl', renews,
       body: lines.map(line => line.text).join(''), isOngoing: !lines.some(line => line.request.isNew),
       pool: target.gateway.poolForHolders(renews, target.address),
+      turn: this, isUrgent: lines.some(line => endsWithin(line.request, 2)),
       onSocket: socket => {
         this.socket = socket;
         socket.unref?.(); // the user's agent can supply any stream
@@ -42,6 +44,7 @@ class Batch {
     };
     this.scope = new Scope();
     this.acknowledged = false;
+    this.isWaiting = false; // for a connection
     this.progress = now(); // when the batch was sent, or the latest line of its response arrived
     this.unanswered = lines.length;
     this.awaited = lines.length; // neither answered nor cancelled

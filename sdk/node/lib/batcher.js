@@ -139,7 +139,8 @@ class Batcher {
   endAttempt(request) {
     this.load -= loadOf(request);
     // A socket that is connecting keeps the process alive in spite of unref().
-    if (this.load === 0) for (const probe of this.probes) if (probe.socket?.connecting) probe.end('cancelled');
+    if (this.load > 0) return;
+    for (const probe of this.probes) if (probe.socket?.connecting || probe.isWaiting) probe.end('cancelled');
   }
 
   /**

@@ -6,6 +6,7 @@ const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
 const {Failures, isAtLimit, isThrottled, isUnrouted, refusesList} = require('./failures');
 const {RELEASE, RENEW, SHORT_POLL_MS, endsWithin, noResponse} = require('./gateway');
+const {isSame} = require('./targets');
 
 /** @typedef {import('./gateway').Response} Response */
 /** @typedef {import('./targets').Target} Target */
@@ -17,6 +18,8 @@ const {RELEASE, RENEW, SHORT_POLL_MS, endsWithin, noResponse} = require('./gatew
  * @property {import('./batcher').Batcher | undefined} batcher unless the request cannot be batched
  * @property {import('./batcher').Line | undefined} line unless it is a single request
  * @property {boolean} overdue
+ * @property {import('./pool').Turn} [turn] of a single request
+ * @property {boolean} [isSkipped]
  */
 
 const MIN_HEDGE_DELAY_MS = 300;
@@ -51,6 +54,8 @@ class Call {
     this.atLimit = false; // in this round through the gateways
     /** @type {Attempt | undefined} */
     this.latest = undefined;
+    /** @type {Attempt[]} the single requests that may be waiting for a connection */
+    this.singles = [];
     this.scope = new Scope(); // aborted when the call has ended
     // A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
     this.scopeOfAttempts = request.persistent ? request.scopeOfAttempts ?? parent : this.scope;
@@ -75,7 +80,7 @@ class Call {
       this.cluster.admission.retry(this.scope, () => this.next());
       return;
     }
-    if (!this.latest && request.lacksPermit && this.gather()) return;
+    if (!this.latest && (request.lacksPermit || (request.waitMs ?? 0) > SHORT_POLL_MS) && this.gather()) return;
     if (this.latest && request.waitMs) request.waitMs = Math.min(request.waitMs, SHORT_POLL_MS);
     // A long poll bypasses the window, because an earlier poll has left an idle connection.
     if ((request.waitMs ?? 0) > SHORT_POLL_MS) this.start(true);
@@ -83,10 +88,12 @@ class Call {
     else this.start(false);
   }
 
-  /** Returns false if the long poll cannot be batched. Any single request for it is a short poll. */
+  /** Batches a long poll that lacks a permit or a connection, if it can. Any single request for it is a short poll. */
   gather() {
     const {cluster, request} = this;
     const target = cluster.targets.first();
+    request.lacksConnection = !target.gateway.forWaiters.hasRoom(target.address ?? target.gateway.host);
+    if (!request.lacksPermit && !request.lacksConnection) return false;
     const batcher = cluster.batcherFor(target);
     const line = batcher.gather(request, this.scope);
     if (line) this.track({target, batcher, line, overdue: false});
@@ -104,9 +111,9 @@ class Call {
     const {cluster, request, latest} = this;
     const {targets} = cluster;
     const target = latest ? targets.after(latest.target) : targets.first();
-    if (this.awaitsConnection(target)) { // the attempt is not sent, and becomes overdue
+    if (this.awaitsConnection(target)) { // the attempt is not sent
       this.attempts++;
-      this.hedge(this.latest = {target, batcher: undefined, line: undefined, overdue: false}, now());
+      this.hedge(this.latest = {target, batcher: undefined, line: undefined, overdue: false, isSkipped: true}, now());
       return undefined;
     }
     // A long poll would keep the connection of a batch for seconds. A new acquire needs the file's token.
@@ -136,15 +143,18 @@ class Call {
   }
 
   /**
-   * Whether an attempt would repeat a renewal at a target to which the client is still connecting. Another handshake
-   * would delay a busy gateway further. It can help only if a load balancer has chosen a hung gateway, so it is left
-   * for the end of the lease.
+   * Whether an earlier attempt still waits for a connection to the target, or a renewal would be repeated at one to
+   * which the client is connecting. Another handshake would delay a busy gateway further. It can help only if a load
+   * balancer has chosen a hung gateway, so it is left for the end of the lease.
    * @param {Target} target
    */
-  awaitsConnection({gateway, address}) {
+  awaitsConnection(target) {
     const {request} = this;
-    if (!request.persistent || !gateway.poolFor(request, address).connecting.has(address)) return false;
-    return this.attempts >= this.cluster.targets.all().length && !endsWithin(request, 2);
+    const {gateway, address} = target;
+    if (endsWithin(request, 2)) return false;
+    return this.singles.some(other => other.turn?.isWaiting && isSame(other.target, target)) || request.persistent &&
+      gateway.poolFor(request, address).connecting.has(address ?? gateway.host) &&
+      this.attempts >= this.cluster.targets.all().length;
   }
 
   /**
@@ -162,9 +172,11 @@ class Call {
   async exchange(attempt) {
     const {target: {gateway, address}, batcher} = attempt;
     if (!attempt.overdue) this.hedge(attempt, now());
+    const turn = attempt.turn = {scope: this.scope, progress: -Infinity};
+    this.singles = [...this.singles.filter(other => other.turn?.isWaiting), attempt];
     batcher?.beginAttempt(this.request);
     try {
-      this.succeed(attempt, await gateway.send(this.request, address, this.scopeOfAttempts));
+      this.succeed(attempt, await gateway.send(this.request, address, this.scopeOfAttempts, turn));
       batcher?.noteSingle();
     } catch (error) {
       batcher?.noteSingle(error);
@@ -198,15 +210,16 @@ class Call {
    */
   hedge(attempt, sent, delayMs = (this.request.waitMs ?? 0) + this.currentHedgeDelayMs()) {
     this.cancelTimer = onTimeout(delayMs, () => {
-      const {target, line} = attempt;
+      const {target, line, turn} = attempt;
       const currentMs = this.currentHedgeDelayMs();
-      const leftMs = line ? line.progress() + (line.isBacklogged() ? this.hedgeDelayMs : currentMs) - now() : 0;
+      const leftMs = line ? line.progress() + (line.isBacklogged() ? this.hedgeDelayMs : currentMs) - now() :
+        (turn?.progress ?? -Infinity) + (this.request.waitMs ?? 0) + currentMs - now();
       if (leftMs > 0) {
         this.hedge(attempt, sent, Math.min(leftMs, currentMs));
         return;
       }
       attempt.overdue = true;
-      this.failures.add(target, noResponse());
+      if (!attempt.isSkipped) this.failures.add(target, noResponse());
       const {gateway, address} = target;
       (line ? line.batch?.message.pool ?? gateway.forHolders : gateway.poolFor(this.request, address)).closeIfSilent(sent);
       if (this.attempts % this.cluster.targets.all().length === 0 && !this.request.persistent)

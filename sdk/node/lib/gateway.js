@@ -32,6 +32,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {boolean} [isLongRunning] of lead() or observe()
  * @property {boolean} [single] never batched
  * @property {boolean} [lacksPermit] a long poll is gathered into a batch, or else becomes a short one
+ * @property {boolean} [lacksConnection] is set if the same has happened because connections are scarce
  * @property {boolean} [isNew] a read, an observation before its first event, or an acquire without a queue position
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
@@ -60,12 +61,15 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {string} [body]
  * @property {Pool} pool
  * @property {boolean} renews whether it contains a renewal
+ * @property {Turn} turn
+ * @property {boolean} isUrgent it renews a lease that is about to end, so it may always connect
  * @property {boolean} isOngoing it contains no new request, so it may use the previous token
  * @property {import('./credential_files').Credentials} [credentials] of its latest copy, if they come from files
  * @property {(socket: import('node:net').Socket) => void} [onSocket]
  */
 
 /** @typedef {import('./cancellation').Scope} Scope */
+/** @typedef {import('./pool').Turn} Turn */
 
 const malformed = () => new Error('the response is malformed; check that the URL leads to lockd-web');
 
@@ -212,11 +216,13 @@ class Gateway {
   /**
    * @param {Request} request
    * @param {string | undefined} address
+   * @param {Turn} turn
    * @returns {Message}
    */
-  encode(request, address) {
+  encode(request, address, turn) {
     const {path, fields, get} = request;
-    const message = {pool: this.poolFor(request, address), renews: path === RENEW, isOngoing: !request.isNew};
+    const pool = this.poolFor(request, address);
+    const message = {pool, turn, renews: path === RENEW, isOngoing: !request.isNew, isUrgent: endsWithin(request, 2)};
     if (get) return {path: `${path}?${toQuery(fields)}`, type: 'get', ...message};
     return {path, type: 'json', body: bodyOf(request), ...message};
   }
@@ -243,7 +249,19 @@ class Gateway {
    * @param {Scope} scope
    * @returns {Promise<http.IncomingMessage>}
    */
-  exchangeOnce({path, type, body, pool, renews, onSocket, credentials = this.reloader.current}, address, scope) {
+  exchangeOnce(message, address, scope) {
+    const host = address ?? this.host;
+    return new Promise((resolve, reject) => message.pool.enter(host, message, scope,
+      () => resolve(this.start(message, host, scope)), () => reject(noResponse())));
+  }
+
+  /**
+   * @param {Message} message
+   * @param {string} host
+   * @param {Scope} scope
+   * @returns {Promise<http.IncomingMessage>}
+   */
+  start({path, type, body, pool, renews, onSocket, credentials = this.reloader.current}, host, scope) {
     /** @type {http.OutgoingHttpHeaders} an agent verifies the name in Host, also if it connects to an address */
     const headers = {Host: this.authority};
     // The header carries the token's bytes in UTF-8, as in the user file.
@@ -253,13 +271,14 @@ class Gateway {
       scope.throwIfAborted();
       const outgoing = this.protocol.request({
         agent: this.agent ?? pool.agent,
-        host: address ?? this.host,
+        host,
         port: this.port,
         method: type === 'get' ? 'GET' : 'POST',
         path: this.prefix + path,
         headers,
+        ...!this.agent && {scope, onSocket}, // for Pool.connect()
       });
-      if (!outgoing.reusedSocket) outgoing.on('socket', socket => pool.noteSocket(socket, address));
+      if (!outgoing.reusedSocket) outgoing.on('socket', socket => pool.noteSocket(socket, host));
       if (onSocket) outgoing.on('socket', onSocket);
       // The request is written right after this event.
       if (renews && outgoing.reusedSocket && wasBlockedRecently())
@@ -270,8 +289,7 @@ class Gateway {
         outgoing.destroy();
       });
       outgoing.on('error', reject).on('close', forget).on('response', response => {
-        pool.answered = now();
-        pool.connecting.delete(address);
+        pool.noteAnswer(host);
         resolve(response.setEncoding('utf8').on('end', forget));
       });
       outgoing.end(body);
@@ -283,9 +301,10 @@ class Gateway {
    * @param {Request} request
    * @param {string | undefined} address
    * @param {Scope} scope
+   * @param {Turn} turn
    */
-  async open(request, address, scope) {
-    const message = this.encode(request, address);
+  async open(request, address, scope, turn) {
+    const message = this.encode(request, address, turn);
     const response = await this.exchange(message, address, scope);
     if (response.headers['content-type']?.startsWith('text/event-stream')) this.reloader.noteAccepted(message);
     if (isSuccess(response.statusCode)) return response;
@@ -297,12 +316,13 @@ class Gateway {
    * @param {Request} request
    * @param {string | undefined} address
    * @param {Scope} scope
+   * @param {Turn} turn
    * @returns {Promise<Response>}
    */
-  send(request, address, scope) {
+  send(request, address, scope, turn) {
     return within([scope], (request.waitMs ?? 0) + ATTEMPT_TIMEOUT_MS, async limited => {
       const sent = now();
-      const message = this.encode(request, address);
+      const message = this.encode(request, address, turn);
       const response = await this.exchange(message, address, limited);
       const json = await readJson(response);
       if (response.statusCode === 409 && json?.error?.status) this.reloader.noteAccepted(message);

@@ -3,7 +3,7 @@
 /* eslint-env node */
 'use strict';
 const {Scope, sleep, within} = require('./cancellation');
-const {onTimeout} = require('./clock');
+const {now, onTimeout} = require('./clock');
 const {call} = require('./failover');
 const {Failures} = require('./failures');
 const {malformed, noResponse, parse} = require('./gateway');
@@ -54,10 +54,16 @@ async function readLeader(cluster, name, scope) {
  */
 async function* readEvents({gateway, address}, request, startTimeoutMs, parent) {
   const scope = new Scope([parent]);
-  let cancelWatchdog = onTimeout(startTimeoutMs, () => scope.abort());
+  const turn = {scope, progress: now()};
+  const watchStart = () => {
+    const leftMs = turn.progress + startTimeoutMs - now();
+    if (leftMs > 0) cancelWatchdog = onTimeout(leftMs, watchStart);
+    else scope.abort();
+  };
+  let cancelWatchdog = onTimeout(startTimeoutMs, watchStart);
   let [rest, id, data, comment] = ['', '', '', ''];
   try {
-    for await (const chunk of await gateway.open(request, address, scope)) {
+    for await (const chunk of await gateway.open(request, address, scope, turn)) {
       cancelWatchdog(); // the consumer may be slow
       const lines = (rest + chunk).split(/\r?\n/);
       rest = lines.pop() ?? '';

@@ -1,12 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 /* eslint-env node */
 'use strict';
+const {Scope} = require('./cancellation');
 const {now} = require('./clock');
+const {Window} = require('./window');
 
 const IDLE_TIMEOUT_MS = 30000; // lockd-web closes idle connections after 45 s
 // After a change of the TLS files, connections are replaced over this time. The handshakes of all waiters at once would
 // delay the renewals.
 const MIGRATION_MS = 20000;
+const HANDSHAKES_MAX = 2; // in progress at one target
+const HANDSHAKE_MS = 1000; // a handshake may be at a hung gateway, so it then gives up its place
+
+/** @typedef {import('node:net').Socket} Socket */
+
+/**
+ * An attempt that may have to wait for a connection.
+ * @typedef {object} Turn
+ * @property {Scope} scope aborted when the attempt is no longer needed
+ * @property {boolean} [isWaiting]
+ * @property {number} progress is advanced by each answer of the target during the wait
+ */
 
 /** Connections to one gateway. */
 class Pool {
@@ -17,15 +31,105 @@ class Pool {
   constructor(protocol, options) {
     // Without a connection limit, no request waits for the connection of another.
     this.agent = new protocol.Agent({...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS});
-    /** @type {Map<import('node:net').Socket, number>} when to close each connection that has earlier TLS files */
+    /** @type {Map<Socket, number>} when to close each connection that has earlier TLS files */
     this.outdated = new Map();
-    this.agent.on('free', socket => {
-      const end = this.outdated.get(socket);
-      if (end !== undefined && now() >= end) socket.destroy();
-    });
+    this.agent.on('free', (socket, {host}) => this.noteIdle(socket, host));
+    /** @type {Map<string, {places: Window, turns: Set<Turn>, spares: Set<Socket>}>} by host; spares are unused */
+    this.targets = new Map();
+    /** @type {Promise<unknown> | undefined} the one that the latest request has started */
+    this.handshake = undefined;
+    const agent = /** @type {any} */ (this.agent);
+    this.createConnection = agent.createConnection.bind(agent);
+    if (agent.protocol === 'https:') agent.createConnection = this.connect.bind(this);
     this.answered = -Infinity; // when the latest response arrived
-    /** @type {Set<string | undefined>} the addresses of the targets whose latest event is the start of a connection */
+    /** @type {Set<string>} the hosts of the targets whose latest event is the start of a connection */
     this.connecting = new Set();
+  }
+
+  /** @param {string} host */
+  stateOf(host) {
+    const state = this.targets.get(host) ??
+      {places: new Window(HANDSHAKES_MAX, HANDSHAKE_MS), turns: new Set(), spares: new Set()};
+    this.targets.set(host, state);
+    return state;
+  }
+
+  /** @param {string} host */
+  hasRoom(host) {
+    const {places} = this.stateOf(host);
+    return places.hasRoom() || places.queue.size === 0 && this.hasIdle(host);
+  }
+
+  /**
+   * Calls start(), which makes one request, when that can use an idle connection or begin a handshake.
+   * @param {string} host
+   * @param {import('./gateway').Message} message
+   * @param {Scope} scope
+   * @param {() => void} start
+   * @param {() => void} cancel is called instead if the wait ends
+   */
+  enter(host, {turn, isUrgent}, scope, start, cancel) {
+    const {places, turns} = this.stateOf(host);
+    const wait = isUrgent || this.hasRoom(host) ? undefined : new Scope([scope, turn.scope]);
+    const send = () => {
+      wait?.abort();
+      this.handshake = undefined;
+      start();
+      return this.handshake;
+    };
+    if (!wait) return places.admit(send);
+    places.queue.add(send);
+    turns.add(turn);
+    turn.isWaiting = true;
+    return void wait.onAbort(() => {
+      turns.delete(turn);
+      turn.isWaiting = false;
+      if (places.queue.delete(send)) cancel();
+    });
+  }
+
+  /**
+   * Gives a TLS connection to the agent only once it is established, so that its handshake can outlast the request.
+   * @param {any} options of the agent, and those that Gateway has added to the request
+   * @param {(error: Error | null, socket?: Socket) => void} callback
+   */
+  connect(options, callback) {
+    const {host, scope, onSocket} = options;
+    const {spares} = this.stateOf(host);
+    for (const spare of spares) if (spares.delete(spare) && spare.writable) return spare.ref();
+    const socket = this.createConnection(options);
+    this.noteSocket(socket, host);
+    onSocket?.(socket);
+    // A socket that is connecting keeps the process alive in spite of unref(). It has cost the gateway nothing yet.
+    const forget = scope.onAbort(() => socket.connecting ? socket.destroy() : socket.unref());
+    this.handshake = new Promise(resolve => socket.once('secureConnect', resolve).once('close', resolve)).then(forget);
+    let isEstablished = false;
+    socket.on('timeout', () => (!isEstablished || spares.has(socket)) && socket.destroy());
+    socket.on('error', callback).once('close', () => spares.delete(socket)).once('secureConnect', () => {
+      isEstablished = true;
+      if (options.secureContext !== /** @type {any} */ (this.agent).options.secureContext) this.outdate(socket, -Infinity);
+      if (!scope.aborted) return callback(null, socket);
+      spares.add(socket);
+      this.answered = now();
+      return this.noteIdle(socket, host);
+    });
+    return undefined;
+  }
+
+  /**
+   * @param {Socket} socket
+   * @param {string} host
+   */
+  noteIdle(socket, host) {
+    if (now() >= (this.outdated.get(socket) ?? Infinity)) socket.destroy();
+    this.stateOf(host).places.admitQueued(() => this.hasIdle(host));
+  }
+
+  /** @param {string} host */
+  noteAnswer(host) {
+    this.answered = now();
+    this.connecting.delete(host);
+    for (const turn of this.stateOf(host).turns) turn.progress = this.answered;
   }
 
   /**
@@ -33,41 +137,50 @@ class Pool {
    * @param {import('node:tls').SecureContext | undefined} secureContext
    */
   useTls(secureContext) {
-    const {options, sockets, freeSockets} = /** @type {import('node:https').Agent} */ (this.agent);
+    const {options, sockets} = /** @type {import('node:https').Agent} */ (this.agent);
     if (secureContext === options.secureContext) return;
     options.secureContext = secureContext;
-    for (const socket of [...Object.values(sockets), ...Object.values(freeSockets)].flat()) {
-      if (!socket || this.outdated.has(socket)) continue;
-      this.outdated.set(socket, now() + Math.random() * MIGRATION_MS);
-      socket.once('close', () => this.outdated.delete(socket));
-    }
+    for (const socket of [...Object.values(sockets).flat(), ...this.idle()])
+      if (socket) this.outdate(socket, now() + Math.random() * MIGRATION_MS);
+  }
+
+  /**
+   * @param {Socket} socket
+   * @param {number} end
+   */
+  outdate(socket, end) {
+    if (!this.outdated.has(socket)) this.outdated.set(socket.once('close', () => this.outdated.delete(socket)), end);
   }
 
   /** Closes each outdated connection as soon as it has no request. */
   endMigration() {
     for (const socket of this.outdated.keys()) this.outdated.set(socket, -Infinity);
-    for (const socket of Object.values(this.agent.freeSockets).flat())
-      if (socket && this.outdated.has(socket)) socket.destroy();
+    for (const socket of this.idle()) if (socket && this.outdated.has(socket)) socket.destroy();
   }
 
   /**
-   * @param {import('node:net').Socket} socket
-   * @param {string | undefined} address
+   * @param {Socket} socket
+   * @param {string} host
    */
-  noteSocket(socket, address) {
+  noteSocket(socket, host) {
     if (!socket.connecting) return;
-    const end = () => this.connecting.delete(address);
-    this.connecting.add(address);
+    const end = () => this.connecting.delete(host);
+    this.connecting.add(host);
     socket.once('encrypted' in socket ? 'secureConnect' : 'connect', end).once('close', end);
   }
 
   /** @param {string} host */
   hasIdle(host) {
-    return Object.keys(this.agent.freeSockets).some(name => name.startsWith(`${host}:`));
+    return this.stateOf(host).spares.size > 0 || Object.entries(this.agent.freeSockets)
+      .some(([name, sockets]) => name.startsWith(`${host}:`) && sockets?.some(socket => !socket.destroyed));
+  }
+
+  idle() {
+    return [...Object.values(this.agent.freeSockets), ...[...this.targets.values()].map(({spares}) => [...spares])].flat();
   }
 
   closeIdle() {
-    for (const socket of Object.values(this.agent.freeSockets).flat()) socket?.destroy();
+    for (const socket of this.idle()) socket?.destroy();
   }
 
   /**

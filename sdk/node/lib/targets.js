@@ -59,4 +59,4 @@ class Targets {
   }
 }
 
-module.exports = {Targets};
+module.exports = {Targets, isSame};

@@ -72,6 +72,7 @@ class Waiter {
     this.id = ''; // with the same ID, every gateway finds the same queue position or grant
     this.mayBeQueued = false; // the cluster may have a queue position or a grant for the ID
     this.mayArrive = false; // a copy of the request is unanswered, and could reach the cluster later
+    this.scarcePolls = 0; // the consecutive long polls that have lacked a connection
     const {marginMs = 0, oncePerMs} = options;
     if (marginMs < 0 || marginMs > this.expectedTtlMs / 2)
       throw new RangeError(`marginMs is ${marginMs}; use at most half of the TTL`);
@@ -157,6 +158,9 @@ class Waiter {
           throw new LockdError('TIMEOUT', warning ? `${TIMEOUT_TEXT}: ${warning}` : TIMEOUT_TEXT, {lockName: this.name});
         const pauseMs = lacksPermit ? sent + Math.min(waitMs, SHORT_POLL_INTERVAL_MS) - now() : 0;
         if (pauseMs > 0 && !this.permit.request()) await this.permit.wait(pauseMs, scope);
+        // Connections are usually scarce only for a moment, and a grant stays unclaimed during the pause.
+        const resume = sent + Math.min(waitMs, SHORT_POLL_INTERVAL_MS, SHORT_POLL_MS / 2 * 2 ** this.scarcePolls);
+        if (this.scarcePolls > 0 && now() < resume) await sleep(resume - now(), scope);
         if (now() < sent + Math.min(waitMs, SHORT_POLL_MS)) await sleep(Math.min(waitMs, MIN_BACKOFF_MS), scope);
         continue;
       }
@@ -212,6 +216,7 @@ class Waiter {
       if (codeOf(error) === 'UNAVAILABLE') answers = 0;
       throw error;
     } finally {
+      this.scarcePolls = request.lacksConnection ? this.scarcePolls + 1 : 0;
       if ((request.attempts ?? 0) > answers) this.mayBeQueued = this.mayArrive = true;
     }
   }

@@ -4,16 +4,16 @@
 const {onTimeout} = require('./clock');
 const {WINDOW_SIZE} = require('./descriptors');
 
-const WINDOW_MS = 250;
-
 /** @typedef {() => Promise<unknown> | undefined} Send sends a request, unless it is batched or no longer needed */
 
 /**
  * Limits the unanswered requests of one kind, so that a burst reuses a few connections instead of opening one for each
- * request. A request also leaves after WINDOW_MS, so that a stalled gateway or Raft group delays others only briefly.
+ * request. A request also leaves after a time, so that a stalled gateway or Raft group delays others only briefly.
  */
 class Window {
-  constructor(size = WINDOW_SIZE) {
+  constructor(size = WINDOW_SIZE, stayMs = 250) {
+    this.size = size;
+    this.stayMs = stayMs;
     this.free = size;
     this.overdue = 0; // requests that have left, but are still unanswered
     /** @type {Set<Send>} in the order of arrival */
@@ -41,11 +41,11 @@ class Window {
       if (this.queue.size > 0) process.nextTick(() => this.admitQueued());
     };
     // If requests are overdue because this host is overloaded, further handshakes would only add to the load.
-    const cancelTimer = onTimeout(WINDOW_MS * 2 ** Math.floor(this.overdue / WINDOW_SIZE), () => {
+    const cancelTimer = onTimeout(this.stayMs * 2 ** Math.floor(this.overdue / this.size), () => {
       isOverdue = true;
       this.overdue++;
       leave();
-    });
+    }, {ref: false});
     const end = () => {
       cancelTimer();
       if (isOverdue) this.overdue--;
@@ -55,9 +55,10 @@ class Window {
     answer.then(end, end);
   }
 
-  admitQueued() {
+  /** @param {() => boolean} [needsNoRoom] whether the next request can be sent although the window is full */
+  admitQueued(needsNoRoom) {
     for (const send of this.queue) {
-      if (this.free === 0) return;
+      if (this.free <= 0 && !needsNoRoom?.()) return;
       this.queue.delete(send);
       this.admit(send);
     }
