@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
@@ -10,6 +11,7 @@ import java.util.concurrent.Future;
 final class Attempt {
     /** How long an attempt may last beyond its own wait. */
     static final long TIMEOUT_MS = 10_000;
+    private static final long HANDSHAKE_MS = 1000; // after which another may start, because the gateway may be hung
 
     final Target target;
     final Request request;
@@ -17,6 +19,7 @@ final class Attempt {
     final int credentialsVersion; // the request has these credentials or later ones
     final Call call;
     Credentials.Token token; // null until the attempt is sent
+    Runnable onConnection = () -> { }; // runs on any thread
     byte[] line; // null unless the batcher has taken the attempt
     Batch batch; // null until the batcher has sent it
     boolean failed; // the call has reported it, and has scheduled the next one
@@ -25,6 +28,8 @@ final class Attempt {
     private int load; // its part of the batcher's load
     private CompletableFuture<Reply> single; // or null
     private Window.Slot slot; // of the single request
+    private Window.Slot place; // for its handshake
+    private long behindOthersMs; // until when it has waited for that place while the target was answering
 
     Attempt(Call call, Target target, Request request) {
         this.call = call;
@@ -51,17 +56,27 @@ final class Attempt {
         return isBatched;
     }
 
-    void sendSingle(Window.Slot admitted) {
+    void sendSingle(Window.Slot admitted, boolean mayAlwaysConnect) {
         slot = admitted;
         if (request.canBeBatched()) {
             load = Batcher.loadOf(request);
             target.batcher.load += load;
             target.batcher.noteSingleSent();
         }
-        slot.expireWithBackoff();
+        slot.expireWithBackoff(Window.STAY_MS);
+        place = (mayAlwaysConnect ? new Window(1) : target.handshakesFor(request)).newSlot();
+        place.enter(this::send);
+    }
+
+    private void send() {
+        behindOthersMs = progressMs();
+        if (place.isAdmitted()) {
+            place.expireWithBackoff(HANDSHAKE_MS);
+            onConnection = () -> Threads.LOOP.execute(place::leave);
+        }
         token = target.gateway().credentials.tokenFor(call.continues(), true);
         single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(this)
-                : target.gateway().send(target, request, token, BodyHandlers.ofString(StandardCharsets.UTF_8));
+                : target.gateway().send(target, request, token, BodyHandlers.ofString(UTF_8), onConnection);
         Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> {
             single.cancel(true);
             conclude(null); // an error may have lost the action below
@@ -69,6 +84,7 @@ final class Attempt {
         });
         single.whenComplete((reply, cancelled) -> Threads.LOOP.execute(() -> {
             timeout.cancel(false);
+            target.handshakesFor(request).noteResult(reply != null && reply.code() != 0);
             if (reply != null && request.canBeBatched()) {
                 target.batcher.noteSingle(reply);
             }
@@ -79,11 +95,7 @@ final class Attempt {
 
     /** Passes the first result to the call. It is null after a timeout, which the call has usually reported. */
     void conclude(Reply reply) {
-        Credentials credentials = target.gateway().credentials;
-        if (reply != null && (reply.error() == null || reply.code() == Reply.CONFLICT)) {
-            credentials.noteAccepted(token);
-        }
-        if (reply != null && reply.isUnauthorized() && credentials.noteRefused(token, call.continues(), reply.error())) {
+        if (reply != null && target.gateway().credentials.noteReply(token, call.continues(), reply)) {
             takeBack();
         } else if (end() && (reply != null || !failed)) {
             call.conclude(this, reply != null ? reply : Reply.silence(target));
@@ -101,6 +113,7 @@ final class Attempt {
         if (end() && single != null) {
             single.cancel(true);
         }
+        leaveWindow();
     }
 
     void leaveWindow() {
@@ -118,6 +131,10 @@ final class Attempt {
         return line != null && batch == null;
     }
 
+    boolean awaitsPlace() {
+        return place != null && single == null;
+    }
+
     boolean wasAcknowledged() {
         return batch != null && batch.acknowledged;
     }
@@ -127,7 +144,8 @@ final class Attempt {
         if (isQueued()) {
             return Math.max(startedMs, target.batcher.acknowledgedMs);
         }
-        return batch != null ? batch.progressMs : startedMs;
+        return batch != null ? batch.progressMs
+                : Math.max(startedMs, awaitsPlace() ? target.handshakesFor(request).answeredMs : behindOthersMs);
     }
 
     Pool pool() {
@@ -140,6 +158,9 @@ final class Attempt {
         }
         ended = true;
         target.batcher.load -= load;
+        if (place != null) {
+            place.leave();
+        }
         return true;
     }
 }

@@ -88,7 +88,8 @@ final class BatchStream implements BodySubscriber<String> {
             HttpRequest.Builder message = HttpRequest.newBuilder(URI.create(target.url() + "/v1/lease/batch" + query))
                     .header("Content-Type", "application/jsonl").POST(HttpRequest.BodyPublishers.ofByteArray(body));
             int code = target.gateway().forBatches.send(target, target.gateway().withHeaders(target, token, message),
-                    response -> response.statusCode() == Reply.OK ? this : BodySubscribers.replacing("")).statusCode();
+                    response -> response.statusCode() == Reply.OK ? this : BodySubscribers.replacing(""),
+                    () -> { }).statusCode();
             if (code == Reply.UNAUTHORIZED) {
                 target.gateway().noteRefusal();
             }

@@ -230,18 +230,15 @@ final class Call {
             failures.last = Reply.failure("UNREACHABLE", "this process had an error: " + Threads.failure,
                     Threads.failure, Reply.Fault.NONE);
             gateways.errors.report(failures.last.toException(request));
-            for (Attempt attempt : List.copyOf(unanswered)) {
-                attempt.cancel();
-                attempt.leaveWindow();
-            }
+            List.copyOf(unanswered).forEach(Attempt::cancel);
             begin();
         }
     }
 
     /** Sends the request to the next target, in a batch or through its window. */
     private void attempt() {
-        if (lacksPermit && request.isLongPoll()) {
-            Attempt poll = newAttempt();
+        Attempt poll = request.isLongPoll() ? newAttempt() : null;
+        if (poll != null && (lacksPermit || !poll.target.handshakesFor(request).hasRoom())) {
             if (poll.gather()) {
                 track(poll);
                 return;
@@ -289,7 +286,7 @@ final class Call {
         if (!staysSingle && attempt.joinBatch()) {
             slot.leave();
         } else {
-            attempt.sendSingle(slot);
+            attempt.sendSingle(slot, expiresWithin(2));
         }
         slot = null;
     }
@@ -322,6 +319,9 @@ final class Call {
             return;
         }
         latest.failed = true;
+        if (latest.awaitsPlace()) {
+            latest.cancel();
+        }
         failures.add(latest.target, request, Reply.silence(latest.target), latest.credentialsVersion);
         latest.pool().discardIfSilent(latest.target, latest.startedMs);
         retry();
@@ -372,7 +372,7 @@ final class Call {
         stopWaiting();
         // An overtaken attempt continues. Cancelling it would close its connection, and handshakes are slow in a JVM.
         for (Attempt attempt : unanswered) {
-            if (reply.error() != null || attempt.isQueued()) {
+            if (reply.error() != null || attempt.isQueued() || attempt.awaitsPlace()) {
                 attempt.cancel();
             } else if (request.isFromHolder()) {
                 // The copies that a load balancer has sent to a hung gateway must not delay other holders.

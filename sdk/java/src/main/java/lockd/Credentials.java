@@ -87,8 +87,15 @@ final class Credentials {
         accepted = accepted == null || used.version > accepted.version ? used : accepted;
     }
 
-    /** Records the status 401, and returns whether the request must be repeated at once with another token. */
-    synchronized boolean noteRefused(Token used, boolean continues, LockdException error) {
+    /** Returns whether the request has got the status 401, and must be repeated at once with another token. */
+    synchronized boolean noteReply(Token used, boolean continues, Reply reply) {
+        LockdException error = reply.error();
+        if (error == null || reply.code() == Reply.CONFLICT) {
+            noteAccepted(used);
+        }
+        if (reply.fault() != Reply.Fault.UNAUTHENTICATED || reply.isCertificateError()) {
+            return false;
+        }
         readSoon();
         if (accepted != null && Objects.equals(used.text, accepted.text)) {
             accepted = null;

@@ -73,13 +73,13 @@ final class Gateway {
 
     /** Starts one attempt, which has no time limit. Cancelling the future aborts it. */
     CompletableFuture<Reply> send(Target target, Request request, Credentials.Token token,
-            HttpResponse.BodyHandler<String> handler) {
+            HttpResponse.BodyHandler<String> handler, Runnable onConnection) {
         CompletableFuture<Reply> reply = new CompletableFuture<>();
         Future<?> work = Threads.WORKERS.submit(() -> {
             long sentMs = Time.now();
             try {
                 HttpResponse<String> response = poolFor(request).send(target,
-                        withHeaders(target, token, request.toHttp(target.url())), handler);
+                        withHeaders(target, token, request.toHttp(target.url())), handler, onConnection);
                 reply.complete(Reply.of(target, request, sentMs, response.statusCode(), response.body()));
             } catch (IOException | InterruptedException | RuntimeException | Error error) {
                 reply.complete(Reply.of(target, error));

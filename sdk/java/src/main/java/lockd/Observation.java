@@ -45,7 +45,8 @@ final class Observation {
             int credentialsVersion = gateways.credentials.version.get();
             token = gateways.credentials.tokenFor(started, true);
             Lines lines = new Lines();
-            CompletableFuture<Reply> response = target.gateway().send(target, request, token, lines::subscriberFor);
+            CompletableFuture<Reply> response = target.gateway().send(target, request, token, lines::subscriberFor,
+                    () -> { });
             Reply failure;
             try {
                 failure = follow(target, lines, response);
@@ -59,7 +60,7 @@ final class Observation {
             if (request.isAnsweredBy(failure)) {
                 throw failure.toException(request);
             }
-            if (failure.isUnauthorized() && gateways.credentials.noteRefused(token, started, failure.error())) {
+            if (gateways.credentials.noteReply(token, started, failure)) {
                 continue;
             }
             next = gateways.after(target);

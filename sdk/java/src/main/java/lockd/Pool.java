@@ -63,11 +63,17 @@ final class Pool {
     }
 
     /** This blocks, because the future of sendAsync() is completed in the common pool. An interrupt cancels it. */
-    HttpResponse<String> send(Target target, HttpRequest request, HttpResponse.BodyHandler<String> handler)
-            throws IOException, InterruptedException {
+    HttpResponse<String> send(Target target, HttpRequest request, HttpResponse.BodyHandler<String> handler,
+            Runnable onConnection) throws IOException, InterruptedException {
         HttpClient used = http();
         try {
-            HttpResponse<String> response = used.send(watched(target, request), handler);
+            if (request.bodyPublisher().filter(body -> body.contentLength() > 0).isPresent()) {
+                waitingSinceMs.putIfAbsent(target, Time.now());
+            }
+            HttpResponse<String> response = used.send(watched(request, () -> {
+                waitingSinceMs.remove(target);
+                onConnection.run();
+            }), handler);
             noteResponse();
             return response;
         } catch (IOException error) {
@@ -86,14 +92,13 @@ final class Pool {
     }
 
     /** An HttpClient does not report its handshakes, but it asks for the body only once it has a connection. */
-    private HttpRequest watched(Target target, HttpRequest request) {
+    static HttpRequest watched(HttpRequest request, Runnable onConnection) {
         BodyPublisher body = request.bodyPublisher().orElseGet(BodyPublishers::noBody);
         if (body.contentLength() <= 0) {
             return request;
         }
-        waitingSinceMs.putIfAbsent(target, Time.now());
         return HttpRequest.newBuilder(request, (name, value) -> true).POST(BodyPublishers.fromPublisher(subscriber -> {
-            waitingSinceMs.remove(target);
+            onConnection.run();
             body.subscribe(subscriber);
         }, body.contentLength())).build();
     }

@@ -151,9 +151,8 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         return fault == Fault.MISCONFIGURED || fault == Fault.UNAUTHENTICATED || fault == Fault.UNROUTED;
     }
 
-    /** Recognizes the status 401, also from a proxy. A refused certificate has an exception as its cause. */
-    boolean isUnauthorized() {
-        return fault == Fault.UNAUTHENTICATED && error.getCause() == null;
+    boolean isCertificateError() {
+        return (fault == Fault.UNROUTED || fault == Fault.UNAUTHENTICATED) && error.getCause() != null;
     }
 
     /** Returns whether the cluster has refused the request with one of these statuses. */
@@ -161,10 +160,9 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         return code == CONFLICT && List.of(statuses).contains(error.status());
     }
 
-    /** Ranks a failure by how much it says about the cause. A certificate error has an exception as its cause. */
+    /** Ranks a failure by how much it says about the cause. */
     int specificity() {
-        boolean ofCertificate = (fault == Fault.UNROUTED || fault == Fault.UNAUTHENTICATED) && error.getCause() != null;
-        return ofCertificate || isAtLimit() || code >= BAD_REQUEST && code < SERVER_ERROR ? 3 : code != 0 ? 2 : 1;
+        return isCertificateError() || isAtLimit() || code >= BAD_REQUEST && code < SERVER_ERROR ? 3 : code > 0 ? 2 : 1;
     }
 
     /** Recognizes a quota, and a limit of the gateway or the cluster. */

@@ -6,16 +6,26 @@ import java.util.concurrent.LinkedBlockingQueue;
 
 /** Where an attempt goes: a gateway's own URL, or that URL with one of the addresses of its DNS name. */
 final class Target {
+    private static final int HANDSHAKES_MAX = 2;
+
     final Batcher batcher = new Batcher(this);
     /** Starts the long polls. That can block in a DNS lookup, which must not delay other targets. */
     final Executor polls = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-polls");
 
     private final Gateway gateway;
     private final String url;
+    private final Window holderHandshakes;
+    private final Window otherHandshakes;
 
     Target(Gateway gateway, String url) {
         this.gateway = gateway;
         this.url = url;
+        holderHandshakes = new Window(url.startsWith("https:") ? HANDSHAKES_MAX : Integer.MAX_VALUE);
+        otherHandshakes = new Window(url.startsWith("https:") ? HANDSHAKES_MAX : Integer.MAX_VALUE);
+    }
+
+    Window handshakesFor(Request request) {
+        return request.isFromHolder() ? holderHandshakes : otherHandshakes;
     }
 
     Gateway gateway() {

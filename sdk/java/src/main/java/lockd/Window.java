@@ -5,15 +5,19 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.concurrent.Future;
 
-/** Limits the unanswered requests of one kind, and admits further ones in order. The event loop owns it. */
+/** Limits the unanswered requests or the handshakes of one kind, and admits others in order. For the event loop. */
 final class Window {
     /** A single request leaves after this time, so that a stalled gateway or Raft group delays others only briefly. */
-    private static final long STAY_MS = 250;
+    static final long STAY_MS = 250;
+    private static final long IDLE_MS_MAX = 10_000; // the gateway may have closed older connections
+
+    long answeredMs; // see noteResult()
 
     private final int size;
     private final Set<Slot> waiting = new LinkedHashSet<>();
     private int admitted;
     private int overdue; // requests that have left, and are still unanswered
+    private int idle; // connections, with which a request needs no place for a handshake
     private boolean admitting; // admit() is running
 
     private enum State { WAITING, ADMITTED, OVERDUE, ENDED }
@@ -43,8 +47,12 @@ final class Window {
         }
 
         /** If attempts are overdue because this host is overloaded, further handshakes would only add to the load. */
-        void expireWithBackoff() {
-            expireAfter(STAY_MS << overdue / size);
+        void expireWithBackoff(long stayMs) {
+            expireAfter(stayMs << overdue / size);
+        }
+
+        boolean isAdmitted() {
+            return state == State.ADMITTED;
         }
 
         void leave() {
@@ -58,7 +66,8 @@ final class Window {
         }
 
         private void run(Runnable action) {
-            change(State.ADMITTED);
+            change(idle > 0 ? State.ENDED : State.ADMITTED);
+            idle = Math.max(0, idle - 1);
             try {
                 action.run();
             } catch (RuntimeException | Error error) {
@@ -83,7 +92,15 @@ final class Window {
     }
 
     boolean hasRoom() {
-        return admitted < size && waiting.isEmpty();
+        idle = idle > 0 && Time.now() < answeredMs + IDLE_MS_MAX ? idle : 0;
+        return (admitted < size || idle > 0) && waiting.isEmpty();
+    }
+
+    /** An HttpClient hides its connections. Each answer leaves one idle, and a failure may concern all of them. */
+    void noteResult(boolean isAnswer) {
+        idle = isAnswer ? idle + 1 : 0;
+        answeredMs = isAnswer ? Time.now() : answeredMs;
+        admit();
     }
 
     private void count(State state, int difference) {
@@ -101,7 +118,7 @@ final class Window {
         }
         admitting = true;
         try {
-            while (admitted < size && !waiting.isEmpty()) {
+            while ((admitted < size || idle > 0) && !waiting.isEmpty()) {
                 Slot slot = waiting.iterator().next();
                 waiting.remove(slot);
                 slot.run(slot.onAdmission);
