@@ -96,6 +96,7 @@ public final class Driver {
             builder.clientCertificate(Path.of(settings.get("DRIVER_CERT_FILE")),
                     Path.of(settings.get("DRIVER_KEY_FILE")));
         }
+        builder.shuffleGateways(isSet("DRIVER_SHUFFLE"));
         if (!isSet("CONFORMANCE_LOG")) {
             builder.onError(error -> { });
         }

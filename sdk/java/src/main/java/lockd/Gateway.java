@@ -12,10 +12,14 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import javax.net.ssl.SSLContext;
 
 /** One URL of the configuration, with its connections and the addresses of its DNS name. */
@@ -32,7 +36,9 @@ final class Gateway {
     final Resolver resolver;
     volatile boolean hasAnswered; // the URL has led to lockd-web at least once
     volatile boolean closed; // the client is closed, so no probe starts
+    volatile boolean spreads; // the client prefers the addresses, in its own order, to the name
 
+    private final long seed = new SplittableRandom().nextLong(); // of that order
     private final URI uri;
     private final ProxySelector ownProxies; // of the HTTP client, or null
     private final Pool forWaiters;
@@ -104,18 +110,22 @@ final class Gateway {
 
     private List<Target> lookUp(List<Target> known) throws UnknownHostException {
         InetAddress[] found = isDirect(url) ? InetAddress.getAllByName(uri.getHost()) : new InetAddress[0];
-        List<String> urls = new ArrayList<>();
-        for (int i = 1; i <= found.length; i++) {
-            InetAddress address = found[i % found.length]; // the name itself leads to the first, so that comes last
-            String host = address instanceof Inet6Address ? "[" + address.getHostAddress() + "]"
-                    : address.getHostAddress();
-            String direct = uri.getScheme() + "://" + host + (uri.getPort() < 0 ? "" : ":" + uri.getPort())
-                    + uri.getRawPath();
-            if (isDirect(direct)) {
-                urls.add(direct);
-            }
+        List<InetAddress> ordered = new ArrayList<>(List.of(found));
+        Predicate<InetAddress> isOfFirstFamily = address -> address.getClass() == found[0].getClass();
+        spreads = ordered.stream().distinct().filter(isOfFirstFamily).count() > 1;
+        if (spreads) {
+            ordered.sort(Comparator.comparingLong(address -> isOfFirstFamily.test(address)
+                    ? new SplittableRandom(seed + address.hashCode()).nextLong() : Long.MAX_VALUE));
+        } else {
+            Collections.rotate(ordered, -1); // the name itself leads to the first, so that comes last
         }
-        return urls.stream().distinct().map(location -> targetAt(location, known)).toList();
+        return ordered.stream().map(this::urlOf).filter(this::isDirect).distinct()
+                .map(location -> targetAt(location, known)).toList();
+    }
+
+    private String urlOf(InetAddress address) {
+        String host = address instanceof Inet6Address ? "[" + address.getHostAddress() + "]" : address.getHostAddress();
+        return uri.getScheme() + "://" + host + (uri.getPort() < 0 ? "" : ":" + uri.getPort()) + uri.getRawPath();
     }
 
     /** A known address keeps its target, and thus its batcher. */

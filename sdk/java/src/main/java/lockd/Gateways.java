@@ -31,17 +31,26 @@ final class Gateways {
         this.preferred = all.get(0).byUrl;
     }
 
-    /** Returns the URLs, followed by their alternative addresses. */
+    /** Returns the URLs, each after its addresses if it spreads clients over them, and then the other addresses. */
     List<Target> targets() {
         List<Target> targets = new ArrayList<>();
-        all.forEach(gateway -> targets.add(gateway.byUrl));
-        all.forEach(gateway -> targets.addAll(gateway.resolver.alternatives()));
+        List<Target> others = new ArrayList<>();
+        for (Gateway gateway : all) {
+            (gateway.spreads ? targets : others).addAll(gateway.resolver.alternatives());
+            targets.add(gateway.byUrl);
+        }
+        targets.addAll(others);
         return targets;
     }
 
     synchronized Target first() {
         if (preferred.isAddress() && !preferred.gateway().resolver.alternatives().contains(preferred)) {
             preferred = preferred.gateway().byUrl;
+        }
+        if (!preferred.isAddress() && preferred.gateway().spreads) {
+            // A load balancer that routes by the Host header can reject every address, and still serve the name.
+            preferred = preferred.gateway().resolver.alternatives().stream()
+                    .filter(address -> address.hasAnswered || !address.hasFailed).findFirst().orElse(preferred);
         }
         all.forEach(gateway -> gateway.resolver.noteRequest());
         return preferred;
@@ -55,12 +64,14 @@ final class Gateways {
 
     synchronized void prefer(Target target) {
         preferred = target;
+        target.hasAnswered = true;
         target.gateway().hasAnswered = true;
         target.gateway().resolver.noteAnswer();
     }
 
     /** Directs further requests away from a target that has failed. */
     synchronized void avoid(Target target) {
+        target.hasFailed = true;
         if (target.equals(preferred)) {
             preferred = after(target);
         }

@@ -8,6 +8,8 @@ import java.net.http.HttpClient;
 import java.nio.file.Path;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -270,6 +272,7 @@ public abstract class LockdClient implements AutoCloseable {
         private Path certificate;
         private Path key;
         private SSLContext tls;
+        private boolean shuffles;
         private Consumer<? super LockdException> errorHook;
         private Function<HttpClient.Builder, HttpClient> httpFactory; // or null
 
@@ -380,6 +383,17 @@ public abstract class LockdClient implements AutoCloseable {
         }
 
         /**
+         * Spreads clients over the gateways. By default, the order of the URLs is the order of preference.
+         *
+         * @param shuffle whether each client puts the URLs in a random order when it is created
+         * @return this builder
+         */
+        public Builder shuffleGateways(boolean shuffle) {
+            shuffles = shuffle;
+            return this;
+        }
+
+        /**
          * Creates the client, without contacting a gateway.
          *
          * @return the client
@@ -399,9 +413,12 @@ public abstract class LockdClient implements AutoCloseable {
             SSLContext context = hasFiles || tls != null ? tls : defaultTls();
             Credentials credentials = new Credentials(bearerToken, context, errors);
             credentials.follow(tokenFile, ca, certificate, key);
-            return new GatewayClient(new Gateways(
-                    urls.stream().map(url -> new Gateway(url, credentials, httpFactory)).toList(),
-                    credentials, errors));
+            List<Gateway> gateways = new ArrayList<>();
+            urls.forEach(url -> gateways.add(new Gateway(url, credentials, httpFactory)));
+            if (shuffles) {
+                Collections.shuffle(gateways);
+            }
+            return new GatewayClient(new Gateways(gateways, credentials, errors));
         }
 
         private static SSLContext defaultTls() throws IOException {

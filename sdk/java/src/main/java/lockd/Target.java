@@ -11,6 +11,8 @@ final class Target {
     final Batcher batcher = new Batcher(this);
     /** Starts the long polls. That can block in a DNS lookup, which must not delay other targets. */
     final Executor polls = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-polls");
+    boolean hasAnswered; // at least once; protected by the monitor of Gateways, like the next field
+    boolean hasFailed;
 
     private final Gateway gateway;
     private final String url;
