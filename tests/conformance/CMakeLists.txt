@@ -11,10 +11,10 @@ if(LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   set(languages --languages c,go,java,node)
 endif()
 set(options WAITS PROCESSORS 2 ARGS ${languages})
-foreach(part waits faults outage kinds options batches connections)
+foreach(part waits faults outage kinds options batches connections lists)
   integration_test(run full NAME conformance.${part} ${options} ${part})
 endforeach()
-foreach(part intermediaries signals requests renewals)
+foreach(part intermediaries signals requests renewals spreading)
   integration_test(run full NAME conformance.${part} TIMED ${options} ${part})
 endforeach()
 # Its faults use up most of the default TTL, so its JVMs cannot also wait for the CPU.
@@ -26,7 +26,7 @@ integration_test(run full NAME conformance.open ${options} --open exclusion)
 integration_test(run full NAME conformance.modes PROCESSORS 2 ARGS ${languages} --open modes)
 integration_test(run search NAME conformance.variants PROCESSORS 2 ARGS ${languages} variants)
 foreach(part waits faults outage kinds options batches intermediaries balancers signals requests renewals burst open
-             rotation connections modes variants)
+             rotation connections lists spreading modes variants)
   set_tests_properties(conformance.${part} PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
 endforeach()
 

@@ -120,7 +120,7 @@ def buffering_proxy(run):
 
 @scenario("intermediaries", OVER_HTTP)
 def released_gateway(run):
-    if not (program := run.cluster.released_gateway_program()):
+    if not (program := run.cluster.released_gateway_program("0.4.0")):
         print("skipped: released_gateway, because this system cannot run lockd-web 0.4.0")
         return
     with run.cluster.second_gateway(program) as old:

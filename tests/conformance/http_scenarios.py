@@ -8,9 +8,11 @@ import socket
 import threading
 import time
 
-from driver import OVER_HTTP, PYTHON_OVER_HTTP, WITH_BATCHES
+from calls import Call, Calls
+from driver import OVER_HTTP, PYTHON_OVER_HTTP, WITH_BATCHES, Driver
+from option_scenarios import block, verify_results
 from processes import PATIENCE, TIMING, eventually, expect_fast, frozen, killed
-from proxy import Exchange, LeaseList, Proxy, SlowHandshakes
+from proxy import Exchange, LeaseList, Proxy, Relay
 from scenario import (LONG_TTL_MS, NO_LIMIT, TTL_MS, Run, await_renewals, complete, expect, finish, outlast_ttl,
                       scenario, send)
 
@@ -106,23 +108,21 @@ def old_addresses(run: Run) -> None:
 
 def wait_with_few_descriptors(run: Run, language: str, locks: int, url: str) -> None:
     """A process with 256 descriptors holds the locks, and has 300 waiters for them."""
-    def queue() -> list[str]:
-        return [waiter["id"] for waiter in run.cluster.show(name)["waiters"]]
-
     driver = run.start(language, "burst", f"{run.name}/{language}/{locks}", 3 * TTL_MS, locks, locks + 300,
                        urls=[url], wrapper=["prlimit", "--nofile=256"])
     name = f"{driver.name}/{locks - 1}"
     driver.expect("ready")
     driver.expect("holding")
-    eventually(lambda: len(queue()) == 300 // locks, f"{driver.id} does not queue every call", interval=0.2)
-    before = queue()
+    eventually(lambda: run.cluster.waiters(name) == 300 // locks, f"{driver.id} does not queue every call",
+               interval=0.2)
+    before = run.cluster.queue(name)
     if locks == 1:
         outlast_ttl()  # of a queue position
     else:
         await_renewals(run, [name])
     descriptors = len(os.listdir(f"/proc/{driver.process.pid}/fd"))
     assert descriptors < 200, f"{driver.id} has {descriptors} descriptors"
-    assert queue() == before, f"a waiter of {driver.id} has lost its position"
+    assert run.cluster.queue(name) == before, f"a waiter of {driver.id} has lost its position"
     driver.send("finish")
     complete([driver], "ok")
     assert not run.cluster.is_held(name), f"{driver.id} has not released its lock"
@@ -218,7 +218,7 @@ def dead_connections(run):
 
 def hold_through_relays(run, ttl_ms):
     """Returns a holder for each language, which has renewed its lease over HTTPS, and the relay of each."""
-    relays = [run.enter_context(SlowHandshakes(run.cluster.gateways[1].port, per_second=150)) for _ in run.languages]
+    relays = [run.enter_context(Relay(run.cluster.gateways[1].port, per_second=150)) for _ in run.languages]
     holders = [run.start(language, "lock", f"{run.name}/{language}", ttl_ms, NO_LIMIT, "value", 1, urls=[relay.url])
                for language, relay in zip(run.languages, relays)]
     expect(holders, "ready")
@@ -232,12 +232,12 @@ def busy_gateway(run):
     """A new connection waits for several hedge delays, as at a gateway to which thousands of clients return. The
     renewal after it needs no other."""
     holders, relays = hold_through_relays(run, 2 * TTL_MS)
-    before = [relay.connections for relay in relays]
+    before = [len(relay.arrivals) for relay in relays]
     for relay in relays:
         relay.restart(delay=3.5)
     for _ in range(2):
         await_renewals(run, [holder.name for holder in holders])
-    counts = {holder.id: relay.connections - count for holder, relay, count in zip(holders, relays, before)}
+    counts = {holder.id: len(relay.arrivals) - count for holder, relay, count in zip(holders, relays, before)}
     # On a busy machine, a renewal can become overdue after the handshake too.
     assert max(counts.values()) <= (1 if TIMING else 2), f"new connections: {counts}"
     finish(holders)
@@ -253,6 +253,104 @@ def hung_handshakes(run):
     outlast_ttl()
     finish(holders)
     complete(holders, "ok")
+
+
+@scenario("connections", OVER_HTTP)
+def bounded_handshakes(run: Run) -> None:
+    """No handshake at the first URL ends. Each bound admits two at once, two more after 1 s, and the next after 3 s.
+    A second client of each language also has a URL that works."""
+    def start(language: str, *others: str) -> tuple[Driver, Relay, float]:
+        relay = run.enter_context(Relay(0))
+        relay.freeze(hangs=10_000)
+        began = time.monotonic()
+        driver = run.start(language, "burst", f"{run.name}/{language}/{len(others)}", LONG_TTL_MS, 50, 50,
+                           urls=[relay.url, *others])
+        while (now := time.monotonic()) and not driver.unread() and not driver.has_ended():
+            began = now  # no handshake has begun yet
+            time.sleep(0.01)
+        driver.expect("ready")
+        return driver, relay, began
+
+    stalled = [start(language) for language in run.languages]
+    moving = [start(language, run.cluster.urls[1])[0] for language in run.languages]
+    for language, (driver, relay, began) in zip(run.languages, stalled):
+        places = 4 if language in WITH_BATCHES else 2  # probes use those of the holders
+        eventually(lambda: len(relay.arrivals) > 4 and time.monotonic() > began + 3, f"{driver.id} stops connecting")
+        counts = [sum(arrival < began + seconds for arrival in relay.arrivals) for seconds in (0.95, 2.9)]
+        assert counts[0] <= places and counts[1] <= 2 * places, f"{driver.id} has begun {counts} handshakes"
+    expect(moving, "holding")
+    send(moving, "finish")
+    complete(moving, "ok")
+
+
+@scenario("connections", OVER_HTTP)
+def scarce_connections(run: Run) -> None:
+    """Each client gets three new connections per second, and has one holder and 40 waiters. Their handshakes would
+    take longer than a lease or a queue position lasts."""
+    def extend_queues() -> bool:
+        for driver, before in queues.items():
+            queues[driver] = run.cluster.queue(f"{driver.name}/0")
+            assert queues[driver][:len(before)] == before, f"a waiter of {driver.id} has lost its position"
+        return all(len(queue) == 40 for queue in queues.values()) and time.monotonic() > began + TTL_MS / 1000 + 2
+
+    relays = [run.enter_context(Relay(run.cluster.gateways[1].port, per_second=3)) for _ in run.languages]
+    drivers = [run.start(language, "burst", f"{run.name}/{language}", TTL_MS, 1, 41, urls=[relay.url])
+               for language, relay in zip(run.languages, relays)]
+    expect(drivers, "ready")
+    expect(drivers, "holding")
+    began, queues = time.monotonic(), dict.fromkeys(drivers, [])
+    eventually(extend_queues, "a call does not queue", interval=1)
+    send(drivers, "finish")
+    complete(drivers, "ok")
+
+
+@scenario("requests", OVER_HTTP)
+def period_with_wait_limit(run: Run) -> None:
+    """The gateway fails for 6 s. A periodic job with a longer limit outlasts that, but does not wait for the lock."""
+    def acquire(exchange: Exchange) -> None:
+        is_over = exchange.time > proxy.received(exchange.name, "acquire")[0].time + 6
+        exchange.relay() if is_over else exchange.fail(503, "UNREACHABLE")
+
+    proxy = start_proxy(run, acquire=acquire)
+    free, held, brief = ([Call(language, f"{run.name}/{language}/{kind}", period_ms=3_600_000, wait_ms=wait_ms)
+                          for language in run.languages]
+                         for kind, wait_ms in (("free", 600_000), ("held", 600_000), ("brief", 100)))
+    block(run, held)
+    running = run.enter_context(Calls(run, urls=[proxy.url]))
+    running.start(free + held + brief)
+    running.finish()
+    verify_results(running, free + held + brief,
+                   lambda call: "ok" if call in free else "skipped" if call in held else "timeout")
+    for call in brief:
+        attempts = proxy.received(call.name, "acquire")
+        assert not TIMING or attempts[-1].time - attempts[0].time > 3.5, f"{call.name} gives up early"
+
+
+@scenario("requests", OVER_HTTP)
+def most_specific_cause(run: Run) -> None:
+    """Each gateway fails in its own way. The last one is a proxy, and the most specific cause comes first or second."""
+    def fail(place: int, exchange: Exchange) -> None:
+        kind = exchange.name.split("/")[2]
+        if kind == "lost" and exchange.action == "acquire":
+            return exchange.relay()
+        if not (failure := failures[kind][place]):
+            return exchange.reply(502, "")
+        exchange.reply(failure[0], {"error": {"status": failure[1], "field": None, "message": f"cause {place}"}})
+
+    outage, refusal = (503, "UNREACHABLE"), (401, "MISUSE")
+    failures = {"refused": [refusal, outage, None], "busy": [(503, "BUSY"), outage, None],
+                "outage": [None, outage, None], "lost": [refusal, outage, None]}
+    urls = [start_proxy(run, **dict.fromkeys(["acquire", "renew", "list"], functools.partial(fail, place))).url
+            for place in range(3)]
+    # The two leases of a holder are renewed in a list.
+    calls = {Call(language, name := f"{run.name}/{language}/{kind}",
+                  **({"more_name": f"{name}/2", "ending": "signal"} if kind == "lost" else {"wait_ms": 100})): kind
+             for language in run.languages for kind in failures}
+    running = run.enter_context(Calls(run, TTL_MS // 2, urls))
+    running.start(list(calls))
+    running.finish()
+    for call, result in running.await_event(list(calls), "done").items():
+        assert f"cause {int(calls[call] == 'outage')}" in result, f"{call.name}: {result}"
 
 
 @scenario("requests", OVER_HTTP)

@@ -8,7 +8,7 @@ import time
 
 from driver import OVER_HTTP, PYTHON_OVER_HTTP
 from processes import TIMING, eventually, expect_fast, frozen, killed
-from proxy import SlowHandshakes
+from proxy import Relay
 from scenario import (LONG_TTL_MS, NO_LIMIT, TTL_MS, await_renewals, complete, expect, finish, outlast_ttl,
                       scenario, send)
 
@@ -414,7 +414,7 @@ def burst(run):
     With the default TTL, they need 500 requests per second, which only the timing run can rely on."""
     for language in run.languages:
         ttl_ms = 3 * TTL_MS if language in OVER_HTTP and not TIMING else TTL_MS
-        with SlowHandshakes(run.cluster.gateways[1].port, per_second=150) as relay:
+        with Relay(run.cluster.gateways[1].port, per_second=150) as relay:
             driver = run.start(language, "burst", f"burst/{language}", ttl_ms, 1000, 1200, urls=[relay.url])
             driver.expect("ready")
             driver.expect("holding")
@@ -425,4 +425,4 @@ def burst(run):
             driver.send("finish")
             complete([driver], "ok")
             if language in OVER_HTTP:
-                print(f"{language}: {relay.connections} connections to the gateway", flush=True)
+                print(f"{language}: {len(relay.arrivals)} connections to the gateway", flush=True)

@@ -9,6 +9,7 @@ import queue
 import socket
 import socketserver
 import threading
+import time
 import urllib.parse
 
 from processes import PATIENCE
@@ -23,6 +24,7 @@ class Exchange:
         self._handler, self._proxy = handler, handler.server
         self.connection, self.path, self.headers = handler, handler.path, handler.headers
         self.action, self.fields, self.name = action, fields, fields["name"]
+        self.time = time.monotonic()
         self.status = None  # of the response, once it has been sent
         self._proxy.record(self)
 
@@ -89,7 +91,7 @@ class LeaseList(Exchange):
     """A list of renewals. Unless the rule for "list" answers it, it combines its entries' answers as a gateway does."""
 
     def __init__(self, handler, fields):
-        self.entries = fields["leases"]
+        self.entries, self.renewed = fields["leases"], set()
         super().__init__(handler, "list", {**fields, "name": self.entries[0]["name"]})
 
     def serve(self):
@@ -187,16 +189,17 @@ class Proxy(http.server.ThreadingHTTPServer):
         handler.send_error(404)
 
 
-class SlowHandshakes:
-    """Relays to an HTTPS gateway. New connections wait for their turn, and open ones are not delayed."""
+class Relay:
+    """Relays TCP connections to a gateway. New ones wait for their turn, and open ones are not delayed. `arrivals` has
+    the times of the connections, and `requests` those of the clients' data."""
 
-    def __init__(self, gateway, per_second):
+    def __init__(self, gateway, per_second=1000, scheme="https"):
         self._gateway, self._interval, self._next_turn = gateway, 1 / per_second, 0
-        self.connections = 0
+        self.arrivals, self.requests, self.refuses = [], [], False
         self._generation = self._hangs = self._delay = 0
         self._clients = []
         listener = socket.create_server(("127.0.0.1", 0))
-        self.url = f"https://127.0.0.1:{listener.getsockname()[1]}"
+        self.url = f"{scheme}://127.0.0.1:{listener.getsockname()[1]}"
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=asyncio.run, args=[self._serve(listener)], daemon=True)
         self._thread.start()
@@ -228,20 +231,24 @@ class SlowHandshakes:
 
     async def _relay(self, from_client, to_client):
         now = asyncio.get_running_loop().time()
-        self.connections += 1
+        self.arrivals.append(time.monotonic())
         self._clients.append(to_client)
         self._hangs -= 1
-        with contextlib.suppress(asyncio.CancelledError), contextlib.closing(to_client):
+        with contextlib.suppress(asyncio.CancelledError, ConnectionError), contextlib.closing(to_client):
+            if self.refuses:
+                return
             if self._hangs >= 0:
                 await asyncio.Event().wait()
             self._next_turn, self._delay = max(self._next_turn + self._interval, now + self._delay), 0
             await asyncio.sleep(self._next_turn - now)
             from_gateway, to_gateway = await asyncio.open_connection("127.0.0.1", self._gateway)
-            await asyncio.gather(self._copy(from_client, to_gateway), self._copy(from_gateway, to_client))
+            await asyncio.gather(self._copy(from_client, to_gateway, self.requests),
+                                 self._copy(from_gateway, to_client, []))
 
-    async def _copy(self, source, destination):
+    async def _copy(self, source, destination, times):
         generation = self._generation
         with contextlib.suppress(ConnectionError), contextlib.closing(destination):
             while data := await source.read(65536):
                 if generation == self._generation:
+                    times.append(time.monotonic())
                     destination.write(data)

@@ -1,21 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules by which the HTTP packages read their credentials from files."""
+import collections
 import functools
+import itertools
 import json
 import os
 import re
 import subprocess
 import threading
 import time
+from collections.abc import Callable
 
 from batch_proxy import BatchProxy
 from batch_scenarios import slow_if_single
 from company import FIRST_TOKEN, SECOND_TOKEN, SUBJECT, CompanyGateway, Volume, issue
 from driver import OVER_HTTP, WITH_BATCHES, Driver
 from identities import Authority, SigningKey, key_set
-from processes import eventually
-from proxy import Handler
-from scenario import LONG_TTL_MS, Run, await_renewals, complete, expect, finish, scenario, send
+from processes import PATIENCE, eventually
+from proxy import Exchange, Handler
+from scenario import LONG_TTL_MS, NO_LIMIT, TTL_MS, Run, await_renewals, complete, expect, finish, scenario, send
+
+REASON = "the token has expired"
 
 
 def change_values(holders: list[Driver], value: str) -> None:
@@ -114,30 +119,31 @@ def timely_certificate(run: Run) -> None:
 class TokenCheck(Handler):
     def serve(self, action: str, body: bytes) -> None:
         if self.server.accepts("probe" if "probe=" in self.path else action, self.headers["Authorization"]):
+            self.token = self.headers["Authorization"].split()[1]
             self.headers.replace_header("Authorization", f"Bearer {self.server.real_token}")
             return super().serve(action, body)
-        text = json.dumps({"error": {"status": "MISUSE", "field": None, "message": "the token has expired"}})
+        text = json.dumps({"error": {"status": "MISUSE", "field": None, "message": REASON}})
         self.wfile.write(f"HTTP/1.1 401 No\r\nConnection: close\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
         self.close_connection = True
 
 
 class RotatingProxy(BatchProxy):
-    """Replaces the token when the first request of each kind arrives, so that no periodic read can come in time."""
+    """Replaces the token when the first two requests of each kind arrive, so that no periodic read can come in time."""
 
     handler = TokenCheck
 
     def __init__(self, run: Run) -> None:
         self.real_token, self.volume = run.cluster.token, Volume(run, token=FIRST_TOKEN)
-        self.actions: set[str] = set()
+        self.actions: collections.Counter[str] = collections.Counter()
         self._rotation = threading.Lock()
         super().__init__(run.cluster.gateways[0].port, {"acquire": slow_if_single, "observe": lambda x: x.reply(
             200, 'id: 1\ndata: {"event":"vacant","token":null}\n\n', **{"Content-Type": "text/event-stream"})})
 
     def accepts(self, action: str, authorization: str) -> bool:
         with self._rotation:
-            if action not in self.actions:
-                self.actions.add(action)
-                self.volume.update(token=f"{FIRST_TOKEN}-{action}")
+            self.actions[action] += 1
+            if self.actions[action] <= 2:
+                self.volume.update(token=f"{FIRST_TOKEN}-{action}-{self.actions[action]}")
             return authorization == f"Bearer {self.volume.contents['token']}"
 
 
@@ -188,6 +194,145 @@ def refused_token(run: Run) -> None:
     finish(holders)
     complete(holders, "ok")
     expect(candidates, "started")
+
+
+class TokenProxy(BatchProxy):
+    """Accepts the tokens in `valid`, for one driver. It ends polls and streams early, so that they are repeated."""
+
+    handler = TokenCheck
+
+    def __init__(self, run: Run, language: str, form: str, *arguments: object, **settings: object) -> None:
+        self.real_token, self.volume = run.cluster.token, Volume(run, token=FIRST_TOKEN)
+        self.valid, self.requests = {FIRST_TOKEN}, []  # the time and the token of each
+        super().__init__(run.cluster.gateways[0].port, {
+            "acquire": lambda x: x.reply(*x.post("acquire", {**x.fields, "wait_ms": min(x.fields["wait_ms"], 200)})),
+            "observe": lambda x: x.reply(200, 'id: 1\ndata: {"event":"vacant","token":null}\n\n',
+                                         **{"Content-Type": "text/event-stream"})})
+        run.enter_context(self)
+        self.driver = run.start(language, form, f"{run.name}/{language}", *arguments, urls=[self.url],
+                                files=self.volume.paths, log=True, **settings)
+
+    def accepts(self, _action: str, authorization: str) -> bool:
+        self.requests.append((time.monotonic(), token := authorization.split()[1]))
+        return token in self.valid
+
+    def uses(self, token: str, since: float = 0) -> list[float]:
+        return [at for at, used in self.requests if used == token and at > since]
+
+    def warnings(self) -> int:
+        return sum(REASON in line and "previous" in line for line in self.driver.errors.read_text().splitlines())
+
+
+def start_with_proxies(run: Run, form: str, *arguments: object) -> tuple[list[TokenProxy], list[Driver]]:
+    proxies = [TokenProxy(run, language, form, *arguments) for language in run.languages]
+    expect(drivers := [proxy.driver for proxy in proxies], "ready")
+    return proxies, drivers
+
+
+@scenario("rotation", OVER_HTTP)
+def previous_token(run: Run) -> None:
+    """The file gets two tokens that the gateway refuses. The holders have two leases, and a second call to make."""
+    holding = [TokenProxy(run, language, "lock", TTL_MS, NO_LIMIT, "value", 2, more_names=f"{run.name}/{language}/2")
+               for language in run.languages]
+    expect(holders := [proxy.driver for proxy in holding], "ready")
+    expect(holders, "started")
+    waiting, waiters = start_with_proxies(run, "lock", TTL_MS, NO_LIMIT, "value", 1)
+    observing, observers = start_with_proxies(run, "observe")
+    run.await_waiters(waiters)
+    expect(observers, "none")
+    proxies, queues = holding + waiting + observing, [run.cluster.queue(waiter.name) for waiter in waiters]
+
+    refused = "null-0123456789abcdef", "unknown-0123456789abcdef"
+    for count, token in enumerate(refused, 1):
+        for proxy in proxies:
+            proxy.volume.update(token=token)
+        for proxy in proxies:
+            eventually(lambda: proxy.warnings() >= count, f"{proxy.driver.id} does not report the refusal")
+    began = time.monotonic()
+    for i in range(5):
+        change_values(holders, str(i))
+    await_renewals(run, [holder.name for holder in holders])
+    for proxy in proxies:
+        eventually(lambda: proxy.uses(token, began), f"{proxy.driver.id} does not try the new token again")
+        # A request can have been under way at the beginning.
+        assert len(proxy.uses(token, began)) <= 2 + time.monotonic() - began, f"{proxy.driver.id}: {proxy.requests}"
+        assert proxy.warnings() == len(refused), f"{proxy.driver.id}: {proxy.driver.errors.read_text()}"
+        assert "0123456789abcdef" not in proxy.driver.errors.read_text(), f"{proxy.driver.id} logs a token"
+    assert [run.cluster.queue(waiter.name) for waiter in waiters] == queues, "a waiter has lost its position"
+
+    finish(holders)
+    expect(holders, "done ok")
+    assert all(REASON in message for message in expect(holders, "done error")), "a new call hides the refusal"
+    expect(waiters, "started")
+    for proxy in observing:
+        proxy.valid.add(token)
+    for proxy in observing:
+        eventually(lambda: [used for _, used in proxy.requests[-3:]] == [token] * 3,
+                   f"{proxy.driver.id} keeps the previous token")
+        proxy.driver.expect_silence()
+    finish(waiters)
+    expect(waiters, "done ok")
+
+
+@scenario("rotation", OVER_HTTP)
+def last_accepted_token(run: Run) -> None:
+    """A response to the first token arrives after the second has been accepted. The second is then refused too."""
+    def renew(exchange: Exchange) -> None:
+        response = exchange.forward()
+        if exchange.connection.token == FIRST_TOKEN:
+            overtaken.wait(PATIENCE)
+        exchange.reply(*response)
+
+    def change_until(condition: Callable[[TokenProxy], object], what: str) -> None:
+        eventually(lambda: change_values(holders, str(next(values))) or all(map(condition, proxies)), what)
+
+    overtaken, values = threading.Event(), itertools.count()
+    run.callback(overtaken.set)
+    proxies = [TokenProxy(run, language, "lock", TTL_MS, NO_LIMIT, "value", 1) for language in run.languages]
+    for proxy in proxies:
+        proxy.rules["renew"] = renew
+        proxy.valid.add(SECOND_TOKEN)
+    expect(holders := [proxy.driver for proxy in proxies], "ready")
+    expect(holders, "started")
+    for proxy in proxies:
+        eventually(lambda: proxy.received(proxy.driver.name, "renew"), f"{proxy.driver.id} does not renew")
+        proxy.volume.update(token=SECOND_TOKEN)
+    change_values(holders, "second")
+    for proxy in proxies:
+        proxy.volume.update(token="null")
+    change_until(lambda proxy: proxy.uses("null"), "a package does not try the third token")
+    overtaken.set()
+    began = time.monotonic()
+    change_until(lambda proxy: len(proxy.uses(SECOND_TOKEN, began)) >= 10, "a package drops the second token")
+    for proxy in proxies:
+        assert not proxy.uses(FIRST_TOKEN, began), f"{proxy.driver.id} returns to the first token"
+        proxy.valid.remove(SECOND_TOKEN)
+
+    send(holders, "value refused")
+    expect(holders, "unchanged")
+    for proxy in proxies:
+        began = time.monotonic()
+        eventually(lambda: len(proxy.uses("null", began)) >= 4, f"{proxy.driver.id} does not use the file's token")
+        assert len(proxy.uses(SECOND_TOKEN, began)) <= 1, f"{proxy.driver.id} keeps a token that was refused"
+
+
+@scenario("rotation", OVER_HTTP)
+def idle_client(run: Run) -> None:
+    """The holders send nothing while their credentials are withdrawn and replaced. Their next request succeeds."""
+    gateway = CompanyGateway(run)
+    old_pair, new_pair = issue(gateway.authority), issue(gateway.authority)
+    volumes = Volume(run, ca=gateway.ca, **old_pair), Volume(run, ca=gateway.ca, token=FIRST_TOKEN)
+    holders = [holder for i, volume in enumerate(volumes)
+               for holder in run.lock(LONG_TTL_MS, urls=gateway.urls, files=volume.paths, suffix=f"/{i}")]
+    expect(holders, "started")
+    gateway.update(crl=gateway.authority.revoke(volumes[0].paths["cert"]), users=gateway.users(SECOND_TOKEN))
+    gateway.await_status(401, **old_pair)
+    gateway.await_status(401, FIRST_TOKEN)
+    volumes[0].update(**new_pair)
+    volumes[1].update(token=SECOND_TOKEN)
+    change_values(holders, "changed")
+    finish(holders)
+    complete(holders, "ok")
 
 
 @scenario("rotation", OVER_HTTP)

@@ -38,7 +38,8 @@ class ClusterWithGateways(SecuredCluster):
         self.hosts = directory / "hosts"  # has all names that resolve under resolver_wrapper()
 
         program = build / "web/lockd-web"
-        self._gateway_command = [program, *self.gateway_options("web", serves_tls=False)]
+        self._gateway_command = [program, *(option for option in self.gateway_options("web", serves_tls=False)
+                                            if not option.startswith("--drain"))]
         self.gateways = [
             Server([*self._gateway_command, f"--listen=127.0.0.1:{http}"], http, directory / "http.log"),
             Server([program, *self.gateway_options("web"), f"--listen=127.0.0.1:{https}"], https,
@@ -59,6 +60,10 @@ class ClusterWithGateways(SecuredCluster):
         status, document = eventually(attempt, f"/v1/{route} is unavailable")
         assert status == 200 or status == 404 and not body, (route, body, query, document)
         return document
+
+    def queue(self, name):
+        """Returns the IDs of the lock's waiters. A waiter that has lost its position has a new one."""
+        return [waiter["id"] for waiter in self.show(name).get("waiters", [])]
 
     @contextlib.contextmanager
     def isolated_gateway(self):
@@ -100,16 +105,24 @@ class ClusterWithGateways(SecuredCluster):
         command = [program or self._gateway_command[0], *options, f"--listen=127.0.0.1:{port}"]
         return self._running(command, port, "second")
 
+    def draining_gateway(self, seconds, spare=0):
+        """Returns the context of another gateway for plain HTTP, which drains after SIGTERM."""
+        port = self._spare_ports[spare]
+        command = [*self._gateway_command, f"--drain={seconds}s", f"--listen=127.0.0.1:{port}"]
+        return self._running(command, port, f"draining{spare}")
+
     def gateway_with_users(self, file, *options):
         """Returns the context of another gateway, which has its own user file."""
         port = self._spare_ports[0]
         command = [word for word in self._gateway_command if not str(word).startswith(("--visitors", "--users"))]
         return self._running([*command, f"--users={file}", *options, f"--listen=127.0.0.1:{port}"], port, "company")
 
-    def released_gateway_program(self):
-        """Returns lockd-web 0.4.0, or None if this system cannot run it."""
-        archive, program = ROOT / "tests/released/0.4.0.tar.xz", self._directory / "old/web/lockd-web"
-        subprocess.run(["tar", "-C", self._directory, "-xJf", archive, "old/web", "old/client-lib"], check=True)
+    def released_gateway_program(self, version):
+        """Returns this release of lockd-web, or None if this system cannot run it."""
+        archive, directory = ROOT / f"tests/released/{version}.tar.xz", self._directory / version
+        program = directory / "old/web/lockd-web"
+        directory.mkdir(exist_ok=True)
+        subprocess.run(["tar", "-C", directory, "-xJf", archive, "old/web", "old/client-lib"], check=True)
         return program if subprocess.run(["env", program, "--version"], capture_output=True).returncode == 0 else None
 
     def load_balancer(self, example, edit=lambda text: text):
