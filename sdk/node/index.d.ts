@@ -7,12 +7,14 @@ export interface ClientOptions {
    * `http://127.0.0.1:7680`.
    */
   gateways?: readonly string[] | undefined;
+  /** Tries `gateways` in a random order, which is chosen once, so that clients spread over them. */
+  shuffleGateways?: boolean | undefined;
   /** Authenticates a user of `lockd-web`. */
   bearerToken?: string | undefined;
   /**
    * Takes the place of `bearerToken`. While the client is in use, it reads this file and the following ones again every
    * second, and after status 401 or a TLS failure. If a file becomes unusable, its previous contents stay in use, and
-   * `onError` is told once.
+   * `onError` is told once. If a new token is refused, leases and waits in progress keep using the previous one.
    */
   bearerTokenFile?: string | undefined;
   /** The CAs to trust, in PEM format. It takes the place of `tls.ca`, and excludes `agent`. */
@@ -102,9 +104,9 @@ export interface LockOptions extends LeaseOptions {
   failInCooldown?: boolean | undefined;
   /**
    * Grants the lock at most once in this period, which must be under 31 days. The call fails with `SKIPPED` if the lock
-   * is held or in a cooldown, so `waitMs` and `failInCooldown` do not apply. The release starts a cooldown for the rest
-   * of the period, which is measured from the grant. The cooldown applies to `moreNames` too. This option excludes
-   * `shared` and `permits`.
+   * is held or in a cooldown, so `failInCooldown` does not apply, and `waitMs` only gives the gateways more than 5 s to
+   * answer. The release starts a cooldown for the rest of the period, which is measured from the grant. The cooldown
+   * applies to `moreNames` too. This option excludes `shared` and `permits`.
    */
   oncePerMs?: number | undefined;
 }

@@ -3,9 +3,9 @@
 'use strict';
 const {Scope} = require('./cancellation');
 const {now, onTimeout} = require('./clock');
+const {noResponse} = require('./error');
 const {isClientError, isThrottled} = require('./failures');
-const {RENEW, RESPONSE_LENGTH_MAX, endsWithin, failureOf, interpret, malformed, noResponse, parse, readJson} =
-  require('./gateway');
+const {RENEW, RESPONSE_LENGTH_MAX, endsWithin, failureOf, interpret, malformed, parse, readJson} = require('./gateway');
 
 /** @typedef {import('./batcher').Line} Line */
 

@@ -41,11 +41,12 @@ function parseGateway(text, index) {
  * @param {import('../index').ClientOptions} options
  * @param {Reloader} reloader
  */
-function createGateways({gateways = [], tls, agent}, reloader) {
+function createGateways({gateways = [], shuffleGateways, tls, agent}, reloader) {
   if (agent && !('addRequest' in agent)) throw new TypeError('agent must be an http.Agent or an https.Agent');
   if (agent && tls) throw new TypeError('tls does not apply to an agent; pass the TLS options to the agent instead');
-  return (gateways.length > 0 ? gateways : [DEFAULT_GATEWAY]).map(parseGateway)
-    .map(url => new Gateway(url, reloader, /** @type {import('node:http').Agent | undefined} */ (agent)));
+  const urls = (gateways.length > 0 ? gateways : [DEFAULT_GATEWAY]).map(parseGateway);
+  if (shuffleGateways) for (let i = urls.length; i > 1; i--) urls.push(...urls.splice(Math.random() * i, 1));
+  return urls.map(url => new Gateway(url, reloader, /** @type {import('node:http').Agent | undefined} */ (agent)));
 }
 
 /** The state that all calls and leases of a client share. */
@@ -54,7 +55,7 @@ class Cluster {
   constructor(options) {
     checkOptions(options, {
       gateways: 'array', bearerToken: 'string', tls: 'object', agent: 'object', onError: 'function',
-      bearerTokenFile: 'string', caFile: 'string', certFile: 'string', keyFile: 'string',
+      bearerTokenFile: 'string', caFile: 'string', certFile: 'string', keyFile: 'string', shuffleGateways: 'boolean',
     });
     /** @type {Reloader} */
     this.reloader = new Reloader(this, options);

@@ -21,6 +21,9 @@ class LockdError extends Error {
   }
 }
 
+class NoResponse extends Error {}
+const noResponse = () => new NoResponse('no response in time from the gateway or from the cluster behind it');
+
 /** @param {unknown} error */
 const codeOf = error => error instanceof LockdError ? error.code : undefined;
 
@@ -42,4 +45,4 @@ function because(code, message, cause, lockName = cause instanceof LockdError ? 
   return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field, lockName, unavailable});
 }
 
-module.exports = {LockdError, because, codeOf, statusOf};
+module.exports = {LockdError, NoResponse, because, codeOf, noResponse, statusOf};

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* eslint-env node */
 'use strict';
+const {NoResponse} = require('./error');
 const {blockedMs} = require('./event_loop');
 const {mostSpecific, rankOf} = require('./failures');
-const {NoResponse} = require('./gateway');
 
 /** @typedef {import('./error').LockdError} LockdError */
 

@@ -4,8 +4,9 @@
 'use strict';
 const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
+const {noResponse} = require('./error');
 const {Failures, isAtLimit, isThrottled, isUnrouted, refusesList} = require('./failures');
-const {RELEASE, RENEW, SHORT_POLL_MS, endsWithin, noResponse} = require('./gateway');
+const {RELEASE, RENEW, SHORT_POLL_MS, endsWithin} = require('./gateway');
 const {isSame} = require('./targets');
 
 /** @typedef {import('./gateway').Response} Response */
@@ -221,7 +222,8 @@ class Call {
       attempt.overdue = true;
       if (!attempt.isSkipped) this.failures.add(target, noResponse());
       const {gateway, address} = target;
-      (line ? line.batch?.message.pool ?? gateway.forHolders : gateway.poolFor(this.request, address)).closeIfSilent(sent);
+      const pool = line ? line.batch?.message.pool ?? gateway.forHolders : gateway.poolFor(this.request, address);
+      pool.closeIfSilent(sent);
       if (this.attempts % this.cluster.targets.all().length === 0 && !this.request.persistent)
         this.hedgeDelayMs = Math.min(2 * this.hedgeDelayMs, MAX_HEDGE_DELAY_MS);
       this.next();
@@ -232,9 +234,10 @@ class Call {
    * @param {Attempt} attempt
    * @param {Response} response
    */
-  succeed({target}, response) {
+  succeed({target, overdue}, response) {
     if (this.scope.aborted) return;
-    this.cluster.targets.prefer(target);
+    // The end of a long poll must not bring the client back to a draining gateway that it has left in the meantime.
+    this.cluster.targets.noteAnswer(target, overdue || this.attempts > 1);
     this.resolve(response);
     this.end();
   }

@@ -17,8 +17,8 @@ const isGatewayRefusal = ({httpStatus, status}) =>
   (httpStatus === 401 || httpStatus === 403) && status === 'MISUSE' || httpStatus === 400 && status === 'TOO_OLD';
 
 /** @param {any} error */
-const isCertificateError = error => /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA|INVALID_CA|INVALID_PURPOSE|CRL/.test(error.code) ||
-  /alert .*(certificate|unknown ca)/.test(error.message);
+const isCertificateError = error => /alert .*(certificate|unknown ca)/.test(error.message) ||
+  /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA|INVALID_CA|INVALID_PURPOSE|CRL/.test(error.code);
 
 /**
  * Whether the error shows a wrong URL, certificate or agent, as opposed to an outage.
@@ -121,7 +121,7 @@ class Failures {
     const failure = because(isFinal || isMisconfigured ? 'REFUSED' : 'UNAVAILABLE',
       `${request.path} of ${JSON.stringify(name)} through ${route}`, error, name);
     if (isFinal) {
-      targets.prefer(target);
+      targets.noteAnswer(target, true);
       return failure;
     }
     this.count++;

@@ -7,7 +7,7 @@ const https = require('node:https');
 const {isIP} = require('node:net');
 const {within} = require('./cancellation');
 const {now} = require('./clock');
-const {LockdError} = require('./error');
+const {LockdError, noResponse} = require('./error');
 const {pauseForResponse, wasBlockedRecently} = require('./event_loop');
 const {Pool} = require('./pool');
 const {Resolver} = require('./resolver');
@@ -36,7 +36,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {boolean} [isNew] a read, an observation before its first event, or an acquire without a queue position
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
- * @property {(time: number) => number} [validUntil] of the lease that a renewal extends, or the next of a list to end
+ * @property {() => number} [validUntil] the earliest future end among the leases that a renewal extends
  * @property {number} [maxBackoffMs]
  * @property {(error: LockdError) => boolean} [isFinal] whether an error from lockd-web ends the call
  * @property {(error: LockdError, route: string) => void} [onFailure] receives each failed attempt
@@ -72,9 +72,6 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
 /** @typedef {import('./pool').Turn} Turn */
 
 const malformed = () => new Error('the response is malformed; check that the URL leads to lockd-web');
-
-class NoResponse extends Error {}
-const noResponse = () => new NoResponse('no response in time from the gateway or from the cluster behind it');
 
 /** @param {string} text */
 function parse(text) {
@@ -113,8 +110,7 @@ const bodyOf = ({fields, waitMs, leases}) =>
  * @param {number} count
  */
 function endsWithin({validUntil, hedgeDelayMs = 0}, count) {
-  const leftMs = validUntil ? validUntil(now()) - now() : 0;
-  return leftMs > 0 && leftMs < count * hedgeDelayMs;
+  return validUntil !== undefined && validUntil() < now() + count * hedgeDelayMs;
 }
 
 /**
@@ -235,24 +231,14 @@ class Gateway {
    * @returns {Promise<http.IncomingMessage>}
    */
   exchange(message, address, scope) {
-    if (!this.reloader.usesFiles) return this.exchangeOnce(message, address, scope);
+    const host = address ?? this.host;
+    const attempt = () => message.pool.enter(host, message, scope, () => this.exchangeOnce(message, host, scope));
+    if (!this.reloader.usesFiles) return attempt();
     return this.reloader.send(message, async () => {
-      const response = await this.exchangeOnce(message, address, scope);
+      const response = await attempt();
       if (response.statusCode === 401) throw failureOf({}, 401, await readJson(response));
       return response;
     }, scope);
-  }
-
-  /**
-   * @param {Message} message
-   * @param {string | undefined} address
-   * @param {Scope} scope
-   * @returns {Promise<http.IncomingMessage>}
-   */
-  exchangeOnce(message, address, scope) {
-    const host = address ?? this.host;
-    return new Promise((resolve, reject) => message.pool.enter(host, message, scope,
-      () => resolve(this.start(message, host, scope)), () => reject(noResponse())));
   }
 
   /**
@@ -261,11 +247,12 @@ class Gateway {
    * @param {Scope} scope
    * @returns {Promise<http.IncomingMessage>}
    */
-  start({path, type, body, pool, renews, onSocket, credentials = this.reloader.current}, host, scope) {
+  exchangeOnce({path, type, body, pool, renews, onSocket, credentials}, host, scope) {
+    const {bearerToken} = credentials ?? this.reloader.current;
     /** @type {http.OutgoingHttpHeaders} an agent verifies the name in Host, also if it connects to an address */
     const headers = {Host: this.authority};
     // The header carries the token's bytes in UTF-8, as in the user file.
-    if (credentials.bearerToken) headers.Authorization = `Bearer ${Buffer.from(credentials.bearerToken).toString('latin1')}`;
+    if (bearerToken) headers.Authorization = `Bearer ${Buffer.from(bearerToken).toString('latin1')}`;
     if (type !== 'get') headers['Content-Type'] = `application/${type}`;
     return new Promise((resolve, reject) => {
       scope.throwIfAborted();
@@ -339,6 +326,6 @@ class Gateway {
 }
 
 module.exports = {
-  ACQUIRE, ATTEMPT_TIMEOUT_MS, Gateway, NoResponse, RELEASE, RENEW, RESPONSE_LENGTH_MAX, SHORT_POLL_MS, bodyOf,
-  endsWithin, failureOf, interpret, malformed, noResponse, parse, readJson,
+  ACQUIRE, ATTEMPT_TIMEOUT_MS, Gateway, RELEASE, RENEW, RESPONSE_LENGTH_MAX, SHORT_POLL_MS, bodyOf,
+  endsWithin, failureOf, interpret, malformed, parse, readJson,
 };

@@ -4,9 +4,10 @@
 'use strict';
 const {Scope, sleep, within} = require('./cancellation');
 const {now, onTimeout} = require('./clock');
+const {noResponse} = require('./error');
 const {call} = require('./failover');
 const {Failures} = require('./failures');
-const {malformed, noResponse, parse} = require('./gateway');
+const {malformed, parse} = require('./gateway');
 
 /** @typedef {import('./cluster').Cluster} Cluster */
 /** @typedef {import('../index').Leader} Leader */

@@ -75,19 +75,19 @@ class Lease {
     Object.defineProperty(this, 'ended', ENDED_PROPERTY);
     Object.freeze(this);
     this.#ended.onAbort(monitorEventLoop());
-    const {cluster, mode, id} = waiter;
+    const {cluster, cluster: {scheduler}, mode, id} = waiter;
     const renewal = new Scope([renewalParent]); // aborted by the release
     this.#entry = {
       // Shared holders have the same token.
       identity: {name: this.name, token: String(this.token), request_id: mode === 'shared' ? id : undefined},
-      ttlMs: grant.body.ttl_ms, validUntil: -Infinity, due: Infinity, renewal, evidence: new Evidence(cluster.scheduler),
+      ttlMs: grant.body.ttl_ms, validUntil: -Infinity, due: Infinity, renewal, evidence: new Evidence(scheduler),
       isValid: () => this.isValid(), extend: response => this.#extend(response),
       // keep_alive is safe because this package never shortens a TTL.
       renewAlone: policy => this.#renew({keep_alive: true}, renewal, policy),
     };
     this.#extend(grant);
     // The lease of a request that has waited in the queue is longer than the TTL, and has only just begun.
-    cluster.scheduler.add(this.#entry, this.#ended, grant.body.lease_ms > grant.body.ttl_ms ? now() : grant.sent);
+    scheduler.add(this.#entry, this.#ended, grant.body.lease_ms > grant.body.ttl_ms ? now() : grant.sent);
     // close() waits for the holder's release.
     cluster.track(new Promise(resolve => renewal.onAbort(() => resolve(undefined))));
   }

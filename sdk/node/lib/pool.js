@@ -3,6 +3,7 @@
 'use strict';
 const {Scope} = require('./cancellation');
 const {now} = require('./clock');
+const {noResponse} = require('./error');
 const {Window} = require('./window');
 
 const IDLE_TIMEOUT_MS = 30000; // lockd-web closes idle connections after 45 s
@@ -30,7 +31,8 @@ class Pool {
    */
   constructor(protocol, options) {
     // Without a connection limit, no request waits for the connection of another.
-    this.agent = new protocol.Agent({...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS});
+    const agent = new protocol.Agent({...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS});
+    this.agent = /** @type {import('node:https').Agent & {protocol: string, createConnection: Function}} */ (agent);
     /** @type {Map<Socket, number>} when to close each connection that has earlier TLS files */
     this.outdated = new Map();
     this.agent.on('free', (socket, {host}) => this.noteIdle(socket, host));
@@ -38,9 +40,8 @@ class Pool {
     this.targets = new Map();
     /** @type {Promise<unknown> | undefined} the one that the latest request has started */
     this.handshake = undefined;
-    const agent = /** @type {any} */ (this.agent);
-    this.createConnection = agent.createConnection.bind(agent);
-    if (agent.protocol === 'https:') agent.createConnection = this.connect.bind(this);
+    this.createConnection = this.agent.createConnection.bind(agent);
+    if (this.agent.protocol === 'https:') this.agent.createConnection = this.connect.bind(this);
     this.answered = -Infinity; // when the latest response arrived
     /** @type {Set<string>} the hosts of the targets whose latest event is the start of a connection */
     this.connecting = new Set();
@@ -65,26 +66,28 @@ class Pool {
    * @param {string} host
    * @param {import('./gateway').Message} message
    * @param {Scope} scope
-   * @param {() => void} start
-   * @param {() => void} cancel is called instead if the wait ends
+   * @param {() => Promise<import('node:http').IncomingMessage>} start
+   * @returns {Promise<import('node:http').IncomingMessage>}
    */
-  enter(host, {turn, isUrgent}, scope, start, cancel) {
+  enter(host, {turn, isUrgent}, scope, start) {
     const {places, turns} = this.stateOf(host);
     const wait = isUrgent || this.hasRoom(host) ? undefined : new Scope([scope, turn.scope]);
-    const send = () => {
-      wait?.abort();
-      this.handshake = undefined;
-      start();
-      return this.handshake;
-    };
-    if (!wait) return places.admit(send);
-    places.queue.add(send);
-    turns.add(turn);
-    turn.isWaiting = true;
-    return void wait.onAbort(() => {
-      turns.delete(turn);
-      turn.isWaiting = false;
-      if (places.queue.delete(send)) cancel();
+    return new Promise((resolve, reject) => {
+      const send = () => {
+        wait?.abort();
+        this.handshake = undefined;
+        resolve(start());
+        return this.handshake;
+      };
+      if (!wait) return places.admit(send);
+      places.queue.add(send);
+      turns.add(turn);
+      turn.isWaiting = true;
+      return wait.onAbort(() => {
+        turns.delete(turn);
+        turn.isWaiting = false;
+        if (places.queue.delete(send)) reject(noResponse());
+      });
     });
   }
 
@@ -107,7 +110,7 @@ class Pool {
     socket.on('timeout', () => (!isEstablished || spares.has(socket)) && socket.destroy());
     socket.on('error', callback).once('close', () => spares.delete(socket)).once('secureConnect', () => {
       isEstablished = true;
-      if (options.secureContext !== /** @type {any} */ (this.agent).options.secureContext) this.outdate(socket, -Infinity);
+      if (options.secureContext !== this.agent.options.secureContext) this.outdate(socket, -Infinity);
       if (!scope.aborted) return callback(null, socket);
       spares.add(socket);
       this.answered = now();
@@ -137,7 +140,7 @@ class Pool {
    * @param {import('node:tls').SecureContext | undefined} secureContext
    */
   useTls(secureContext) {
-    const {options, sockets} = /** @type {import('node:https').Agent} */ (this.agent);
+    const {options, sockets} = this.agent;
     if (secureContext === options.secureContext) return;
     options.secureContext = secureContext;
     for (const socket of [...Object.values(sockets).flat(), ...this.idle()])
@@ -176,7 +179,7 @@ class Pool {
   }
 
   idle() {
-    return [...Object.values(this.agent.freeSockets), ...[...this.targets.values()].map(({spares}) => [...spares])].flat();
+    return Object.values(this.agent.freeSockets).flat().concat([...this.targets.values()].flatMap(t => [...t.spares]));
   }
 
   closeIdle() {

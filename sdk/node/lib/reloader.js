@@ -76,8 +76,8 @@ class Reloader {
     this.#nextTrial = now() + TRIAL_INTERVAL_MS;
     if (tokenNumber === this.#refusedNumber) return;
     this.#refusedNumber = tokenNumber;
-    this.#cluster.report(
-      because('REFUSED', 'the new token in bearerTokenFile was refused, and the previous token stays in use', error), true);
+    const text = 'the new token in bearerTokenFile was refused, and the previous token stays in use';
+    this.#cluster.report(because('REFUSED', text, error), true);
   }
 
   /**

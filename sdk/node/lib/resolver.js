@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* eslint-env node */
 'use strict';
+const {createHash, randomUUID} = require('node:crypto');
 const dns = require('node:dns');
 const {now} = require('./clock');
 
@@ -19,6 +20,7 @@ class Resolver {
   /** @param {string} name */
   constructor(name) {
     this.name = name;
+    this.salt = randomUUID(); // gives this client its own order of the addresses
     /** @type {dns.LookupAddress[]} */
     this.found = [];
     this.expiry = -Infinity;
@@ -54,7 +56,9 @@ class Resolver {
     this.outcome = new Promise(resolve => dns.lookup(this.name, {all: true, hints: HINTS}, (error, addresses) => {
       this.lookedUp = now();
       if (!error) {
-        this.found = [...new Map(addresses.map(entry => [entry.address, entry])).values()];
+        const keyOf = (/** @type {dns.LookupAddress} */ {address, family}) =>
+          `${family !== addresses[0].family ? 1 : 0}${createHash('sha256').update(this.salt + address).digest('hex')}`;
+        this.found = [...new Map(addresses.map(entry => [keyOf(entry), entry]))].sort().map(([, entry]) => entry);
         this.expiry = now() + ADDRESS_LIFETIME_MS;
         this.outageFrom = Infinity;
       }

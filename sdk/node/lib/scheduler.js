@@ -32,13 +32,17 @@ const SCANNED_PER_MS = 5000; // limits the share of the time that the wake-ups t
 
 /**
  * A gateway can refuse the user by mistake, so only the given status ends the attempts.
- * @param {number} ttlMs
+ * @param {Entry[]} list
  * @param {number} finalStatus
- * @returns {Partial<Request>}
  */
-function policyFor(ttlMs, finalStatus) {
-  const hedgeDelayMs = hedgeDelayFor(ttlMs);
-  return {hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true, isFinal: e => e.httpStatus === finalStatus};
+function policyFor(list, finalStatus) {
+  const hedgeDelayMs = hedgeDelayFor(Math.min(...list.map(entry => entry.ttlMs)));
+  return {
+    hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true,
+    isFinal: (/** @type {{httpStatus?: number}} */ error) => error.httpStatus === finalStatus,
+    validUntil: () => Math.min(...list.filter(entry => !entry.renewal.aborted && now() < entry.validUntil)
+      .map(entry => entry.validUntil)),
+  };
 }
 
 /**
@@ -116,7 +120,8 @@ class Scheduler {
     this.totalPauseMs = this.pausedMs();
     this.wakeUp = Infinity;
     let [next, horizon] = [Infinity, time];
-    for (const entry of this.watched) if (time < entry.validUntil || entry.isValid()) next = Math.min(next, entry.validUntil);
+    for (const entry of this.watched)
+      if (time < entry.validUntil || entry.isValid()) next = Math.min(next, entry.validUntil);
     if (time >= this.listsFrom)
       for (const {due, ttlMs} of this.renewed) if (due <= time) horizon = Math.max(horizon, time + ttlMs / 5);
     const entries = [];
@@ -160,7 +165,7 @@ class Scheduler {
    */
   async renewAlone(entry, due) {
     try {
-      this.schedule(entry, await entry.renewAlone({...policyFor(entry.ttlMs, 409), validUntil: () => entry.validUntil}));
+      this.schedule(entry, await entry.renewAlone(policyFor([entry], 409)));
       if (now() > due + hedgeDelayFor(entry.ttlMs)) this.cluster.admission.noteLateRenewal();
     } catch (error) {
       if (statusOf(error) === 'RECALLED' || statusOf(error) === 'NOT_HOLDER') this.stopRenewing(entry);
@@ -173,13 +178,12 @@ class Scheduler {
    * @param {number} due
    */
   async renewList(list, due) {
-    const ttlMs = Math.min(...list.map(entry => entry.ttlMs));
+    const policy = policyFor(list, 400);
     const {name, token} = list[0].identity;
     /** @type {Request} */
     const request = {
-      ...policyFor(ttlMs, 400), path: RENEW, fields: {name, token}, leases: list.map(entry => entry.identity),
+      ...policy, path: RENEW, fields: {name, token}, leases: list.map(entry => entry.identity),
       single: true, scopeOfAttempts: this.attempts,
-      validUntil: time => Math.min(...list.map(e => e.validUntil > time && !e.renewal.aborted ? e.validUntil : Infinity)),
       isAnswer: ({leases_ms: all}) => Array.isArray(all) && all.length === list.length && all.every(Number.isFinite),
       onFailure: (failure, route) => list.forEach(entry => entry.evidence.noteFailure(failure, route)),
     };
@@ -202,7 +206,7 @@ class Scheduler {
       entry.extend({body: {lease_ms: results[i]}, sent});
       this.schedule(entry, sent);
     });
-    if (now() > due + hedgeDelayFor(ttlMs) && Math.max(...results) > 0) this.cluster.admission.noteLateRenewal();
+    if (now() > due + policy.hedgeDelayMs && Math.max(...results) > 0) this.cluster.admission.noteLateRenewal();
     const unanswered = list.filter((_, i) => results[i] < 0);
     if (unanswered.length > 0 && now() < sent + RELIST_MS) await sleep(sent + RELIST_MS - now(), this.attempts);
     this.renew(unanswered, due);

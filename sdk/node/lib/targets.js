@@ -43,9 +43,12 @@ class Targets {
     return all[(all.findIndex(other => isSame(other, target)) + 1) % all.length];
   }
 
-  /** @param {Target} target has answered a request */
-  prefer(target) {
-    this.preferred = target;
+  /**
+   * @param {Target} target
+   * @param {boolean} prefer
+   */
+  noteAnswer(target, prefer) {
+    if (prefer) this.preferred = target;
     target.gateway.hasAnswered = true;
     target.gateway.resolver?.noteAnswer();
   }

@@ -67,7 +67,8 @@ class Waiter {
     this.mode = modeOf(options);
     this.waitMs = options.oncePerMs ? 0 : Math.max(options.waitMs ?? Infinity, 0);
     this.end = begin + this.waitMs;
-    this.callEnd = Math.max(this.end + WAIT_GRACE_MS, begin + MIN_CALL_MS);
+    const answerMs = options.oncePerMs && Number.isFinite(options.waitMs) ? Number(options.waitMs) : 0;
+    this.callEnd = Math.max(this.end + WAIT_GRACE_MS, begin + Math.max(answerMs, MIN_CALL_MS));
     this.permit = new PollPermit();
     this.id = ''; // with the same ID, every gateway finds the same queue position or grant
     this.mayBeQueued = false; // the cluster may have a queue position or a grant for the ID

@@ -111,6 +111,7 @@ async function connectAndRun([ownId, addresses, form, ownName, ...parameters]) {
   const {signal} = cancellation;
   const client = new Client({
     gateways: addresses.split(','),
+    shuffleGateways: Boolean(settings.DRIVER_SHUFFLE),
     bearerTokenFile: settings.DRIVER_TOKEN_FILE,
     caFile: settings.DRIVER_CA_FILE,
     certFile: settings.DRIVER_CERT_FILE,
@@ -155,7 +156,7 @@ async function awaitNext() {
   do line = await nextCommand(); while (!line.startsWith('next'));
   const words = line.split(' ').slice(1).map(decodeURIComponent);
   settings = {};
-  while (words[0]?.startsWith('CONFORMANCE_')) {
+  while (/^(CONFORMANCE|DRIVER)_/.test(words[0])) {
     const [variable, value] = words.shift().split(/=(.*)/s);
     settings[variable] = value;
   }
