@@ -103,9 +103,10 @@ class Client(_Scope):
         ca_file: FilePath | None = None,
         cert_file: FilePath | None = None,
         key_file: FilePath | None = None,
+        shuffle_gateways: bool = False,
     ) -> None:
-        settings = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file)
-        self._backend = open_backend(LoopEngine, endpoints, owner, host, settings)
+        web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways)
+        self._backend = open_backend(LoopEngine, endpoints, owner, host, web)
         self._engine = self._backend.engine
         self._engine.start()
         self._engine.close_when_dropped(self)

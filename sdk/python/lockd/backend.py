@@ -39,6 +39,7 @@ class WebSettings(NamedTuple):
     ca_file: FilePath | None
     cert_file: FilePath | None
     key_file: FilePath | None
+    shuffle_gateways: bool
 
 
 class Backend:
@@ -77,7 +78,7 @@ def open_backend(
     """`native_engine` is Engine for the blocking API, and LoopEngine for asyncio."""
     urls = _find_gateways(endpoints)
     if urls is None:
-        if any(value is not None for value in settings):
+        if any(value is not None for value in settings[:-1]):  # shuffle_gateways has no effect
             raise Misuse(_DOING, text="the *_file arguments, bearer_token and ssl_context apply only to lockd-web; "
                                       "pass its URLs as the endpoints, or use variables such as LOCKD_BEARER_TOKEN "
                                       "and LOCKD_TLS_CA")

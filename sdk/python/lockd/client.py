@@ -38,6 +38,7 @@ class Client(Scope):
         ca_file: For HTTPS, the CAs to trust. Defaults to $LOCKD_TLS_CA, then to the system's CAs.
         cert_file: For HTTPS, a client certificate with any intermediate certificates.
         key_file: Its unencrypted key, unless `cert_file` contains it.
+        shuffle_gateways: Use the URLs in a random order, which spreads clients over the gateways.
 
     The client follows changes of these files, and keeps the last valid contents of an unusable one.
 
@@ -56,9 +57,10 @@ class Client(Scope):
         ca_file: FilePath | None = None,
         cert_file: FilePath | None = None,
         key_file: FilePath | None = None,
+        shuffle_gateways: bool = False,
     ) -> None:
-        settings = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file)
-        self._backend = open_backend(Engine, endpoints, owner, host, settings)
+        web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways)
+        self._backend = open_backend(Engine, endpoints, owner, host, web)
         self._engine = self._backend.engine
         super().__init__(self._engine, self._engine.close)
         self._engine.start()

@@ -394,14 +394,15 @@ async def run_with_asyncio(client):
                 break
 
 
-def credential_files() -> dict[str, str]:
+def client_options() -> dict[str, object]:
     variables = {"bearer_token_file": "DRIVER_TOKEN_FILE", "ca_file": "DRIVER_CA_FILE", "cert_file": "DRIVER_CERT_FILE",
                  "key_file": "DRIVER_KEY_FILE"}
-    return {argument: os.environ[variable] for argument, variable in variables.items() if os.getenv(variable)}
+    files = {argument: os.environ[variable] for argument, variable in variables.items() if os.getenv(variable)}
+    return {**files, "shuffle_gateways": "DRIVER_SHUFFLE" in os.environ}
 
 
 async def main_with_asyncio():
-    async with lockd.aio.Client(ENDPOINTS, **credential_files()) as client:
+    async with lockd.aio.Client(ENDPOINTS, **client_options()) as client:
         report("ready")
         await run_with_asyncio(client)
         if STAYS:
@@ -417,7 +418,7 @@ def connect_and_run():
     if USES_ASYNCIO:
         asyncio.run(main_with_asyncio())
         return
-    with lockd.Client(ENDPOINTS, **credential_files()) as client:
+    with lockd.Client(ENDPOINTS, **client_options()) as client:
         report("ready")
         run_with_threads(client)
         if STAYS:

@@ -17,7 +17,7 @@ from lockd.web.gateways import Gateways
 from lockd.web.holder import WebHolderRead, WebObservation
 from lockd.web.lock import WebLock
 from lockd.web.named_lease import WebLeaseAcquire, WebLeaseState, WebLeaseWithdrawal
-from lockd.web.renewals import Renewals
+from lockd.web.renewed_lease import Renewals
 
 _ALTERNATIVES = {
     "session": "lock(), lead() or acquire_lease()",

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import math
 import os
 import ssl
 from typing import NamedTuple
@@ -16,6 +15,7 @@ from lockd.core.clock import now
 from lockd.core.internal_threads import allow_waits
 from lockd.errors import Misuse
 from lockd.web.credential_files import ca_source, new_context, pair_source, token_source
+from lockd.web.failure import Failure
 from lockd.web.workers import Workers
 
 _READ_INTERVAL = _TRIAL_INTERVAL = 1.0
@@ -49,34 +49,31 @@ class Credentials:
         self._update_snapshot()
         self._due, self._is_reading = now() + _READ_INTERVAL, False
         self._next_read: asyncio.Future[None] | None = None  # requested, but not yet begun
-        self._accepted, self._accepted_at = "", -math.inf  # the last token that a gateway accepted, and its last change
-        self._refused, self._next_trial = "", -math.inf  # a newer one from the file
+        self._accepted = self._refused = ""  # the last token that a gateway accepted, and a newer one from the file
+        self._next_trial = 0.0
 
-    def choose_token(self, may_fall_back: bool) -> str:
+    def choose(self, may_fall_back: bool) -> Snapshot:
         """Requests that keep a lock or a position try a refused token only once in an interval."""
         if may_fall_back and self._accepted and self.current.token == self._refused:
             if now() < self._next_trial:
-                return self._accepted
+                return Snapshot(self._accepted, self.current.tls)
             self._next_trial = now() + _TRIAL_INTERVAL
-        return self.current.token
+        return self.current
 
-    def note_accepted(self, token: str, sent: float) -> None:
-        if token != self._accepted and (sent > self._accepted_at or token == self.current.token):
-            self._accepted, self._accepted_at = token, now()
-
-    def note_refused(self, token: str, reason: object) -> str:
-        """Call this after status 401. Return the token with which the request can be repeated, if there is one."""
-
-        def warn() -> None:
-            allow_waits()
-            log.warn("the new bearer token was refused, so the previous token stays in use: %s", str(reason))
-
-        if token == self._accepted:
-            self._accepted, self._accepted_at = "", now()
-        elif self._accepted and token == self.current.token != self._refused:
-            self._refused, self._next_trial = token, now() + _TRIAL_INTERVAL
-            self._workers.run(warn)
-        return self._accepted
+    def note_response(self, token: str, failure: Failure | None = None) -> bool:
+        """Return whether the token was refused, and choose() can fall back to another."""
+        if not failure or (failure.status and failure.http_status == 409):
+            if token == self.current.token or not self._accepted:  # a late response must not restore an older token
+                self._accepted = token
+        elif failure.http_status == 401 and token == self._accepted:
+            self._accepted = ""
+        elif failure.http_status == 401 and self._accepted:
+            if token == self.current.token != self._refused:
+                self._refused, text = token, f"a new bearer token was refused; the previous one stays in use: {failure}"
+                self._workers.run(lambda: _warn(text))
+            self._next_trial = now() + _TRIAL_INTERVAL
+            return True
+        return False
 
     def read_if_due(self) -> None:
         if self.has_files and not self._is_reading and now() >= self._due:
@@ -108,9 +105,7 @@ class Credentials:
         finally:
             with contextlib.suppress(RuntimeError):  # the client is closed
                 done.get_loop().call_soon_threadsafe(self._end_read, done)
-        allow_waits()  # a logging handler may call the client
-        for warning in filter(None, warnings):
-            log.warn("%s", warning)
+        _warn(*filter(None, warnings))
 
     def _end_read(self, done: asyncio.Future[None]) -> None:
         self._is_reading = False
@@ -124,6 +119,12 @@ class Credentials:
         if tls is not self.current.tls:
             self.tls_changed_at = now()
         self.current, self._tls_texts = Snapshot(token[0] if token else self.current.token, tls), (ca, pair)
+
+
+def _warn(*warnings: str) -> None:
+    allow_waits()  # a logging handler may call the client
+    for warning in warnings:
+        log.warn("%s", warning)
 
 
 def _choose_token(settings: WebSettings) -> tuple[str, dict[str, FilePath]]:

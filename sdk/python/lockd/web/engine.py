@@ -207,8 +207,8 @@ class WebEngine(Engine):
                 self.loop.call_soon(self._poll)
         self._has_ended = True
         self._run_jobs()  # a caller that posts a job after this sees has_ended()
-        while self._tasks:
-            for task in self._tasks:
+        while tasks := asyncio.all_tasks() - {asyncio.current_task()}:
+            for task in tasks:
                 task.cancel()
             await asyncio.sleep(0)
         self.gateways.close_idle(0)

@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 import math
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from lockd.core.clock import now
@@ -14,7 +14,7 @@ from lockd.web.connection import Connection, Document
 from lockd.web.credentials import Snapshot
 from lockd.web.engine import WebEngine
 from lockd.web.failure import Failure, of_exception, of_response
-from lockd.web.gateways import Gateway, Pool, Target
+from lockd.web.gateways import ATTEMPT_SECONDS, Gateway, Pool, Target
 from lockd.web.window import Window
 
 ACQUIRE, RENEW, RELEASE = "lease/acquire", "lease/renew", "lease/release"
@@ -22,7 +22,6 @@ ACQUIRE, RENEW, RELEASE = "lease/acquire", "lease/renew", "lease/release"
 SHORT_POLL = 0.02  # for an acquire that may need a new connection, so that it soon leaves its window
 BACKOFF_MIN = 0.05
 HEDGE_MIN, HEDGE_MAX = 0.3, 1.0
-ATTEMPT_SECONDS = 10.0
 _LONG_LIST = 100  # entries, above which a copy adds much to the load of a slow cluster
 
 
@@ -97,7 +96,7 @@ class Call:
         wait: float = 0,
         previous: Call | None = None,
         needs_upgrade: bool = False,
-        time_left: Callable[[], float] | None = None,
+        validities: Callable[[], Iterable[float]] | None = None,
         entries: int = 1,
         is_campaign: bool = False,
         window: Window | None = None,
@@ -110,8 +109,7 @@ class Call:
             wait: How long an acquire waits for the lock.
             previous: The last poll of a waiter, which must keep its queue position.
             needs_upgrade: An older cluster cannot serve the request, so TOO_OLD ends it.
-            time_left: Makes this a background renewal, which only the cluster's verdict on the lease ends. It returns
-                the shortest validity of the leases that are still valid.
+            validities: Makes this a background renewal, which only the cluster's verdict on the lease ends.
             entries: Above 1, the renewal is a list, which also ends if lists are refused.
             is_campaign: The request belongs to lead().
             window: Replaces the window of the path.
@@ -120,9 +118,9 @@ class Call:
         self.copies = 0  # that were sent and not refused, so that they may take effect
         self.sent = 0.0  # when the attempt that succeeded was sent
         self._engine, self._path, self._fields, self._hedge_delay = engine, path, fields, hedge_delay
-        self._wait, self._needs_upgrade, self._time_left, self._entries = wait, needs_upgrade, time_left, entries
+        self._wait, self._needs_upgrade, self._validities, self._entries = wait, needs_upgrade, validities, entries
         self._is_new = path == ACQUIRE and not previous
-        self._is_persistent, self._is_for_holder = time_left is not None, path in (RENEW, RELEASE)
+        self._is_persistent, self._is_for_holder = validities is not None, path in (RENEW, RELEASE)
         self._window, self._lane = window or engine.windows[path], lane
         self._failures = Failures(engine, report, is_campaign)
         self._result: asyncio.Future[Document | Failure] = engine.loop.create_future()
@@ -191,7 +189,7 @@ class Call:
         return self._hedge_delay / 5 if is_urgent else self._hedge_delay
 
     def _ends_within(self, hedge_delays: int) -> bool:
-        return self._time_left is not None and self._time_left() < hedge_delays * self._hedge_delay
+        return bool(self._validities and any(0 < x < hedge_delays * self._hedge_delay for x in self._validities()))
 
     def _set_timer(self, seconds: float, then: Callable[[], None]) -> None:
         if self._timer:
@@ -207,6 +205,8 @@ class Call:
         if (left := since + patience + paused - now()) > 0.001 and self._attempts in self._running:
             self._set_timer(min(left, patience), partial(self._check_progress, patience, paused_before))
             return
+        if not self._is_persistent and self._attempts in self._running.keys() - self._began:
+            self._running[self._attempts].cancel()  # or copies would accumulate behind hung handshakes
         self._has_latest_failed = True
         self._failures.add(self._target, of_exception(asyncio.TimeoutError()))
         if pool.answered <= since:  # a network fault may have broken all connections
@@ -240,27 +240,21 @@ class Call:
 
         def begin() -> None:
             nonlocal limit
-            if limit:
-                limit.cancel()
-            limit = self._engine.loop.call_later(wait + ATTEMPT_SECONDS, self._running[number].cancel)
+            limit = limit or self._engine.loop.call_later(wait + ATTEMPT_SECONDS, self._running[number].cancel)
             self._began[number] = now()
 
-        gateways, token = self._engine.gateways, ""
-        used = gateways.credentials.current
+        gateways, is_urgent = self._engine.gateways, self._ends_within(2)
         try:
             if number == 1:
                 self.return_connection()  # the pool hands out its latest connection first
-            while not self._result.done():
-                connection = await gateways.connect(target, self._pool(target), begin, self._dns_patience())
+            while not self._result.done():  # repeats the request with the accepted token
+                used = gateways.credentials.choose(self._may_fall_back())
+                connection = await gateways.connect(target, self._pool(target), begin, self._dns_patience(), is_urgent)
+                used = Snapshot(used.token, connection.tls)
                 if self._result.done():
-                    return self._pool(target).put(connection)
-                may_fall_back = self._is_for_holder or (self._path == ACQUIRE and (self.copies > 0 or not self._is_new))
-                used = Snapshot(token or gateways.credentials.choose_token(may_fall_back), connection.tls)
-                if not (failure := await self._exchange(connection, target, wait, used)):
-                    return
-                if not (failure.http_status == 401 and (token := gateways.credentials.note_refused(used.token, failure))
-                        and may_fall_back):
-                    raise failure
+                    self._pool(target).put(connection)
+                else:
+                    await self._exchange(connection, target, wait, used)
         except Exception as error:
             if limit:
                 limit.cancel()  # it must not interrupt _fail(), which schedules the next attempt
@@ -273,40 +267,45 @@ class Call:
             self._began.pop(number, None)
             self._window.leave((self, number))
 
+    def _may_fall_back(self) -> bool:
+        return self._is_for_holder or (self._path == ACQUIRE and (self.copies > 0 or not self._is_new))
+
     def _dns_patience(self) -> float | None:
         """A DNS outage must not prevent a renewal or a release; see Resolver.resolve()."""
         return 2 * (self._hedge_delay if self._is_persistent else HEDGE_MAX) if self._is_for_holder else None
 
-    async def _exchange(self, connection: Connection, target: Target, wait: float, used: Snapshot) -> Failure | None:
-        gateways = self._engine.gateways
+    async def _exchange(self, connection: Connection, target: Target, wait: float, used: Snapshot) -> None:
+        gateways, pool = self._engine.gateways, self._pool(target)
         try:
             fields, sent = self._fields(), now()
             if self._path == ACQUIRE:
+                wait = min(wait, SHORT_POLL) if pool.is_scarce() else wait
                 fields = {**fields, "wait_ms": math.ceil(round(wait * 1000, 3))}
             self.copies += 1
-            http_status = await connection.send(gateways.format_request(target.gateway, self._path, fields, used.token))
+            http_status = await connection.send(gateways.format_request(target.gateway, self._path, fields, used))
             document = await connection.read_document()
         except BaseException:
             connection.close()
             raise
-        if self._path == ACQUIRE and (document or {}).get("held") is False and not self._result.done():
+        is_queued = self._path == ACQUIRE and (document or {}).get("held") is False
+        if is_queued and not self._result.done() and not pool.is_scarce():
             self._kept, self._pool(target).answered = (target, connection), now()
         else:
             self._pool(target).put(connection)
         if http_status not in (200, 202) or document is None or not _is_answer(self._path, self._entries, document):
-            failure = of_response(http_status, document)
             self.copies -= 400 <= http_status < 500 and http_status != 408
-            if http_status == 409 and failure.status:
-                gateways.credentials.note_accepted(used.token, sent)
-            return failure
-        gateways.credentials.note_accepted(used.token, sent)
-        if not self._result.done():
+            failure = of_response(http_status, document)
+            if not (gateways.credentials.note_response(used.token, failure) and self._may_fall_back()):
+                raise failure
+        elif not self._result.done():
+            gateways.credentials.note_response(used.token)
             self.sent = sent
             self._finish(target, document)
-        return None
 
     def _finish(self, target: Target, result: Document | Failure) -> None:
-        self._engine.gateways.preferred, target.gateway.has_answered = target, True
+        if self._failures.count:  # a late answer must not bring the client back to a gateway that it has left
+            self._engine.gateways.preferred = target
+        target.gateway.has_answered = True
         target.gateway.resolver.note_response()
         self._result.set_result(result)
 
@@ -315,8 +314,8 @@ class Call:
             target.gateway.resolver.note_response()
         # A gateway can refuse the user by mistake, which must not end the renewals.
         is_final = failure.is_verdict and (not self._is_persistent or failure.status in ("NOT_HOLDER", "RECALLED"))
-        refuses_lists = self._entries > 1 and failure.refuses_lists()
-        is_final |= refuses_lists and bool(failure.status)  # an older gateway has not failed
+        if refuses_lists := self._entries > 1 and failure.refuses_lists:
+            is_final = bool(failure.status)  # an older gateway has not failed
         if is_final or (self._needs_upgrade and (failure.http_status, failure.status) == (503, "TOO_OLD")):
             self._finish(target, failure)
             return

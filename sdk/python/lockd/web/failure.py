@@ -22,6 +22,7 @@ class Failure(Exception):
     is_unrouted = False  # like a proxy without a route to lockd-web, as an ingress is while it restarts
     is_unauthenticated = False  # the gateway has refused the token or the client certificate
     is_verdict = False  # another gateway would answer the same
+    refuses_lists = False  # if the request was a list of renewals
 
     def __init__(self, message: str, status: str = "", http_status: int = 0) -> None:
         super().__init__(message)
@@ -30,11 +31,6 @@ class Failure(Exception):
     def is_outage(self) -> bool:
         """For an attempt that is repeated. A limit counts as an outage."""
         return not (self.status and self.is_misconfiguration)
-
-    def refuses_lists(self) -> bool:
-        if self.status:
-            return self.http_status == 400
-        return 400 <= self.http_status <= 500 and self.http_status not in (401, 404, 408, 429)
 
     def to_error(self, doing: str) -> errors.Error:
         return errors.error_of(NUMBERS.get(self.status, errors.Unreachable.number), doing, text=str(self))
@@ -61,6 +57,7 @@ def of_response(http_status: int, document: Document | None) -> Failure:
         failure.rank = REFUSAL if 400 <= http_status < 500 or status in ("LIMIT", "BUSY") else STATUS
     failure.is_unrouted = http_status == 404 and not status
     failure.is_unauthenticated = http_status == 401
+    failure.refuses_lists = 400 <= http_status <= (400 if status else 500) and http_status not in (401, 404, 408, 429)
     return failure
 
 

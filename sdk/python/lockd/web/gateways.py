@@ -8,9 +8,9 @@ import collections
 import errno
 import json
 import math
-import random
 import re
 import ssl
+from random import SystemRandom
 from typing import NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
@@ -19,14 +19,16 @@ from lockd.core.callbacks import Job
 from lockd.core.clock import now
 from lockd.errors import Misuse
 from lockd.web.connection import Connection, Document
-from lockd.web.credentials import Credentials
+from lockd.web.credentials import Credentials, Snapshot
 from lockd.web.descriptors import Budget
 from lockd.web.failure import Failure
 from lockd.web.resolver import Resolver
 from lockd.web.window import Window
 from lockd.web.workers import Workers
 
+ATTEMPT_SECONDS = 10.0
 _DOING = "creating a client"
+_HANDSHAKES, _HANDSHAKE_SECONDS = 2, 1.0  # the window of a pool
 _MIGRATION_SECONDS = 20  # over which connections follow new TLS files; a burst of handshakes would delay renewals
 _IDLE_SECONDS = 30  # lockd-web closes idle connections after 45 s
 _SURPLUS_SECONDS = 0.1  # replaces it for waiters while the process has too many connections
@@ -66,18 +68,23 @@ class Target(NamedTuple):
 class Pool:
     """Idle connections, with the times of their last responses. The latest is last."""
 
-    def __init__(self, is_for_holders: bool) -> None:
-        self.is_for_holders = is_for_holders
+    def __init__(self, is_for_holders: bool, credentials: Credentials) -> None:
+        self.is_for_holders, self._credentials = is_for_holders, credentials
         self._idle: collections.deque[tuple[Connection, float]] = collections.deque()
         self.answered = now()
         self.is_connecting = False  # the latest event is the start of a connection
-        self.handshakes = Window(4, 0.25 if is_for_holders else 2, backs_off=False)
+        self.handshakes = Window(_HANDSHAKES, _HANDSHAKE_SECONDS)
+        self.waiting: dict[asyncio.Future[Connection | Exception], float] = {}  # requests, by their time of arrival
 
-    def take(self, credentials: Credentials) -> Connection | None:
+    def is_scarce(self) -> bool:
+        """Waiters then share the connections with short polls, so that all keep their positions."""
+        return now() - next(iter(self.waiting.values()), math.inf) > _HANDSHAKE_SECONDS
+
+    def take(self) -> Connection | None:
         while self._idle:
             connection, since = self._idle.pop()
-            if connection.tls is not credentials.current.tls and connection.retire_at == math.inf:
-                connection.retire_at = credentials.tls_changed_at + random.SystemRandom().uniform(0, _MIGRATION_SECONDS)
+            if connection.tls is not self._credentials.current.tls and connection.retire_at == math.inf:
+                connection.retire_at = self._credentials.tls_changed_at + SystemRandom().uniform(0, _MIGRATION_SECONDS)
             if connection.is_reusable() and now() < min(since + _IDLE_SECONDS, connection.retire_at):
                 return connection
             connection.close()
@@ -86,6 +93,12 @@ class Pool:
     def put(self, connection: Connection) -> None:
         self.answered, self.is_connecting = now(), False
         self._idle.append((connection, self.answered))
+        if self.waiting:  # a waiter can first take its own connection back
+            asyncio.get_running_loop().call_soon(self._hand_over)
+
+    def _hand_over(self) -> None:
+        if (request := next((each for each in self.waiting if not each.done()), None)) and (connection := self.take()):
+            request.set_result(connection)
 
     def close_outdated(self, tls: ssl.SSLContext | None) -> None:
         for connection, _since in self._idle:
@@ -101,6 +114,8 @@ class Gateways:
     def __init__(self, urls: str, settings: WebSettings) -> None:
         self.workers, self.budget = Workers(), Budget()
         self.all = [Gateway(url, self.workers) for url in urls.strip().strip(",").split(",")]
+        if settings.shuffle_gateways:
+            SystemRandom().shuffle(self.all)
         self.preferred = Target(self.all[0])
         self._pools: dict[tuple[Target, bool], Pool] = {}
         self.credentials = Credentials(settings, any(gateway.uses_tls for gateway in self.all), self.workers)
@@ -136,28 +151,51 @@ class Gateways:
     def pool(self, target: Target, is_for_holders: bool = False) -> Pool:
         """Waiters occupy connections for seconds, so renewals and releases have their own."""
         key = target, is_for_holders
-        return self._pools.get(key) or self._pools.setdefault(key, Pool(is_for_holders))
+        return self._pools.get(key) or self._pools.setdefault(key, Pool(is_for_holders, self.credentials))
 
-    async def connect(self, target: Target, pool: Pool, on_turn: Job, dns_patience: float | None = None) -> Connection:
+    async def connect(
+        self, target: Target, pool: Pool, on_turn: Job, dns_patience: float | None = None, is_urgent: bool = False
+    ) -> Connection:
         """Return an idle or a new connection. `on_turn` is called when the request no longer waits for others.
 
-        A TLS handshake costs as much as dozens of renewals. That of a waiter keeps its place in the window for twice
-        its duration, so that a burst leaves about half of this thread's time to the holders.
+        A TLS handshake costs as much as dozens of renewals. It outlasts its request. That of a waiter keeps its place
+        in the window for twice its duration, so that a burst leaves about half of this thread's time to the holders.
         """
-        if (connection := pool.take(self.credentials)) or not target.gateway.uses_tls:
+        if (connection := pool.take()) or not target.gateway.uses_tls:
             on_turn()
             return connection or await self._dial(target, pool, dns_patience)
-        turn, pause = asyncio.Event(), 0.0
-        try:
-            pool.handshakes.enter(turn, turn.set)
-            await turn.wait()
-            on_turn()
+
+        async def shake_hands() -> None:
             began = now()
-            connection = pool.take(self.credentials) or await self._dial(target, pool, dns_patience)
-            pause = 0 if pool.is_for_holders else now() - began
-            return connection
+            try:
+                if not request.done():
+                    on_turn()
+                    connection = await self._dial(target, pool, dns_patience)
+                    pool.put(connection) if request.done() else request.set_result(connection)
+            except Exception as error:
+                if not request.done():
+                    request.set_result(error)
+            finally:
+                loop.call_later(0 if pool.is_for_holders else now() - began, pool.handshakes.leave, request)
+
+        def start() -> None:
+            loop.call_later(ATTEMPT_SECONDS, loop.create_task(shake_hands()).cancel)
+
+        loop = asyncio.get_running_loop()
+        request: asyncio.Future[Connection | Exception] = loop.create_future()
+        pool.waiting[request] = now()
+        try:
+            start() if is_urgent else pool.handshakes.enter(request, start)
+            if isinstance(result := await request, Exception):
+                raise result
+            on_turn()
+            return result
+        except asyncio.CancelledError:
+            if not request.cancelled() and isinstance(result := request.result(), Connection):
+                pool.put(result)
+            raise
         finally:
-            asyncio.get_running_loop().call_later(pause, pool.handshakes.leave, turn)
+            del pool.waiting[request]
 
     async def _dial(self, target: Target, pool: Pool, dns_patience: float | None) -> Connection:
         gateway, loop = target.gateway, asyncio.get_running_loop()
@@ -189,7 +227,7 @@ class Gateways:
         """No descriptor is free. A holder takes an idle connection from the waiters, or else closes one of theirs."""
         self.budget.note_shortage()
         if pool.is_for_holders:
-            if idle := pool.take(self.credentials) or self.pool(target).take(self.credentials):
+            if idle := pool.take() or self.pool(target).take():
                 self.budget.remove(idle)
                 return idle
             if self.budget.close_newest():
@@ -197,9 +235,9 @@ class Gateways:
                 return None
         raise Failure("too many open files; raise the limit with `ulimit -n`")
 
-    def format_request(self, gateway: Gateway, path: str, fields: Document, token: str) -> bytes:
+    def format_request(self, gateway: Gateway, path: str, fields: Document, used: Snapshot) -> bytes:
         self.credentials.read_if_due()
-        authorization = f"Authorization: Bearer {token}\r\n" if token else ""
+        authorization = f"Authorization: Bearer {used.token}\r\n" if used.token else ""
         headers = f"HTTP/1.1\r\nHost: {gateway.authority}\r\nUser-Agent: lockd-python\r\n{authorization}"
         if not path.startswith("lease/"):
             return f"GET {gateway.path}/v1/{path}?{urlencode(fields, quote_via=quote)} {headers}\r\n".encode()
@@ -209,7 +247,7 @@ class Gateways:
 
     def close_idle(self, idle_seconds: float = _IDLE_SECONDS) -> None:
         for key, pool in list(self._pools.items()):
-            if pool.answered + idle_seconds <= now():
+            if pool.answered + idle_seconds <= now() and not pool.is_connecting:
                 del self._pools[key]
             pool.close(idle_seconds)
             if not pool.is_for_holders and self.budget.is_exceeded():

@@ -6,16 +6,15 @@ from __future__ import annotations
 import asyncio
 import json
 
-from lockd.core.clock import now
 from lockd.core.read import Holder, HolderRead
 from lockd.core.subscription import Subscription
 from lockd.errors import Closed, about
 from lockd.observation import Event, EventKind, check_arguments
 from lockd.web.connection import Connection, Document
 from lockd.web.engine import Warnings, WebEngine, WebOperation
-from lockd.web.failover import ATTEMPT_SECONDS, Call, Failures
+from lockd.web.failover import Call, Failures
 from lockd.web.failure import SILENCE, Failure, of_exception, of_response
-from lockd.web.gateways import Target
+from lockd.web.gateways import ATTEMPT_SECONDS, Target
 
 # lockd-web starts a stream within a second, and then writes at least every 5.5 s.
 _START_SECONDS, _IDLE_SECONDS = 2.0, 7.0
@@ -77,16 +76,16 @@ class WebObservation(WebOperation, Subscription[Event]):
     prepare_close = close
 
     async def _observe(self) -> None:
-        target = self.engine.gateways.preferred
+        target, credentials = self.engine.gateways.preferred, self.engine.gateways.credentials
         while True:
-            failure: Failure | str = ""
-            while isinstance(failure, str):
-                failure = await self._follow(target, failure)
+            token, failure = credentials.current.token, await self._follow(target)
             if self.closed.is_done():
                 return
             if failure.is_verdict:
                 break
-            if self._used != self.engine.gateways.credentials.current and not failure.is_misconfiguration:
+            if credentials.note_response(self._used.token, failure) and self._state:
+                continue  # with the accepted token
+            if (token, self._used.tls) != credentials.current and not failure.is_misconfiguration:
                 continue  # a stream ends with its credentials
             if failure.rank == SILENCE:  # the idle connections may be broken too
                 self.engine.gateways.pool(target).close()
@@ -99,8 +98,8 @@ class WebObservation(WebOperation, Subscription[Event]):
         self._refusal = failure.to_error(self.doing).status, str(failure)
         self.notify()
 
-    async def _follow(self, target: Target, fallback: str) -> Failure | str:
-        """A string is a token for another attempt. A timer cancels the task when the gateway is silent for too long."""
+    async def _follow(self, target: Target) -> Failure:
+        """A timer cancels the task when the gateway is silent for too long."""
         timer: asyncio.TimerHandle | None = None
 
         def allow(seconds: float) -> None:
@@ -113,26 +112,20 @@ class WebObservation(WebOperation, Subscription[Event]):
         gateways, rest, self._fields = self.engine.gateways, b"", {}
         start_seconds = _START_SECONDS + min(self._failures.count, ATTEMPT_SECONDS)
         connection: Connection | None = None
-        self._used = gateways.credentials.current
+        self._used = gateways.credentials.choose(may_fall_back=self._state is not None)
         try:
             allow(start_seconds)  # for the handshakes of other requests
             connection = await gateways.connect(target, gateways.pool(target), lambda: allow(start_seconds))
             self._used = self._used._replace(tls=connection.tls)
-            token, sent = fallback or gateways.credentials.choose_token(self._state is not None), now()
-            status = await connection.send(gateways.format_request(target.gateway, "observe", self._query, token))
+            status = await connection.send(gateways.format_request(target.gateway, "observe", self._query, self._used))
             if status != 200:
-                failure = of_response(status, await connection.read_document())
-                if status == 401 and (accepted := gateways.credentials.note_refused(token, failure)) and self._state:
-                    return accepted
-                return failure
+                return of_response(status, await connection.read_document())
             while len(rest) < _LINE_MAX and (part := await connection.read()):
                 allow(_IDLE_SECONDS)
                 target.gateway.resolver.note_response()
                 *lines, rest = (rest + part).split(b"\n")
                 for line in lines:
                     self._read_line(target, line.rstrip(b"\r").decode())
-                if self._state:
-                    gateways.credentials.note_accepted(token, sent)
             return Failure("the event stream has ended")
         except (Exception, asyncio.CancelledError) as error:
             return of_exception(error)
@@ -162,6 +155,7 @@ class WebObservation(WebOperation, Subscription[Event]):
         if kind is None:
             return
         self._failures = Failures(self.engine, self.report, is_endless=True)
+        self.engine.gateways.credentials.note_response(self._used.token)
         token = int(change.get("token") or 0)
         value, owner, host = (change.get(key) or "" for key in ("value", "owner", "host"))
         if self._state != (kind, token, value):

@@ -77,11 +77,8 @@ class RemoteLease:
                 **more}
 
     def adopt(self, response: Document, sent: float) -> None:
-        self.end = sent + response["lease_ms"] / 1000
-        self.adopt_terms(response)
-
-    def adopt_terms(self, response: Document) -> None:
         self.ttl, self.recalled = response["ttl_ms"] / 1000, bool(response.get("recalled"))
+        self.end = sent + response["lease_ms"] / 1000
         self._version = max(self._version, response.get("ttl_version") or 0)
 
     async def acquire(self, terms: Terms, caller: WebOperation, warnings: Warnings, hold_ms: int) -> None:

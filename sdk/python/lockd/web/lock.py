@@ -20,8 +20,7 @@ from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import BACKOFF_MIN
 from lockd.web.failure import Failure
 from lockd.web.lease import CLEANUP_SECONDS, Release, Terms
-from lockd.web.renewals import Renewals
-from lockd.web.renewed_lease import ENDED_EARLY, Loss, RenewedLease
+from lockd.web.renewed_lease import ENDED_EARLY, Loss, Renewals, RenewedLease
 
 _RELEASE_SECONDS = 3.0  # after this time, the release continues in the background
 _LOG_SECONDS = 1.0  # by which a waiting caller can delay a warning

@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A lease that is renewed in the background, and the cause of its loss."""
+"""The leases that are renewed in the background: their schedule, and the causes of their losses."""
 
 from __future__ import annotations
 
-import functools
+import asyncio
 import json
+import math
+from collections.abc import Callable
 from typing import NamedTuple
 
 from lockd.core.attempt import StopReason
 from lockd.core.clock import now
 from lockd.web.connection import Document
 from lockd.web.engine import WebEngine
+from lockd.web.failover import BACKOFF_MIN, RENEW, Call
 from lockd.web.failure import SILENCE, Failure
 from lockd.web.lease import RemoteLease
 
@@ -26,6 +29,8 @@ _VERDICTS = {"NOT_HOLDER": ENDED_EARLY, "RECALLED": Loss(StopReason.REVOKED, END
 # By the rank of a failure. A gateway also stays silent while it waits for the cluster.
 _CAUSES = "no connection: ", "no connection or no quorum: ", "", ""
 _NO_FAILURE = -1, "", False  # the rank, the text, and whether it shows an outage
+_ENTRIES_MAX, _BYTES_MAX, _ENTRY_BYTES = 1000, 127 << 10, 100  # of a list, and of an entry without its name
+_FALLBACK_SECONDS = 60  # without lists, after one was refused
 
 
 class RenewedLease(RemoteLease):
@@ -60,15 +65,12 @@ class RenewedLease(RemoteLease):
 
     # ---- For the engine's thread ----
 
-    @functools.cached_property
-    def entry_bytes(self) -> int:
-        return len(json.dumps(self.identity()) + ", ")
-
     def adopt(self, response: Document, sent: float) -> None:
+        self.extend(response["lease_ms"], sent)
         if response["lease_ms"] > response["ttl_ms"]:  # the request has waited in the queue
             self._start = now()
-        self.extend(response["lease_ms"], sent)
-        self.adopt_terms({**response, "recalled": self.recalled or response.get("recalled")})
+        lease_ms = (self.end - sent) * 1000
+        super().adopt({**response, "lease_ms": lease_ms, "recalled": self.recalled or response.get("recalled")}, sent)
 
     def extend(self, lease_ms: int, sent: float) -> None:
         """Responses can arrive in any order, and the TTL never changes."""
@@ -86,3 +88,86 @@ class RenewedLease(RemoteLease):
             self._losses.append(self.loss() or _VERDICTS[failure.status])
         elif not failure.rank == SILENCE < self._failure[0]:
             self._failure = failure.rank, str(failure), failure.is_outage()
+
+
+class Renewals:
+    """The scheduler of a client. Leases that are due at about the same time are renewed in one list."""
+
+    def __init__(self, engine: WebEngine) -> None:
+        self._engine = engine
+        self._on_result: dict[RenewedLease, Callable[[], None]] = {}
+        self._due: dict[RenewedLease, float] = {}  # of the leases that are not being renewed
+        self._requests: dict[RenewedLease, tuple[asyncio.Task[None], set[RenewedLease]]] = {}  # the latest of each
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_at, self._single_until = math.inf, -math.inf
+
+    def start(self, lease: RenewedLease, on_result: Callable[[], None]) -> None:
+        """`on_result` follows each single renewal. Renewals continue after the lock counts as lost. If the lease has
+        survived, the next holder then does not start while this one is still stopping."""
+        lease.granted_at, self._on_result[lease] = now(), on_result
+        self._schedule(lease, self._engine.paused_seconds())
+
+    def stop(self, lease: RenewedLease) -> None:
+        self._on_result.pop(lease, None)
+        self._due.pop(lease, None)
+        if lease in self._requests:
+            task, needed = self._requests.pop(lease)
+            needed.discard(lease)
+            if not needed:
+                task.cancel()
+
+    def _schedule(self, lease: RenewedLease, paused: float) -> None:
+        self._wake_by(self._due.setdefault(lease, lease.begin_interval(paused)))
+
+    def _wake_by(self, due: float) -> None:
+        if due < self._timer_at:
+            if self._timer:
+                self._timer.cancel()
+            self._timer, self._timer_at = self._engine.loop.call_at(due, self._send_due), due
+
+    def _send_due(self) -> None:
+        time, self._timer_at = max(now(), self._timer_at), math.inf
+        ttl = max((lease.ttl for lease, due in self._due.items() if due <= time), default=0)
+        horizon = time + ttl / (200 if time < self._single_until else 5)
+        self._send([lease for lease, due in self._due.items() if due <= horizon])
+        self._wake_by(min(self._due.values(), default=math.inf))
+
+    def _send(self, leases: list[RenewedLease], not_before: float = 0) -> None:
+        entry_bytes = _ENTRY_BYTES + max((len(json.dumps(lease.name)) for lease in leases), default=0)
+        size = 1 if now() < self._single_until else min(_ENTRIES_MAX, _BYTES_MAX // entry_bytes)
+        for first in range(0, len(leases), size):
+            needed = set(part := leases[first:first + size])
+            request = self._engine.spawn(self._renew(part, needed, not_before)), needed
+            for lease in part:
+                self._requests[lease] = request
+                self._due.pop(lease, None)
+
+    async def _renew(self, leases: list[RenewedLease], needed: set[RenewedLease], not_before: float) -> None:
+        def report(failure: Failure) -> None:
+            for lease in needed:  # stop() removes a lease from it
+                lease.note(failure)
+
+        await asyncio.sleep(not_before - now())
+        first, is_list, paused = leases[0], len(leases) > 1, self._engine.paused_seconds()
+        fields = {"leases": [lease.identity() for lease in leases]} if is_list else first.identity(keep_alive=True)
+        call = Call(self._engine, RENEW, lambda: fields, min(leases, key=lambda lease: lease.ttl).hedge_delay,
+                    report=report, entries=len(leases), validities=lambda: map(RenewedLease.until_margin, needed))
+        try:
+            response = await call.run()
+        except Failure as failure:
+            if not is_list:
+                first.note(failure)
+                return self._on_result[first]()
+            self._single_until, response = now() + _FALLBACK_SECONDS, {"leases_ms": [0] * len(leases)}
+        if not is_list:
+            first.adopt(response, call.sent)
+            self._schedule(first, paused)
+            return self._on_result[first]()
+        results = [(lease, lease_ms) for lease, lease_ms in zip(leases, response["leases_ms"]) if lease in needed]
+        for lease, lease_ms in results:
+            if lease_ms > 0:
+                lease.extend(lease_ms, call.sent)
+                self._schedule(lease, paused)
+            elif lease_ms == 0:  # a single renewal reveals any recall or loss
+                self._send([lease])
+        self._send([lease for lease, lease_ms in results if lease_ms < 0], call.sent + BACKOFF_MIN)

@@ -13,6 +13,7 @@ import asyncio
 import contextlib
 import ipaddress
 import math
+import os
 
 from lockd.core.clock import now
 from lockd.web.failure import Failure
@@ -27,7 +28,7 @@ _TRUSTED_PATIENCE = 0.2  # below the shortest hedge delay
 class Resolver:
     def __init__(self, host: str, port: int, uses_tls: bool, workers: Workers) -> None:
         self.addresses: list[str] = []
-        self._host, self._port, self._workers = host, port, workers
+        self._host, self._port, self._workers, self._seed = host, port, workers, os.urandom(8).hex()
         self._lookup: asyncio.Future[str] | None = None  # the latest; its result is an error message
         self._began = self._next_lookup = -math.inf
         self._trusted_until = math.inf if uses_tls else -math.inf  # another server would fail the handshake
@@ -74,8 +75,9 @@ class Resolver:
     def _adopt(self, lookup: asyncio.Future[str], addresses: list[str], problem: str) -> None:
         if addresses:
             self._extend_trust()
-            if set(addresses) != set(self.addresses):  # a rotation must not change the order of failover
-                self.addresses = list(dict.fromkeys(addresses))
+            if set(addresses) != set(self.addresses):  # each client has its own stable order within a family
+                self.addresses = sorted(set(addresses), key=lambda address: (
+                    (":" in address) != (":" in addresses[0]), hash(self._seed + address)))
         if lookup is self._lookup:
             self._next_lookup = now() + _LOOKUP_INTERVAL
         lookup.set_result(problem)
