@@ -167,9 +167,14 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 			poll = shortPoll
 		}
 		poll = w.limitPoll(poll)
-		r, err := w.client.call(ctx, request{path: pathAcquire, fields: o.fields(w.name, w.id),
+		next, pause := request{path: pathAcquire, fields: o.fields(w.name, w.id),
 			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection,
-			isNew: !w.mayBeQueued, isLongRunning: w.isCampaign, lacksPermit: lacksPermit})
+			isNew: !w.mayBeQueued, isLongRunning: w.isCampaign, lacksPermit: lacksPermit}, minBackoff
+		r, err := w.client.call(ctx, next)
+		if err == errNoPlace {
+			next.lacksPermit, pause, w.mayArrive = true, shortPollInterval, w.mayArrive || r.repeated
+			r, err = w.client.call(ctx, next)
+		}
 		leaveAdmission()
 		leaveAdmission, needsConnection = func() {}, r.leftNoConnection
 		w.mayArrive = w.mayArrive || r.repeated
@@ -192,7 +197,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 			if lacksPermit {
 				permit.await(ctx, r.sent+shorter(poll, shortPollInterval)-now())
 			}
-			sleepUntil(ctx, r.sent+shorter(poll, minBackoff))
+			sleepUntil(ctx, r.sent+shorter(poll, pause))
 			continue
 		}
 		if o.mode() != modeExclusive && r.Mode != o.mode() {

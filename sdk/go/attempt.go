@@ -14,18 +14,17 @@ type attempt struct {
 	client  *Client
 	ctx     context.Context
 	request request
-	target  target
-	sent    time.Duration // for a batch, when the attempt was queued
+	*route
+	sent time.Duration // for a batch, when the attempt was queued
 
 	batcher *batcher              // nil if the request cannot be batched
 	line    []byte                // nil unless the batcher has taken the attempt
 	batch   atomic.Pointer[batch] // nil until the batcher has sent it
 
-	results   chan<- *attempt // receives the attempt when it has ended
-	callEnded <-chan struct{}
-	ended     atomic.Bool
-	response  response
-	err       error
+	results  chan<- *attempt // receives the attempt when it has ended
+	ended    atomic.Bool
+	response response
+	err      error
 }
 
 // startSingle requires a slot of the window.
@@ -33,7 +32,7 @@ func (a *attempt) startSingle(w *window) {
 	if a.batcher != nil {
 		a.batcher.load.Add(a.request.load())
 	}
-	go a.sendSingle(w.leaveAfter(w.stay()))
+	go a.sendSingle(w.leaveAfter(w.stay(windowTime)))
 }
 
 func (a *attempt) sendSingle(leaveWindow func()) {
@@ -43,7 +42,7 @@ func (a *attempt) sendSingle(leaveWindow func()) {
 		leaveWindow = a.leaveWithCall(leaveWindow)
 	}
 	var result response
-	body, err := a.client.open(ctx, a.target, a.request)
+	body, err := a.client.open(ctx, a.route, a.request)
 	if err == nil {
 		err = decode(body, &result)
 		_ = body.Close()
@@ -73,7 +72,7 @@ func (a *attempt) sendAfterRefusal() {
 	w := a.client.windowFor(a.request)
 	select {
 	case w.slots <- struct{}{}:
-		a.sendSingle(w.leaveAfter(w.stay()))
+		a.sendSingle(w.leaveAfter(w.stay(windowTime)))
 	case <-a.callEnded:
 		a.end(response{}, context.Canceled)
 	}
@@ -114,7 +113,7 @@ func (a *attempt) progress() time.Duration {
 	if a.line != nil {
 		return longer(a.sent, time.Duration(a.batcher.acknowledged.Load()))
 	}
-	return a.sent
+	return longer(a.sent, shorter(time.Duration(a.waitedUntil.Load()), time.Duration(a.answered.Load())))
 }
 
 func (a *attempt) wasAcknowledged() bool {
@@ -125,11 +124,4 @@ func (a *attempt) wasAcknowledged() bool {
 // isBacklogged reports whether the attempt waits behind other requests, so that an early copy would only add load.
 func (a *attempt) isBacklogged() bool {
 	return a.line != nil && a.batch.Load() == nil || a.wasAcknowledged() && a.batcher.load.Load() > backlogLoad
-}
-
-func (a *attempt) pool() *pool {
-	if a.line != nil {
-		return a.target.gateway.forHolders
-	}
-	return a.target.poolFor(a.request)
 }

@@ -152,7 +152,7 @@ func (s answerStream) next(document any) error {
 
 // open sends a batch or a probe, and waits for the acknowledgement.
 func (b *batcher) open(ctx context.Context, path string, body []byte, lines int) (answerStream, error) {
-	reply, err := b.client.roundTrip(ctx, b.target, b.target.gateway.forHolders, path, "application/jsonl", body)
+	reply, err := b.client.roundTrip(ctx, b.target.route(pathBatch), path, "application/jsonl", body)
 	if err != nil {
 		return answerStream{}, err
 	}

@@ -4,6 +4,7 @@ package lockd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand"
@@ -38,6 +39,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	results := make(chan *attempt, 1)
 	failures := failures{client: c, request: r}
 	var latest *attempt
+	var singles []*attempt
 	attempts, latestFailed, atLimit := 0, false, false
 	undelivered := 0 // attempts of a release that cannot have ended the lease
 	var window *window
@@ -58,12 +60,22 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	}
 	// start sends the next attempt, unless it needs a slot of the window first.
 	start := func(hasSlot bool) {
-		a := &attempt{client: c, ctx: ofAttempts, request: r, sent: now(), results: results, callEnded: ctx.Done()}
+		var t target
 		if latest == nil {
-			a.target = c.gateways.first()
+			t = c.gateways.first()
 		} else {
-			a.target = c.gateways.after(latest.target)
+			t = c.gateways.after(latest.target)
 		}
+		for _, a := range singles {
+			if a.target == t && a.isQueued.Load() && a.waitedUntil.Load() == int64(never) && !hasSlot && !r.endsWithin(2) {
+				attempts++
+				latest, latestFailed = a, true
+				restartTimer(r.hedgeDelay)
+				return
+			}
+		}
+		a := &attempt{client: c, ctx: ofAttempts, request: r, route: t.route(r.path), sent: now(), results: results}
+		a.callEnded, a.isUrgent, a.isLongPoll = ctx.Done(), r.endsWithin(2), r.wait > shortPoll && !r.lacksPermit
 		isGathered := r.lacksPermit && r.wait > shortPoll && c.batcherFor(a.target).gather(a)
 		if r.lacksPermit && !isGathered {
 			r.wait = shorter(r.wait, shortPoll)
@@ -93,6 +105,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			return
 		}
 		attempts++
+		singles = append(singles, a)
 		latest, latestFailed = a, false
 		restartTimer(r.wait + r.hedgeDelayAfter(attempts))
 		r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
@@ -122,7 +135,11 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 				}
 				latestFailed = true
 				failures.add(latest.target, errNoResponse)
-				latest.pool().closeIfSilent(latest.target, latest.sent)
+				if latest.line != nil {
+					latest.target.route(pathBatch).closeIfSilent(latest.sent)
+				} else {
+					latest.closeIfSilent(latest.sent)
+				}
 			}
 			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {
 				r.hedgeDelay = shorter(2*r.hedgeDelay, maxHedgeDelay)
@@ -134,6 +151,9 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			start(false)
 		case a := <-results:
 			a.response.repeated = attempts-undelivered > 1
+			if errors.Is(a.err, errNoPlace) {
+				return a.response, errNoPlace
+			}
 			if a.err == nil || r.ends(a.err) {
 				c.gateways.prefer(a.target)
 				if a.err == nil {
@@ -168,8 +188,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 // connecting. Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a
 // hung gateway, so it is left for the end of the lease.
 func (c *Client) awaitsConnection(a *attempt, attempts int) bool {
-	return a.request.persistent && a.pool().isConnecting(a.target) && attempts >= len(c.gateways.targets()) &&
-		!a.request.endsWithin(2)
+	return a.request.persistent && a.isConnecting.Load() && attempts >= len(c.gateways.targets()) && !a.isUrgent
 }
 
 // hedgeDelayAfter is short for a renewal whose lease is about to end. A load balancer can send every second attempt to

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
 	"sync"
@@ -41,7 +42,7 @@ func newGateway(text string, config *tls.Config) (*gateway, error) {
 	if !proxied && net.ParseIP(u.Hostname()) == nil {
 		g.resolver.name = u.Hostname()
 	}
-	g.forWaiters, g.forHolders = newPool(proxied), newPool(proxied)
+	g.forWaiters, g.forHolders = &pool{proxied: proxied}, &pool{proxied: proxied}
 	g.useTLS(config)
 	return g, nil
 }
@@ -63,17 +64,28 @@ func (t target) String() string {
 	return t.gateway.url + " (" + t.address + ")"
 }
 
-func (t target) poolFor(r request) *pool {
-	if r.path == pathRenew || r.path == pathRelease {
-		return t.gateway.forHolders
-	}
-	return t.gateway.forWaiters
-}
-
 // A route travels in the context of an HTTP request, so that it passes through Config.WrapTransport.
 type route struct {
-	pool    *pool
-	address string
+	target
+	*lane
+	pool                 *pool
+	callEnded            <-chan struct{}
+	isUrgent, isLongPoll bool // neither waits for a place: the former connects anyway, and the latter fails
+	// The lane's latest response before the request got its connection, or never while it waits for one.
+	waitedUntil atomic.Int64
+	isQueued    atomic.Bool // for a place
+}
+
+func (t target) route(path string) *route {
+	p := t.gateway.forHolders
+	if path != pathRenew && path != pathRelease && path != pathBatch {
+		p = t.gateway.forWaiters
+	}
+	l, found := p.lanes.Load(t.address)
+	if !found {
+		l, _ = p.lanes.LoadOrStore(t.address, &lane{handshakes: newWindow(handshakesMax)})
+	}
+	return &route{target: t, lane: l.(*lane), pool: p}
 }
 
 type routeKey struct{}
@@ -82,18 +94,23 @@ type routeKey struct{}
 type router struct{}
 
 func (router) RoundTrip(message *http.Request) (*http.Response, error) {
-	r, ok := message.Context().Value(routeKey{}).(route)
+	r, ok := message.Context().Value(routeKey{}).(*route)
 	if !ok {
 		return nil, errors.New("the transport of Config.WrapTransport must keep the context of each request")
 	}
+	message = message.WithContext(httptrace.WithClientTrace(message.Context(), &httptrace.ClientTrace{
+		GetConn: func(string) { r.waitedUntil.Store(int64(never)) },
+		GotConn: func(httptrace.GotConnInfo) { r.waitedUntil.Store(r.answered.Load()) }}))
+	defer r.waitedUntil.CompareAndSwap(int64(never), 0)
 	if r.address != "" {
 		message = message.Clone(message.Context()) // keeps the name in the Host header
 		message.URL.Host = net.JoinHostPort(r.address, message.URL.Port())
 	}
 	reply, err := r.pool.roundTrip(message)
 	if err == nil {
-		r.pool.answered.Store(int64(now()))
-		r.pool.connecting.Delete(r.address)
+		r.answered.Store(int64(now()))
+		r.pool.answered.Store(r.answered.Load())
+		r.isConnecting.Store(false)
 	}
 	return reply, err
 }

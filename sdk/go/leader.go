@@ -99,7 +99,7 @@ func (o *observer) follow(parent context.Context, t target) (err error) {
 			err = errNoResponse
 		}
 	}()
-	body, err := o.client.open(ctx, t, o.request)
+	body, err := o.client.open(ctx, t.route(o.request.path), o.request)
 	if err != nil {
 		return err
 	}

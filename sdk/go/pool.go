@@ -5,6 +5,7 @@ package lockd
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"math"
 	"math/rand"
 	"net"
@@ -16,7 +17,8 @@ import (
 
 const (
 	idleTimeout   = 30 * time.Second // lockd-web closes idle connections after 45 s
-	handshakesMax = 16
+	handshakesMax = 2                // in each lane
+	handshakeTime = time.Second      // a handshake then gives up its place, because it may be at a hung gateway
 	// After a change of the TLS files, requests move to new connections over this time. The handshakes of all waiters
 	// at once would delay the renewals.
 	migrationTime = 20 * time.Second
@@ -29,22 +31,25 @@ type pool struct {
 	previous     atomic.Pointer[http.Transport] // during a migration
 	migrationEnd atomic.Int64
 	proxied      bool
-	handshakes   *window
 	answered     atomic.Int64 // when the latest response arrived
-	connecting   sync.Map     // the addresses of the targets whose latest event is the start of a dial
+	lanes        sync.Map     // by the address of their target
+}
+
+// A lane is the part of a pool that leads to one target.
+type lane struct {
+	handshakes   *window
+	isConnecting atomic.Bool  // the latest event is the start of a dial
+	answered     atomic.Int64 // when the latest response arrived
 }
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// newPool returns a pool that connects through the proxy of the environment, or directly.
-func newPool(proxied bool) *pool {
-	return &pool{proxied: proxied, handshakes: newWindow(handshakesMax)}
-}
+var errNoPlace = errors.New("the client is already opening other connections")
 
 // useTLS applies to new connections, and begins a migration unless one is in progress.
 func (p *pool) useTLS(config *tls.Config) {
 	transport := &http.Transport{
-		DialContext:         detached((&net.Dialer{}).DialContext, p.handshakes),
+		DialContext:         detached((&net.Dialer{}).DialContext),
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: attemptTimeout,
 		IdleConnTimeout:     idleTimeout,
@@ -53,7 +58,7 @@ func (p *pool) useTLS(config *tls.Config) {
 	if p.proxied {
 		transport.Proxy = http.ProxyFromEnvironment
 	} else {
-		transport.DialTLSContext = detached(p.dialTLS, p.handshakes)
+		transport.DialTLSContext = detached(p.dialTLS)
 	}
 	if replaced := p.transport.Load(); p.previous.Load() == nil {
 		p.migrationEnd.Store(int64(now() + migrationTime))
@@ -92,34 +97,38 @@ func (p *pool) closeIdle() {
 
 // detached paces the dials, and lets a dial that has begun outlast its request. A request often gets another's
 // connection first. If its end cancelled the handshake, the pool would never grow, and every request would dial.
-func detached(dial dialFunc, handshakes *window) dialFunc {
+func detached(dial dialFunc) dialFunc {
 	return func(request context.Context, network, address string) (net.Conn, error) {
-		select {
-		case handshakes.slots <- struct{}{}:
-			defer handshakes.leaveAfter(windowTime)()
-		case <-request.Done():
-			return nil, request.Err()
+		r := request.Value(routeKey{}).(*route)
+		places := r.handshakes
+		if r.isUrgent {
+			places = newWindow(1)
 		}
-		if r, ok := request.Value(routeKey{}).(route); ok {
-			r.pool.connecting.Store(r.address, nil)
-			defer r.pool.connecting.Delete(r.address)
+		if !places.tryEnter() {
+			if r.isLongPoll {
+				return nil, errNoPlace
+			}
+			r.isQueued.Store(true)
+			places.slots <- struct{}{} // meanwhile, the transport gives the request any connection that becomes idle
+			r.isQueued.Store(false)
 		}
+		defer places.leaveAfter(places.stay(handshakeTime))()
+		if r.waitedUntil.Load() != int64(never) || isClosed(r.callEnded) {
+			return nil, context.Canceled
+		}
+		r.isConnecting.Store(true)
+		defer r.isConnecting.Store(false)
 		ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
 		defer cancel()
 		return dial(ctx, network, address)
 	}
 }
 
-func (p *pool) isConnecting(t target) bool {
-	_, found := p.connecting.Load(t.address)
-	return found
-}
-
 // closeIfSilent closes the idle connections unless the pool has had a response since the time. A network fault may have
 // broken all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
 // The transport would also close a connection that is still being opened, after its first response.
-func (p *pool) closeIfSilent(t target, since time.Duration) {
-	if time.Duration(p.answered.Load()) < since && !p.isConnecting(t) {
-		p.closeIdle()
+func (r *route) closeIfSilent(since time.Duration) {
+	if time.Duration(r.pool.answered.Load()) < since && !r.isConnecting.Load() {
+		r.pool.closeIdle()
 	}
 }

@@ -118,9 +118,8 @@ func (r request) load() int32 {
 }
 
 // roundTrip sends a POST request, or a GET request if there is no content type. It follows no redirect.
-func (c *Client) roundTrip(ctx context.Context, t target, p *pool, path, contentType string,
-	body []byte) (*http.Response, error) {
-	ctx = context.WithValue(ctx, routeKey{}, route{p, t.address})
+func (c *Client) roundTrip(ctx context.Context, t *route, path, contentType string, body []byte) (*http.Response, error) {
+	ctx = context.WithValue(ctx, routeKey{}, t)
 	return c.reloader.send(func(bearerToken string) (*http.Response, error) {
 		message, err := http.NewRequestWithContext(ctx, http.MethodGet, t.gateway.url+"/v1/"+path, bytes.NewReader(body))
 		if err != nil {
@@ -138,7 +137,7 @@ func (c *Client) roundTrip(ctx context.Context, t target, p *pool, path, content
 }
 
 // open sends the request to one gateway and returns the body of a successful response.
-func (c *Client) open(ctx context.Context, t target, r request) (io.ReadCloser, error) {
+func (c *Client) open(ctx context.Context, t *route, r request) (io.ReadCloser, error) {
 	path, contentType := r.path, ""
 	var body []byte
 	if r.get {
@@ -150,7 +149,7 @@ func (c *Client) open(ctx context.Context, t target, r request) (io.ReadCloser, 
 	} else {
 		contentType, body = "application/json", r.appendBody(make([]byte, 0, 128))
 	}
-	reply, err := c.roundTrip(ctx, t, t.poolFor(r), path, contentType, body)
+	reply, err := c.roundTrip(ctx, t, path, contentType, body)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,9 @@ func (w *window) leaveAfter(stay time.Duration) (end func()) {
 
 // stay doubles for each full window of overdue requests. If they are late because this host is overloaded, further
 // handshakes would only add to the load.
-func (w *window) stay() time.Duration { return windowTime << (int(w.overdue.Load()) / windowSize) }
+func (w *window) stay(first time.Duration) time.Duration {
+	return first << (int(w.overdue.Load()) / cap(w.slots))
+}
 
 // windowFor returns the window that the request must enter unless it is batched.
 func (c *Client) windowFor(r request) *window {
