@@ -59,13 +59,14 @@ func (c *Client) acquire(ctx, parent, renewal context.Context, name string, o Op
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	if o.OncePer > 0 {
-		o.Wait, o.FailInCooldown = NoWait, true
-	}
 	o.Wait = shorter(o.Wait, 1<<62) // avoids an overflow
+	limit := o.Wait + waitGrace
+	if o.OncePer > 0 {
+		limit, o.Wait, o.FailInCooldown = o.Wait, NoWait, true
+	}
 	c.warnOfNesting(ctx, name, o)
 	w := waiter{client: c, name: name, options: o, isCampaign: isCampaign, end: now() + o.Wait,
-		deadline: time.Now().Add(longer(o.Wait+waitGrace, minCallTime))}
+		deadline: time.Now().Add(longer(limit, minCallTime))}
 	if o.mode() == modeExclusive {
 		return w.acquireAll(ctx, parent, renewal)
 	}

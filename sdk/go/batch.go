@@ -47,7 +47,7 @@ func (b *batch) send() {
 		cancel()
 	}).Stop()
 
-	answers, err := b.batcher.open(ctx, pathBatch, b.body, len(b.attempts))
+	answers, err := b.batcher.open(ctx, pathBatch, b.body, b.attempts)
 	b.batcher.noteOutcome(b, err)
 	b.acknowledged.Store(err == nil)
 	switch {
@@ -151,28 +151,33 @@ func (s answerStream) next(document any) error {
 }
 
 // open sends a batch or a probe, and waits for the acknowledgement.
-func (b *batcher) open(ctx context.Context, path string, body []byte, lines int) (answerStream, error) {
-	reply, err := b.client.roundTrip(ctx, b.target.route(pathBatch), path, "application/jsonl", body)
-	if err != nil {
-		return answerStream{}, err
+func (b *batcher) open(ctx context.Context, path string, body []byte, lines []*attempt) (answerStream, error) {
+	route := b.target.route(pathBatch)
+	for _, a := range lines {
+		route.isNew = route.isNew || a.request.isNew
 	}
-	if reply.StatusCode != http.StatusOK {
-		if err = (request{}).readFailure(reply); reply.StatusCode == http.StatusNotFound && lines > 0 {
-			err = (request{}).failure(http.StatusNotFound, nil) // the route existed at the probe, and may return
-		} else if isMisconfiguration(err) {
-			err = errRefused
-		}
+	reply, err := b.client.roundTrip(ctx, route, path, "application/jsonl", body)
+	if err == nil && reply.StatusCode != http.StatusOK {
+		err = request{}.readFailure(reply)
+	}
+	if reply != nil && reply.StatusCode == http.StatusNotFound && lines != nil {
+		return answerStream{}, request{}.failure(http.StatusNotFound, nil) // the route existed at the probe, and may return
+	} else if e := (*Error)(nil); errors.As(err, &e) && isClientError(e) {
+		return answerStream{}, errRefused // also after status 401, because each line can then use its own token
+	} else if err != nil {
 		return answerStream{}, err
 	}
 	answers := answerStream{reply.Body, bufio.NewScanner(reply.Body)}
 	acknowledgement := struct {
 		Accepted int `json:"accepted"`
 	}{-1}
-	if err = answers.next(&acknowledgement); err == nil && acknowledgement.Accepted != lines {
+	if err = answers.next(&acknowledgement); err == nil && acknowledgement.Accepted != len(lines) {
 		err = errMalformed
 	}
 	if err != nil {
 		answers.close()
+	} else {
+		b.client.noteAnswer(route)
 	}
 	return answers, err
 }

@@ -137,7 +137,7 @@ func (b *batcher) isUsable(mayBeTrial bool) bool {
 func (b *batcher) probe() {
 	ctx, cancel := context.WithTimeout(b.client.background, probeTimeout)
 	defer cancel()
-	answers, err := b.open(ctx, pathBatch+"?probe=true", nil, 0)
+	answers, err := b.open(ctx, pathBatch+"?probe=true", nil, nil)
 	late := ctx.Err() != nil
 	if cancel(); err == nil {
 		defer answers.close()
@@ -150,7 +150,6 @@ func (b *batcher) probe() {
 		b.nextProbe, b.probeInterval = now()+minProbeInterval, minProbeInterval
 	default:
 		b.streams = true
-		b.target.gateway.hasAnswered.Store(true)
 	}
 }
 

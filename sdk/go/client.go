@@ -11,7 +11,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"net/http"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,13 +44,16 @@ type Config struct {
 
 	// BearerTokenFile takes the place of BearerToken. While the client is in use, it reads this file and the following
 	// ones again every second, and after status 401 or a TLS failure. If a file becomes unusable, its previous contents
-	// stay in use, and OnError is told once.
+	// stay in use, and OnError is told once. So it is if a new token is refused: holders and waiters then keep the last one.
 	BearerTokenFile string
 	// CAFile has the CAs to trust, in PEM format. It takes the place of TLS.RootCAs.
 	CAFile string
 	// CertFile and KeyFile have a client certificate with its chain, and its key, in PEM format. They take the place of
 	// TLS.Certificates.
 	CertFile, KeyFile string
+
+	// ShuffleGateways puts Gateways in a random order of preference, which spreads many clients over them.
+	ShuffleGateways bool
 }
 
 // A Client sends requests to the gateways and fails over between them. It stays usable after any outage.
@@ -98,12 +103,16 @@ func New(config Config) (*Client, error) {
 	if c.reloader, err = newReloader(c, config); err != nil {
 		return nil, fmt.Errorf("lockd: %w", err)
 	}
+	seed := maphash.MakeSeed()
 	for i, url := range config.Gateways {
-		g, err := newGateway(url, c.reloader.current.Load().tls)
+		g, err := newGateway(url, c.reloader.current.Load().tls, seed)
 		if err != nil {
 			return nil, fmt.Errorf("lockd: gateway %d is invalid; %w", i+1, err)
 		}
 		c.gateways.all = append(c.gateways.all, g)
+	}
+	if all := c.gateways.all; config.ShuffleGateways {
+		sort.Slice(all, func(i, j int) bool { return maphash.String(seed, all[i].url) < maphash.String(seed, all[j].url) })
 	}
 	if config.WrapTransport != nil {
 		if c.transport = config.WrapTransport(c.transport); c.transport == nil {

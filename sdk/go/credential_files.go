@@ -23,6 +23,7 @@ const fileBytesMax = 4 << 20
 // credentials are what an attempt presents and trusts. They do not change once requests can see them.
 type credentials struct {
 	bearerToken  string
+	tokenNumber  int // counts the changes of the token
 	tls          *tls.Config
 	migrationEnd time.Duration // 0 unless an attempt may get a connection with earlier TLS files
 }
@@ -128,7 +129,7 @@ func parseToken(texts [][]byte, into *credentials) error {
 	if isJWT(into.bearerToken) && strings.HasPrefix(token, "eyJ") && !isJWT(token) {
 		return errors.New("the JWT is incomplete; replace the file atomically")
 	}
-	into.bearerToken = token
+	into.bearerToken, into.tokenNumber = token, into.tokenNumber+1
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand"
+	"net/http"
 	"time"
 )
 
@@ -155,7 +156,10 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 				return a.response, errNoPlace
 			}
 			if a.err == nil || r.ends(a.err) {
-				c.gateways.prefer(a.target)
+				c.gateways.prefer(a.target, a.sent)
+				if e := (*Error)(nil); !errors.As(a.err, &e) || e.HTTPStatus == http.StatusConflict {
+					c.reloader.accept(a.route)
+				}
 				if a.err == nil {
 					return a.response, nil
 				}
@@ -165,12 +169,12 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 				break
 			}
 			if failures.add(a.target, a.err); failures.arePermanent() || len(r.leases) > 1 && refusesLists(a.err) {
-				return a.response, failures.last
+				return a.response, failures.cause()
 			}
 			if r.path == pathRelease && (isUnrouted(a.err) || isThrottled(a.err)) {
 				undelivered++
 			}
-			atLimit = atLimit || r.isNew && isAtLimit(a.err)
+			atLimit = atLimit || r.isNew && !r.get && isAtLimit(a.err)
 			if a == latest && !latestFailed {
 				latestFailed = true
 				pause := failures.backoff()
@@ -216,25 +220,30 @@ type failures struct {
 	client        *Client
 	request       request
 	count         int
-	last          error
+	latest        []failure // of each target, oldest first
 	misconfigured map[*gateway]bool
 	credentials   *credentials // to which `misconfigured` applies
-	limit         error        // the latest failure of limitTarget, if that was a limit
-	limitTarget   target
 }
 
-// cause prefers a limit, which the failure of another gateway must not hide.
-func (f *failures) cause() error {
-	if f.limit != nil {
-		return f.limit
+type failure struct {
+	target target
+	err    error
+}
+
+// cause returns the most specific of the latest failures, or nil.
+func (f *failures) cause() (best error) {
+	for _, each := range f.latest {
+		if rankOf(each.err) >= rankOf(best) {
+			best = each.err
+		}
 	}
-	return f.last
+	return best
 }
 
 // add reports the failure, and directs other requests away from the target.
 func (f *failures) add(t target, err error) {
 	t.gateway.resolver.noteFailure(f.request.fields["token"] != nil || f.request.persistent)
-	f.client.gateways.avoid(t)
+	f.client.gateways.avoid(t, err)
 	if current := f.client.reloader.current.Load(); f.credentials != current {
 		f.credentials, f.misconfigured = current, map[*gateway]bool{}
 	}
@@ -242,31 +251,36 @@ func (f *failures) add(t target, err error) {
 	described := f.request.describe(t, err)
 	described.Unavailable = !isMisconfiguration(err) || isUnrouted(err) && t.gateway.hasAnswered.Load() ||
 		f.client.reloader.mayResolve(err, f.request.isLongRunning)
-	isMisconfigured := !described.Unavailable
-	if isAtLimit(err) {
-		f.limit, f.limitTarget = described, t
-	} else if t == f.limitTarget {
-		f.limit = nil
+	var kept []failure
+	latest := failure{t, described}
+	for _, old := range f.latest {
+		if old.target != t {
+			kept = append(kept, old)
+		} else if rankOf(old.err) == rankOutage && err == errNoResponse {
+			latest = old // that answer takes longer than the hedge delay
+		}
 	}
+	f.latest = append(kept, latest)
 	f.client.report(described)
+	cause := f.cause()
 	for _, l := range f.request.leases {
-		l.noteFailure(described)
+		l.mutex.Lock()
+		l.failure = cause
+		l.mutex.Unlock()
 	}
-	// Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
-	if t.address == "" && isMisconfigured {
-		f.misconfigured[t.gateway] = true
-	} else if t.address == "" {
+	// A name such as localhost can have an address at which nothing ever listens, so the URL decides while it is in use.
+	if decides := t.address == "" || t.gateway.resolver.leading() != ""; decides && described.Unavailable {
 		delete(f.misconfigured, t.gateway)
-	} else if f.misconfigured[t.gateway] {
-		return
+	} else if decides {
+		f.misconfigured[t.gateway] = true
 	}
-	f.last = described
 }
 
 // arePermanent reports whether every target has failed, and every URL because of its configuration.
 func (f *failures) arePermanent() bool {
 	gateways := &f.client.gateways
-	return !f.request.persistent && len(f.misconfigured) == len(gateways.all) && f.count >= len(gateways.targets())
+	return !f.request.persistent && len(f.misconfigured) == len(gateways.all) && f.count >= len(gateways.targets()) &&
+		!isOutage(f.cause())
 }
 
 // backoff returns the pause before the next attempt. There is one only after each round through the gateways.

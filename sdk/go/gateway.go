@@ -5,6 +5,7 @@ package lockd
 import (
 	"crypto/tls"
 	"errors"
+	"hash/maphash"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // A gateway is one URL of the configuration.
@@ -30,13 +32,13 @@ type target struct {
 	address string
 }
 
-func newGateway(text string, config *tls.Config) (*gateway, error) {
+func newGateway(text string, config *tls.Config, seed maphash.Seed) (*gateway, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
 		strings.ContainsAny(text, "?#") {
 		return nil, errors.New("use the form http[s]://HOST[:PORT][/PATH]") // the URL may contain a password
 	}
-	g := &gateway{url: strings.TrimRight(u.String(), "/")}
+	g := &gateway{url: strings.TrimRight(u.String(), "/"), resolver: resolver{seed: seed}}
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u})
 	proxied := proxy != nil || err != nil
 	if !proxied && net.ParseIP(u.Hostname()) == nil {
@@ -69,6 +71,8 @@ type route struct {
 	target
 	*lane
 	pool                 *pool
+	isNew                bool         // as in request
+	credentials          *credentials // with which the request was last sent, if they come from files
 	callEnded            <-chan struct{}
 	isUrgent, isLongPoll bool // neither waits for a place: the former connects anyway, and the latter fails
 	// The lane's latest response before the request got its connection, or never while it waits for one.
@@ -121,17 +125,22 @@ type gateways struct {
 
 	mutex     sync.Mutex
 	preferred target // of the next request; the zero value before the first
+	left      target // the latest that has failed other than by silence
+	leftAt    time.Duration
 }
 
 // targets returns the URLs, followed by their alternative addresses.
 func (s *gateways) targets() []target {
 	var names, addresses []target
 	for _, g := range s.all {
-		names = append(names, target{g, ""})
+		leading := g.resolver.leading()
+		names = append(names, target{g, leading})
 		// The URL itself usually leads to the first address, so that one comes last.
 		found := g.resolver.alternatives()
 		for i := range found {
-			addresses = append(addresses, target{g, found[(i+1)%len(found)]})
+			if address := found[(i+1)%len(found)]; address != leading {
+				addresses = append(addresses, target{g, address})
+			}
 		}
 	}
 	return append(names, addresses...)
@@ -143,7 +152,7 @@ func (s *gateways) first() target {
 	if s.preferred.gateway == nil {
 		s.preferred = target{s.all[0], ""}
 	} else if !s.preferred.gateway.resolver.offers(s.preferred.address) {
-		s.preferred.address = ""
+		s.preferred.address = s.preferred.gateway.resolver.leading()
 	}
 	for _, g := range s.all {
 		g.resolver.refresh(refreshInterval)
@@ -161,21 +170,27 @@ func (s *gateways) after(t target) target {
 	return targets[0] // the name no longer has this address
 }
 
-func (s *gateways) prefer(t target) {
+// prefer ignores a request from before the target's failure, because a long poll would lead back to a draining gateway.
+func (s *gateways) prefer(t target, sent time.Duration) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	s.preferred = t
+	if t != s.left || sent >= s.leftAt {
+		s.preferred = t
+	}
 	t.gateway.hasAnswered.Store(true)
 	t.gateway.resolver.noteAnswer()
 }
 
 // avoid directs further requests away from a target that has failed.
-func (s *gateways) avoid(t target) {
+func (s *gateways) avoid(t target, err error) {
 	next := s.after(t)
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.preferred == t {
 		s.preferred = next
+	}
+	if err != errNoResponse {
+		s.left, s.leftAt = t, now()
 	}
 }
 

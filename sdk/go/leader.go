@@ -39,7 +39,7 @@ func (c *Client) Leader(ctx context.Context, name string) (*Leader, error) {
 	defer cancel()
 	limited, cancelLimited := context.WithTimeout(ctx, readTimeout)
 	defer cancelLimited()
-	r, err := c.call(limited, request{path: "election", fields: fields{"name": name}, get: true,
+	r, err := c.call(limited, request{path: "election", fields: fields{"name": name}, get: true, isNew: true,
 		hedgeDelay: maxHedgeDelay, maxBackoff: maxBackoff})
 	if err != nil && ctx.Err() != nil {
 		return nil, interruption(ctx)
@@ -55,7 +55,8 @@ func (c *Client) Leader(ctx context.Context, name string) (*Leader, error) {
 func (c *Client) Observe(ctx context.Context, name string, onChange func(leader *Leader)) error {
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
-	r := request{path: "observe", fields: fields{"name": name}, get: true, maxBackoff: maxBackoff, isLongRunning: true}
+	r := request{path: "observe", fields: fields{"name": name}, get: true, maxBackoff: maxBackoff, isLongRunning: true,
+		isNew: true}
 	if err := r.validate(); err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (c *Client) Observe(ctx context.Context, name string, onChange func(leader 
 			continue // a stream ends with its credentials
 		}
 		if o.failures.add(t, err); o.failures.arePermanent() {
-			return o.failures.last
+			return o.failures.cause()
 		}
 		sleepUntil(ctx, now()+o.failures.backoff())
 	}
@@ -99,7 +100,8 @@ func (o *observer) follow(parent context.Context, t target) (err error) {
 			err = errNoResponse
 		}
 	}()
-	body, err := o.client.open(ctx, t.route(o.request.path), o.request)
+	route := t.route(o.request.path)
+	body, err := o.client.open(ctx, route, o.request)
 	if err != nil {
 		return err
 	}
@@ -112,8 +114,8 @@ func (o *observer) follow(parent context.Context, t target) (err error) {
 		key, value, _ := strings.Cut(lines.Text(), ":")
 		switch value = strings.TrimPrefix(value, " "); {
 		case key == "id":
-			id = value
-			t.gateway.hasAnswered.Store(true)
+			id, o.request.isNew = value, false
+			o.client.noteAnswer(route)
 		case key == "data":
 			data += value
 		case key == "" && strings.HasPrefix(value, "unavailable") && len(o.client.gateways.targets()) > 1:

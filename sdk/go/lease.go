@@ -40,12 +40,13 @@ type Lease struct {
 	releaseOnce sync.Once
 	releaseErr  error
 
-	mutex   sync.Mutex
-	start   time.Duration // of the interval until the next renewal
-	end     time.Duration // of the lease, on the clock of now()
-	version uint64        // the highest ttl_version seen
-	err     error         // why the lock must not be used; set once, when `held` ends
-	seen    evidence
+	mutex        sync.Mutex
+	start        time.Duration // of the interval until the next renewal
+	end          time.Duration // of the lease, on the clock of now()
+	version      uint64        // the highest ttl_version seen
+	err          error         // why the lock must not be used; set once, when `held` ends
+	failure      error         // the most specific since the last renewal
+	pausedBefore time.Duration // the scheduler's total at that renewal
 }
 
 func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease {
@@ -141,7 +142,7 @@ func (l *Lease) endLocked(reason error) {
 func (l *Lease) extend(r response, paused time.Duration) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.seen = evidence{pausedBefore: longer(l.seen.pausedBefore, paused)}
+	l.failure, l.pausedBefore = nil, longer(l.pausedBefore, paused)
 	l.start, l.end = longer(l.start, r.leaseStart()), longer(l.end, r.leaseEnd())
 	if r.TTLVersion > l.version {
 		l.version = r.TTLVersion

@@ -6,56 +6,48 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 )
 
-// evidence is what a lease has observed since its last renewal. The lease's mutex protects it.
-type evidence struct {
-	pausedBefore time.Duration // the scheduler's total at that renewal
-	failure      error         // the latest of the most informative kind
-}
-
-// The kinds of failures, with the most informative last.
+// The ranks of failures, with the most specific last.
 const (
-	failedToConnect = iota
-	failedSilently  // a gateway also stays silent while it waits for the cluster
-	failedWithAnswer
+	rankNoConnection = iota
+	rankUnclear      // silence, which is also how a gateway waits for the cluster, or a proxy's refusal
+	rankOutage       // as reported by lockd-web
+	rankRefusal      // by lockd-web, or of a certificate
 )
 
-func kindOfFailure(err error) int {
+func rankOf(err error) int {
 	switch {
+	case isAtLimit(err) || isMisconfiguration(err) && proxyStatus(err) == 0:
+		return rankRefusal
 	case statusOf(err) != "":
-		return failedWithAnswer
-	case errors.Is(err, errNoResponse):
-		return failedSilently
+		return rankOutage
+	case errors.Is(err, errNoResponse) || isMisconfiguration(err):
+		return rankUnclear
 	}
-	return failedToConnect
+	return rankNoConnection
 }
 
-func (l *Lease) noteFailure(err error) {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	if kindOfFailure(err) >= kindOfFailure(l.seen.failure) {
-		l.seen.failure = err
-	}
-}
-
+// explainExpiry requires the lease's mutex.
 func (l *Lease) explainExpiry() error {
-	e, name, ttl, paused := l.seen, l.name, l.ttl, l.client.scheduler.pausedSoFar()-l.seen.pausedBefore
 	if l.renewal.Err() != nil {
-		return about(name, because(ErrLost, errors.New("the lease was not renewed, because the client is closed")))
+		return about(l.name, because(ErrLost, errors.New("the lease was not renewed, because the client is closed")))
 	}
 	text, unavailable := "the lease could not be renewed in time", false
-	if paused >= ttl/5 {
+	paused := l.client.scheduler.pausedSoFar() - l.pausedBefore
+	if paused >= l.ttl/5 {
 		text += fmt.Sprintf("; this process did not run for %.1f s or longer", paused.Seconds())
 	}
 	// A long pause makes any request overdue.
-	if kind := kindOfFailure(e.failure); e.failure != nil && (kind == failedWithAnswer || paused < ttl/2) {
-		text += "; " + [...]string{"no connection: ", "no connection or no quorum: ", ""}[kind] +
-			strings.TrimPrefix(e.failure.Error(), "lockd: ")
-		unavailable = isOutage(e.failure)
+	if isAnswer := statusOf(l.failure) != ""; l.failure != nil && (isAnswer || paused < l.ttl/2) {
+		if text += "; "; errors.Is(l.failure, errNoResponse) {
+			text += "no connection or no quorum: "
+		} else if !isAnswer {
+			text += "no connection: "
+		}
+		text, unavailable = text+strings.TrimPrefix(l.failure.Error(), "lockd: "), isOutage(l.failure)
 	}
-	return &LockError{Name: name, Unavailable: unavailable, err: because(ErrLost, errors.New(text))}
+	return &LockError{Name: l.name, Unavailable: unavailable, err: because(ErrLost, errors.New(text))}
 }
 
 func endedEarly(answer error) error {

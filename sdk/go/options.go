@@ -43,9 +43,9 @@ type Options struct {
 	// every caller, and Wait applies to all of them together. It is a pointer so that Options can be compared with ==.
 	MoreNames *[]string
 	// OncePer grants the lock at most once in this period, which must be under 31 days. The request fails with
-	// ErrSkipped if the lock is held or in a cooldown, so Wait and FailInCooldown do not apply. The release starts a
-	// cooldown for the rest of the period, which is measured from the grant. The cooldown applies to MoreNames too.
-	// OncePer excludes Shared and Permits.
+	// ErrSkipped if the lock is held or in a cooldown, so FailInCooldown does not apply, and Wait only gives the
+	// gateways more than 5 s to answer. The release starts a cooldown for the rest of the period, which is measured from
+	// the grant. The cooldown applies to MoreNames too. OncePer excludes Shared and Permits.
 	OncePer time.Duration
 }
 

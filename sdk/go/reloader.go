@@ -31,7 +31,13 @@ type reloader struct {
 	isRunning    bool
 	readingSince time.Duration // or never
 	nextRead     chan struct{} // closed at the end of the next read that begins
+
+	accepted                      *credentials  // nil once its token has got status 401
+	acceptedNumber, refusedNumber int           // of the newest such tokens
+	nextTrial                     time.Duration // of the refused token
 }
+
+type sendFunc = func(bearerToken string) (*http.Response, error)
 
 func newReloader(client *Client, config Config) (*reloader, error) {
 	if config.TLS = config.TLS.Clone(); config.TLS == nil {
@@ -71,19 +77,14 @@ func isRejection(err error) bool {
 }
 
 // send repeats a rejected request, which has had no effect, if the files hold newer credentials.
-func (r *reloader) send(attempt func(bearerToken string) (*http.Response, error)) (*http.Response, error) {
+func (r *reloader) send(t *route, attempt sendFunc) (*http.Response, error) {
 	if len(r.sources) == 0 {
 		return attempt(r.current.Load().bearerToken)
 	}
 	r.start()
 	for isRepeated := false; ; isRepeated = true {
 		used := r.current.Load()
-		reply, err := attempt(used.bearerToken)
-		if err == nil && reply.StatusCode == http.StatusUnauthorized {
-			reply, err = nil, request{}.readFailure(reply)
-		} else if err == nil && (isSuccess(reply.StatusCode) || reply.StatusCode == http.StatusConflict) {
-			r.hasAuthenticated.Store(true)
-		}
+		reply, err := r.sendWithFallback(t, used, attempt)
 		if err == nil || !isRejection(err) {
 			return reply, err
 		}

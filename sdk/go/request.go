@@ -43,7 +43,7 @@ type request struct {
 	isLongRunning bool              // of Lead or Observe
 	single        bool              // never batched
 	lacksPermit   bool              // a long poll is gathered into a batch, or else becomes a short one
-	isNew         bool              // an acquire without a queue position, which a delayed retry could lose
+	isNew         bool              // a read, or an acquire without a queue position: its failure would lose nothing
 }
 
 // A response has the fields of all successful responses.
@@ -120,7 +120,7 @@ func (r request) load() int32 {
 // roundTrip sends a POST request, or a GET request if there is no content type. It follows no redirect.
 func (c *Client) roundTrip(ctx context.Context, t *route, path, contentType string, body []byte) (*http.Response, error) {
 	ctx = context.WithValue(ctx, routeKey{}, t)
-	return c.reloader.send(func(bearerToken string) (*http.Response, error) {
+	return c.reloader.send(t, func(bearerToken string) (*http.Response, error) {
 		message, err := http.NewRequestWithContext(ctx, http.MethodGet, t.gateway.url+"/v1/"+path, bytes.NewReader(body))
 		if err != nil {
 			return nil, err
@@ -139,6 +139,7 @@ func (c *Client) roundTrip(ctx context.Context, t *route, path, contentType stri
 // open sends the request to one gateway and returns the body of a successful response.
 func (c *Client) open(ctx context.Context, t *route, r request) (io.ReadCloser, error) {
 	path, contentType := r.path, ""
+	t.isNew = r.isNew
 	var body []byte
 	if r.get {
 		query := url.Values{}

@@ -4,7 +4,10 @@ package lockd
 
 import (
 	"context"
+	"hash/maphash"
 	"net"
+	"sort"
+	"strings"
 	"sync"
 	"time"
 )
@@ -19,7 +22,8 @@ const (
 // A resolver keeps the addresses of a DNS name. They expire unless a lookup or an answer of the gateway confirms them,
 // because another host may get them.
 type resolver struct {
-	name string // empty if the host is an address, or if a proxy resolves it
+	name string       // empty if the host is an address, or if a proxy resolves it
+	seed maphash.Seed // of the order of the addresses
 
 	mutex      sync.Mutex
 	found      []string
@@ -41,6 +45,16 @@ func (r *resolver) alternatives() []string {
 	}
 	return nil
 }
+
+// leading returns the address that takes the place of a name with several addresses of its first family, or "".
+func (r *resolver) leading() string {
+	if found := r.alternatives(); len(found) > 1 && haveSameFamily(found[0], found[1]) {
+		return found[0]
+	}
+	return ""
+}
+
+func haveSameFamily(a, b string) bool { return strings.Contains(a, ":") == strings.Contains(b, ":") }
 
 func (r *resolver) offers(address string) bool {
 	for _, alternative := range r.alternatives() {
@@ -99,6 +113,11 @@ func (r *resolver) lookUp() {
 	defer r.mutex.Unlock()
 	r.isRunning, r.lookedUp = false, now()
 	if err == nil && len(found) > 0 { // Go 1.19 can return neither
+		first := found[0]
+		sort.SliceStable(found, func(i, j int) bool {
+			return haveSameFamily(found[i], first) &&
+				(!haveSameFamily(found[j], first) || maphash.String(r.seed, found[i]) < maphash.String(r.seed, found[j]))
+		})
 		r.found, r.expiry, r.outageFrom = found, now()+addressLifetime, 0
 	}
 }

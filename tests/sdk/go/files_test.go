@@ -123,3 +123,46 @@ func TestTruncatedJWTIsNotUsed(t *testing.T) {
 	_, err := client.Leader(background, "a")
 	expectEqual(t, expectResponse(t, err, 401).Message, "Bearer eyJa.b.c")
 }
+
+func TestOnlyHoldersUseThePreviousToken(t *testing.T) {
+	t.Parallel()
+	config := realConfig(t)
+	path := write(t, t.TempDir()+"/token", config.BearerToken)
+	var warnings, batches atomic.Int32
+	config.BearerToken, config.BearerTokenFile = "", path
+	config.OnError = func(err error) {
+		if strings.Contains(err.Error(), "previous token") {
+			warnings.Add(1)
+		}
+	}
+	config.WrapTransport = func(next http.RoundTripper) http.RoundTripper {
+		return transportFunc(func(r *http.Request) (*http.Response, error) {
+			if strings.HasSuffix(r.URL.String(), "/batch") && warnings.Load() > 0 {
+				batches.Add(1)
+			}
+			return next.RoundTrip(r)
+		})
+	}
+	client := newClient(t, config)
+	leases := make([]*lockd.Lease, 200)
+	for i := range leases {
+		leases[i] = acquire(t, client, fmt.Sprint("previous/", i), long)
+	}
+	write(t, path, "null")
+	eventually(t, func() bool {
+		expectError(t, leases[0].SetValue(background, "kept"), nil)
+		return warnings.Load() > 0
+	})
+	changes, acquires := make(chan error, len(leases)), make(chan error, len(leases))
+	for round := 0; round < 2 || batches.Load() == 0 && round < 100; round++ {
+		for _, lease := range leases {
+			go func(lease *lockd.Lease) { changes <- lease.SetValue(background, "changed") }(lease)
+			go func(name string) { _, err := client.TryAcquire(background, name, nil); acquires <- err }(lease.Name() + "/new")
+		}
+		for range leases {
+			expectError(t, <-changes, nil)
+			expectResponse(t, <-acquires, http.StatusUnauthorized)
+		}
+	}
+	expectEqual(t, []any{batches.Load() > 0, warnings.Load()}, []any{true, int32(1)})
+}

@@ -220,6 +220,7 @@ func main() {
 		CAFile:          os.Getenv("DRIVER_CA_FILE"),
 		CertFile:        os.Getenv("DRIVER_CERT_FILE"),
 		KeyFile:         os.Getenv("DRIVER_KEY_FILE"),
+		ShuffleGateways: os.Getenv("DRIVER_SHUFFLE") != "",
 	}
 	if config.BearerTokenFile == "" {
 		config.BearerToken = os.Getenv("CONFORMANCE_TOKEN")
