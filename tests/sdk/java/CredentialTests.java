@@ -3,10 +3,13 @@ import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -101,6 +104,51 @@ final class CredentialTests {
             write("roots", read("web.crt"));
             for (LockdClient client : List.of(first, second, third)) {
                 assertIsAlice(client);
+            }
+        }
+    }
+
+    static void testRefusedCallOutlastsASlowRead() throws Exception {
+        Path token = write("slow", "wrong".repeat(8));
+        try (LockdClient client = builder().bearerTokenFile(token).build()) {
+            Files.delete(token);
+            Suite.equal(0, new ProcessBuilder("mkfifo", "slow").start().waitFor());
+            new Suite.Background(() -> {
+                try (OutputStream pipe = Files.newOutputStream(token)) {
+                    Thread.sleep(4000);
+                    Files.move(write("next", TOKEN), token, StandardCopyOption.ATOMIC_MOVE);
+                    pipe.write(TOKEN.getBytes(UTF_8));
+                }
+                return null;
+            });
+            assertIsAlice(client);
+        }
+    }
+
+    static void testNewAcquireSharesNoBatchWithThePreviousToken() throws Exception {
+        try (LockdClient client = builder().bearerTokenFile(write("token", TOKEN)).build()) {
+            List<Suite.Background> holders = new ArrayList<>();
+            for (int i = 0; i < 200; i++) {
+                String name = "batched/" + i;
+                holders.add(new Suite.Background(() -> client.acquire(name, DEFAULTS.ttl(Duration.ofMinutes(10)))));
+            }
+            List<Lease> leases = new ArrayList<>();
+            for (Suite.Background holder : holders) {
+                leases.add((Lease) holder.get());
+            }
+            write("token", "wrong".repeat(8));
+            Suite.fails(LockdException.class, "cannot read the leader",
+                    () -> Suite.eventually("a refusal", () -> client.leader("who").isPresent()));
+            List<Suite.Background> calls = new ArrayList<>();
+            for (Lease lease : leases) {
+                calls.add(new Suite.Background(() -> {
+                    lease.release(Duration.ZERO);
+                    return Suite.fails(LockdException.class, "cannot acquire",
+                            () -> client.acquire(lease.name(), DEFAULTS)).status();
+                }));
+            }
+            for (Suite.Background call : calls) {
+                Suite.equal("MISUSE", call.get());
             }
         }
     }

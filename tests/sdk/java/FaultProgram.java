@@ -101,7 +101,7 @@ final class FaultProgram {
         }
     }
 
-    /** There are enough leases for batches. */
+    /** The leases are renewed in a list. */
     private static void checkRenewal(String fault) throws Exception {
         List<Lease> leases = new ArrayList<>();
         for (int i = 0; i < 40; i++) {

@@ -281,6 +281,48 @@ final class GatewayTests {
         }
     }
 
+    /** Under a CPU limit, further handshakes make all requests overdue, and those would start further handshakes. */
+    static void testOverdueRequestsStartFewHandshakes() throws Exception {
+        List<Socket> peers = new CopyOnWriteArrayList<>();
+        try (ServerSocket server = new ServerSocket(0, 256, InetAddress.getByName("127.0.0.1"));
+                LockdClient starved = builder("https://127.0.0.1:" + server.getLocalPort()).build()) {
+            new Suite.Background(() -> {
+                while (true) {
+                    peers.add(server.accept());
+                }
+            });
+            long beganNs = System.nanoTime();
+            for (int i = 0; i < 100; i++) {
+                new Suite.Background(() -> starved.acquire("a", DEFAULTS));
+            }
+            Suite.eventually("a handshake gives up its place", () -> peers.size() > 3);
+            Thread.sleep(1500);
+            int count = peers.size();
+            long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs);
+            Suite.check(count <= 4 + 2 * seconds, count + " handshakes in " + seconds + " s");
+        } finally {
+            for (Socket peer : peers) {
+                peer.close();
+            }
+        }
+    }
+
+    /** A new JVM under a CPU limit needs more than 5 s for its first request. */
+    static void testPeriodicJobGivesASlowRequestItsWaitLimit() throws Exception {
+        CompletableFuture<Void> warm = new CompletableFuture<>();
+        try (LockdClient cold = builder(HTTP_URL).httpClient(http -> http.cookieHandler(new CookieManager() {
+            @Override
+            public Map<String, List<String>> get(URI uri, Map<String, List<String>> headers) {
+                warm.completeOnTimeout(null, 6, TimeUnit.SECONDS).join();
+                return Map.of();
+            }
+        }).build()).build()) {
+            LockOptions daily = DEFAULTS.oncePer(DAY).maxWait(DAY);
+            cold.withLock("cold", daily, Lease::token);
+            Suite.fails(SkippedException.class, "cold", () -> cold.withLock("cold", daily, Lease::token));
+        }
+    }
+
     // Closing and exit
 
     static void testReentrantLockIsRenewedAfterClose() throws Exception {

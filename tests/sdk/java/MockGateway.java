@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -23,10 +22,9 @@ final class MockGateway implements AutoCloseable {
     record Answer(int code, String body) {
     }
 
-    // Other answers, by action and name, such as "renew a". The key "list" stands for all lists of renewals.
+    // Other answers, by action and name, such as "renew a".
     final Map<String, Answer> once = new ConcurrentHashMap<>();
     final Map<String, Answer> always = new ConcurrentHashMap<>();
-    final List<Integer> lists = new CopyOnWriteArrayList<>(); // the length of each
 
     private final Map<String, Integer> counts = new ConcurrentHashMap<>();
     /** An HTTP client that fails can leave a request incomplete, which must not block the others. */
@@ -72,13 +70,8 @@ final class MockGateway implements AutoCloseable {
 
     /** A lease with another answer must be renewed alone. */
     private Answer answerList(String body) {
-        List<String> entries = List.of(body.split("},"));
-        lists.add(entries.size());
-        if (body.getBytes(UTF_8).length > 128 << 10 || always.containsKey("list")) {
-            return always.getOrDefault("list", new Answer(413, ""));
-        }
         List<Integer> results = new ArrayList<>();
-        for (String entry : entries) {
+        for (String entry : body.split("},")) {
             String key = "renew " + field(entry, "name");
             boolean isSpecial = always.containsKey(key) || once.containsKey(key);
             counts.merge(key, isSpecial ? 0 : 1, Integer::sum);

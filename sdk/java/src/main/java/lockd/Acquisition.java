@@ -31,7 +31,6 @@ final class Acquisition {
     private String id = UUID.randomUUID().toString();
     private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
-    private boolean needsConnection; // the latest answer has left none idle for a long poll
     private boolean lacksPermit;
     private boolean isLongPoll; // of the latest request
     private Object grantedToken; // in the latest answer, or null
@@ -114,8 +113,7 @@ final class Acquisition {
             permit.await(Math.min(sentMs + Math.min(SHORT_POLL_INTERVAL_MS, longPollMs), waitEndMs) - Time.now(), stop);
         }
         lacksPermit = !permit.request();
-        needsConnection &= !lacksPermit;
-        return needsConnection ? Request.SHORT_POLL_MS : longPollMs;
+        return longPollMs;
     }
 
     private Reply send(long pollMs) throws InterruptedException {
@@ -128,11 +126,10 @@ final class Acquisition {
         long waitMs = maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, waitEndMs - Time.now()));
         boolean wasQueued = mayBeQueued;
         Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
-                Request.hedgeMsFor(options.expectedTtlMs()), needsConnection);
+                Request.hedgeMsFor(options.expectedTtlMs()));
         isLongPoll = request.isLongPoll();
-        Call call = lacksPermit && wasQueued
-                ? Call.startWithoutPermit(gateways, request, callEndMs - Time.now(), options.isCampaign)
-                : Call.startAcquire(gateways, request, callEndMs - Time.now(), !wasQueued, options.isCampaign);
+        Call call = Call.startAcquire(gateways, request, callEndMs - Time.now(), !wasQueued, lacksPermit && wasQueued,
+                options.isCampaign);
         Reply reply;
         try {
             reply = call.await(stop);
@@ -141,7 +138,6 @@ final class Acquisition {
         }
         mayArrive |= call.repeated;
         mayBeQueued &= wasQueued || call.repeated || reply.error() == null || stop.isDone();
-        needsConnection = call.leftNoConnection && Boolean.FALSE.equals(reply.body().get("held"));
         return reply;
     }
 

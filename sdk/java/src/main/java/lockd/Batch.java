@@ -32,11 +32,9 @@ final class Batch implements BatchStream.Listener {
 
     void send(byte[] body) {
         Credentials.Token token = target.gateway().credentials.tokenFor(
-                attempts.stream().allMatch(attempt -> attempt.call.continues()), false);
-        for (Attempt attempt : attempts) {
-            attempt.batch = this;
-            attempt.token = token;
-        }
+                attempts.stream().allMatch(attempt -> attempt.call.continues), false);
+        attempts.forEach(attempt -> attempt.batch = this);
+        attempts.forEach(attempt -> attempt.token = token);
         timer = Threads.after(CHECK_INTERVAL_MS, this::check);
         stream.send("", token, body);
     }
@@ -48,10 +46,6 @@ final class Batch implements BatchStream.Listener {
     /** Returns whether every attempt is an acquire that may wait for its lock. */
     boolean onlyWaits() {
         return attempts.stream().allMatch(attempt -> attempt.request.waitMs() > 0);
-    }
-
-    boolean hasUnansweredLines() {
-        return answers < attempts.size();
     }
 
     @Override
@@ -104,7 +98,7 @@ final class Batch implements BatchStream.Listener {
         if (Time.now() >= deadlineMs) {
             stream.abort();
             onEnd(0, () -> null);
-        } else if (hasUnansweredLines() && attempts.stream().allMatch(attempt -> attempt.ended)) {
+        } else if (answers < attempts.size() && attempts.stream().allMatch(attempt -> attempt.ended)) {
             stream.abort();
             if (!acknowledged) {
                 target.batcher.proceedAfter(this);

@@ -70,11 +70,7 @@ final class Batcher {
         if (load < LONE_LOAD_MAX && attempt.startedMs >= Math.max(busyUntilMs, throttledMs + THROTTLE_MS)) {
             return false;
         }
-        if (!probe.hasSucceeded()) {
-            probe.startIfDue();
-            return false;
-        }
-        if (failing && Time.now() >= nextTrialMs) {
+        if (!probe.allowsBatches() || failing && Time.now() >= nextTrialMs) {
             return false;
         }
         byte[] line = attempt.request.toLine();
@@ -91,13 +87,9 @@ final class Batcher {
 
     /** Returns false if the long poll cannot be batched. */
     boolean gather(Attempt attempt) {
-        if (!probe.hasSucceeded()) {
-            probe.startIfDue();
-            return false;
-        }
         Request delayed = attempt.request.waitingAtMost(attempt.request.waitMs() - GATHER_MS);
         byte[] line = delayed.toLine();
-        if (failing || !delayed.isLongPoll() || line.length > LINE_BYTES_MAX) {
+        if (!probe.allowsBatches() || failing || !delayed.isLongPoll() || line.length > LINE_BYTES_MAX) {
             return false;
         }
         attempt.line = line;
@@ -189,7 +181,7 @@ final class Batcher {
         ByteArrayOutputStream body = new ByteArrayOutputStream();
         while (!queue.isEmpty() && attempts.size() < LINES_MAX && body.size() + queue.peek().line.length <= BYTES_MAX) {
             Attempt attempt = queue.remove();
-            if (!probe.hasSucceeded()) {
+            if (!probe.allowsBatches()) {
                 attempt.takeBack();
             } else if (!attempt.ended) {
                 attempts.add(attempt);

@@ -27,9 +27,8 @@ final class Call {
     final Failures failures;
     /** Whether a copy of the request other than the answered one may have taken effect, or may still. */
     volatile boolean repeated;
-    /** Whether the answer came in a batch that still occupies its connection. */
-    volatile boolean leftNoConnection;
     volatile long finishedMs = Time.FOREVER_MS;
+    boolean continues; // it serves a lease, or a waiter that may be queued
 
     private final Gateways gateways;
     private final boolean isRenewal;
@@ -42,10 +41,9 @@ final class Call {
     private long begunMs = Time.now();
     private Request request; // of the next attempt
     private List<RenewedLease> leases = List.of(); // that a renewal extends
-    private boolean isNew; // an acquire without a queue position, which a delayed retry could lose
     private boolean needsAdmission;
-    private boolean lacksPermit;
-    private boolean atLimit; // in this round through the gateways
+    private boolean lacksPermit; // a long poll is gathered into a batch, or else becomes a short poll
+    private boolean atLimit; // in this round; never for a waiter, which could lose its position by a delayed retry
     private int attempts;
     private int undelivered; // attempts of a release that cannot have ended the lease
     private Attempt latest; // or null, like the following fields
@@ -61,6 +59,7 @@ final class Call {
         this.request = request;
         this.failures = new Failures(gateways, isCampaign);
         this.isRenewal = request.kind() == Request.Kind.RENEW;
+        this.continues = request.isFromHolder();
         this.endMs = begunMs + limitMs;
         Runnable recover = this::recover;
         this.alarm = Watchdog.RECOVERY.new Alarm(() -> {
@@ -85,18 +84,13 @@ final class Call {
     }
 
     /** The first call of an acquire needs admission, except for a long poll, which would keep its place there. */
-    static Call startAcquire(Gateways gateways, Request request, long limitMs, boolean isNew, boolean isCampaign) {
+    static Call startAcquire(Gateways gateways, Request request, long limitMs, boolean isNew, boolean lacksPermit,
+            boolean isCampaign) {
         Call call = new Call(gateways, request, limitMs, isCampaign);
-        call.isNew = isNew;
+        call.continues = !isNew;
+        call.lacksPermit = lacksPermit;
         call.needsAdmission = isNew && !request.isLongPoll();
         call.awaitsAdmission.set(call.needsAdmission);
-        return call.submit();
-    }
-
-    /** Starts the long poll of a queued waiter. It is gathered into a batch, or else becomes a short poll. */
-    static Call startWithoutPermit(Gateways gateways, Request request, long limitMs, boolean isCampaign) {
-        Call call = new Call(gateways, request, limitMs, isCampaign);
-        call.lacksPermit = true;
         return call.submit();
     }
 
@@ -108,11 +102,6 @@ final class Call {
     /** Returns true if the call has not been admitted. It then never sends anything. */
     boolean preventAdmission() {
         return awaitsAdmission.getAndSet(false);
-    }
-
-    /** Returns whether the call serves a lease, or a waiter that may be queued. */
-    boolean continues() {
-        return request.isFromHolder() || request.kind() == Request.Kind.ACQUIRE && !isNew;
     }
 
     /** Cancels a renewal once none of its leases needs it. */
@@ -144,40 +133,36 @@ final class Call {
             return;
         }
         if (request.isAnsweredBy(reply)) {
-            gateways.prefer(attempt.target);
-            leftNoConnection = attempt.batch != null && attempt.batch.hasUnansweredLines();
+            gateways.prefer(attempt.target, attempt.startedMs);
             finish(reply, attempts - undelivered > 1);
             return;
         }
-        boolean throttled = reply.fault() == Reply.Fault.THROTTLED;
-        if (request.kind() == Request.Kind.RELEASE && (throttled || reply.misconfigured())) {
-            undelivered++;
-        }
-        atLimit |= isNew && reply.isAtLimit();
+        boolean wasRejected = reply.fault() == Reply.Fault.THROTTLED || reply.misconfigured();
+        undelivered += request.kind() == Request.Kind.RELEASE && wasRejected ? 1 : 0;
+        atLimit |= request.kind() == Request.Kind.ACQUIRE && !continues && reply.isAtLimit();
         failures.add(attempt.target, request, reply, attempt.credentialsVersion);
-        if (reply.fault() == Reply.Fault.LIST_REFUSED) {
-            finish(reply, true);
-        } else if (!isRenewal && failures.arePermanent() && gateways.credentials.hasFiles()) {
+        if (!isRenewal && failures.arePermanent() && gateways.credentials.hasFiles()) {
             if (!attempt.failed) {
                 timer.cancel(false); // a slow read is no silence of the gateway
             }
-            gateways.credentials.refresh().thenRun(() -> Threads.LOOP.execute(() -> retryOrFail(attempt, throttled)));
+            gateways.credentials.refresh().thenRun(() -> Threads.LOOP.execute(() -> retryOrFail(attempt, reply)));
         } else {
-            retryOrFail(attempt, throttled);
+            retryOrFail(attempt, reply);
         }
     }
 
-    private void retryOrFail(Attempt attempt, boolean throttled) {
+    private void retryOrFail(Attempt attempt, Reply reply) {
         if (result.isDone()) {
             return;
         }
-        if (!isRenewal && failures.arePermanent()) {
-            finish(failures.toReport(), attempts > 1);
+        if (isRenewal ? reply.fault() == Reply.Fault.LIST_REFUSED : failures.arePermanent()) {
+            finish(isRenewal ? reply : failures.toReport(), attempts > 1);
         } else if (!attempt.failed) {
             attempt.failed = true;
             timer.cancel(false);
             long pauseMs = failures.backoffMs(isRenewal ? request.hedgeMs() / 4 : Failures.BACKOFF_MS_MAX);
-            timer = Threads.after(pauseMs > 0 && throttled ? pauseMs + hedgeMs() : pauseMs, this::retry);
+            pauseMs += pauseMs > 0 && reply.fault() == Reply.Fault.THROTTLED ? hedgeMs() : 0;
+            timer = Threads.after(pauseMs, this::retry);
         }
     }
 
@@ -331,7 +316,7 @@ final class Call {
     private void retry() {
         boolean slowsDown = !isRenewal && attempts % gateways.targets().size() == 0;
         request = new Request(request.kind(), request.fields(), Math.min(request.waitMs(), Request.SHORT_POLL_MS),
-                Math.min(Request.HEDGE_MS_MAX, request.hedgeMs() * (slowsDown ? 2 : 1)), request.single());
+                Math.min(Request.HEDGE_MS_MAX, request.hedgeMs() * (slowsDown ? 2 : 1)));
         if (slowsDown && atLimit) {
             atLimit = false;
             leaveRetry = gateways.admission.enterRetry(this::attempt);

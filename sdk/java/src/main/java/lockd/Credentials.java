@@ -7,7 +7,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -15,7 +14,7 @@ import javax.net.ssl.TrustManager;
 
 /** The current bearer token and TLS context of a client, which follow the changes of their files. */
 final class Credentials {
-    /** How long a refused call awaits one file. Parsing does not count, because it can take seconds in a busy JVM. */
+    /** How long a refused call awaits the files before its next attempt. */
     private static final long READ_MS_MAX = 2000;
     /** A certificate and its key are often replaced one after the other, so only a lasting problem is reported. */
     private static final long REPORT_MS = 1500;
@@ -31,15 +30,13 @@ final class Credentials {
 
     private final ErrorLog errors;
     private final List<Source> sources = new ArrayList<>();
-    private volatile Token latest; // its text can be null
+    private volatile Token latest; // its text can be null; its version is 0 unless it is from a file
     private Token accepted; // most recently, or null; protected by this object's monitor, like the next two fields
     private Token refused;
     private long trialMs;
     private TrustManager[] trust; // or null
-    private boolean hasTokenFile;
     private CompletableFuture<Void> nextRead; // requested but not begun, or null; protected by this object's monitor
     private volatile boolean isReading;
-    private volatile long openedMs = Time.FOREVER_MS; // of the file that is being read
 
     Credentials(String bearerToken, SSLContext tls, ErrorLog errors) {
         this.latest = new Token(bearerToken, 0);
@@ -50,7 +47,6 @@ final class Credentials {
     /** Reads the files for the first time. Each path can be null. */
     void follow(Path token, Path ca, Path certificate, Path key) throws IOException {
         if (token != null) {
-            hasTokenFile = true;
             sources.add(new Source(List.of(token),
                     files -> latest = new Token(files.get(0).bearerToken(), latest.version + 1)));
         }
@@ -71,7 +67,7 @@ final class Credentials {
     }
 
     boolean hasIdentityFiles() {
-        return hasTokenFile || identity != null;
+        return latest.version > 0 || identity != null;
     }
 
     /** A request that {@code continues} a lease, a wait or an observation keeps the token that works. */
@@ -127,23 +123,14 @@ final class Credentials {
         return nextRead;
     }
 
-    /** The result completes when the files have been read or a read is blocked. */
+    /** Like readSoon(), but a slow read counts as a change, because the files may hold valid credentials. */
     CompletableFuture<?> refresh() {
-        if (!hasFiles()) {
-            return CompletableFuture.completedFuture(null);
-        }
-        CompletableFuture<Void> blocked = new CompletableFuture<>();
-        CompletableFuture<?> result = CompletableFuture.anyOf(readSoon(), blocked);
-        checkProgress(result, blocked);
+        CompletableFuture<Void> result = hasFiles() ? readSoon().copy() : CompletableFuture.completedFuture(null);
+        Threads.after(READ_MS_MAX, () -> {
+            version.addAndGet(result.isDone() ? 0 : 1);
+            result.complete(null);
+        });
         return result;
-    }
-
-    private void checkProgress(Future<?> result, CompletableFuture<Void> blocked) {
-        if (result.isDone() || !isReading || Time.now() - openedMs >= READ_MS_MAX) {
-            blocked.complete(null);
-        } else {
-            Threads.after(READ_MS_MAX / 8, () -> checkProgress(result, blocked));
-        }
     }
 
     private void readWhileRequested() {
@@ -192,12 +179,7 @@ final class Credentials {
         void read() throws IOException {
             List<CredentialFile> files = new ArrayList<>();
             for (Path path : paths) {
-                try {
-                    openedMs = Time.now();
-                    files.add(CredentialFile.read(path));
-                } finally {
-                    openedMs = Time.FOREVER_MS;
-                }
+                files.add(CredentialFile.read(path));
             }
             List<String> texts = files.stream().map(CredentialFile::text).toList();
             if (!texts.equals(loaded)) {

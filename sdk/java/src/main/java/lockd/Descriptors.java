@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
  */
 final class Descriptors {
     static final int LIMIT = readLimit();
-    static final int LONG_POLLS_MAX = LIMIT / 8;
+    /** A poll in a batch takes less CPU time, and its delay does not matter so far from the head of a queue. */
+    static final int LONG_POLLS_MAX = Math.min(LIMIT / 8, 300);
     /** Of each kind of request, so that a burst reuses a few connections instead of opening one for each request. */
     static final int WINDOW_SIZE = Math.min((LIMIT + 31) / 32, 32);
 

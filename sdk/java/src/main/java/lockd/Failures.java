@@ -36,7 +36,7 @@ final class Failures {
             target.gateway().noteRefusal();
         }
         target.gateway().resolver.noteFailure(request.fields().containsKey("token"));
-        gateways.avoid(target);
+        gateways.avoid(target, reply);
         gateways.errors.report(reply.toException(request));
         // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if (target.isAddress()) {

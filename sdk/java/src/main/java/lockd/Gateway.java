@@ -11,8 +11,6 @@ import java.net.UnknownHostException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -20,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 
 /** One URL of the configuration, with its connections and the addresses of its DNS name. */
@@ -110,17 +109,12 @@ final class Gateway {
 
     private List<Target> lookUp(List<Target> known) throws UnknownHostException {
         InetAddress[] found = isDirect(url) ? InetAddress.getAllByName(uri.getHost()) : new InetAddress[0];
-        List<InetAddress> ordered = new ArrayList<>(List.of(found));
         Predicate<InetAddress> isOfFirstFamily = address -> address.getClass() == found[0].getClass();
-        spreads = ordered.stream().distinct().filter(isOfFirstFamily).count() > 1;
-        if (spreads) {
-            ordered.sort(Comparator.comparingLong(address -> isOfFirstFamily.test(address)
-                    ? new SplittableRandom(seed + address.hashCode()).nextLong() : Long.MAX_VALUE));
-        } else {
-            Collections.rotate(ordered, -1); // the name itself leads to the first, so that comes last
-        }
-        return ordered.stream().map(this::urlOf).filter(this::isDirect).distinct()
-                .map(location -> targetAt(location, known)).toList();
+        spreads = Stream.of(found).distinct().filter(isOfFirstFamily).count() > 1;
+        // Unless the client spreads, the name itself leads to the first address, so that comes last.
+        return Stream.of(found).sorted(Comparator.comparingLong(address -> isOfFirstFamily.test(address) != spreads
+                        ? Long.MAX_VALUE : spreads ? new SplittableRandom(seed + address.hashCode()).nextLong() : 0))
+                .map(this::urlOf).filter(this::isDirect).distinct().map(location -> targetAt(location, known)).toList();
     }
 
     private String urlOf(InetAddress address) {

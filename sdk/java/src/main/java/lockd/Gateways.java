@@ -2,6 +2,7 @@
 package lockd;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Future;
 
@@ -34,23 +35,19 @@ final class Gateways {
     /** Returns the URLs, each after its addresses if it spreads clients over them, and then the other addresses. */
     List<Target> targets() {
         List<Target> targets = new ArrayList<>();
-        List<Target> others = new ArrayList<>();
-        for (Gateway gateway : all) {
-            (gateway.spreads ? targets : others).addAll(gateway.resolver.alternatives());
-            targets.add(gateway.byUrl);
-        }
-        targets.addAll(others);
+        all.forEach(gateway -> targets.add(gateway.byUrl));
+        all.forEach(gateway -> targets.addAll(gateway.spreads ? targets.indexOf(gateway.byUrl) : targets.size(),
+                gateway.resolver.alternatives()));
         return targets;
     }
 
     synchronized Target first() {
-        if (preferred.isAddress() && !preferred.gateway().resolver.alternatives().contains(preferred)) {
-            preferred = preferred.gateway().byUrl;
-        }
-        if (!preferred.isAddress() && preferred.gateway().spreads) {
-            // A load balancer that routes by the Host header can reject every address, and still serve the name.
-            preferred = preferred.gateway().resolver.alternatives().stream()
-                    .filter(address -> address.hasAnswered || !address.hasFailed).findFirst().orElse(preferred);
+        List<Target> addresses = preferred.gateway().resolver.alternatives();
+        preferred = addresses.contains(preferred) ? preferred : preferred.gateway().byUrl;
+        // A load balancer that routes by the Host header can reject every address, and still serve the name.
+        if (!preferred.isAddress() && preferred.gateway().spreads
+                && addresses.stream().anyMatch(address -> address.hasAnswered || address.failedMs < 0)) {
+            preferred = addresses.stream().min(Comparator.comparingLong(address -> address.failedMs)).orElseThrow();
         }
         all.forEach(gateway -> gateway.resolver.noteRequest());
         return preferred;
@@ -62,19 +59,19 @@ final class Gateways {
         return targets.get((targets.indexOf(target) + 1) % targets.size());
     }
 
-    synchronized void prefer(Target target) {
-        preferred = target;
+    /** A late answer does not lead back to a target that has failed since, for example because it is draining. */
+    synchronized void prefer(Target target, long startedMs) {
+        preferred = startedMs >= target.refusedMs ? target : preferred;
         target.hasAnswered = true;
         target.gateway().hasAnswered = true;
         target.gateway().resolver.noteAnswer();
     }
 
     /** Directs further requests away from a target that has failed. */
-    synchronized void avoid(Target target) {
-        target.hasFailed = true;
-        if (target.equals(preferred)) {
-            preferred = after(target);
-        }
+    synchronized void avoid(Target target, Reply reply) {
+        target.failedMs = Time.now();
+        target.refusedMs = reply.fault() == Reply.Fault.SILENT ? target.refusedMs : target.failedMs;
+        preferred = target.equals(preferred) ? after(target) : preferred;
     }
 
     /** Ends the probes. The connections are closed when the last call has ended and no lease is renewed. */

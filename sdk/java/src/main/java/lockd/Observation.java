@@ -45,8 +45,8 @@ final class Observation {
             int credentialsVersion = gateways.credentials.version.get();
             token = gateways.credentials.tokenFor(started, true);
             Lines lines = new Lines();
-            CompletableFuture<Reply> response = target.gateway().send(target, request, token, lines::subscriberFor,
-                    () -> { });
+            Gateway gateway = target.gateway();
+            CompletableFuture<Reply> response = gateway.send(target, request, token, lines::subscriberFor, () -> { });
             Reply failure;
             try {
                 failure = follow(target, lines, response);

@@ -25,19 +25,17 @@ final class Probe {
         this.target = target;
     }
 
-    boolean hasSucceeded() {
-        return succeeded;
-    }
-
-    /** Does not wait for earlier probes, which may be at a hung gateway. */
-    void startIfDue() {
-        if (Time.now() >= dueMs && !target.gateway().closed) {
+    /** Starts a probe if necessary. Earlier ones may be at a hung gateway, so only their handshakes delay it. */
+    boolean allowsBatches() {
+        if (!succeeded && Time.now() >= dueMs && !target.gateway().closed
+                && !target.gateway().forBatches.isConnecting(target)) {
             dueMs = Time.now() + intervalMs;
             intervalMs = Math.min(2 * intervalMs, INTERVAL_MS_MAX);
             Exchange exchange = new Exchange();
             running.add(exchange);
             exchange.stream.send("?probe=true", target.gateway().credentials.tokenFor(true, false), new byte[0]);
         }
+        return succeeded;
     }
 
     void resetInterval() {

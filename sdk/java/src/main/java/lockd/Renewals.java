@@ -87,16 +87,13 @@ final class Renewals {
         // A keep-alive is safe because this package never shortens a TTL.
         fields.putAll(list.size() > 1 ? Map.of("leases", entries) : Map.of("keep_alive", true));
         long hedgeMs = Request.hedgeMsFor(list.stream().mapToLong(lease -> lease.ttlMs).min().orElseThrow());
-        Call.startRenewal(gateways, new Request(Request.Kind.RENEW, fields, 0, hedgeMs, list.size() > 1), list).result
-                .thenAccept(reply -> conclude(list, reply));
+        Call.startRenewal(gateways, new Request(Request.Kind.RENEW, fields, 0, hedgeMs), list).result.thenAccept(
+                list.size() > 1 ? reply -> conclude(list, reply) : reply -> list.get(0).concludeRenewal(reply, 0));
     }
 
     private void conclude(List<RenewedLease> list, Reply reply) {
-        if (list.size() == 1) {
-            list.get(0).concludeRenewal(reply, 0);
-            return;
-        }
-        listsFromMs = reply.fault() == Reply.Fault.LIST_REFUSED ? Time.now() + FALLBACK_MS : listsFromMs;
+        boolean isRefused = reply.code() == Reply.BAD_REQUEST || reply.fault() == Reply.Fault.LIST_REFUSED;
+        listsFromMs = isRefused ? Time.now() + FALLBACK_MS : listsFromMs;
         List<RenewedLease> unanswered = new ArrayList<>();
         for (int i = 0; i < list.size(); i++) {
             long leaseMs = reply.body().get("leases_ms") instanceof List<?> all ? ((Double) all.get(i)).longValue() : 0;

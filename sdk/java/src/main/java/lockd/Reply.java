@@ -44,7 +44,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         UNROUTED,
         /** A proxy that limits the rate of requests. */
         THROTTLED,
-        /** A gateway of an earlier release, or a proxy, that may accept single renewals. */
+        /** A proxy that refuses a list, and may accept single renewals. */
         LIST_REFUSED;
 
         /** Classifies the HTTP status of a response that does not come from lockd-web. */
@@ -88,11 +88,10 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
             }
             // The gateway is read-only, or does not know the user yet.
             boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
-            boolean refusesList = request.isList() && code == BAD_REQUEST;
             boolean isOutage = !isClientError(code) && !s.equals("TOO_OLD");
             return new Reply(sentMs, code, Map.of(),
                     new LockdException(s, target + ": " + Json.text(error, "message"), null, null, isOutage),
-                    refusedByGateway ? Fault.of(code) : refusesList ? Fault.LIST_REFUSED : Fault.NONE);
+                    refusedByGateway ? Fault.of(code) : Fault.NONE);
         }
         boolean refusesList = request.isList() && code >= BAD_REQUEST
                 && (code == SERVER_ERROR || Fault.of(code) == Fault.MISCONFIGURED);

@@ -16,9 +16,8 @@ import java.util.Map;
  * @param fields the JSON body, or the query of a read; a list sends only the encoded entries in {@code leases}
  * @param waitMs how long an acquire waits for the lock
  * @param hedgeMs after {@code waitMs} and this time, the next gateway gets the request too
- * @param single whether the request must not be batched
  */
-record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedgeMs, boolean single) {
+record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedgeMs) {
     static final long HEDGE_MS_MIN = 300;
     static final long HEDGE_MS_MAX = 1000;
     /** A request that may need a new connection waits only this long for the lock, to leave its window soon. */
@@ -41,10 +40,6 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         }
     }
 
-    Request(Kind kind, Map<String, ?> fields, long waitMs, long hedgeMs) {
-        this(kind, fields, waitMs, hedgeMs, false);
-    }
-
     static long hedgeMsFor(long ttlMs) {
         return Math.max(HEDGE_MS_MIN, Math.min(HEDGE_MS_MAX, ttlMs / 10));
     }
@@ -58,7 +53,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
     }
 
     Request waitingAtMost(long ms) {
-        return new Request(kind, fields, Math.min(waitMs, ms), hedgeMs, single);
+        return new Request(kind, fields, Math.min(waitMs, ms), hedgeMs);
     }
 
     boolean isFromHolder() {
@@ -74,7 +69,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
     }
 
     boolean canBeBatched() {
-        return !single && (isFromHolder() || kind == Kind.ACQUIRE && !isLongPoll());
+        return !isList() && (isFromHolder() || kind == Kind.ACQUIRE && !isLongPoll());
     }
 
     /** Returns whether the reply is the cluster's answer, which another attempt would not change. */
@@ -144,11 +139,10 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
     }
 
     private String body() {
-        if (kind != Kind.ACQUIRE) {
-            return Json.encode(isList() ? Map.of("leases", fields.get("leases")) : fields);
+        Map<String, Object> body = new HashMap<>(isList() ? Map.of("leases", fields.get("leases")) : fields);
+        if (kind == Kind.ACQUIRE) {
+            body.put("wait_ms", waitMs);
         }
-        Map<String, Object> body = new HashMap<>(fields);
-        body.put("wait_ms", waitMs);
         return Json.encode(body);
     }
 }

@@ -6,13 +6,12 @@ import java.util.concurrent.LinkedBlockingQueue;
 
 /** Where an attempt goes: a gateway's own URL, or that URL with one of the addresses of its DNS name. */
 final class Target {
-    private static final int HANDSHAKES_MAX = 2;
-
     final Batcher batcher = new Batcher(this);
     /** Starts the long polls. That can block in a DNS lookup, which must not delay other targets. */
     final Executor polls = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-polls");
-    boolean hasAnswered; // at least once; protected by the monitor of Gateways, like the next field
-    boolean hasFailed;
+    boolean hasAnswered; // at least once; protected by the monitor of Gateways, like the next two fields
+    long failedMs = -1; // of the latest failure
+    long refusedMs = -1; // of the latest failure other than silence
 
     private final Gateway gateway;
     private final String url;
@@ -22,8 +21,9 @@ final class Target {
     Target(Gateway gateway, String url) {
         this.gateway = gateway;
         this.url = url;
-        holderHandshakes = new Window(url.startsWith("https:") ? HANDSHAKES_MAX : Integer.MAX_VALUE);
-        otherHandshakes = new Window(url.startsWith("https:") ? HANDSHAKES_MAX : Integer.MAX_VALUE);
+        int places = url.startsWith("https:") ? 2 : Integer.MAX_VALUE; // for handshakes in progress
+        holderHandshakes = new Window(places);
+        otherHandshakes = new Window(places);
     }
 
     Window handshakesFor(Request request) {
