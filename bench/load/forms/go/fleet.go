@@ -54,7 +54,7 @@ func fleet(gateways, prefix string, clients, locks int, ttl time.Duration) {
 	}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		unfinished, lost, intact := pending.Load(), 0, 0
-		for i := range holders {
+		for i := 0; i < clients && input.Text() != "pending"; i++ {
 			count := holders[i].countLost()
 			if lost += count; count == 0 {
 				intact++
