@@ -304,7 +304,7 @@ def scarce_connections(run: Run) -> None:
     complete(drivers, "ok")
 
 
-@scenario("requests", OVER_HTTP)
+@scenario("requests", WITH_BATCHES)  # Python has timeout= for this, and refuses wait=
 def period_with_wait_limit(run: Run) -> None:
     """The gateway fails for 6 s. A periodic job with a longer limit outlasts that, but does not wait for the lock."""
     def acquire(exchange: Exchange) -> None:

@@ -35,7 +35,7 @@ class Exchange:
         """Sends a request to the gateway as the same user. Returns the status and the body of the response."""
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._proxy.gateway, PATIENCE)) as gateway:
             headers = {"Authorization": self.headers["Authorization"], "Content-Type": "application/json"}
-            gateway.request("POST", f"/v1/lease/{action}", json.dumps(fields), headers)
+            gateway.request("POST", f"/v1/lease/{action}", json.dumps(fields, separators=",:"), headers)
             response = gateway.getresponse()
             return response.status, json.load(response)
 
