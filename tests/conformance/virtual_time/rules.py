@@ -559,7 +559,7 @@ def main(build, language, *names):
         try:
             RULES[name](functools.partial(Simulation, command))
             print(f"{name}: {time.monotonic() - began:.1f} s", flush=True)
-        except AssertionError:
+        except (AssertionError, IndexError):
             print(f"FAILED: {name} with SEED={SEED}\n{traceback.format_exc()[:2000]}", flush=True)
             failed = True
     return failed
