@@ -15,6 +15,7 @@ from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd import StopReason
 from lockd.library import atomic
 from processes import PATIENCE, TIMING, eventually, eventually_async
+from suspend import HeldLockTests
 
 
 def with_client(test):
@@ -180,6 +181,11 @@ class Lock(Cluster):
                 await asyncio.to_thread(self.assert_released, iterations)
                 if finished:
                     break
+
+
+class HeldLocks(HeldLockTests, Cluster):
+    def ended_leases(self):
+        return mock.patch("lockd.core.lock_attempt.LockAttempt._lease_remaining", lambda _: 0)
 
 
 class Lead(Cluster):

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from lockd.core.asyncio_engine import explain_sizes, run, wait_for, wait_for_signal
 from lockd.core.attempt import Attempt, GuardBase, Request, StopReason
+from lockd.core.clock import now
 from lockd.core.decorator_refusal import NoDecorator
 from lockd.core.lock_options import LockOptions
 from lockd.errors import Closed, Error, Misuse, Recalled
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 
 Result = TypeVar("Result")
 
-_TIMER_MAX = 1.0  # the clock of the event loop stands still while the machine is suspended
+_LEAD_SECONDS = 0.5  # by which the engine's check precedes the timer, so that renewed leases cause no wake-ups
 _REPEAT_SECONDS = 0.25  # between the cancellations of code that has lost its lock
 _COUNTS_CANCELLATIONS = sys.version_info >= (3, 11)
 _COUNT_CAN_LEAK = (3, 11) <= sys.version_info < (3, 13)  # a failed TaskGroup can leave Task.cancelling() too high
@@ -43,10 +44,10 @@ class Guard(GuardBase):
         self._message = f"the code must stop holding {attempt.options.subject}"  # of the guard's cancellations
         self._count_before_signal = -1  # when the guard first cancelled the task, if no other request was pending
         self._has_signalled_stop = self._has_signalled_ending = False
-        self._cancelled_at = self._timer_at = 0.0
+        self._cancelled_at = 0.0
         self._timer: asyncio.Handle | None = self._loop.call_soon(self._signal)  # None once the code has returned
         attempt.wakers.add(self._schedule_signal)
-        attempt.engine.checks.add(self._replace_failed_timer)
+        attempt.engine.checks[self._replace_timer] = 0
 
     @property
     def stop_reason(self) -> StopReason | None:
@@ -121,8 +122,9 @@ class Guard(GuardBase):
             self._timer.cancel()
             self._timer = self._loop.call_soon(self._signal)
 
-    def _replace_failed_timer(self) -> None:
-        if self._timer and self._loop.is_running() and self._loop.time() >= self._timer_at:
+    def _replace_timer(self) -> None:
+        """It may have failed, or be late: the clock of the event loop stands still while the machine is suspended."""
+        if self._timer and self._loop.is_running():
             self._timer.cancel()
             self._signal()
 
@@ -145,14 +147,14 @@ class Guard(GuardBase):
             self._cancelled_at = self._loop.time()
             attempt.notify()  # wakes wait_stop() and wait_ending(), and schedules the next call
         else:
-            delay = _REPEAT_SECONDS if is_ending else min(attempt.until_margin(), _TIMER_MAX)
+            delay = _REPEAT_SECONDS if is_ending else attempt.until_margin()
             self._timer = self._loop.call_later(delay, self._signal)
-            self._timer_at = self._loop.time() + delay
+            attempt.engine.checks[self._replace_timer] = now() + delay - (0 if is_ending else _LEAD_SECONDS)
 
     def _end_signals(self) -> None:
         """Take back the guard's cancellations."""
         self._attempt.wakers.discard(self._schedule_signal)
-        self._attempt.engine.checks.discard(self._replace_failed_timer)
+        self._attempt.engine.checks.pop(self._replace_timer, None)
         if self._timer:
             self._timer.cancel()
         self._timer = None

@@ -3,10 +3,12 @@
 import os
 import subprocess
 import sys
+from unittest import mock
 
 from finalizers import FinalizerTests
 from gateway_fixture import LONG_TTL, GatewayTest, plain
 from interrupts import Interrupt, interrupt, tracers
+from suspend import HeldLockTests
 
 
 class Exit(GatewayTest):
@@ -92,6 +94,20 @@ class Fork(GatewayTest):
                     assert events.next_event().value == "after" and guard.valid
         """)
 
+    def test_parent_and_child_renew_their_own_lists(self):
+        self.run_program("""
+            import lockd, os, sys, time
+            with lockd.Client() as client, client.lock([name + "/a", name + "/b"], ttl=3) as guard:
+                if os.fork() == 0:
+                    with lockd.Client() as own, own.lock([name + "/c", name + "/d"], ttl=3):
+                        time.sleep(3)
+                    sys.exit()
+                assert os.wait()[1] == 0 and guard.valid
+            lockd.Client().lock([name + "/a", name + "/b"], ttl=3)
+            time.sleep(0.6)  # the process exits at about the time of a list
+        """)
+        self.assertEqual([suffix for suffix in ("/a", "/b", "/c", "/d") if self.holder(suffix)], [])
+
 
 class Signals(GatewayTest):
     def test_ctrl_c_withdraws_a_request_and_releases_a_lock(self):
@@ -139,6 +155,11 @@ class Finalizers(FinalizerTests, GatewayTest):
     pass
 
 
+class HeldLocks(HeldLockTests, GatewayTest):
+    def ended_leases(self):
+        return mock.patch("lockd.web.renewed_lease.RenewedLease.until_margin", lambda _: 0)
+
+
 class Clock(GatewayTest):
     def test_system_sleep_ends_the_lease(self):
         """Only the clock that counts sleep on that system advances."""
@@ -183,7 +204,7 @@ with client.observe(name) as events:
 for thread in threads:
     thread.join()
 assert inside == [True] * 20
-with client.lock(name) as guard:
+with client.lock([name, name + "/listed"]) as guard:
     try:
         with green.Timeout(0.05):
             client.lock(name, ttl=600)

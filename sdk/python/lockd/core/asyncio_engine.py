@@ -12,6 +12,7 @@ from typing import Any
 
 from lockd.core import size_check
 from lockd.core.callbacks import Job, dispatch
+from lockd.core.clock import now
 from lockd.core.engine import CHECK_SECONDS, Engine, Notifier, Operation, open_engines
 from lockd.core.green_threads import posix, start_thread
 from lockd.core.interval_timer import open_timer
@@ -173,12 +174,13 @@ async def wait_for_signal(notifier: Notifier, ready: Callable[[], object], timeo
     def check_signal() -> None:
         if ready():
             notifier.notify()
+        notifier.engine.checks[check_signal] = now() + notifier.until_expiry()
 
     try:
-        notifier.engine.checks.add(check_signal)
+        notifier.engine.checks[check_signal] = 0
         return await wait_for(notifier, ready, timeout)
     finally:
-        notifier.engine.checks.discard(check_signal)
+        notifier.engine.checks.pop(check_signal, None)
 
 
 async def run(operation: Operation, job: Job, timeout: float | None) -> None:

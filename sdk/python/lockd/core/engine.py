@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 from lockd.core import green_threads
 from lockd.core.callback_thread import CallbackThread
 from lockd.core.callbacks import Job, numbers, receivers
+from lockd.core.clock import now
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.core.internal_threads import is_internal
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
@@ -65,7 +66,7 @@ class Notifier:
 
     def until_expiry(self) -> float:
         """Return the seconds after which a waiter must wake by itself, because the jobs can be late."""
-        return _SLEEP_MAX
+        return float("inf")
 
     def wait_for(self, ready: Callable[[], object], timeout: float | None, scheduler: Scheduler | None = None) -> bool:
         """Block until `ready()` is true, the timeout passes or the engine has ended. Return the last `ready()`.
@@ -239,7 +240,7 @@ class Engine:
         self.handle = ctypes.c_void_p()
         self.parts: set[Part] = set()
         self.barriers: set[int] = set()  # see post_barrier()
-        self.checks: set[Job] = set()
+        self.checks: dict[Job, float] = {}  # with the time from which each is due
         """Called periodically, to give the signals whose job or timer has failed or is late. See start_checks()."""
         self._has_checks = False  # the thread or timer for `checks` is running
         self._callbacks = CallbackThread()
@@ -340,7 +341,10 @@ class Engine:
                     raise NoMemory("opening a session", text="no thread is available for on_state") from None
 
     def run_checks(self) -> None:
-        for check_signal in list(self.checks):
+        """Call those that are due. The others take turns, each once per second but at most about eight per call."""
+        time, stride = now(), max(4, len(self.checks) // 8)
+        turns = list(self.checks)[int(time / CHECK_SECONDS) % stride::stride]
+        for check_signal in {*turns, *(job for job, due in self.checks.copy().items() if due <= time)}:
             check_signal()
 
     def _repeat_checks(self) -> None:

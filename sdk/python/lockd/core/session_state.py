@@ -154,7 +154,7 @@ class Lease(Operation, Part):
         self.id = atomic.lockd_session_id(handle).decode()
         atomic.lockd_session_on_recall(handle, _on_grant_recall, self.number)
         if self._on_state:
-            self.engine.checks.add(self._report_expiry)
+            self.engine.checks[self._report_expiry] = 0
         self.finish(0)
         self.close_if_idle()
 
@@ -203,7 +203,7 @@ class Lease(Operation, Part):
     def end(self) -> None:
         receivers.pop(self.number, None)
         self.engine.parts.discard(self)
-        self.engine.checks.discard(self._report_expiry)
+        self.engine.checks.pop(self._report_expiry, None)
         for claim in list(self.claims):
             claim.end()
         self.closed.finish(Closed.number)
