@@ -91,7 +91,7 @@ func (a *attempt) end(result response, err error) {
 	} else if errors.Is(err, context.DeadlineExceeded) {
 		err = errNoResponse
 	}
-	result.sent = a.sent
+	result.sent = longer(a.sent, time.Duration(a.connected.Load()))
 	a.response, a.err = result, err
 	select {
 	case a.results <- a:

@@ -91,7 +91,7 @@ func New(config Config) (*Client, error) {
 		releases:  newWindow(windowSize),
 		admission: admission{always: newWindow(admittedMax), ifBehind: newWindow(admittedMaxIfBehind),
 			retries: make(chan struct{}, retriesMax)},
-		scheduler: scheduler{wakeUp: never},
+		scheduler: scheduler{leases: map[*Lease]bool{}, wakeUp: never},
 		cancels:   map[context.Context]func(error){},
 		closing:   make(chan struct{}),
 		pending:   map[chan struct{}]bool{},
@@ -119,7 +119,7 @@ func New(config Config) (*Client, error) {
 			return nil, errors.New("lockd: WrapTransport has returned nil; return its argument or another transport")
 		}
 	}
-	c.scheduler.timer = time.AfterFunc(never, c.serveAlarms)
+	c.scheduler.timer = time.AfterFunc(never, c.wake)
 	c.scheduler.timer.Stop()
 	c.background, c.stopBackground = context.WithCancel(context.Background())
 	return c, nil

@@ -40,9 +40,9 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	results := make(chan *attempt, 1)
 	failures := failures{client: c, request: r}
 	var latest *attempt
-	var singles []*attempt
+	latestAt := map[target]*attempt{}
 	attempts, latestFailed, atLimit := 0, false, false
-	undelivered := 0 // attempts of a release that cannot have ended the lease
+	undelivered := 0 // attempts that cannot have taken effect
 	var window *window
 	var slots chan<- struct{}   // not nil while an attempt waits for the window
 	var retries chan<- struct{} // not nil while it waits for admission.retries
@@ -67,13 +67,11 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		} else {
 			t = c.gateways.after(latest.target)
 		}
-		for _, a := range singles {
-			if a.target == t && a.isQueued.Load() && a.waitedUntil.Load() == int64(never) && !hasSlot && !r.endsWithin(2) {
-				attempts++
-				latest, latestFailed = a, true
-				restartTimer(r.hedgeDelay)
-				return
-			}
+		// A second copy would wait behind the first.
+		if a := latestAt[t]; a != nil && !hasSlot && a.awaitsPlace() && !r.endsWithin(2) {
+			attempts, undelivered, latest, latestFailed = attempts+1, undelivered+1, a, true
+			restartTimer(r.hedgeDelay)
+			return
 		}
 		a := &attempt{client: c, ctx: ofAttempts, request: r, route: t.route(r.path), sent: now(), results: results}
 		a.callEnded, a.isUrgent, a.isLongPoll = ctx.Done(), r.endsWithin(2), r.wait > shortPoll && !r.lacksPermit
@@ -106,8 +104,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			return
 		}
 		attempts++
-		singles = append(singles, a)
-		latest, latestFailed = a, false
+		latest, latestAt[t], latestFailed = a, a, false
 		restartTimer(r.wait + r.hedgeDelayAfter(attempts))
 		r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
 	}

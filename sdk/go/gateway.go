@@ -77,8 +77,11 @@ type route struct {
 	isUrgent, isLongPoll bool // neither waits for a place: the former connects anyway, and the latter fails
 	// The lane's latest response before the request got its connection, or never while it waits for one.
 	waitedUntil atomic.Int64
-	isQueued    atomic.Bool // for a place
+	connected   atomic.Int64 // when it first got one, or 0; no copy was sent before
+	isQueued    atomic.Bool  // for a place
 }
+
+func (r *route) awaitsPlace() bool { return r.isQueued.Load() && r.waitedUntil.Load() == int64(never) }
 
 func (t target) route(path string) *route {
 	p := t.gateway.forHolders
@@ -104,7 +107,10 @@ func (router) RoundTrip(message *http.Request) (*http.Response, error) {
 	}
 	message = message.WithContext(httptrace.WithClientTrace(message.Context(), &httptrace.ClientTrace{
 		GetConn: func(string) { r.waitedUntil.Store(int64(never)) },
-		GotConn: func(httptrace.GotConnInfo) { r.waitedUntil.Store(r.answered.Load()) }}))
+		GotConn: func(httptrace.GotConnInfo) {
+			r.waitedUntil.Store(r.answered.Load())
+			r.connected.CompareAndSwap(0, int64(now()))
+		}}))
 	defer r.waitedUntil.CompareAndSwap(int64(never), 0)
 	if r.address != "" {
 		message = message.Clone(message.Context()) // keeps the name in the Host header

@@ -35,10 +35,12 @@ type Lease struct {
 	endHold     context.CancelFunc
 	renewal     context.Context // ends with the release
 	stopRenewal context.CancelFunc
-	due, expiry alarm         // `due` is not set during a renewal
 	changing    chan struct{} // a semaphore that orders the calls of SetValue
 	releaseOnce sync.Once
 	releaseErr  error
+
+	due, expiry time.Duration // or never; the scheduler's mutex protects them
+	lateFrom    time.Duration // for the renewal in progress
 
 	mutex        sync.Mutex
 	start        time.Duration // of the interval until the next renewal
@@ -52,15 +54,13 @@ type Lease struct {
 func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease {
 	ttl := time.Duration(grant.TTLMs) * time.Millisecond
 	l := &Lease{client: w.client, waiter: w, name: w.name, token: grant.Token, ttl: ttl, margin: w.options.margin(ttl),
-		changing: make(chan struct{}, 1)}
+		changing: make(chan struct{}, 1), due: never}
 	if w.options.OncePer > 0 {
 		l.periodEnd = now() + w.options.OncePer
 	}
 	l.begin(parent, grant.leaseEnd())
 	l.renewal, l.stopRenewal = context.WithCancel(renewal)
-	s := &l.client.scheduler
-	l.due, l.expiry = alarm{lease: l, heap: &s.renewals, needed: l.renewal}, alarm{lease: l, heap: &s.expiries, needed: l.held}
-	l.extend(grant, s.pausedSoFar())
+	l.extend(grant, l.client.scheduler.pausedSoFar())
 	l.plan(0)
 	return l
 }
@@ -144,6 +144,7 @@ func (l *Lease) extend(r response, paused time.Duration) {
 	defer l.mutex.Unlock()
 	l.failure, l.pausedBefore = nil, longer(l.pausedBefore, paused)
 	l.start, l.end = longer(l.start, r.leaseStart()), longer(l.end, r.leaseEnd())
+	l.client.scheduler.set(l, &l.expiry, l.end-l.margin)
 	if r.TTLVersion > l.version {
 		l.version = r.TTLVersion
 	}
@@ -152,8 +153,8 @@ func (l *Lease) extend(r response, paused time.Duration) {
 	}
 }
 
-// plan sets the alarms. The interval until the renewal starts no earlier than `start`. Its end is rounded down, so that
-// single renewals share batches.
+// plan schedules the next renewal. The interval starts no earlier than `start`. Its end is rounded down, so that
+// renewals share wake-ups and batches.
 func (l *Lease) plan(start time.Duration) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -165,8 +166,7 @@ func (l *Lease) plan(start time.Duration) {
 	if rounded := due.Truncate(l.ttl / 200); rounded > at {
 		due = rounded
 	}
-	l.client.scheduler.set(&l.due, longer(due, at))
-	l.client.scheduler.set(&l.expiry, l.end-l.margin)
+	l.client.scheduler.set(l, &l.due, longer(due, at))
 }
 
 // renew sends a single renewal or a change, and applies its result.
@@ -280,7 +280,7 @@ func (l *Lease) release(cooldown, wait time.Duration) error {
 
 func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {
 	l.stopRenewal()
-	l.plan(0) // removes the alarms
+	l.client.scheduler.set(l, &l.due, never)
 	release := cleanUp{fields: l.fields(), wait: wait, limit: longer(l.ttl, cooldown)}
 	if lost != nil {
 		release.wait = cleanUpWait

@@ -60,7 +60,7 @@ func (l *Lease) renewAlone() {
 	body["keep_alive"] = true // safe because this package never shortens a TTL
 	if err := l.renew(l.renewal, keepAlive(body, l)); err == nil {
 		l.noteRenewed()
-	} else if !errors.Is(err, ErrLost) {
+	} else if !errors.Is(err, ErrLost) && l.renewal.Err() == nil {
 		l.plan(now())
 	}
 }
@@ -109,7 +109,7 @@ func refusesLists(err error) bool {
 }
 
 func (l *Lease) noteRenewed() {
-	if now() > l.due.at+hedgeDelayFor(l.ttl) {
+	if now() > l.lateFrom {
 		l.client.admission.noteLateRenewal()
 	}
 	l.plan(0)
