@@ -161,7 +161,7 @@ func (b *batcher) open(ctx context.Context, path string, body []byte, lines []*a
 		err = request{}.readFailure(reply)
 	}
 	if reply != nil && reply.StatusCode == http.StatusNotFound && lines != nil {
-		return answerStream{}, request{}.failure(http.StatusNotFound, nil) // the route existed at the probe, and may return
+		return answerStream{}, request{}.failure(reply.StatusCode, nil) // the probe found the route; it may return
 	} else if e := (*Error)(nil); errors.As(err, &e) && isClientError(e) {
 		return answerStream{}, errRefused // also after status 401, because each line can then use its own token
 	} else if err != nil {

@@ -44,7 +44,7 @@ type Config struct {
 
 	// BearerTokenFile takes the place of BearerToken. While the client is in use, it reads this file and the following
 	// ones again every second, and after status 401 or a TLS failure. If a file becomes unusable, its previous contents
-	// stay in use, and OnError is told once. So it is if a new token is refused: holders and waiters then keep the last one.
+	// stay in use, and OnError is told once. While a new token is refused, holders and waiters use the previous one.
 	BearerTokenFile string
 	// CAFile has the CAs to trust, in PEM format. It takes the place of TLS.RootCAs.
 	CAFile string
@@ -112,7 +112,7 @@ func New(config Config) (*Client, error) {
 		c.gateways.all = append(c.gateways.all, g)
 	}
 	if all := c.gateways.all; config.ShuffleGateways {
-		sort.Slice(all, func(i, j int) bool { return maphash.String(seed, all[i].url) < maphash.String(seed, all[j].url) })
+		sort.Slice(all, func(i, j int) bool { return precedes(seed, all[i].url, all[j].url) })
 	}
 	if config.WrapTransport != nil {
 		if c.transport = config.WrapTransport(c.transport); c.transport == nil {

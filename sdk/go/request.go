@@ -118,7 +118,8 @@ func (r request) load() int32 {
 }
 
 // roundTrip sends a POST request, or a GET request if there is no content type. It follows no redirect.
-func (c *Client) roundTrip(ctx context.Context, t *route, path, contentType string, body []byte) (*http.Response, error) {
+func (c *Client) roundTrip(ctx context.Context, t *route, path, contentType string,
+	body []byte) (*http.Response, error) {
 	ctx = context.WithValue(ctx, routeKey{}, t)
 	return c.reloader.send(t, func(bearerToken string) (*http.Response, error) {
 		message, err := http.NewRequestWithContext(ctx, http.MethodGet, t.gateway.url+"/v1/"+path, bytes.NewReader(body))

@@ -54,6 +54,9 @@ func (r *resolver) leading() string {
 	return ""
 }
 
+// precedes defines a random order for each seed.
+func precedes(seed maphash.Seed, a, b string) bool { return maphash.String(seed, a) < maphash.String(seed, b) }
+
 func haveSameFamily(a, b string) bool { return strings.Contains(a, ":") == strings.Contains(b, ":") }
 
 func (r *resolver) offers(address string) bool {
@@ -116,7 +119,7 @@ func (r *resolver) lookUp() {
 		first := found[0]
 		sort.SliceStable(found, func(i, j int) bool {
 			return haveSameFamily(found[i], first) &&
-				(!haveSameFamily(found[j], first) || maphash.String(r.seed, found[i]) < maphash.String(r.seed, found[j]))
+				(!haveSameFamily(found[j], first) || precedes(r.seed, found[i], found[j]))
 		})
 		r.found, r.expiry, r.outageFrom = found, now()+addressLifetime, 0
 	}

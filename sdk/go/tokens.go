@@ -34,7 +34,7 @@ func (r *reloader) sendWithFallback(t *route, latest *credentials, attempt sendF
 			return reply, err
 		}
 		if err = (request{}).readFailure(reply); r.noteRefusal(used) {
-			r.client.warn(fmt.Errorf("lockd: %s refuses the new bearer token: %w; the previous token stays in use", t, err))
+			r.client.warn(fmt.Errorf("lockd: %s refuses the new token: %w; the previous token stays in use", t, err))
 		}
 	}
 }
