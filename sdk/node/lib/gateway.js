@@ -217,10 +217,11 @@ class Gateway {
    */
   encode(request, address, turn) {
     const {path, fields, get} = request;
-    const pool = this.poolFor(request, address);
-    const message = {pool, turn, renews: path === RENEW, isOngoing: !request.isNew, isUrgent: endsWithin(request, 2)};
-    if (get) return {path: `${path}?${toQuery(fields)}`, type: 'get', ...message};
-    return {path, type: 'json', body: bodyOf(request), ...message};
+    return {
+      path: get ? `${path}?${toQuery(fields)}` : path, type: get ? 'get' : 'json',
+      body: get ? undefined : bodyOf(request), pool: this.poolFor(request, address), renews: path === RENEW, turn,
+      isOngoing: !request.isNew, isUrgent: endsWithin(request, 2),
+    };
   }
 
   /**
@@ -263,7 +264,6 @@ class Gateway {
         method: type === 'get' ? 'GET' : 'POST',
         path: this.prefix + path,
         headers,
-        ...!this.agent && {scope, onSocket}, // for Pool.connect()
       });
       if (!outgoing.reusedSocket) outgoing.on('socket', socket => pool.noteSocket(socket, host));
       if (onSocket) outgoing.on('socket', onSocket);
@@ -315,7 +315,7 @@ class Gateway {
       if (response.statusCode === 409 && json?.error?.status) this.reloader.noteAccepted(message);
       const body = interpret(request, response.statusCode, json);
       this.reloader.noteAccepted(message);
-      return {body, sent};
+      return {body, sent: Math.max(sent, turn.progress)}; // no copy was sent during a wait for a connection
     });
   }
 

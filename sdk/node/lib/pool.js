@@ -38,8 +38,8 @@ class Pool {
     this.agent.on('free', (socket, {host}) => this.noteIdle(socket, host));
     /** @type {Map<string, {places: Window, turns: Set<Turn>, spares: Set<Socket>}>} by host; spares are unused */
     this.targets = new Map();
-    /** @type {Promise<unknown> | undefined} the one that the latest request has started */
-    this.handshake = undefined;
+    /** @type {{scope: Scope, onSocket?: (socket: Socket) => void, handshake?: Promise<unknown>}} the latest request */
+    this.latest = {scope: new Scope()};
     this.createConnection = this.agent.createConnection.bind(agent);
     if (this.agent.protocol === 'https:') this.agent.createConnection = this.connect.bind(this);
     this.answered = -Infinity; // when the latest response arrived
@@ -69,15 +69,15 @@ class Pool {
    * @param {() => Promise<import('node:http').IncomingMessage>} start
    * @returns {Promise<import('node:http').IncomingMessage>}
    */
-  enter(host, {turn, isUrgent}, scope, start) {
+  enter(host, {turn, isUrgent, onSocket}, scope, start) {
     const {places, turns} = this.stateOf(host);
     const wait = isUrgent || this.hasRoom(host) ? undefined : new Scope([scope, turn.scope]);
     return new Promise((resolve, reject) => {
       const send = () => {
         wait?.abort();
-        this.handshake = undefined;
+        this.latest = {scope, onSocket};
         resolve(start());
-        return this.handshake;
+        return this.latest.handshake;
       };
       if (!wait) return places.admit(send);
       places.queue.add(send);
@@ -93,11 +93,11 @@ class Pool {
 
   /**
    * Gives a TLS connection to the agent only once it is established, so that its handshake can outlast the request.
-   * @param {any} options of the agent, and those that Gateway has added to the request
+   * @param {{host: string, secureContext?: unknown}} options
    * @param {(error: Error | null, socket?: Socket) => void} callback
    */
   connect(options, callback) {
-    const {host, scope, onSocket} = options;
+    const [{host}, {scope, onSocket}] = [options, this.latest];
     const {spares} = this.stateOf(host);
     for (const spare of spares) if (spares.delete(spare) && spare.writable) return spare.ref();
     const socket = this.createConnection(options);
@@ -105,7 +105,7 @@ class Pool {
     onSocket?.(socket);
     // A socket that is connecting keeps the process alive in spite of unref(). It has cost the gateway nothing yet.
     const forget = scope.onAbort(() => socket.connecting ? socket.destroy() : socket.unref());
-    this.handshake = new Promise(resolve => socket.once('secureConnect', resolve).once('close', resolve)).then(forget);
+    this.latest.handshake = new Promise(end => socket.once('secureConnect', end).once('close', end)).then(forget);
     let isEstablished = false;
     socket.on('timeout', () => (!isEstablished || spares.has(socket)) && socket.destroy());
     socket.on('error', callback).once('close', () => spares.delete(socket)).once('secureConnect', () => {
