@@ -56,20 +56,22 @@ test('the uptime is read once a second', t => connect().withLock('uptime', {ttlM
   assert(mock.callCount() <= 2 + (Date.now() - began) / 1000, `${mock.callCount()} calls`);
 }));
 
-test('a renewal after a block needs no new connection and no shared memory', async t => {
-  const {mock} = t.mock.method(http, 'request');
-  await connect().withLock('connection', {ttlMs: DAY_MS}, async () => {
-    await nextIteration();
-    suspend(DAY_MS / 4);
-    block(1100);
-    t.mock.method(global, 'SharedArrayBuffer', function () {
-      throw new RangeError('Array buffer allocation failed');
+for (const moreNames of [[], ['connection/listed']]) {
+  test(`a renewal of ${1 + moreNames.length} after a block needs no new connection and no shared memory`, async t => {
+    const {mock} = t.mock.method(http, 'request');
+    await connect().withLock('connection', {ttlMs: DAY_MS, moreNames}, async () => {
+      await nextIteration();
+      suspend(DAY_MS / 4);
+      block(1100);
+      t.mock.method(global, 'SharedArrayBuffer', function () {
+        throw new RangeError('Array buffer allocation failed');
+      });
+      await nextIteration();
+      const renewals = mock.calls.map(call => call.result).filter(request => request.path === '/v1/lease/renew');
+      assert.deepEqual(renewals.map(request => request.reusedSocket), [true]);
     });
-    await nextIteration();
-    const renewal = mock.calls.map(call => call.result).find(request => request.path === '/v1/lease/renew');
-    assert.equal(renewal?.reusedSocket, true);
   });
-});
+}
 
 test('a response that arrives during a block is not overdue', async t => {
   const errors = [];
@@ -90,11 +92,14 @@ test('a loss names the blocked event loop', async () => {
     {code: 'LOST', message: /the event loop was blocked for \d+\.\d s/});
 });
 
-test('steps of a quarter of the TTL keep the lock', {skip: !process.env.LOCKD_TEST_TIMING}, () =>
-  connect().withLock('steps', async lease => {
-    for (let step = 0; step < 6; step++) {
-      await stat('.');
-      block(2500);
-      assert(lease.isValid(), `step ${step}`);
-    }
-  }));
+for (const count of [1, 100]) {
+  const moreNames = Array.from({length: count - 1}, (_, i) => `steps/${i}`);
+  test(`steps of a quarter of the TTL keep ${count} locks`, {skip: !process.env.LOCKD_TEST_TIMING}, () =>
+    connect().withLock('steps', {moreNames}, async lease => {
+      for (let step = 0; step < 6; step++) {
+        await stat('.');
+        block(2500);
+        assert(lease.isValid(), `step ${step}`);
+      }
+    }));
+}

@@ -5,12 +5,14 @@
 const assert = require('node:assert/strict');
 const {execFile, execFileSync} = require('node:child_process');
 const dns = require('node:dns');
+const {once} = require('node:events');
 const fs = require('node:fs');
 const http = require('node:http');
 const https = require('node:https');
+const net = require('node:net');
 const {test} = require('node:test');
 const {promisify} = require('node:util');
-const {DAY_MS, PATIENCE_MS, connect, port, startRelay} = require('./harness');
+const {DAY_MS, PATIENCE_MS, connect, eventually, port, startRelay} = require('./harness');
 
 const {TEST_CERTIFICATES, TEST_HTTPS_GATEWAY} = process.env;
 const [ca, cert, key] = ['ca.crt', 'user.crt', 'user.key'].map(file => fs.readFileSync(`${TEST_CERTIFICATES}/${file}`));
@@ -31,6 +33,40 @@ test('the user supplies an agent', async () => {
   assert(Object.values(agent.freeSockets).flat().some(socket => !socket.destroyed));
   await assert.rejects(connectWithTls({agent: new http.Agent()}).acquire('tls'), {code: 'REFUSED', message: /https/});
   for (const options of [{agent, tls: {ca}}, {agent: {}}]) assert.throws(() => connectWithTls(options), TypeError);
+});
+
+/** A relay to the HTTPS gateway. Its connections wait in `held` until they are called. */
+async function holdHandshakes(t) {
+  const url = new URL(TEST_HTTPS_GATEWAY);
+  const [gatewayPort, held] = [url.port, []];
+  const server = net.createServer(client => {
+    client.unref().on('error', () => {});
+    held.push(() => client.pipe(net.connect(gatewayPort, '127.0.0.1').unref().on('error', () => {})).pipe(client));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => void server.close());
+  url.port = server.address().port;
+  return {url: url.href, held};
+}
+
+test('a handshake outlasts its request, and its connection serves the next one', async t => {
+  const {url, held} = await holdHandshakes(t);
+  const {mock} = t.mock.method(require('node:tls'), 'connect');
+  const client = connectWithTls({gateways: [url], tls: {ca, cert, key}});
+  const controller = new AbortController();
+  const reads = Promise.allSettled(Array.from({length: 20}, () => client.leader('free', {signal: controller.signal})));
+  assert.equal(mock.callCount(), 2);
+  const sockets = mock.calls.map(call => call.result);
+  await eventually(() => held.length >= 2 && !sockets.some(socket => socket.connecting));
+  controller.abort();
+  await reads;
+  const count = mock.callCount();
+  for (const resume of held) resume();
+  await eventually(() => sockets.every(socket => socket.authorized));
+  assert.equal(await client.leader('free'), null);
+  assert.equal(mock.callCount(), count);
+  await client.close();
+  assert(sockets.every(socket => socket.destroyed));
 });
 
 test('a new connection does not need the thread pool', async () => {
@@ -64,7 +100,15 @@ test('a failed lookup is repeated once a second', async t => {
 
 test('background work does not keep the process alive', async t => {
   const url = await startRelay(t, {admits: request => !/lease\/release|"silent"/.test(request)});
+  const withoutLists = await startRelay(t, {admits: request => !request.includes('"leases"')});
+  const {url: hung} = await holdHandshakes(t);
   const programs = [
+    `await require('./harness').connect({gateways: ['${hung}']}).acquire("a", {waitMs: 100}).catch(() => {})`,
+    // The list is unanswered when its leases are released. Its copies would time out after 10 s.
+    `await require('./harness').connect({gateways: ['${withoutLists}']}).withLock("listed", {moreNames: ["listed/b"]},
+      () => require('node:timers/promises').setTimeout(3500, null, {ref: false}));
+    setTimeout(() => console.error('still running'), 5000).unref()`,
+    'await client.acquire("unreleased/a", {moreNames: ["unreleased/b"], ttlMs}); await client.close()',
     'await Promise.allSettled([100, 5700].map(waitMs => client.acquire("silent", {waitMs, ttlMs})))',
     'await client.acquire("silent", {waitMs: 100, ttlMs}).catch(() => client.close())',
     'await (await client.acquire("cooldown", {ttlMs})).release({cooldownMs: ttlMs}).catch(() => {})',

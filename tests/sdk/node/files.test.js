@@ -4,6 +4,7 @@
 'use strict';
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
+const http = require('node:http');
 const https = require('node:https');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
@@ -81,4 +82,22 @@ test('a truncated JWT is not used', async () => {
   const client = withFiles({bearerTokenFile: write('jwt', 'eyJa.b.c'), onError: error => errors.push(error.message)});
   write('jwt', 'eyJa.b');
   await eventually(() => client.leader('jwt').catch(() => sleep(500, /JWT is incomplete/.test(errors))));
+});
+
+test('new acquires share no batch with releases that use the previous token', async t => {
+  const {mock} = t.mock.method(http, 'request');
+  const warnings = [];
+  const onError = ({message}) => /previous token/.test(message) && warnings.push(message);
+  const client = withFiles({bearerTokenFile: write('rotated', LOCKD_BEARER_TOKEN), onError});
+  const acquireAll = prefix => Array.from({length: 100}, (_, i) => client.acquire(`${prefix}/${i}`, {ttlMs: DAY_MS}));
+  const leases = await Promise.all(acquireAll('previous'));
+  write('rotated', 'unknown');
+  await eventually(() => leases[0].setValue('').then(() => warnings.length > 0));
+  mock.resetCalls();
+  const releases = leases.map(lease => lease.release());
+  for (const {reason} of await Promise.allSettled(acquireAll('new'))) assert.equal(reason?.httpStatus, 401);
+  await Promise.all(releases);
+  assert(mock.calls.some(({arguments: [{path, headers}]}) =>
+    path === '/v1/lease/batch' && headers.Authorization.endsWith(LOCKD_BEARER_TOKEN)));
+  assert.equal(warnings.length, 1);
 });
