@@ -29,8 +29,9 @@ final class Failures {
     /** Reports the failure, and directs other requests away from the target. */
     void add(Target target, Request request, Reply reply, int credentialsVersion) {
         count++;
-        latest.remove(target);
-        latest.put(target, reply);
+        Reply earlier = latest.remove(target); // a gateway without a quorum is silent between its statuses
+        boolean keeps = reply.fault() == Reply.Fault.SILENT && earlier != null && earlier.specificity() == 2;
+        latest.put(target, keeps ? earlier : reply);
         mostSpecific = latest.values().stream().reduce(Failures::moreSpecific).orElseThrow();
         if (reply.misconfigured()) {
             target.gateway().noteRefusal();

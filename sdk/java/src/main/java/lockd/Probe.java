@@ -25,10 +25,9 @@ final class Probe {
         this.target = target;
     }
 
-    /** Starts a probe if necessary. Earlier ones may be at a hung gateway, so only their handshakes delay it. */
+    /** Starts a probe if necessary. Probes overlap, because earlier ones may be at a hung gateway. */
     boolean allowsBatches() {
-        if (!succeeded && Time.now() >= dueMs && !target.gateway().closed
-                && !target.gateway().forBatches.isConnecting(target)) {
+        if (!succeeded && Time.now() >= dueMs && !target.gateway().closed && running.size() < target.handshakesMax) {
             dueMs = Time.now() + intervalMs;
             intervalMs = Math.min(2 * intervalMs, INTERVAL_MS_MAX);
             Exchange exchange = new Exchange();

@@ -6,6 +6,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 
 /** Where an attempt goes: a gateway's own URL, or that URL with one of the addresses of its DNS name. */
 final class Target {
+    final int handshakesMax; // in progress: for holders, for probes, and for other requests
     final Batcher batcher = new Batcher(this);
     /** Starts the long polls. That can block in a DNS lookup, which must not delay other targets. */
     final Executor polls = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-polls");
@@ -21,9 +22,9 @@ final class Target {
     Target(Gateway gateway, String url) {
         this.gateway = gateway;
         this.url = url;
-        int places = url.startsWith("https:") ? 2 : Integer.MAX_VALUE; // for handshakes in progress
-        holderHandshakes = new Window(places);
-        otherHandshakes = new Window(places);
+        handshakesMax = url.startsWith("https:") ? 2 : Integer.MAX_VALUE;
+        holderHandshakes = new Window(handshakesMax);
+        otherHandshakes = new Window(handshakesMax);
     }
 
     Window handshakesFor(Request request) {

@@ -48,7 +48,7 @@ final class Window {
 
         /** If attempts are overdue because this host is overloaded, further handshakes would only add to the load. */
         void expireWithBackoff(long stayMs) {
-            expireAfter(stayMs << overdue / size);
+            expireAfter(stayMs << (overdue + 1) / size);
         }
 
         boolean isAdmitted() {
