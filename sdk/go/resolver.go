@@ -55,7 +55,9 @@ func (r *resolver) leading() string {
 }
 
 // precedes defines a random order for each seed.
-func precedes(seed maphash.Seed, a, b string) bool { return maphash.String(seed, a) < maphash.String(seed, b) }
+func precedes(seed maphash.Seed, a, b string) bool {
+	return maphash.String(seed, a) < maphash.String(seed, b)
+}
 
 func haveSameFamily(a, b string) bool { return strings.Contains(a, ":") == strings.Contains(b, ":") }
 
