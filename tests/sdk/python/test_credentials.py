@@ -5,6 +5,7 @@ import os
 import ssl
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 from unittest import mock
 
@@ -102,6 +103,27 @@ class CredentialFiles(GatewayTest):
             log.warning.side_effect = lambda *_, **__: token.write_text(TOKEN)
             self.assertEqual(client.lead(self.name, lambda guard: guard.name), self.name)
             self.assertIsNotNone(events.next_event(PATIENCE))
+
+    def test_a_slow_read_and_a_second_replacement_fail_no_call(self) -> None:
+        def read_and_replace(path: Path) -> str:
+            text = read(path)
+            if path == token and replacements:
+                time.sleep(0.5)
+                token.write_text(replacements.pop())
+            return text
+
+        token, replacements, read = file_with(WRONG_TOKEN), [TOKEN], lockd.web.credential_files._read_text
+        client = self.enter(lockd.Client(bearer_token_file=token))
+        token.write_text(WRONG_TOKEN + "2")
+        with mock.patch("lockd.web.credential_files._read_text", read_and_replace), client.lock(self.name, wait=0):
+            self.assertFalse(replacements)
+
+    def test_a_late_response_restores_no_older_token(self) -> None:
+        credentials = self.enter(lockd.Client(bearer_token_file=file_with("first")))._engine.gateways.credentials
+        for current, accepted in ("first", "first"), ("second", "second"), ("second", "first"):
+            credentials.current = credentials.current._replace(token=current)
+            credentials.note_response(accepted)
+        self.assertEqual(credentials._accepted, "second")
 
     def test_a_blocked_read_prevents_no_refusal_or_exit(self) -> None:
         self.run_program(f"""

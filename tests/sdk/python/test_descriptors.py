@@ -3,11 +3,14 @@
 import asyncio
 import unittest
 
-from gateway_fixture import LONG_TTL, GatewayTest
+import lockd.aio
+from gateway_fixture import LONG_TTL, GatewayTest, https
 from lockd.core.clock import now
 from lockd.web import waiters as local
 from lockd.web.descriptors import Budget
 from lockd.web.window import Window
+from processes import PATIENCE
+from proxy import Relay
 
 PROLOGUE = """
 import asyncio, contextlib, lockd, lockd.aio, os, resource, time, unittest
@@ -85,6 +88,22 @@ class Waiters(GatewayTest):
                     lease.renew(timeout=25)  # before idle connections are closed
                     lease.release(timeout=PATIENCE)
             """, first=PROLOGUE)
+
+
+class Handshakes(GatewayTest):
+    def test_waiters_share_scarce_connections(self):
+        async def main():
+            async with lockd.aio.Client(relay.url) as client:
+                calls = [asyncio.ensure_future(client.lock(self.name).__aenter__()) for _ in range(60)]
+                await asyncio.to_thread(self.await_waiters, 60)
+                self.assertLess(len(relay.arrivals), 15)
+                for call in calls:
+                    call.cancel()
+                await asyncio.wait(calls, timeout=PATIENCE)
+
+        self.enter(self.client.lock(self.name, ttl=LONG_TTL))
+        relay = self.enter(Relay(https.port, per_second=2))
+        asyncio.run(main(), debug=False)
 
 
 class LocalOrder(unittest.IsolatedAsyncioTestCase):

@@ -56,6 +56,22 @@ class Names(GatewayTest):
                 lease.release(timeout=PATIENCE)
                 self.acquire(client).release(timeout=PATIENCE)  # the responses have confirmed the address
 
+    def test_each_client_has_its_own_stable_order_within_the_first_family(self):
+        def addresses(client):
+            return client._engine.gateways.all[0].resolver.addresses
+
+        firsts, known = set(), ["127.0.0.1", "::1", "127.0.0.2", "127.0.0.3"]
+        for _ in range(20):
+            self.answer = lambda: known
+            with lockd.Client(self.url) as client:
+                self.acquire(client).release(timeout=PATIENCE)
+                before = addresses(client)
+                firsts.add(before[0])
+                self.idle(client, lambda: ["127.0.0.4", *reversed(known)])
+                self.acquire(client).release(timeout=PATIENCE)
+                self.assertEqual([x for x in addresses(client) if x in known], [*before[:3], "::1"])
+        self.assertGreater(len(firsts), 1)
+
     def test_lookups_and_file_reads_need_no_new_thread(self):
         """Python 3.12.2 starts none in an exit handler."""
         token = DIRECTORY / "token-at-exit"

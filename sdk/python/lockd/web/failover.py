@@ -13,7 +13,7 @@ from lockd.core.clock import now
 from lockd.web.connection import Connection, Document
 from lockd.web.credentials import Snapshot
 from lockd.web.engine import WebEngine
-from lockd.web.failure import Failure, of_exception, of_response
+from lockd.web.failure import SILENCE, STATUS, Failure, of_exception, of_response
 from lockd.web.gateways import ATTEMPT_SECONDS, Gateway, Pool, Target
 from lockd.web.window import Window
 
@@ -45,7 +45,8 @@ class Failures:
         self._gateways.avoid(target)
         may_need_tls = failure.is_disconnect and not (target.gateway.uses_tls or target.gateway.has_answered)
         text = f"{target}: {failure}" + may_need_tls * "; if the gateway uses TLS, write https://"
-        self._causes[target] = failure.rank, self.count, text
+        if (failure.rank, self._causes.get(target, [0])[0]) != (SILENCE, STATUS):  # it may still await the cluster
+            self._causes[target] = failure.rank, self.count, text
         # Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if target.address:
             if target.gateway in self._misconfigured:
