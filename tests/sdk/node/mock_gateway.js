@@ -14,8 +14,9 @@ const MALFORMED = {};
 /** Returns the URL. `answer` receives the action and the lock's name. Each request needs a new connection. */
 async function startGateway(t, answer, errorStatus = 409) {
   const server = http.createServer(async (request, response) => {
-    const {name} = await text(request).then(JSON.parse).catch(() => ({}));
-    const body = await answer(request.url.split('/').pop(), name);
+    const {name, leases} = await text(request).then(JSON.parse).catch(() => ({}));
+    // The result 0 makes the client renew each lease of a list alone.
+    const body = leases ? {leases_ms: leases.map(() => 0)} : await answer(request.url.split('/').pop(), name);
     response.writeHead(body.error ? errorStatus : 200, {Connection: 'close'}).end(JSON.stringify(body));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
