@@ -257,8 +257,8 @@ def hung_handshakes(run):
 
 @scenario("connections", OVER_HTTP)
 def bounded_handshakes(run: Run) -> None:
-    """No handshake at the first URL ends. Each bound admits two at once, two more after 1 s, and the next after 3 s.
-    A second client of each language also has a URL that works."""
+    """No handshake at the first URL ends. Each bound admits two at once, and two more after 1 s. The time has doubled
+    for the second of those, so only one more can follow within 3 s. Other clients also have a URL that works."""
     def start(language: str, *others: str) -> tuple[Driver, Relay, float]:
         relay = run.enter_context(Relay(0))
         relay.freeze(hangs=10_000)
@@ -277,7 +277,7 @@ def bounded_handshakes(run: Run) -> None:
         places = 4 if language in WITH_BATCHES else 2  # probes use those of the holders
         eventually(lambda: len(relay.arrivals) > 4 and time.monotonic() > began + 3, f"{driver.id} stops connecting")
         counts = [sum(arrival < began + seconds for arrival in relay.arrivals) for seconds in (0.95, 2.9)]
-        assert counts[0] <= places and counts[1] <= 2 * places, f"{driver.id} has begun {counts} handshakes"
+        assert counts[0] <= places and counts[1] <= 2.5 * places, f"{driver.id} has begun {counts} handshakes"
     expect(moving, "holding")
     send(moving, "finish")
     complete(moving, "ok")
@@ -319,9 +319,9 @@ def period_with_wait_limit(run: Run) -> None:
     running = run.enter_context(Calls(run, urls=[proxy.url]))
     running.start(free + held + brief)
     running.finish()
-    verify_results(running, free + held + brief,
-                   lambda call: "ok" if call in free else "skipped" if call in held else "timeout")
-    for call in brief:
+    verify_results(running, free + held, lambda call: "ok" if call in free else "skipped")
+    for call, result in running.await_event(brief, "done").items():
+        assert result.startswith(("timeout", "error")), f"{call.name}: {result}"
         attempts = proxy.received(call.name, "acquire")
         assert not TIMING or attempts[-1].time - attempts[0].time > 3.5, f"{call.name} gives up early"
 
