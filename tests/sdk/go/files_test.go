@@ -125,7 +125,6 @@ func TestTruncatedJWTIsNotUsed(t *testing.T) {
 }
 
 func TestOnlyHoldersUseThePreviousToken(t *testing.T) {
-	t.Parallel()
 	config := realConfig(t)
 	path := write(t, t.TempDir()+"/token", config.BearerToken)
 	var warnings, batches atomic.Int32
