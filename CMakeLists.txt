@@ -14,8 +14,8 @@ include(cmake/Version.cmake)
 
 # Folder order is dependency order: each may use what stands above it, never below.
 add_subdirectory(api)
-add_subdirectory(net)
 add_subdirectory(raft)
+add_subdirectory(common)
 add_subdirectory(tls)
 add_subdirectory(lockd)
 add_subdirectory(client-lib)

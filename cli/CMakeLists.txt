@@ -2,8 +2,7 @@
 # lockctl. Everything but main() and the client library is an object library, so that the tests can link the same code
 # with a library of their own.
 file(GLOB sources CONFIGURE_DEPENDS base/*.c output/*.c args/*.c format/*.c format/status/*.c run/*.c verbs/*.c)
-add_library(cli OBJECT ${sources} ${PROJECT_SOURCE_DIR}/api/duration.c ${PROJECT_SOURCE_DIR}/api/settings.c
-  ${PROJECT_SOURCE_DIR}/net/ipv6_hint.c)
+add_library(cli OBJECT ${sources})
 # The path from lockctl's directory to its helper programs, the same in the build tree and in an installation.
 file(RELATIVE_PATH bin_to_libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd)
 target_compile_definitions(cli PRIVATE _GNU_SOURCE LOCKCTL_COMPANIONS="${bin_to_libexec}/lockctl-")
@@ -14,7 +13,7 @@ target_sources(cli PRIVATE ${dev_sources})
 set_source_files_properties(dev/service.c PROPERTIES COMPILE_DEFINITIONS LOCKCTL_BIN_TO_SBIN="${bin_to_sbin}")
 target_include_directories(cli PUBLIC
   ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client-lib/include ${PROJECT_SOURCE_DIR}/api/include)
-target_link_libraries(cli PUBLIC PkgConfig::SMARTCOLS PkgConfig::JANSSON Threads::Threads)
+target_link_libraries(cli PUBLIC common-views PkgConfig::SMARTCOLS PkgConfig::JANSSON Threads::Threads)
 
 add_library(cli-main OBJECT main.c)
 target_link_libraries(cli-main PUBLIC cli PRIVATE version)

@@ -15,13 +15,14 @@ target_link_libraries(lockd-core PUBLIC api PkgConfig::LIBMD)
 
 add_library(lockd-driver OBJECT ${driver})
 target_compile_definitions(lockd-driver PRIVATE _GNU_SOURCE LOCKD__PLUGIN_FOLDER="${CMAKE_INSTALL_FULL_LIBDIR}")
-target_link_libraries(lockd-driver PUBLIC lockd-core lookup)
+target_link_libraries(lockd-driver PUBLIC lockd-core common-discovery)
 
 # The core and the driver with their internal symbols visible, for tests.
 add_library(lockd-parts STATIC EXCLUDE_FROM_ALL)
 target_link_libraries(lockd-parts PUBLIC lockd-core lockd-driver)
 
-set(objects $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:lockd-driver> $<TARGET_OBJECTS:api> $<TARGET_OBJECTS:lookup>)
+set(objects $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:lockd-driver> $<TARGET_OBJECTS:api>
+  $<TARGET_OBJECTS:common-discovery>)
 
 add_library(lockd-shared SHARED ${objects} symbol_versions.c unwinder.c)
 set_target_properties(lockd-shared PROPERTIES
@@ -41,7 +42,7 @@ add_custom_command(
   OUTPUT lockd.o
   COMMAND ${CMAKE_LINKER} -r -o lockd.o ${objects}
   COMMAND ${CMAKE_OBJCOPY} --localize-hidden --remove-section=.group lockd.o
-  DEPENDS lockd-core lockd-driver api lookup ${objects}
+  DEPENDS lockd-core lockd-driver api common-discovery ${objects}
   COMMAND_EXPAND_LISTS
   VERBATIM)
 add_library(lockd-static STATIC ${CMAKE_CURRENT_BINARY_DIR}/lockd.o)

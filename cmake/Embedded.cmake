@@ -14,8 +14,8 @@ find_program(LOCKD_PROTOC_C NAMES protoc protoc-c REQUIRED)
 set(PROTOC_C ${LOCKD_PROTOC_C})
 include(api/schemas.cmake)
 include(client-lib/unwinding.cmake)
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/api/*.c ${PROJECT_SOURCE_DIR}/net/address_queue.c
-  ${PROJECT_SOURCE_DIR}/net/lookup.c ${PROJECT_SOURCE_DIR}/client-lib/src/*.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/api/*.c ${PROJECT_SOURCE_DIR}/common/discovery/*.c
+  ${PROJECT_SOURCE_DIR}/client-lib/src/*.c)
 add_library(lockd ${sources} ${generated})
 add_library(lockd::lockd ALIAS lockd)
 set_target_properties(lockd PROPERTIES

@@ -26,7 +26,7 @@ typedef int connect_fn(int, address_argument, socklen_t);
 
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the C library's names are reserved */
 __attribute__((visibility("default"))) int connect(int fd, address_argument address, socklen_t bytes) {
-	/* Other sockets than those of TCP refuse the options. net/dial.c enables the probes. */
+	/* Other sockets than those of TCP refuse the options. lockd/io/network/dial.c enables the probes. */
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){PROBE_IDLE_S}, sizeof(int));
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &(int){PROBE_INTERVAL_S}, sizeof(int));
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){LIMIT_PEER_SILENCE_MS}, sizeof(int));

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Set-up and reverse teardown of the daemon: configuration, signals, the loop. */
-#include "lockd/io/logging/log.h"
-#include "lockd/io/logging/log_queue.h"
+#include "common/log/log.h"
+#include "common/log/log_queue.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/system/notify.h"
 #include "lockd/offline/check/examination.h"

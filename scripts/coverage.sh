@@ -21,7 +21,7 @@ run_ctest coverage -j "$(nproc)" -L quick -E '^lint\.' "$@" </dev/null || failed
 report=build/coverage/report
 rm -rf $report
 mkdir $report
-gcovr --root . --filter '(api|cli|client-lib|gateways|lockd|net|raft|tls)/' -j "$(nproc)" \
+gcovr --root . --filter '(api|cli|client-lib|common|gateways|lockd|raft|tls)/' -j "$(nproc)" \
 	--json-summary $report/summary.json --html-details $report/index.html build/coverage
 
 printf '\n== line coverage\n'

@@ -5,7 +5,7 @@ target_link_libraries(counts-load PRIVATE lockd-shared Threads::Threads)
 
 # counts-core counts instructions, so it is compiled the same way in every build: optimised, with assertions and without
 # sanitizers. The deterministic modules are compiled again for it.
-set(pure)
+set(pure ${PROJECT_SOURCE_DIR}/common/system/latency.c)
 foreach(room api raft state node)
   get_target_property(folder ${room} SOURCE_DIR)
   get_target_property(files ${room} SOURCES)

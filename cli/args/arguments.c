@@ -4,13 +4,14 @@
  * known. */
 #include "cli/args/arguments.h"
 #include "api/duration.h"
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 #include "cli/base/stop_signal.h"
 #include "cli/args/mistakes.h"
 #include "cli/args/suggestion.h"
 #include "cli/output/table.h"
-#include "net/ipv6_hint.h"
+#include "common/net/ipv6_hint.h"
+#include "common/text/plain.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -267,14 +268,6 @@ static bool is_utf8(const char *text) {
 	return valid;
 }
 
-/* U+0080 to U+009F are controls, too. */
-static bool has_control(const char *text) {
-	for (const unsigned char *c = (const unsigned char *)text; *c; c++)
-		if (*c < 0x20 || *c == 0x7f || (c[0] == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0))
-			return true;
-	return false;
-}
-
 /* Names, values and labels go to the cluster, which refuses them; here the message can name the argument. */
 static int check_text(const struct verb *verb, const char *what, const char *text, size_t bytes_max) {
 	if (strlen(text) > bytes_max)
@@ -323,18 +316,6 @@ static int find_verb(struct parse *parse) {
 	memmove(parse->words, parse->words + used, (WORDS_MAX - used) * sizeof *parse->words);
 	parse->n_words -= used;
 	return 0;
-}
-
-static bool parse_number(const char *text, uint64_t min, uint64_t max, uint64_t *ret) {
-	unsigned long long number;
-	char *end;
-
-	errno = 0;
-	number = strtoull(text, &end, 10);
-	if (*text < '0' || *text > '9' || *end || errno || number < min || number > max)
-		return false;
-	*ret = number;
-	return true;
 }
 
 /* Earlier versions could add a member with an ID that no node can have. Such a member must remain removable. */

@@ -2,9 +2,9 @@
 #include "cli/args/connection.h"
 #include "api/settings.h"
 #include "cli/args/arguments.h"
-#include "cli/base/endpoints.h"
+#include "common/text/endpoints.h"
 #include "cli/base/report.h"
-#include "net/ipv6_hint.h"
+#include "common/net/ipv6_hint.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/help.h"
 #include "cli/args/arguments.h"
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "cli/output/table.h"
 
 #include <stdio.h>

@@ -5,7 +5,7 @@
 
 #include "api/duration.h"
 #include "cli/args/arguments.h"
-#include "cli/base/correction.h"
+#include "common/text/correction.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 

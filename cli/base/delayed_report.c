@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/delayed_report.h"
 
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 
 #include <poll.h>

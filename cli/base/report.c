@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/report.h"
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 #include "cli/base/report_queue.h"
 
 #include <errno.h>

@@ -4,28 +4,13 @@
 #ifndef CLI_REPORT_H
 #define CLI_REPORT_H
 
+#include "common/report.h"
+
 #include <lockd/lockd.h>
 #include <stdbool.h>
 
-enum exit_status {
-	EXIT_NOTHING = 1,       /* show, leader, resign: nobody holds it */
-	EXIT_DEGRADED = 1,      /* health: the cluster serves, but has a problem; status: two clusters respond */
-	EXIT_USAGE = 64,        /* sysexits: EX_USAGE */
-	EXIT_DAMAGED = 65,      /* sysexits: EX_DATAERR */
-	EXIT_UNREACHABLE = 69,  /* sysexits: EX_UNAVAILABLE */
-	EXIT_OTHER = 70,        /* sysexits: EX_SOFTWARE */
-	EXIT_NOT_ACQUIRED = 75, /* sysexits: EX_TEMPFAIL; members: not now */
-	EXIT_DENIED = 77,       /* sysexits: EX_NOPERM */
-	EXIT_LEASE_LOST = 79,   /* the first number behind those of sysexits */
-	EXIT_NOT_EXECUTABLE = 126,
-	EXIT_NOT_FOUND = 127,
-	EXIT_SIGNALLED = 128, /* plus the number of the signal */
-};
-
 /* Interval at which a subcommand that waits indefinitely polls lockd_is_rejected() and lockd_is_replaced(). */
 enum { REJECTION_CHECK_MS = 500 };
-
-void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Says why `what` came to nothing, with the library's own sentence about the cluster when there is one, and returns the
  * exit status for it. `client` may be NULL. */

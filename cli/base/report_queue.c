@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/report_queue.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -98,14 +99,10 @@ _Noreturn static void *write_lines(void *user) {
 }
 
 int report_queue_start(void) {
-	pthread_condattr_t attributes;
 	pthread_t thread;
 	int r;
 
-	(void)pthread_condattr_init(&attributes);
-	(void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&queue.changed, &attributes);
-	(void)pthread_condattr_destroy(&attributes);
+	clock_cond_init(&queue.changed);
 	r = pthread_create(&thread, NULL, write_lines, NULL);
 	if (r)
 		return r;
@@ -137,13 +134,9 @@ bool report_queue_add(const char *message) {
 }
 
 bool report_queue_flush(int wait_ms) {
-	struct timespec end;
+	const struct timespec end = clock_deadline(wait_ms);
 	bool is_flushed;
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_nsec += wait_ms % 1000 * 1000000L;
-	end.tv_sec += wait_ms / 1000 + end.tv_nsec / 1000000000;
-	end.tv_nsec %= 1000000000;
 	(void)pthread_mutex_lock(&queue.mutex);
 	while (!is_idle() && pthread_cond_timedwait(&queue.changed, &queue.mutex, &end) == 0)
 		continue;

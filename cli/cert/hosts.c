@@ -3,7 +3,7 @@
 
 #include "api/settings.h"
 #include "cli/base/report.h"
-#include "cli/base/text_file.h"
+#include "common/text/text_file.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cert/issuing.h"
 
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/cert/crl.h"
 

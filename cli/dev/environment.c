@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/dev/environment.h"
-#include "cli/base/endpoints.h"
+#include "common/text/endpoints.h"
 #include "cli/base/report.h"
 
 #include <errno.h>

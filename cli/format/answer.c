@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/answer.h"
 #include "cli/output/document.h"
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/holder_text.h"
 
-#include "cli/base/holder_process.h"
+#include "common/views/holder_process.h"
 
 #include <inttypes.h>
 #include <stdio.h>

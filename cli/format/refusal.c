@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/refusal.h"
 
-#include "cli/base/duration.h"
-#include "cli/base/holder_process.h"
+#include "common/text/duration.h"
+#include "common/views/holder_process.h"
 #include "cli/base/report.h"
 #include "cli/format/status/recovery_status.h"
 

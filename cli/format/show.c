@@ -2,7 +2,7 @@
 #include "cli/format/show.h"
 
 #include "cli/format/answer.h"
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 
 #include <stdio.h>

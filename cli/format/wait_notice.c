@@ -2,9 +2,9 @@
 #include "cli/format/wait_notice.h"
 
 #include "cli/args/mistakes.h"
-#include "cli/base/clock.h"
-#include "cli/base/duration.h"
-#include "cli/base/escape.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/format/holder_text.h"
 #include "cli/format/refusal.h"

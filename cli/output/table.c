@@ -2,10 +2,10 @@
 #include "cli/output/table.h"
 #include "cli/output/document.h"
 #include "cli/output/wrap.h"
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 #include "cli/base/tty_foreground.h"
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -3,7 +3,7 @@
 #ifndef CLI_TABLE_H
 #define CLI_TABLE_H
 
-#include "cli/base/holder_process.h"
+#include "common/views/holder_process.h"
 #include "cli/output/columns.h"
 
 #include <jansson.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/output/wrap.h"
 
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 
 #include <stdlib.h>
 #include <string.h>

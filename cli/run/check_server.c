@@ -2,7 +2,10 @@
 #include "cli/run/check_server.h"
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
+#include "common/net/address.h"
+#include "common/net/listener_socket.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -129,37 +132,6 @@ static void *serve(void *user) {
 	return NULL;
 }
 
-/* Returns a listening socket, or a negative errno value. */
-static int listen_on(const struct addrinfo *address) {
-	int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = 1, off = 0, error;
-
-	if (fd < 0)
-		return -errno;
-	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-	/* A client may open thousands of connections before it writes to the first. */
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){SILENCE_S}, sizeof(int));
-	if (address->ai_family == AF_INET6)
-		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-	if (bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
-		return fd;
-	error = errno;
-	(void)close(fd);
-	return -error;
-}
-
-/* Uses the first address that this host has, and prefers the given family. A port that is in use is an error even if
- * another address is free, because pollers might then reach the other program. */
-static int listen_on_first(const struct addrinfo *addresses, int family) {
-	int r = -EADDRNOTAVAIL;
-
-	for (int pass = 0; pass < 2; pass++)
-		for (const struct addrinfo *a = addresses; a && (r == -EADDRNOTAVAIL || r == -EAFNOSUPPORT);
-		     a = a->ai_next)
-			if ((a->ai_family == family) == (pass == 0))
-				r = listen_on(a);
-	return r;
-}
-
 static const char *remedy_for(int error) {
 	switch (error) {
 	case EADDRINUSE: return "stop the program that uses this port, or choose another";
@@ -170,25 +142,27 @@ static const char *remedy_for(int error) {
 
 static int open_socket(const char *address, int *ret_fd) {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-	const char *colon = strrchr(address, ':');
-	int brackets = *address == '[', r;
-	bool is_wildcard = *address == '*';
+	const bool is_wildcard = *address == '*';
 	char host[ARGUMENT_ADDRESS_BYTES_MAX + 1];
+	const char *port = address_split(address, host, sizeof host);
 	struct addrinfo *found;
+	int r;
 
-	(void)snprintf(host, sizeof host, "%.*s", (int)(colon - address) - 2 * brackets, address + brackets);
-	r = getaddrinfo(is_wildcard ? NULL : host, colon + 1, &hints, &found);
+	assert(port); /* the command line was checked */
+	r = getaddrinfo(is_wildcard ? NULL : host, port, &hints, &found);
 	if (r) {
 		report("--listen '%s': cannot resolve the host: %s; %s", address, gai_strerror(r), remedy_for(0));
 		return EXIT_OTHER;
 	}
 	/* The IPv6 wildcard also accepts IPv4. */
-	r = listen_on_first(found, is_wildcard ? AF_INET6 : AF_INET);
+	r = socket_listen_on_first(found, is_wildcard ? AF_INET6 : AF_INET);
 	freeaddrinfo(found);
 	if (r < 0) {
 		report("--listen '%s': cannot listen: %s; %s", address, strerror(-r), remedy_for(-r));
 		return EXIT_OTHER;
 	}
+	/* A client may open thousands of connections before it writes to the first. */
+	(void)setsockopt(r, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){SILENCE_S}, sizeof(int));
 	*ret_fd = r;
 	return 0;
 }

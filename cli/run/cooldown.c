@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/cooldown.h"
 
-#include "cli/base/clock.h"
-#include "cli/base/duration.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 
 #include <limits.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/health_probe.h"
-#include "cli/base/clock.h"
-#include "cli/base/duration.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
 
 #include <errno.h>
 #include <fcntl.h>

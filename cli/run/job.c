@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/job.h"
-#include "cli/base/clock.h"
+#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/base/tty_foreground.h"
 #include "cli/run/leader_check.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/lease_keeper.h"
 
-#include "cli/base/clock.h"
+#include "common/system/clock.h"
 
 /* The cluster does not notify a lease of a recall or revocation, so renewals are frequent even with a long TTL. The
  * leader answers them from memory. */

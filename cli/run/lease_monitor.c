@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/lease_monitor.h"
-#include "cli/base/clock.h"
-#include "cli/base/duration.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 #include "cli/run/leader_check.h"
 #include "cli/run/lease_keeper.h"

@@ -2,8 +2,8 @@
 /* Implements the sd_notify(3) protocol: a datagram to $NOTIFY_SOCKET. libsystemd would load five more libraries at
  * every start, and could block on an unresponsive service manager while the lease expires. */
 #include "cli/run/systemd_notify.h"
-#include "cli/base/duration.h"
-#include "cli/base/escape.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -2,8 +2,8 @@
 /* The watchdog is forked from a multi-threaded process without exec, so it must not allocate memory or take a lock. It
  * communicates with lockctl through shared memory, and each side wakes the other with SIGCHLD. */
 #include "cli/run/watchdog.h"
-#include "cli/base/clock.h"
-#include "cli/base/escape.h"
+#include "common/system/clock.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/run/descendants.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/generate.h"
 
-#include "cli/base/patterns.h"
+#include "common/text/patterns.h"
 #include "cli/base/report.h"
 #include "cli/cert/directory.h"
 #include "cli/setup/managed_file.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/instructions.h"
 
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 #include "cli/setup/templates.h"
 #include "cli/setup/user_list.h"
 

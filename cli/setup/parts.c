@@ -2,7 +2,7 @@
 #include "cli/setup/parts.h"
 
 #include "api/settings.h"
-#include "cli/base/endpoints.h"
+#include "common/text/endpoints.h"
 #include "cli/base/report.h"
 #include "cli/cert/crl.h"
 #include "cli/cert/directory.h"

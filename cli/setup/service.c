@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/service.h"
 
-#include "cli/base/clock.h"
+#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/setup/managed_file.h"
 

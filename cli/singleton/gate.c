@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/singleton/gate.h"
-#include "cli/base/clock.h"
+#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
 #include "cli/singleton/cgroup.h"

@@ -2,7 +2,7 @@
 #include "cli/singleton/runtime_files.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
-#include "cli/base/text_file.h"
+#include "common/text/text_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

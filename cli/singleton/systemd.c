@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/singleton/systemd.h"
-#include "cli/base/clock.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -10,9 +10,9 @@ if(LOCKD_SELF_CONTAINED)
   add_executable(lockctl-static $<TARGET_OBJECTS:cli-static> $<TARGET_OBJECTS:cli-main>
     "$<FILTER:$<TARGET_OBJECTS:cli>,EXCLUDE,/verb_(dev|singleton|top_cert)[.]c[.]o$>"
     "$<FILTER:$<TARGET_OBJECTS:lockd-driver>,EXCLUDE,/tls_plugin[.]c[.]o$>"
-    $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:lookup> $<TARGET_OBJECTS:tls>)
+    $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:common-discovery> $<TARGET_OBJECTS:tls>)
   target_link_options(lockctl-static PRIVATE
     -static-pie -L${PROJECT_BINARY_DIR}/static-libraries -Wl,--gc-sections,--wrap=setlocale)
   target_link_libraries(lockctl-static PRIVATE
-    $<TARGET_FILE:api> -l:smartcols.o -ljansson -lssl -lcrypto -lprotobuf-c -lxxhash -lmd)
+    $<TARGET_FILE:common-views> $<TARGET_FILE:common> $<TARGET_FILE:api> -l:smartcols.o -ljansson -lssl -lcrypto -lprotobuf-c -lxxhash -lmd)
 endif()

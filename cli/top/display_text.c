@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/top/display_text.h"
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 #include "cli/base/tty_foreground.h"
 
 #include <stdio.h>

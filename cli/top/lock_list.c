@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/top/lock_list.h"
 
-#include "cli/base/holder_process.h"
+#include "common/views/holder_process.h"
 
 #include <stdalign.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef CLI_TOP_MODEL_H
 #define CLI_TOP_MODEL_H
 
-#include "cli/base/cluster_summary.h"
+#include "common/views/cluster_summary.h"
 #include "cli/top/poller.h"
 #include "cli/top/ranking.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/top/poller.h"
-#include "cli/base/clock.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <lockd/groups.h>
@@ -77,20 +77,13 @@ static void rest(struct poller *poller, const char *name, int64_t until_ms) {
 			return;
 }
 
-static int64_t now_ms(void) {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now); /* the clock of the condition variable */
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static void *run(void *user) {
 	struct poller *poller = user;
 
 	(void)pthread_mutex_lock(&poller->mutex);
 	for (;;) {
 		struct answer *answer = calloc(1, sizeof *answer);
-		int64_t began = now_ms(), took;
+		int64_t began = clock_read_ms(CLOCK_MONOTONIC), took;
 		char name[sizeof poller->name];
 		bool answered = false;
 
@@ -108,25 +101,20 @@ static void *run(void *user) {
 			free(answer);
 		}
 		/* The duration of a failed or partial query does not reflect the cost of the listing. */
-		took = poller->kind == POLLER_LOCKS && answered ? now_ms() - began : 0;
+		took = poller->kind == POLLER_LOCKS && answered ? clock_read_ms(CLOCK_MONOTONIC) - began : 0;
 		rest(poller, name,
-		     now_ms() + (took * REST_PER_WORK > INTERVAL_MS ? took * REST_PER_WORK : INTERVAL_MS));
+		     clock_read_ms(CLOCK_MONOTONIC) + (took * REST_PER_WORK > INTERVAL_MS ? took * REST_PER_WORK : INTERVAL_MS));
 	}
 	return NULL;
 }
 
 int poller_begin(struct poller *poller, enum poller_kind kind, struct lockd_client *client, int timeout_ms,
 		 const char *name) {
-	pthread_condattr_t attributes;
-
 	*poller = (struct poller){.kind = kind, .client = client, .timeout_ms = timeout_ms};
 	if (name)
 		strncpy(poller->name, name, sizeof poller->name - 1);
 	(void)pthread_mutex_init(&poller->mutex, NULL);
-	(void)pthread_condattr_init(&attributes);
-	(void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&poller->asked, &attributes);
-	(void)pthread_condattr_destroy(&attributes);
+	clock_cond_init(&poller->asked);
 	return pthread_create(&poller->thread, NULL, run, poller);
 }
 

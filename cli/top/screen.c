@@ -3,10 +3,10 @@
  * bindings. A narrow terminal shows fewer columns, and a short one shows fewer nodes. All text from users must be drawn
  * through cells_of(). */
 #include "cli/top/screen.h"
-#include "cli/base/clock.h"
-#include "cli/base/cluster_summary.h"
-#include "cli/base/duration.h"
-#include "cli/base/holder_process.h"
+#include "common/system/clock.h"
+#include "common/views/cluster_summary.h"
+#include "common/text/duration.h"
+#include "common/views/holder_process.h"
 #include "cli/base/report.h"
 #include "cli/output/partial_list.h"
 #include "cli/top/display_text.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/verbs/rule_leftovers.h"
 
-#include "cli/base/clock.h"
-#include "cli/base/escape.h"
+#include "common/system/clock.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 
 #include <lockd/admin.h>

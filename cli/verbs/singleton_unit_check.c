@@ -3,7 +3,7 @@
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
-#include "cli/base/text_file.h"
+#include "common/text/text_file.h"
 #include "cli/verbs/singleton_mount_check.h"
 
 #include <errno.h>

@@ -4,8 +4,8 @@
 
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "cli/base/clock.h"
-#include "cli/base/lock_json.h"
+#include "common/system/clock.h"
+#include "common/views/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
 

@@ -4,7 +4,8 @@
 #include "cli/args/connection.h"
 #include "cli/output/document.h"
 #include "cli/base/report.h"
-#include "cli/base/escape.h"
+#include "common/system/clock.h"
+#include "common/text/escape.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,10 +44,7 @@ static int fail(struct target *target, const char *what) {
 /* ---- Progress --------------------------------------------------------------------------------------------------- */
 
 static time_t now_s(void) {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec;
+	return (time_t)(clock_read_ms(CLOCK_MONOTONIC) / 1000);
 }
 
 static void show_progress(struct target *target, const struct lockd_backup_part *part) {

@@ -5,10 +5,10 @@
 #include "cli/output/document.h"
 #include "cli/format/status/machine.h"
 #include "cli/format/status/spare_status.h"
-#include "cli/base/cluster_summary.h"
+#include "common/views/cluster_summary.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
-#include "cli/base/swaps.h"
+#include "common/views/swaps.h"
 #include "cli/output/table.h"
 
 #include <inttypes.h>

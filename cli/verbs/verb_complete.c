@@ -4,7 +4,7 @@
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/args/help.h"
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/stop_signal.h"
 #include "cli/output/table.h"

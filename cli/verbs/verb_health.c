@@ -3,10 +3,10 @@
  * an exit status for scripts. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "cli/base/clock.h"
-#include "cli/base/cluster_summary.h"
+#include "common/system/clock.h"
+#include "common/views/cluster_summary.h"
 #include "cli/base/delayed_report.h"
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
 

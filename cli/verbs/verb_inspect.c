@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* why, history, check: subcommands that inspect one lock. */
 #include "cli/args/arguments.h"
-#include "cli/base/duration.h"
-#include "cli/base/escape.h"
-#include "cli/base/event_name.h"
-#include "cli/base/holder_process.h"
-#include "cli/base/lock_json.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
+#include "common/views/event_name.h"
+#include "common/views/holder_process.h"
+#include "common/views/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/format/answer.h"
 #include "cli/format/status/recovery_status.h"

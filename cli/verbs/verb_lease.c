@@ -2,9 +2,9 @@
 /* lease acquire, renew, run and release: a lock that outlives lockctl and is addressed by its fencing token. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "cli/base/clock.h"
-#include "cli/base/duration.h"
-#include "cli/base/escape.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/report_queue.h"
 #include "cli/base/signals.h"

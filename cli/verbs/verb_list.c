@@ -2,15 +2,15 @@
 /* ls, show: which locks are held, by whom, and who waits. */
 #include "cli/format/answer.h"
 #include "cli/args/arguments.h"
-#include "cli/base/holder_process.h"
+#include "common/views/holder_process.h"
 #include "cli/output/document.h"
-#include "cli/base/duration.h"
-#include "cli/base/lock_json.h"
+#include "common/text/duration.h"
+#include "common/views/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/format/show.h"
 #include "cli/output/partial_list.h"
 #include "cli/output/table.h"
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "cli/output/document.h"
 #include "cli/base/report.h"
 #include "cli/base/signals.h"
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 
 #include <errno.h>
 #include <inttypes.h>

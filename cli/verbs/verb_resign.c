@@ -10,6 +10,7 @@
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/run/descendants.h"
+#include "common/system/clock.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -90,22 +91,15 @@ static int find_process(const char *election, const struct lockd_session_info *h
 	return 0;
 }
 
-static int64_t now_ms(void) {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static bool wait_over(const struct resignation *resignation, int timeout_ms) {
 	struct pollfd fd = {.fd = resignation->over_fd, .events = POLLIN};
-	int64_t deadline = now_ms() + timeout_ms, left;
+	int64_t deadline = clock_read_ms(CLOCK_MONOTONIC) + timeout_ms, left;
 	struct delayed_report delayed;
 	int r;
 
 	delayed_report_begin(&delayed, "resign", timeout_ms, "the leader's command to exit");
 	do {
-		left = deadline - now_ms();
+		left = deadline - clock_read_ms(CLOCK_MONOTONIC);
 		r = poll(&fd, 1, left > 0 ? (int)left : 0);
 	} while (r < 0 && errno == EINTR);
 	delayed_report_end(&delayed);

@@ -8,7 +8,7 @@
 #include "cli/format/status/machine.h"
 #include "cli/format/status/recovery_status.h"
 #include "cli/format/status/spare_status.h"
-#include "cli/base/cluster_summary.h"
+#include "common/views/cluster_summary.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 

@@ -2,9 +2,9 @@
 /* watch: prints one line for each event on a lock whose name begins with a prefix. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "cli/base/escape.h"
-#include "cli/base/event_name.h"
-#include "cli/base/lock_json.h"
+#include "common/text/escape.h"
+#include "common/views/event_name.h"
+#include "common/views/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
 #include "cli/output/line_queue.h"

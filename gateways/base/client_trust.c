@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/client_trust.h"
-#include "cli/base/report.h"
+#include "common/report.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 

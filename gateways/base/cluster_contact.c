@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/cluster_contact.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/base/log.h"
 #include "gateways/base/prometheus.h"
 #include "tls/tls.h"

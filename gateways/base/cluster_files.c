@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/cluster_files.h"
-#include "cli/base/report.h"
-#include "client-lib/src/driver/credentials.h"
+#include "common/report.h"
+#include "common/discovery/credential_sources.h"
 #include "gateways/base/file_watch.h"
 #include "gateways/base/log.h"
 #include "gateways/base/tls_status.h"
@@ -15,7 +15,7 @@
 #define PATHS(paths, user) (const char *[]){(paths).ca, (paths).certificate, (paths).key, (paths).crl, user}, 5
 
 struct cluster_files {
-	struct lockd__credentials paths;
+	struct credential_paths paths;
 	const char *user;
 	const char *user_certificate; /* it also serves for signing in, even if the cluster does not use TLS */
 	struct file_watch watch;
@@ -24,7 +24,7 @@ struct cluster_files {
 struct cluster_files *cluster_files_new(const struct lockd_access *access, const char *user) {
 	struct cluster_files *files = calloc(1, sizeof *files);
 
-	if (!files || lockd__credentials_init(&files->paths, access) < 0) {
+	if (!files || credential_paths_init(&files->paths, access) < 0) {
 		free(files);
 		return NULL;
 	}
@@ -37,10 +37,7 @@ struct cluster_files *cluster_files_new(const struct lockd_access *access, const
 void cluster_files_free(struct cluster_files *files) {
 	if (!files)
 		return;
-	free(files->paths.ca);
-	free(files->paths.certificate);
-	free(files->paths.key);
-	free(files->paths.crl);
+	credential_paths_deinit(&files->paths);
 	free(files);
 }
 
@@ -49,7 +46,7 @@ bool cluster_files_lack_certificate(const struct cluster_files *files) {
 }
 
 /* Returns NULL, or the reason why the library cannot use the files. */
-static const char *load(const struct lockd__credentials *paths, char why[TLS_REASON_BYTES_MAX], bool *ret_revoked) {
+static const char *load(const struct credential_paths *paths, char why[TLS_REASON_BYTES_MAX], bool *ret_revoked) {
 	const struct tls_files files = {
 		.ca = paths->ca, .certificate = paths->certificate, .key = paths->key, .crl = paths->crl};
 	struct tls_identity *identity;
@@ -68,7 +65,7 @@ static const char *load(const struct lockd__credentials *paths, char why[TLS_REA
 }
 
 bool cluster_files_check(struct cluster_files *files) {
-	const struct lockd__credentials *paths = &files->paths;
+	const struct credential_paths *paths = &files->paths;
 	struct tls_file certificate = {"user", TLS_FILE_CERTIFICATE, files->user, files->user_certificate};
 	char text[TLS_REASON_BYTES_MAX];
 	bool revoked = false;
@@ -97,7 +94,7 @@ bool cluster_files_check(struct cluster_files *files) {
 }
 
 bool cluster_files_have_changed(struct cluster_files *files) {
-	const struct lockd__credentials *paths = &files->paths;
+	const struct credential_paths *paths = &files->paths;
 
 	return file_watch_poll(&files->watch, PATHS(*paths, files->user_certificate));
 }

@@ -39,17 +39,19 @@ bool ip_address_is_loopback(const struct in6_addr *address) {
 	       (IN6_IS_ADDR_V4MAPPED(address) && address->s6_addr[12] == IN_LOOPBACKNET);
 }
 
-const char *ip_address_holder_host(int fd, const struct in6_addr *address, char text[INET6_ADDRSTRLEN]) {
+bool ip_address_is_local(int fd, const struct in6_addr *address) {
 	struct sockaddr_storage local = {0};
 	socklen_t n = sizeof local;
+	struct in6_addr own;
 
-	if (getsockname(fd, (struct sockaddr *)&local, &n) == 0) {
-		struct in6_addr own = ip_address_of((const struct sockaddr *)&local);
+	if (getsockname(fd, (struct sockaddr *)&local, &n) < 0)
+		return false;
+	own = ip_address_of((const struct sockaddr *)&local);
+	return IN6_ARE_ADDR_EQUAL(address, &own);
+}
 
-		if (IN6_ARE_ADDR_EQUAL(address, &own))
-			return NULL;
-	}
-	return ip_address_format(address, text);
+const char *ip_address_holder_host(int fd, const struct in6_addr *address, char text[INET6_ADDRSTRLEN]) {
+	return ip_address_is_local(fd, address) ? NULL : ip_address_format(address, text);
 }
 
 const char *ip_address_workload_host(const struct in6_addr *address, const char *workload,

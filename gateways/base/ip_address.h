@@ -13,6 +13,8 @@ bool ip_address_parse(const char *text, struct in6_addr *ret);
 /* Returns `text`. */
 const char *ip_address_format(const struct in6_addr *address, char text[INET6_ADDRSTRLEN]);
 bool ip_address_is_loopback(const struct in6_addr *address);
+/* Returns whether the socket has this local address. */
+bool ip_address_is_local(int fd, const struct in6_addr *address);
 /* Returns the host to show with the locks of a client at `address`: the address in `text`, or NULL if it is the local
  * address of the connection `fd`. */
 const char *ip_address_holder_host(int fd, const struct in6_addr *address, char text[INET6_ADDRSTRLEN]);

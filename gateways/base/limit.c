@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/limit.h"
 #include "api/share.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/base/log.h"
 #include "gateways/base/prometheus.h"
 #include "gateways/base/user_file.h"

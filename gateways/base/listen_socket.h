@@ -7,8 +7,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Accepts the same addresses as a node does. `ret_port` points into `address`. */
-bool listen_socket_split(const char *address, char host[NI_MAXHOST], const char **ret_port);
 /* Returns 0, or an exit status after printing an error that names the option. */
 int listen_socket_check(const char *option, const char *address);
 /* Listens on "HOST:PORT", "[HOST]:PORT" or "*:PORT". Returns 0, or an exit status after printing an error. */

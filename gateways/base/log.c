@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/log.h"
-#include "cli/base/report.h"
+#include "common/report.h"
 #include "gateways/base/program.h"
 
 #include <stdarg.h>
@@ -39,7 +39,6 @@ void gateway_log_pause(long long late_ms) {
 		gateway_log(LOG_LEVEL_INFO, LOG_PAUSE_FORMAT, late_ms);
 }
 
-/* Also called by the code shared from cli/base. */
 void report(const char *format, ...) {
 	va_list arguments;
 

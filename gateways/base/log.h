@@ -3,7 +3,7 @@
 #ifndef GATEWAYS_BASE_LOG_H
 #define GATEWAYS_BASE_LOG_H
 
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 /* Call before the first line, and while no other threads exist. A later call changes the format. */
 void gateway_log_start(enum log_format format);

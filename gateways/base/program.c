@@ -2,7 +2,7 @@
 #include "gateways/base/program.h"
 #include "api/limits.h"
 #include "api/share.h"
-#include "cli/base/report.h"
+#include "common/report.h"
 #include "gateways/base/config_check.h"
 #include "gateways/base/limit.h"
 #include "gateways/base/log.h"

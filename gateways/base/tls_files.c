@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/tls_files.h"
-#include "cli/base/report.h"
-#include "cli/base/text_file.h"
+#include "common/report.h"
+#include "common/text/text_file.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 #include "gateways/base/tls_status.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/user_file.h"
 #include "api/settings.h"
-#include "cli/base/report.h"
-#include "cli/base/text_file.h"
+#include "common/report.h"
+#include "common/text/text_file.h"
 #include "gateways/base/log.h"
 
 #include <errno.h>

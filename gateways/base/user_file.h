@@ -5,7 +5,7 @@
 #define GATEWAYS_BASE_USER_FILE_H
 
 #include "api/limits.h"
-#include "cli/base/patterns.h"
+#include "common/text/patterns.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/batch.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/base/request_metrics.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/usage.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockd-web: a status page and a JSON API for a lockd cluster. It talks to the cluster through the public client
  * library, and shares endpoint discovery and parsing code with lockctl. */
-#include "cli/base/report.h"
-#include "gateways/base/clock.h"
+#include "common/report.h"
+#include "common/system/clock.h"
 #include "gateways/base/log.h"
 #include "gateways/base/metrics_server.h"
 #include "gateways/base/program.h"

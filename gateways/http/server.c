@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/server.h"
-#include "cli/base/report.h"
+#include "common/report.h"
 #include "gateways/base/file_watch.h"
 #include "gateways/base/listen_socket.h"
 #include "gateways/base/options.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/execution.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/base/ip_address.h"
 #include "gateways/base/request_metrics.h"
 #include "gateways/base/users.h"

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command line of lockd-redis. */
 #include "api/text.h"
+#include "common/net/address.h"
+#include "common/text/plain.h"
 #include "gateways/base/listen_socket.h"
 #include "gateways/base/program.h"
 #include "gateways/redis/commands/command.h"
@@ -20,14 +22,14 @@ static int take_prefix(const struct option_value *value, struct options *options
 static int take_announce(const struct option_value *value, struct options *common) {
 	struct redis_options *options = (struct redis_options *)common;
 	char host[NI_MAXHOST];
-	const char *port;
+	uint64_t port;
 
-	if (!listen_socket_split(value->text, host, &port) || strchr(host, '*') ||
-	    strlen(host) >= sizeof options->announced_host || strtoul(port, NULL, 10) == 0)
+	if (!parse_number(address_split(value->text, host, sizeof host), 1, UINT16_MAX, &port) || strchr(host, '*') ||
+	    strlen(host) >= sizeof options->announced_host)
 		return options_refuse(value,
 				      "expected the HOST:PORT or [IPV6]:PORT at which clients reach this gateway");
 	memcpy(options->announced_host, host, strlen(host) + 1);
-	options->announced_port = (unsigned)strtoul(port, NULL, 10);
+	options->announced_port = (unsigned)port;
 	return 0;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/pipeline.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/server.h"
-#include "cli/base/report.h"
-#include "gateways/base/clock.h"
+#include "common/report.h"
+#include "common/system/clock.h"
 #include "gateways/base/file_watch.h"
 #include "gateways/base/listen_socket.h"
 #include "gateways/base/log.h"

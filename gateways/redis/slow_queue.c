@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/slow_queue.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/redis/protocol/usage.h"
 
 void slow_queue_add(struct execution *execution) {

@@ -5,8 +5,8 @@
 #ifndef LOCKD_IO_METRICS_H
 #define LOCKD_IO_METRICS_H
 
-#include "lockd/io/logging/log_queue.h"
-#include "lockd/node/base/latency.h"
+#include "common/log/log_queue.h"
+#include "common/system/latency.h"
 
 enum metrics_counter {
 	/* Of clients, each followed by that of other nodes: added to METRICS_… + enum frame_kind. */

@@ -14,7 +14,7 @@
 #include "api/limits.h"
 #include "api/quorum.h"
 #include "api/share.h"
-#include "lockd/node/base/latency.h"
+#include "common/system/latency.h"
 
 #include <raft/raft.h>
 #include <stdbool.h>

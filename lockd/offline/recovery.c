@@ -4,7 +4,7 @@
 #include "lockd/offline/check/list_admins.h"
 #include "lockd/offline/dry_run/twin.h"
 #include "lockd/offline/old_cluster.h"
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/state/state.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "reset_command.h"
 
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/store/reset.h"
 
 #include <errno.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "announced_address.h"
 
-#include "net/url.h"
+#include "lockd/io/network/url.h"
+#include "common/net/address.h"
 
 #include <netdb.h>
 #include <stdio.h>
@@ -48,15 +49,10 @@ const struct address_hint *announced_address_hint(const struct announced_address
 		       : NULL;
 }
 
-/* Accepts an address with or without a port. */
-static bool is_loopback(const char *address) {
-	return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 || strncmp(address, "[::1]", 5) == 0;
-}
-
 static bool take(struct announced_address *announced, const char *peer_address, struct lookup_address address,
 		 const char *remote) {
 	/* Many systems map their own name to a loopback address, which would lead to the wrong machine here. */
-	if (is_loopback(address.number) && !is_loopback(remote))
+	if (address_is_loopback(address.number) && !address_is_loopback(remote))
 		address = (struct lookup_address){0};
 	if (strcmp(address.number, announced->hint.address.number) == 0 &&
 	    strcmp(peer_address, announced->peer_address) == 0)

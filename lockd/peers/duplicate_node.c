@@ -3,7 +3,7 @@
 
 #include "greeting.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "api/command.pb-c.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <stdlib.h>
 #include <string.h>

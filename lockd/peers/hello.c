@@ -6,7 +6,7 @@
 #include "api/limits.h"
 #include "api/peer.pb-c.h"
 #include "api/text.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <arpa/inet.h>
 #include <assert.h>

@@ -5,10 +5,10 @@
 
 #include "api/arena.h"
 #include "api/limits.h"
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/peers/snapshot_receive.h"
 #include "lockd/store/successors.h"
-#include "net/lookup.h"
+#include "common/discovery/lookup.h"
 
 /* What the dialler sends on a connection. On the wire: frozen. */
 enum peer_purpose {

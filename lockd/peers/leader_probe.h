@@ -11,7 +11,7 @@
 #ifndef LOCKD_PEERS_LEADER_PROBE_H
 #define LOCKD_PEERS_LEADER_PROBE_H
 
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/io/network/security.h"
 #include "lockd/node/node.h"
 

@@ -4,7 +4,7 @@
 #include "api/limits.h"
 #include "duplicate_node.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "proxy.h"
 #include "peer_snapshots.h"
 

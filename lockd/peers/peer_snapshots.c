@@ -2,7 +2,7 @@
 #include "peer_snapshots.h"
 
 #include "api/limits.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/metrics.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 #ifndef LOCKD_PEERS_PEER_TABLE_H
 #define LOCKD_PEERS_PEER_TABLE_H
 
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/peers/announced_address.h"
 #include "lockd/peers/hello.h"
 #include "lockd/peers/urgent.h"

@@ -6,7 +6,7 @@
 #include "duplicate_node.h"
 #include "greeting.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "proxy.h"
 #include "peer_snapshots.h"
 

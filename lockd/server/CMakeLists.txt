@@ -8,8 +8,7 @@ target_compile_definitions(server PRIVATE _GNU_SOURCE)
 
 # The configuration is a library of its own so that its tests need nothing else.
 file(GLOB sources CONFIGURE_DEPENDS config/*.c)
-add_library(config STATIC ${sources} ../io/network/address.c ../io/logging/log.c ../io/logging/log_json.c
-  ../io/logging/log_queue.c ${PROJECT_SOURCE_DIR}/net/ipv6_hint.c)
+add_library(config STATIC ${sources})
 target_include_directories(config PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(config PUBLIC api raft Threads::Threads)
+target_link_libraries(config PUBLIC api common raft Threads::Threads)
 target_compile_definitions(config PRIVATE _GNU_SOURCE)

@@ -4,7 +4,7 @@
 #include "api/client.pb-c.h"
 #include "api/limits.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/network/listener.h"
 
 #include <assert.h>

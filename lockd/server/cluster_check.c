@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster_check.h"
 
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "loop_state.h"
 
 #include <string.h>

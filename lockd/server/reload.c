@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "reload.h"
 
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/server/tls_setup.h"
 

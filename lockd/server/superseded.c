@@ -2,7 +2,7 @@
 #include "superseded.h"
 
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/peers/succession.h"
 #include "loop_state.h"
 

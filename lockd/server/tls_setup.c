@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tls_setup.h"
 
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/io/system/clock.h"
 
 #include <stdio.h>

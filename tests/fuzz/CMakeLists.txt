@@ -43,15 +43,15 @@ fuzz_target(bootstrap_entry LIBS node)
 fuzz_target(backups SOURCES snapshot_helpers.c LIBS state)
 fuzz_target(snapshots SOURCES snapshot_helpers.c LIBS peers)
 set(cli ${PROJECT_SOURCE_DIR}/cli)
-fuzz_target(config_files SOURCES ${cli}/base/endpoints.c ${cli}/base/text_file.c ${cli}/cert/hosts.c
-            ${PROJECT_SOURCE_DIR}/gateways/base/user_file.c ${PROJECT_SOURCE_DIR}/cli/base/patterns.c LIBS config)
+fuzz_target(config_files SOURCES ${cli}/cert/hosts.c
+            ${PROJECT_SOURCE_DIR}/gateways/base/user_file.c LIBS config)
 fuzz_target(command_lines SOURCES ${PROJECT_SOURCE_DIR}/gateways/base/options.c
             ${PROJECT_SOURCE_DIR}/gateways/http/base/options.c LIBS cli io lockd-client -Wl,--wrap=report)
-fuzz_target(text_values SOURCES ${cli}/base/duration.c ${cli}/base/escape.c ${cli}/base/slots.c ${cli}/base/text_file.c
+fuzz_target(text_values SOURCES ${cli}/base/slots.c
             ${cli}/cert/hosts.c LIBS fuzz-client io PkgConfig::JANSSON)
 fuzz_target(http_requests LIBS web)
 fuzz_target(redis_requests LIBS redis-gateway -Wl,--wrap=users_find)
-fuzz_target(workloads SOURCES ${PROJECT_SOURCE_DIR}/gateways/base/jwt.c ${PROJECT_SOURCE_DIR}/cli/base/patterns.c
-            ${cli}/base/text_file.c LIBS io PkgConfig::CJOSE PkgConfig::JANSSON)
+fuzz_target(workloads SOURCES ${PROJECT_SOURCE_DIR}/gateways/base/jwt.c
+            LIBS io PkgConfig::CJOSE PkgConfig::JANSSON)
 fuzz_target(replies LIBS fuzz-client)
 fuzz_target(certificates LIBS tls)

@@ -3,7 +3,7 @@
  * opened. */
 #include "tests/fuzz/target.h"
 
-#include "cli/base/endpoints.h"
+#include "common/text/endpoints.h"
 #include "cli/base/report.h"
 #include "cli/cert/hosts.h"
 #include "gateways/base/log.h"

@@ -5,15 +5,15 @@
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
-#include "cli/base/duration.h"
-#include "cli/base/escape.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/slots.h"
 #include "cli/cert/hosts.h"
 #include "client-lib/src/session/session.h"
 #include "client-lib/src/transport/endpoint.h"
-#include "lockd/io/logging/log_json.h"
-#include "lockd/io/network/address.h"
+#include "common/log/log_json.h"
+#include "common/net/address.h"
 
 #include <jansson.h>
 #include <lockd/watch.h>

@@ -5,7 +5,7 @@
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
-#include "cli/base/patterns.h"
+#include "common/text/patterns.h"
 #include "cli/base/report.h"
 #include "gateways/base/jwt.h"
 #include "gateways/base/options.h"

@@ -21,7 +21,7 @@ if [ -e README.md ]; then
 	[ -z "$wide" ] || complain "README.md: code is wider than 80 columns in lines$wide"
 fi
 
-sources=$(find api net raft lockd client-lib cli gateways tests examples sdk \( -name '*.c' -o -name '*.h' -o -name '*.py' \) 2>/dev/null)
+sources=$(find api common raft lockd client-lib cli gateways tests examples sdk \( -name '*.c' -o -name '*.h' -o -name '*.py' \) 2>/dev/null)
 documents=$(find README.md docs examples raft lockd tests -name '*.md' 2>/dev/null)
 [ -n "$sources" ] && [ -n "$documents" ] || { echo "no sources or no documents under $root"; exit 1; }
 declare -A functions
@@ -32,7 +32,7 @@ for document in $documents; do
 	for name in $(grep -oE '`?[a-z_][a-z0-9_]+\(\)' <<<"$prose" | tr -d '`()' | sort -u); do
 		[ -n "${functions[$name]:-}" ] || complain "$document: no function $name()"
 	done
-	for path in $(grep -oP '(?<![\w/-])(api|net|raft|lockd|client-lib|cli|gateways|tests|docs|scripts|systemd|examples|cmake|sdk)/[A-Za-z0-9_./-]*[A-Za-z0-9_]' "$document" | sort -u); do
+	for path in $(grep -oP '(?<![\w/-])(api|common|raft|lockd|client-lib|cli|gateways|tests|docs|scripts|systemd|examples|cmake|sdk)/[A-Za-z0-9_./-]*[A-Za-z0-9_]' "$document" | sort -u); do
 		[ -e "$path" ] || [ -e "$path.c" ] || compgen -G "*/include/$path" >/dev/null || compgen -G "$path*" >/dev/null || complain "$document: no file $path"
 	done
 	for promise in $(grep -oE '\bP[0-9]+\b' "$document" | sort -u); do

@@ -10,7 +10,7 @@ failed=0 checked=0
 flags="-fsyntax-only -Wall -Wextra -Werror -I. -Iapi/include -Iraft/include -Iclient-lib/include -I$build/api"
 flags+=" $(pkg-config --cflags-only-I lua5.1)"
 
-mapfile -t files < <(find api net raft tls lockd client-lib cli gateways tests -name '*.h' | sort)
+mapfile -t files < <(find api common raft tls lockd client-lib cli gateways tests -name '*.h' | sort)
 keep_changed_files client-lib/include api/include
 for header in "${files[@]}"; do
 	private=

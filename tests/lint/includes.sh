@@ -28,26 +28,25 @@ check() {
 
 io='nng|sqlite3|pthread|unistd|fcntl|sys/(socket|stat|file|epoll|time|random)|systemd|time\.h'
 check api        'api/|lockd/status\.h'                                       "$io|stdio"
-check net        'net/'                                                         'sqlite3|systemd'
 check raft       'raft/'                                                      "$io|stdio|stdlib|bsd|protobuf-c|xxhash|assert"
+# The shared code includes no program's files. Only the views call the library.
+check common     'api/|common/|raft/raft\.h|lockd/(lockd|admin|groups)\.h'     'nng|sqlite3|systemd|protobuf-c|openssl'
+check common/discovery 'api/settings\.h|common/(discovery/|system/clock\.h)|lockd/lockd\.h' 'jansson'
 check tls        'api/(replaced_ca|text)\.h|tls/'                                          'nng|sqlite3|protobuf-c|sys/socket'
 check lockd/state 'api/|lockd/state/|lockd/status\.h'                         "$io"
-check lockd/node 'api/|raft/|lockd/state/|lockd/node/|lockd/status\.h'        "$io"
+check lockd/node 'api/|common/system/latency\.h|raft/|lockd/state/|lockd/node/|lockd/status\.h'        "$io"
+common='common/(discovery|log|net|system|text)/'
 # The floors above the replica: each includes what stands below it.
 check lockd/store   'api/|raft/raft\.h|lockd/(state|node|store)/|lockd/status\.h'                  'nng|systemd'
-check lockd/io      'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io)/|lockd/status\.h'               'sqlite3'
-check lockd/peers   'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers)/|lockd/status\.h'         'sqlite3'
-check lockd/offline 'api/|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h' 'nng'
-check lockd/server  'api/|net/|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h'  'sqlite3'
-check client-lib 'api/|net/(address_queue|lookup|tcp_options)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
-check cli        'api/(duration|limits|replaced_ca|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
-# The gateways share cli/base with lockctl, and the log with lockd.
-gateway='api/(limits|log_quote|permits|settings|share|text)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|gateways/base/'
+check lockd/io      "api/|$common|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io)/|lockd/status\.h"               'sqlite3'
+check lockd/peers   "api/|$common|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers)/|lockd/status\.h"         'sqlite3'
+check lockd/offline "api/|$common|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h" 'nng'
+check lockd/server  "api/|$common|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h"  'sqlite3'
+check client-lib 'api/|common/(discovery/|net/tcp_options\.h)|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
+check cli        'api/(duration|limits|replaced_ca|settings)\.h|common/|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
+gateway='api/(limits|log_quote|permits|settings|share|text)\.h|common/|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
-# Their common code also checks TLS files and measures as the node and the library do.
-reused='tls/(tls|expiry_warning)\.h|client-lib/src/driver/credentials\.h'
-reused+='|lockd/(node/base/latency|io/system/process)\.h'
-check gateways/base "$gateway|$reused" 'nng|sqlite3|protobuf-c|lua|openssl'
+check gateways/base "$gateway|tls/(tls|expiry_warning)\.h" 'nng|sqlite3|protobuf-c|lua|openssl'
 check gateways/http "$gateway|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
 check gateways/redis "$gateway|gateways/redis/" 'nng|sqlite3|protobuf-c|microhttpd'
 check examples   'lockd/(lockd|admin|fence|lease|status)\.h'                              'nng|sqlite3|protobuf-c'

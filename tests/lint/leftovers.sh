@@ -7,7 +7,7 @@ set -u
 root=${1:?usage: leftovers.sh ROOT}
 cd "$root" || exit 1
 failed=0
-sources=$(find api net raft tls lockd client-lib cli gateways examples tests \( -name '*.c' -o -name '*.h' \) 2>/dev/null)
+sources=$(find api common raft tls lockd client-lib cli gateways examples tests \( -name '*.c' -o -name '*.h' \) 2>/dev/null)
 [ -n "$sources" ] || { echo "no sources under $root"; exit 1; }
 
 # refuse WHY PATTERN FILES…
@@ -34,13 +34,13 @@ refuse 'nng feature that this version gets wrong' '\bnng_(msg_insert|http_server
 unit=$(find tests/unit -name '*.c' 2>/dev/null)
 refuse 'a sleep in a unit test: the design is missing an input' '\b(sleep|usleep|nanosleep|nng_msleep)\(' $(grep -v '^tests/unit/\(client\|store\|io\|net\|peers\|offline\|server\|cli\)/' <<<"$unit")
 
-for file in $sources $(find scripts tests cmake api net raft tls lockd client-lib cli gateways systemd examples docs \
+for file in $sources $(find scripts tests cmake api common raft tls lockd client-lib cli gateways systemd examples docs \
 	\( -name '*.sh' -o -name CMakeLists.txt -o -name '*.cmake' -o -name '*.proto' \) 2>/dev/null); do
 	mapfile -n 3 lines <"$file"
 	[[ ${lines[*]} == *'SPDX-License-Identifier: Apache-2.0'* ]] || { echo "$file: no SPDX line"; failed=1; }
 done
 for name in utils util helpers helper common misc; do
-	for file in $(find api net raft tls lockd client-lib cli gateways examples tests -name "$name.[ch]" 2>/dev/null); do
+	for file in $(find api common raft tls lockd client-lib cli gateways examples tests -name "$name.[ch]" 2>/dev/null); do
 		echo "$file: name the thing inside, not the drawer"
 		failed=1
 	done

@@ -12,7 +12,7 @@ fresh() {
 	rm -rf "$tree"
 	mkdir -p "$tree"/{api/include/lockd,raft/src,tls,lockd/{state,node,store,io,peers,offline,server},client-lib/include/lockd,cli,tests/unit/raft,build/api}
 	printf '/* SPDX-License-Identifier: Apache-2.0 */\n#include <string.h>\n' | tee "$tree"/{api,raft/src,tls,lockd/{state,node,store,io,peers,offline,server},cli,tests/unit/raft}/a.c >/dev/null
-	mkdir -p "$tree"/{docs,net,examples,gateways/{base,http,redis},client-lib/src,sdk/python/lockd}
+	mkdir -p "$tree"/{docs,common/discovery,examples,gateways/{base,http,redis},client-lib/src,sdk/python/lockd}
 	printf '#!/bin/bash\nset -e\n' >"$tree/tests/a"
 	touch "$tree/gateways/http/a.js"
 	mkdir -p "$tree"/{docs/internals,tests/models/leases,tests/mutants}
@@ -41,11 +41,11 @@ expect() {
 }
 expect includes.sh raft/src/a.c '#include <stdio.h>'
 expect includes.sh raft/src/a.c '#include "api/frame.h"'
-expect includes.sh tls/a.c '#include "lockd/io/logging/log.h"'
+expect includes.sh tls/a.c '#include "common/log/log.h"'
 expect includes.sh lockd/state/a.c '#include <raft/raft.h>'
 expect includes.sh lockd/node/a.c '#include <nng/nng.h>'
 expect includes.sh lockd/node/a.c '#include "lockd/store/store.h"'
-expect includes.sh lockd/store/a.c '#include "lockd/io/logging/log.h"'
+expect includes.sh lockd/store/a.c '#include "common/log/log.h"'
 expect includes.sh lockd/io/a.c '#include "lockd/peers/peers.h"'
 expect includes.sh lockd/peers/a.c '#include "lockd/server/loop.h"'
 expect includes.sh lockd/offline/a.c '#include "lockd/server/loop.h"'
@@ -58,6 +58,9 @@ expect includes.sh lockd/node/serve/a.h '#include "lockd/node/replica.h"'
 expect includes.sh lockd/node/unlisted/a.c '#include "lockd/node/base/turn.h"'
 expect includes.sh client-lib/src/rpc/a.c '#include "client-lib/src/session/session.h"'
 expect includes.sh client-lib/src/rpc/a.h '#include "client-lib/src/client.h"'
+expect includes.sh common/a.c '#include "cli/base/report.h"'
+expect includes.sh gateways/base/a.c '#include "cli/base/report.h"'
+expect includes.sh gateways/base/a.c '#include "lockd/io/metrics.h"'
 expect includes.sh cli/base/a.c '#include "cli/output/table.h"'
 expect includes.sh cli/cert/a.c '#include "cli/setup/host_list.h"'
 expect includes.sh cli/top/a.c '#include "cli/run/hold.h"'

@@ -16,7 +16,7 @@ while read -r path; do
 	*.c) sources+=("$path") ;;
 	*) headers+="${headers:+|}${path//./\\.}" ;;
 	esac
-done < <(find api bench cli client-lib examples lockd net raft tests tls gateways -name '*.[ch]' 2>/dev/null |
+done < <(find api bench cli client-lib common examples lockd raft tests tls gateways -name '*.[ch]' 2>/dev/null |
 	grep -vxFf "$here/older-files.txt" | sort)
 echo "${#files[@]} files that are not among the older ones"
 [ ${#files[@]} -gt 0 ] || exit 1

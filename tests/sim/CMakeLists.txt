@@ -10,7 +10,7 @@ add_library(sim-client STATIC $<TARGET_OBJECTS:lockd-core> ${driver}/canceller.c
 target_compile_definitions(sim-client PRIVATE _GNU_SOURCE)
 target_compile_options(sim-client PRIVATE -fexceptions)
 target_include_directories(sim-client PUBLIC ${PROJECT_SOURCE_DIR}/client-lib/include PRIVATE ${LIBBSD_INCLUDE_DIRS})
-target_link_libraries(sim-client PUBLIC api lookup PkgConfig::LIBMD)
+target_link_libraries(sim-client PUBLIC api common-discovery PkgConfig::LIBMD)
 target_link_libraries(sim PUBLIC node sim-client)
 add_executable(lockd-sim disk/unbacked.c)
 target_link_libraries(lockd-sim PRIVATE sim)

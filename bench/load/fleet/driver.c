@@ -6,8 +6,8 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#if __has_include("net/tcp_options.h") /* The library of 0.7.0 lacks it. */
-#include "net/tcp_options.h"
+#if __has_include("common/net/tcp_options.h") /* The library of 0.7.0 lacks it. */
+#include "common/net/tcp_options.h"
 #endif
 
 #include <arpa/inet.h>
@@ -66,7 +66,7 @@ static void set_tcp_options(int fd) {
 
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-#if __has_include("net/tcp_options.h")
+#if __has_include("common/net/tcp_options.h")
 	tcp_limit_retransmission_pause(fd, LIMIT_SILENCE_MS);
 #endif
 }

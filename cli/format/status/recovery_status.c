@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/status/recovery_status.h"
 
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "cli/base/report.h"
 
 #include <stdio.h>

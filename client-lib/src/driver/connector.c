@@ -4,7 +4,7 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/threads.h"
-#include "net/tcp_options.h"
+#include "common/net/tcp_options.h"
 
 #include <errno.h>
 #include <netdb.h>

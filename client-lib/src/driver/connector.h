@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connects to one endpoint without blocking. The addresses of a host are tried in the order of net/address_queue.h,
+/* Connects to one endpoint without blocking. The addresses of a host are tried in the order of common/discovery/address_queue.h,
  * beginning with the one that the endpoint specifies: the next attempt starts when one fails or has been silent for
  * 250 ms, and the first to succeed is used (RFC 8305). Only the I/O thread calls these functions, with the client's
  * mutex held. */
@@ -9,7 +9,7 @@
 #include "client-lib/src/transport/connection.h"
 #include "client-lib/src/transport/endpoint.h"
 
-#include "net/address_queue.h"
+#include "common/discovery/address_queue.h"
 
 struct lockd__connector {
 	struct lockd__connection *connection;

@@ -9,14 +9,11 @@
 void lockd__credentials_deinit(struct lockd__credentials *credentials) {
 	if (credentials->identity)
 		credentials->plugin->free_identity(credentials->identity);
-	free(credentials->ca);
-	free(credentials->certificate);
-	free(credentials->key);
-	free(credentials->crl);
+	credential_paths_deinit(&credentials->paths);
 }
 
 bool lockd__credentials_wanted(const struct lockd__credentials *credentials) {
-	return !credentials->off && (credentials->ca || credentials->certificate || credentials->fault[0]);
+	return !credentials->paths.off && (credentials->paths.ca || credentials->paths.certificate || credentials->paths.fault[0]);
 }
 
 /* ---- Loading and connecting ------------------------------------------------------------------------------------- */
@@ -37,18 +34,18 @@ static bool is_same(const struct lockd__stamp *a, const struct lockd__stamp *b) 
 static void *load(const struct lockd__credentials *credentials, char *why) {
 	const struct lockd__plugin *plugin = credentials->plugin;
 
-	if (!credentials->crl)
-		return plugin->new_identity(credentials->ca, credentials->certificate, credentials->key, why);
+	if (!credentials->paths.crl)
+		return plugin->new_identity(credentials->paths.ca, credentials->paths.certificate, credentials->paths.key, why);
 	if (lockd__plugin_has_crl(plugin))
-		return plugin->new_identity_with_crl(credentials->ca, credentials->certificate, credentials->key,
-						     credentials->crl, why);
+		return plugin->new_identity_with_crl(credentials->paths.ca, credentials->paths.certificate, credentials->paths.key,
+						     credentials->paths.crl, why);
 	(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support tls-crl; upgrade it", LOCKD__PLUGIN_FILE);
 	return NULL;
 }
 
 /* Reloads the files if they have changed. Returns false, with the reason in `why`, if there is no usable identity. */
 static bool refresh(struct lockd__credentials *credentials, char *why) {
-	const char *const paths[] = {credentials->ca, credentials->certificate, credentials->key, credentials->crl};
+	const char *const paths[] = {credentials->paths.ca, credentials->paths.certificate, credentials->paths.key, credentials->paths.crl};
 	struct lockd__stamp stamps[4];
 	bool changed = false;
 	void *identity;
@@ -86,8 +83,8 @@ void *lockd__credentials_dial(struct lockd__credentials *credentials, const char
 			      const struct lockd__plugin **ret_plugin, char *why) {
 	void *tls = NULL;
 
-	if (credentials->fault[0]) {
-		memcpy(why, credentials->fault, sizeof credentials->fault);
+	if (credentials->paths.fault[0]) {
+		memcpy(why, credentials->paths.fault, sizeof credentials->paths.fault);
 		return NULL;
 	}
 	if (!credentials->plugin)

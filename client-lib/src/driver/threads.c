@@ -392,9 +392,9 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 	driver->forks = forks;
 	driver->poll_fd = driver->canceller_fd = driver->output_timer.fd = -1;
 	driver->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
-	if (lockd__credentials_init(&driver->credentials, access) < 0)
+	if (credential_paths_init(&driver->credentials.paths, access) < 0)
 		goto free_driver;
-	client->ignored_settings = driver->credentials.ignored;
+	client->ignored_settings = driver->credentials.paths.ignored;
 	if (!lockd__poller_init(&driver->poller))
 		goto free_credentials;
 	if (start_thread(run_io, client, &driver->io_thread)) {

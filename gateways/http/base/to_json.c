@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/base/to_json.h"
-#include "cli/base/lock_json.h"
+#include "common/views/lock_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>

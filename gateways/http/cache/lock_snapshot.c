@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/cache/lock_snapshot.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 
 #include <lockd/groups.h>
 #include <stdalign.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/cache/session_cache.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/http/cache/lock_cache.h"
 
 #include <lockd/admin.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/acquire_failure.h"
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/handlers/size_check.h"
 #include "gateways/http/protocol/request.h"

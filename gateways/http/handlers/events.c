@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/events.h"
-#include "cli/base/event_name.h"
-#include "cli/base/lock_json.h"
-#include "gateways/base/clock.h"
+#include "common/text/plain.h"
+#include "common/views/event_name.h"
+#include "common/views/lock_json.h"
+#include "common/system/clock.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/base/usage.h"
@@ -10,7 +11,6 @@
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/protocol/request.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -349,12 +349,8 @@ void events_observe(struct request *request) {
 	const char *since = last_event(request, "since"), *name = request_text(request, "name");
 	struct stream *stream;
 	uint64_t revision = 0;
-	char *end;
 
-	errno = 0;
-	if (since)
-		revision = strtoull(since, &end, 10);
-	if (since && (*since < '0' || *since > '9' || *end || errno)) {
+	if (since && !parse_number(since, 0, UINT64_MAX, &revision)) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, "since", "'since' must be a revision number");
 		return;
 	}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/file_warnings.h"
-#include "cli/base/expiry.h"
+#include "common/views/expiry.h"
 #include "gateways/base/tls_status.h"
 #include "gateways/base/users.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/lease_list.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/base/options.h"
 #include "gateways/http/base/usage.h"
 #include "gateways/http/protocol/request.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/size_check.h"
-#include "cli/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/protocol/user_auth.h"
 

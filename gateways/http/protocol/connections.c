@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/connections.h"
 #include "api/share.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/base/program.h"
 #include "gateways/base/tls_files.h"
 #include "gateways/http/base/limits.h"

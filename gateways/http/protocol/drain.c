@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/drain.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/http/base/options.h"
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/protocol/request.h"

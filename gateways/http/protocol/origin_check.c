@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/origin_check.h"
+#include "gateways/base/ip_address.h"
 #include "gateways/http/base/options.h"
 #include "gateways/http/protocol/request.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 
 /* Extracts NAME, without brackets, from "NAME[:PORT]". Returns false if `host` is malformed. */
 static bool read_name(const char *host, char *name, size_t n) {
@@ -23,32 +21,12 @@ static bool read_name(const char *host, char *name, size_t n) {
 	return true;
 }
 
-static bool is_loopback(const char *name) {
-	struct in_addr four;
-	struct in6_addr six;
-
-	if (inet_pton(AF_INET, name, &four) == 1)
-		return ntohl(four.s_addr) >> 24 == IN_LOOPBACKNET;
-	return !strcasecmp(name, "localhost") || (inet_pton(AF_INET6, name, &six) == 1 && IN6_IS_ADDR_LOOPBACK(&six));
-}
-
-/* Returns whether `name` is the local address of this connection. */
-static bool is_local_address(struct MHD_Connection *connection, const char *name) {
+/* Returns whether `name` is a loopback address, or the local address of this connection. */
+static bool is_own_address(struct MHD_Connection *connection, const char *name) {
 	int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-	struct sockaddr_storage address = {0};
-	socklen_t n = sizeof address;
-	struct in6_addr six, own;
-	struct in_addr four;
+	struct in6_addr address;
 
-	if (getsockname(fd, (struct sockaddr *)&address, &n) < 0)
-		return false;
-	if (address.ss_family == AF_INET)
-		return inet_pton(AF_INET, name, &four) == 1 &&
-		       four.s_addr == ((const struct sockaddr_in *)&address)->sin_addr.s_addr;
-	own = ((const struct sockaddr_in6 *)&address)->sin6_addr;
-	if (inet_pton(AF_INET, name, &four) == 1)
-		return IN6_IS_ADDR_V4MAPPED(&own) && !memcmp(&four, own.s6_addr + 12, sizeof four);
-	return inet_pton(AF_INET6, name, &six) == 1 && IN6_ARE_ADDR_EQUAL(&six, &own);
+	return ip_address_parse(name, &address) && (ip_address_is_loopback(&address) || ip_address_is_local(fd, &address));
 }
 
 static bool is_known(const struct request *request, const char *name) {
@@ -57,7 +35,7 @@ static bool is_known(const struct request *request, const char *name) {
 	for (size_t i = 0; i < options->n_hosts; i++)
 		if (!strcasecmp(name, options->hosts[i]))
 			return true;
-	return is_loopback(name) || is_local_address(request->connection, name);
+	return !strcasecmp(name, "localhost") || is_own_address(request->connection, name);
 }
 
 static const char *header(const struct request *request, const char *name) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/request.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
+#include "common/text/plain.h"
 #include "gateways/base/options.h"
 #include "gateways/base/refusal_log.h"
 #include "gateways/http/base/limits.h"
@@ -8,7 +9,6 @@
 #include "gateways/http/protocol/client_address.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -248,14 +248,6 @@ void request_fail_with(struct request *request, enum lockd_status status, const 
 
 /* ---- Fields ----------------------------------------------------------------------------------------------------- */
 
-/* Includes the C1 controls, U+0080 to U+009F. */
-static bool has_control(const char *text) {
-	for (const unsigned char *c = (const unsigned char *)text; *c; c++)
-		if (*c < 0x20 || *c == 0x7f || (c[0] == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0))
-			return true;
-	return false;
-}
-
 static bool wrong(struct request *request, const char *field, const char *what) {
 	request_refuse(request, MHD_HTTP_BAD_REQUEST, field, "%s %s", field, what);
 	return false;
@@ -304,16 +296,6 @@ static bool check_texts(struct request *request, const struct field *field, cons
 	return false;
 }
 
-static bool parse_digits(const char *text, uint64_t *ret) {
-	char *end;
-
-	if (!text || *text < '0' || *text > '9')
-		return false;
-	errno = 0;
-	*ret = strtoull(text, &end, 10);
-	return !*end && !errno;
-}
-
 static bool check_field(struct request *request, const struct field *field, const json_t *value) {
 	uint64_t id;
 
@@ -329,7 +311,7 @@ static bool check_field(struct request *request, const struct field *field, cons
 		return false;
 	case FIELD_FLAG: return json_is_boolean(value) || wrong(request, field->name, "must be true or false");
 	case FIELD_ID:
-		return parse_digits(json_string_value(value), &id) ||
+		return parse_number(json_string_value(value), 0, UINT64_MAX, &id) ||
 		       wrong(request, field->name, "must be a string of digits, as returned by the API");
 	case FIELD_NUMBER:
 		if (json_is_integer(value) && json_integer_value(value) >= field->min &&
@@ -397,7 +379,7 @@ static bool check_object(struct request *request, const struct route *route, jso
 static json_t *typed(const struct field *field, const char *text) {
 	uint64_t number;
 
-	if (field && field->kind == FIELD_NUMBER && parse_digits(text, &number) && number <= INT64_MAX)
+	if (field && field->kind == FIELD_NUMBER && parse_number(text, 0, INT64_MAX, &number))
 		return json_integer((json_int_t)number);
 	if (field && field->kind == FIELD_FLAG && (!strcmp(text, "true") || !strcmp(text, "false")))
 		return json_boolean(*text == 't');
@@ -531,7 +513,7 @@ int64_t request_number(const struct request *request, const char *name, int64_t 
 uint64_t request_id(const struct request *request, const char *name) {
 	uint64_t id = 0;
 
-	(void)parse_digits(request_text(request, name), &id);
+	(void)parse_number(request_text(request, name), 0, UINT64_MAX, &id);
 	return id;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/suspension.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 
 #include <assert.h>
 #include <netinet/in.h>

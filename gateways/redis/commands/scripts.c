@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/commands/scripts.h"
-#include "gateways/base/clock.h"
+#include "common/system/clock.h"
 #include "gateways/redis/commands/script_api.h"
 #include "gateways/redis/protocol/usage.h"
 

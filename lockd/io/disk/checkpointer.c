@@ -3,7 +3,7 @@
 
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/metrics.h"
 #include "storage.h"
 

@@ -2,7 +2,7 @@
 #include "disk_probe.h"
 
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <errno.h>
 #include <poll.h>

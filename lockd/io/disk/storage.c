@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage.h"
 
+#include "common/system/clock.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/metrics.h"
 #include "last_write_time.h"
 
@@ -450,7 +451,6 @@ static void *run(void *arg) {
 
 struct storage *storage_start(struct store *store, struct inbox *inbox, pthread_mutex_t *state_db) {
 	struct storage *storage = fatal_alloc(sizeof *storage);
-	pthread_condattr_t attributes;
 	int r;
 
 	storage->store = store;
@@ -460,10 +460,7 @@ struct storage *storage_start(struct store *store, struct inbox *inbox, pthread_
 	STAILQ_INIT(&storage->queue);
 	blocks_init(&storage->blocks);
 	pthread_mutex_init(&storage->lock, NULL);
-	pthread_condattr_init(&attributes);
-	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(&storage->wake, &attributes);
-	pthread_condattr_destroy(&attributes);
+	clock_cond_init(&storage->wake);
 	if (!store_has_reserve(store))
 		block(storage, "the disk is full: the node runs as a follower and refuses requests until there is "
 			       "space");

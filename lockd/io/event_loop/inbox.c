@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "inbox.h"
+#include "common/system/clock.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -7,15 +8,10 @@
 #include <time.h>
 
 void inbox_init(struct inbox *inbox, size_t bytes_max) {
-	pthread_condattr_t attributes;
-
 	*inbox = (struct inbox){.bytes_max = bytes_max};
 	STAILQ_INIT(&inbox->list);
 	pthread_mutex_init(&inbox->lock, NULL);
-	pthread_condattr_init(&attributes);
-	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(&inbox->wake, &attributes);
-	pthread_condattr_destroy(&attributes);
+	clock_cond_init(&inbox->wake);
 	blocks_init(&inbox->blocks);
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fatal.h"
 
-#include "log.h"
-#include "log_queue.h"
+#include "common/log/log.h"
+#include "common/log/log_queue.h"
 
 #include "lockd/state/alloc/oom.h"
 

@@ -4,7 +4,7 @@
 #include "api/bytes.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/metrics.h"
-#include "net/url.h"
+#include "lockd/io/network/url.h"
 #include "lockd/io/system/local_user.h"
 
 #include <assert.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One attempt to connect (net/dial.h). The result comes through the inbox, exactly one per attempt, also after
+/* One attempt to connect (lockd/io/network/dial.h). The result comes through the inbox, exactly one per attempt, also after
  * dialler_cancel(); the loop then takes the stream, if there is one, and frees the dialler. The time limit is the
  * owner's. */
 #ifndef LOCKD_IO_DIALLER_H
 #define LOCKD_IO_DIALLER_H
 
 #include "lockd/io/event_loop/inbox.h"
-#include "net/dial.h"
-#include "net/error.h"
+#include "lockd/io/network/dial.h"
+#include "lockd/io/network/error.h"
 
 #include <nng/nng.h>
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "listener.h"
 
-#include "lockd/io/logging/log.h"
-#include "net/error.h"
-#include "net/tcp_options.h"
-#include "net/url.h"
+#include "common/log/log.h"
+#include "common/net/address.h"
+#include "lockd/io/network/error.h"
+#include "common/net/tcp_options.h"
+#include "lockd/io/network/url.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -183,7 +184,7 @@ int listener_open(struct listener *listener, const char *address, struct inbox *
 }
 
 bool listener_is_loopback(const struct listener *listener) {
-	return strncmp(listener->bound, "127.", 4) == 0 || strncmp(listener->bound, "[::1]", 5) == 0;
+	return address_is_loopback(listener->bound);
 }
 
 static void arm(struct listener *listener, struct listener_accept *accept) {

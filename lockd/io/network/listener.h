@@ -5,9 +5,9 @@
 #define LOCKD_IO_LISTENER_H
 
 #include "api/limits.h"
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/io/event_loop/inbox.h"
-#include "net/url.h"
+#include "lockd/io/network/url.h"
 
 #include <nng/nng.h>
 #include <stdint.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "notify.h"
+#include "common/system/clock.h"
 
 enum message { READY, STOPPING, ALIVE, MESSAGES };
 
@@ -40,16 +41,12 @@ static void *run(void *arg) {
 }
 
 int notify_start(void) {
-	pthread_condattr_t monotonic;
 	pthread_t thread;
 	int r;
 
 	if (!getenv("NOTIFY_SOCKET"))
 		return 0;
-	pthread_condattr_init(&monotonic);
-	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	pthread_cond_init(&changed, &monotonic);
-	pthread_condattr_destroy(&monotonic);
+	clock_cond_init(&changed);
 	r = pthread_create(&thread, NULL, run, NULL);
 	if (r != 0)
 		return -r;
@@ -68,10 +65,8 @@ static void tell(enum message message) {
 }
 
 void notify_flush(void) {
-	struct timespec end;
+	const struct timespec end = clock_deadline(1000);
 
-	clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_sec++;
 	pthread_mutex_lock(&lock);
 	while (pending != 0 || sending)
 		if (pthread_cond_timedwait(&changed, &lock, &end) != 0)

@@ -4,9 +4,10 @@
 #include "api/duration.h"
 #include "api/settings.h"
 #include "api/text.h"
+#include "common/text/plain.h"
 #include "config_credentials.h"
-#include "lockd/io/network/address.h"
-#include "net/ipv6_hint.h"
+#include "common/net/address.h"
+#include "common/net/ipv6_hint.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -248,17 +249,10 @@ const char *config_nearest(const char *name) {
  */
 
 bool config_parse_number(const char *text, uint32_t max, uint32_t *ret) {
-	uint64_t n = 0;
+	uint64_t n;
 
-	if (!*text)
+	if (!parse_number(text, 0, max, &n))
 		return false;
-	for (; *text; text++) {
-		if (*text < '0' || *text > '9')
-			return false;
-		n = n * 10 + (uint64_t)(*text - '0');
-		if (n > max)
-			return false;
-	}
 	*ret = (uint32_t)n;
 	return true;
 }

@@ -5,7 +5,7 @@
 #define LOCKD_SERVER_CONFIG_H
 
 #include "api/limits.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/network/security.h"
 #include "lockd/node/node.h"
 

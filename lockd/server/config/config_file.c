@@ -2,35 +2,11 @@
 /* Reads the configuration file. api/settings.h describes the syntax of its KEY = VALUE lines. */
 #include "api/settings.h"
 #include "config_parse.h"
+#include "common/text/text_file.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { FILE_BYTES_MAX = 1 << 20 };
-
-/* Returns the file's contents with space for one more byte; the caller frees them. Returns NULL after config_fail(). */
-static char *read_text(struct parse *parse, size_t *ret_n) {
-	FILE *stream = fopen(parse->file, "re");
-	char *text = malloc(FILE_BYTES_MAX + 1);
-	int failed = !stream || !text;
-
-	if (!failed) {
-		*ret_n = fread(text, 1, FILE_BYTES_MAX, stream);
-		failed = ferror(stream);
-	}
-	if (failed)
-		config_fail(parse, "%s: cannot be read: %s", parse->file, strerror(errno));
-	else if (!feof(stream))
-		failed = config_fail(parse, "%s: the configuration file is too large", parse->file);
-	if (stream)
-		fclose(stream);
-	if (!failed)
-		return text;
-	free(text);
-	return NULL;
-}
 
 static int take_pair(struct parse *parse, const struct settings_pair *pair) {
 	const struct key *key = config_find_key(pair->key);
@@ -54,9 +30,11 @@ int config_read_file(struct parse *parse, const char *file) {
 
 	parse->source = SOURCE_FILE;
 	parse->file = parse->config->file = file;
-	text = read_text(parse, &n);
+	text = text_file_read(file, &n);
+	if (!text && errno == EFBIG)
+		return config_fail(parse, "%s: the configuration file is too large", file);
 	if (!text)
-		return -1;
+		return config_fail(parse, "%s: cannot be read: %s", file, strerror(errno));
 	settings_init(&settings, text, n);
 	while ((r = settings_next(&settings, &pair)) > 0) {
 		parse->line = settings.line;

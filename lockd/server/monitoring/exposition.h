@@ -5,7 +5,7 @@
 #define LOCKD_SERVER_EXPOSITION_H
 
 #include "lockd/io/metrics.h"
-#include "lockd/io/system/process.h"
+#include "common/system/process.h"
 #include "lockd/server/monitoring/survey.h"
 #include "lockd/store/store.h"
 

@@ -7,8 +7,8 @@
  * - another peer address than the recorded one while that works, after `lockctl cluster add --peer-address`. */
 #include "ignored_settings.h"
 
-#include "lockd/io/logging/log.h"
-#include "lockd/io/network/address.h"
+#include "common/log/log.h"
+#include "common/net/address.h"
 #include "lockd/node/serve/access.h"
 #include "lockd/server/cluster_check.h"
 

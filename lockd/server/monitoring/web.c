@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web.h"
 
+#include "common/net/listener_socket.h"
 #include "exposition.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
 #include "lockd/io/metrics.h"
-#include "lockd/io/system/process.h"
+#include "common/system/process.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -241,46 +242,19 @@ int web_start(struct web *web) {
 /* ---- Life ---------------------------------------------------------------------------------------------------------
  */
 
-/* "host:port" → both parts, as getaddrinfo() wants them: no brackets, NULL for every address of this machine. */
-static const char *split_address(const char *address, char out[ADDRESS_BYTES_MAX], const char **ret_port) {
-	char *colon, *host = out;
-
-	snprintf(out, ADDRESS_BYTES_MAX, "%s", address);
-	colon = strrchr(out, ':');
-	*colon = '\0';
-	*ret_port = colon + 1;
-	if (*host == '[') {
-		colon[-1] = '\0';
-		host++;
-	}
-	return strcmp(host, "*") == 0 ? NULL : host;
-}
-
-static int listen_on(const struct addrinfo *where) {
-	int one = 1, fd = socket(where->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	int error;
-
-	if (fd < 0)
-		return -errno;
-	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one); /* or a restart waits for old connections */
-	if (bind(fd, where->ai_addr, where->ai_addrlen) == 0 && listen(fd, WEB_CONNECTIONS_MAX) == 0)
-		return fd;
-	error = errno;
-	(void)close(fd);
-	return -error;
-}
-
 static int bind_socket(struct web *web, const char **ret_why) {
 	struct addrinfo hints = {.ai_flags = AI_PASSIVE, .ai_socktype = SOCK_STREAM}, *found;
-	char text[ADDRESS_BYTES_MAX], buffer[ADDRESS_BYTES_MAX];
-	const char *port, *host = split_address(address_to_bind(web->config.address, buffer), text, &port);
-	int r = getaddrinfo(host, port, &hints, &found);
+	char host[ADDRESS_BYTES_MAX], buffer[ADDRESS_BYTES_MAX];
+	const char *port = address_split(address_to_bind(web->config.address, buffer), host, sizeof host);
+	int r;
 
+	assert(port);
+	r = getaddrinfo(strcmp(host, "*") ? host : NULL, port, &hints, &found);
 	if (r != 0) {
 		*ret_why = gai_strerror(r);
 		return -EADDRNOTAVAIL;
 	}
-	r = listen_on(found);
+	r = socket_listen(found, false, WEB_CONNECTIONS_MAX);
 	freeaddrinfo(found);
 	if (r < 0) {
 		*ret_why = strerror(-r);
@@ -288,23 +262,6 @@ static int bind_socket(struct web *web, const char **ret_why) {
 	}
 	web->socket = r;
 	return 0;
-}
-
-static void name_socket(struct web *web) {
-	struct sockaddr_storage address;
-	socklen_t n = sizeof address;
-	char host[INET6_ADDRSTRLEN], port[8];
-	bool bracketed;
-
-	if (getsockname(web->socket, (struct sockaddr *)&address, &n) < 0 ||
-	    getnameinfo((struct sockaddr *)&address, n, host, sizeof host, port, sizeof port,
-			NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-		snprintf(web->address, sizeof web->address, "%s", web->config.address);
-		return;
-	}
-	bracketed = address.ss_family == AF_INET6;
-	snprintf(web->address, sizeof web->address, "%s%s%s:%s", bracketed ? "[" : "", host, bracketed ? "]" : "",
-		 port);
 }
 
 static raft_usec started_at(void) {
@@ -329,7 +286,7 @@ int web_open(const struct web_config *config, struct web **ret, const char **ret
 		web_close(web);
 		return r;
 	}
-	name_socket(web);
+	socket_name(web->socket, web->address, sizeof web->address);
 	web->process_started = started_at();
 	*ret = web;
 	return 0;

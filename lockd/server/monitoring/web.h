@@ -7,7 +7,7 @@
 #ifndef LOCKD_SERVER_WEB_H
 #define LOCKD_SERVER_WEB_H
 
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "lockd/server/monitoring/survey.h"
 #include "lockd/store/store.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "address_check.h"
 
-#include "lockd/io/logging/log.h"
-#include "lockd/io/network/address.h"
-#include "net/error.h"
+#include "common/log/log.h"
+#include "common/net/address.h"
+#include "lockd/io/network/error.h"
 
 #include <nng/nng.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "hostname_wait.h"
 
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/system/clock.h"
-#include "net/error.h"
-#include "net/url.h"
+#include "lockd/io/network/error.h"
+#include "lockd/io/network/url.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

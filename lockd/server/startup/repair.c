@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "repair.h"
 
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "api/limits.h"
 #include "hostname_wait.h"
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/system/notify.h"
 #include "lockd/server/cluster_check.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The name resolver of a simulated process. It replaces net/lookup.c and getaddrinfo(), with the default timeouts of
+/* The name resolver of a simulated process. It replaces common/discovery/lookup.c and getaddrinfo(), with the default timeouts of
  * resolv.conf(5). Each name has one address, which never changes. */
 #ifndef TESTS_SIM_LIBRARY_RESOLVER_H
 #define TESTS_SIM_LIBRARY_RESOLVER_H
 
-#include "net/lookup.h"
+#include "common/discovery/lookup.h"
 #include "tests/sim/environment/queue.h"
 #include "tests/sim/plan.h"
 

@@ -3,7 +3,7 @@
 
 #include "api/frame.h"
 #include "client-lib/src/client.h"
-#include "net/address_queue.h"
+#include "common/discovery/address_queue.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
 

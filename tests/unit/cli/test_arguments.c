@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/limits.h"
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 #include "tests/unit/cli/harness/process.h"
 
 #include "cli/args/arguments.h"

@@ -2,7 +2,7 @@
 /* The help of an option must be true for the subcommand that shows it. test_arguments.c checks the width of lines. */
 #include "cli/args/arguments.h"
 #include "cli/args/help.h"
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 #include "tests/unit/cli/harness/process.h"
 
 #include <setjmp.h>

@@ -8,16 +8,12 @@ set_tests_properties(unit.io-connection unit.io-connection_tls PROPERTIES
 
 # These tests link only the listed files, and provide a fake store or fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
-set(beneath ${io}/event_loop/inbox.c ${io}/event_loop/blocks.c ${io}/logging/fatal.c ${io}/logging/log.c
-  ${io}/logging/log_json.c
-  ${io}/logging/log_queue.c ${io}/system/clock.c ${io}/metrics.c ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c)
-unit_test(io-storage disk/test_storage.c ${io}/disk/storage.c ${io}/disk/last_write_time.c ${beneath} LIBS raft api
+set(beneath ${io}/event_loop/inbox.c ${io}/event_loop/blocks.c ${io}/logging/fatal.c ${io}/system/clock.c ${io}/metrics.c)
+unit_test(io-storage disk/test_storage.c ${io}/disk/storage.c ${io}/disk/last_write_time.c ${beneath} LIBS common raft api
   Threads::Threads)
-unit_test(io-last_write_time disk/test_last_write_time.c ${io}/disk/last_write_time.c LIBS raft api)
-unit_test(io-checkpointer disk/test_checkpointer.c ${io}/disk/checkpointer.c ${beneath} LIBS raft api Threads::Threads)
-unit_test(io-events event_loop/test_events.c ${io}/event_loop/events.c ${io}/logging/fatal.c ${io}/logging/log.c
-  ${io}/logging/log_json.c
-  ${io}/logging/log_queue.c LIBS raft api)
+unit_test(io-last_write_time disk/test_last_write_time.c ${io}/disk/last_write_time.c LIBS common raft api)
+unit_test(io-checkpointer disk/test_checkpointer.c ${io}/disk/checkpointer.c ${beneath} LIBS common raft api Threads::Threads)
+unit_test(io-events event_loop/test_events.c ${io}/event_loop/events.c ${io}/logging/fatal.c LIBS common raft api)
 
 foreach(unit address blocks checkpointer connection connection_tls events inbox log log_queue metrics process storage
   throttle)

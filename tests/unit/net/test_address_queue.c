@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "net/address_queue.h"
+#include "common/discovery/address_queue.h"
 
 #include <netdb.h>
 #include <setjmp.h>

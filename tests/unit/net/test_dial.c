@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests connecting to plain loopback sockets, some of which silently drop connection attempts. */
-#include "net/dial.h"
+#include "lockd/io/network/dial.h"
 
 #include "fake_resolver.h"
-#include "net/error.h"
-#include "net/lookup.h"
-#include "net/url.h"
+#include "lockd/io/network/error.h"
+#include "common/discovery/lookup.h"
+#include "lockd/io/network/url.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "net/lookup.h"
+#include "common/discovery/lookup.h"
 
 #include "fake_resolver.h"
 

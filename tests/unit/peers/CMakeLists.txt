@@ -11,23 +11,16 @@ target_compile_options(test-peers-peers PRIVATE $<$<CONFIG:Debug>:-O1>) # It run
 # These tests link only the listed files, and provide fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 set(peers ${PROJECT_SOURCE_DIR}/lockd/peers)
-set(table ${peers}/peer_table.c ${io}/network/address.c)
+set(table ${peers}/peer_table.c)
 unit_test(peers-founding test_founding.c ${peers}/founding.c ${peers}/hello.c ${table} ${io}/event_loop/events.c
-  ${io}/logging/fatal.c ${io}/logging/log.c ${io}/logging/log_json.c
-  ${io}/logging/log_queue.c
-          ${io}/system/clock.c LIBS raft api)
-unit_test(peers-peer_table test_peer_table.c ${table} ${io}/logging/fatal.c ${io}/logging/log.c ${io}/logging/log_json.c
-  ${io}/logging/log_queue.c
-  LIBS raft api)
-unit_test(peers-urgent test_urgent.c ${peers}/urgent.c ${io}/logging/fatal.c ${io}/logging/log.c
-  ${io}/logging/log_json.c
-  ${io}/logging/log_queue.c LIBS raft api)
+  ${io}/logging/fatal.c
+          ${io}/system/clock.c LIBS common raft api)
+unit_test(peers-peer_table test_peer_table.c ${table} ${io}/logging/fatal.c
+  LIBS common raft api)
+unit_test(peers-urgent test_urgent.c ${peers}/urgent.c ${io}/logging/fatal.c LIBS common raft api)
 unit_test(peers-peer_snapshots test_peer_snapshots.c ${peers}/peer_snapshots.c ${peers}/snapshot_send.c
-          ${peers}/snapshot_receive.c ${table} ${io}/event_loop/events.c ${io}/logging/fatal.c ${io}/logging/log.c
-          ${io}/logging/log_json.c
-  ${io}/logging/log_queue.c ${io}/metrics.c
-          ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c
-          LIBS raft api PkgConfig::XXHASH)
+          ${peers}/snapshot_receive.c ${table} ${io}/event_loop/events.c ${io}/logging/fatal.c ${io}/metrics.c
+          LIBS common raft api PkgConfig::XXHASH)
 
 foreach(unit founding hello leader_probe peer_snapshots peer_table peers snapshot_receive succession urgent)
   target_compile_definitions(test-peers-${unit} PRIVATE _GNU_SOURCE)

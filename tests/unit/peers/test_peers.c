@@ -5,7 +5,7 @@
  * from the fault to the sending of the last message that is lost or late. */
 #include "fake_network.h"
 
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -13,9 +13,8 @@ target_compile_definitions(test-server-exposition PRIVATE SOURCE_DIR="${PROJECT_
 # This test links only the listed files, and provides fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 unit_test(server-client_connections test_client_connections.c ${PROJECT_SOURCE_DIR}/lockd/server/client_connections.c
-          ${io}/event_loop/events.c ${io}/logging/fatal.c ${io}/logging/log.c ${io}/logging/log_json.c
-  ${io}/logging/log_queue.c
-          ${io}/logging/throttle.c LIBS raft api)
+          ${io}/event_loop/events.c ${io}/logging/fatal.c
+          ${io}/logging/throttle.c LIBS common raft api)
 
 foreach(unit client_connections config config_environment exposition survey tls_setup web)
   target_compile_definitions(test-server-${unit} PRIVATE _GNU_SOURCE)

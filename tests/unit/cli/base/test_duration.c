@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/base/duration.h"
+#include "common/text/duration.h"
 
 #include <errno.h>
 #include <limits.h>

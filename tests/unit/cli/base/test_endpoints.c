@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/cli/harness/process.h"
 
-#include "cli/base/endpoints.h"
+#include "common/text/endpoints.h"
 #include "cli/base/report.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/base/escape.h"
+#include "common/text/escape.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -66,14 +66,14 @@ static const char *found(const struct lockd_access *access) {
 	struct lockd__credentials credentials = {0};
 	static char text[512];
 
-	assert_int_equal(lockd__credentials_init(&credentials, access), 0);
+	assert_int_equal(credential_paths_init(&credentials.paths, access), 0);
 	if (!lockd__credentials_wanted(&credentials))
 		snprintf(text, sizeof text, "plain");
-	else if (credentials.fault[0])
-		snprintf(text, sizeof text, "%s", credentials.fault);
+	else if (credentials.paths.fault[0])
+		snprintf(text, sizeof text, "%s", credentials.paths.fault);
 	else
-		snprintf(text, sizeof text, "%s %s %s%s%s", credentials.ca, credentials.certificate, credentials.key,
-			 credentials.crl ? " " : "", credentials.crl ? credentials.crl : "");
+		snprintf(text, sizeof text, "%s %s %s%s%s", credentials.paths.ca, credentials.paths.certificate, credentials.paths.key,
+			 credentials.paths.crl ? " " : "", credentials.paths.crl ? credentials.paths.crl : "");
 	lockd__credentials_deinit(&credentials);
 	return text;
 }

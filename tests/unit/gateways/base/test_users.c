@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When the user table follows a change of the user file. Time is counted in polls. */
-#include "cli/base/text_file.h"
+#include "common/text/text_file.h"
 #include "gateways/base/options.h"
 #include "gateways/base/tls_status.h"
 #include "gateways/base/user_file.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Log lines: one per call, with the journal's prefix only where the journal reads. */
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <fcntl.h>
 #include <fnmatch.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests the log with a reader that stalls. Each test logs in a child process, whose standard error is a pipe. */
-#include "lockd/io/logging/log_queue.h"
+#include "common/log/log_queue.h"
 
 #include "lockd/io/logging/fatal.h"
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 
 #include <fcntl.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "lockd/io/network/address.h"
+#include "common/net/address.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the kernel says of the process, held against what the test knows of itself. */
-#include "lockd/io/system/process.h"
+#include "common/system/process.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

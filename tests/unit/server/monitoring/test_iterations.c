@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs iterations on fake clocks, with a fake log. */
-#include "lockd/io/logging/log.h"
+#include "common/log/log.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/server/monitoring/iterations.h"
 
