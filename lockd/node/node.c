@@ -165,11 +165,7 @@ struct node *node_free(struct node *node) {
 	arena_deinit(&node->configuration_arena);
 	node_free_addresses(node);
 	candidates_deinit(&node->candidates);
-	recent_nonces_deinit(&node->withdrawals);
-	recent_nonces_deinit(&node->executed);
-	recent_nonces_deinit(&node->refused);
-	recent_nonces_deinit(&node->retired);
-	recent_nonces_deinit(&node->admitted);
+	recent_leases_deinit(&node->recent_leases);
 	free((char *)node->config.version);
 	free((char *)node->config.damage);
 	free(node->found_body);

@@ -405,17 +405,9 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 			   state_get_version(replica->state).current);
 		break;
 	case STATE_WITHDRAWN:
-		recent_nonces_add(&replica->node->withdrawals, outcome->value.bytes, replica->node->clocks.mono);
-		break;
 	case STATE_EXECUTED:
-		recent_nonces_add(&replica->node->executed, outcome->value.bytes, replica->node->clocks.mono);
-		break;
 	case STATE_REFUSED:
-		recent_nonces_add(&replica->node->refused, outcome->value.bytes, replica->node->clocks.mono);
-		break;
-	case STATE_RETIRED:
-		recent_nonces_add(&replica->node->retired, outcome->value.bytes, replica->node->clocks.mono);
-		break;
+	case STATE_RETIRED: recent_leases_note_outcome(replica, outcome); break;
 	case STATE_JUDGED: audit_judge(replica, outcome); break;
 	case STATE_WANTED:
 	case STATE_TAKEN: attend_tell(replica, outcome); break;

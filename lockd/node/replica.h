@@ -48,7 +48,7 @@
 #include "lockd/node/write/lock_timers.h"
 #include "lockd/node/serve/prefix_watch.h"
 #include "lockd/node/base/tally.h"
-#include "lockd/node/base/recent_nonces.h"
+#include "lockd/node/base/recent_leases.h"
 #include "lockd/node/members/testimony.h"
 #include "lockd/node/base/turn.h"
 #include "lockd/node/base/usage.h"
@@ -154,11 +154,7 @@ struct node {
 
 	struct node_cover cover;
 	struct denial_log denials;
-	struct recent_nonces withdrawals; /* of lease requests */
-	struct recent_nonces executed;    /* Lease commands that must not take effect again */
-	struct recent_nonces refused;     /* acquires that found their lock unavailable */
-	struct recent_nonces retired;     /* released leases and abandoned calls */
-	struct recent_nonces admitted;    /* acquires with Request.lease_once that this node has queued as a leader */
+	struct recent_leases recent_leases;
 	/* The latest frame of each Request.handle. Handles with the same index replace each other. */
 	struct handle_frame {
 		uint64_t handle, id;

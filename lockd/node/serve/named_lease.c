@@ -11,7 +11,6 @@
 #include "lockd/state/locks/named_lease.h"
 
 #include <lockd/status.h>
-#include <string.h>
 
 uint32_t named_lease_version(const Command__Lease *lease) {
 	if (lease->of > 0)
@@ -51,8 +50,7 @@ static bool is_once(const Client__Request *request) {
 }
 
 static bool was_executed(const struct replica *replica, const Client__Request *request) {
-	return is_once(request) &&
-	       recent_nonces_contain(&replica->node->executed, request->lease_once.data, replica->node->clocks.mono);
+	return is_once(request) && recent_leases_was_executed(replica, request);
 }
 
 /* A copy of an acquire or update that has taken effect becomes a plain renewal. Its reply can then promise a lease, but
@@ -84,6 +82,7 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 	Command__Lease *lease = command->lease;
 	uint32_t immediate_ms;
 
+	/* Only an acquire has a label. In other commands, the log's format uses that field for lease_once. */
 	if (lease->action != COMMAND__LEASE__ACTION__ACQUIRE)
 		lease->label = is_once(request) ? request->lease_once : (ProtobufCBinaryData){0};
 	lease->holder = (ProtobufCBinaryData){0};
@@ -162,28 +161,6 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 	named_lease_reply(replica, &query->asker, query->session, query->arrived);
 }
 
-/* A pending command ends with the leadership, or with its slot's generation, so the key includes both. */
-static void admission_key(const struct replica *replica, const Client__Request *request, uint64_t ret_key[2]) {
-	_Static_assert(2 * sizeof *ret_key == LIMIT_NONCE_BYTES, "a key is as long as a nonce");
-	memcpy(ret_key, request->lease_once.data, LIMIT_NONCE_BYTES);
-	ret_key[0] ^= replica->status.term;
-	ret_key[1] ^= (uint64_t)request->stay << 32 | replica->group;
-}
-
-static bool was_admitted(const struct replica *replica, const Client__Request *request) {
-	uint64_t key[2];
-
-	admission_key(replica, request, key);
-	return recent_nonces_contain(&replica->node->admitted, (uint8_t *)key, replica->node->clocks.mono);
-}
-
-static void note_admitted(struct replica *replica, const Client__Request *request) {
-	uint64_t key[2];
-
-	admission_key(replica, request, key);
-	recent_nonces_add(&replica->node->admitted, (uint8_t *)key, replica->node->clocks.mono);
-}
-
 /* Decides whether a command that must take effect at most once is answered without the log, and with which status. */
 static bool answers_once(const struct replica *replica, const Client__Request *request, int *ret_status) {
 	state_session_id id = state_find_lease(replica->state, request->lease);
@@ -196,12 +173,12 @@ static bool answers_once(const struct replica *replica, const Client__Request *r
 		*ret_status = releases ? LOCKD_OK : LOCKD_STALE;
 		return releases || id == 0;
 	}
-	if (recent_nonces_contain(&replica->node->refused, request->lease_once.data, replica->node->clocks.mono)) {
+	if (recent_leases_was_refused(replica, request)) {
 		*ret_status = LOCKD_HELD;
 		return true;
 	}
 	/* If the pending copy is refused, this one could take the lock after the caller has been told HELD. */
-	if (was_admitted(replica, request)) {
+	if (recent_leases_was_admitted(replica, request)) {
 		*ret_status = admission_retry_status(request);
 		return true;
 	}
@@ -239,16 +216,11 @@ static int check_mode(const struct replica *replica, const Client__Request *requ
 /* Whether the acquire's call was abandoned, or has already found a lease that was then released. A new call may reuse the
  * request ID of a released lease. */
 static bool is_late_acquire(const struct replica *replica, const Command__Lease *lease) {
-	struct node *node = replica->node;
-	uint8_t key[LIMIT_NONCE_BYTES];
-
 	if (lease->call == 0)
 		return false;
-	state_lease_call_key(lease, key);
-	return recent_nonces_contain(&node->retired, key, node->clocks.mono) ||
-	       (recent_nonces_contain(&node->retired, lease->nonce.data, node->clocks.mono) &&
-		recent_nonces_contain(&node->executed, key, node->clocks.mono) &&
-		state_find_lease(replica->state, lease) == 0);
+	if (recent_leases_call_was_abandoned(replica, lease))
+		return true;
+	return recent_leases_call_was_released(replica, lease) && state_find_lease(replica->state, lease) == 0;
 }
 
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
@@ -266,10 +238,9 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 	}
 	/* An acquire that is admitted after this withdrawal, or is still in the backlog, could follow it in the log. */
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
-		recent_nonces_add(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono);
+		recent_leases_note_withdrawal(replica, lease->nonce.data);
 	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
-	    (recent_nonces_contain(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono) ||
-	     is_late_acquire(replica, lease))) {
+	    (recent_leases_was_withdrawn(replica, lease->nonce.data) || is_late_acquire(replica, lease))) {
 		client_reply_status(replica->node, connection, id, LOCKD_CANCELLED, NULL);
 		return false;
 	}
@@ -296,7 +267,7 @@ bool named_lease_restarts_timer(struct replica *replica, const Client__Request *
 	asker->once = is_once(request);
 	asker->releases = lease->action == COMMAND__LEASE__ACTION__RELEASE;
 	if (is_once(request) && lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
-		note_admitted(replica, request);
+		recent_leases_note_admitted(replica, request);
 	if (session > 0 && lease_expect_command(replica, session))
 		asker->changes = session;
 	if (session > 0 && (is_plain_renewal(lease) || is_conditional) && lease_expect_renewal(replica, session))

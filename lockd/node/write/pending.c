@@ -127,7 +127,7 @@ static void pending_settle_asker(struct replica *replica, struct pending *pendin
 /* A withdrawal from another connection can overtake its acquire in the backlog, and would then find nothing to remove. */
 static bool pending_is_withdrawn(const struct replica *replica, const struct pending *pending) {
 	return pending->kind == PENDING_LEASE && pending->note_n >= LIMIT_NONCE_BYTES &&
-	       recent_nonces_contain(&replica->node->withdrawals, pending->batch + pending->n, replica->node->clocks.mono);
+	       recent_leases_was_withdrawn(replica, pending->batch + pending->n);
 }
 
 /* An acquire that found its lease on arrival would create another after the release. If it is sent again, admission can
