@@ -20,6 +20,7 @@
 #include "lockd/node/write/early_claim.h"
 #include "lockd/node/write/queue_only.h"
 
+#include <limits.h>
 #include <lockd/status.h>
 
 /* A request on its way through this file. */
@@ -453,28 +454,62 @@ static void request_transfer_leader(const struct request *request) {
 /* ---- Frames -------------------------------------------------------------------------------------------------------
  */
 
+/* The state machine version that the request needs. The switch has no default, so the compiler reports a new request. */
+static uint32_t request_version(const Client__Request *body) {
+	switch (body->body_case) {
+	case CLIENT__REQUEST__BODY__NOT_SET:
+	case CLIENT__REQUEST__BODY_OPEN:
+	case CLIENT__REQUEST__BODY_KEEP_ALIVE:
+	case CLIENT__REQUEST__BODY_CLOSE:
+	case CLIENT__REQUEST__BODY_ACQUIRE:
+	case CLIENT__REQUEST__BODY_CANCEL:
+	case CLIENT__REQUEST__BODY_RELEASE:
+	case CLIENT__REQUEST__BODY_LIST:
+	case CLIENT__REQUEST__BODY_SHOW:
+	case CLIENT__REQUEST__BODY_SESSIONS:
+	case CLIENT__REQUEST__BODY_STATUS:
+	case CLIENT__REQUEST__BODY_OBSERVE:
+	case CLIENT__REQUEST__BODY_UNOBSERVE:
+	case CLIENT__REQUEST__BODY_CHANGE_MEMBERS:
+	case CLIENT__REQUEST__BODY_TRANSFER_LEADER:
+	case CLIENT__REQUEST__BODY_BACKUP: return 1;
+	case CLIENT__REQUEST__BODY_TAKE:
+	case CLIENT__REQUEST__BODY_GIVE:
+	case CLIENT__REQUEST__BODY_DOWNGRADE:
+	case CLIENT__REQUEST__BODY_DRAW:
+	case CLIENT__REQUEST__BODY_USE:
+	case CLIENT__REQUEST__BODY_DETACH:
+	case CLIENT__REQUEST__BODY_ATTEND:
+	case CLIENT__REQUEST__BODY_WATCH:
+	case CLIENT__REQUEST__BODY_HISTORY: return STATE_MACHINE_VERSION_TERMS;
+	case CLIENT__REQUEST__BODY_ENTRUST:
+		return body->entrust->confirm ? STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER : STATE_MACHINE_VERSION_TERMS;
+	case CLIENT__REQUEST__BODY_INHERIT:
+		return body->inherit->scope ? STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER : STATE_MACHINE_VERSION_TERMS;
+	case CLIENT__REQUEST__BODY_ORDER:
+		return body->order->kind == COMMAND__ORDER__KIND__SWITCHOVER ? STATE_MACHINE_VERSION_SWITCHOVER
+									     : STATE_MACHINE_VERSION_TERMS;
+	case CLIENT__REQUEST__BODY_SET_RULE:
+	case CLIENT__REQUEST__BODY_RULES:
+	case CLIENT__REQUEST__BODY_ACCESS: return STATE_MACHINE_VERSION_RULES;
+	case CLIENT__REQUEST__BODY_ARRANGE:
+		return request_sets_copies(body) ? STATE_MACHINE_VERSION_COPIES : STATE_MACHINE_VERSION_MOVES;
+	case CLIENT__REQUEST__BODY_GROUPS: return STATE_MACHINE_VERSION_MOVES;
+	case CLIENT__REQUEST__BODY_RECOVER: return STATE_MACHINE_VERSION_RECOVERY;
+	case CLIENT__REQUEST__BODY_LEASE: return named_lease_version(body->lease);
+	case CLIENT__REQUEST__BODY_SET_VALUE: return STATE_MACHINE_VERSION_UPDATES;
+	case INT_MAX: break; /* protobuf-c adds this value to every enumeration */
+	}
+	return UINT32_MAX;
+}
+
 /* What came with a later machine version must wait until every member knows it. A message may hold more than this version knows,
  * and to leave that out would do something else than was asked for. */
 static bool request_is_ahead(const struct request *request) {
-	uint32_t version = request->body->body_case < CLIENT__REQUEST__BODY_SET_RULE ? STATE_MACHINE_VERSION_TERMS
-										     : STATE_MACHINE_VERSION_RULES;
+	const uint32_t version = request_version(request->body);
 
-	if (request->body->body_case < CLIENT__REQUEST__BODY_TAKE)
+	if (version == 1)
 		return false;
-	if (request->body->body_case >= CLIENT__REQUEST__BODY_ARRANGE)
-		version = request_sets_copies(request->body) ? STATE_MACHINE_VERSION_COPIES : STATE_MACHINE_VERSION_MOVES;
-	if (request->body->body_case == CLIENT__REQUEST__BODY_RECOVER)
-		version = STATE_MACHINE_VERSION_RECOVERY;
-	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE)
-		version = named_lease_version(request->body->lease);
-	if (request->body->body_case == CLIENT__REQUEST__BODY_SET_VALUE)
-		version = STATE_MACHINE_VERSION_UPDATES;
-	if (request->body->body_case == CLIENT__REQUEST__BODY_ORDER &&
-	    request->body->order->kind == COMMAND__ORDER__KIND__SWITCHOVER)
-		version = STATE_MACHINE_VERSION_SWITCHOVER;
-	if ((request->body->body_case == CLIENT__REQUEST__BODY_INHERIT && request->body->inherit->scope) ||
-	    (request->body->body_case == CLIENT__REQUEST__BODY_ENTRUST && request->body->entrust->confirm))
-		version = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER;
 	return state_get_version(request->replica->state).current < version ||
 	       field_is_unknown(&request->body->take->base);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "announced_address.h"
 
-#include "lockd/io/network/url.h"
 #include "common/net/address.h"
+#include "lockd/io/network/url.h"
 
 #include <netdb.h>
 #include <stdio.h>

@@ -10,9 +10,9 @@
 #ifndef LOCKD_PEERS_ANNOUNCED_ADDRESS_H
 #define LOCKD_PEERS_ANNOUNCED_ADDRESS_H
 
+#include "common/discovery/address_queue.h"
 #include "common/net/address.h"
 #include "lockd/peers/hello.h"
-#include "common/discovery/address_queue.h"
 
 enum {
 	ANNOUNCED_LOOKUP_S = 1, /* limits the delay at startup */

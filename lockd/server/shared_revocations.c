@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shared_revocations.h"
 
+#include "common/log/log.h"
 #include "lockd/io/disk/revocation_file.h"
 #include "lockd/io/logging/fatal.h"
-#include "common/log/log.h"
 
 #include <stdlib.h>
 #include <string.h>

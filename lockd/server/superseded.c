@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "superseded.h"
 
-#include "lockd/io/logging/fatal.h"
 #include "common/log/log.h"
+#include "lockd/io/logging/fatal.h"
 #include "lockd/peers/succession.h"
 #include "loop_state.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "disk_probe.h"
 
-#include "lockd/io/logging/fatal.h"
 #include "common/log/log.h"
+#include "lockd/io/logging/fatal.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "dial.h"
 
-#include "error.h"
 #include "common/discovery/lookup.h"
+#include "error.h"
 #include "url.h"
 
 #include <assert.h>

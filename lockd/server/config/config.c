@@ -547,15 +547,41 @@ const struct key *config_find_key(const char *name) {
 /* ---- Defaults and relations ---------------------------------------------------------------------------------------
  */
 
+/* The switch has no default, so the compiler reports a new kind. */
+static void put_default(struct config *config, const struct key *key) {
+	const bool yes = key->standard;
+
+	switch (key->kind) {
+	case KEY_NUMBER:
+	case KEY_SIZE:
+	case KEY_MILLISECONDS:
+	case KEY_MEBIBYTES: put_number(config, key, key->standard); break;
+	case KEY_SWITCH:
+		assert(strcmp(key->standard_text, yes ? "yes" : "no") == 0);
+		memcpy(field_of(config, key), &yes, sizeof yes);
+		break;
+	case KEY_LEVEL: config->log_level = (enum log_level)key->standard; break;
+	case KEY_LOG_FORMAT: config->log_format = (enum log_format)key->standard; break;
+	case KEY_PROFILE: config->profile = (enum config_profile)key->standard; break;
+	case KEY_TLS: config->tls = (enum security_mode)key->standard; break;
+	/* These start empty. For some, the environment or another key gives a value. */
+	case KEY_FOLDER:
+	case KEY_ADDRESS:
+	case KEY_ADDRESS_OR_OFF:
+	case KEY_SOCKET_OR_OFF:
+	case KEY_PEER:
+	case KEY_FILE:
+	case KEY_PRINCIPAL:
+	case KEY_PRINCIPALS: assert(key->standard == 0); break;
+	}
+}
+
 static void set_defaults(struct config *config) {
 	const char *state = getenv("STATE_DIRECTORY"), *runtime = getenv("RUNTIME_DIRECTORY");
 
-	*config = (struct config){
-		.log_level = LOG_LEVEL_INFO, .node.leader_lease = true, .repair = true, .share_revocations = true};
-	for (int i = 0; i < N_KEYS; i++) {
-		if (is_number(&keys[i]))
-			put_number(config, &keys[i], keys[i].standard);
-	}
+	*config = (struct config){0};
+	for (int i = 0; i < N_KEYS; i++)
+		put_default(config, &keys[i]);
 	/* systemd separates several directories by colons; the unit names one of each. */
 	snprintf(config->data, sizeof config->data, "%s", state && *state ? state : "./lockd-data");
 	config->data_is_default = !state || !*state;

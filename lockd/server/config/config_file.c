@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the configuration file. api/settings.h describes the syntax of its KEY = VALUE lines. */
 #include "api/settings.h"
-#include "config_parse.h"
 #include "common/text/text_file.h"
+#include "config_parse.h"
 
 #include <errno.h>
 #include <stdlib.h>

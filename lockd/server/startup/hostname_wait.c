@@ -2,9 +2,9 @@
 #include "hostname_wait.h"
 
 #include "common/log/log.h"
-#include "lockd/io/system/clock.h"
 #include "lockd/io/network/error.h"
 #include "lockd/io/network/url.h"
+#include "lockd/io/system/clock.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

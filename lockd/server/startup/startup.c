@@ -2,9 +2,9 @@
 /* Server startup and shutdown: opens the store and the listeners, and starts and stops the threads. */
 #include "address_check.h"
 #include "api/limits.h"
+#include "common/log/log.h"
 #include "hostname_wait.h"
 #include "lockd/io/logging/fatal.h"
-#include "common/log/log.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/system/notify.h"
 #include "lockd/server/cluster_check.h"

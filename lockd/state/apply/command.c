@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <lockd/status.h>
 #include <string.h>
 #include <xxhash.h>
@@ -36,11 +37,20 @@ static bool command_is_switchover(const Command__Order *order) {
 	return order->kind == COMMAND__ORDER__KIND__SWITCHOVER || order->value.len > 0;
 }
 
-/* The machine version that brought the command. */
+/* The machine version that brought the command. The switch has no default, so the compiler reports a new command. */
 static uint32_t command_version(const Command__Command *command) {
-	if (command->body_case < COMMAND__COMMAND__BODY_VERDICT)
-		return 1;
 	switch (command->body_case) {
+	case COMMAND__COMMAND__BODY__NOT_SET:
+	case COMMAND__COMMAND__BODY_OPEN:
+	case COMMAND__COMMAND__BODY_CLOSE:
+	case COMMAND__COMMAND__BODY_ACQUIRE:
+	case COMMAND__COMMAND__BODY_CANCEL:
+	case COMMAND__COMMAND__BODY_RELEASE:
+	case COMMAND__COMMAND__BODY_EXPIRE:
+	case COMMAND__COMMAND__BODY_TIMER:
+	case COMMAND__COMMAND__BODY_LATE:
+	case COMMAND__COMMAND__BODY_RENEWED:
+	case COMMAND__COMMAND__BODY_VERSION: return 1;
 	case COMMAND__COMMAND__BODY_VERDICT: return STATE_MACHINE_VERSION_VERDICT;
 	case COMMAND__COMMAND__BODY_ORDER:
 		return command_is_switchover(command->order) ? STATE_MACHINE_VERSION_SWITCHOVER
@@ -57,8 +67,21 @@ static uint32_t command_version(const Command__Command *command) {
 	case COMMAND__COMMAND__BODY_SYNC_RULES:
 	case COMMAND__COMMAND__BODY_TERMINATE: return STATE_MACHINE_VERSION_SYNC;
 	case COMMAND__COMMAND__BODY_RECOVER: return STATE_MACHINE_VERSION_RECOVERY;
-	default: return STATE_MACHINE_VERSION_TERMS;
+	case COMMAND__COMMAND__BODY_SETTLE:
+	case COMMAND__COMMAND__BODY_RESTED:
+	case COMMAND__COMMAND__BODY_OVERDUE:
+	case COMMAND__COMMAND__BODY_LINGER:
+	case COMMAND__COMMAND__BODY_TAKE:
+	case COMMAND__COMMAND__BODY_GIVE:
+	case COMMAND__COMMAND__BODY_DOWNGRADE:
+	case COMMAND__COMMAND__BODY_DRAW:
+	case COMMAND__COMMAND__BODY_USE:
+	case COMMAND__COMMAND__BODY_ENTRUST:
+	case COMMAND__COMMAND__BODY_DETACH:
+	case COMMAND__COMMAND__BODY_INHERIT: return STATE_MACHINE_VERSION_TERMS;
+	case INT_MAX: break; /* protobuf-c adds this value to every enumeration */
 	}
+	return UINT32_MAX;
 }
 
 /* What somebody asks for stands one level deeper. */

@@ -232,6 +232,15 @@ static void test_web__listens_on_ipv6(void **state) {
 	web_close(web);
 }
 
+/* In a gateway, the same address also means IPv6. */
+static void test_web__takes_an_asterisk_for_ipv4(void **state) {
+	struct web *web = web_of("*:0");
+
+	(void)state;
+	assert_memory_equal(web_address(web), "0.0.0.0:", 8);
+	web_close(web);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_web__refuses_an_address_that_is_taken_or_not_ours),
@@ -242,6 +251,7 @@ int main(void) {
 		cmocka_unit_test(test_web__lets_the_oldest_silent_connection_give_way),
 		cmocka_unit_test(test_web__closes_with_visitors),
 		cmocka_unit_test(test_web__listens_on_ipv6),
+		cmocka_unit_test(test_web__takes_an_asterisk_for_ipv4),
 	};
 
 	signal(SIGPIPE, SIG_IGN);
