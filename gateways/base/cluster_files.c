@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/cluster_files.h"
-#include "common/report.h"
 #include "common/discovery/credential_sources.h"
+#include "common/report.h"
 #include "gateways/base/file_watch.h"
 #include "gateways/base/log.h"
 #include "gateways/base/tls_status.h"

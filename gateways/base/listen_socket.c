@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/listen_socket.h"
 #include "common/net/address.h"
+#include "common/net/ipv6_hint.h"
 #include "common/net/listener_socket.h"
 #include "common/report.h"
-#include "common/net/ipv6_hint.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/metrics_server.h"
 #include "common/report.h"
+#include "common/system/process.h"
 #include "gateways/base/cluster_contact.h"
 #include "gateways/base/limit.h"
 #include "gateways/base/listen_socket.h"
@@ -11,7 +12,6 @@
 #include "gateways/base/request_metrics.h"
 #include "gateways/base/tls_status.h"
 #include "gateways/base/users.h"
-#include "common/system/process.h"
 
 #include <microhttpd.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/options.h"
-#include "common/text/duration.h"
 #include "common/report.h"
+#include "common/text/duration.h"
 #include "gateways/base/program.h"
 
 #include <assert.h>

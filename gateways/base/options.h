@@ -3,8 +3,8 @@
 #ifndef GATEWAYS_BASE_OPTIONS_H
 #define GATEWAYS_BASE_OPTIONS_H
 
-#include "common/text/correction.h"
 #include "common/log/log.h"
+#include "common/text/correction.h"
 
 #include <stdbool.h>
 #include <stddef.h>

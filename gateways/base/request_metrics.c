@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/request_metrics.h"
-#include "gateways/base/prometheus.h"
 #include "common/system/latency.h"
+#include "gateways/base/prometheus.h"
 
 #include <inttypes.h>
 #include <pthread.h>

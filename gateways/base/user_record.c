@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/user_record.h"
 #include "api/settings.h"
+#include "common/net/ipv6_hint.h"
 #include "common/report.h"
 #include "gateways/base/cluster_files.h"
 #include "gateways/base/limit.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
-#include "common/net/ipv6_hint.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The user table: its reloads, and the references to its users. */
 #include "gateways/base/users.h"
-#include "common/text/endpoints.h"
 #include "common/report.h"
+#include "common/text/endpoints.h"
 #include "gateways/base/client_trust.h"
 #include "gateways/base/jwt.h"
 #include "gateways/base/log.h"

@@ -59,7 +59,8 @@ static bool admit_method(struct request *request, const char *method) {
 /* A draining gateway stays ready, because the load balancer may have no other. */
 static void answer_readiness(struct request *request) {
 	if (!request->web->stopping && node_poller_reaches_cluster(request->web->poller))
-		request_reply(request, request->web->drain.began_ms ? json_pack("{s:b}", "draining", 1) : json_object());
+		request_reply(request,
+			      request->web->drain.began_ms ? json_pack("{s:b}", "draining", 1) : json_object());
 	else
 		request_fail_with(request, LOCKD_UNREACHABLE, NULL,
 				  "lockd-web cannot reach the cluster or is shutting down; use another instance");
@@ -140,7 +141,8 @@ static void take_piece(struct request *request, const char *piece, size_t n) {
 
 /* A drain moves the requests that clients repeat regularly. Those of a session need this gateway. */
 static bool can_move(const struct route *route) {
-	return route->purpose == ROUTE_BATCH || route->answer == post_lease_acquire || route->answer == post_lease_renew;
+	return route->purpose == ROUTE_BATCH || route->answer == post_lease_acquire ||
+	       route->answer == post_lease_renew;
 }
 
 /* Returns whether the request needs its handler. Otherwise it has a response. */

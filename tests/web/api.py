@@ -26,6 +26,10 @@ def strict(schema: Any) -> Any:
         return [strict(part) for part in schema]
     if not isinstance(schema, dict):
         return schema
+    if "allOf" in schema:  # it adds the fields of one other schema
+        base = spec["components"]["schemas"][schema["allOf"][0]["$ref"].rpartition("/")[2]]
+        schema = {"type": "object", "properties": base["properties"] | schema["properties"],
+                  "required": base["required"] + schema["required"]}
     result = {key: strict(value) for key, value in schema.items()}
     if isinstance(schema.get("properties"), dict) and "type" in schema:
         result["additionalProperties"] = False

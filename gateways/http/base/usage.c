@@ -14,7 +14,8 @@ struct limit gateway_limits[USAGE_COUNT + 1] = {
 	[USAGE_WAITERS_PER_LOCK] = {.name = "waiters_per_lock", .effect = REJECTING "run 'lockctl why' on this lock"},
 	[USAGE_REQUESTS] = {.name = "requests", .effect = REJECTING "check the cluster, or add an instance"},
 	[USAGE_BATCHED] = {.name = "batched_requests",
-			   .effect = "rejecting batches and lists with status 503; check the cluster, or add an instance",
+			   .effect =
+				   "rejecting batches and lists with status 503; check the cluster, or add an instance",
 			   .max = WEB_BATCHED_MAX},
 	[USAGE_WORKERS] = {.name = "workers", .effect = REJECTING "check the cluster, or add an instance"},
 	[USAGE_STREAMS] = {.name = "streams", .effect = REJECTING "add an instance"},

@@ -16,15 +16,44 @@ static const float HEAT_KEPT = 0.8F; /* decay factor per snapshot */
 
 enum record_text { TEXT_NAME, TEXT_VALUE, TEXT_SESSION, TEXT_OWNER, TEXT_HOST, TEXT_LABEL, TEXT_PRINCIPAL, TEXTS };
 
-/* The members of struct lockd_view that the API shows in a list. It takes much less space. */
+/* The numbers of struct lockd_view and of its first holder that the API shows in a list, from the largest type down. */
+#define RECORD_MEMBERS(NUMBER, FLAG)                                                                                   \
+	NUMBER(view, token, uint64_t)                                                                                  \
+	NUMBER(view, revision, uint64_t)                                                                               \
+	NUMBER(view, held_ms, uint64_t)                                                                                \
+	NUMBER(view, taken, uint64_t)                                                                                  \
+	NUMBER(holder, ttl_version, uint64_t)                                                                          \
+	NUMBER(view, grants, uint32_t)                                                                                 \
+	NUMBER(view, waiting, uint32_t)                                                                                \
+	NUMBER(view, of, uint32_t)                                                                                     \
+	NUMBER(view, rest_ms, uint32_t)                                                                                \
+	NUMBER(view, rest_left_ms, uint32_t)                                                                           \
+	NUMBER(holder, pid, uint32_t)                                                                                  \
+	NUMBER(holder, ttl_ms, uint32_t)                                                                               \
+	NUMBER(holder, lease_ms, uint32_t)                                                                             \
+	NUMBER(holder, held, uint32_t)                                                                                 \
+	NUMBER(holder, waiting, uint32_t)                                                                              \
+	FLAG(view, shared)                                                                                             \
+	FLAG(view, kept)                                                                                               \
+	FLAG(view, recalled)                                                                                           \
+	FLAG(view, held_is_minimum)                                                                                    \
+	FLAG(holder, detached)                                                                                         \
+	FLAG(holder, barred)                                                                                           \
+	FLAG(holder, connection_closed)
+
+#define DECLARE_NUMBER(object, member, type) type object##_##member;
+#define DECLARE_FLAG(object, member) bool object##_##member : 1;
+#define ENCODE_NUMBER(object, member, type) record->object##_##member = (type)(object)->member;
+#define ENCODE_FLAG(object, member) ENCODE_NUMBER(object, member, bool)
+#define DECODE_FLAG(object, member) row->object.member = record->object##_##member;
+#define DECODE_NUMBER(object, member, type) DECODE_FLAG(object, member)
+
+/* It takes much less space than a struct lockd_view. */
 struct lock_record {
-	uint64_t token, revision, held_ms, taken, ttl_version;
 	int64_t read_ms;
-	uint32_t grants, waiting, of, rest_ms, rest_left_ms;
-	uint32_t pid, ttl_ms, lease_ms, holder_held, holder_waiting;
+	RECORD_MEMBERS(DECLARE_NUMBER, DECLARE_FLAG)
+	bool has_holder : 1;
 	float heat;
-	bool shared : 1, kept : 1, recalled : 1, has_holder : 1, detached : 1, barred : 1, held_is_minimum : 1;
-	bool connection_closed : 1;
 	char texts[]; /* one terminated string per enum record_text */
 };
 
@@ -68,30 +97,8 @@ static struct lock_record *encode(struct lock_snapshot *snapshot, const struct l
 	record = allocate(snapshot, n);
 	if (!record)
 		return NULL;
-	*record = (struct lock_record){.token = view->token,
-				       .revision = view->revision,
-				       .held_ms = view->held_ms,
-				       .held_is_minimum = view->held_is_minimum,
-				       .taken = view->taken,
-				       .read_ms = now_ms,
-				       .grants = view->grants,
-				       .waiting = (uint32_t)view->waiting,
-				       .of = view->of,
-				       .rest_ms = view->rest_ms,
-				       .rest_left_ms = view->rest_left_ms,
-				       .pid = holder->pid,
-				       .ttl_ms = holder->ttl_ms,
-				       .lease_ms = holder->lease_ms,
-				       .ttl_version = holder->ttl_version,
-				       .holder_held = holder->held,
-				       .holder_waiting = holder->waiting,
-				       .shared = view->shared,
-				       .kept = view->kept,
-				       .recalled = view->recalled,
-				       .has_holder = view->n_holders > 0,
-				       .detached = holder->detached,
-				       .connection_closed = holder->connection_closed,
-				       .barred = holder->barred};
+	*record = (struct lock_record){.read_ms = now_ms, .has_holder = view->n_holders > 0};
+	RECORD_MEMBERS(ENCODE_NUMBER, ENCODE_FLAG)
 	end = record->texts;
 	for (int i = 0; i < TEXTS; i++)
 		end = stpcpy(end, texts[i]) + 1;
@@ -110,42 +117,22 @@ static void decode(const struct lock_record *record, struct lock_row *row) {
 					    .host = texts[TEXT_HOST],
 					    .label = texts[TEXT_LABEL],
 					    .principal = texts[TEXT_PRINCIPAL],
-					    .pid = record->pid,
-					    .ttl_ms = record->ttl_ms,
-					    .lease_ms = record->lease_ms,
-					    .ttl_version = record->ttl_version,
-					    .held = record->holder_held,
-					    .waiting = record->holder_waiting,
-					    .detached = record->detached,
-					    .connection_closed = record->connection_closed,
-					    .barred = record->barred,
-					    .token = record->token};
+					    .token = record->view_token};
 	row->view = (struct lockd_view){.name = texts[TEXT_NAME],
 					.value = texts[TEXT_VALUE],
-					.token = record->token,
-					.revision = record->revision,
-					.held_ms = record->held_ms,
-					.held_is_minimum = record->held_is_minimum,
-					.grants = record->grants,
 					.n_holders = record->has_holder,
-					.holders = row->holders,
-					.waiting = record->waiting,
-					.shared = record->shared,
-					.kept = record->kept,
-					.recalled = record->recalled,
-					.taken = record->taken,
-					.of = record->of,
-					.rest_ms = record->rest_ms,
-					.rest_left_ms = record->rest_left_ms};
+					.holders = row->holders};
+	RECORD_MEMBERS(DECODE_NUMBER, DECODE_FLAG)
 }
 
 static int compare(const void *a, const void *b, void *user) {
 	const struct lock_record *x = *(const struct lock_record *const *)a, *y = *(const struct lock_record *const *)b;
-	const int64_t x_granted_ms = x->read_ms - (int64_t)x->held_ms, y_granted_ms = y->read_ms - (int64_t)y->held_ms;
+	const int64_t x_granted_ms = x->read_ms - (int64_t)x->view_held_ms,
+		      y_granted_ms = y->read_ms - (int64_t)y->view_held_ms;
 	const enum lock_order order = *(const enum lock_order *)user;
 
-	if (order == LOCK_ORDER_HOT && x->waiting != y->waiting)
-		return x->waiting > y->waiting ? -1 : 1;
+	if (order == LOCK_ORDER_HOT && x->view_waiting != y->view_waiting)
+		return x->view_waiting > y->view_waiting ? -1 : 1;
 	if (order == LOCK_ORDER_HOT && x->heat != y->heat)
 		return x->heat > y->heat ? -1 : 1;
 	if (order == LOCK_ORDER_OLDEST && x_granted_ms != y_granted_ms)
@@ -173,7 +160,8 @@ static void carry_heat(struct builder *builder, struct lock_record *record) {
 		int order = strcmp(before->texts, record->texts);
 
 		if (order == 0)
-			record->heat = before->heat * HEAT_KEPT + (before->token != record->token ? 1 - HEAT_KEPT : 0);
+			record->heat = before->heat * HEAT_KEPT +
+				       (before->view_token != record->view_token ? 1 - HEAT_KEPT : 0);
 		if (order >= 0)
 			return;
 	}
@@ -204,7 +192,7 @@ static enum lockd_status append(struct builder *builder, const struct lockd_view
 			return LOCKD_NO_MEMORY;
 		carry_heat(builder, record);
 		records[snapshot->n++] = record;
-		snapshot->grants += record->grants;
+		snapshot->grants += record->view_grants;
 		snapshot->in_cooldown += !record->has_holder;
 	}
 	return LOCKD_OK;
@@ -300,7 +288,7 @@ static bool involves_session(const struct lock_record *record, const struct lock
 	for (int i = 0; i < TEXT_SESSION; i++)
 		first_holder += strlen(first_holder) + 1;
 	return !strcmp(first_holder, page->session) ||
-	       ((record->grants > 1 || record->waiting > 0) && page->has_session(page->user, record->texts));
+	       ((record->view_grants > 1 || record->view_waiting > 0) && page->has_session(page->user, record->texts));
 }
 
 static bool matches(const struct lock_record *record, const struct lock_page *page) {

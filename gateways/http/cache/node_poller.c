@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/cache/node_poller.h"
-#include "common/views/cluster_summary.h"
 #include "common/system/clock.h"
+#include "common/views/cluster_summary.h"
 #include "gateways/base/cluster_contact.h"
 #include "gateways/base/users.h"
 #include "gateways/http/base/limits.h"

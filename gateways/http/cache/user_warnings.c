@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/cache/user_warnings.h"
-#include "common/views/cluster_summary.h"
 #include "common/system/clock.h"
+#include "common/views/cluster_summary.h"
 #include "gateways/base/user_file.h"
 #include "gateways/base/users.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/events.h"
+#include "common/system/clock.h"
 #include "common/text/plain.h"
 #include "common/views/event_name.h"
 #include "common/views/lock_json.h"
-#include "common/system/clock.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/base/usage.h"

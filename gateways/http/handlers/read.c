@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/read.h"
-#include "common/views/lock_json.h"
 #include "common/system/clock.h"
+#include "common/views/lock_json.h"
 #include "gateways/base/options.h"
 #include "gateways/base/program.h"
 #include "gateways/http/base/limits.h"

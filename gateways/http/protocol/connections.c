@@ -37,7 +37,7 @@ struct connections {
 	struct workers *drainers;
 	atomic_uint n_lingering;
 
-	pthread_mutex_t mutex;           /* protects the members below and all connections */
+	pthread_mutex_t mutex; /* protects the members below and all connections */
 	uint32_t n_opened;
 	TAILQ_HEAD(, connection) idle;   /* least recently used first */
 	struct credentials *credentials; /* counted reference; NULL before the first reload */

@@ -26,7 +26,8 @@ static bool is_own_address(struct MHD_Connection *connection, const char *name) 
 	int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 	struct in6_addr address;
 
-	return ip_address_parse(name, &address) && (ip_address_is_loopback(&address) || ip_address_is_local(fd, &address));
+	return ip_address_parse(name, &address) &&
+	       (ip_address_is_loopback(&address) || ip_address_is_local(fd, &address));
 }
 
 static bool is_known(const struct request *request, const char *name) {
