@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/help.h"
 #include "cli/args/arguments.h"
-#include "common/text/duration.h"
 #include "cli/output/table.h"
+#include "common/text/duration.h"
 
 #include <stdio.h>
 #include <string.h>

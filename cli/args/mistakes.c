@@ -5,9 +5,9 @@
 
 #include "api/duration.h"
 #include "cli/args/arguments.h"
-#include "common/text/correction.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
+#include "common/text/correction.h"
 
 #include <limits.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/delayed_report.h"
 
-#include "common/text/duration.h"
 #include "cli/base/report.h"
+#include "common/text/duration.h"
 
 #include <poll.h>
 #include <stdio.h>

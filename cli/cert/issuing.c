@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cert/issuing.h"
 
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/cert/crl.h"
+#include "common/text/escape.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/dev/environment.h"
-#include "common/text/endpoints.h"
 #include "cli/base/report.h"
+#include "common/text/endpoints.h"
 
 #include <errno.h>
 #include <stdio.h>

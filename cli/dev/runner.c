@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/dev/runner.h"
-#include "common/system/clock.h"
 #include "cli/base/report.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/refusal.h"
 
-#include "common/text/duration.h"
-#include "common/views/holder_process.h"
 #include "cli/base/report.h"
 #include "cli/format/status/recovery_status.h"
+#include "common/text/duration.h"
+#include "common/views/holder_process.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,13 +2,13 @@
 #include "cli/format/wait_notice.h"
 
 #include "cli/args/mistakes.h"
-#include "common/system/clock.h"
-#include "common/text/duration.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/format/holder_text.h"
 #include "cli/format/refusal.h"
 #include "cli/format/status/recovery_status.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
 
 #include <inttypes.h>
 #include <limits.h>

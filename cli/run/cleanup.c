@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/cleanup.h"
-#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/run/child.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/cooldown.h"
 
+#include "cli/base/report.h"
 #include "common/system/clock.h"
 #include "common/text/duration.h"
-#include "cli/base/report.h"
 
 #include <limits.h>
 

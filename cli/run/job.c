@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/job.h"
-#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/base/tty_foreground.h"
 #include "cli/run/leader_check.h"
 #include "cli/run/start_script.h"
+#include "common/system/clock.h"
 
 #include <stdio.h>
 #include <sys/param.h>

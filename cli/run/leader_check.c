@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/leader_check.h"
 #include "cli/args/arguments.h"
-#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
 #include "cli/run/check_server.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/lease_monitor.h"
-#include "common/system/clock.h"
-#include "common/text/duration.h"
 #include "cli/base/report.h"
 #include "cli/run/leader_check.h"
 #include "cli/run/lease_keeper.h"
 #include "cli/run/systemd_notify.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,10 +2,10 @@
 /* The watchdog is forked from a multi-threaded process without exec, so it must not allocate memory or take a lock. It
  * communicates with lockctl through shared memory, and each side wakes the other with SIGCHLD. */
 #include "cli/run/watchdog.h"
-#include "common/system/clock.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/run/descendants.h"
+#include "common/system/clock.h"
+#include "common/text/escape.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/generate.h"
 
-#include "common/text/patterns.h"
 #include "cli/base/report.h"
 #include "cli/cert/directory.h"
 #include "cli/setup/managed_file.h"
 #include "cli/setup/templates.h"
 #include "cli/setup/user_file.h"
 #include "cli/setup/user_list.h"
+#include "common/text/patterns.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/instructions.h"
 
-#include "common/text/escape.h"
 #include "cli/setup/templates.h"
 #include "cli/setup/user_list.h"
+#include "common/text/escape.h"
 
 #include <string.h>
 

@@ -2,12 +2,12 @@
 #include "cli/setup/parts.h"
 
 #include "api/settings.h"
-#include "common/text/endpoints.h"
 #include "cli/base/report.h"
 #include "cli/cert/crl.h"
 #include "cli/cert/directory.h"
 #include "cli/setup/service.h"
 #include "cli/setup/user_list.h"
+#include "common/text/endpoints.h"
 
 #include <stdlib.h>
 #include <string.h>

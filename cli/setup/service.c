@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/service.h"
 
-#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/setup/managed_file.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/singleton/fence.h"
-#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/singleton/cgroup.h"
 #include "cli/singleton/process_sessions.h"
 #include "cli/singleton/standby.h"
 #include "cli/singleton/systemd.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

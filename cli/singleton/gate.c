@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/singleton/gate.h"
-#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
 #include "cli/singleton/cgroup.h"
 #include "cli/singleton/standby.h"
 #include "cli/singleton/systemd.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <poll.h>

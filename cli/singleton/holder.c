@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/singleton/holder.h"
 #include "cli/args/arguments.h"
-#include "common/system/clock.h"
 #include "cli/base/report.h"
 #include "cli/base/signals.h"
 #include "cli/run/hold.h"
@@ -10,6 +9,7 @@
 #include "cli/singleton/fence.h"
 #include "cli/singleton/standby.h"
 #include "cli/singleton/systemd.h"
+#include "common/system/clock.h"
 
 #include <errno.h>
 #include <inttypes.h>

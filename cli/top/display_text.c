@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/top/display_text.h"
-#include "common/text/escape.h"
 #include "cli/base/tty_foreground.h"
+#include "common/text/escape.h"
 
 #include <stdio.h>
 #include <string.h>

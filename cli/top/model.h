@@ -3,9 +3,9 @@
 #ifndef CLI_TOP_MODEL_H
 #define CLI_TOP_MODEL_H
 
-#include "common/views/cluster_summary.h"
 #include "cli/top/poller.h"
 #include "cli/top/ranking.h"
+#include "common/views/cluster_summary.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -103,7 +103,8 @@ static void *run(void *user) {
 		/* The duration of a failed or partial query does not reflect the cost of the listing. */
 		took = poller->kind == POLLER_LOCKS && answered ? clock_read_ms(CLOCK_MONOTONIC) - began : 0;
 		rest(poller, name,
-		     clock_read_ms(CLOCK_MONOTONIC) + (took * REST_PER_WORK > INTERVAL_MS ? took * REST_PER_WORK : INTERVAL_MS));
+		     clock_read_ms(CLOCK_MONOTONIC) +
+			     (took * REST_PER_WORK > INTERVAL_MS ? took * REST_PER_WORK : INTERVAL_MS));
 	}
 	return NULL;
 }

@@ -3,13 +3,13 @@
  * bindings. A narrow terminal shows fewer columns, and a short one shows fewer nodes. All text from users must be drawn
  * through cells_of(). */
 #include "cli/top/screen.h"
-#include "common/system/clock.h"
-#include "common/views/cluster_summary.h"
-#include "common/text/duration.h"
-#include "common/views/holder_process.h"
 #include "cli/base/report.h"
 #include "cli/output/partial_list.h"
 #include "cli/top/display_text.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
+#include "common/views/cluster_summary.h"
+#include "common/views/holder_process.h"
 
 #include <inttypes.h>
 #include <langinfo.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/verbs/rule_advice.h"
 
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/verbs/rule_rights.h"
+#include "common/text/escape.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/verbs/rule_leftovers.h"
 
+#include "cli/base/report.h"
 #include "common/system/clock.h"
 #include "common/text/escape.h"
-#include "cli/base/report.h"
 
 #include <lockd/admin.h>
 #include <lockd/groups.h>

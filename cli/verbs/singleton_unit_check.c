@@ -3,8 +3,8 @@
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
-#include "common/text/text_file.h"
 #include "cli/verbs/singleton_mount_check.h"
+#include "common/text/text_file.h"
 
 #include <errno.h>
 #include <stdbool.h>

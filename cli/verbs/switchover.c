@@ -4,10 +4,10 @@
 
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "common/system/clock.h"
-#include "common/views/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
+#include "common/system/clock.h"
+#include "common/views/lock_json.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -4,10 +4,10 @@
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/args/help.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/stop_signal.h"
 #include "cli/output/table.h"
+#include "common/text/escape.h"
 
 #include <ctype.h>
 #include <inttypes.h>

@@ -2,10 +2,10 @@
 /* cluster groups, grow, move, balance and copies. The shard controller only records a requested change, so the
  * subcommands then wait until it has taken effect. */
 #include "cli/args/connection.h"
-#include "common/system/clock.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/format/slot_table.h"
+#include "common/system/clock.h"
 
 #include <poll.h>
 

@@ -3,12 +3,12 @@
  * an exit status for scripts. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "common/system/clock.h"
-#include "common/views/cluster_summary.h"
 #include "cli/base/delayed_report.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
+#include "common/system/clock.h"
+#include "common/text/escape.h"
+#include "common/views/cluster_summary.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* why, history, check: subcommands that inspect one lock. */
 #include "cli/args/arguments.h"
-#include "common/text/duration.h"
-#include "common/text/escape.h"
-#include "common/views/event_name.h"
-#include "common/views/holder_process.h"
-#include "common/views/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/format/answer.h"
 #include "cli/format/status/recovery_status.h"
 #include "cli/output/document.h"
 #include "cli/output/table.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
+#include "common/views/event_name.h"
+#include "common/views/holder_process.h"
+#include "common/views/lock_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>

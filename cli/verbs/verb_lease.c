@@ -2,9 +2,6 @@
 /* lease acquire, renew, run and release: a lock that outlives lockctl and is addressed by its fencing token. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "common/system/clock.h"
-#include "common/text/duration.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/report_queue.h"
 #include "cli/base/signals.h"
@@ -14,6 +11,9 @@
 #include "cli/run/job.h"
 #include "cli/run/lease_keeper.h"
 #include "cli/run/nesting.h"
+#include "common/system/clock.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -2,10 +2,10 @@
 /* recall, revoke, wake, session end: admin operations on other clients' locks and sessions. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "common/text/duration.h"
 #include "cli/base/report.h"
 #include "cli/format/holder_text.h"
 #include "cli/verbs/switchover.h"
+#include "common/text/duration.h"
 
 #include <inttypes.h>
 #include <stdio.h>

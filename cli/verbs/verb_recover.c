@@ -2,10 +2,10 @@
 /* cluster recover and cluster resume. The leader only records the request; these verbs wait until it has taken effect. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "common/system/clock.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/format/status/recovery_status.h"
+#include "common/system/clock.h"
 
 #include <poll.h>
 

@@ -2,12 +2,12 @@
 /* rule set, rule remove, rule ls, rule test: subcommands that manage and test access rules (ACLs). */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 #include "cli/verbs/rule_advice.h"
 #include "cli/verbs/rule_leftovers.h"
 #include "cli/verbs/rule_rights.h"
+#include "common/text/escape.h"
 
 #include <lockd/admin.h>
 #include <stdio.h>

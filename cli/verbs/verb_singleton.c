@@ -2,13 +2,13 @@
 /* singleton: prints a systemd drop-in that lets a service start only on the host that holds the service's lock. The
  * drop-in leaves the service's command alone and adds the gate of cli/singleton/ to its start. */
 #include "cli/args/arguments.h"
-#include "common/text/duration.h"
-#include "common/text/endpoints.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
 #include "cli/verbs/singleton_unit_check.h"
 #include "common/net/ipv6_hint.h"
+#include "common/text/duration.h"
+#include "common/text/endpoints.h"
+#include "common/text/escape.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -2,12 +2,12 @@
 /* watch: prints one line for each event on a lock whose name begins with a prefix. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "common/text/escape.h"
-#include "common/views/event_name.h"
-#include "common/views/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
 #include "cli/output/line_queue.h"
+#include "common/text/escape.h"
+#include "common/views/event_name.h"
+#include "common/views/lock_json.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/views/cluster_summary.h"
-#include "common/views/swaps.h"
 #include "common/net/address.h"
+#include "common/views/swaps.h"
 
 #include <inttypes.h>
 #include <lockd/admin.h>

@@ -3,9 +3,9 @@
  * opened. */
 #include "tests/fuzz/target.h"
 
-#include "common/text/endpoints.h"
 #include "cli/base/report.h"
 #include "cli/cert/hosts.h"
+#include "common/text/endpoints.h"
 #include "gateways/base/log.h"
 #include "gateways/base/user_file.h"
 #include "lockd/server/config/config.h"

@@ -5,8 +5,6 @@
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
-#include "common/text/duration.h"
-#include "common/text/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/slots.h"
 #include "cli/cert/hosts.h"
@@ -14,6 +12,8 @@
 #include "client-lib/src/transport/endpoint.h"
 #include "common/log/log_json.h"
 #include "common/net/address.h"
+#include "common/text/duration.h"
+#include "common/text/escape.h"
 
 #include <jansson.h>
 #include <lockd/watch.h>

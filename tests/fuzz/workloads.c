@@ -5,8 +5,8 @@
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
-#include "common/text/patterns.h"
 #include "cli/base/report.h"
+#include "common/text/patterns.h"
 #include "gateways/base/jwt.h"
 #include "gateways/base/options.h"
 

@@ -27,7 +27,7 @@ heap='malloc|calloc|realloc|free|abort|__assert_fail|strlen|qsort|v?snprintf|__v
 protobuf='protobuf_c_.*|XXH.*'
 allow "$raft" "memcpy|memmove|memset|memcmp|bcmp|raft_panic|_GLOBAL_OFFSET_TABLE_"
 allow "$state" "$memory|$heap|$protobuf|SHA256.*" "$api"
-allow "$node" "$memory|$heap|$protobuf|raft_panic" "$api" "$state" "$raft"
+allow "$node" "$memory|$heap|$protobuf|raft_panic|latency_bounds_(long|short)" "$api" "$state" "$raft"
 # The core of the client library reaches the system only through its driver, except that lockd_backup_check() reads a file.
 mapfile -t core < <(printf '%s\n' "${@:5}" | grep /lockd-core.dir/)
 text='str(n?dup|n?cmp|r?chr|str|c?spn|toull?|verscmp)|__isoc23_strtoull?|__ctype_b_loc|__errno_location|bsearch'

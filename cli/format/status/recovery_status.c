@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/status/recovery_status.h"
 
-#include "common/text/duration.h"
 #include "cli/base/report.h"
+#include "common/text/duration.h"
 
 #include <stdio.h>
 

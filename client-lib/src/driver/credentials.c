@@ -13,7 +13,8 @@ void lockd__credentials_deinit(struct lockd__credentials *credentials) {
 }
 
 bool lockd__credentials_wanted(const struct lockd__credentials *credentials) {
-	return !credentials->paths.off && (credentials->paths.ca || credentials->paths.certificate || credentials->paths.fault[0]);
+	return !credentials->paths.off &&
+	       (credentials->paths.ca || credentials->paths.certificate || credentials->paths.fault[0]);
 }
 
 /* ---- Loading and connecting ------------------------------------------------------------------------------------- */
@@ -35,17 +36,19 @@ static void *load(const struct lockd__credentials *credentials, char *why) {
 	const struct lockd__plugin *plugin = credentials->plugin;
 
 	if (!credentials->paths.crl)
-		return plugin->new_identity(credentials->paths.ca, credentials->paths.certificate, credentials->paths.key, why);
+		return plugin->new_identity(credentials->paths.ca, credentials->paths.certificate,
+					    credentials->paths.key, why);
 	if (lockd__plugin_has_crl(plugin))
-		return plugin->new_identity_with_crl(credentials->paths.ca, credentials->paths.certificate, credentials->paths.key,
-						     credentials->paths.crl, why);
+		return plugin->new_identity_with_crl(credentials->paths.ca, credentials->paths.certificate,
+						     credentials->paths.key, credentials->paths.crl, why);
 	(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support tls-crl; upgrade it", LOCKD__PLUGIN_FILE);
 	return NULL;
 }
 
 /* Reloads the files if they have changed. Returns false, with the reason in `why`, if there is no usable identity. */
 static bool refresh(struct lockd__credentials *credentials, char *why) {
-	const char *const paths[] = {credentials->paths.ca, credentials->paths.certificate, credentials->paths.key, credentials->paths.crl};
+	const char *const paths[] = {credentials->paths.ca, credentials->paths.certificate, credentials->paths.key,
+				     credentials->paths.crl};
 	struct lockd__stamp stamps[4];
 	bool changed = false;
 	void *identity;

@@ -87,6 +87,8 @@ same "$(patience=$patience lockctl dev --listen '*:0' -- bash -c 'echo "${LOCKD_
 	$(acquire "$LOCKD_GATEWAYS" "$LOCKD_BEARER_TOKEN") $(acquire "$LOCKD_GATEWAYS" "$0")' "$token" 2>command.log)" \
 	'http://127.0.0.1 200 401'
 grep -q 'warning: with --listen' command.log || fail "no warning with a command"
+# Only the usual spellings of the loopback address count as local.
+lockctl dev --listen 127.0.0.2:0 -- bash -c '[ -n "$LOCKD_BEARER_TOKEN" ]' 2>command.log || fail "no token"
 stop
 
 start --listen dev.test:8000

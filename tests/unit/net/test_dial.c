@@ -2,9 +2,9 @@
 /* Tests connecting to plain loopback sockets, some of which silently drop connection attempts. */
 #include "lockd/io/network/dial.h"
 
+#include "common/discovery/lookup.h"
 #include "fake_resolver.h"
 #include "lockd/io/network/error.h"
-#include "common/discovery/lookup.h"
 #include "lockd/io/network/url.h"
 
 #include <errno.h>

@@ -72,8 +72,9 @@ static const char *found(const struct lockd_access *access) {
 	else if (credentials.paths.fault[0])
 		snprintf(text, sizeof text, "%s", credentials.paths.fault);
 	else
-		snprintf(text, sizeof text, "%s %s %s%s%s", credentials.paths.ca, credentials.paths.certificate, credentials.paths.key,
-			 credentials.paths.crl ? " " : "", credentials.paths.crl ? credentials.paths.crl : "");
+		snprintf(text, sizeof text, "%s %s %s%s%s", credentials.paths.ca, credentials.paths.certificate,
+			 credentials.paths.key, credentials.paths.crl ? " " : "",
+			 credentials.paths.crl ? credentials.paths.crl : "");
 	lockd__credentials_deinit(&credentials);
 	return text;
 }

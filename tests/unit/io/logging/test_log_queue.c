@@ -2,8 +2,8 @@
 /* Tests the log with a reader that stalls. Each test logs in a child process, whose standard error is a pipe. */
 #include "common/log/log_queue.h"
 
-#include "lockd/io/logging/fatal.h"
 #include "common/log/log.h"
+#include "lockd/io/logging/fatal.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
