@@ -23,10 +23,6 @@ add_executable(load-fleet
 target_link_libraries(load-fleet PRIVATE lockd-core PkgConfig::OPENSSL)
 target_compile_definitions(load-fleet PRIVATE _GNU_SOURCE)
 
-add_executable(load-http http/pairs.c http/connection.c)
-target_link_libraries(load-http PRIVATE load-parts resolv)
-target_compile_definitions(load-http PRIVATE _GNU_SOURCE)
-
 add_executable(load-leases http/leases.c http/connection.c)
 target_link_libraries(load-leases PRIVATE load-parts)
 target_compile_definitions(load-leases PRIVATE _GNU_SOURCE)

@@ -41,7 +41,7 @@ def build(folder: Path, services: Sequence[str], log: Path) -> None:
     """lockd and the generators of these services."""
     targets = [TARGETS[service] for service in services if service in TARGETS]
     _build_targets(folder, ["lockd", "lockctl", "slow_reader", "delay-relay", *targets], log)
-    _build_targets(folder, ["lockd-web", "load-http", "load-leases"], log)
+    _build_targets(folder, ["lockd-web", "load-leases"], log)
     if "lockd-redis" in services:
         _build_targets(folder, ["lockd-redis"], log)
     if "lockd-tls" in services:

@@ -20,10 +20,8 @@ from sidebyside.workloads.expiry import Expiry
 from sidebyside.workloads.forms import Forms
 from sidebyside.workloads.gap import Gap
 from sidebyside.generator import Generator
-from sidebyside.workloads.handoff import Handoff
 from sidebyside.workloads.held import Held
 from sidebyside.workloads.hold import Hold, Million
-from sidebyside.workloads.http_pairs import HttpPairs
 from sidebyside.workloads.keepalive import Keepalive
 from sidebyside.workloads.lease_renewals import LeaseRenewals
 from sidebyside.workloads.cached_locks import Kept
@@ -34,7 +32,6 @@ from sidebyside.services.other_build import OtherLockd, OtherLockdTls
 from sidebyside.workloads.overload import Overload
 from sidebyside.workloads.paired_clients import PairedClients, PairedDelayedClients, PairedRedisClients
 from sidebyside.workloads.pairs import Pairs
-from sidebyside.workloads.python_client import PythonClient
 from sidebyside.system.ports import Ports
 from sidebyside.system.process import Failure
 from sidebyside.services.redis import Redis
@@ -63,10 +60,7 @@ WORKLOADS: dict[str, Workload] = {
         PairedRedisClients(),
         TlsOverhead(),
         Pairs(),
-        HttpPairs(),
         Kept(),
-        PythonClient(),
-        Handoff(),
         Keepalive(),
         LeaseRenewals(),
         Gap(),

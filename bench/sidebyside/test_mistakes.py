@@ -12,7 +12,7 @@ from unittest import mock
 
 from sidebyside.build import ROOT
 from sidebyside.results.iterations import Iterations
-from sidebyside.workloads.python_client import INTERPRETER
+from sidebyside.workloads.python_package import INTERPRETER
 
 BUILD = Path(os.environ["LOCKD_BUILD"]).resolve()
 

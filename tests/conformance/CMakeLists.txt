@@ -32,6 +32,7 @@ endforeach()
 
 foreach(language go java node python)
   lockd_test(conformance.virtual_${language} full COMPUTES
+             ON_CHANGE sdk/${language} tests/conformance/virtual_time tests/sdk/build_programs.sh
              COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/virtual_time/rules.py ${PROJECT_BINARY_DIR} ${language})
   set_tests_properties(conformance.virtual_${language} PROPERTIES FIXTURES_REQUIRED ${language}_programs)
 endforeach()

@@ -135,8 +135,6 @@ wait $pid 2>/dev/null
 pid=$!
 eventually grep -q 'listening on http://[0-9.]*:[0-9]' "$folder/web" || fail "no gateway: $(cat "$folder/web")"
 gateway=$(grep -o 'listening on http://[0-9.:]*' "$folder/web" | sed 's|.*//||')
-expect_exit 0 "$bin/bench/load/load-http" lockd --endpoints "$gateway" --sessions 2 --warmup 0 --seconds 0.5
-expect_line '.workload == "lockd" and .sessions == 2'
 for workload in renew keep-alive; do
 	expect_exit 0 "$bin/bench/load/load-leases" $workload --endpoints "$gateway" --sessions 3 --locks 10 \
 		--ttl-ms 125000 --renewals 1000 --seconds 0.5

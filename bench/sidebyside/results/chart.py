@@ -22,7 +22,6 @@ class Panel:
 
 PANELS = [
     Panel("pairs", "pairs", "Acquire and release of own locks, pairs/s (more is better)"),
-    Panel("handoff", "hand-offs", "One lock handed from session to session, per second (more is better)"),
     Panel("pairs", "acquire p50", "Median time of an acquire, µs (less is better)"),
     Panel("gap", "gap", "Longest time without a lock after the leader gets …, ms (less is better)"),
 ]

@@ -36,13 +36,6 @@ def _at_most(text: str, bound: float, key: Key) -> Target:
     return Target(text, bound, False, lambda samples: samples.median(key, "lockd"))
 
 
-def _handoffs_per_acquire(samples: Samples) -> float | None:
-    """Hand-offs in the time of one undisturbed acquire."""
-    rate = samples.median(Key("handoff", "16 sessions", "hand-offs"), "lockd")
-    acquire_us = samples.median(Key("pairs", "1 session", "acquire p50"), "lockd")
-    return rate * acquire_us / 1e6 if rate is not None and acquire_us is not None else None
-
-
 def _over(ours: Key, theirs: Key, other: str) -> Callable[[Samples], float | None]:
     """lockd in one case over another service in another."""
 
@@ -91,11 +84,6 @@ def _tls(case: str) -> Target:
 def _paired(workload: str, case: str, text: str, bound: float | None, service: str, other: str) -> Target:
     key = Key(workload, case, "pairs")
     return Target(f"{case}: {text}", bound, True, lambda samples: samples.ratio(key, service, other))
-
-
-def _python(text: str, bound: float | None, case: str, metric: str, other: str) -> Target:
-    key = Key("python", case, metric)
-    return Target(f"Python: {text}", bound, False, lambda samples: samples.ratio(key, "lockd", other))
 
 
 def _leases(case: str, metric: str, bound: float | None, at_least: bool) -> Target:
@@ -166,8 +154,6 @@ EFFICIENCY_TARGETS = [
         _paired("paired", case, "blocking pairs/s relative to the other build", None, "lockd", "other-lockd")
         for case in CLIENT_CASES
     ),
-    _python("client CPU per pair relative to redis-py", 1.3, "blocking", "CPU of client", "redis"),
-    _python("time of a cached lock relative to the other build", None, "cached", "time", "other-lockd"),
     _leases("keep-alive every TTL/5", "log commands", 1, at_least=False),
     _leases("renewal every TTL/5", "log commands", 1, at_least=False),
     _leases("renewal every TTL/3", "log commands", None, at_least=False),
@@ -203,7 +189,6 @@ TARGETS = [
         True,
         _over(_pairs("256 sessions"), _pairs("256 sessions, a handle each"), "redis"),
     ),
-    _times("64 HTTP connections: pairs/s relative to etcd", 2, Key("http", "64 connections", "pairs"), "etcd"),
     Target("pairs of a kept lock in a second", 2_000_000, True, lambda samples: samples.median(KEPT, "lockd")),
     _times("pairs of a kept lock over plain pairs of etcd", 3000, KEPT, "etcd"),
     Target(
@@ -212,9 +197,6 @@ TARGETS = [
         False,
         _over(_recall("acquire p50"), _recall("plain acquire p50"), "lockd"),
     ),
-    _times("hand-offs at 16 sessions over etcd", 8, Key("handoff", "16 sessions", "hand-offs"), "etcd"),
-    _times("hand-offs at 16 sessions over ZooKeeper", 4, Key("handoff", "16 sessions", "hand-offs"), "zookeeper"),
-    Target("hand-offs in the time of one acquire", 0.9, True, _handoffs_per_acquire),
     _times("keep-alives in a second over etcd", 20, Key("keepalive", "the most of these", "keep-alives"), "etcd"),
     _at_most(
         "share of a core, 100,000 sessions at TTL 30 s",

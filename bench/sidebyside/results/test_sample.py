@@ -211,7 +211,7 @@ class RunTest(unittest.TestCase):
 
     def test_each_round_begins_with_another_service(self) -> None:
         run = Run(["lockd", "etcd", "zookeeper"], [], 3, Scale(), Path(), Path())
-        first = [run.order("handoff", number)[0] for number in (1, 2, 3, 4)]
+        first = [run.order("pairs", number)[0] for number in (1, 2, 3, 4)]
         self.assertEqual(first, ["lockd", "etcd", "zookeeper", "lockd"])
 
     def test_only_services_that_take_part(self) -> None:

@@ -10,7 +10,7 @@ from sidebyside.services.lockd import Lockd
 from sidebyside.services.service import Service
 from sidebyside.system.process import Failure, output
 from sidebyside.workloads.gateway import Gateway
-from sidebyside.workloads.python_client import INTERPRETER, find_package
+from sidebyside.workloads.python_package import INTERPRETER, find_package
 from sidebyside.workloads.workload import Stage
 
 SOURCES = build.ROOT / "bench/load/forms"
