@@ -6,8 +6,10 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#if __has_include("common/net/tcp_options.h") /* The library of 0.7.0 lacks it. */
+#if __has_include("common/net/tcp_options.h")
 #include "common/net/tcp_options.h"
+#elif __has_include("net/tcp_options.h") /* up to 0.8.1; the library of 0.7.0 lacks it */
+#include "net/tcp_options.h"
 #endif
 
 #include <arpa/inet.h>
@@ -66,7 +68,7 @@ static void set_tcp_options(int fd) {
 
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-#if __has_include("common/net/tcp_options.h")
+#if __has_include("common/net/tcp_options.h") || __has_include("net/tcp_options.h")
 	tcp_limit_retransmission_pause(fd, LIMIT_SILENCE_MS);
 #endif
 }

@@ -67,7 +67,7 @@ class LockdWeb(Lockd):
         if not self.secured:
             return ["--act"]
         files = self.folder / f"certs/hosts/127.0.0.1/{kind}"
-        options = re.sub(r"\\\n|--(listen|announce|drain) \S+", "", (files / "options").read_text().split('"')[1])
+        options = re.sub(r"\\\n|--(listen|announce) \S+", "", (files / "options").read_text().split('"')[1])
         return [option.replace(f"/etc/lockd/{kind}", str(files)) for option in options.split()]
 
     def _tls_files(self, user: str) -> dict[str, str]:
