@@ -154,3 +154,27 @@ def order_of_addresses(run: Run) -> None:
     targets = Targets(run, hosts)
     run.cluster.hosts.write_text("".join(f"{host} spread.test\n" for host in hosts))
     targets.expect_spread(verify, urls=[f"http://spread.test:{targets.proxies[0].server_port}"], wrapper=wrapper)
+
+
+@scenario("spreading", OVER_HTTP)
+def addresses_that_need_the_name(run: Run) -> None:
+    """A load balancer with two addresses routes by the Host header, in which Java sends the address."""
+    if not (wrapper := run.cluster.resolver_wrapper()):
+        print("skipped: addresses_that_need_the_name, because it needs mount namespaces")
+        return
+    hosts, proxies = ["127.0.0.1", "127.0.0.2"], []
+    rules = dict.fromkeys(("acquire", "renew", "release"),
+                          lambda x: x.relay() if x.headers["Host"].startswith("routed.test") else x.reply(404, ""))
+    for host in hosts:
+        port = proxies[0].server_port if proxies else 0
+        proxies.append(run.enter_context(Proxy(run.cluster.gateways[0].port, rules, (host, port))))
+    run.cluster.hosts.write_text("".join(f"{host} routed.test\n" for host in hosts))
+    holders = run.lock(urls=[f"http://routed.test:{proxies[0].server_port}"], wrapper=wrapper)
+    expect(holders, "started")
+    for _ in range(3):
+        await_renewals(run, [holder.name for holder in holders])
+    for holder in holders:
+        refusals = sum(x.status == 404 for proxy in proxies for x in proxy.received(holder.name, "renew"))
+        assert refusals <= 2 * len(hosts), f"{holder.id} keeps using the addresses"
+    finish(holders)
+    complete(holders, "ok")
