@@ -7,8 +7,16 @@ import os
 import statistics
 import time
 from contextlib import ExitStack, suppress
+from typing import Any
 
-from pairs import measure
+
+def measure(client: Any) -> dict[str, float]:
+    """Locks and unlocks one name for a second. The CPU time includes all threads of the process."""
+    done, cpu_began, began = 0, time.process_time(), time.monotonic()
+    while (elapsed := time.monotonic() - began) < 1:
+        with client.lock("bench/one"):
+            done += 1
+    return {"done": done, "seconds": elapsed, "cpu_ms": (time.process_time() - cpu_began) * 1e3}
 
 
 def main() -> None:
@@ -19,7 +27,7 @@ def main() -> None:
     flags, lockd = parser.parse_args(), importlib.import_module("lockd")
     for backend, variable in ("C library", "LOCKD_ENDPOINTS"), ("HTTP", "LOCKD_GATEWAYS"):
         with lockd.Client(os.environ[variable]) as client, suppress(lockd.LockLost), ExitStack() as blocks:
-            samples = [measure(lambda: client.lock("bench/one"), 1) for _ in range(5)]
+            samples = [measure(client) for _ in range(5)]
             rate = statistics.median(sample["done"] / sample["seconds"] for sample in samples)
             cost = statistics.median(sample["cpu_ms"] / sample["done"] for sample in samples)
             print(f"{backend}: one caller makes {rate:.0f} pairs/s, with {cost:.2f} ms of CPU time each")
