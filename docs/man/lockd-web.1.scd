@@ -214,8 +214,8 @@ aborts an event stream. The next acquire, renewal or batch within 4 seconds gets
 The packages then try their next gateway; waiters keep their positions.
 
 New connections and sessions are served to the end, and _/readyz_ answers 200 with _"draining": true_, because clients
-may have no other gateway. Those that connect meanwhile, or that a load balancer sends back, move only at the end. The drain ends early after 4 seconds
-without such requests or streams. Allow 10 seconds more for the stop.
+may have no other gateway. Those that connect meanwhile, or that a load balancer sends back, move only at the end. The drain ends early if the last 4 seconds had
+no such requests or streams. Allow 10 seconds more for the stop.
 
 # LOAD BALANCERS
 

@@ -82,6 +82,7 @@ type waiter struct {
 	name       string
 	options    Options
 	isCampaign bool
+	continues  bool          // the call holds an earlier name, so this request is not new
 	end        time.Duration // of a limited wait
 	deadline   time.Time     // for the responses of a limited wait
 
@@ -170,7 +171,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		poll = w.limitPoll(poll)
 		next, pause := request{path: pathAcquire, fields: o.fields(w.name, w.id),
 			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection,
-			isNew: !w.mayBeQueued, isLongRunning: w.isCampaign, lacksPermit: lacksPermit}, minBackoff
+			isNew: !w.mayBeQueued && !w.continues, isLongRunning: w.isCampaign, lacksPermit: lacksPermit}, minBackoff
 		r, err := w.client.call(ctx, next)
 		if err == errNoPlace {
 			next.lacksPermit, pause, w.mayArrive = true, shortPollInterval, w.mayArrive || r.repeated

@@ -56,7 +56,7 @@ func (l *Lease) acquireParts(ctx context.Context, w waiter, names []string) erro
 	maxHold := w.options.MaxHold
 	for i, name := range names {
 		// The time must not run while the call waits for a later lock. The recall of the last one signals the group.
-		w.name, w.options.MaxHold = name, 0
+		w.name, w.options.MaxHold, w.continues = name, 0, i > 0
 		if i == len(names)-1 {
 			w.options.MaxHold = maxHold
 		}

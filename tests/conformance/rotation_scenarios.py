@@ -236,7 +236,9 @@ def previous_token(run: Run) -> None:
                for language in run.languages]
     expect(holders := [proxy.driver for proxy in holding], "ready")
     expect(holders, "started")
-    waiting, waiters = start_with_proxies(run, "lock", TTL_MS, NO_LIMIT, "value", 1)
+    waiting = [TokenProxy(run, language, "lock", TTL_MS, NO_LIMIT, "value", 1, more_names=f"{run.name}/{language}/3")
+               for language in run.languages]
+    expect(waiters := [proxy.driver for proxy in waiting], "ready")
     observing, observers = start_with_proxies(run, "observe")
     run.await_waiters(waiters)
     expect(observers, "none")

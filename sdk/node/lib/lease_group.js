@@ -45,6 +45,7 @@ async function acquireGroup(cluster, name, options, scope, parent, renewalParent
         // The time must not run while the call waits for a later lock. The recall of the last one signals the group.
         const maxHoldMs = next === names[names.length - 1] ? options.maxHoldMs : undefined;
         const waiter = new Waiter(cluster, next, {...options, maxHoldMs}, begin);
+        waiter.continues = parts.length > 0;
         const part = new Lease(waiter, await waiter.acquire(waiting), parent, renewalParent);
         parts.push(part);
         scopeOf(part.signal)?.onAbort(() => waiting.abort(part.signal.reason));

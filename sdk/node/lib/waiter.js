@@ -73,6 +73,7 @@ class Waiter {
     this.id = ''; // with the same ID, every gateway finds the same queue position or grant
     this.mayBeQueued = false; // the cluster may have a queue position or a grant for the ID
     this.mayArrive = false; // a copy of the request is unanswered, and could reach the cluster later
+    this.continues = false; // the call holds an earlier name, so this request is not new
     this.scarcePolls = 0; // the consecutive long polls that have lacked a connection
     const {marginMs = 0, oncePerMs} = options;
     if (marginMs < 0 || marginMs > this.expectedTtlMs / 2)
@@ -204,8 +205,8 @@ class Waiter {
     };
     /** @type {import('./gateway').Request} */
     const request = {
-      path: ACQUIRE, fields, ...poll, isNew: !this.mayBeQueued, hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs),
-      isLongRunning: this.options.isCampaign,
+      path: ACQUIRE, fields, ...poll, isNew: !this.mayBeQueued && !this.continues,
+      hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs), isLongRunning: this.options.isCampaign,
       isAnswer: body => body.held === false || isGrant(body),
       // The call does not wait for the upgrade of a cluster that lacks the mode.
       isFinal: error => isClientError(error) || error.status === 'TOO_OLD' && this.mode !== undefined,

@@ -120,7 +120,7 @@ class Call:
         self.sent = 0.0  # when the attempt that succeeded was sent
         self._engine, self._path, self._fields, self._hedge_delay = engine, path, fields, hedge_delay
         self._wait, self._needs_upgrade, self._validities, self._entries = wait, needs_upgrade, validities, entries
-        self._is_new = path == ACQUIRE and not previous
+        self.is_new = path == ACQUIRE and not previous
         self._is_persistent, self._is_for_holder = validities is not None, path in (RENEW, RELEASE)
         self._window, self._lane = window or engine.windows[path], lane
         self._failures = Failures(engine, report, is_campaign)
@@ -269,7 +269,7 @@ class Call:
             self._window.leave((self, number))
 
     def _may_fall_back(self) -> bool:
-        return self._is_for_holder or (self._path == ACQUIRE and (self.copies > 0 or not self._is_new))
+        return self._is_for_holder or (self._path == ACQUIRE and (self.copies > 0 or not self.is_new))
 
     def _dns_patience(self) -> float | None:
         """A DNS outage must not prevent a renewal or a release; see Resolver.resolve()."""
@@ -326,7 +326,7 @@ class Call:
         is_permanent = refuses_lists or (not self._is_persistent and await self._failures.are_permanent())
         if self._result.done():  # for example, the receiver of the report has cancelled the call
             return
-        self._is_at_limit |= self._is_new and failure.status in ("LIMIT", "BUSY")
+        self._is_at_limit |= self.is_new and failure.status in ("LIMIT", "BUSY")
         if is_permanent:
             self._result.set_result(failure if refuses_lists else self._failures.last)
         elif number == self._attempts and not self._has_latest_failed:

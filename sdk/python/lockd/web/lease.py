@@ -61,6 +61,7 @@ class RemoteLease:
         self.engine, self.name, self.token = engine, name, token
         self.ttl, self.margin, self.end, self.recalled = _DEFAULT_TTL, 0.0, 0.0, False
         self._id, self._owns_id, self._sends_id = request_id, request_id is None, request_id is not None
+        self.continues = False  # the call holds an earlier name, so this request is not new
         self._version = 0  # the highest ttl_version seen
         self._poll: Call | None = None  # the latest
         self._was_accepted = False  # the cluster has given the ID a queue position or a grant
@@ -122,6 +123,7 @@ class RemoteLease:
             poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=report,
                                      wait=wait, previous=self._poll, needs_upgrade=bool(terms.mode),
                                      is_campaign=terms.is_campaign, window=self.engine.acquires, lane=waiter.lane)
+            poll.is_new &= not self.continues
             waiter.hurry_poll = poll.hurry
             response = await poll.run()
             self._was_accepted, self._may_arrive = True, self._may_arrive or poll.copies > 1

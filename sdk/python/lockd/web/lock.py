@@ -151,6 +151,7 @@ class WebLock(WebOperation, Attempt):
         names = sorted(self.names)  # the order of code points is that of their UTF-8 bytes
         for name in names:
             lease = RenewedLease(self.engine, name)
+            lease.continues = name != names[0]
             self._leases.append(lease)
             # Max-hold must not run while the call waits for a later lock.
             hold_ms = self.options.max_hold_ms if name == names[-1] else 0

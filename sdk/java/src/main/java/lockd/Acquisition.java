@@ -31,6 +31,7 @@ final class Acquisition {
     private String id = UUID.randomUUID().toString();
     private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
+    private boolean holdsOthers; // the call has acquired earlier names
     private boolean lacksPermit;
     private boolean isLongPoll; // of the latest request
     private Object grantedToken; // in the latest answer, or null
@@ -50,7 +51,8 @@ final class Acquisition {
         this.callEndMs = beginMs + Math.max(limitMs, CALL_MS_MIN);
     }
 
-    RenewedLease run() throws LockdException, InterruptedException {
+    RenewedLease run(boolean afterOthers) throws LockdException, InterruptedException {
+        holdsOthers = afterOthers;
         if (options.fields.containsKey("ttl_ms")) {
             options.marginMs(Math.max(0, options.expectedTtlMs())); // rejects an invalid margin before the wait
         }
@@ -128,8 +130,8 @@ final class Acquisition {
         Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
                 Request.hedgeMsFor(options.expectedTtlMs()));
         isLongPoll = request.isLongPoll();
-        Call call = Call.startAcquire(gateways, request, callEndMs - Time.now(), !wasQueued, lacksPermit && wasQueued,
-                options.isCampaign);
+        Call call = Call.startAcquire(gateways, request, callEndMs - Time.now(), !wasQueued, holdsOthers,
+                lacksPermit && wasQueued, options.isCampaign);
         Reply reply;
         try {
             reply = call.await(stop);

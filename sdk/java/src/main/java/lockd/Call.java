@@ -84,10 +84,10 @@ final class Call {
     }
 
     /** The first call of an acquire needs admission, except for a long poll, which would keep its place there. */
-    static Call startAcquire(Gateways gateways, Request request, long limitMs, boolean isNew, boolean lacksPermit,
-            boolean isCampaign) {
+    static Call startAcquire(Gateways gateways, Request request, long limitMs, boolean isNew, boolean holdsOthers,
+            boolean lacksPermit, boolean isCampaign) {
         Call call = new Call(gateways, request, limitMs, isCampaign);
-        call.continues = !isNew;
+        call.continues = !isNew || holdsOthers;
         call.lacksPermit = lacksPermit;
         call.needsAdmission = isNew && !request.isLongPoll();
         call.awaitsAdmission.set(call.needsAdmission);

@@ -37,7 +37,7 @@ final class GatewayClient extends LockdClient {
         acquires.add(ended);
         try {
             return register(options.moreNames.isEmpty()
-                    ? new Acquisition(gateways, releases, closed, name, effective, Time.now()).run()
+                    ? new Acquisition(gateways, releases, closed, name, effective, Time.now()).run(false)
                     : LeaseGroup.acquire(gateways, releases, closed, name, effective));
         } finally {
             acquires.remove(ended);

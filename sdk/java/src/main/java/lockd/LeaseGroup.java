@@ -40,7 +40,8 @@ final class LeaseGroup extends Lease {
                 for (String next : names) {
                     // The time must not run while the call waits for a later lock. Any recall signals the group.
                     LockOptions own = parts.size() == names.size() - 1 ? options : options.maxHold(Duration.ZERO);
-                    RenewedLease part = new Acquisition(gateways, releases, stop, next, own, beginMs).run();
+                    RenewedLease part = new Acquisition(gateways, releases, stop, next, own, beginMs)
+                            .run(!parts.isEmpty());
                     parts.add(part);
                     part.when(part.cancellation, () -> signal.complete(next));
                 }
