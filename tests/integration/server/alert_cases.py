@@ -82,6 +82,8 @@ CASES: dict[str, tuple[str, Series, Series]] = {
     "GatewayNearLimit": ("a burst of waiters", {"g gateway_limit_max": "100x20", "g gateway_limit_used": "90x20"},
                          {"g gateway_limit_max": "100x20", "g gateway_limit_used": "90x3 50x16"}),
     "GatewayLimitReached": ("a restart", *contrast("g gateway_limit_reached_total", "0 1x19", "7 7 0x18")),
+    "GatewaySignInsFail": ("a new key arrives within a minute",
+                           *contrast("g gateway_sign_ins_failed_total", "0+60x20", "0 0 60x18")),
     "GatewayRequestsFail": ("try-locks, long polls, and callers that give up",
                             {"g gateway_requests_total code=504": "0+9x20"},
                             {f"g gateway_requests_total code={code}": "0+9x20" for code in (202, 409, 499)}),
