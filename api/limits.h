@@ -24,6 +24,7 @@ enum {
 	LIMIT_DIAL_ADDRESS_BYTES_MAX = 127, /* in a membership change: nodes cannot connect to a longer address */
 	/* Who a client is, as the node knows it. A longer name is none: the client counts as anybody. */
 	LIMIT_PRINCIPAL_BYTES_MAX = 256,
+	LIMIT_BEARER_TOKEN_BYTES_MAX = 16 << 10, /* at a gateway */
 	LIMIT_NONCE_BYTES = 16,
 	LIMIT_UUID_BYTES = 16,
 
