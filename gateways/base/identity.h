@@ -14,6 +14,13 @@ struct identity {
 	int64_t until; /* without a refusal: when it may cease to be valid, in seconds since the Unix epoch */
 	char name[LIMIT_PRINCIPAL_BYTES_MAX]; /* the certificate's principal or the token's subject; may be empty */
 	char pod[64];                         /* of a token from Kubernetes; may be empty */
+	unsigned char digest[32];             /* see identity_hash() */
 };
+
+#define IDENTITY_NO_MEMORY "the gateway is out of memory"
+
+/* Sets the digest to the SHA-256 of the issuer, the name and the pod, none of them truncated. A certificate has empty
+ * texts for both arguments. Returns false if out of memory. */
+bool identity_hash(struct identity *identity, const char *issuer_url, const char *pod);
 
 #endif

@@ -142,7 +142,7 @@ static bool has_audience(const json_t *claim, const char *audience) {
 }
 
 static const char *check_claims(const struct options *options, json_t *claims, int64_t now, struct identity *ret) {
-	const char *subject, *pod;
+	const char *subject, *pod = "";
 	double end, begin = 0;
 
 	if (json_unpack(claims, "{s:s, s:F, s?F}", "sub", &subject, "exp", &end, "nbf", &begin) < 0 ||
@@ -151,6 +151,8 @@ static const char *check_claims(const struct options *options, json_t *claims, i
 	memcpy(ret->name, subject, strlen(subject) + 1);
 	if (json_unpack(claims, "{s:{s:{s:s}}}", "kubernetes.io", "pod", "name", &pod) == 0)
 		(void)log_clean(pod, strlen(pod), ret->pod, sizeof ret->pod);
+	if (!identity_hash(ret, options->jwt_issuer, pod))
+		return IDENTITY_NO_MEMORY;
 	if (!is_text(json_object_get(claims, "iss"), options->jwt_issuer))
 		return "the token has another issuer; compare its claim iss with --jwt-issuer";
 	if (!has_audience(json_object_get(claims, "aud"), options->jwt_audience ? options->jwt_audience : "lockd"))

@@ -31,7 +31,7 @@ void users_forget_verifications(enum identity_kind kind) {
 /* `parts` is a chain, or one token with a terminator. */
 static const struct verification *verify(const struct users *users, enum identity_kind kind,
 					 const gnutls_datum_t *parts, unsigned n) {
-	static const struct verification failure = {.identity.refusal = "the gateway is out of memory"};
+	static const struct verification failure = {.identity.refusal = IDENTITY_NO_MEMORY};
 	const int64_t now = time(NULL);
 	unsigned char digest[DIGEST_BYTES];
 	struct verification *set, *entry;
@@ -60,6 +60,8 @@ static const struct verification *verify(const struct users *users, enum identit
 	} else {
 		entry->identity = client_trust_verify(users->trust, parts, n, now);
 		entry->certificate = certificate_of(parts);
+		if (!identity_hash(&entry->identity, "", ""))
+			entry->identity.refusal = IDENTITY_NO_MEMORY;
 	}
 	entry->identity.until =
 		entry->identity.refusal ? now + REFUSED_S : MIN(entry->identity.until, now + VERIFIED_S_MAX);
@@ -117,6 +119,8 @@ static struct user_record *find_verified(const struct users *users, const struct
 			       *identity->pod ? " pod " : "", identity->pod);
 	if (ret->refusal || record)
 		return ret->refusal ? NULL : record;
+	_Static_assert(sizeof ret->identity == sizeof identity->digest, "both are a SHA-256");
+	memcpy(ret->identity, identity->digest, sizeof ret->identity);
 	if (!*identity->name && entry->kind == IDENTITY_CERTIFICATE)
 		ret->refusal = "the client certificate is not listed, and lacks a name or the key usage clientAuth";
 	else if (!pattern)

@@ -93,6 +93,8 @@ struct sign_in {
 	bool is_premature;   /* the credential is not valid yet */
 	int64_t until;       /* when the credential is verified again, in seconds since the Unix epoch; 0: never */
 	char workload[WORKLOAD_BYTES_MAX]; /* its name, escaped by log_quote(); empty for a listed credential */
+	/* Equal for accepted credentials of the same issuer, subject and pod. Zero for a listed credential, or none. */
+	unsigned char identity[32];
 };
 
 /* Finds the user by bearer token or, if `token` is NULL, by the client certificate of `session`, which may be NULL too.

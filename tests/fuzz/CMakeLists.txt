@@ -51,7 +51,7 @@ fuzz_target(text_values SOURCES ${cli}/base/slots.c
             ${cli}/cert/hosts.c LIBS fuzz-client io PkgConfig::JANSSON)
 fuzz_target(http_requests LIBS web)
 fuzz_target(redis_requests LIBS redis-gateway -Wl,--wrap=users_find)
-fuzz_target(workloads SOURCES ${PROJECT_SOURCE_DIR}/gateways/base/jwt.c
-            LIBS io PkgConfig::CJOSE PkgConfig::JANSSON)
+fuzz_target(workloads SOURCES ${PROJECT_SOURCE_DIR}/gateways/base/jwt.c ${PROJECT_SOURCE_DIR}/gateways/base/identity.c
+            LIBS io PkgConfig::CJOSE PkgConfig::GNUTLS PkgConfig::JANSSON)
 fuzz_target(replies LIBS fuzz-client)
 fuzz_target(certificates LIBS tls)
