@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules by which the HTTP packages send concurrent requests in batches."""
+import threading
 import time
 
 from batch_proxy import BatchProxy
 from driver import OVER_HTTP, WITH_BATCHES
-from processes import TIMING, eventually, frozen, killed
+from processes import PATIENCE, TIMING, eventually, frozen, killed
 from proxy import LeaseList
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, outlast_ttl, scenario, send
 
@@ -43,6 +44,17 @@ def slow_if_single(exchange):
     exchange.relay()
 
 
+def withhold_singles(until):
+    """Returns a rule that keeps up the load of a burst until the event is set. A fixed delay does not force a batch:
+    each answer takes the load below the threshold before the window admits the next request."""
+    def rule(exchange):
+        if not exchange.batched:
+            until.wait(PATIENCE)
+        exchange.relay()
+
+    return rule
+
+
 @scenario("batches", WITH_BATCHES)
 def few_waiters(run):
     """Batches of one line would slow down the handover of a contended lock."""
@@ -73,11 +85,9 @@ def concurrent_requests(run):
 @scenario("batches", WITH_BATCHES)
 def failed_lines(run):
     """Lines take effect, but get an error, a malformed answer or none. A late grant is renewed before its use."""
-    late = []
-
     def disturb(exchange):
         if not exchange.batched or exchange.number > 0:
-            return slow_if_single(exchange)
+            return (withhold_singles(has_late) if exchange.action == "acquire" else slow_if_single)(exchange)
         status, body = exchange.forward()
         kind = number_of(exchange) % 4
         if kind == 0:
@@ -86,17 +96,20 @@ def failed_lines(run):
             exchange.reply(200, {})
         elif kind == 2 and exchange.action == "acquire":
             late.append(exchange.name)
+            has_late.set()
             time.sleep(0.2)
             exchange.reply(status, {**body, "lease_ms": LONG_TTL_MS // 5 + 100})
         else:
             time.sleep(0.4)
             exchange.drop()
 
-    proxy = start_proxy(run, acquire=disturb, release=disturb)
-    drivers = hold(run, [proxy.url], 100)
-    assert late and all(len(proxy.received(name, "acquire")) > 1 for name in late), "a late grant is used"
-    release(drivers)
-    for driver in drivers:
+    for language in run.languages:
+        late, has_late = [], threading.Event()
+        proxy = start_proxy(run, acquire=disturb, release=disturb)
+        (driver,) = hold(run, [proxy.url], 100, languages=[language])
+        assert late, f"{driver.id} batches no acquire"
+        assert all(len(proxy.received(name, "acquire")) > 1 for name in late), f"{driver.id} uses a late grant"
+        release([driver])
         assert len({x.fields["request_id"] for x in sent_by(driver, proxy, "acquire")}) == 100, driver.id
 
 

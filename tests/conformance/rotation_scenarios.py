@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 
 from batch_proxy import BatchProxy
-from batch_scenarios import slow_if_single
+from batch_scenarios import withhold_singles
 from company import FIRST_TOKEN, SECOND_TOKEN, SUBJECT, CompanyGateway, Volume, issue
 from driver import OVER_HTTP, WITH_BATCHES, Driver
 from identities import Authority, SigningKey, key_set
@@ -135,13 +135,15 @@ class RotatingProxy(BatchProxy):
     def __init__(self, run: Run) -> None:
         self.real_token, self.volume = run.cluster.token, Volume(run, token=FIRST_TOKEN)
         self.actions: collections.Counter[str] = collections.Counter()
-        self._rotation = threading.Lock()
-        super().__init__(run.cluster.gateways[0].port, {"acquire": slow_if_single, "observe": lambda x: x.reply(
+        self._rotation, self.has_batch = threading.Lock(), threading.Event()
+        super().__init__(run.cluster.gateways[0].port, {"observe": lambda x: x.reply(
             200, 'id: 1\ndata: {"event":"vacant","token":null}\n\n', **{"Content-Type": "text/event-stream"})})
 
     def accepts(self, action: str, authorization: str) -> bool:
         with self._rotation:
             self.actions[action] += 1
+            if action == "batch":
+                self.has_batch.set()
             if self.actions[action] <= 2:
                 self.volume.update(token=f"{FIRST_TOKEN}-{action}-{self.actions[action]}")
             return authorization == f"Bearer {self.volume.contents['token']}"
@@ -162,11 +164,12 @@ def stale_token(run: Run) -> None:
         complete(holders, "ok")
         assert not run.cluster.is_held(holders[0].name)
         if language in WITH_BATCHES:
+            proxy.rules["acquire"] = withhold_singles(proxy.has_batch)  # the first two probes are refused
             holders = run.start_all("burst", LONG_TTL_MS, 100, 100, **options)
             expect(holders, "holding")
             send(holders, "finish")
             complete(holders, "ok")
-            assert "batch" in proxy.actions, f"{language} has sent no batch"
+            assert proxy.has_batch.is_set(), f"{language} has sent no batch"
 
 
 @scenario("rotation", OVER_HTTP)
