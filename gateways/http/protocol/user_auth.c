@@ -6,6 +6,7 @@
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/request.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -46,11 +47,20 @@ static struct user *identify(const struct request *request, struct sign_in *ret)
 	static const char scheme[] = "Bearer ";
 	const char *given =
 		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
+	struct user *user;
+	char *trimmed;
+	size_t n;
 
 	if (!given || is_for_proxy(given))
 		return users_find(request->web->users, NULL, tls_session(request->connection), ret);
-	return users_find(request->web->users,
-			  strncasecmp(given, scheme, sizeof scheme - 1) ? "" : given + sizeof scheme - 1, NULL, ret);
+	given = strncasecmp(given, scheme, sizeof scheme - 1) ? "" : given + sizeof scheme - 1;
+	given += strspn(given, " ");
+	n = strcspn(given, " \t");
+	/* libmicrohttpd keeps the spaces at the end of a header. */
+	trimmed = given[n] && !given[n + strspn(given + n, " \t")] ? strndup(given, n) : NULL;
+	user = users_find(request->web->users, trimmed ? trimmed : given, NULL, ret);
+	free(trimmed);
+	return user;
 }
 
 bool user_is_still_authenticated(const struct request *request) {
