@@ -318,6 +318,8 @@ static int check_workloads(const char *path) {
 		r = patterns_add(&patterns, &pair, path, settings.line);
 	if (more < 0)
 		report("%s:%u: %s", path, settings.line, settings.fault);
+	else if (r == 0)
+		r = patterns_check(&patterns, path);
 	patterns_deinit(&patterns);
 	free(text.bytes);
 	return more < 0 ? EXIT_USAGE : r;

@@ -56,7 +56,7 @@ static const struct verification *verify(const struct users *users, enum identit
 	*entry = (struct verification){.kind = kind, .made = now};
 	memcpy(entry->digest, digest, sizeof digest);
 	if (kind == IDENTITY_TOKEN) {
-		entry->identity = jwt_verify(users->keys, (const char *)parts->data, now);
+		entry->identity = jwt_verify(users->issuers.at, users->issuers.n, (const char *)parts->data, now);
 	} else {
 		entry->identity = client_trust_verify(users->trust, parts, n, now);
 		entry->certificate = certificate_of(parts);
@@ -102,24 +102,30 @@ struct user_record *users_find_by_name(const struct users *users, const char *na
 	return record;
 }
 
+static void name_workload(const struct identity *identity, char ret[WORKLOAD_BYTES_MAX]) {
+	const size_t n = *identity->issuer ? (size_t)snprintf(ret, WORKLOAD_BYTES_MAX, "%s:", identity->issuer) : 0;
+	char name[WORKLOAD_BYTES_MAX - sizeof identity->pod - 4];
+
+	(void)snprintf(ret + n, WORKLOAD_BYTES_MAX - n, "%s%s%s",
+		       log_quote(identity->name, strlen(identity->name), sizeof name - n, name),
+		       *identity->pod ? " pod " : "", identity->pod);
+}
+
 static struct user_record *find_verified(const struct users *users, const struct verification *entry,
 					 struct sign_in *ret) {
 	const struct identity *identity = &entry->identity;
 	struct user_record *record = find_listed(users, &entry->certificate);
-	const struct pattern *pattern = record ? NULL : patterns_match(&users->patterns, entry->kind, identity->name);
-	char name[sizeof ret->workload - sizeof identity->pod - 4];
+	const struct pattern *pattern =
+		record ? NULL : patterns_match(&users->patterns, entry->kind, identity->issuer, identity->name);
 
 	ret->refusal = identity->refusal;
 	ret->until = identity->until;
 	ret->is_premature = identity->is_premature;
 	ret->is_final |= pattern || (record && identity->is_revoked);
 	if (!record)
-		(void)snprintf(ret->workload, sizeof ret->workload, "%s%s%s",
-			       log_quote(identity->name, strlen(identity->name), sizeof name, name),
-			       *identity->pod ? " pod " : "", identity->pod);
+		name_workload(identity, ret->workload);
 	if (ret->refusal || record)
 		return ret->refusal ? NULL : record;
-	_Static_assert(sizeof ret->identity == sizeof identity->digest, "both are a SHA-256");
 	memcpy(ret->identity, identity->digest, sizeof ret->identity);
 	if (!*identity->name && entry->kind == IDENTITY_CERTIFICATE)
 		ret->refusal = "the client certificate is not listed, and lacks a name or the key usage clientAuth";
@@ -143,7 +149,7 @@ struct user *users_find(struct users *users, const char *token, gnutls_session_t
 		record = TAILQ_NEXT(record, next);
 	if (chain && n > 0 && users->trust)
 		record = find_verified(users, verify(users, IDENTITY_CERTIFICATE, chain, n), ret);
-	else if (!record && token && users->keys)
+	else if (!record && token && users->issuers.n > 0)
 		record = find_verified(users, verify(users, IDENTITY_TOKEN, &text, 1), ret);
 	else if (!record && token)
 		ret->refusal = "unknown bearer token";

@@ -20,8 +20,7 @@ static int refuse(const char *path, unsigned line, const char *what, const char 
 	return EXIT_USAGE;
 }
 
-/* Resolves `name` relative to the directory of `path`. The caller frees the result, which is NULL if out of memory. */
-static char *resolve_path(const char *path, const char *name) {
+char *user_file_resolve_path(const char *path, const char *name) {
 	const char *slash = strrchr(path, '/');
 	char *joined;
 
@@ -139,7 +138,8 @@ static bool is_user_key(const char *key) {
 static int refuse_key(const char *path, unsigned line, const char *key) {
 	return refuse(path, line, strlen(key) < USER_FILE_TOKEN_BYTES_MIN ? key : "the text before '='",
 		      ": unknown key; expected 'user = NAME BEARER_TOKEN [CERT KEY]', "
-		      "'certificate = NAME PATTERN' or 'subject = NAME PATTERN'");
+		      "'certificate = NAME PATTERN', 'subject = NAME PATTERN', "
+		      "'issuer = NAME URL KEYS-FILE [AUDIENCE]' or 'jwt = USER NAME PATTERN'");
 }
 
 /* Moves the entry into the file. If it is a user's second line, the remains of the first take its place. */
@@ -176,8 +176,8 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 		return refuse(path, line, "expected a line of the form 'user = NAME BEARER_TOKEN [CERT KEY]'", "");
 	*entry = (struct user_file_entry){.name = strdup(words[0]), .tokens = {strdup(words[1])}};
 	if (n == 4) {
-		entry->cert = resolve_path(path, words[2]);
-		entry->key = resolve_path(path, words[3]);
+		entry->cert = user_file_resolve_path(path, words[2]);
+		entry->key = user_file_resolve_path(path, words[3]);
 		if (file->on_certificate)
 			file->on_certificate(file->arg, entry);
 	}
@@ -225,11 +225,12 @@ int user_file_read(const char *path, struct user_file *ret) {
 	ret->ends_in_newline = n > 0 && text[n - 1] == '\n';
 	settings_init(&settings, text, n);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0) {
+		ret->ends_in_issuer = !strcmp(pair.key, "issuer");
 		if (!is_user_key(pair.key))
 			ret->last = NULL;
 		if (is_user_key(pair.key))
 			r = parse_user(ret, path, settings.line, (char *)pair.value);
-		else if (!strcmp(pair.key, "certificate") || !strcmp(pair.key, "subject"))
+		else if (patterns_have_key(pair.key))
 			r = patterns_add(&ret->patterns, &pair, path, settings.line);
 		else
 			r = refuse_key(path, settings.line, pair.key);
@@ -238,7 +239,7 @@ int user_file_read(const char *path, struct user_file *ret) {
 		r = refuse(path, settings.line,
 			   settings.section ? "sections are not supported; remove this line" : settings.fault, "");
 	free(text);
-	return r;
+	return r ? r : patterns_check(&ret->patterns, path);
 }
 
 bool user_file_entry_copy(const struct user_file_entry *entry, struct user_file_entry *ret) {

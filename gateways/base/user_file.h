@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses the user file (--users). A user has one or two lines `user = NAME TOKEN CERT KEY`, without CERT and KEY if the
- * cluster does not use TLS. The lines `certificate = NAME PATTERN` and `subject = NAME PATTERN` add workloads. */
+ * cluster does not use TLS. The lines of common/text/patterns.h add workloads. */
 #ifndef GATEWAYS_BASE_USER_FILE_H
 #define GATEWAYS_BASE_USER_FILE_H
 
@@ -24,8 +24,9 @@ struct user_file {
 	struct user_file_entry entries[LIMIT_GATEWAY_USERS_MAX];
 	size_t n;
 	struct patterns patterns;
-	const struct user_file_entry *last; /* the user on the last line; NULL if that line has a pattern */
-	bool ends_in_newline;
+	const struct user_file_entry
+		*last; /* the user on the last line; NULL if that line has a pattern or an issuer */
+	bool ends_in_newline, ends_in_issuer;
 	bool has_disabled_users; /* their certificate does not exist, so `entries` omits them */
 	/* Set by the caller, or NULL. Called for each line with a certificate, before its files are accessed. */
 	void (*on_certificate)(void *arg, const struct user_file_entry *entry);
@@ -35,6 +36,8 @@ struct user_file {
 /* Returns 0, or an exit status after printing an error. Call user_file_free() in both cases. */
 int user_file_read(const char *path, struct user_file *ret);
 void user_file_free(struct user_file *file);
+/* Resolves `name` relative to the directory of `path`. The caller frees the result, which is NULL if out of memory. */
+char *user_file_resolve_path(const char *path, const char *name);
 /* Returns `name`, or a placeholder if it looks like a bearer token in the wrong column. */
 const char *user_file_loggable_name(const char *name);
 /* Returns whether the names and the paths are equal. */

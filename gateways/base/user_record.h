@@ -4,7 +4,9 @@
 #define GATEWAYS_BASE_USER_RECORD_H
 
 #include "gateways/base/file_watch.h"
+#include "gateways/base/jwt.h"
 #include "gateways/base/tls_files.h"
+#include "gateways/base/user_certificates.h"
 #include "gateways/base/user_file.h"
 #include "gateways/base/users.h"
 
@@ -29,10 +31,21 @@ struct user_record {
 
 TAILQ_HEAD(user_record_list, user_record);
 
+/* Starts zeroed. Borrows the texts in `at` from the options and the patterns. */
+struct issuers {
+	struct jwt_issuer at[ISSUER_LINES_MAX + 1];
+	char *key_files[ISSUER_LINES_MAX + 1];
+	struct key_state {
+		struct file_watch watch;
+		bool is_read, is_rejected;
+	} states[ISSUER_LINES_MAX + 1];
+	size_t n;
+};
+
 struct users {
 	const struct options *options;
 	struct user_hooks hooks;
-	struct file_watch trust_watch, keys_watch, file_watch;
+	struct file_watch trust_watch, file_watch;
 	struct watched_line *lines;    /* of the user file that was read last */
 	unsigned polls;                /* calls of users_poll_files() */
 	char *endpoints;               /* NULL: the library's default */
@@ -40,14 +53,22 @@ struct users {
 	struct user_record *anonymous; /* not in either list */
 	pthread_mutex_t mutex;         /* protects `anonymous`, the credentials and the members below */
 	struct tls_verifier *trust;    /* NULL without a CA for the users */
-	struct jwt_keys *keys;         /* NULL without --jwt-keys */
+	struct issuers issuers;
 	struct patterns patterns;
 	struct user_record_list active, removed;
 };
 
 struct user_record *users_find_by_name(const struct users *users, const char *name);
-/* Call with the mutex, when `trust` or `keys` changes. */
+/* Call with the mutex, when `trust` or an issuer changes. */
 void users_forget_verifications(enum identity_kind kind);
+
+/* Reads no keys. Returns 0, or an exit status after printing an error. Call issuers_deinit() in both cases. */
+int issuers_init(struct issuers *issuers, const struct options *options, const struct patterns *patterns);
+void issuers_deinit(struct issuers *issuers);
+/* Call with the mutex. Exchanges the table's issuers with `next`. A URL that remains keeps its keys. */
+void users_swap_issuers(struct users *users, struct issuers *next);
+/* Reads key files. Returns false while any is rejected, whose previous keys then stay in effect. */
+bool users_reload_keys(struct users *users, enum check_scope scope);
 
 /* Takes the entry's tokens. Returns 0, or an exit status after printing an error. */
 int user_credentials_make(struct user_file_entry *entry, struct user_credentials *ret);

@@ -4,7 +4,6 @@
 #include "common/report.h"
 #include "common/text/endpoints.h"
 #include "gateways/base/client_trust.h"
-#include "gateways/base/jwt.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 #include "gateways/base/tls_status.h"
@@ -39,18 +38,19 @@ static struct user_record *find(const struct users *users, const struct user_fil
 	return NULL;
 }
 
-/* A prepared reload: the users to add, and new credentials for the existing users. */
+/* A prepared reload: the users to add, new credentials for the existing users, and the issuers. */
 struct change {
 	struct user_record_list added;
 	struct user_record *known[LIMIT_GATEWAY_USERS_MAX];
 	struct user_credentials credentials[LIMIT_GATEWAY_USERS_MAX];
 	size_t n_known;
+	struct issuers issuers;
 };
 
 /* Returns 0, or an exit status after printing an error. Runs on the only thread that changes the list, so it needs no
  * mutex. */
 static int prepare(const struct users *users, struct user_file *file, struct change *change) {
-	int r = 0;
+	int r = issuers_init(&change->issuers, users->options, &file->patterns);
 
 	for (size_t i = 0; i < file->n && r == 0; i++) {
 		struct user_record *record = find(users, &file->entries[i]);
@@ -76,6 +76,7 @@ static void apply_change(struct users *users, struct change *change, struct patt
 	(void)pthread_mutex_lock(&users->mutex);
 	users->patterns = *patterns;
 	*patterns = previous;
+	users_swap_issuers(users, &change->issuers);
 	for (size_t i = 0; i < change->n_known; i++) {
 		struct user_credentials old = change->known[i]->credentials;
 
@@ -117,14 +118,14 @@ static void free_lines(struct users *users) {
 
 /* A line that is cut in or after its token is valid. It would shorten the token, or give the user the gateway's own
  * permissions. Neither can happen if the line has all four fields, or is in effect already. A pattern that is cut names
- * another workload. */
+ * another workload, and an issuer that is cut has another audience. */
 static bool may_be_cut(const struct users *users, const struct user_file *file) {
 	const struct pattern *pattern = file->patterns.list;
 	const struct user_file_entry *entry = file->last;
 	const struct user_record *record = entry ? find(users, entry) : NULL;
 
 	if (!entry)
-		return !strchr(pattern->text, '*');
+		return file->ends_in_issuer || !strchr(pattern->text, '*');
 	return !entry->key &&
 	       !(record && user_credentials_have(&record->credentials, entry->tokens[0], strlen(entry->tokens[0])));
 }
@@ -156,12 +157,13 @@ static void warn_of_unused_patterns(const struct users *users) {
 	bool has_kind[IDENTITY_KINDS] = {false};
 
 	for (const struct pattern *pattern = users->patterns.list; pattern; pattern = pattern->next) {
-		has_kind[pattern->kind] = true;
+		has_kind[pattern->kind] |= !*pattern->issuer;
 		if (!users_find_by_name(users, pattern->user))
-			gateway_log(LOG_LEVEL_WARNING,
-				    "%s:%u: the pattern has no effect, because its user is missing or "
-				    "disabled; correct the name or remove the line",
-				    options->user_file, pattern->line);
+			gateway_log(
+				LOG_LEVEL_WARNING,
+				"%s:%u: the pattern has no effect but to refuse its workloads, because its user is missing or "
+				"disabled; correct the name or remove the line",
+				options->user_file, pattern->line);
 	}
 	if (has_kind[IDENTITY_CERTIFICATE] && !options->server_ca)
 		gateway_log(LOG_LEVEL_WARNING, "%s: 'certificate' lines need --%s-ca", options->user_file,
@@ -200,6 +202,7 @@ static int read_users(struct users *users, enum read_cause cause) {
 	user_records_free(&change->added);
 	for (size_t i = 0; i < change->n_known; i++)
 		user_credentials_free(&change->credentials[i]);
+	issuers_deinit(&change->issuers);
 	user_file_free(&file);
 	free(change);
 	return r;
@@ -268,29 +271,9 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 	return r;
 }
 
-static bool reload_keys(struct users *users) {
-	struct jwt_keys *keys, *old = users->keys;
-
-	file_watch_reset(&users->keys_watch, &users->options->jwt_keys, 1);
-	if (!users->options->jwt_keys)
-		return true;
-	keys = jwt_keys_read(users->options);
-	keys_are_rejected = !keys;
-	if (!keys)
-		return false;
-	(void)pthread_mutex_lock(&users->mutex);
-	users->keys = keys;
-	users_forget_verifications(IDENTITY_TOKEN);
-	(void)pthread_mutex_unlock(&users->mutex);
-	jwt_keys_free(old);
-	gateway_log(LOG_LEVEL_INFO, "loaded the keys for tokens from %s", users->options->jwt_keys);
-	return true;
-}
-
 bool users_reload_trust(struct users *users) {
-	const bool loaded = reload_keys(users);
-
-	return users_reload_cas(users) && loaded;
+	keys_are_rejected = !users_reload_keys(users, CHECK_ALL);
+	return users_reload_cas(users) && !keys_are_rejected;
 }
 
 /* The CA and the CRLs are loaded separately, so that a revocation takes effect even if another file is wrong. */
@@ -318,13 +301,13 @@ void users_poll_files(struct users *users) {
 	int r;
 
 	users_poll_certificates(users);
-	if (file_watch_poll(&users->keys_watch, &users->options->jwt_keys, 1) && !reload_keys(users))
-		report("the previous keys for tokens stay valid until you correct the file");
+	keys_are_rejected = !users_reload_keys(users, CHECK_CHANGED);
 	if (!path || ++users->polls % POLLS_PER_CHECK != 0 || !needs_reload(users, path))
 		return;
 	r = read_users(users, READ_ON_CHANGE);
 	if (r == 0) {
 		(void)users_check_files(users, CHECK_NEW); /* An error is logged, and affects only its user. */
+		keys_are_rejected = !users_reload_keys(users, CHECK_CHANGED);
 		gateway_log(LOG_LEVEL_INFO, "reloaded the user file after a change");
 	} else if (r != STILL_CHANGING) {
 		report("cannot reload the user file; the previous users and tokens stay valid until you correct it");
@@ -403,7 +386,7 @@ void users_close(struct users *users) {
 		user_record_free(users->anonymous);
 	free_lines(users);
 	tls_verifier_free(users->trust);
-	jwt_keys_free(users->keys);
+	issuers_deinit(&users->issuers);
 	patterns_deinit(&users->patterns);
 	(void)pthread_mutex_destroy(&users->mutex);
 	free(users->endpoints);

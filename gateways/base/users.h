@@ -50,7 +50,7 @@ void users_close(struct users *users);
  * their sessions, even if their credentials changed. If a file is invalid, prints an error, keeps its previous contents
  * and returns false. */
 bool users_reload(struct users *users);
-/* Returns whether the last reload has rejected the user file or the keys for tokens. Any thread may call it. */
+/* Returns whether the last reload has rejected the user file or a file of keys. Any thread may call it. */
 bool users_file_is_rejected(void);
 /* Logs the result of a reload of all files. */
 void users_report_reload(bool complete);
@@ -90,7 +90,7 @@ static inline void user_unref(struct user *user) {
 struct sign_in {
 	const char *refusal; /* a static text; NULL: the credential is accepted, or there is none */
 	bool is_final;       /* after a refusal, the client may not continue anonymously */
-	bool is_premature;   /* the credential is not valid yet */
+	bool is_premature;   /* the credential is not valid yet, or not verified yet; a retry can succeed */
 	int64_t until;       /* when the credential is verified again, in seconds since the Unix epoch; 0: never */
 	char workload[WORKLOAD_BYTES_MAX]; /* its name, escaped by log_quote(); empty for a listed credential */
 	/* Equal for accepted credentials of the same issuer, subject and pod. Zero for a listed credential, or none. */

@@ -95,10 +95,11 @@ void target_run(const uint8_t *bytes, size_t n) {
 }
 
 size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
-	static const char *const keys[] = {
-		"node",      "data",         "peer",        "listen-peer", "listen-client", "listen-metrics",
-		"profile",   "heartbeat-ms", "election-ms", "promise-ms",  "log-level",     "reserve-mib",
-		"endpoints", "no-such-key",  "[section]",   "visitor",     "subject",       "certificate"};
+	static const char *const keys[] = {"node",          "data",           "peer",      "listen-peer",
+					   "listen-client", "listen-metrics", "profile",   "heartbeat-ms",
+					   "election-ms",   "promise-ms",     "log-level", "reserve-mib",
+					   "endpoints",     "no-such-key",    "[section]", "visitor",
+					   "subject",       "certificate",    "issuer",    "jwt"};
 	static const char *const values[] = {"1",
 					     "0",
 					     "4294967296",

@@ -8,7 +8,7 @@
 #include "cli/base/report.h"
 #include "common/text/patterns.h"
 #include "gateways/base/jwt.h"
-#include "gateways/base/options.h"
+#include "gateways/base/log.h"
 
 #include <cjose/cjose.h>
 #include <stdio.h>
@@ -26,25 +26,38 @@ void report(const char *format, ...) {
 	has_reported = true;
 }
 
+void gateway_log(enum log_level level, const char *format, ...) {
+	(void)level;
+	(void)format;
+}
+
 static struct jwt_keys *read_keys(const char *text) {
-	static char path[64];
-	static const struct options options = {.jwt_keys = path, .jwt_issuer = "issuer"};
+	char path[64];
 	const int file = memfd_create("keys", MFD_CLOEXEC);
 	struct jwt_keys *keys;
 
 	REQUIRE(file >= 0 && dprintf(file, "%s", text) >= 0);
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", file);
 	has_reported = false;
-	keys = jwt_keys_read(&options);
+	keys = jwt_keys_read(path);
 	REQUIRE(has_reported == !keys);
 	(void)close(file);
 	return keys;
 }
 
-static void require_refusal(const struct jwt_keys *keys, const char *token) {
-	const struct identity identity = jwt_verify(keys, token, NOW);
+/* With n == 1, only the issuer of the options is trusted. */
+static struct identity verify(struct jwt_keys *keys, size_t n, const char *token) {
+	const struct jwt_issuer issuers[] = {{"", "issuer", "lockd", keys}, {"keyless", "other", "lockd", NULL}};
 
-	REQUIRE(identity.refusal && !*identity.name);
+	return jwt_verify(issuers, n, token, NOW);
+}
+
+static void require_refusal(struct jwt_keys *keys, const char *token) {
+	for (size_t n = 1; n <= 2; n++) {
+		const struct identity identity = verify(keys, n, token);
+
+		REQUIRE(identity.refusal && !*identity.name);
+	}
 }
 
 static void check_tokens(const char *header_text, const char *claims, const char *key_set, const char *raw) {
@@ -70,7 +83,8 @@ static void check_tokens(const char *header_text, const char *claims, const char
 	}
 	jws = cjose_jws_sign(key, header, (const uint8_t *)claims, strlen(claims), NULL);
 	REQUIRE(jws && cjose_jws_export(jws, &token, NULL));
-	identity = jwt_verify(keys, token, NOW);
+	identity = verify(keys, 1, token);
+	REQUIRE(!identity.refusal == !verify(keys, 2, token).refusal);
 	REQUIRE(text_is_valid(identity.name, strlen(identity.name)) && !strpbrk(identity.pod, "\"\n"));
 	REQUIRE(identity.refusal || identity.until >= NOW);
 	REQUIRE(identity.refusal || strchr(claims, '\\') ||
@@ -97,29 +111,44 @@ static bool matches(const char *pattern, const char *name) {
 	return pattern[n] ? !strncmp(pattern, name, n) : !strcmp(pattern, name);
 }
 
-/* Compares the tree with a search of the list. */
+static int add(struct patterns *patterns, const char *key, const char *start, const char *text) {
+	char *value;
+	int r;
+
+	REQUIRE(asprintf(&value, "%s%s", start, text) >= 0);
+	has_reported = false;
+	r = patterns_add(patterns, &(struct settings_pair){.key = key, .value = value}, "", 1);
+	REQUIRE(has_reported == (r != 0));
+	free(value);
+	return r;
+}
+
+/* Compares the tree with a search of the list. The words alternate between two issuers. */
 static void check_patterns(const struct words *words) {
 	struct patterns patterns = {0};
 
+	REQUIRE(add(&patterns, "issuer", "ci url keys", "") == 0);
 	for (int i = 0; i < words->n; i++) {
-		const char *text = words->at[i];
+		const char *text = words->at[i], *issuer = i % 2 ? "ci" : "";
 		const struct pattern *match = NULL;
-		bool overlaps = false, is_valid;
-		char *value;
+		bool is_repeated = false, is_valid;
 
 		for (const struct pattern *pattern = patterns.list; pattern; pattern = pattern->next) {
-			match = matches(pattern->text, text) ? pattern : match;
-			overlaps |= match || matches(text, pattern->text);
+			if (strcmp(pattern->issuer, issuer) != 0)
+				continue;
+			if (matches(pattern->text, text) && (!match || pattern->n > match->n))
+				match = pattern;
+			is_repeated |= !strcmp(pattern->text, text);
 		}
-		REQUIRE(patterns_match(&patterns, IDENTITY_TOKEN, text) == match);
-		REQUIRE(!patterns_match(&patterns, IDENTITY_CERTIFICATE, text));
-		REQUIRE(asprintf(&value, "team %s", text) > 0);
+		REQUIRE(patterns_match(&patterns, IDENTITY_TOKEN, issuer, text) == match);
+		REQUIRE(!patterns_match(&patterns, IDENTITY_CERTIFICATE, "", text));
 		is_valid = !strchr("\"'*", *text) && strcspn(text, "*") + 1 >= strlen(text);
 		if (*text != ' ' && *text != '\t')
-			REQUIRE((patterns_add(&patterns, &(struct settings_pair){.key = "subject", .value = value}, "",
-					      1) == 0) == (is_valid && !overlaps));
-		free(value);
+			REQUIRE((add(&patterns, i % 2 ? "jwt" : "subject", i % 2 ? "team ci " : "team ", text) == 0) ==
+				(is_valid && !is_repeated));
+		(void)add(&patterns, "issuer", "", text);
 	}
+	REQUIRE(patterns_check(&patterns, "") == 0);
 	patterns_deinit(&patterns);
 }
 
@@ -144,8 +173,9 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	static const char *const names[] = {"a", "ab", "abc", "a:", "a:b", "b", "é"};
 	size_t n = words_print(out, room, "{\"alg\":\"%s\",%s}", PICK(prng, algorithms), PICK(prng, fields));
 
-	n += words_print(out + n, room - n, "{\"iss\":\"issuer\",\"sub\":\"%s\",\"aud\":%s,\"exp\":%s,%s}",
-			 PICK(prng, names), PICK(prng, audiences), PICK(prng, times), PICK(prng, fields));
+	n += words_print(out + n, room - n, "{\"iss\":\"%s\",\"sub\":\"%s\",\"aud\":%s,\"exp\":%s,%s}",
+			 prng_range(prng, 0, 4) ? "issuer" : "other", PICK(prng, names), PICK(prng, audiences),
+			 PICK(prng, times), PICK(prng, fields));
 	/* The EC key is the generator of P-256. */
 	n += words_print(
 		out + n, room - n,
@@ -156,5 +186,6 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	n += words_print(out + n, room - n, "%0*d%s", (int)prng_range(prng, 1, 400), 0, PICK(prng, ends));
 	for (int i = 0; i < 4; i++)
 		n += words_print(out + n, room - n, "%s%s", PICK(prng, names), prng_range(prng, 0, 2) ? "" : "*");
+	n += words_print(out + n, room - n, "%s %s keys %s", PICK(prng, names), PICK(prng, names), PICK(prng, names));
 	return n;
 }

@@ -25,6 +25,8 @@ OLD, NEW = "old-0123456789abcdef", "new-0123456789abcdef"
 PATTERNS = ("subject = app system:serviceaccount:pay:*", "subject = operator Ann Admin",
             "certificate = app spiffe://corp/ns/pay/*", "certificate = operator Users/Ann Admin")
 JWT = "--jwt-keys=jwks", f"--jwt-issuer={ISSUER}"
+CI, WEST = "https://ci.example", "https://west.example"
+TOKEN_BYTES_MAX = 16384
 
 
 def user(name, token):
@@ -99,6 +101,7 @@ def open_stream(web, credential):
 def check_config(cause, *arguments):
     result = subprocess.run([WEB, "--check-config", *options("web"), *arguments], capture_output=True, text=True)
     assert result.returncode == (64 if cause else 0) and cause in result.stderr, (cause, result)
+    return result.stderr
 
 
 def test_tokens():
@@ -108,26 +111,33 @@ def test_tokens():
     with start() as web, socket.create_server(("127.0.0.1", 0)) as key_server:
         url = f"http://127.0.0.1:{key_server.getsockname()[1]}/keys"
         for token in (ec.token(SUBJECT), rsa.token(SUBJECT, aud="lockd", exp=now + 3600.5, nbf=now + 30),
-                      rsa.token(SUBJECT, aud=["vault", "lockd"], header={"kid": None}, exp=1e300)):
+                      rsa.token(SUBJECT, aud=["vault", "lockd"], header={"kid": None}, exp=1e300),
+                      ec.token(SUBJECT, header={"kid": ""}), f"  {ec.token(SUBJECT)} \t"):
             assert call(web, token).items() >= {"name": "app", "workload": SUBJECT}.items()
         assert call(web, ec.token("Ann Admin"))["name"] == "operator"
         refusals = {
             "audience": [ec.token(SUBJECT, aud=aud) for aud in (None, ISSUER, [], ["lockd2"], [["lockd"]])],
-            "another issuer": [ec.token(SUBJECT, iss=iss) for iss in (None, f"{ISSUER}/", [ISSUER])],
-            "no key": [other.token(SUBJECT), other.token(SUBJECT, header={"kid": ec.jwk["kid"]}),
-                       other.token(SUBJECT, header={"kid": None, "jwk": other.jwk, "jku": url, "x5u": url}),
-                       rsa.token(SUBJECT, header={"alg": "ES256"}), f"{header}.{claims}.", header,
-                       f"{header}.a.a", f"{header}...",
-                       f"{header}.{ec.token('Ann Admin').split('.')[1]}.{signature}"],
+            "another issuer": [ec.token(SUBJECT, iss=iss) for iss in (f"{ISSUER}/", [ISSUER])],
+            "names no issuer": [ec.token(SUBJECT, iss=None)],
+            "no key": [other.token(SUBJECT), rsa.token(SUBJECT, header={"alg": "ES256"}),
+                       other.token(SUBJECT, header={"kid": None, "jwk": other.jwk, "jku": url, "x5u": url})],
+            "does not match the key": [other.token(SUBJECT, header={"kid": ec.jwk["kid"]}),
+                                       f"{header}.{ec.token('Ann Admin').split('.')[1]}.{signature}"],
+            "truncated": [f"{header}.{claims}.", header, f"{header}.{claims[:-9]}", rsa.token(SUBJECT)[:-1],
+                          ec.token(SUBJECT)[:-2]],
+            "claims are damaged": [f"{header}.a.a", f"{header}...", ec.token("Ann Admin\0"),
+                                   *(ec.token(SUBJECT, extra=each) for each in (1 << 63, "\ud800"))],
+            "(nbf) is not a number": [ec.token(SUBJECT, nbf="now")],
             "algorithm": [*(f"{base64url({'alg': alg})}.{claims}." for alg in ("none", "None", 1)),
                           f"{symmetric}.{base64url(hmac.digest(rsa.jwk['n'].encode(), symmetric.encode(), 'sha256'))}",
                           ec.token(SUBJECT, header={"crit": ["b64"]})],
             "has expired": [ec.token(SUBJECT, seconds=0), ec.token(SUBJECT, exp=-1e300)],
             "needs an expiry": [ec.token(SUBJECT, exp=None), ec.token(SUBJECT, exp="never"), ec.token(None),
-                                *(ec.token(each) for each in (f"{SUBJECT}\n", "Ann Admin\0", SUBJECT.ljust(256)))],
-            "longer than 8192": [ec.token(SUBJECT, groups="x" * 8192), "x" * 8193],
+                                *(ec.token(each) for each in (f"{SUBJECT}\n", SUBJECT.ljust(256)))],
+            "longer than 16384": [ec.token(SUBJECT, groups="x" * TOKEN_BYTES_MAX), "x" * (TOKEN_BYTES_MAX + 1)],
             "no line": [ec.token(each) for each in ("system:serviceaccount:payroll:a", "Ann Admin2", "Ann", NAME, "")],
-            "unknown bearer token": [NEW, "..", "a", "a=aa", "é", f"{header}.{claims}.a=aa", "x" * 8192]}
+            "unknown bearer token": [NEW, "..", "a", "a=aa", "é", f"{header}.{claims}.a=aa", f"{OLD} x",
+                                     "x" * TOKEN_BYTES_MAX]}
         for cause, tokens in refusals.items():
             for token in tokens:
                 expect_refusal(web, token, cause)
@@ -309,15 +319,113 @@ def test_invalid_settings():
                         ("at most 64", [ec.jwk] * 65), ("expected a JSON Web Key Set", None)):
         replace("jwks", json.dumps({"keys": keys}).encode("utf-8-sig"))
         check_config(cause, *JWT)
-    for cause, *lines in (("users:7: the pattern overlaps that of line 3", f"subject = operator {SUBJECT}"),
-                          ("overlaps that of line 5", "certificate = operator spiffe://corp/*"),
-                          ("overlaps that of line 4", "subject = app Ann Admin"),
+    for cause, *lines in (("users:7: the pattern equals that of line 4", "subject = app Ann Admin"),
+                          ("equals that of line 5", "certificate = operator spiffe://corp/ns/pay/*"),
+                          ("users:7: no issuer has the NAME", "jwt = app ci repo:*"),
+                          ("cannot load missing", f"issuer = ci {CI} missing"),
                           ("", "subject = app Ann", f"subject = operator {NAME}"),
                           *(("one pattern", f"subject = app {each}") for each in ("", "*", "a:*:b", '"a"', "a* b*")),
                           ("same name", f"user = app {NEW}"), ("same name", user("app", OLD)),
                           ("same name", user("app", NEW), user("app", NEW + "3"))):
         write_users(*PATTERNS, *lines)
         check_config(cause)
+
+
+def test_skipped_keys_are_named():
+    exponents = "AQ", "AR", "AAE", "AAAB", "AAAAAQ==", "AA"
+    faults = [("its use is not", {**rsa.jwk, "use": "enc"}), ("it is neither", {"kty": "OKP", "crv": "Ed25519"}),
+              ("its algorithm (alg) is not RS256", {**rsa.jwk, "alg": "PS256"}),
+              ("it needs n and e", {**rsa.jwk, "n": "+" + rsa.jwk["n"][1:]}),
+              ("it needs a point", {**ec.jwk, "x": ec.jwk["x"][4:]}),
+              ("it has fewer than 2048", SigningKey(FOLDER, "RS256", 1024).jwk),
+              *(("its exponent", {**rsa.jwk, "e": each}) for each in exponents)]
+    usable = [{**rsa.jwk, "e": each} for each in ("Aw", "AAAD", "EQ", "AQAB")]
+    with start() as web:
+        replace("jwks", json.dumps({"keys": [*({**key, "kid": f"k{i}\n"} for i, (_, key) in enumerate(faults)),
+                                             *usable]}))
+        web.await_log("loaded the keys", 2)
+        for output in web.log.read_text(), check_config("", *JWT):
+            assert output.count("skipped key") == len(faults), output
+            for i, (cause, _) in enumerate(faults):
+                assert re.search(f'jwks: skipped key {i + 1} .kid "k{i}."., because {re.escape(cause)}', output), output
+
+
+def test_several_issuers():
+    ci, west, job = SigningKey(FOLDER), SigningKey(FOLDER), "repo:acme/app"
+    lines = "jwt = app ci repo:*", f"issuer = ci {CI} ci.json", f"issuer = west {WEST} west.json locks"
+    at_ci, at_west = ci.token(job, iss=CI), west.token(SUBJECT, iss=WEST, aud="locks")
+    replace("ci.json", key_set(ci))
+    replace("west.json", key_set(west))
+    with start() as web:
+        expect_refusal(web, at_ci, "no key")
+        write_users(*PATTERNS, *lines, f"jwt = operator west {SUBJECT}")
+        web.await_log("loaded the keys for tokens from west.json")
+        for token, user_name, workload in ((at_ci, "app", f"ci:{job}"), (at_west, "operator", f"west:{SUBJECT}"),
+                                           (ec.token(SUBJECT), "app", SUBJECT)):
+            assert call(web, token).items() >= {"name": user_name, "workload": workload}.items()
+        hold(web, at_ci, "issuers")
+        assert f"[ci:{job}]" in cluster.lockctl("why", "issuers")
+        for cause, *tokens in (("no key", west.token(job, iss=CI), ec.token(job, iss=CI), ci.token(SUBJECT)),
+                               ("no line", ci.token(SUBJECT, iss=CI), ec.token(job),
+                                west.token(job, iss=WEST, aud="locks")),
+                               ("audience", west.token(SUBJECT, iss=WEST), ci.token(job, iss=CI, aud="locks")),
+                               ("another issuer", ci.token(job, iss=f"{CI}/"))):
+            for token in tokens:
+                expect_refusal(web, token, cause)
+
+        replace("ci.json", "{")
+        await_metric(web, "config_reload_failed", 1)
+        replace("west.json", key_set())
+        web.await_log("loaded the keys for tokens from west.json", 2)
+        expect_refusal(web, at_west, "no key")
+        write_users(*lines)
+        web.await_log("reloaded the user file", 2)
+        await_metric(web, "config_reload_failed", 1)
+        call(web, at_ci)
+
+        write_users(lines[0], f"{lines[1]} other")
+        web.await_log("reloaded the user file", 3)
+        expect_refusal(web, at_ci, "audience")
+        write_users()
+        await_metric(web, "config_reload_failed", 0)
+        expect_refusal(web, at_ci, "no key")
+
+    write_users(f"issuer = same {ISSUER} jwks", "jwt = app same system:*")
+    check_config("users:3: the issuer has the same URL as --jwt-issuer", *JWT)
+    with start_web(*options("web")) as web, start_redis(*options("redis")) as redis:
+        assert call(web, ec.token(SUBJECT))["name"] == "app"
+        with Connection(redis.port, context()) as connection:
+            refused(connection("AUTH", ec.token(SUBJECT)), "WRONGPASS")
+
+
+def test_longest_pattern_wins():
+    with start() as web:
+        write_users(*PATTERNS, f"subject = operator {SUBJECT}", f"subject = missing {SUBJECT}-*",
+                    f"certificate = operator {NAME}")
+        reload(web)
+        for credential in ec.token(SUBJECT), root.issue(f"URI:{NAME}"):
+            assert call(web, credential)["name"] == "operator"
+        assert call(web, ec.token(f"{SUBJECT}2"))["name"] == "app"
+        expect_refusal(web, ec.token(f"{SUBJECT}-2"), "missing or disabled user")
+
+
+def test_longest_tokens():
+    tokens = (ec.token(SUBJECT, header={"typ": "x" * k}, groups="x" * n) for k in range(3) for n in range(12000, 12100))
+    signed, listed = next(each for each in tokens if len(each) == TOKEN_BYTES_MAX), "x" * TOKEN_BYTES_MAX
+    with start() as web, start_redis(*options("redis")) as redis, web.connect(context()) as kept:
+        write_users(*PATTERNS, tokens=(listed,))
+        for gateway in web, redis:
+            reload(gateway)
+        for token in signed, listed:
+            call(web, token, "lease/acquire", name=f"long{token[0]}", ttl_ms=3000, on=kept)
+            body = b'{"name": "padded", "ttl_ms": 3000, "wait_ms": 10000}'.ljust(100 << 10)
+            assert receive(send(web, token, "POST /v1/lease/acquire HTTP/1.1", "Content-Type: application/json",
+                                f"Content-Length: {len(body)}", f"Cookie: a={'x' * 4000}", body=body))[0] == 200
+            open_stream(web, token).close()
+        expect_refusal(web, signed + "A", "longer than 16384")
+        with Connection(redis.port, context()) as connection:
+            refused(connection("AUTH", listed + "x"), "WRONGPASS")
+            assert connection("AUTH", listed) == "OK"
 
 
 def test_256_users():

@@ -2,6 +2,7 @@
 #include "gateways/http/base/options.h"
 #include "common/report.h"
 #include "common/text/duration.h"
+#include "common/text/patterns.h"
 #include "gateways/base/program.h"
 
 #include <string.h>
@@ -51,8 +52,7 @@ static int check_access(const struct options *common) {
 	else if ((common->jwt_keys || common->jwt_issuer || common->jwt_audience) &&
 		 !(common->jwt_keys && common->jwt_issuer && *common->jwt_issuer && common->user_file))
 		report("signed tokens need --jwt-keys, --jwt-issuer and --users; add the missing options");
-	else if (common->jwt_audience && (!*common->jwt_audience || !strcmp(common->jwt_audience, common->jwt_issuer) ||
-					  strstr(common->jwt_audience, "kubernetes.default.svc")))
+	else if (common->jwt_audience && patterns_audience_is_shared(common->jwt_issuer, common->jwt_audience))
 		report("--jwt-audience: tokens for other services would be accepted; choose a name that only lockd uses");
 	else
 		return 0;

@@ -14,6 +14,10 @@ target_link_options(test-web-session_cache PRIVATE -Wl,--wrap=lockd_get_decision
 # tests/mutants/run.sh finds a test's directory by the first word of its name.
 unit_test(gateways-users test_users.c LIBS redis-gateway)
 target_link_options(test-gateways-users PRIVATE -Wl,--wrap=text_file_read,--wrap=report)
+unit_test(gateways-jwt test_jwt.c LIBS redis-gateway PkgConfig::CJOSE)
+target_link_options(test-gateways-jwt PRIVATE -Wl,--wrap=text_file_read,--wrap=cjose_jws_verify)
+unit_test(gateways-patterns test_patterns.c LIBS redis-gateway)
+target_link_options(test-gateways-patterns PRIVATE -Wl,--wrap=report)
 add_library(redis-command-harness OBJECT redis/commands/harness.c)
 target_link_libraries(redis-command-harness PUBLIC redis-gateway PkgConfig::CMOCKA)
 target_link_options(redis-command-harness INTERFACE -Wl,--wrap=clock_gettime)
