@@ -234,7 +234,7 @@ If the cluster does not confirm that release, the key can stay held, and the rep
 The user file has the format that *lockd-web*(1) describes under USERS. A client sends its bearer token as the password,
 with no user name, the name _default_ or its own. With *--server-ca*, it can instead present a certificate that has
 the listed key or matches a _certificate_ line. The gateway closes the connection when that certificate expires. It
-ignores _subject_ lines, and logs failed sign-ins like *lockd-web*.
+ignores _subject_, _issuer_ and _jwt_ lines, and logs failed sign-ins like *lockd-web*.
 
 A user needs the permissions *see* and *lock* for the prefix. With access rules, only the principal that acquired a lock
 can extend or release it, so give each user a certificate for the same principal on all instances.

@@ -293,10 +293,14 @@ Further lines of the user file let applications act as a user, with credentials 
 ```
 certificate = deploy spiffe://corp/ns/ci/*
 subject = deploy system:serviceaccount:ci:*
+issuer = github https://token.actions.githubusercontent.com github.json
+jwt = deploy github repo:acme/*
 ```
 
-The rest of the line is one name, or a prefix followed by an asterisk. Patterns of one kind must not overlap. A pattern
-whose user is missing causes a warning, and admits no client.
+The rest of the line is one name, or a prefix followed by an asterisk. The longest match wins, and equal patterns are
+an error. If the winning pattern's user is missing, the client is refused. A new pattern can move running workloads to
+another user, who cannot renew their leases. Upgrade all gateways before you add overlapping patterns or _issuer_ and
+_jwt_ lines, because older gateways reject such a file.
 
 _certificate_
 	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA
@@ -306,11 +310,21 @@ _certificate_
 
 _subject_
 	Matches the claim _sub_ of a JSON Web Token that is sent as the bearer token. The token needs a signature with
-	RS256 or ES256, the configured issuer and audience, and an expiry. It can have 8192 bytes, and its subject 255.
-	Keys and URLs in a token are ignored. A token whose _nbf_ is over a minute ahead gets status 503.
+	RS256 or ES256, the issuer and audience of the *--jwt* options, and an expiry. It can have 16 KiB, and its subject
+	255 bytes. Keys and URLs in a token are ignored. A token whose _nbf_ is over a minute ahead gets status 503.
 
-The JWKS can have 64 keys. Those for other algorithms or uses, and RSA keys below 2048 bits, are skipped. A token cannot
-be revoked: it works until it expires, or its key or pattern is removed.
+_issuer_ = _NAME URL KEYS-FILE_ [_AUDIENCE_]
+	Trusts one of up to 32 further issuers, and needs no options. _NAME_ has up to 32 letters, digits, hyphens and
+	underscores, and _URL_ is the exact claim _iss_. The path of the JWKS is relative to the user file. The audience
+	is _lockd_ by default.
+
+_jwt_ = _USER NAME PATTERN_
+	Works like _subject_, but only for the issuer _NAME_. The workload is called _NAME:SUBJECT_.
+
+A JWKS can have 64 keys, or none. Those for other algorithms or uses, and RSA keys below 2048 bits or with the exponent
+1, are skipped with a warning. If a file becomes unusable, its previous keys stay valid. While many tokens without _kid_
+are refused, a valid one can get status 503 unless its key was used recently. A token cannot be revoked: it works until
+it expires, or its key or pattern is removed.
 
 Leases and sessions belong to the user, so any valid credential of that user can renew them. A workload's locks have the
 host _ADDRESS [WORKLOAD]_, with up to 136 bytes of its name and, for a token from Kubernetes, its pod. The nodes' log
