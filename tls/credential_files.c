@@ -7,6 +7,7 @@
 #include "certificate.h"
 #include "exit_guard.h"
 #include "expiry_warning.h"
+#include "system_roots.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -390,18 +391,28 @@ static int copy_key(const struct reading *reading) {
 
 /* ---- Creation, destruction and queries ---- */
 
-static int read_files(struct reading *reading, enum tls_role role, struct tls_identity *identity) {
-	int r = 0;
+/* The file may hold the server's own self-signed certificate. */
+static int read_https_trust(const struct reading *reading, struct tls_identity *identity) {
+	const char *path = reading->files->ca;
+	int r = path ? read_certificates(reading, path, reading->authorities) : 0;
 
-	identity->validity = (struct tls_validity){.end = INT64_MAX, .ca_end = INT64_MAX, .crl_end = INT64_MAX};
-	reading->authorities = sk_X509_new_null();
-	reading->chain = sk_X509_new_null();
-	reading->issuers = sk_X509_new_null();
-	if (!reading->authorities || !reading->chain || !reading->issuers)
-		r = fail(reading, "out of memory");
-	if (r == 0)
-		r = reading->keeps_authorities ? copy_authorities(reading)
-					       : read_certificates(reading, reading->files->ca, reading->authorities);
+	identity->is_https = true;
+	identity->uses_system_roots = !path;
+	SSL_CTX_set_options(reading->context, SSL_OP_NO_RENEGOTIATION);
+	(void)SSL_CTX_set_min_proto_version(reading->context, TLS1_2_VERSION);
+	if (!path) {
+		system_roots_use(reading->context);
+		return reading->files->crl ? fail(reading, "a CRL (tls-crl) is set without a CA; set tls-ca") : 0;
+	}
+	if (r == 0 && !trust_fill_store(SSL_CTX_get_cert_store(reading->context), reading->authorities))
+		r = fail(reading, "%s: %s", path, openssl_reason());
+	return r == 0 ? read_trust(reading, TLS_HTTPS_CLIENT, identity) : r;
+}
+
+static int read_mutual_files(const struct reading *reading, enum tls_role role, struct tls_identity *identity) {
+	int r = reading->keeps_authorities ? copy_authorities(reading)
+					   : read_certificates(reading, reading->files->ca, reading->authorities);
+
 	if (r == 0)
 		r = trust(reading, reading->authorities);
 	if (r == 0)
@@ -413,6 +424,22 @@ static int read_files(struct reading *reading, enum tls_role role, struct tls_id
 		r = use_certificate(reading, role, identity);
 	if (r == 0)
 		r = reading->base ? copy_key(reading) : use_key(reading);
+	return r;
+}
+
+static int read_files(struct reading *reading, enum tls_role role, struct tls_identity *identity) {
+	int r;
+
+	identity->validity = (struct tls_validity){.end = INT64_MAX, .ca_end = INT64_MAX, .crl_end = INT64_MAX};
+	reading->authorities = sk_X509_new_null();
+	reading->chain = sk_X509_new_null();
+	reading->issuers = sk_X509_new_null();
+	if (!reading->authorities || !reading->chain || !reading->issuers)
+		r = fail(reading, "out of memory");
+	else if (role == TLS_HTTPS_CLIENT)
+		r = read_https_trust(reading, identity);
+	else
+		r = read_mutual_files(reading, role, identity);
 	sk_X509_free(reading->issuers);
 	sk_X509_pop_free(reading->authorities, X509_free);
 	sk_X509_pop_free(reading->chain, X509_free);

@@ -13,6 +13,7 @@
 struct tls_identity {
 	atomic_uint references; /* one for the owner, and one for each connection */
 	SSL_CTX *context;
+	bool is_https, uses_system_roots;
 	struct tickets tickets;
 	struct trust trust;
 	struct tls_validity validity;

@@ -15,6 +15,7 @@
 
 #include <assert.h>
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -225,10 +226,10 @@ int verify_certificate(int ok, X509_STORE_CTX *chain) {
 							 sizeof tls->reason);
 		return 0;
 	}
-	if (X509_STORE_CTX_get_error_depth(chain) > 0)
+	if (X509_STORE_CTX_get_error_depth(chain) > 0 || tls->identity->uses_system_roots)
 		return 1;
 	error = accept_chain(tls, chain);
-	if (!error)
+	if (!error && !tls->identity->is_https)
 		error = judge(tls, X509_STORE_CTX_get0_cert(chain));
 	if (error)
 		X509_STORE_CTX_set_error(chain, error);
@@ -320,6 +321,16 @@ struct tls *tls_accept(struct tls_identity *identity, enum tls_callers callers) 
 	return tls;
 }
 
+static bool expect_https_host(SSL *ssl, const char *address) {
+	const int bracket = *address == '[';
+	char host[TICKET_ADDRESS_BYTES_MAX];
+
+	snprintf(host, sizeof host, "%.*s", (int)(strrchr(address, ':') - address) - 2 * bracket, address + bracket);
+	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+	return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1 ||
+	       (SSL_set1_host(ssl, host) == 1 && SSL_set_tlsext_host_name(ssl, host) == 1);
+}
+
 struct tls *tls_dial(struct tls_identity *identity, const char *address) {
 	struct tls *tls;
 
@@ -328,7 +339,7 @@ struct tls *tls_dial(struct tls_identity *identity, const char *address) {
 	tls = new (identity);
 	if (tls)
 		tls->address = strdup(address);
-	if (tls && tls->address) {
+	if (tls && tls->address && (!identity->is_https || expect_https_host(tls->ssl, address))) {
 		SSL_set_connect_state(tls->ssl);
 		tickets_use(&identity->tickets, address, tls->ssl);
 		(void)SSL_do_handshake(tls->ssl); /* writes the ClientHello, then waits for input */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* TLS 1.3 on byte buffers, for nodes and for the client library. This module does not use sockets, parse frames or
- * start threads. Both ends always present a certificate.
+ * start threads. Both ends present a certificate, except with TLS_HTTPS_CLIENT.
  *
  *   identity   the CA file, certificate and key, loaded once and shared by many connections and threads
  *   tls        one connection: the caller passes in received bytes and takes out the bytes to send
@@ -57,7 +57,13 @@ struct tls_buffer {
 
 /* ---- Identities ---- */
 
-enum tls_role { TLS_NODE, TLS_USER };
+enum tls_role {
+	TLS_NODE,
+	TLS_USER,
+	/* Dials by the rules of HTTPS: without a certificate, also with TLS 1.2, and any server with the host's name. It
+	 * takes only tls_files.ca and tls_files.crl, and without the former it trusts the system's CAs. */
+	TLS_HTTPS_CLIENT,
+};
 
 struct tls_files {
 	const char *ca;          /* the trusted CAs: one or more certificates, PEM */

@@ -24,6 +24,13 @@ static void *new_identity(const char *ca, const char *certificate, const char *k
 	return new_identity_with_crl(ca, certificate, key, NULL, why);
 }
 
+static void *new_https_identity(const char *ca, const char *crl, char *why) {
+	struct tls_identity *identity;
+
+	return tls_identity_new(TLS_HTTPS_CLIENT, &(struct tls_files){.ca = ca, .crl = crl}, why, &identity) == 0 ? identity
+														  : NULL;
+}
+
 static void free_identity(void *identity) {
 	tls_identity_free(identity);
 }
@@ -92,4 +99,5 @@ __attribute__((visibility("default"))) const struct lockd__plugin lockd_tls_plug
 	.new_identity_with_crl = new_identity_with_crl,
 	.find_distrust = find_distrust,
 	.get_failure = get_failure,
+	.new_https_identity = new_https_identity,
 };

@@ -360,6 +360,9 @@ static bool is_doubted(const struct lockd_client *client, uint32_t leader) {
 static const char *complaint(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	if (!endpoint->used)
 		return NULL;
+	/* If no tunnel works, the URLs have the cause. */
+	if (endpoint->learned && client->uses_tunnels && !lockd__endpoint_is_any_greeted(client))
+		return NULL;
 	if (endpoint->error[0])
 		return endpoint->error;
 	/* Where the cluster has answered, nothing hangs on who else has not. */

@@ -35,6 +35,7 @@ struct lockd_client {
 	uint32_t pid;
 	char *owner, *host;
 	const char *ignored_settings; /* the driver's addition to a connection error, or NULL */
+	bool uses_tunnels;            /* the driver dials every endpoint at one of several gateways */
 	bool credentials_unusable;    /* the driver's latest attempt to load the TLS plug-in and files has failed */
 
 	/* Requests to the driver. */

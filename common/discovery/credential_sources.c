@@ -32,8 +32,7 @@ static void find_fault(struct credential_paths *credentials, const char *where, 
 			       *where ? ": " : "", part, what);
 }
 
-/* Makes the path absolute, because the program may change its working directory later. */
-static int make_absolute(char **ret, const char *folder, const char *path) {
+int credential_path_make_absolute(char **ret, const char *folder, const char *path) {
 	char present[PATH_MAX] = "";
 	const char *first = folder && *path != '/' ? folder : path;
 
@@ -56,7 +55,7 @@ static int take_path(struct credential_paths *credentials, char **ret, const str
 		(void)snprintf(where, sizeof where, "%s%s%.32s", key, *named->by ? " in " : "", named->by);
 		find_fault(credentials, where, stray);
 	}
-	return make_absolute(ret, named->folder, path);
+	return credential_path_make_absolute(ret, named->folder, path);
 }
 
 static const char *unless_empty(const char *text) {
@@ -199,6 +198,7 @@ int credential_paths_init(struct credential_paths *credentials, const struct loc
 		credential_paths_deinit(credentials);
 		return -ENOMEM;
 	}
+	credentials->is_only_incomplete = !credentials->fault[0];
 	if (credentials->ca && !credentials->certificate)
 		find_fault(credentials, "",
 			   "a CA (tls-ca) is set without a client certificate; set tls-cert and tls-key");

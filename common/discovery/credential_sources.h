@@ -18,6 +18,7 @@ struct credential_paths {
 	char *crl;            /* NULL: none */
 	bool crl_off;         /* "off" was given instead of a CRL file */
 	char fault[320];      /* a configuration error, which fails every connection */
+	bool is_only_incomplete; /* it is that a CA or a certificate is set without the other, which HTTPS allows */
 	char ignored[512];    /* "; ignored WHAT: REMEDY" for each setting that has no effect */
 	bool lacks_endpoints; /* the default address applies, and `ignored` names no file's endpoints */
 };
@@ -25,5 +26,9 @@ struct credential_paths {
 /* `credentials` must be zeroed. Returns 0 or -ENOMEM. A configuration error is only recorded. */
 int credential_paths_init(struct credential_paths *credentials, const struct lockd_access *access);
 void credential_paths_deinit(struct credential_paths *credentials);
+
+/* Makes the path absolute, because the program may change its working directory later. `folder` is the base of a
+ * relative path, or NULL for that directory. Returns 0 or a negative errno. */
+int credential_path_make_absolute(char **ret, const char *folder, const char *path);
 
 #endif

@@ -66,12 +66,17 @@ LOCKD_PUBLIC enum lockd_status lockd_open(const struct lockd_options *options, s
  *
  * tls_crl (LOCKD_TLS_CRL, tls-crl): an optional PEM file with certificate revocation lists, or "off". The client
  * refuses nodes whose certificate chain is revoked. Changed files are reloaded within seconds, and connections to nodes
- * that are no longer trusted are closed. */
+ * that are no longer trusted are closed.
+ *
+ * If the endpoints are https:// URLs of lockd-web, the client connects through tunnels. It then needs no certificate,
+ * and signs in with the token in bearer_token_file, LOCKD_BEARER_TOKEN_FILE or LOCKD_BEARER_TOKEN. It reads the file
+ * every second. tls_ca verifies the gateways, and defaults to the system's CAs. */
 struct lockd_access {
 	size_t size;
 	const char *endpoints, *owner, *host; /* as in struct lockd_options */
 	const char *tls_ca, *tls_cert, *tls_key;
 	const char *tls_crl;
+	const char *bearer_token_file;
 };
 
 /* What is wrong with certificates shows like an unreachable cluster; lockd_last_error() says what it is. */

@@ -166,7 +166,7 @@ int lockd__connector_step(struct lockd__connector *connector) {
 		if (connector->fds[i] >= 0)
 			return -1;
 
-	(void)snprintf(reason, sizeof reason, "cannot connect: %s",
+	(void)snprintf(reason, sizeof reason, "cannot connect%s: %s", connector->is_proxy ? " to HTTPS_PROXY" : "",
 		       queue->lookup_error ? lookup_error_text(queue->lookup_error) : strerror(connector->error));
 	lockd__connection_fail(connector->connection, reason);
 	return -1;

@@ -14,6 +14,7 @@
 struct lockd__connector {
 	struct lockd__connection *connection;
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
+	bool is_proxy;                          /* the address is that of HTTPS_PROXY */
 	struct lookup lookup;
 	bool resolving; /* the lookup's callback has not run */
 	struct address_queue queue;

@@ -13,8 +13,9 @@ void lockd__credentials_deinit(struct lockd__credentials *credentials) {
 }
 
 bool lockd__credentials_wanted(const struct lockd__credentials *credentials) {
-	return !credentials->paths.off &&
-	       (credentials->paths.ca || credentials->paths.certificate || credentials->paths.fault[0]);
+	const struct credential_paths *paths = &credentials->paths;
+
+	return credentials->is_https || (!paths->off && (paths->ca || paths->certificate || paths->fault[0]));
 }
 
 /* ---- Loading and connecting ------------------------------------------------------------------------------------- */
@@ -35,6 +36,12 @@ static bool is_same(const struct lockd__stamp *a, const struct lockd__stamp *b) 
 static void *load(const struct lockd__credentials *credentials, char *why) {
 	const struct lockd__plugin *plugin = credentials->plugin;
 
+	if (credentials->is_https && plugin->size > offsetof(struct lockd__plugin, new_https_identity))
+		return plugin->new_https_identity(credentials->paths.ca, credentials->paths.crl, why);
+	if (credentials->is_https) {
+		(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support URLs; upgrade it", LOCKD__PLUGIN_FILE);
+		return NULL;
+	}
 	if (!credentials->paths.crl)
 		return plugin->new_identity(credentials->paths.ca, credentials->paths.certificate,
 					    credentials->paths.key, why);
@@ -86,7 +93,7 @@ void *lockd__credentials_dial(struct lockd__credentials *credentials, const char
 			      const struct lockd__plugin **ret_plugin, char *why) {
 	void *tls = NULL;
 
-	if (credentials->paths.fault[0]) {
+	if (credentials->paths.fault[0] && !(credentials->is_https && credentials->paths.is_only_incomplete)) {
 		memcpy(why, credentials->paths.fault, sizeof credentials->paths.fault);
 		return NULL;
 	}

@@ -20,6 +20,7 @@ struct lockd__stamp {
 
 struct lockd__credentials {
 	struct credential_paths paths;
+	bool is_https; /* for tunnels, which need only the CAs and CRLs */
 	const struct lockd__plugin *plugin;
 	void *identity; /* loaded from the latest valid files */
 	struct lockd__stamp stamps[4];

@@ -40,9 +40,14 @@ enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_c
 	return lockd_open_with(&access, ret);
 }
 
+static const char *find_token_file(const struct lockd_access *access) {
+	return access->size > offsetof(struct lockd_access, bearer_token_file) ? access->bearer_token_file : NULL;
+}
+
 static enum lockd_status open_client(const struct lockd_access *access, struct lockd_client **ret) {
 	const char *endpoints = getenv("LOCKD_ENDPOINTS");
 	enum lockd_status status = LOCKD_NO_MEMORY;
+	struct lockd__gateways *gateways;
 	struct lockd_client *client;
 	char *owner, *host;
 
@@ -63,12 +68,14 @@ static enum lockd_status open_client(const struct lockd_access *access, struct l
 	if (status != LOCKD_OK)
 		return status;
 
-	if (!lockd__driver_start(client, access)) {
-		lockd__client_free(client);
-		return LOCKD_NO_MEMORY;
+	status = lockd__gateways_new(client, find_token_file(access), &gateways);
+	if (status == LOCKD_OK && lockd__driver_start(client, access, gateways)) {
+		*ret = client;
+		return LOCKD_OK;
 	}
-	*ret = client;
-	return LOCKD_OK;
+	lockd__gateways_free(gateways);
+	lockd__client_free(client);
+	return status == LOCKD_OK ? LOCKD_NO_MEMORY : status;
 }
 
 enum lockd_status lockd_open_with(const struct lockd_access *access, struct lockd_client **ret) {

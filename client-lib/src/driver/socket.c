@@ -5,6 +5,7 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/connector.h"
 #include "client-lib/src/driver/threads.h"
+#include "client-lib/src/driver/tunnel/tunnel.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@
 /* Reads per event, so that a fast sender cannot delay timers and other threads indefinitely. */
 enum { READS_MAX = 16 };
 
-enum { TRUST_CHECK_US = 2000000 };
+enum { TRUST_CHECK_US = 2000000, TOKEN_CHECK_US = 1000000 };
 
 _Static_assert((int)LOCKD__ENDPOINTS_MAX < (int)LOCKD__POLLER_EVENTS_MAX, "one wait reports all connected sockets");
 
@@ -32,6 +33,7 @@ struct lockd__socket {
 	void *tls; /* NULL for a plaintext connection */
 	struct lockd__plugin_buffer decrypted, encrypted;
 	size_t encrypted_sent;
+	struct lockd__tunnel *tunnel; /* NULL: the socket leads to a node */
 
 	struct lockd__connector connector;
 };
@@ -64,6 +66,16 @@ static size_t send_some(struct lockd__socket *sock, const uint8_t *bytes, size_t
 	return sent < 0 ? 0 : (size_t)sent;
 }
 
+static bool awaits_proxy(const struct lockd__socket *sock) {
+	return sock->tunnel && sock->tunnel->stage == LOCKD__TUNNEL_PROXY;
+}
+
+/* Whether TLS or the tunnel has something to send, besides the core's frames. */
+static bool has_own_output(const struct lockd__socket *sock) {
+	return sock->plugin->owed_bytes(sock->tls) > 0 ||
+	       (sock->tunnel && lockd__tunnel_has_output(sock->tunnel) && sock->plugin->is_ready(sock->tls));
+}
+
 /* Frames are encrypted only when earlier records have been sent, so the backlog stays where the core can see it. */
 static void write_tls(struct lockd__socket *sock) {
 	const struct lockd__buffer *output = &sock->connection->output;
@@ -76,10 +88,11 @@ static void write_tls(struct lockd__socket *sock) {
 		if (sock->encrypted_sent < encrypted->n)
 			return;
 		sock->encrypted_sent = encrypted->n = 0;
-		if (sock->error || (output->n == 0 && sock->plugin->owed_bytes(sock->tls) == 0))
+		if (sock->error || (output->n == 0 && !has_own_output(sock)))
 			return;
 		/* A failed stream may still produce an alert, which tells the node the reason. */
-		if (sock->plugin->send(sock->tls, output->bytes, output->n, encrypted) < 0)
+		if ((sock->tunnel ? lockd__tunnel_send(sock->tunnel, sock->plugin, sock->tls, encrypted)
+				  : sock->plugin->send(sock->tls, output->bytes, output->n, encrypted)) < 0)
 			fail_later(sock, EPROTO);
 		lockd__connection_written(sock->connection, output->n);
 	}
@@ -88,7 +101,7 @@ static void write_tls(struct lockd__socket *sock) {
 static void write_output(struct lockd__socket *sock) {
 	const struct lockd__buffer *output = &sock->connection->output;
 
-	if (sock->fd < 0 || sock->error)
+	if (sock->fd < 0 || sock->error || awaits_proxy(sock))
 		return;
 	if (sock->tls)
 		write_tls(sock);
@@ -121,7 +134,8 @@ static void fail_tls(struct lockd__socket *sock) {
 
 	if (strcmp(sock->plugin->reason(sock->tls), TLS_REASON_REJECTED TLS_DETAIL_REVOKED) == 0)
 		failure = LOCKD__FAILURE_REVOKED;
-	(void)snprintf(reason, sizeof reason, "TLS failed: %s", sock->plugin->reason(sock->tls));
+	(void)snprintf(reason, sizeof reason, "TLS failed: %s%s", sock->plugin->reason(sock->tls),
+		       sock->tunnel && cause == TLS_FAILURE_UNTRUSTED ? "; set LOCKD_TLS_CA to its CA" : "");
 	lockd__connection_fail_as(sock->connection, failure, reason);
 }
 
@@ -129,14 +143,22 @@ static void receive_tls(struct lockd__socket *sock, const uint8_t *bytes, size_t
 	struct lockd__connection *connection = sock->connection;
 	int r = sock->plugin->receive(sock->tls, bytes, n, &sock->decrypted);
 
-	if (connection->phase == LOCKD__HANDSHAKING && sock->plugin->is_ready(sock->tls))
+	if (!sock->tunnel && connection->phase == LOCKD__HANDSHAKING && sock->plugin->is_ready(sock->tls))
 		lockd__connection_advance(connection, LOCKD__CONNECTED);
-	lockd__connection_received(connection, sock->decrypted.bytes, sock->decrypted.n);
+	if (sock->tunnel)
+		lockd__tunnel_receive(sock->tunnel, sock->decrypted.bytes, sock->decrypted.n);
+	else
+		lockd__connection_received(connection, sock->decrypted.bytes, sock->decrypted.n);
 	sock->decrypted.n = 0;
 	if (r < 0)
 		fail_tls(sock);
-	else if (sock->plugin->owed_bytes(sock->tls) > 0)
+	else if (has_own_output(sock))
 		write_output(sock);
+}
+
+static void receive_from_proxy(struct lockd__socket *sock, uint8_t *bytes, size_t n) {
+	lockd__tunnel_receive(sock->tunnel, bytes, n);
+	write_output(sock); /* the first message of TLS, once the proxy has connected */
 }
 
 static void read_input(struct lockd__socket *sock) {
@@ -147,10 +169,14 @@ static void read_input(struct lockd__socket *sock) {
 
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			return;
-		if (n > 0 && sock->tls)
+		if (n > 0 && awaits_proxy(sock))
+			receive_from_proxy(sock, driver->input, (size_t)n);
+		else if (n > 0 && sock->tls)
 			receive_tls(sock, driver->input, (size_t)n);
 		else if (n > 0)
 			lockd__connection_received(sock->connection, driver->input, (size_t)n);
+		else if (sock->tunnel)
+			fail(sock, "the connection was lost", n == 0 ? "the gateway or a proxy closed it" : strerror(errno));
 		else if (sock->connection->phase == LOCKD__HANDSHAKING)
 			fail(sock, "TLS failed",
 			     "the node closed the connection; it may have TLS disabled or be overloaded");
@@ -182,10 +208,18 @@ void lockd__sockets_serve(struct lockd_client *client, const int *fds, int n) {
 /* ---- Opening and closing ---------------------------------------------------------------------------------------- */
 
 bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
+	struct lockd__gateways *gateways = connection->client->driver->gateways;
 	struct lockd__socket *sock = calloc(1, sizeof *sock);
 
-	if (!sock)
+	if (!sock || (gateways && !(sock->tunnel = lockd__tunnel_new(gateways, connection)))) {
+		free(sock);
 		return false;
+	}
+	if (gateways) {
+		address = lockd__tunnel_address(sock->tunnel);
+		sock->connector.is_proxy = awaits_proxy(sock);
+		sock->connector.attempt_us = sock->tunnel->gateway->avoided_until_us;
+	}
 	sock->connection = sock->connector.connection = connection;
 	sock->fd = -1;
 	(void)snprintf(sock->connector.address, sizeof sock->connector.address, "%s", address);
@@ -207,6 +241,8 @@ void lockd__driver_disconnect(struct lockd__connection *connection) {
 	struct lockd__socket *sock = connection->socket;
 	int state;
 
+	if (sock->tunnel)
+		lockd__tunnel_end(sock->tunnel);
 	if (sock->fd < 0)
 		return;
 	state = lockd__driver_defer_cancellation();
@@ -225,11 +261,12 @@ void lockd__driver_disconnect(struct lockd__connection *connection) {
 static void start_tls(struct lockd__socket *sock) {
 	struct lockd_client *client = sock->connection->client;
 	char why[LOCKD__PLUGIN_WHY_BYTES_MAX];
+	const char *address = sock->tunnel ? sock->tunnel->gateway->url.address : sock->connector.address;
 	const struct lockd__plugin *plugin = NULL;
 	void *tls;
 
 	lockd__driver_unlock(client);
-	tls = lockd__credentials_dial(&client->driver->credentials, sock->connector.address, &plugin, why);
+	tls = lockd__credentials_dial(&client->driver->credentials, address, &plugin, why);
 	lockd__driver_lock(client);
 	sock->plugin = plugin;
 	sock->tls = tls;
@@ -238,10 +275,34 @@ static void start_tls(struct lockd__socket *sock) {
 		fail(sock, "TLS failed", why);
 }
 
+/* Returns false if the connection has failed. Releases the mutex. */
+static bool prepare_tunnel(struct lockd__socket *sock) {
+	struct lockd_client *client = sock->connection->client;
+	struct lockd__bearer_token *token = &client->driver->gateways->token;
+
+	(void)lockd__bearer_token_reload(client, token);
+	client->credentials_unusable |= !token->newest.text;
+	if (!token->newest.text)
+		lockd__connection_fail(sock->connection, token->fault);
+	else if (!*sock->connector.address)
+		fail(sock, "HTTPS_PROXY", "expected http://[USER:PASSWORD@]HOST:PORT; correct it, or set NO_PROXY");
+	return !sock->connection->dead;
+}
+
+/* The buffer of a new socket takes the whole request. */
+static void ask_proxy(struct lockd__socket *sock) {
+	char request[2048];
+
+	(void)send_some(sock, (uint8_t *)request, lockd__tunnel_write_connect(sock->tunnel, request, sizeof request));
+}
+
 static void continue_connecting(struct lockd__socket *sock) {
 	struct lockd__connection *connection = sock->connection;
-	int fd = lockd__connector_step(&sock->connector);
+	int fd;
 
+	if (sock->tunnel && connection->phase == LOCKD__CREATED && !prepare_tunnel(sock))
+		return;
+	fd = lockd__connector_step(&sock->connector);
 	if (fd < 0)
 		return;
 	/* A Unix socket needs no TLS: it is private, and the kernel identifies the client. */
@@ -254,6 +315,8 @@ static void continue_connecting(struct lockd__socket *sock) {
 	}
 	lockd__connection_advance(connection, sock->tls ? LOCKD__HANDSHAKING : LOCKD__CONNECTED);
 	register_events(sock);
+	if (awaits_proxy(sock))
+		ask_proxy(sock);
 	write_output(sock);
 }
 
@@ -264,8 +327,21 @@ static void free_socket(struct lockd__socket *sock) {
 		sock->plugin->free_buffer(&sock->decrypted);
 		sock->plugin->free_buffer(&sock->encrypted);
 	}
+	lockd__tunnel_free(sock->tunnel);
 	lockd__connection_free(sock->connection);
 	free(sock);
+}
+
+/* Offers the newest token wherever it is not in force, also where it was refused before. Releases the mutex. */
+static void check_token(struct lockd_client *client) {
+	struct lockd__socket *sock;
+
+	if (lockd__bearer_token_reload(client, &client->driver->gateways->token))
+		lockd__endpoint_retry_all(client);
+	LIST_FOREACH (sock, &client->driver->sockets, link) {
+		lockd__tunnel_offer_token(sock->tunnel);
+		write_output(sock);
+	}
 }
 
 /* Reloads changed TLS files and closes the connections to nodes that they no longer trust. May release the mutex. */
@@ -275,7 +351,9 @@ static void check_trust(struct lockd_client *client) {
 
 	if (!driver->credentials.identity || lockd__clock_us() < driver->trust_check_us)
 		return;
-	driver->trust_check_us = lockd__clock_us() + TRUST_CHECK_US;
+	driver->trust_check_us = lockd__clock_us() + (driver->gateways ? TOKEN_CHECK_US : TRUST_CHECK_US);
+	if (driver->gateways)
+		check_token(client);
 	lockd__driver_unlock(client);
 	lockd__credentials_reload(&driver->credentials);
 	lockd__driver_lock(client);

@@ -380,7 +380,7 @@ static void *run_io(void *arg) {
 	return NULL;
 }
 
-bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access) {
+bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access, struct lockd__gateways *gateways) {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct lockd__driver *driver;
 
@@ -390,6 +390,8 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 		return false;
 	client->driver = driver;
 	driver->forks = forks;
+	driver->gateways = gateways;
+	driver->credentials.is_https = gateways != NULL;
 	driver->poll_fd = driver->canceller_fd = driver->output_timer.fd = -1;
 	driver->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	if (credential_paths_init(&driver->credentials.paths, access) < 0)
@@ -427,6 +429,7 @@ void lockd__driver_stop(struct lockd_client *client) {
 	lockd__output_timer_deinit(&driver->output_timer);
 	lockd__poller_deinit(&driver->poller);
 	lockd__credentials_deinit(&driver->credentials);
+	lockd__gateways_free(driver->gateways);
 	(void)pthread_mutex_destroy(&driver->mutex);
 	free(driver);
 	lockd__driver_restore_cancellation(state);

@@ -12,6 +12,7 @@
 #include "client-lib/src/driver/credentials.h"
 #include "client-lib/src/driver/output_timer.h"
 #include "client-lib/src/driver/poller.h"
+#include "client-lib/src/driver/tunnel/gateways.h"
 
 #include <bsd/sys/queue.h>
 #include <pthread.h>
@@ -22,7 +23,8 @@ struct lockd__driver {
 	LIST_ENTRY(lockd__driver) in_process; /* see process_exit.h */
 	struct lockd__poller poller;
 	struct lockd__credentials credentials; /* used only by the I/O thread */
-	int64_t trust_check_us;                /* when that thread next looks for changed TLS files */
+	struct lockd__gateways *gateways;      /* NULL: the client connects to the nodes itself */
+	int64_t trust_check_us;                /* when that thread next looks for changed credentials */
 
 	pthread_mutex_t mutex; /* guards the client and the members below */
 	pthread_t io_thread, callback_thread;
@@ -39,7 +41,7 @@ struct lockd__driver {
 	uint8_t input[32 << 10];
 };
 
-/* Returns false if out of memory, file descriptors or threads. */
-bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access);
+/* Takes `gateways` if it succeeds. Returns false if out of memory, file descriptors or threads. */
+bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access, struct lockd__gateways *gateways);
 
 #endif

@@ -48,6 +48,9 @@ struct lockd__plugin {
 
 	/* Call it through lockd__plugin_get_failure(). */
 	enum tls_failure (*get_failure)(const void *tls);
+
+	/* Absent before 0.9. Both files may be NULL. */
+	void *(*new_https_identity)(const char *ca, const char *crl, char *why);
 };
 
 static inline bool lockd__plugin_has_crl(const struct lockd__plugin *plugin) {

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/param.h>
 #include <sys/un.h>
 
@@ -95,6 +96,10 @@ static struct lockd__endpoint *find_address(struct lockd__endpoint *endpoints, c
 	return NULL;
 }
 
+bool lockd__endpoint_is_url(const char *text) {
+	return strncasecmp(text, "https://", strlen("https://")) == 0;
+}
+
 int lockd__endpoint_parse_list(const char *list, struct lockd__endpoint *endpoints) {
 	struct lockd__endpoint *free_place = endpoints;
 	char address[LOCKD__ADDRESS_BYTES_MAX];
@@ -104,7 +109,9 @@ int lockd__endpoint_parse_list(const char *list, struct lockd__endpoint *endpoin
 
 		while (bytes > before && strchr(" \t", text[bytes - 1]))
 			bytes--;
-		if (lockd__endpoint_parse(text + before, bytes - before, address) < 0)
+		if (lockd__endpoint_is_url(text + before) && bytes - before < sizeof address)
+			(void)snprintf(address, sizeof address, "%.*s", (int)(bytes - before), text + before);
+		else if (lockd__endpoint_parse(text + before, bytes - before, address) < 0)
 			return -EINVAL;
 		if (!find_address(endpoints, address)) {
 			if (free_place == endpoints + LOCKD__ENDPOINTS_GIVEN_MAX)

@@ -96,6 +96,9 @@ struct lockd__endpoint {
  * blanks. */
 int lockd__endpoint_parse(const char *text, size_t n, char ret_address[LOCKD__ADDRESS_BYTES_MAX]);
 
+/* Whether the text begins with https://. The driver parses the rest. */
+bool lockd__endpoint_is_url(const char *text);
+
 /* Fills the array from "host:port, host:port". 0, -EINVAL: malformed, empty or too many. An address that is
  * named twice counts once. */
 int lockd__endpoint_parse_list(const char *list, struct lockd__endpoint *endpoints);

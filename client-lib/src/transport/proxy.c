@@ -17,6 +17,8 @@ static uint64_t bit_of(const struct lockd_client *client, const struct lockd__en
 bool lockd__proxy_is_balancer(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	bool hides = false;
 
+	if (client->uses_tunnels)
+		return true;
 	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
 		if (!e->used || !e->learned)
 			continue;
@@ -89,7 +91,7 @@ static enum rank rank_own_address(const struct lockd_client *client, const struc
 
 	if (!target->connection || target->address[0] == '/')
 		return UNUSABLE;
-	if (!target->reached)
+	if (!target->reached && !(client->uses_tunnels && target->learned))
 		return is_only_address(client, target) && target->connection->phase > LOCKD__CONNECTING &&
 				       target->race.n_started < FIRST_RACERS_MAX
 			       ? USABLE

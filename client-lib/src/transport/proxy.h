@@ -27,7 +27,8 @@ void lockd__proxy_note_tried(const struct lockd_client *client, struct lockd__en
 /* Whether a connected node names the target's node as a leader, and has not been asked for it in this race. */
 bool lockd__proxy_has_untried_follower(const struct lockd_client *client, const struct lockd__endpoint *target);
 
-/* Whether the endpoint may be a load balancer that hides the members: none has answered at a learned address. */
+/* Whether the endpoint may be a load balancer that hides the members: none has answered at a learned address. With
+ * tunnels, every endpoint counts as one, because each attempt can reach another gateway. */
 bool lockd__proxy_is_balancer(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
 
 #endif

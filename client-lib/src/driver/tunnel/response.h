@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the HTTP response to a CONNECT or to the upgrade of a tunnel, in bounded memory. */
+#ifndef CLIENT_LIB_DRIVER_TUNNEL_RESPONSE_H
+#define CLIENT_LIB_DRIVER_TUNNEL_RESPONSE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { LOCKD__RESPONSE_BYTES_MAX = 16 << 10 };
+
+/* Zero it before use. */
+struct lockd__response {
+	bool is_complete;
+	int status; /* 0: the response is not HTTP, or its headers are too long */
+	size_t n, n_head;
+	char text[LOCKD__RESPONSE_BYTES_MAX + 1];
+};
+
+/* Returns how many of the bytes belong to the response. One with `success` as its status ends after its headers. Any
+ * other is complete with as much of its announced body as fits. */
+size_t lockd__response_take(struct lockd__response *response, int success, const uint8_t *bytes, size_t n);
+/* Whether the header has exactly this value. */
+bool lockd__response_has_header(const struct lockd__response *response, const char *name, const char *value);
+/* Stores the message of an error of lockd-web and returns true, or stores the status line. */
+bool lockd__response_describe(const struct lockd__response *response, char *text, size_t n);
+
+#endif

@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/driver/tunnel/tunnel.h"
+
+#include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+enum {
+	/* After a draining gateway has closed a tunnel, the other gateways get this head start. */
+	AVOID_US = 250 * 1000,
+	/* A client that has had a tunnel outlasts refusals for this long, because its token may be replaced late. */
+	REFUSALS_US = 60 * 1000 * 1000,
+};
+
+/* ---- Choosing a path -------------------------------------------------------------------------------------------- */
+
+/* Counts the signs that the gateway does not serve this endpoint: silent tunnels, and attempts without an answer. */
+static unsigned count_doubts(const struct lockd__gateways *gateways, const struct lockd__gateway *gateway,
+			     const struct lockd__endpoint *endpoint) {
+	const struct lockd__tunnel *tunnel;
+	unsigned n = gateway->avoided_until_us > lockd__clock_us();
+
+	LIST_FOREACH (tunnel, &gateways->tunnels, link)
+		if (tunnel->gateway == gateway && tunnel->connection->endpoint == endpoint)
+			n += tunnel->stage < LOCKD__TUNNEL_ANSWERED || tunnel->connection->silent ||
+			     lockd__connection_owes_answer(tunnel->connection);
+	return n;
+}
+
+static struct lockd__gateway *choose_gateway(struct lockd__gateways *gateways,
+					     const struct lockd__connection *connection) {
+	struct lockd__gateway *best = &gateways->all[gateways->preferred];
+
+	for (size_t i = 0; i < gateways->n; i++) {
+		struct lockd__gateway *gateway = &gateways->all[(gateways->preferred + i) % gateways->n];
+
+		if (strcmp(gateway->url.text, connection->address) == 0)
+			return gateway;
+		if (count_doubts(gateways, gateway, connection->endpoint) <
+		    count_doubts(gateways, best, connection->endpoint))
+			best = gateway;
+	}
+	return best;
+}
+
+static uint32_t find_node(const struct lockd__connection *connection) {
+	const struct lockd__endpoint *endpoints = connection->client->endpoints;
+
+	if (lockd__endpoint_is_url(connection->address))
+		return 0;
+	for (const struct lockd__endpoint *e = endpoints; connection->toward && e < endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e != connection->endpoint && strcmp(e->address, connection->address) == 0)
+			return e->node;
+	return connection->endpoint->node;
+}
+
+struct lockd__tunnel *lockd__tunnel_new(struct lockd__gateways *gateways, struct lockd__connection *connection) {
+	struct lockd__tunnel *tunnel = calloc(1, sizeof *tunnel);
+
+	if (!tunnel || !(tunnel->response = calloc(1, sizeof *tunnel->response))) {
+		free(tunnel);
+		return NULL;
+	}
+	tunnel->connection = connection;
+	tunnel->gateways = gateways;
+	tunnel->gateway = choose_gateway(gateways, connection);
+	tunnel->node = find_node(connection);
+	tunnel->stage = tunnel->gateway->url.uses_proxy ? LOCKD__TUNNEL_PROXY : LOCKD__TUNNEL_TLS;
+	LIST_INSERT_HEAD(&gateways->tunnels, tunnel, link);
+	return tunnel;
+}
+
+void lockd__tunnel_free(struct lockd__tunnel *tunnel) {
+	if (!tunnel)
+		return;
+	LIST_REMOVE(tunnel, link);
+	free(tunnel->response);
+	free(tunnel);
+}
+
+void lockd__tunnel_end(const struct lockd__tunnel *tunnel) {
+	struct lockd__gateways *gateways = tunnel->gateways;
+
+	if (tunnel->stage < LOCKD__TUNNEL_ANSWERED && tunnel->gateway == &gateways->all[gateways->preferred])
+		gateways->preferred = (gateways->preferred + 1) % gateways->n;
+}
+
+const char *lockd__tunnel_address(const struct lockd__tunnel *tunnel) {
+	return tunnel->gateway->url.uses_proxy ? tunnel->gateways->proxy.address : tunnel->gateway->url.address;
+}
+
+/* ---- Receiving -------------------------------------------------------------------------------------------------- */
+
+/* The reason can contain a peer's text. */
+__attribute__((format(printf, 3, 4))) static void fail(struct lockd__tunnel *tunnel, enum lockd__failure failure,
+						       const char *format, ...) {
+	char reason[LOCKD__ERROR_BYTES_MAX];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(reason, sizeof reason, format, arguments);
+	va_end(arguments);
+	for (char *c = reason; *c; c++)
+		if (*c < ' ' || *c > '~')
+			*c = '?';
+	lockd__connection_fail_as(tunnel->connection, failure, reason);
+}
+
+static void take_refusal(struct lockd__tunnel *tunnel) {
+	struct lockd__gateways *gateways = tunnel->gateways;
+	struct lockd__connection *connection = tunnel->connection;
+	const int status = tunnel->response->status;
+	const bool is_lasting = status >= 200 && status < 500 && status != 408 && status != 429;
+	char text[LOCKD__ERROR_BYTES_MAX];
+	const bool is_gateway = lockd__response_describe(tunnel->response, text, sizeof text);
+	enum lockd__failure failure;
+
+	if (status == 401)
+		lockd__bearer_token_note_refused(&gateways->token, tunnel->token);
+	if (status == 429 && connection->purpose == LOCKD__OWN && (tunnel->node == 0 || gateways->n == 1))
+		connection->endpoint->full = true;
+	if (is_lasting && gateways->rejected_us == LOCKD__NEVER)
+		gateways->rejected_us = lockd__clock_us() + REFUSALS_US;
+	failure = is_lasting && gateways->rejected_us <= lockd__clock_us() ? LOCKD__FAILURE_REJECTED : LOCKD__FAILURE_OTHER;
+
+	if (tunnel->stage == LOCKD__TUNNEL_PROXY)
+		fail(tunnel, failure, "the proxy %s answered \"%s\"; check HTTPS_PROXY and NO_PROXY",
+		     gateways->proxy.address, text);
+	else if (is_gateway && status == 404)
+		fail(tunnel, failure, "the gateway has no tunnels at this URL; check the URL's path, or upgrade lockd-web");
+	else if (is_gateway)
+		fail(tunnel, failure, "the gateway refused the tunnel: %s", text);
+	else
+		fail(tunnel, failure, "the server answered \"%s\" instead of opening a tunnel; check that the URL leads to "
+		     "a running lockd-web, and that every proxy passes WebSockets", text);
+}
+
+/* Returns the number of bytes that belong to the response. */
+static size_t take_response(struct lockd__tunnel *tunnel, const uint8_t *bytes, size_t n) {
+	struct lockd__response *response = tunnel->response;
+	const bool is_proxy = tunnel->stage == LOCKD__TUNNEL_PROXY;
+	const size_t taken = lockd__response_take(response, is_proxy ? 200 : 101, bytes, n);
+
+	if (!response->is_complete)
+		return taken;
+	if (is_proxy && response->status == 200 && taken == n) {
+		memset(response, 0, sizeof *response);
+		tunnel->stage = LOCKD__TUNNEL_TLS;
+	} else if (tunnel->stage == LOCKD__TUNNEL_REQUESTED && response->status == 101 &&
+		   lockd__response_has_header(response, "Sec-WebSocket-Accept", tunnel->accept) &&
+		   lockd__response_has_header(response, "Sec-WebSocket-Protocol", WEBSOCKET_PROTOCOL)) {
+		free(response);
+		tunnel->response = NULL;
+		tunnel->stage = LOCKD__TUNNEL_OPEN;
+		tunnel->gateways->rejected_us = LOCKD__NEVER;
+		lockd__bearer_token_note_accepted(&tunnel->gateways->token, tunnel->token);
+		lockd__tunnel_offer_token(tunnel);
+		lockd__connection_advance(tunnel->connection, LOCKD__CONNECTED);
+	} else {
+		take_refusal(tunnel);
+	}
+	return taken;
+}
+
+static void take_verdict(struct lockd__tunnel *tunnel, const struct websocket_piece *piece) {
+	struct lockd__gateways *gateways = tunnel->gateways;
+	const size_t used = strlen(tunnel->verdict);
+
+	(void)snprintf(tunnel->verdict + used, sizeof tunnel->verdict - used, "%.*s", (int)piece->n, piece->bytes);
+	if (!piece->is_last)
+		return;
+	if (tunnel->offered && strcmp(tunnel->verdict, WEBSOCKET_TOKEN_ACCEPTED) == 0) {
+		tunnel->token = tunnel->offered;
+		lockd__bearer_token_note_accepted(&gateways->token, tunnel->token);
+	} else if (tunnel->offered > gateways->reported_token) {
+		gateways->reported_token = tunnel->offered;
+		lockd__driver_warn("lockd: %s refused the new bearer token, so the previous one stays in force: %s\n",
+				   tunnel->gateway->url.text, tunnel->verdict);
+	}
+	tunnel->offered = 0;
+	*tunnel->verdict = '\0';
+}
+
+static void take_close(struct lockd__tunnel *tunnel, const struct websocket_piece *piece) {
+	const size_t code_bytes = MIN(piece->n, 2);
+
+	if (code_bytes == 2 && (piece->bytes[0] << 8 | piece->bytes[1]) == WEBSOCKET_GOING_AWAY && tunnel->gateways->n > 1)
+		tunnel->gateway->avoided_until_us = lockd__clock_us() + AVOID_US;
+	fail(tunnel, LOCKD__FAILURE_OTHER, "the gateway closed the tunnel: %.*s", (int)(piece->n - code_bytes),
+	     piece->bytes + code_bytes);
+}
+
+/* Only the node's bytes show that the node is alive, so the core learns nothing of the other messages. */
+static void take_piece(struct lockd__tunnel *tunnel, const struct websocket_piece *piece) {
+	if (piece->opcode == WEBSOCKET_BINARY && piece->n > 0) {
+		if (tunnel->stage == LOCKD__TUNNEL_OPEN)
+			tunnel->gateways->preferred = (size_t)(tunnel->gateway - tunnel->gateways->all);
+		tunnel->stage = LOCKD__TUNNEL_ANSWERED;
+		lockd__connection_received(tunnel->connection, piece->bytes, piece->n);
+	} else if (piece->opcode == WEBSOCKET_TEXT) {
+		take_verdict(tunnel, piece);
+	} else if (piece->opcode == WEBSOCKET_PING) {
+		memcpy(tunnel->pong, piece->bytes, piece->n);
+		tunnel->n_pong = piece->n;
+		tunnel->owes_pong = true;
+	} else if (piece->opcode == WEBSOCKET_CLOSE) {
+		take_close(tunnel, piece);
+	}
+}
+
+void lockd__tunnel_receive(struct lockd__tunnel *tunnel, uint8_t *bytes, size_t n) {
+	struct websocket_piece piece;
+	size_t taken;
+	int r = 0;
+
+	if (n == 0)
+		return;
+	taken = tunnel->stage < LOCKD__TUNNEL_OPEN ? take_response(tunnel, bytes, n) : 0;
+	bytes += taken;
+	n -= taken;
+	while (n > 0 && !tunnel->connection->dead && (r = websocket_read(&tunnel->reader, &bytes, &n, &piece)) > 0)
+		take_piece(tunnel, &piece);
+	if (r < 0)
+		lockd__connection_fail(tunnel->connection, "the gateway sent a malformed WebSocket frame");
+}
+
+/* ---- Sending ---------------------------------------------------------------------------------------------------- */
+
+size_t lockd__tunnel_write_connect(const struct lockd__tunnel *tunnel, char *text, size_t n) {
+	const char *address = tunnel->gateway->url.address;
+	const int length = snprintf(text, n, "CONNECT %s HTTP/1.1\r\nHost: %s\r\n%s\r\n", address, address,
+				    tunnel->gateways->proxy.header);
+
+	assert(length > 0 && (size_t)length < n);
+	return (size_t)length;
+}
+
+void lockd__tunnel_offer_token(struct lockd__tunnel *tunnel) {
+	tunnel->owes_token = tunnel->stage >= LOCKD__TUNNEL_OPEN && !tunnel->offered &&
+			     tunnel->token != tunnel->gateways->token.newest.number;
+}
+
+bool lockd__tunnel_has_output(const struct lockd__tunnel *tunnel) {
+	return tunnel->stage == LOCKD__TUNNEL_TLS || tunnel->owes_pong || tunnel->owes_token;
+}
+
+struct sink {
+	const struct lockd__plugin *plugin;
+	void *tls;
+	struct lockd__plugin_buffer *out;
+	int result;
+};
+
+static void send_plain(struct sink *sink, const void *bytes, size_t n) {
+	if (sink->result == 0)
+		sink->result = sink->plugin->send(sink->tls, bytes, n, sink->out);
+}
+
+static void send_request(struct lockd__tunnel *tunnel, struct sink *sink) {
+	const struct lockd__token_version *token = lockd__bearer_token_choose(&tunnel->gateways->token);
+	char *head = (char *)tunnel->gateways->frame, key[WEBSOCKET_KEY_BYTES + 1];
+	uint8_t nonce[WEBSOCKET_NONCE_BYTES];
+
+	lockd__driver_random(nonce, sizeof nonce);
+	websocket_base64(nonce, sizeof nonce, key);
+	websocket_accept(key, tunnel->accept);
+	(void)snprintf(head, sizeof tunnel->gateways->frame,
+		       "GET %s/v1/tunnel?node=%u HTTP/1.1\r\nHost: %s\r\nUser-Agent: liblockd\r\nConnection: Upgrade\r\n"
+		       "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: %s\r\n"
+		       "Sec-WebSocket-Protocol: " WEBSOCKET_PROTOCOL "\r\nAuthorization: Bearer ",
+		       tunnel->gateway->url.prefix, tunnel->node, tunnel->gateway->url.host, key);
+	send_plain(sink, head, strlen(head));
+	send_plain(sink, token->text, strlen(token->text));
+	send_plain(sink, "\r\n\r\n", 4);
+	tunnel->token = token->number;
+	tunnel->stage = LOCKD__TUNNEL_REQUESTED;
+}
+
+/* The mask protects proxies from scripts in browsers. No script chooses these bytes, so it need not be secret. */
+static void send_message(const struct lockd__tunnel *tunnel, struct sink *sink, enum websocket_opcode opcode,
+			 const void *bytes, size_t n) {
+	const uint32_t mask = (uint32_t)lockd__client_jitter_us(tunnel->connection->client, UINT32_MAX);
+	uint8_t *frame = tunnel->gateways->frame;
+
+	assert(n <= LOCKD__TUNNEL_MESSAGE_BYTES_MAX);
+	send_plain(sink, frame, websocket_write(opcode, bytes, n, &mask, frame));
+}
+
+int lockd__tunnel_send(struct lockd__tunnel *tunnel, const struct lockd__plugin *plugin, void *tls,
+		       struct lockd__plugin_buffer *out) {
+	const struct lockd__token_version *newest = &tunnel->gateways->token.newest;
+	const struct lockd__buffer *output = &tunnel->connection->output;
+	struct sink sink = {plugin, tls, out, 0};
+
+	send_plain(&sink, NULL, 0); /* the messages of TLS itself */
+	if (tunnel->stage == LOCKD__TUNNEL_TLS && plugin->is_ready(tls))
+		send_request(tunnel, &sink);
+	if (tunnel->owes_pong)
+		send_message(tunnel, &sink, WEBSOCKET_PONG, tunnel->pong, tunnel->n_pong);
+	if (tunnel->owes_token) {
+		send_message(tunnel, &sink, WEBSOCKET_TEXT, newest->text, strlen(newest->text));
+		tunnel->offered = newest->number;
+	}
+	tunnel->owes_pong = tunnel->owes_token = false;
+	for (size_t at = 0; at < output->n; at += LOCKD__TUNNEL_MESSAGE_BYTES_MAX)
+		send_message(tunnel, &sink, WEBSOCKET_BINARY, output->bytes + at,
+			     MIN(output->n - at, LOCKD__TUNNEL_MESSAGE_BYTES_MAX));
+	return sink.result;
+}
