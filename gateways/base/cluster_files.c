@@ -9,6 +9,7 @@
 #include "tls/tls.h"
 
 #include <lockd/lockd.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +20,10 @@ struct cluster_files {
 	const char *user;
 	const char *user_certificate; /* it also serves for signing in, even if the cluster does not use TLS */
 	struct file_watch watch;
+	struct tls_identity *identity;
 };
+
+static pthread_mutex_t identity_mutex = PTHREAD_MUTEX_INITIALIZER;
 
 struct cluster_files *cluster_files_new(const struct lockd_access *access, const char *user) {
 	struct cluster_files *files = calloc(1, sizeof *files);
@@ -37,6 +41,7 @@ struct cluster_files *cluster_files_new(const struct lockd_access *access, const
 void cluster_files_free(struct cluster_files *files) {
 	if (!files)
 		return;
+	tls_identity_free(files->identity);
 	credential_paths_deinit(&files->paths);
 	free(files);
 }
@@ -46,7 +51,8 @@ bool cluster_files_lack_certificate(const struct cluster_files *files) {
 }
 
 /* Returns NULL, or the reason why the library cannot use the files. */
-static const char *load(const struct credential_paths *paths, char why[TLS_REASON_BYTES_MAX], bool *ret_revoked) {
+static const char *load(struct cluster_files *own, char why[TLS_REASON_BYTES_MAX], bool *ret_revoked) {
+	const struct credential_paths *paths = &own->paths;
 	const struct tls_files files = {
 		.ca = paths->ca, .certificate = paths->certificate, .key = paths->key, .crl = paths->crl};
 	struct tls_identity *identity;
@@ -60,8 +66,19 @@ static const char *load(const struct credential_paths *paths, char why[TLS_REASO
 	if (tls_identity_new(TLS_USER, &files, why, &identity) < 0)
 		return why;
 	*ret_revoked = tls_identity_validity(identity).revoked;
-	tls_identity_free(identity);
+	tls_identity_free(cluster_files_lock_identity(own));
+	own->identity = identity;
+	cluster_files_unlock_identity();
 	return NULL;
+}
+
+struct tls_identity *cluster_files_lock_identity(const struct cluster_files *files) {
+	(void)pthread_mutex_lock(&identity_mutex);
+	return files->identity;
+}
+
+void cluster_files_unlock_identity(void) {
+	(void)pthread_mutex_unlock(&identity_mutex);
 }
 
 bool cluster_files_check(struct cluster_files *files) {
@@ -72,7 +89,7 @@ bool cluster_files_check(struct cluster_files *files) {
 	const char *why;
 
 	file_watch_reset(&files->watch, PATHS(*paths, files->user_certificate));
-	why = load(paths, text, &revoked);
+	why = load(files, text, &revoked);
 	if (why && files->user)
 		report("user %s cannot connect to the cluster with these TLS files: %s",
 		       user_file_loggable_name(files->user), why);

@@ -8,6 +8,7 @@
 
 struct cluster_files;
 struct lockd_access;
+struct tls_identity;
 
 /* Finds the files as lockd_open_with() does. `user` is NULL for the gateway's own certificate. The strings of `user`
  * and access->tls_cert are borrowed. Returns NULL if out of memory. */
@@ -21,5 +22,9 @@ bool cluster_files_lack_certificate(const struct cluster_files *files);
 bool cluster_files_check(struct cluster_files *files);
 /* Returns true once after each change of the files. */
 bool cluster_files_have_changed(struct cluster_files *files);
+
+/* Returns the identity of the latest usable files, or NULL. Any thread may use it until it unlocks it. */
+struct tls_identity *cluster_files_lock_identity(const struct cluster_files *files);
+void cluster_files_unlock_identity(void);
 
 #endif

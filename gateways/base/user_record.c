@@ -75,7 +75,9 @@ static int open_handle(const struct users *users, struct user_record *record) {
 			    "user %s has no certificate and therefore has the permissions of %s's own certificate; "
 			    "add the user's certificate and key to %s",
 			    user_file_loggable_name(entry->name), program.name, options->user_file);
-	status = lockd_open_with(&access, &record->user.client);
+	/* The library would take URLs, and all users would then share the token of the environment. */
+	status = users->endpoints && strstr(users->endpoints, "://") ? LOCKD_MISUSE
+								     : lockd_open_with(&access, &record->user.client);
 	if (status == LOCKD_MISUSE) {
 		const char *list = users->endpoints ? users->endpoints : "";
 		const char *stray = settings_find_stray_text(list);

@@ -14,7 +14,7 @@
 struct options;
 struct users;
 
-enum { USER_LIMITS_MAX = 12, WORKLOAD_BYTES_MAX = 208 /* fits beside an address into the host of a holder */ };
+enum { USER_LIMITS_MAX = 13, WORKLOAD_BYTES_MAX = 208 /* fits beside an address into the host of a holder */ };
 
 struct user {
 	const char *name; /* NULL: the anonymous user */

@@ -16,6 +16,7 @@
 #include "gateways/http/protocol/user_auth.h"
 #include "gateways/http/scheduler.h"
 #include "gateways/http/server.h"
+#include "gateways/http/tunnel/tunnels.h"
 
 #include <time.h>
 
@@ -72,13 +73,17 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 }
 
 static bool start_components(struct web *web) {
-	web->connections = connections_new();
+	const bool has_tunnels = web_options_of(web->options)->tunnels;
+
+	web->tunnels = has_tunnels ? tunnels_start() : NULL;
+	web->connections = connections_new(has_tunnels);
 	web->scheduler = scheduler_new();
 	web->feeds = election_feeds_new();
 	web->suspensions = suspensions_start();
-	web->poller = node_poller_start(users_ref_for_polling(web->users));
+	web->poller = node_poller_start(users_ref_for_polling(web->users), has_tunnels);
 	web->sessions = http_sessions_start();
-	return web->connections && web->feeds && web->scheduler && web->suspensions && web->poller && web->sessions;
+	return web->connections && web->feeds && web->scheduler && web->suspensions && web->poller && web->sessions &&
+	       (web->tunnels || !has_tunnels);
 }
 
 /* On shutdown, pending requests get a response. Sessions are left to expire, because clients rely on their leases. */
@@ -99,6 +104,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 		server_stop(server);
 	}
 	metrics_server_stop(metrics);
+	tunnels_stop(web->tunnels);
 	election_feeds_free(web->feeds);
 	http_sessions_stop(web->sessions);
 	node_poller_stop(web->poller);

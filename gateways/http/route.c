@@ -7,6 +7,7 @@
 #include "gateways/http/handlers/read.h"
 #include "gateways/http/handlers/session.h"
 #include "gateways/http/handlers/write.h"
+#include "gateways/http/tunnel/tunnels.h"
 
 #include <limits.h>
 #include <string.h>
@@ -44,6 +45,7 @@ static const struct field history_fields[] = {NAME, {"count", FIELD_NUMBER, fals
 static const struct field sessions_fields[] = {FIND, WINDOW, PARTIAL};
 static const struct field watch_fields[] = {{"prefix", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX},
 					    {"resume", FIELD_TEXT, false, 1, WEB_RESUME_BYTES_MAX}};
+static const struct field tunnel_fields[] = {{"node", FIELD_NUMBER, false, 0, UINT32_MAX}};
 static const struct field observe_fields[] = {NAME, {"since", FIELD_ID, false, 0, 0}};
 
 static const struct field lease_acquire_fields[] = {
@@ -125,6 +127,7 @@ static const struct route routes[] = {
 	GET("/v1/sessions", get_sessions, sessions_fields),
 	STREAM("/v1/watch", events_watch, watch_fields),
 	STREAM("/v1/observe", events_observe, observe_fields),
+	{"/v1/tunnel", ROUTE_READ, get_tunnel, tunnel_fields, 1, ROUTE_TUNNEL},
 
 	POST("/v1/lease/acquire", post_lease_acquire, lease_acquire_fields, ROUTE_LONG_POLL),
 	POST("/v1/lease/renew", post_lease_renew, lease_renew_fields, ROUTE_PRIORITY),

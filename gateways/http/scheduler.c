@@ -78,8 +78,13 @@ static bool admit(struct scheduler *scheduler, struct task *task) {
 	if (class == ROUTE_PRIORITY || class == ROUTE_PRIORITY_BLOCKING)
 		return true;
 	limit = &gateway_limits[waits ? USAGE_WAITERS : class == ROUTE_STREAM ? USAGE_STREAMS : USAGE_REQUESTS];
+	if (class == ROUTE_TUNNEL && request->web->tunnels)
+		limit = &gateway_limits[USAGE_TUNNELS];
 	if (waits ? waiters_add(scheduler->waiters, request) : limit_take(limit, request->user))
 		task->counted = limit;
+	else if (limit == &gateway_limits[USAGE_TUNNELS]) /* proxies eject a gateway for a status of 5xx */
+		request_refuse(request, MHD_HTTP_TOO_MANY_REQUESTS, NULL,
+			       "the limit of %u tunnels has been reached; add an instance of lockd-web", limit->max);
 	else if (class == ROUTE_STREAM)
 		events_refuse(request, limit->max);
 	else if (!waits)
@@ -124,6 +129,10 @@ static bool start(struct scheduler *scheduler, struct task *task) {
 	}
 	/* libmicrohttpd does not close a suspended connection, so the worker can use it. */
 	(void)suspension_begin(web->suspensions, &request->suspension, request->connection, INT64_MAX, false);
+	if (class == ROUTE_TUNNEL) {
+		request->route->answer(request);
+		return false;
+	}
 	task->queued_ms = clock_ms();
 	if (!workers_submit(class == ROUTE_PRIORITY_BLOCKING ? scheduler->priority_workers : scheduler->workers,
 			    request->user, work, task)) {

@@ -47,7 +47,8 @@ check cli        'api/(duration|limits|replaced_ca|settings)\.h|common/|cli/|loc
 gateway='api/(limits|log_quote|permits|settings|share|text)\.h|common/|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
 check gateways/base "$gateway|tls/(tls|expiry_warning)\.h" 'nng|sqlite3|protobuf-c|lua|openssl'
-check gateways/http "$gateway|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
+tunnel='api/(arena|client\.pb-c|command\.pb-c|frame|websocket)\.h|tls/tls\.h'
+check gateways/http "$gateway|$tunnel|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
 check gateways/redis "$gateway|gateways/redis/" 'nng|sqlite3|protobuf-c|microhttpd'
 check examples   'lockd/(lockd|admin|fence|lease|status)\.h'                              'nng|sqlite3|protobuf-c'
 

@@ -9,7 +9,7 @@ BEGIN {
 	order("cli", "base output args static")
 	order("cli", "base output args top")
 	order("cli", "base output args cert setup")
-	order("gateways/http", "base cache protocol handlers .")
+	order("gateways/http", "base cache protocol tunnel handlers .")
 	order("gateways/redis", "protocol commands .")
 }
 

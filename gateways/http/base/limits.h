@@ -12,6 +12,7 @@ enum {
 	WEB_CONNECTIONS_MAX = 16384,
 	WEB_WAITERS_MAX = 6144,
 	WEB_REQUESTS_MAX = 2048,
+	WEB_TUNNELS_MAX = 12288, /* besides those connections */
 	/* Threads for handlers that block. Further requests are queued. */
 	WEB_WORKERS_MAX = 256,
 	WEB_STACK_BYTES = 1 << 20, /* the JSON parser recurses up to 2048 levels */

@@ -47,6 +47,8 @@ static int check_access(const struct options *common) {
 	if (options->no_anonymous && (common->open || options->allow_writes))
 		report("--no-anonymous: conflicts with --%s, which admits anonymous clients; remove one of them",
 		       common->open ? "open" : "allow-writes");
+	else if (options->tunnels && !common->user_file)
+		report("--tunnels: no client could authenticate; add --users FILE (see USERS in lockd-web(1))");
 	else if (options->no_anonymous && !common->user_file)
 		report("--no-anonymous: no client could authenticate; add --users FILE (see USERS in lockd-web(1))");
 	else if ((common->jwt_keys || common->jwt_issuer || common->jwt_audience) &&
@@ -67,6 +69,7 @@ static const struct gateway_option rows[] = {
 	{"allow-writes", NULL, "let anonymous local clients acquire and revoke locks", MEMBER(allow_writes),
 	 .older_name = "act"},
 	{"no-anonymous", NULL, "require credentials from local clients too", MEMBER(no_anonymous)},
+	{"tunnels", NULL, "let lockctl and the library connect with a URL and token", MEMBER(tunnels)},
 	{"https-cert", "FILE", "serve HTTPS with this certificate", MEMBER(common.server_cert)},
 	{"https-key", "FILE", "private key for --https-cert", MEMBER(common.server_key)},
 	{"https-ca", "FILE", "CA that verifies users' client certificates", MEMBER(common.server_ca)},

@@ -13,6 +13,7 @@ struct web_options {
 	size_t n_hosts;
 	int drain_ms;      /* 0: SIGTERM stops the gateway at once */
 	bool allow_writes; /* allow anonymous writes from this host */
+	bool tunnels;
 	bool no_anonymous; /* require credentials from this host too */
 };
 

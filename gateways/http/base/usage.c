@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/base/usage.h"
+#include "api/share.h"
+#include "gateways/base/program.h"
 #include "gateways/http/base/limits.h"
 
 #include <sys/param.h>
@@ -27,9 +29,10 @@ struct limit gateway_limits[USAGE_COUNT + 1] = {
 			    .effect = REJECTING "close unused sessions, or add an instance",
 			    .max = WEB_SESSIONS_MAX},
 	[USAGE_HOLDS] = {.name = "holds_per_session", .effect = REJECTING "release locks, or use more sessions"},
+	[USAGE_TUNNELS] = {.name = "tunnels", .effect = "rejecting tunnels with status 429; add an instance"},
 };
 
-void usage_divide(unsigned connections) {
+static void divide_requests(unsigned connections) {
 	const unsigned waiters = MIN(connections / 2, WEB_WAITERS_MAX);
 	const unsigned requests = MIN(connections / 4, WEB_REQUESTS_MAX);
 	const unsigned streams = connections - connections / 8 - waiters - requests;
@@ -38,4 +41,16 @@ void usage_divide(unsigned connections) {
 	gateway_limits[USAGE_REQUESTS].max = requests;
 	gateway_limits[USAGE_STREAMS].max = streams;
 	gateway_limits[USAGE_WATCHES].max = MIN(streams, WEB_WATCHES_MAX);
+}
+
+/* A tunnel needs a second descriptor for its node. */
+void usage_divide(bool has_tunnels) {
+	const unsigned wanted = WEB_CONNECTIONS_MAX + (has_tunnels ? 2 * WEB_TUNNELS_MAX : 0);
+	struct limit *all = &gateway_limits[USAGE_CONNECTIONS], *tunnels = &gateway_limits[USAGE_TUNNELS];
+
+	program_limit_connections(all, wanted);
+	tunnels->max = has_tunnels ? all->max * WEB_TUNNELS_MAX / wanted : 0;
+	all->max -= tunnels->max;
+	all->unavailable = MIN(all->unavailable, (unsigned)share_capacity(all->max) - all->max);
+	divide_requests(all->max - tunnels->max);
 }

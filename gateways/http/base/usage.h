@@ -18,10 +18,12 @@ enum usage {
 	USAGE_STREAM_EVENTS,
 	USAGE_SESSIONS,
 	USAGE_HOLDS,
+	USAGE_TUNNELS,
 	USAGE_COUNT,
 };
 
-/* Divides the connections among the kinds of requests. An eighth always remains for renewals and releases. */
-void usage_divide(unsigned connections);
+/* Divides the file descriptors among the kinds of requests. Of the connections that are not for tunnels, an eighth
+ * always remains for renewals and releases. */
+void usage_divide(bool has_tunnels);
 
 #endif

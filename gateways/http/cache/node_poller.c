@@ -6,6 +6,7 @@
 #include "gateways/base/users.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
+#include "gateways/http/cache/member_table.h"
 #include "gateways/http/cache/user_warnings.h"
 
 #include <pthread.h>
@@ -40,6 +41,7 @@ struct leader_history {
 struct node_poller {
 	pthread_t thread;
 	struct user_warnings *user_warnings;
+	bool updates_members;
 
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
@@ -176,6 +178,16 @@ static bool reaches_cluster(const struct cluster_summary *summary) {
 	return summary->voters_up > summary->voters / 2;
 }
 
+static void update_members(const struct lockd_node_list *list) {
+	const struct lockd_node_info *from = find_leader(list);
+
+	for (size_t i = 0; i < list->n && !from; i++)
+		if (list->nodes[i].status == LOCKD_OK && list->nodes[i].n_peers > 0)
+			from = &list->nodes[i];
+	if (from)
+		member_table_update(from);
+}
+
 static void poll_nodes(struct node_poller *poller, const struct user *user) {
 	struct lockd_node_list *list = NULL;
 	enum lockd_status status = lockd_nodes(user->client, TIMEOUT_MS, &list);
@@ -192,6 +204,8 @@ static void poll_nodes(struct node_poller *poller, const struct user *user) {
 		cluster_summarize_failure(reason, &summary);
 	else
 		cluster_summarize(list, &summary);
+	if (!status && poller->updates_members)
+		update_members(list);
 	/* The other users get this result too, and may not have this user's permission to see the clients. */
 	if (!status)
 		cluster_collect_warnings(list, CLIENTS_UNNAMED, &summary.warnings);
@@ -244,11 +258,12 @@ static void *run(void *user) {
 	return NULL;
 }
 
-struct node_poller *node_poller_start(struct user *user) {
+struct node_poller *node_poller_start(struct user *user, bool updates_members) {
 	struct node_poller *poller = calloc(1, sizeof *poller);
 
 	if (poller) {
 		poller->user = user;
+		poller->updates_members = updates_members;
 		poller->user_warnings = user_warnings_new();
 		(void)pthread_mutex_init(&poller->mutex, NULL);
 		clock_cond_init(&poller->changed);

@@ -11,9 +11,9 @@
 struct node_poller;
 struct user;
 
-/* Polls with the user's client handle, and takes the reference. Returns NULL if memory or a thread cannot be
- * allocated. */
-struct node_poller *node_poller_start(struct user *user);
+/* Polls with the user's client handle, and takes the reference. It can also fill member_table.h. Returns NULL if
+ * memory or a thread cannot be allocated. */
+struct node_poller *node_poller_start(struct user *user, bool updates_members);
 /* Continues with this user, and takes the reference. Forgets the leader changes if the cluster was replaced. */
 void node_poller_use(struct node_poller *poller, struct user *user);
 void node_poller_stop(struct node_poller *poller);

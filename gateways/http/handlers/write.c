@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/handlers/write.h"
-#include "api/log_quote.h"
 #include "api/permits.h"
 #include "api/text.h"
-#include "gateways/base/ip_address.h"
 #include "gateways/base/options.h"
-#include "gateways/base/user_file.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/handlers/acquire_failure.h"
 #include "gateways/http/handlers/session.h"
+#include "gateways/http/protocol/audit_log.h"
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/request.h"
 
@@ -281,22 +279,6 @@ void post_value(struct request *request) {
 
 /* ---- Admin operations -------------------------------------------------------------------------------------------- */
 
-/* The node's record has the user's principal and the gateway's address. This one adds the workload and its address. It
- * lacks the program's name, because the log reserves space for lines that begin with event=audit. */
-static void write_audit_record(const struct request *request, const struct lockd_order *order,
-			       enum lockd_status status) {
-	const char *name = request->user->name ? user_file_loggable_name(request->user->name) : "";
-	const char *target = order->session ? order->session : order->name;
-	char user[LIMIT_OWNER_BYTES_MAX + 5], quoted[2 * LIMIT_NAME_BYTES_MAX + 5], address[INET6_ADDRSTRLEN];
-	const struct in6_addr from = client_peer(request->connection);
-
-	log_info("event=audit user=\"%s\" workload=\"%s\" from=%s request=%s %s=\"%s\" token=%llu status=%s",
-		 log_quote(name, strlen(name), sizeof user, user), request->sign_in.workload,
-		 ip_address_format(&from, address), request->route->path, order->session ? "session" : "lock",
-		 log_quote(target, strlen(target), sizeof quoted, quoted), (unsigned long long)order->token,
-		 lockd_status_name(status));
-}
-
 static void run_admin_operation(struct request *request, enum lockd_order_kind kind) {
 	const struct lockd_order order = {.size = sizeof order,
 					  .kind = kind,
@@ -305,9 +287,11 @@ static void run_admin_operation(struct request *request, enum lockd_order_kind k
 					  .session = request_text(request, "id")};
 	enum lockd_status status = lockd_give_order(request->user->client, &order, request->web->options->timeout_ms);
 	const char *field = order.session ? "id" : order.token ? "token" : "name";
+	const char *target = order.session ? order.session : order.name;
 
 	if (lockd_status_outcome(status) != LOCKD_OUTCOME_NOT_DONE)
-		write_audit_record(request, &order, status);
+		audit_log_write(request, order.session ? "session" : "lock", target, strlen(target), order.token,
+				lockd_status_name(status));
 	if (status == LOCKD_OK)
 		request_reply(request, json_object());
 	else if (status == LOCKD_NOT_HOLDER)

@@ -2,7 +2,6 @@
 #include "gateways/http/protocol/connections.h"
 #include "api/share.h"
 #include "common/system/clock.h"
-#include "gateways/base/program.h"
 #include "gateways/base/tls_files.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/usage.h"
@@ -43,7 +42,7 @@ struct connections {
 	struct credentials *credentials; /* counted reference; NULL before the first reload */
 };
 
-struct connections *connections_new(void) {
+struct connections *connections_new(bool has_tunnels) {
 	struct connections *connections = calloc(1, sizeof *connections);
 
 	if (!connections)
@@ -54,8 +53,7 @@ struct connections *connections_new(void) {
 		return NULL;
 	}
 	connections->limit = &gateway_limits[USAGE_CONNECTIONS];
-	program_limit_connections(connections->limit, WEB_CONNECTIONS_MAX);
-	usage_divide(connections->limit->max);
+	usage_divide(has_tunnels);
 	(void)pthread_mutex_init(&connections->mutex, NULL);
 	TAILQ_INIT(&connections->idle);
 	return connections;

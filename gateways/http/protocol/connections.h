@@ -20,7 +20,7 @@ struct connection_origin {
 
 /* Logs a warning if the limit on open files allows fewer than WEB_CONNECTIONS_MAX connections.
  * Returns NULL if out of memory. */
-struct connections *connections_new(void);
+struct connections *connections_new(bool has_tunnels);
 /* NULL is ignored. */
 void connections_free(struct connections *connections);
 

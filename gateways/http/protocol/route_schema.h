@@ -43,6 +43,8 @@ enum route_class {
 	/* For requests that renew or release a lock. They are never rejected because of load. */
 	ROUTE_PRIORITY,          /* runs like ROUTE_LONG_POLL, but a shutdown waits for it */
 	ROUTE_PRIORITY_BLOCKING, /* runs like ROUTE_BLOCKING, on separate threads */
+	/* The handler runs on the event thread with the connection suspended, and request_wake() ends the request. */
+	ROUTE_TUNNEL,
 };
 
 struct route {

@@ -17,7 +17,7 @@ enum {
 static _Thread_local uint64_t progress;
 
 static ssize_t note_result(struct tls_transport *transport, ssize_t result) {
-	if (result >= 0 || errno != EAGAIN) {
+	if (result >= 0 || errno != EAGAIN || transport->epoll_fd < 0) {
 		progress++;
 		return result;
 	}
@@ -55,6 +55,15 @@ static int await_input(gnutls_transport_ptr_t user, unsigned timeout_ms) {
 	(void)user;
 	(void)timeout_ms;
 	return 1;
+}
+
+gnutls_session_t tls_transport_detach(struct MHD_Connection *connection) {
+	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+	gnutls_session_t tls = info ? info->tls_session : NULL;
+
+	if (tls)
+		((struct tls_transport *)gnutls_transport_get_ptr(tls))->epoll_fd = -1;
+	return tls;
 }
 
 void tls_transport_attach(struct tls_transport *transport, struct MHD_Connection *connection) {

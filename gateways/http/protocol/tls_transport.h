@@ -7,12 +7,14 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_TLS_TRANSPORT_H
 #define GATEWAYS_HTTP_PROTOCOL_TLS_TRANSPORT_H
 
+#include <gnutls/gnutls.h>
 #include <microhttpd.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 struct tls_transport {
-	int fd, epoll_fd;
+	int fd;
+	int epoll_fd; /* -1: the event thread no longer serves the connection */
 	bool has_received;
 	uint64_t progress; /* the event thread's count at this connection's last failed attempt */
 	unsigned attempts; /* failed attempts at that count */
@@ -20,5 +22,7 @@ struct tls_transport {
 
 /* Does nothing for plain HTTP. Call it when the connection starts. `transport` must live until it is closed. */
 void tls_transport_attach(struct tls_transport *transport, struct MHD_Connection *connection);
+/* Returns the TLS session of a suspended connection for use on another thread, or NULL for plain HTTP. */
+gnutls_session_t tls_transport_detach(struct MHD_Connection *connection);
 
 #endif

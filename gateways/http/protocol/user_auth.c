@@ -42,19 +42,27 @@ static bool is_for_proxy(const char *authorization) {
 	return false;
 }
 
-/* Returns a new reference to the user, or NULL. */
-static struct user *identify(const struct request *request, struct sign_in *ret) {
+/* Credentials of another scheme count as an empty token, which is refused. */
+const char *user_bearer_token(const struct request *request) {
 	static const char scheme[] = "Bearer ";
 	const char *given =
 		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
+
+	if (!given || is_for_proxy(given))
+		return NULL;
+	given = strncasecmp(given, scheme, sizeof scheme - 1) ? "" : given + sizeof scheme - 1;
+	return given + strspn(given, " ");
+}
+
+/* Returns a new reference to the user, or NULL. */
+static struct user *identify(const struct request *request, struct sign_in *ret) {
+	const char *given = user_bearer_token(request);
 	struct user *user;
 	char *trimmed;
 	size_t n;
 
-	if (!given || is_for_proxy(given))
+	if (!given)
 		return users_find(request->web->users, NULL, tls_session(request->connection), ret);
-	given = strncasecmp(given, scheme, sizeof scheme - 1) ? "" : given + sizeof scheme - 1;
-	given += strspn(given, " ");
 	n = strcspn(given, " \t");
 	/* libmicrohttpd keeps the spaces at the end of a header. */
 	trimmed = given[n] && !given[n + strspn(given + n, " \t")] ? strndup(given, n) : NULL;

@@ -17,6 +17,8 @@ bool user_is_still_authenticated(const struct request *request);
 /* Returns whether the response refuses a client for its certificate, which only a new connection can change. A refused
  * token keeps its connection, or a late key set would cost a handshake for each retry of each client. */
 bool user_needs_handshake(const struct request *request);
+/* Returns the bearer token with any white space after it, or NULL if the request has none. */
+const char *user_bearer_token(const struct request *request);
 /* Returns the reason why the request may not write, or NULL if it may. */
 const char *user_write_denial(const struct request *request);
 

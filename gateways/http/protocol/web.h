@@ -17,6 +17,7 @@ struct web {
 	struct connections *connections;
 	struct scheduler *scheduler;
 	struct suspensions *suspensions;
+	struct tunnels *tunnels; /* NULL without --tunnels */
 	struct drain drain;
 	atomic_bool stopping; /* new requests are rejected, and event streams end */
 };
