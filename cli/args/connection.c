@@ -2,6 +2,7 @@
 #include "cli/args/connection.h"
 #include "api/settings.h"
 #include "cli/args/arguments.h"
+#include "cli/args/token_command.h"
 #include "common/text/endpoints.h"
 #include "cli/base/report.h"
 #include "common/net/ipv6_hint.h"
@@ -39,7 +40,7 @@ static int name_file(const char *variable, const char *path) {
 }
 
 int connection_open(const struct arguments *arguments, struct lockd_client **ret) {
-	struct lockd_options options = {0};
+	struct lockd_access options = {.size = sizeof options};
 	char *found = NULL;
 	enum lockd_status status;
 	int r;
@@ -56,9 +57,10 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 		/* For a lockctl in the command. No thread reads the environment yet. */
 		(void)setenv("LOCKD_ENDPOINTS", found, 1);
 	}
+	if (found && strncasecmp(found, "https://", strlen("https://")) == 0)
+		r = token_command_start(&options.bearer_token_file);
 
-	status = lockd_open(&options, ret);
-	r = 0;
+	status = r ? LOCKD_OK : lockd_open_with(&options, ret);
 	if (status == LOCKD_MISUSE) {
 		const char *list = options.endpoints ? options.endpoints : "";
 		const char *stray = settings_find_stray_text(list);
@@ -66,10 +68,12 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 
 		if (stray)
 			report("%s '%s': %s", arguments->endpoints ? "--endpoints" : "LOCKD_ENDPOINTS", list, stray);
+		else if (strstr(list, "://"))
+			report("endpoints '%s': omit the scheme for nodes, or list only URLs of lockd-web, in the form "
+			       "https://HOST[:PORT][/PATH]", list);
 		else
 			report("endpoints '%s': expected a comma-separated list of HOST:PORT or absolute socket paths%s", list,
-			       strstr(list, "://") ? "; omit the scheme, such as http://, and use --tls-ca for TLS"
-						   : ipv6_hint(list, hint));
+			       ipv6_hint(list, hint));
 		r = EXIT_USAGE;
 	} else if (status) {
 		r = report_status(NULL, "client", status);

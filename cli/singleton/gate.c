@@ -29,6 +29,7 @@ static bool has_prefix(const char *text, const char *prefix) {
 
 /* The holder connects as the service's environment and the options say. Returns NULL if out of memory. */
 static char *list_settings(char **options, bool ignore_on_isolate, size_t *ret_n) {
+	const char *token_file = getenv("LOCKD_BEARER_TOKEN_FILE"), *endpoints = getenv("LOCKD_ENDPOINTS");
 	bool has_endpoints = false;
 	char *settings = NULL;
 	FILE *stream = open_memstream(&settings, ret_n);
@@ -44,6 +45,12 @@ static char *list_settings(char **options, bool ignore_on_isolate, size_t *ret_n
 		if (has_prefix(*variable, "LOCKD_TLS_") ||
 		    (has_prefix(*variable, "LOCKD_ENDPOINTS=") && !has_endpoints))
 			(void)fprintf(stream, "%s%c", *variable, '\0');
+	/* The holder reads the file as root, so whoever controls the service's environment must not choose its recipient. */
+	if (token_file && (has_endpoints || !endpoints))
+		(void)fprintf(stream, "LOCKD_BEARER_TOKEN_FILE=%s%c", token_file, '\0');
+	else if (token_file && strstr(endpoints, "://"))
+		report("singleton: warning: LOCKD_BEARER_TOKEN_FILE is ignored with the service's LOCKD_ENDPOINTS; pass "
+		       "the URL to 'lockctl singleton --endpoints'");
 	/* The holder does not read this variable. It makes the settings differ if the holder's units are outdated. */
 	(void)fprintf(stream, "LOCKD_STANDBY_IGNORE_ON_ISOLATE=%d%c", ignore_on_isolate, '\0');
 	if (fclose(stream) == 0)

@@ -109,7 +109,7 @@ static const char *or_null(const char *text) {
 /* ---- Client -------------------------------------------------------------------------------------------------------
  */
 
-enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_client **ret) {
+enum lockd_status lockd_open_with(const struct lockd_access *options, struct lockd_client **ret) {
 	enum lockd_status status = answer("FAKE_OPEN");
 
 	note("open %s", or_null(options->endpoints));

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs LOCKD_BEARER_TOKEN_COMMAND for the tokens of tunnels. A thread repeats it, so it never delays a renewal. */
+#ifndef CLI_ARGS_TOKEN_COMMAND_H
+#define CLI_ARGS_TOKEN_COMMAND_H
+
+/* The first call waits for the first token. Stores the path of a file that always has the latest token, or NULL if the
+ * variable is not set. Returns 0, or an exit status after a message. */
+int token_command_start(const char **ret_path);
+
+#endif
