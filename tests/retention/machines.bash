@@ -65,6 +65,8 @@ start_node() {
 	eventually is_listening "10.0.0.$1" 7600 || fail "node $1 does not start"
 }
 
+has_tunnels() { "$clients/bin/lockd-web" --help | grep -q -- --tunnels; }
+
 # The gateways of machines 4 and 5 use the files that `lockctl setup` has written for the hosts 1 and 2.
 start_gateways() {
 	local host=10.0.0.$(($1 - 3)) kind files options
@@ -73,6 +75,7 @@ start_gateways() {
 		files=$ca_directory/hosts/$host/$kind
 		# shellcheck disable=SC1091,SC2153 # The generated file sets OPTIONS.
 		read -ra options < <(. "$files/options" && echo "--endpoints $LOCKD_ENDPOINTS ${OPTIONS/$host:7379/10.0.0.$1:7379}")
+		[ $kind = web ] && has_tunnels && options+=(--tunnels)
 		LOCKD_WEB_DRAIN=$(sed -n 's/^LOCKD_WEB_DRAIN=//p' "$files/options") \
 			spawn_in_site "$1" "$clients/bin/lockd-$kind" "${options[@]/#\/etc\/lockd\/$kind/$files}" >>"$kind$1.log" 2>&1
 		pids[$1]+=" $!"

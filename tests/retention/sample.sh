@@ -5,5 +5,5 @@ set -euo pipefail
 prefix=$(mktemp -d)
 trap 'rm -rf "$prefix"' EXIT
 cmake --install "${1:?usage: sample.sh BUILD}" --prefix "$prefix" >/dev/null
-"$(dirname "$0")/matrix.sh" --holders 1 --ways '^(lockctl|postgresql|hot-standby|python|redis)' "$prefix" \
+"$(dirname "$0")/matrix.sh" --holders 1 --ways '^(lockctl|tunnel|postgresql|hot-standby|python|redis)' "$prefix" \
 	leader_crashes leader_stops gateway_crashes

@@ -14,6 +14,11 @@ start_ways() {
 	recipe_ways hot-standby hot-standby.md 'lockctl campaign redis/primary'
 	recipe_ways virtual-ip virtual-ip.md '-- virtual-ip '
 	recipe_ways keepalived virtual-ip.md '--listen '
+	if has_tunnels; then
+		way tunnel-urls lockctl 9 $((10000 / 6)) https://10.0.0.4:7680,https://10.0.0.5:7680
+		way tunnel-haproxy lockctl 8 $((10000 / 6)) https://10.0.0.6:8080
+		way tunnel-nginx lockctl 8 $((10000 / 6)) https://10.0.0.6:8081
+	fi
 	way python-native python 9 $((10000 / 6)) "$LOCKD_ENDPOINTS"
 	for language in go java node python; do
 		way $language-urls $language 9 2000 https://10.0.0.4:7680,https://10.0.0.5:7680
