@@ -66,6 +66,7 @@ int host_list_read(const struct authority *authority, struct host_list *ret) {
 	ret->n = 0;
 	ret->has_metrics = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_METRICS, "on");
 	ret->no_anonymous = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_NO_ANONYMOUS, "on");
+	ret->has_tunnels = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_TUNNELS, "on");
 	if ((r = files_path(path, authority->directory, LIST_FILE, NULL)) || (r = contents_read(path, true, &text)) ||
 	    !text.bytes)
 		return r;

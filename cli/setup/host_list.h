@@ -12,6 +12,7 @@
 #define FEATURE_METRICS "metrics"
 #define FEATURE_NO_ANONYMOUS "no-anonymous"
 #define FEATURE_ROOT_ACCESS "root-access"
+#define FEATURE_TUNNELS "tunnels"
 
 enum { HOST_LIST_MAX = 256, ACTIVE_HOSTS_MAX = LIMIT_NODES_MAX /* the `peer` lines that lockd accepts */ };
 
@@ -27,6 +28,7 @@ struct host_list {
 	size_t n;
 	bool has_metrics;
 	bool no_anonymous;
+	bool has_tunnels;
 };
 
 /* Whether `lockctl setup hosts` has run for this CA directory. */

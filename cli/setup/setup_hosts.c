@@ -14,10 +14,12 @@
 #include <string.h>
 
 enum { GATEWAY_NAMES_MAX = 16 }; /* the --host options that lockd-web accepts */
-enum { METRICS, NO_ANONYMOUS, ROOT_ACCESS, N_FEATURES };
+enum { METRICS, NO_ANONYMOUS, ROOT_ACCESS, TUNNELS, N_FEATURES };
 
-static const char *const feature_names[N_FEATURES + 1] = {
-	[METRICS] = FEATURE_METRICS, [NO_ANONYMOUS] = FEATURE_NO_ANONYMOUS, [ROOT_ACCESS] = FEATURE_ROOT_ACCESS};
+static const char *const feature_names[N_FEATURES + 1] = {[METRICS] = FEATURE_METRICS,
+							  [NO_ANONYMOUS] = FEATURE_NO_ANONYMOUS,
+							  [ROOT_ACCESS] = FEATURE_ROOT_ACCESS,
+							  [TUNNELS] = FEATURE_TUNNELS};
 
 enum { N_HOST_KINDS = 3 };
 static const enum holder_kind host_kinds[N_HOST_KINDS] = {HOLDER_GATEWAY, HOLDER_NODE, HOLDER_HOST};
@@ -240,10 +242,13 @@ static int record_names(struct authority *authority, const struct request *reque
 	return r;
 }
 
+static int record_feature(struct authority *authority, const char *name, enum feature_choice choice) {
+	return choice ? authority_record(authority, HISTORY_CLUSTER, name, choice == FEATURE_ON ? "on" : "off") : 0;
+}
+
 static int record_choices(struct authority *authority, const struct plan *plan, const struct host_list *list,
 			  bool is_first_run) {
 	const struct request *request = plan->request;
-	const enum feature_choice metrics = request->features[METRICS];
 	int r = name_choices_record(authority, HISTORY_CLUSTER, &plan->shared, &(struct hosts){0});
 
 	if (r == 0)
@@ -253,12 +258,10 @@ static int record_choices(struct authority *authority, const struct plan *plan, 
 	if (r == 0 && (request->features[ROOT_ACCESS] || plan->has_root_access))
 		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS,
 				     plan->has_root_access ? "on" : "off");
-	if (r == 0 && metrics)
-		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_METRICS, metrics == FEATURE_ON ? "on" : "off");
-	if (r == 0 && plan->no_anonymous)
-		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_NO_ANONYMOUS,
-				     plan->no_anonymous == FEATURE_ON ? "on" : "off");
-	return r;
+	if (r || (r = record_feature(authority, FEATURE_METRICS, request->features[METRICS])) ||
+	    (r = record_feature(authority, FEATURE_NO_ANONYMOUS, plan->no_anonymous)))
+		return r;
+	return record_feature(authority, FEATURE_TUNNELS, request->features[TUNNELS]);
 }
 
 /* ---- The command ------------------------------------------------------------------------------------------------ */
@@ -281,6 +284,18 @@ static bool is_new_cluster(const struct authority *authority, const struct host_
 	return before->n == 0 && !files_are_in(authority->directory, "nodes");
 }
 
+/* A named host gets a gateway. */
+static int check_tunnels(const struct request *request, const struct host_list *list) {
+	bool has_gateway = !request->selects_all;
+
+	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
+		has_gateway = has_gateway || (host->active && host->has_gateway);
+	if (has_gateway || request->features[TUNNELS] != FEATURE_ON)
+		return 0;
+	report("setup hosts: tunnels need lockd-web, but no host has a gateway's certificate; name a host to give it one");
+	return EXIT_USAGE;
+}
+
 static int make_plan(struct authority *authority, const struct host_list *before, const struct host_list *list,
 		     struct plan *plan) {
 	const struct request *request = plan->request;
@@ -288,7 +303,7 @@ static int make_plan(struct authority *authority, const struct host_list *before
 	struct issuing_choices shared;
 	int r = shared_choices_find(authority, before, &shared);
 
-	if (r)
+	if (r || (r = check_tunnels(request, list)))
 		return r;
 	plan->shared = shared.also;
 	plan->days = days_for_new_hosts(authority, shared.days);
@@ -322,7 +337,7 @@ static void instruct(const struct authority *authority, const struct plan *plan,
 		instructions_for_root_access();
 	if (before->n > 0 && features[METRICS])
 		instructions_to_restart(list);
-	else if (before->n > 0 && features[NO_ANONYMOUS])
+	else if (before->n > 0 && (features[NO_ANONYMOUS] || features[TUNNELS]))
 		puts("\nThen run 'systemctl try-restart lockd-web' on one host at a time.");
 	if (list->has_metrics)
 		instructions_for_metrics(authority->directory);

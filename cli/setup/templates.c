@@ -89,6 +89,8 @@ void template_web(FILE *out, const struct host_list *list, const struct hosts *n
 		(void)fprintf(out, " \\\n  --host %s", names->names[i]);
 	if (list->no_anonymous)
 		(void)fputs(" \\\n  --no-anonymous", out);
+	if (list->has_tunnels)
+		(void)fputs(" \\\n  --tunnels", out);
 	(void)fputs("\"\n", out);
 	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
 		n_gateways += host->active && host->has_gateway;

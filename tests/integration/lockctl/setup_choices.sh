@@ -115,6 +115,26 @@ ctl cert nodes adopted.conf
 ctl setup hosts n1
 refusing 0
 
+begin "Tunnels are off until they are chosen, and need a gateway"
+tunnelling() { [ "$(grep -l -e --tunnels $hosts/*/*/options | wc -l)" = "$1" ] || fail "not $1 gateways have tunnels"; }
+ctl setup hosts n1
+tunnelling 0
+ctl setup hosts --with tunnels
+expect_text out 'try-restart lockd-web'
+ctl setup hosts n2
+tunnelling 2
+ctl setup hosts --without tunnels
+expect_text out 'try-restart lockd-web'
+tunnelling 0
+ctl cert revoke gateway:n1 gateway:n2
+expect_exit 64 "$lockctl" setup hosts --with tunnels
+expect_text err 'tunnels need lockd-web'
+ctl setup hosts n1
+tunnelling 0
+ctl cert revoke gateway:n1
+ctl setup hosts n2 --with tunnels
+tunnelling 1
+
 begin "Revoked holders stay revoked, and leave no files"
 ctl setup hosts n1 n2 n3 --with metrics
 ctl setup user app
