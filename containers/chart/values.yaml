@@ -46,13 +46,16 @@ usersSecret: ""
 # Requires credentials from clients in the pod too. Set this with a service mesh, whose sidecar makes every client look
 # local. The gateways then do not start without users.
 noAnonymous: false
+# Lets lockctl and the C library connect through lockd-web, with its URL and a bearer token. It needs TLS, and users
+# with their own certificates.
+tunnels: false
 # Runs lockd-redis beside each node.
 redis: false
 # Up to five further names at which lockd-web answers, such as that of an Ingress.
 hosts: []
 
 # Lets cert-manager create a CA and all certificates, and enables TLS and access rules. The optional keys are `users`
-# ([app]), and `workloads` with the user file's `subject` and `certificate` lines. usersSecret replaces that file.
+# ([app]), and `workloads` with the user file's lines for workloads and issuers. usersSecret replaces that file.
 certManager: {enabled: false}
 # Arguments of `lockctl rule set`, such as "user:app see,lock". A cluster without rules gets these and its administrators
 # before any client can change it. Later changes of this value have no effect. It needs TLS. With certManager, the
@@ -80,7 +83,8 @@ tls:
 
 # Workload identities, which lines of the user file map to users. Running gateways follow changes of both ConfigMaps.
 # Signed tokens, such as those of service accounts. The ConfigMap has the issuer's public keys under the key jwks.json.
-# lockd-web then does not start without users.
+# lockd-web then does not start without users. For several issuers, add a key for each, and write the line
+# `issuer = NAME URL /etc/lockd/jwt/KEY` in the user file. `issuer` can then be empty.
 jwt: {configMap: "", issuer: "", audience: lockd}
 # Client certificates of another CA, which only the gateways trust; this needs `tls`. The ConfigMap has the CA's bundle
 # under `key`, and optionally its revocation lists under `crlKey`.

@@ -86,7 +86,14 @@ for secrets in '' 'setup: a' 'node: a, gatewayServer: b, gatewayClient: c'; do
 		"[file(\"jwt-keys\"), (pod.containers[] | option(\"jwt-issuer\", \"jwt-audience\"))] ==
 		[\"k/jwks.json\", \"a: \$\$b\", \"c\"]"
 done
-for identity in 'jwt: {configMap: a, issuer: b}' 'clientCa: {configMap: a}'; do
+expect '{jwt: {configMap: k}}' '(pod.containers[1] | (.args | tostring | contains("--jwt") | not) and
+	any(.volumeMounts[]; . == {name: "jwt", mountPath: "/etc/lockd/jwt", readOnly: true})) and
+	any(pod.volumes[]; . == {name: "jwt", configMap: {name: "k", optional: true}})'
+for secrets in 'tls: {setup: a}' 'certManager: {enabled: true}'; do
+	expect "{$secrets, redis: true}" 'pod | tostring | contains("--tunnels") | not'
+	expect "{$secrets, redis: true, tunnels: true}" 'pod.containers[1:] | map(any(.args[]; . == "--tunnels")) == [true, false]'
+done
+for identity in 'jwt: {configMap: a}' 'clientCa: {configMap: a}'; do
 	expect "{tls: {setup: a}, $identity}" 'pod.containers[-1].name == "update-users"'
 done
 expect '{}' '.Service.spec.publishNotReadyAddresses and all(.Service.spec.ports[]; .appProtocol == null)'
@@ -117,6 +124,8 @@ expect "{$managed, initialRules: ['a see \$b']}" "$rules == \"a see \$\$b\""
 expect 'certManager: {enabled: true, users: [a, b], workloads: [subject = a c*]}' \
 	"$rules"' == "user:a see,lock\nuser:b see,lock" and .Service.spec.ports[1].appProtocol == "https" and
 	(.Secret.data.users | @base64d | endswith("user = b - lockd-user-b/tls.crt lockd-user-b/tls.key\nsubject = a c*\n"))'
+expect 'certManager: {enabled: true, workloads: [issuer = a b /c, jwt = app a d]}' \
+	'.Secret.data.users | @base64d | endswith("\nissuer = a b /c\njwt = app a d\n")'
 if [ -n "$modules" ]; then
 	render "$managed" | tests/containers/cert_manager_schemas.sh "$modules"
 else
@@ -132,7 +141,7 @@ diff -I '^# Source' <(helm template b "$work/parent") <(RELEASE=b render 'ids: n
 helm lint --quiet --set lockd.enabled=false "$work/parent" || fail "a parent cannot disable the subchart"
 
 # After `helm upgrade --reuse-values`, a release lacks the defaults that its earlier chart did not have.
-later=$(printf '%s: null\n' jwt clientCa {name,fullname}Override skipUpdateCheck podLabels jobAnnotations backup certManager initialRules)
+later=$(printf '%s: null\n' tunnels jwt clientCa {name,fullname}Override skipUpdateCheck podLabels jobAnnotations backup certManager initialRules)
 [ "$(render "$later")" = "$(render '{}')" ] || fail "the chart needs the default of a later value"
 expect '{tls: {setup: a}, jwt: {configMap: a, issuer: b, audience: null}, clientCa: {configMap: c, key: null}}' \
 	'[file("https-ca"), (pod.containers[] | option("jwt-audience"))] == ["c/ca.crt"]'
@@ -148,7 +157,9 @@ refuse 'tls: {nodePrincipals: [a]}' 'needs TLS'
 refuse 'tls: {setup: a, nodePrincipals: ["*"]}' nodePrincipals
 refuse 'config: {node-principal: a}' 'remove it from config'
 refuse '{tls: {setup: a}, usersSecret: b}' 'remove usersSecret'
-for value in configMap issuer; do refuse "jwt: {$value: a}" 'set both'; done
+refuse 'jwt: {issuer: a}' 'set jwt.configMap'
+refuse 'tunnels: true' 'needs TLS'
+refuse '{tunnels: "false", tls: {setup: a}}' tunnels
 refuse 'jwt: {configMap: a, issuer: b, audience: ""}' audience
 for name in b kubernetes.default.svc; do refuse "jwt: {configMap: a, issuer: b, audience: $name}" 'default token'; done
 refuse 'jwt: {url: a}' url

@@ -61,7 +61,10 @@
     {{- if and $web (or .Values.noAnonymous $tls.admin) }}
     - --no-anonymous
     {{- end }}
-    {{- if and $web $jwt.configMap }}
+    {{- if and $web .Values.tunnels }}
+    - --tunnels
+    {{- end }}
+    {{- if and $web $jwt.issuer }}
     - --jwt-keys=/etc/lockd/jwt/jwks.json
     {{- range $option, $value := pick $jwt "issuer" "audience" }}
     - {{ printf "--jwt-%s=%s" $option (replace "$" "$$" $value) | quote }}

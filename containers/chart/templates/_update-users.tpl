@@ -1,6 +1,6 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
-{{- /* Gives running gateways the users and patterns of a changed tls.setup secret. Each file is replaced atomically, and
-the users' certificates sort before the user file. The gateways see the change, because they mount the directories. */}}
+{{- /* Gives running gateways the users and workloads of a changed tls.setup secret. Each file is replaced atomically, and
+the user file follows the files that it names. The gateways see the change, because they mount the directories. */}}
 {{- define "lockd.updateUsers" -}}
 - name: update-users
   {{- include "lockd.container" . | nindent 2 }}
@@ -14,6 +14,7 @@ the users' certificates sort before the user file. The gateways see the change, 
         if [ "$current" != "$previous" ]; then
           mkdir -p /files/new
           if tar -xzf /secret/hosts.tar.gz -C /files/new --strip-components=2 "./$0"; then
+            for file in /files/new/web/*.json /files/new/web/company.crt; do [ ! -e "$file" ] || mv "$file" /files/web; done
             for kind in web {{- if .Values.redis }} redis{{ end }}; do mv /files/new/$kind/user* /files/$kind; done
           else
             echo "the users stay unchanged; replace the secret {{ .Values.tls.setup }} with one that has $0" >&2

@@ -18,6 +18,8 @@
   {{- fail "the certificates are incomplete; set tls.node, tls.gatewayServer and tls.gatewayClient" }}
 {{- else if and $tls.nodePrincipals (not (or $tls.setup $tls.node)) }}
   {{- fail "tls.nodePrincipals needs TLS; set tls.setup or tls.node" }}
+{{- else if and .Values.tunnels (not (or $tls.setup $tls.node)) }}
+  {{- fail "tunnels needs TLS; set certManager.enabled, tls.setup or tls.node" }}
 {{- end }}
 {{- range $tls.userNames }}
   {{- if regexMatch "^(admin|lockd|[0-9]+)$" . }}
@@ -34,8 +36,8 @@
   {{- end }}
 {{- end }}
 {{- $audience := default "" $jwt.audience }}
-{{- if ne (empty $jwt.configMap) (empty $jwt.issuer) }}
-  {{- fail "signed tokens need their keys and their issuer; set both jwt.configMap and jwt.issuer" }}
+{{- if and $jwt.issuer (not $jwt.configMap) }}
+  {{- fail "jwt.issuer needs its keys; set jwt.configMap" }}
 {{- else if and $audience (or (eq $audience (default "" $jwt.issuer)) (contains "kubernetes.default.svc" $audience)) }}
   {{- fail "with this jwt.audience, every pod's default token would be accepted; use a name such as lockd" }}
 {{- end }}
