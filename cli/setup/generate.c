@@ -3,11 +3,10 @@
 
 #include "cli/base/report.h"
 #include "cli/cert/directory.h"
-#include "cli/setup/managed_file.h"
+#include "cli/setup/inputs.h"
 #include "cli/setup/templates.h"
 #include "cli/setup/user_file.h"
 #include "cli/setup/user_list.h"
-#include "common/text/patterns.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +18,7 @@ struct generator {
 	const struct authority *authority;
 	struct host_list hosts;
 	struct user_list users;
-	struct contents workloads;
+	struct inputs inputs;
 	char directory[PATH_BYTES_MAX]; /* the directory that is being filled */
 	FILE *out;                      /* collects the text of the next file in `text` */
 	struct contents text;
@@ -131,7 +130,14 @@ static bool is_of_former_user(const struct generator *generator, const char *nam
 	return true;
 }
 
-enum removal { REMOVE_FORMER_USERS, REMOVE_ALL };
+static bool is_former_input(const struct generator *generator, const char *name) {
+	for (size_t i = 0; i < generator->inputs.n; i++)
+		if (generator->inputs.files[i].contents.bytes && strcmp(generator->inputs.files[i].name, name) == 0)
+			return false;
+	return input_is_copied(name);
+}
+
+enum removal { REMOVE_FORMER, REMOVE_ALL };
 
 /* Files that the operator has added or edited stay, and with them the directory. */
 static int remove_files(struct generator *generator, enum removal removal) {
@@ -144,7 +150,7 @@ static int remove_files(struct generator *generator, enum removal removal) {
 		bool edited, recorded = false;
 
 		if (listing.entries[i]->d_type == DT_DIR ||
-		    (removal != REMOVE_ALL && !is_of_former_user(generator, name)))
+		    (removal != REMOVE_ALL && !is_of_former_user(generator, name) && !is_former_input(generator, name)))
 			continue;
 		if ((r = locate(generator->authority, generator->directory, name, &place)) == 0 &&
 		    (r = managed_file_is_edited(&place.file, &edited, &recorded)) == 0 && recorded)
@@ -177,11 +183,17 @@ static int generate_node(struct generator *generator, const struct setup_host *h
 }
 
 static int generate_user_file(struct generator *generator) {
+	const struct input *inputs = generator->inputs.files;
+	const struct contents *workloads = &inputs[INPUT_WORKLOADS].contents;
+	int r;
+
+	for (const struct input *input = &inputs[INPUT_COMPANY_CA]; input < inputs + generator->inputs.n; input++)
+		if (input->contents.bytes && (r = put(generator, input->name, input->contents, MODE_PUBLIC_FILE, NULL)))
+			return r;
 	(void)fputs("# Written by `lockctl setup`. See USERS in lockd-web(1).\n", generator->out);
 	for (size_t i = 0; i < generator->users.n; i++) {
 		const struct setup_user *user = &generator->users.users[i];
 		char who[WHO_BYTES_MAX], cert[WHO_BYTES_MAX], key[WHO_BYTES_MAX];
-		int r;
 
 		if (!user->token)
 			continue;
@@ -195,9 +207,9 @@ static int generate_user_file(struct generator *generator) {
 		if (user->next_token)
 			(void)fprintf(generator->out, "user = %s %s %s %s\n", user->name, user->next_token, cert, key);
 	}
-	if (generator->workloads.n > 0)
-		(void)fprintf(generator->out, WORKLOADS_HEADING "%s%s", generator->workloads.bytes,
-			      generator->workloads.bytes[generator->workloads.n - 1] == '\n' ? "" : "\n");
+	if (workloads->n > 0)
+		(void)fprintf(generator->out, WORKLOADS_HEADING "%s%s", workloads->bytes,
+			      workloads->bytes[workloads->n - 1] == '\n' ? "" : "\n");
 	return put_text(generator, USER_FILE, MODE_PRIVATE_FILE);
 }
 
@@ -213,7 +225,7 @@ static int generate_gateway(struct generator *generator, const struct setup_host
 		return remove_part(generator, host, service);
 	if ((r = holder_hosts(generator->authority, who, &names)) || (r = enter(generator, host, service)) ||
 	    (r = put_copies(generator, who, copies)) || (r = generate_user_file(generator)) ||
-	    (r = remove_files(generator, REMOVE_FORMER_USERS)))
+	    (r = remove_files(generator, REMOVE_FORMER)))
 		return r;
 	if (strcmp(service, "web") == 0)
 		template_web(generator->out, &generator->hosts, &names);
@@ -304,42 +316,6 @@ static int generate_all(struct generator *generator, bool *ret_changed) {
 	return r == 0 && generator->withheld ? EXIT_OTHER : r;
 }
 
-/* A gateway would reject the whole user file for one faulty line. */
-static int check_workloads(const char *path) {
-	struct patterns patterns = {0};
-	struct settings_pair pair;
-	struct settings settings;
-	struct contents text;
-	int more = 0, r = contents_read(path, false, &text);
-
-	if (r == 0)
-		settings_init(&settings, text.bytes, text.n);
-	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
-		r = patterns_add(&patterns, &pair, path, settings.line);
-	if (more < 0)
-		report("%s:%u: %s", path, settings.line, settings.fault);
-	else if (r == 0)
-		r = patterns_check(&patterns, path);
-	patterns_deinit(&patterns);
-	free(text.bytes);
-	return more < 0 ? EXIT_USAGE : r;
-}
-
-/* The history records each version, so that the hosts refuse a copy of the directory that would undo it. */
-static int read_workloads(struct authority *authority, struct contents *ret) {
-	char path[PATH_BYTES_MAX], hash[HASH_TEXT_BYTES];
-	int r;
-
-	if ((r = files_path(path, authority->directory, WORKLOADS_FILE, NULL)) ||
-	    (r = contents_read(path, true, ret)) ||
-	    (ret->n == 0 && !history_get(&authority->history, HISTORY_CLUSTER, WORKLOADS_FILE)))
-		return r;
-	if (ret->n > 0 && (r = check_workloads(path)))
-		return r;
-	contents_hash(ret->bytes, ret->n, hash);
-	return authority_record(authority, HISTORY_CLUSTER, WORKLOADS_FILE, hash);
-}
-
 int setup_generate(struct authority *authority, bool *ret_changed) {
 	struct generator generator = {.authority = authority};
 	int r;
@@ -347,9 +323,10 @@ int setup_generate(struct authority *authority, bool *ret_changed) {
 	generator.out = open_memstream(&generator.text.bytes, &generator.text.n);
 	if (!generator.out)
 		return setup_fail("generate the files in", authority->directory);
-	if ((r = read_workloads(authority, &generator.workloads)) == 0)
+	if ((r = inputs_read(authority->directory, &generator.inputs)) == 0 &&
+	    (r = inputs_record(authority, &generator.inputs)) == 0)
 		r = generate_all(&generator, ret_changed);
-	free(generator.workloads.bytes);
+	inputs_free(&generator.inputs);
 	(void)fclose(generator.out);
 	free(generator.text.bytes);
 	user_list_free(&generator.users);

@@ -2,8 +2,8 @@
 /* Derives the hosts' directories and the clients' settings from the rest of a CA directory:
  *
  *   hosts/HOST/node/     lockd.conf, and copies of the files in nodes/ID
- *   hosts/HOST/web/      options, users, copies of the files in gateways/HOST, and user-NAME.crt and user-NAME.key for
- *                        each user that has a bearer token
+ *   hosts/HOST/web/      options, users, copies of the files in gateways/HOST and of those in inputs.h, and
+ *                        user-NAME.crt and user-NAME.key for each user that has a bearer token
  *   hosts/HOST/redis/    the same for lockd-redis
  *   hosts/HOST/host/     lockctl.conf for root, and copies of the files in root-access/HOST
  *   hosts/HOST/history   a copy of the history, by which a host recognizes the files of an older copy

@@ -4,7 +4,7 @@
 #include "api/settings.h"
 #include "cli/base/report.h"
 #include "cli/cert/issuing.h"
-#include "cli/setup/managed_file.h"
+#include "cli/setup/inputs.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -67,6 +67,7 @@ int host_list_read(const struct authority *authority, struct host_list *ret) {
 	ret->has_metrics = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_METRICS, "on");
 	ret->no_anonymous = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_NO_ANONYMOUS, "on");
 	ret->has_tunnels = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_TUNNELS, "on");
+	ret->has_company_ca = input_is_recorded(&authority->history, COMPANY_CA_FILE);
 	if ((r = files_path(path, authority->directory, LIST_FILE, NULL)) || (r = contents_read(path, true, &text)) ||
 	    !text.bytes)
 		return r;

@@ -29,6 +29,7 @@ struct host_list {
 	bool has_metrics;
 	bool no_anonymous;
 	bool has_tunnels;
+	bool has_company_ca;
 };
 
 /* Whether `lockctl setup hosts` has run for this CA directory. */

@@ -240,7 +240,8 @@ static int count_missing_revocations(const char *path, const char *source, size_
 
 bool managed_file_grants_access(const char *path) {
 	return files_name_ends_with(path, ".crl") || files_name_ends_with(path, ".crt") ||
-	       files_name_ends_with(path, ".key") || files_name_ends_with(path, "/users");
+	       files_name_ends_with(path, ".key") || files_name_ends_with(path, ".json") ||
+	       files_name_ends_with(path, "/users");
 }
 
 /* Deleting NAME.new accepts the edited file, but never without a revocation. */

@@ -55,7 +55,7 @@ int managed_file_remove(const struct managed_file *file);
 /* Whether the file exists, and differs from the contents that were last provided. Does not use the contents. */
 int managed_file_is_edited(const struct managed_file *file, bool *ret_edited, bool *ret_recorded);
 
-/* Whether the file is a certificate, key, CRL or user file. */
+/* Whether the file is a certificate, key, key set, CRL or user file. */
 bool managed_file_grants_access(const char *path);
 /* After managed_file_write(): fails if an edit keeps such a file from being updated. `source` has the wanted contents, and may be NULL. */
 int managed_file_check_withheld(const char *path, const char *source);

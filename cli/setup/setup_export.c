@@ -5,6 +5,7 @@
 #include "cli/cert/crl.h"
 #include "cli/cert/directory.h"
 #include "cli/setup/commands.h"
+#include "cli/setup/inputs.h"
 #include "cli/setup/parts.h"
 #include "cli/setup/user_file.h"
 
@@ -86,6 +87,23 @@ static int export_holder(struct authority *authority, const struct part *part, c
 	return r ? r : holder_adopt(authority, ret_who, directory);
 }
 
+/* The host keeps its copy of a removed file, because a gateway reads it until its restart. */
+static int export_inputs(const struct authority *authority, const struct part *part) {
+	char path[PATH_BYTES_MAX];
+	struct listing listing;
+	int r = directory_list(part->directory, &listing);
+
+	for (size_t i = 0; r == 0 && i < listing.n; i++) {
+		const char *name = listing.entries[i]->d_name;
+
+		if (input_is_copied(name) && input_is_recorded(&authority->history, name) &&
+		    (r = files_path(path, part->directory, name, NULL)) == 0)
+			r = files_copy(path, authority->directory, name);
+	}
+	listing_free(&listing);
+	return r;
+}
+
 static int export_gateway(struct authority *authority, const struct part *part) {
 	char path[PATH_BYTES_MAX], who[WHO_BYTES_MAX], token[256], cert[256], key[256];
 	struct settings settings;
@@ -95,8 +113,8 @@ static int export_gateway(struct authority *authority, const struct part *part) 
 	int r;
 
 	if ((r = export_holder(authority, part, "gateway.crt", "gateway.key", NULL, who)) ||
-	    (r = files_path(path, part->directory, "users", NULL)) || (r = contents_read(path, true, &text)) ||
-	    !text.bytes)
+	    (r = export_inputs(authority, part)) || (r = files_path(path, part->directory, "users", NULL)) ||
+	    (r = contents_read(path, true, &text)) || !text.bytes)
 		return r;
 	if ((workloads = strstr(text.bytes, WORKLOADS_HEADING)))
 		r = files_replace_text(authority->directory, WORKLOADS_FILE, workloads + strlen(WORKLOADS_HEADING),

@@ -16,10 +16,8 @@
 enum { GATEWAY_NAMES_MAX = 16 }; /* the --host options that lockd-web accepts */
 enum { METRICS, NO_ANONYMOUS, ROOT_ACCESS, TUNNELS, N_FEATURES };
 
-static const char *const feature_names[N_FEATURES + 1] = {[METRICS] = FEATURE_METRICS,
-							  [NO_ANONYMOUS] = FEATURE_NO_ANONYMOUS,
-							  [ROOT_ACCESS] = FEATURE_ROOT_ACCESS,
-							  [TUNNELS] = FEATURE_TUNNELS};
+static const char *const feature_names[N_FEATURES + 1] = {FEATURE_METRICS, FEATURE_NO_ANONYMOUS, FEATURE_ROOT_ACCESS,
+							  FEATURE_TUNNELS};
 
 enum { N_HOST_KINDS = 3 };
 static const enum holder_kind host_kinds[N_HOST_KINDS] = {HOLDER_GATEWAY, HOLDER_NODE, HOLDER_HOST};
@@ -249,16 +247,13 @@ static int record_feature(struct authority *authority, const char *name, enum fe
 static int record_choices(struct authority *authority, const struct plan *plan, const struct host_list *list,
 			  bool is_first_run) {
 	const struct request *request = plan->request;
+	const enum feature_choice root_access = plan->has_root_access ? FEATURE_ON : request->features[ROOT_ACCESS];
 	int r = name_choices_record(authority, HISTORY_CLUSTER, &plan->shared, &(struct hosts){0});
 
-	if (r == 0)
-		r = record_names(authority, request, is_first_run);
-	if (r == 0)
-		r = record_days(authority, plan, list, is_first_run);
-	if (r == 0 && (request->features[ROOT_ACCESS] || plan->has_root_access))
-		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS,
-				     plan->has_root_access ? "on" : "off");
-	if (r || (r = record_feature(authority, FEATURE_METRICS, request->features[METRICS])) ||
+	if (r || (r = record_names(authority, request, is_first_run)) ||
+	    (r = record_days(authority, plan, list, is_first_run)) ||
+	    (r = record_feature(authority, FEATURE_ROOT_ACCESS, root_access)) ||
+	    (r = record_feature(authority, FEATURE_METRICS, request->features[METRICS])) ||
 	    (r = record_feature(authority, FEATURE_NO_ANONYMOUS, plan->no_anonymous)))
 		return r;
 	return record_feature(authority, FEATURE_TUNNELS, request->features[TUNNELS]);
@@ -284,14 +279,10 @@ static bool is_new_cluster(const struct authority *authority, const struct host_
 	return before->n == 0 && !files_are_in(authority->directory, "nodes");
 }
 
-/* A named host gets a gateway. */
 static int check_tunnels(const struct request *request, const struct host_list *list) {
-	bool has_gateway = !request->selects_all;
-
 	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
-		has_gateway = has_gateway || (host->active && host->has_gateway);
-	if (has_gateway || request->features[TUNNELS] != FEATURE_ON)
-		return 0;
+		if (host->active && (host->has_gateway || hosts_have(&request->named, host->name)))
+			return 0;
 	report("setup hosts: tunnels need lockd-web, but no host has a gateway's certificate; name a host to give it one");
 	return EXIT_USAGE;
 }
@@ -303,7 +294,7 @@ static int make_plan(struct authority *authority, const struct host_list *before
 	struct issuing_choices shared;
 	int r = shared_choices_find(authority, before, &shared);
 
-	if (r || (r = check_tunnels(request, list)))
+	if (r || (request->features[TUNNELS] == FEATURE_ON && (r = check_tunnels(request, list))))
 		return r;
 	plan->shared = shared.also;
 	plan->days = days_for_new_hosts(authority, shared.days);

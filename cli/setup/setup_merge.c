@@ -4,8 +4,8 @@
 #include "cli/cert/merge.h"
 #include "cli/setup/commands.h"
 #include "cli/setup/generate.h"
+#include "cli/setup/inputs.h"
 #include "cli/setup/instructions.h"
-#include "cli/setup/user_file.h"
 #include "cli/setup/user_list.h"
 
 #include <stdlib.h>
@@ -39,27 +39,38 @@ static int merge_holders(struct authority *authority, const struct authority *ot
 	return r;
 }
 
-/* Only the operator can combine two versions of the patterns. */
-static int merge_workloads(const struct authority *authority, const struct authority *other) {
-	char path[PATH_BYTES_MAX], source[PATH_BYTES_MAX];
-	struct contents own = {0}, theirs = {0};
+/* Only the operator can combine two versions of a file. A file that has been removed is an empty version. */
+static int check_input(const struct authority *authority, const struct authority *other, const struct input *theirs) {
+	char path[PATH_BYTES_MAX];
+	struct contents own;
 	int r;
 
-	if (!(r = files_path(path, authority->directory, WORKLOADS_FILE, NULL)) &&
-	    !(r = files_path(source, other->directory, WORKLOADS_FILE, NULL)) &&
-	    !(r = contents_read(path, true, &own)) && !(r = contents_read(source, true, &theirs)) &&
-	    (theirs.bytes || history_get(&other->history, HISTORY_CLUSTER, WORKLOADS_FILE)) &&
-	    strcmp(own.bytes ? own.bytes : "", theirs.bytes ? theirs.bytes : "") != 0) {
-		if (own.bytes || history_get(&authority->history, HISTORY_CLUSTER, WORKLOADS_FILE)) {
-			report("setup merge: %s and %s differ; give both the wanted lines, and merge again", path,
-			       source);
-			r = EXIT_USAGE;
-		} else {
-			r = files_copy(source, authority->directory, WORKLOADS_FILE);
-		}
+	if ((r = files_path(path, authority->directory, theirs->name, NULL)) || (r = contents_read(path, true, &own)))
+		return r;
+	if ((own.bytes || history_get(&authority->history, HISTORY_CLUSTER, theirs->name)) &&
+	    (theirs->contents.bytes || history_get(&other->history, HISTORY_CLUSTER, theirs->name)) &&
+	    strcmp(own.bytes ? own.bytes : "", theirs->contents.bytes ? theirs->contents.bytes : "") != 0) {
+		report("setup merge: %s and %s/%s differ; give both the wanted lines, and merge again", path,
+		       other->directory, theirs->name);
+		r = EXIT_USAGE;
 	}
 	free(own.bytes);
-	free(theirs.bytes);
+	return r;
+}
+
+/* The files are copied last, so that a directory with another CA adds no trust. */
+static int merge_holders_and_inputs(struct authority *authority, const struct authority *other) {
+	const char *directory = authority->directory;
+	struct inputs theirs;
+	int r = inputs_read(other->directory, &theirs);
+
+	for (size_t i = 0; r == 0 && i < theirs.n; i++)
+		r = check_input(authority, other, &theirs.files[i]);
+	r = r ? r : merge_holders(authority, other);
+	for (const struct input *file = theirs.files; r == 0 && file < theirs.files + theirs.n; file++)
+		if (file->contents.n > 0 && !files_are_in(directory, file->name))
+			r = files_replace_text(directory, file->name, file->contents.bytes, file->contents.n);
+	inputs_free(&theirs);
 	return r;
 }
 
@@ -69,7 +80,7 @@ static int merge_setup(struct authority *authority, const struct authority *othe
 	int r;
 
 	if ((r = host_list_read(authority, &list)) || (r = host_list_read(other, &theirs)) ||
-	    (r = merge_workloads(authority, other)) || (r = merge_holders(authority, other)) || theirs.n == 0 ||
+	    (r = merge_holders_and_inputs(authority, other)) || theirs.n == 0 ||
 	    (r = host_list_read(authority, &list)) || (r = host_list_merge(authority, &list, &theirs)) ||
 	    (r = host_list_write(authority, &list)))
 		return r;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/templates.h"
 
+#include "cli/setup/inputs.h"
+
 #include <string.h>
 
 static bool is_ipv6(const char *host) {
@@ -72,7 +74,11 @@ static void begin_options(FILE *out, const struct host_list *list, const char *g
 
 	(void)fprintf(out, "# Written by `lockctl setup`. See lockd-%s(1).\n", gateway);
 	print_variable(out, "LOCKD_ENDPOINTS", list, "", PORT_CLIENT);
-	(void)fprintf(out, "OPTIONS=\"--listen *:%d", port);
+	(void)fputs("OPTIONS=\"", out);
+	/* The manual of 0.8.0 has the operator insert the same text here. Such a file then no longer counts as edited. */
+	if (list->has_company_ca && port == PORT_WEB)
+		(void)fputs("--https-ca " GATEWAYS_DIRECTORY "/web/" COMPANY_CA_FILE " ", out);
+	(void)fprintf(out, "--listen *:%d", port);
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
 		(void)fprintf(out, " \\\n  --%s%s " GATEWAYS_DIRECTORY "/%s/%s", files[i].prefix, files[i].option,
 			      gateway, files[i].file);

@@ -3,12 +3,14 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-from fixture import BUILD, FOLDER, PORTS, SELECTED, start_web
+from fixture import BUILD, FOLDER, PORTS, SELECTED, start_redis, start_web
+from identities import ISSUER, Authority, SigningKey, key_set, replace
 from processes import Server, eventually, run_tests
 from secured import SecuredCluster
 
@@ -42,21 +44,51 @@ def test_rules():
     assert apply(re.sub(".*payments.*\n", "", rules)) == administrators
 
 
+def test_setup():
+    """Runs the recipe with a local CA in place of Vault, and with two issuers."""
+    def sign_in(*options):
+        url = f"https://127.0.0.1:{web.port}/v1/visitor"
+        return json.loads(run(shlex.join(["curl", "--cacert", str(cluster.ca), *options, url]))).get("name")
+
+    def bearer(token):
+        return "--header", f"Authorization: Bearer {token}"
+
+    def certificate(cert, key):
+        return "--cert", str(cert), "--key", str(key)
+
+    ca, copied, refreshed = Authority(FOLDER), SigningKey(FOLDER), SigningKey(FOLDER)
+    workload, job = certificate(*ca.issue("URI:spiffe://corp/ns/pay/billing")), bearer(copied.token("repo:acme/app"))
+    shutil.copy(ca.certificate, "lockd-certs/company.crt")
+    replace("lockd-certs/ci.json", key_set(copied))
+    replace("pods.jwks", key_set(refreshed))
+    replace("lockd-certs/workloads", f"issuer = ci {ISSUER} ci.json\njwt = payments ci repo:acme/*\n"
+                                     f"issuer = pods https://pods.test {FOLDER}/pods.jwks\njwt = app pods pay:*\n")
+    run(blocks("Certificates from Vault or SPIRE")[1])
+    own = certificate("lockd-certs/users/app/user.crt", "lockd-certs/users/app/user.key")
+    with start_web(*cluster.gateway_options("web")) as web, start_redis(*cluster.gateway_options("redis")):
+        assert sign_in(*workload) == sign_in(*job) == "payments"
+        assert sign_in(*bearer(refreshed.token("pay:api", iss="https://pods.test"))) == "app"
+        assert sign_in(*own, *bearer(cluster.bearer_token())) == "app"
+    run("rm lockd-certs/{company.crt,workloads}; lockctl setup hosts")
+    with start_web(*cluster.gateway_options("web")) as web:
+        assert sign_in(*workload) is sign_in(*job) is None
+        assert sign_in(*own, *bearer(cluster.bearer_token())) == "app"
+
+
 def test_vault():
     if not shutil.which("vault"):
         if not shutil.which("micromamba"):
             print("skipped: the recipe for Vault needs vault or micromamba")
             sys.exit(77)
         run(f"micromamba create -q -y -p {FOLDER}/vault --override-channels -c conda-forge vault")
-    role, trust, team, client = blocks("Certificates from Vault or SPIRE")
+    role, team, client = blocks("Certificates from Vault or SPIRE")
     port = PORTS.pop()
     os.environ.update(VAULT_ADDR=f"http://127.0.0.1:{port}", VAULT_TOKEN="test")
     vault = Server(["vault", "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=test",
                     f"-dev-listen-address=127.0.0.1:{port}"], port, FOLDER / "vault.log")
     eventually(lambda: "Root Token" in vault.log.read_text())
     run("vault secrets enable pki; vault write pki/root/generate/internal common_name=company")
-    Path("lockd-certs").symlink_to(cluster.files)
-    run(role + trust + trust + team)
+    run(role + team)
     with start_web(*cluster.gateway_options("web")) as web:
         def post(route, **fields):
             return json.loads(run(f"curl -f --cacert lockd-certs/ca.crt --cert billing.pem {url}/v1/lease/{route} "
@@ -72,4 +104,5 @@ def test_vault():
 
 os.environ["PATH"] = f"{BUILD}/cli:{os.environ['PATH']}:{FOLDER}/vault/bin"
 cluster = SecuredCluster(BUILD, FOLDER, PORTS, 1)
+Path("lockd-certs").symlink_to(cluster.files)
 run_tests(globals(), SELECTED)

@@ -70,7 +70,7 @@ for file in {lockd-certs,older}/hosts/n1/{web,redis}/users; do
 done
 iconv -f UTF-8 -t UTF-16 older/workloads >lockd-certs/workloads
 refuses 'workloads.*UTF-16' user app
-for line in 'subject = app pay:a' 'subjcet = app a' 'subject = app' "user = app $token"; do
+for line in 'subject = app pay:*' 'subjcet = app a' 'subject = app' "user = app $token"; do
 	printf '%s\n' 'subject = app pay:*' "$line" >lockd-certs/workloads
 	refuses 'workloads:2: ' user app
 done
@@ -84,6 +84,63 @@ refuses 'workloads differ' merge lockd-certs --dir older
 rm older/workloads
 expect_exit 0 "$lockctl" setup merge lockd-certs --dir older
 ! grep -E '^(subject|user) ' {lockd-certs,older}/hosts/n1/web/users || fail "a removed line remains"
+
+# The company's CA and the issuers' keys reach the gateways, and other copies of the directory.
+company=single/ca.crt web=$hosts/n1/web
+issuer() { printf '%s\n' "issuer = ci https://ci.test $1" 'jwt = app ci repo:*' >lockd-certs/workloads; }
+plain=$(sums -path '*/hosts/*' -not -name history)
+for name in ca.key users user-app.crt company.crt ../ci.json a/ci.json .json 'ci$(x).json' é.json; do
+	issuer "$name"
+	refuses 'workloads:1: .* is an invalid name; .* lockd-certs/ci.json' user app
+done
+issuer ci.json
+refuses 'workloads:1: ci.json is missing' user app
+echo '{"keys": []}' >lockd-certs/ci.json
+touch lockd-certs/company.crt
+expect_exit 70 "$lockctl" setup user app
+expect_text err 'company.crt: contains no certificate'
+[ "$(sums -path '*/hosts/*' -not -name history)" = "$plain" ] || fail "a refused file has reached the hosts"
+cp $company lockd-certs/company.crt
+expect_exit 0 "$lockctl" setup hosts
+expect_text out 'begins to trust'
+expect_exit 0 "$lockctl" setup user app
+! grep restart out || fail "an unchanged CA needs a restart"
+expect_exit 0 "$lockctl" setup merge lockd-certs --dir copy
+for directory in lockd-certs copy; do
+	expect_text $directory/hosts/n1/web/options '--https-ca /etc/lockd/web/company.crt '
+	cmp $company $directory/hosts/n1/web/company.crt && cmp lockd-certs/ci.json $directory/hosts/n1/web/ci.json ||
+		fail "the gateway in $directory lacks a file"
+done
+refuses 'CA' merge lockd-certs --dir single
+[ ! -e single/company.crt ] || fail "a refused merge has added a CA"
+echo >>copy/ci.json
+refuses 'ci.json differ' merge copy
+echo >>$web/ci.json && cp copy/ci.json lockd-certs && echo >>lockd-certs/ci.json
+expect_exit 70 "$lockctl" setup hosts
+expect_text err 'ci.json was edited and lacks an update'
+mv $web/ci.json{.new,}
+issuer /run/ci.json
+rm lockd-certs/company.crt
+expect_exit 0 "$lockctl" setup hosts
+expect_text out 'stops trusting'
+expect_text $web/users ' /run/ci.json$'
+cp lockd-certs/workloads copy
+refuses 'company.crt differ' merge copy
+rm lockd-certs/workloads
+expect_exit 0 "$lockctl" setup hosts
+[ "$(sums -path '*/hosts/*' -not -name history)" = "$plain" ] || fail "a removed file has left traces"
+
+# The recipe of 0.8.0 edits the hosts' files. They are kept, and are updated again once the CA is in the directory.
+expect_exit 0 "$lockctl" setup hosts n1 --dir edited
+cp $company edited/hosts/n1/web/company.crt
+sed -i 's|^OPTIONS="|&--https-ca /etc/lockd/web/company.crt |' edited/hosts/n1/web/options
+cp -a edited unchanged
+expect_exit 0 "$lockctl" setup hosts --dir edited
+diff -r edited unchanged || fail "the files of the earlier recipe have changed"
+cp $company edited/company.crt
+expect_exit 0 "$lockctl" setup hosts --dir edited
+expect_exit 0 "$lockctl" setup hosts --with metrics --dir edited
+[ ! -s err ] && grep -q listen-metrics edited/hosts/n1/web/options || fail "the options still count as edited"
 
 # A new host changes no key and no edited file. It does not take the ID of a node from `cert nodes`.
 echo 'peer = 4 other:7601 other:7600' >other.conf

@@ -4,7 +4,7 @@
 # shellcheck source=tests/integration/harness/systemd_hosts.bash
 . "$(dirname "$0")/../harness/systemd_hosts.bash"
 hosts_begin "$(realpath "$1")"
-folder=$work lockctl=$(realpath "$1")/cli/lockctl
+folder=$work lockctl=$(realpath "$1")/cli/lockctl tests=$(realpath "$(dirname "$0")/../..")
 cd "$work/shared" || exit 1
 own=lockd-certs/hosts/10.0.0.1
 
@@ -62,6 +62,29 @@ ctl setup merge with-workloads --dir older
 installs 0 older
 on grep -qxF 'subject = app pay:*' /etc/lockd/web/users
 rm -r older with-workloads
+cp -a lockd-certs older
+cp other/ca.crt lockd-certs/company.crt
+ctl setup hosts
+installs 0
+expect_text "$work/out" 'lockd-web has changed.* next restart'
+refuses ' cluster company.crt ' older
+PYTHONPATH=$tests/conformance python3 -B -c 'from identities import *; print(key_set(SigningKey(".")))' >lockd-certs/ci.json
+echo 'issuer = ci https://ci.test ci.json' >>lockd-certs/workloads
+ctl setup hosts
+installs 0
+on systemctl restart lockd-web lockd-redis
+on lockctl setup export /shared/with-issuer
+ctl setup merge with-issuer --dir rebuilt
+for file in company.crt ci.json options users; do
+	cmp {lockd-certs,rebuilt}/hosts/10.0.0.1/web/$file || fail "the export lacks $file"
+done
+rm lockd-certs/{company.crt,workloads}
+ctl setup hosts
+installs 0
+on lockctl setup export /shared/without-issuer
+ctl setup merge without-issuer
+! grep -E 'company|^issuer' $own/web/{options,users} || fail "the export has restored a removed file"
+rm -r older rebuilt with{,out}-issuer
 cp -a lockd-certs older
 ctl cert revoke user:admin
 installs 0
