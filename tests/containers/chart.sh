@@ -96,6 +96,19 @@ done
 for identity in 'jwt: {configMap: a}' 'clientCa: {configMap: a}'; do
 	expect "{tls: {setup: a}, $identity}" 'pod.containers[-1].name == "update-users"'
 done
+
+# The container update-users delivers the files that a user file can name, and leaves the options. Its pause ends it here.
+update=$(render '{tls: {setup: a}, jwt: {configMap: a}}' | /usr/bin/python3 -c 'import sys, yaml
+print(*(o["spec"]["template"]["spec"]["containers"][-1]["command"][2] for o in yaml.safe_load_all(sys.stdin)
+        if o["kind"] == "StatefulSet"))' | sed -E "s#([ <])/(secret|files)#\\1$work/\\2#g; s/sleep 5/exit; :/")
+for files in 'users' 'ci.json company.crt user-a.crt users'; do
+	mkdir -p "$work"/{hosts/pod/web,secret,files/web}
+	(cd "$work/hosts/pod/web" && xargs touch <<<"options $files")
+	tar -czf "$work/secret/hosts.tar.gz" -C "$work/hosts" .
+	sh -ec "$update" pod
+	[ "$(cd "$work/files/web" && echo *)" = "$files" ] || fail "update-users does not deliver $files"
+done
+
 expect '{}' '.Service.spec.publishNotReadyAddresses and all(.Service.spec.ports[]; .appProtocol == null)'
 expect '{redis: true, tls: {setup: a}}' '[.Service.spec.ports[].appProtocol] == [null, "https", "tls"] and
 	[.Service.spec.ports[] | {name: .targetPort, containerPort: .port}] - [pod.containers[].ports[]] == []'
