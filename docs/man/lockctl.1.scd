@@ -630,11 +630,19 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 
 	- _metrics_: the node and the gateways serve metrics on the ports 7602, 7681 and 7380 after their next restart.
 	  _prometheus.yml_ in the CA directory is the scrape configuration.
+	- _tunnels_: after its next restart, *lockd-web* accepts tunnels.
 	- _no-anonymous_: after its next restart, *lockd-web* requires credentials from local clients too.
 	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. Access rules apply to it as
 	  to any principal.
 
 	The last two are the default if the CA directory has no node certificates yet.
+
+	The gateways get these files from the CA directory; see WORKLOADS in *lockd-web*(1). Repeat the command after
+	you change one.
+
+	- _workloads_ is appended to every user file.
+	- _NAME.json_ is copied if an _issuer_ line names it. A file with an absolute path is not copied.
+	- _company.crt_ verifies client certificates. Restart *lockd-web* after you add or remove it.
 
 	No edited file is overwritten. If it needs a change, its new version gets the suffix _.new_, and causes a
 	warning until it is deleted. If it is a certificate, key, CRL or user file, the exit status is also 70. Line
@@ -649,8 +657,7 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	The gateways hold the key of each user that has a token. The user _admin_, and a revoked user that had no token,
 	therefore get none without *--with* _token_. *--without* _token_ takes a user off the gateways.
 
-	The gateways also accept a second line of _users/USER/token_. The file _workloads_ in the CA directory is
-	appended to every user file; see WORKLOADS in *lockd-web*(1). Repeat the command after you edit either file.
+	The gateways also accept a second line of _users/USER/token_. Repeat the command after you edit that file.
 
 *setup install* _DIRECTORY_
 	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then starts each service
@@ -680,7 +687,7 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	in A.
 
 	A copy is not merged, and the exit status is 64, if it has another CA, another valid key for the same holder,
-	or another version of _workloads_.
+	or another version of _workloads_, _company.crt_ or an issuer's keys.
 
 *setup export* _DIRECTORY_
 	Collects the certificates, keys, bearer tokens and settings of this host in the new _DIRECTORY_, for *setup

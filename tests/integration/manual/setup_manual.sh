@@ -288,12 +288,14 @@ printed "^  lockctl rule set 'host:\*' see,lock,admin$"
 run_printed_loop
 on 1 systemctl is-enabled lockd-backup.timer
 
-section "Serve metrics"
+section "Serve metrics, and accept tunnels"
 on 1 mv /etc/lockd/lockd.conf.new /etc/lockd/lockd.conf
+on 5 lockctl setup hosts --with tunnels
 on 5 lockctl setup hosts --with metrics
 grep try-restart "$out" >"$work/shared/restarts"
 run_printed_loop
 on 5 bash -e /shared/restarts
+on 1 pgrep -f -- '^[^ ]*lockd-web .* --tunnels'
 on 5 promtool check config lockd-certs/prometheus.yml
 mapfile -t targets < <(grep -oP "^ +- '\K[^']+" "$certs/prometheus.yml")
 [ ${#targets[@]} = 9 ] || fail "the targets are ${targets[*]}"
