@@ -69,7 +69,8 @@ int websocket_read(struct websocket_reader *reader, uint8_t **bytes, size_t *n, 
 		*ret = (struct websocket_piece){opcode, reader->control, (size_t)reader->length, true};
 		return !reader->in_payload;
 	}
-	*ret = (struct websocket_piece){reader->message, payload, taken, !reader->in_payload && reader->header[0] & FINAL};
+	*ret = (struct websocket_piece){reader->message, payload, taken,
+					!reader->in_payload && reader->header[0] & FINAL};
 	if (ret->is_last)
 		reader->message = WEBSOCKET_CONTINUATION;
 	return 1;

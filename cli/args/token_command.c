@@ -71,8 +71,8 @@ static int spawn(int output, pid_t *ret) {
 	(void)posix_spawn_file_actions_init(&actions);
 	r = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
 	if (r == 0)
-		r = posix_spawn(ret, "/bin/sh", &actions, &attributes, (char *[]){(char *)"sh", (char *)"-c", (char *)script, NULL},
-				source.environment);
+		r = posix_spawn(ret, "/bin/sh", &actions, &attributes,
+				(char *[]){(char *)"sh", (char *)"-c", (char *)script, NULL}, source.environment);
 	(void)posix_spawn_file_actions_destroy(&actions);
 	(void)posix_spawnattr_destroy(&attributes);
 	return r;

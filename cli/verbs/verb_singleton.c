@@ -80,14 +80,15 @@ static int print_endpoints(FILE *stream, const char *endpoints) {
 	if (!trimmed)
 		return report_resource_error("store the list of endpoints", ENOMEM);
 	endpoints_trim(trimmed);
-	status = lockd_open_with(&(struct lockd_access){.size = sizeof(struct lockd_access), .endpoints = trimmed}, &client);
+	status = lockd_open_with(&(struct lockd_access){.size = sizeof(struct lockd_access), .endpoints = trimmed},
+				 &client);
 	free(trimmed);
 	if (status == LOCKD_OK)
 		lockd_close(client);
 	if (status != LOCKD_MISUSE)
 		return 0;
-	report("singleton: --endpoints '%s': expected a comma-separated list of HOST:PORT or of https:// URLs%s", endpoints,
-	       ipv6_hint(endpoints, hint));
+	report("singleton: --endpoints '%s': expected a comma-separated list of HOST:PORT or of https:// URLs%s",
+	       endpoints, ipv6_hint(endpoints, hint));
 	return EXIT_USAGE;
 }
 

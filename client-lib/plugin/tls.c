@@ -27,8 +27,9 @@ static void *new_identity(const char *ca, const char *certificate, const char *k
 static void *new_https_identity(const char *ca, const char *crl, char *why) {
 	struct tls_identity *identity;
 
-	return tls_identity_new(TLS_HTTPS_CLIENT, &(struct tls_files){.ca = ca, .crl = crl}, why, &identity) == 0 ? identity
-														  : NULL;
+	return tls_identity_new(TLS_HTTPS_CLIENT, &(struct tls_files){.ca = ca, .crl = crl}, why, &identity) == 0
+		       ? identity
+		       : NULL;
 }
 
 static void free_identity(void *identity) {

@@ -39,7 +39,8 @@ static void *load(const struct lockd__credentials *credentials, char *why) {
 	if (credentials->is_https && plugin->size > offsetof(struct lockd__plugin, new_https_identity))
 		return plugin->new_https_identity(credentials->paths.ca, credentials->paths.crl, why);
 	if (credentials->is_https) {
-		(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support URLs; upgrade it", LOCKD__PLUGIN_FILE);
+		(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support URLs; upgrade it",
+			       LOCKD__PLUGIN_FILE);
 		return NULL;
 	}
 	if (!credentials->paths.crl)

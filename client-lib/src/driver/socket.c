@@ -176,7 +176,8 @@ static void read_input(struct lockd__socket *sock) {
 		else if (n > 0)
 			lockd__connection_received(sock->connection, driver->input, (size_t)n);
 		else if (sock->tunnel)
-			fail(sock, "the connection was lost", n == 0 ? "the gateway or a proxy closed it" : strerror(errno));
+			fail(sock, "the connection was lost",
+			     n == 0 ? "the gateway or a proxy closed it" : strerror(errno));
 		else if (sock->connection->phase == LOCKD__HANDSHAKING)
 			fail(sock, "TLS failed",
 			     "the node closed the connection; it may have TLS disabled or be overloaded");

@@ -380,7 +380,8 @@ static void *run_io(void *arg) {
 	return NULL;
 }
 
-bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access, struct lockd__gateways *gateways) {
+bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access,
+			 struct lockd__gateways *gateways) {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct lockd__driver *driver;
 

@@ -42,6 +42,7 @@ struct lockd__driver {
 };
 
 /* Takes `gateways` if it succeeds. Returns false if out of memory, file descriptors or threads. */
-bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access, struct lockd__gateways *gateways);
+bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access,
+			 struct lockd__gateways *gateways);
 
 #endif

@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/param.h>
 #include <sys/un.h>
 
@@ -97,7 +96,7 @@ static struct lockd__endpoint *find_address(struct lockd__endpoint *endpoints, c
 }
 
 bool lockd__endpoint_is_url(const char *text) {
-	return strncasecmp(text, "https://", strlen("https://")) == 0;
+	return strncmp(text + strcspn(text, ":,/"), "://", strlen("://")) == 0;
 }
 
 int lockd__endpoint_parse_list(const char *list, struct lockd__endpoint *endpoints) {

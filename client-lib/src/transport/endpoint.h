@@ -96,7 +96,7 @@ struct lockd__endpoint {
  * blanks. */
 int lockd__endpoint_parse(const char *text, size_t n, char ret_address[LOCKD__ADDRESS_BYTES_MAX]);
 
-/* Whether the text begins with https://. The driver parses the rest. */
+/* Whether the text begins with a scheme. The driver parses such an address. */
 bool lockd__endpoint_is_url(const char *text);
 
 /* Fills the array from "host:port, host:port". 0, -EINVAL: malformed, empty or too many. An address that is

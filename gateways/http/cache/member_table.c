@@ -44,14 +44,15 @@ static void update_row(struct row *row, const struct lockd_peer_info *peer) {
 	const char *address = peer ? peer->client_address : "", *port = strrchr(address, ':');
 	const int bracket = *address == '[';
 
-	if (!port || *address == '/' || strlen(address) >= sizeof row->member.address) {
+	if (!peer || !port || *address == '/' || strlen(address) >= sizeof row->member.address) {
 		row->member.node = 0;
 		return;
 	}
 	if (row->member.node != peer->node || strcmp(row->member.address, address) != 0) {
 		row->member = (struct member){.node = peer->node};
 		(void)snprintf(row->member.address, sizeof row->member.address, "%s", address);
-		(void)snprintf(row->host, sizeof row->host, "%.*s", (int)(port - address) - 2 * bracket, address + bracket);
+		(void)snprintf(row->host, sizeof row->host, "%.*s", (int)(port - address) - 2 * bracket,
+			       address + bracket);
 		row->lookup_ms = row->avoided_until_ms = 0;
 	}
 	if (!row->is_resolving && row->lookup_ms <= clock_ms())
@@ -78,7 +79,8 @@ bool member_table_find(uint32_t node, struct member *ret) {
 
 	(void)pthread_mutex_lock(&mutex);
 	for (const struct row *row = rows; row < rows + MEMBERS_MAX; row++)
-		if (row->member.node && (node ? row->member.node == node : !best || rank(row, now_ms) < rank(best, now_ms)))
+		if (row->member.node &&
+		    (node ? row->member.node == node : !best || rank(row, now_ms) < rank(best, now_ms)))
 			best = row;
 	if (best) {
 		*ret = best->member;

@@ -146,7 +146,8 @@ static void name_workload(struct filter *filter, Client__Request *request) {
 		request->open->host = host;
 	if (request->body_case == CLIENT__REQUEST__BODY_INHERIT && request->inherit->open)
 		request->inherit->open->host = host;
-	if (request->body_case == CLIENT__REQUEST__BODY_LEASE && request->lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
+	if (request->body_case == CLIENT__REQUEST__BODY_LEASE &&
+	    request->lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
 		request->lease->host = host;
 }
 
@@ -168,7 +169,8 @@ static const char *take_request(struct filter *filter, struct arena *arena, cons
 	room = reserve(&filter->to_node, frame_bytes(FRAME_CLIENT, n));
 	if (!room)
 		return no_memory;
-	frame_seal(FRAME_CLIENT, FRAME_REQUEST, frame->id, client__request__pack(request, room + FRAME_HEADER_BYTES), room);
+	frame_seal(FRAME_CLIENT, FRAME_REQUEST, frame->id, client__request__pack(request, room + FRAME_HEADER_BYTES),
+		   room);
 	filter->to_node.n += frame_bytes(FRAME_CLIENT, n);
 	if (request->body_case == CLIENT__REQUEST__BODY_ORDER)
 		filter->hooks->on_order(filter, request->order);
@@ -184,11 +186,13 @@ static const char *take_frames(struct filter *filter, struct arena *arena, const
 
 	if (!buffer_append(in, piece->bytes, piece->n))
 		return no_memory;
-	for (; !(r = frame_parse(FRAME_CLIENT, in->bytes + at, in->n - at, LIMIT_FRAME_BYTES_MAX, &frame, &n)); at += n) {
+	for (; !(r = frame_parse(FRAME_CLIENT, in->bytes + at, in->n - at, LIMIT_FRAME_BYTES_MAX, &frame, &n));
+	     at += n) {
 		if (frame.type == FRAME_HELLO)
 			fault = buffer_append(&filter->to_node, in->bytes + at, n) ? NULL : no_memory;
 		else
-			fault = frame.type == FRAME_REQUEST ? take_request(filter, arena, &frame) : "a frame is no request";
+			fault = frame.type == FRAME_REQUEST ? take_request(filter, arena, &frame)
+							    : "a frame is no request";
 		if (fault)
 			return fault;
 	}
@@ -248,7 +252,8 @@ const char *filter_take_node(struct filter *filter) {
 	struct frame frame;
 	size_t at = 0, n;
 
-	for (; at < in->n && !(r = frame_parse(FRAME_CLIENT, in->bytes + at, in->n - at, LIMIT_FRAME_BYTES_MAX, &frame, &n));
+	for (; at < in->n &&
+	       !(r = frame_parse(FRAME_CLIENT, in->bytes + at, in->n - at, LIMIT_FRAME_BYTES_MAX, &frame, &n));
 	     at += n)
 		if (is_denial(&frame))
 			filter->hooks->on_denied(filter, lockd_status_text(LOCKD_DENIED));

@@ -87,7 +87,8 @@ static void watch(struct tunnel_socket *socket, int operation, uint32_t events) 
 	if (operation == EPOLL_CTL_MOD && events == socket->events)
 		return;
 	socket->events = events;
-	if (epoll_ctl(socket->tunnel->epoll_fd, operation, socket->fd, &(struct epoll_event){events, {.ptr = socket}}) < 0)
+	if (epoll_ctl(socket->tunnel->epoll_fd, operation, socket->fd, &(struct epoll_event){events, {.ptr = socket}}) <
+	    0)
 		end(socket->tunnel, "lockd-web is out of memory");
 }
 

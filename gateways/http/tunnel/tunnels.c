@@ -78,7 +78,7 @@ static void *run(void *user) {
 		now_ms = clock_ms();
 		if (now_ms >= tick_ms) {
 			tick_ms = now_ms + TICK_MS;
-			LIST_FOREACH_SAFE (tunnel, &tunnels->open, link, next) {
+			LIST_FOREACH_SAFE(tunnel, &tunnels->open, link, next) {
 				tunnel_tick(tunnel, now_ms);
 				retire_if_ended(tunnels, tunnel);
 			}
@@ -107,7 +107,8 @@ struct tunnels *tunnels_start(void) {
 	(void)pthread_mutex_init(&tunnels->mutex, NULL);
 	tunnels->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
 	tunnels->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (epoll_ctl(tunnels->epoll_fd, EPOLL_CTL_ADD, tunnels->wake_fd, &(struct epoll_event){.events = EPOLLIN}) == 0 &&
+	if (epoll_ctl(tunnels->epoll_fd, EPOLL_CTL_ADD, tunnels->wake_fd, &(struct epoll_event){.events = EPOLLIN}) ==
+		    0 &&
 	    pthread_create(&tunnels->thread, NULL, run, tunnels) == 0)
 		return tunnels;
 	tunnels_free(tunnels);

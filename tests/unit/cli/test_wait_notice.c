@@ -25,7 +25,7 @@ static void test_wait_notice__explains_a_short_wait(void **unused) {
 	struct lockd_client *client;
 
 	(void)unused;
-	assert_int_equal(lockd_open(&(struct lockd_options){0}, &client), LOCKD_OK);
+	assert_int_equal(lockd_open_with(&(struct lockd_access){0}, &client), LOCKD_OK);
 	now_ms = 1050;
 	(void)wait_notice_step(&notice, client, 2000);
 	assert_ptr_equal(notice.reported.name, arguments.operands[0]);

@@ -12,8 +12,10 @@ static const char *read_variable(const char *lower_case, const char *upper_case)
 	return value ? value : "";
 }
 
-enum lockd_status lockd__gateways_new(struct lockd_client *client, const char *token_file, struct lockd__gateways **ret) {
-	const char *proxy = read_variable("https_proxy", "HTTPS_PROXY"), *direct = read_variable("no_proxy", "NO_PROXY");
+enum lockd_status lockd__gateways_new(struct lockd_client *client, const char *token_file,
+				      struct lockd__gateways **ret) {
+	const char *proxy = read_variable("https_proxy", "HTTPS_PROXY"),
+		   *direct = read_variable("no_proxy", "NO_PROXY");
 	struct lockd__gateways *gateways;
 	size_t n = 0;
 

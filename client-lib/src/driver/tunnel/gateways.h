@@ -26,7 +26,8 @@ struct lockd__gateways {
 };
 
 /* Stores NULL if the client's endpoints are not URLs. `token_file` may be NULL. Returns OK, MISUSE or NO_MEMORY. */
-enum lockd_status lockd__gateways_new(struct lockd_client *client, const char *token_file, struct lockd__gateways **ret);
+enum lockd_status lockd__gateways_new(struct lockd_client *client, const char *token_file,
+				      struct lockd__gateways **ret);
 /* NULL is ignored. */
 void lockd__gateways_free(struct lockd__gateways *gateways);
 

@@ -54,7 +54,8 @@ static uint32_t find_node(const struct lockd__connection *connection) {
 
 	if (lockd__endpoint_is_url(connection->address))
 		return 0;
-	for (const struct lockd__endpoint *e = endpoints; connection->toward && e < endpoints + LOCKD__ENDPOINTS_MAX; e++)
+	for (const struct lockd__endpoint *e = endpoints; connection->toward && e < endpoints + LOCKD__ENDPOINTS_MAX;
+	     e++)
 		if (e->used && e != connection->endpoint && strcmp(e->address, connection->address) == 0)
 			return e->node;
 	return connection->endpoint->node;
@@ -127,18 +128,22 @@ static void take_refusal(struct lockd__tunnel *tunnel) {
 		connection->endpoint->full = true;
 	if (is_lasting && gateways->rejected_us == LOCKD__NEVER)
 		gateways->rejected_us = lockd__clock_us() + REFUSALS_US;
-	failure = is_lasting && gateways->rejected_us <= lockd__clock_us() ? LOCKD__FAILURE_REJECTED : LOCKD__FAILURE_OTHER;
+	failure = is_lasting && gateways->rejected_us <= lockd__clock_us() ? LOCKD__FAILURE_REJECTED
+									   : LOCKD__FAILURE_OTHER;
 
 	if (tunnel->stage == LOCKD__TUNNEL_PROXY)
 		fail(tunnel, failure, "the proxy %s answered \"%s\"; check HTTPS_PROXY and NO_PROXY",
 		     gateways->proxy.address, text);
 	else if (is_gateway && status == 404)
-		fail(tunnel, failure, "the gateway has no tunnels at this URL; check the URL's path, or upgrade lockd-web");
+		fail(tunnel, failure,
+		     "the gateway has no tunnels at this URL; check the URL's path, or upgrade lockd-web");
 	else if (is_gateway)
 		fail(tunnel, failure, "the gateway refused the tunnel: %s", text);
 	else
-		fail(tunnel, failure, "the server answered \"%s\" instead of opening a tunnel; check that the URL leads to "
-		     "a running lockd-web, and that every proxy passes WebSockets", text);
+		fail(tunnel, failure,
+		     "the server answered \"%s\" instead of opening a tunnel; check that the URL leads to "
+		     "a running lockd-web, and that every proxy passes WebSockets",
+		     text);
 }
 
 /* Returns the number of bytes that belong to the response. */
@@ -190,7 +195,8 @@ static void take_verdict(struct lockd__tunnel *tunnel, const struct websocket_pi
 static void take_close(struct lockd__tunnel *tunnel, const struct websocket_piece *piece) {
 	const size_t code_bytes = MIN(piece->n, 2);
 
-	if (code_bytes == 2 && (piece->bytes[0] << 8 | piece->bytes[1]) == WEBSOCKET_GOING_AWAY && tunnel->gateways->n > 1)
+	if (code_bytes == 2 && (piece->bytes[0] << 8 | piece->bytes[1]) == WEBSOCKET_GOING_AWAY &&
+	    tunnel->gateways->n > 1)
 		tunnel->gateway->avoided_until_us = lockd__clock_us() + AVOID_US;
 	fail(tunnel, LOCKD__FAILURE_OTHER, "the gateway closed the tunnel: %.*s", (int)(piece->n - code_bytes),
 	     piece->bytes + code_bytes);
@@ -270,11 +276,12 @@ static void send_request(struct lockd__tunnel *tunnel, struct sink *sink) {
 	lockd__driver_random(nonce, sizeof nonce);
 	websocket_base64(nonce, sizeof nonce, key);
 	websocket_accept(key, tunnel->accept);
-	(void)snprintf(head, sizeof tunnel->gateways->frame,
-		       "GET %s/v1/tunnel?node=%u HTTP/1.1\r\nHost: %s\r\nUser-Agent: liblockd\r\nConnection: Upgrade\r\n"
-		       "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: %s\r\n"
-		       "Sec-WebSocket-Protocol: " WEBSOCKET_PROTOCOL "\r\nAuthorization: Bearer ",
-		       tunnel->gateway->url.prefix, tunnel->node, tunnel->gateway->url.host, key);
+	(void)snprintf(
+		head, sizeof tunnel->gateways->frame,
+		"GET %s/v1/tunnel?node=%u HTTP/1.1\r\nHost: %s\r\nUser-Agent: liblockd\r\nConnection: Upgrade\r\n"
+		"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: %s\r\n"
+		"Sec-WebSocket-Protocol: " WEBSOCKET_PROTOCOL "\r\nAuthorization: Bearer ",
+		tunnel->gateway->url.prefix, tunnel->node, tunnel->gateway->url.host, key);
 	send_plain(sink, head, strlen(head));
 	send_plain(sink, token->text, strlen(token->text));
 	send_plain(sink, "\r\n\r\n", 4);

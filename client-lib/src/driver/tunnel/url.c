@@ -26,7 +26,7 @@ bool lockd__url_parse(const char *text, struct lockd__url *ret) {
 	const char *authority, *path;
 	size_t n;
 
-	if (!lockd__endpoint_is_url(text) || strlen(text) >= sizeof ret->text)
+	if (strncasecmp(text, "https://", strlen("https://")) != 0 || strlen(text) >= sizeof ret->text)
 		return false;
 	for (const char *c = text; *c; c++)
 		if (*c <= ' ' || *c > '~' || strchr("?#", *c))
