@@ -118,8 +118,10 @@ static void start_program(struct library *library, void (*only_thread)(void *arg
 	process->site = plan_site_of(process->id + plan->site_shift);
 	process->polled = program_chance(program, 25);
 	process->behind_balancer = program_chance(program, only_thread ? 35 : 20) && !plan->sites;
+	process->uses_tunnels = process->behind_balancer && process->id % 3 == 0;
 	process->distance = plan->round_trip ? draw_distance(program) : 0;
 	library->sim->totals.library_behind_balancer += process->behind_balancer;
+	library->sim->totals.library_with_tunnels += process->uses_tunnels;
 	TRACE("p%u starts %u ms away%s%s", process->id, (unsigned)(2 * process->distance / MS),
 	      process->polled ? ", polled" : "", process->behind_balancer ? ", behind the balancer" : "");
 	process_open(process);

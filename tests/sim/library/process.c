@@ -346,6 +346,7 @@ void process_open(struct process *process) {
 	status = lockd__client_new(endpoints, "owner", "host", process->id, &process->client);
 	assert(status == LOCKD_OK);
 	process->client->driver = (struct lockd__driver *)process;
+	process->client->uses_tunnels = process->uses_tunnels;
 	process->io_at = NEVER;
 	process_wake_io(process, process->sim->now);
 	process_start_thread(process, run_callbacks, process);

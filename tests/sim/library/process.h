@@ -17,7 +17,8 @@ struct process {
 	struct prng prng;
 	int32_t drift_ppm;
 	bool polled;          /* it runs its callbacks with lockd_dispatch() */
-	bool behind_balancer; /* it reaches the nodes only through one address */
+	bool behind_balancer; /* it is given only one address, and without tunnels it reaches no other */
+	bool uses_tunnels;    /* that address is a gateway's, which also connects to a chosen node */
 	bool crashed;         /* it has no network any more, and runs only to free its memory */
 	sim_usec distance;    /* added to the latency to each node and to the balancer */
 	sim_usec paused_until, paused_total;

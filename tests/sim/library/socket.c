@@ -322,7 +322,7 @@ void sockets_read(struct process *process) {
 /* ---- Connecting ------------------------------------------------------------------------------------------------- */
 
 static bool is_reachable(const struct process *process, uint32_t node) {
-	if (process->crashed || process->behind_balancer != (node == 0))
+	if (process->crashed || (process->behind_balancer != (node == 0) && !process->uses_tunnels))
 		return false;
 	return node == 0 || process->confined_until <= process->sim->now || process->confined_to == node;
 }

@@ -191,6 +191,7 @@
 	X(library_expiries, "sessions expired")                                                                        \
 	X(library_reads, "reads of held locks")                                                                        \
 	X(library_watched, "grants seen by watches")                                                                   \
+	X(library_with_tunnels, "programs with tunnels")                                                               \
 	X(library_behind_balancer, "programs behind a load balancer")                                                  \
 	X(library_interruptions, "interruptions of connections")                                                       \
 	X(library_late_outputs, "stalled connections that deliver after their close")                                  \
