@@ -933,6 +933,7 @@ const struct verb verbs[] = {
 			       "                default for a new cluster)\n"
 			       "  root-access   give root on each host the identity host:HOST, and take daily\n"
 			       "                backups there (the default for a new cluster)\n"
+			       "  tunnels       let lockctl and the library connect through lockd-web\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl setup hosts n1.example n2.example n3.example\n"

@@ -306,6 +306,7 @@ static void offer_features(const struct typed *typed) {
 	offer(typed, "metrics", NULL);
 	offer(typed, "no-anonymous", NULL);
 	offer(typed, "root-access", NULL);
+	offer(typed, "tunnels", NULL);
 }
 
 int verb_complete(const struct arguments *arguments) {

@@ -444,6 +444,10 @@ def test_batch() -> None:
     refused(path, 415, "MISUSE", None, lines)
 
 
+def test_tunnel() -> None:
+    refused("/v1/tunnel", 403, "MISUSE", None, "--tunnels")
+
+
 def test_health_check() -> None:
     assert ask("/readyz") == {}
     status, text, _ = raw("POST", "/readyz", b"")
