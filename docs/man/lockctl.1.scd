@@ -809,10 +809,11 @@ See also *ENVIRONMENT* and *FILES*.
 
 *--endpoints* _LIST_
 	The nodes to connect to, as a comma-separated list of _HOST:PORT_. The default port is 7600. An entry can also
-	be the absolute path of a local node's Unix socket. If a host name has several addresses, all are tried.
+	be the absolute path of a local node's Unix socket. If a host name has several addresses, all are tried. The list
+	can instead have _https://_ URLs of *lockd-web*(1); see TUNNELS in *lockd_open*(3).
 
 *--tls-ca* _FILE_
-	The CA certificate used to verify the nodes, in PEM format. The value "off" disables TLS, overriding the
+	The CA certificate used to verify the nodes or gateways, in PEM format. The value "off" disables TLS, overriding the
 	environment and the configuration files.
 
 *--tls-cert* _FILE_
@@ -1505,7 +1506,8 @@ A socket unit listens on every host. A connection to a standby host waits until 
 The companion runs as root, outside the service's sandbox, so its TLS key need not be readable by the service. On a
 Unix socket, its principal is _user:root_. It takes its settings from the options in the drop-in, then from
 *LOCKD_ENDPOINTS* and the TLS variables in the service's environment, then from _/etc/lockd/lockctl.conf_. Changed
-settings take effect when the service is restarted.
+settings take effect when the service is restarted. It uses the service's *LOCKD_BEARER_TOKEN_FILE* only with URLs from
+the drop-in or from _lockctl.conf_, because the service could otherwise make root send any file to any server.
 
 ## Limits
 
@@ -1578,6 +1580,12 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
 	The defaults for the corresponding TLS options. Every program that uses the client library reads
 	them. If the options are given, *lockctl* sets these variables for the command.
+
+*LOCKD_BEARER_TOKEN_COMMAND*, *LOCKD_BEARER_TOKEN_FILE*, *LOCKD_BEARER_TOKEN*
+	The token for URLs, from the first variable that is set. The command runs in _/bin/sh_ and prints a token. If
+	its first run fails, the exit status is 69. *lockctl* repeats it in the background after a third of the token's
+	remaining lifetime, and at least every minute. A run is killed after that interval or 10 s, whichever is longer.
+	A failed run is repeated sooner, and the previous token stays in use. Only *lockctl* runs the command.
 
 *LOCKD_ARGUMENT_WARNINGS*
 	The value _off_ disables the warnings about probable mistakes in the command line.

@@ -40,6 +40,9 @@ several instances can run at once. By default, it is read-only and listens on 12
 *--users* _FILE_
 	The user file. These users can read and write from any host. See *USERS*. Its older name is *--visitors*.
 
+*--tunnels*
+	Lets *lockctl*(1) and the C library connect with a URL and a bearer token. See *TUNNELS*.
+
 *--host* _NAME_
 	Accepts _NAME_ in the Host header, in addition to _localhost_ and the server's IP address. Use it for a DNS name
 	or a reverse proxy. Omit the port. May be given up to 16 times.
@@ -118,6 +121,8 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 :  a page of sessions
 |  /v1/visitor
 :  the caller's user, workload and write access
+|  /v1/tunnel
+:  a WebSocket to a node; see *TUNNELS*
 |  /readyz
 :  whether this instance reaches the cluster; see *HEALTH CHECK*
 
@@ -210,7 +215,7 @@ Do not use it as a liveness probe, or as the readiness probe of a pod that also 
 # DRAINING
 
 A drain spreads the TLS handshakes of a restart. Each open connection gets a turn in its first three quarters. The turn
-aborts an event stream. The next acquire, renewal or batch within 4 seconds gets status 503, and the connection closes.
+aborts an event stream or a tunnel. The next acquire, renewal or batch within 4 seconds gets status 503, and the connection closes.
 The packages then try their next gateway; waiters keep their positions.
 
 New connections and sessions are served to the end, and _/readyz_ answers 200 with _"draining": true_, because clients
@@ -330,20 +335,42 @@ Leases and sessions belong to the user, so any valid credential of that user can
 host _ADDRESS [WORKLOAD]_, with up to 136 bytes of its name and, for a token from Kubernetes, its pod. The nodes' log
 shows that host when a lease expires.
 
+# TUNNELS
+
+With *--tunnels*, a WebSocket carries a client's connection to one node. The gateway connects with the user's
+certificate, so the cluster must use TLS, and the gateway must reach the client address of each member. Anonymous
+clients, client certificates without a token, and browsers get status 403. See TUNNELS in *lockd_open*(3) for the client.
+
+A tunnel allows locks, leases, sessions, elections and reads, and the operations on holders that the user's rules
+permit, such as recalls and switchovers. Whatever the rules say, it denies backups, recovery, changes of the membership,
+the leadership and the slots, and reading or changing rules. Unlike an HTTP session, a session in a tunnel has no secret
+ID, so the workloads of one user can renew, use and close each other's sessions.
+
+A new token prolongs a tunnel only if it has the same issuer, workload and user. Otherwise the previous token stays in
+force. A tunnel ends within a second when its token expires, loses its key or pattern, or maps to another user.
+
+A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds. It must not
+refuse requests when all gateways have failed recently, as nginx does by default. The configurations in
+_/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS.
+
 # AUDIT LOG
 
 _event=audit_
 	A recall, revocation, end of a cooldown or end of a session that may have taken effect, with _user_, _workload_,
-	_from_ and _request_. The leader logs it too, with the user's principal.
+	_from_ and _request_. The leader logs it too, with the user's principal. For a tunnel, the status is
+	_FORWARDED_, and only the leader logs the outcome.
 
 _event=sign-in-failed_
 	A refused token or certificate, with _from_ and _reason_. Its _workload_ is only the name that the client claims.
 	Tokens are never logged.
 
 _event=denied_
-	A workload's request that the access rules deny.
+	A workload's request that the access rules deny, or a request that a tunnel denies.
 
-_from_ is the address of the connection, which can be a proxy's. The last two events have at most 100 lines a minute,
+_event=tunnel-ended_
+	A tunnel whose token is no longer valid, with the _reason_.
+
+_from_ is the address of the connection, which can be a proxy's. The last three events have at most 100 lines a minute,
 10 for each address, and no repetitions within that time. _unreported_ counts those omitted since the previous line.
 
 # TLS FILES
@@ -532,9 +559,11 @@ Each shared limit has a reserve for light users, so *lockd_gateway_limit_used* c
 :  8192
 |  holds_per_session
 :  1024
+|  tunnels
+:  12288, besides the other connections; a client has one for each node, and a further one gets status 429
 
 These numbers need a limit of 17408 open files, or 20239 with 256 users at startup; with less, they shrink and a
-warning is logged. The full reserve of connections needs 24576. Idle connections are closed after 45 seconds.
+warning is logged. The full reserve of connections needs 24576. Tunnels need 24576 more. Idle connections are closed after 45 seconds.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
 

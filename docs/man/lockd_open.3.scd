@@ -24,6 +24,7 @@ struct lockd_access {
 	const char *tls_cert;
 	const char *tls_key;
 	const char *tls_crl;
+	const char *bearer_token_file;
 };
 
 enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_client **ret);
@@ -47,7 +48,7 @@ _endpoints_
 	defaults to 7600. If a host name has several addresses, they are tried in order, and each reconnection starts
 	with the next one. Each connection starts a new lookup. If that fails or takes more than 50 ms, the library
 	uses the addresses of the last successful lookup in this process.
-	Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
+	The list can instead have only URLs; see *TUNNELS*. Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
 
 	The library takes only the TLS keys from _lockctl.conf_. It ignores *endpoints* there, and *LOCKD_GATEWAYS*.
 	While no node is connected, *lockd_last_error*() points out ignored settings, such as these two, the misspelt
@@ -56,7 +57,7 @@ _endpoints_
 _owner_, _host_
 	Names shown with each of the client's sessions. Default: the current user and host.
 
-*lockd_open_with*() also accepts TLS files. Set _size_ to _sizeof(struct lockd_access)_. The other members may be NULL.
+*lockd_open_with*() also accepts credentials. Set _size_ to _sizeof(struct lockd_access)_. The other members may be NULL.
 
 *lockd_close*() frees the client with its sessions and observations, and returns after all callbacks have run. Pending
 calls return *CLOSED*. Waiting acquires are cancelled, except those of leases with a request ID
@@ -138,6 +139,22 @@ The thread that renews leases makes this check, so keep the files on a local fil
 TLS support uses OpenSSL and is loaded on demand from _liblockd-tls.so.0_. The shared liblockd uses the file in its own
 directory. With the static liblockd, that file must be on the search path of *ld.so*(8). The application may use its own
 allocator and contain a different OpenSSL version. With musl, it must not export the symbols of that OpenSSL.
+
+# TUNNELS
+
+If the endpoints have the form _https://HOST_[_:PORT_][_/PATH_], the client reaches the nodes through *lockd-web*(1),
+which needs *--tunnels*. All calls work, except those for administration, which fail with *DENIED*. List two gateways, or
+a load balancer in front of two, so that holders keep their locks when one fails.
+
+The client signs in with the token in _bearer_token_file_, *LOCKD_BEARER_TOKEN_FILE* or *LOCKD_BEARER_TOKEN*, in this
+order, and needs no certificate. It reads the file every second. *Replace the token before it expires,* or the client
+can neither renew nor release its locks. If a gateway refuses a new token, the client warns on standard error and keeps
+the previous one. *lockd_is_rejected*() reports a refused tunnel at once if none has worked yet, and otherwise after a
+minute.
+
+_tls_ca_ and _tls_crl_ verify the server. Without _tls_ca_, or if it is _off_, the client trusts the system's CAs, or
+those of *SSL_CERT_FILE* and *SSL_CERT_DIR*. It uses the HTTP proxy in *HTTPS_PROXY*, with an optional user and
+password, unless *NO_PROXY* lists the host's domain, address or network. The lower-case variables take precedence.
 
 # RETURN VALUE
 

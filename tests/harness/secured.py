@@ -50,6 +50,6 @@ class SecuredCluster(Cluster):
         """Returns the first host's options for the gateway "web" or "redis", without its own address."""
         host = self.files / "hosts/n1.test"
         omitted = ("listen", "announce") if serves_tls else ("listen", "announce", "https-", "server-")
-        options = re.findall(r'--([\w-]+)(?: ([^\s"]+))?', (host / kind / "options").read_text())
+        options = re.findall(r'--([\w-]+)(?: ([^\s"\\]+))?', (host / kind / "options").read_text())
         return [f"--{key}={value.replace('/etc/lockd', str(host))}" if value else f"--{key}" for key, value in options
                 if not key.startswith(omitted)]
