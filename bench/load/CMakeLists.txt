@@ -8,7 +8,7 @@ target_link_libraries(load-parts PUBLIC m)
 add_executable(load-lockd
   lockd/lockd.c lockd/lockd_fleet.c lockd/lockd_flood.c lockd/lockd_gap.c lockd/lockd_handoff.c lockd/lockd_hold.c
   lockd/lockd_keepalive.c lockd/lockd_mistakes.c lockd/lockd_pairs.c lockd/lockd_steady.c
-  lockd/lockd_blocking_client.c lockd/lockd_cached.c lockd/lockd_disturbed.c lockd/scrape.c)
+  lockd/lockd_blocking_client.c lockd/lockd_cached.c lockd/lockd_disturbed.c lockd/lockd_holders.c lockd/scrape.c)
 target_link_libraries(load-lockd PRIVATE load-parts lockd-shared Threads::Threads ${CMAKE_DL_LIBS})
 # bench --compare selects another liblockd with LD_LIBRARY_PATH, which overrides DT_RUNPATH but not DT_RPATH.
 target_link_options(load-lockd PRIVATE LINKER:--enable-new-dtags)

@@ -50,6 +50,10 @@ class FormsTest(unittest.TestCase):
         else:
             print("skipped: bench/chart, because gnuplot is not installed")
 
+    def test_a_tunnel_has_a_rate_relative_to_a_direct_connection(self) -> None:
+        rows = bench("--forms --languages c,c-tunnel --services lockd-secured --callers 1 --contended 0 --samples 1")
+        self.assertGreater(float(rows["Tunnel ÷ direct connection"][0]), 0)
+
     def test_each_language_holds_its_locks(self) -> None:
         rows = bench(f"--held --locks 3 --share 0 --services lockd,lockd-secured --languages {','.join(held.CASES)}")
         cases = [case + suffix for case in held.CASES.values() for suffix in ("", ", secured")]

@@ -17,15 +17,17 @@ KEPT, LOST = ["0", str(CLIENTS)], [str(CLIENTS * LOCKS), "0"]  # The columns "lo
 
 
 class HttpFleetTest(unittest.TestCase):
-    def run_fleet(self, service: str, ttl_s: int, events: str) -> tuple[list[list[str]], str]:
+    def run_fleet(self, service: str, ttl_s: int, events: str, tunnels: bool = False) -> tuple[list[list[str]], str]:
         """Returns the event, the two counts and the verdict of each row, and the last line."""
         with tempfile.TemporaryDirectory() as folder:
-            flags = f"--services {service} --events {events} --size {CLIENTS}x{LOCKS} --ttl {ttl_s} --drain 1"
+            size = f"{CLIENTS}x1 --tunnels" if tunnels else f"{CLIENTS}x{LOCKS}"
+            flags = f"--services {service} --events {events} --size {size} --ttl {ttl_s} --drain 1"
             command = [ROOT / "bench/http-fleet", "--no-build", "--build", BUILD, "--data", folder, "--rounds", "1"]
             lines = subprocess.check_output([*command, *flags.split()], text=True).splitlines()
             self.assertEqual(os.listdir(folder), [])
         rows = [line.split() for line in lines[1:lines.index("")]]
-        self.assertGreaterEqual(int(rows[0][7]), CLIENTS, "each client has its own connections")
+        if not tunnels:
+            self.assertGreaterEqual(int(rows[0][7]), CLIENTS, "each client has its own connections")
         return [[row[2], *row[5:7], row[-1]] for row in rows], lines[-1]
 
     def test_lockd_loses_its_locks_only_in_a_pause_beyond_the_ttl(self) -> None:
@@ -36,6 +38,11 @@ class HttpFleetTest(unittest.TestCase):
         self.assertEqual(rows, [*start, *([event, *KEPT, "met"] for event in events),
                                 ["cluster-pause", *LOST, "MISSED"], *start, ["gateway-crash", *KEPT, "-"]])
         self.assertEqual(summary, f"Targets missed: cluster-pause of {CLIENTS}x{LOCKS} in run 1")
+
+    def test_tunnels_lose_their_locks_only_in_a_pause_beyond_the_ttl(self) -> None:
+        rows, _ = self.run_fleet("lockd", 5, "gateway-restart,cluster-pause", tunnels=True)
+        self.assertEqual(rows, [*([event, *KEPT, "met"] for event in ("start", "idle", "gateway-restart")),
+                                ["cluster-pause", str(CLIENTS), "0", "MISSED"]])
 
     @unittest.skipUnless(all(map(shutil.which, ("etcd", "etcdctl")))
                          and Path("/usr/share/gocode/src/go.etcd.io/etcd").exists(), "needs etcd and its Go client")

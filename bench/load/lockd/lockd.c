@@ -7,7 +7,8 @@
 
 static const char *const names[] = {"pairs", "handoff", "keepalive", "gap",    "hold",   "wait",  "idle",
 				    "flood", "kept",    "recall",    "client", "holder", "probe", "steady",
-				    "watches", "observers", "lists", "histories", "reads", "leak", "cooldowns", NULL};
+				    "watches", "observers", "lists", "histories", "reads", "leak", "cooldowns",
+				    "holders", NULL};
 
 /* In the order of their names. */
 static void (*const workloads[])(const struct options *options) = {
@@ -32,6 +33,7 @@ static void (*const workloads[])(const struct options *options) = {
 	lockd_reads,
 	lockd_leak,
 	lockd_cooldowns,
+	lockd_holders,
 };
 
 _Static_assert(sizeof workloads / sizeof *workloads == sizeof names / sizeof *names - 1, "each name has its workload");

@@ -26,5 +26,6 @@ void lockd_histories(const struct options *options);
 void lockd_reads(const struct options *options);
 void lockd_leak(const struct options *options);
 void lockd_cooldowns(const struct options *options);
+void lockd_holders(const struct options *options);
 
 #endif

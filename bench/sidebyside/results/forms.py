@@ -14,7 +14,8 @@ ETCD, SESSION = "etcd, Go `concurrency.Mutex`", "C session calls"
 LANGUAGES = {"c": C, "python": PYTHON, "asyncio": ASYNCIO, "go": GO, "java": JAVA, "node": NODE}
 ETCD_PYTHON, ETCD_NODE = "etcd, Python `etcd3`", "etcd, Node.js `etcd3`"
 ETCD_CLIENTS = {"python": ETCD_PYTHON, "node": ETCD_NODE}
-ROWS = (*LANGUAGES.values(), ETCD, *ETCD_CLIENTS.values(), SESSION)
+TUNNEL_LANGUAGE, TUNNEL = "c-tunnel", "C `lockd_run()` through a tunnel"  # It runs only if it is selected.
+ROWS = (*LANGUAGES.values(), TUNNEL, ETCD, *ETCD_CLIENTS.values(), SESSION)
 
 
 class Load(NamedTuple):
@@ -58,7 +59,8 @@ def _rate(samples: Samples, form: str, load: Load) -> str:
 def markdown(samples: Samples, loads: Sequence[Load]) -> str:
     """The first table of docs/PERFORMANCE.md. The CPU time is that of the first load."""
     rows = [["Form", *map(str, loads), "Client CPU per pair"], ["---", *["---:"] * (len(loads) + 1)]]
-    ratios = {"`lockd_run()` ÷ session calls": [ratio(samples, C, SESSION, load) for load in loads]}
+    ratios = {"`lockd_run()` ÷ session calls": [ratio(samples, C, SESSION, load) for load in loads],
+              "Tunnel ÷ direct connection": [ratio(samples, TUNNEL, C, load) for load in loads]}
     for form in ROWS:
         if cpu := _values(samples, form, loads[0], CPU):
             rows.append([form, *(_rate(samples, form, load) for load in loads), f"{statistics.median(cpu):,.0f} µs"])

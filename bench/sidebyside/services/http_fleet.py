@@ -12,7 +12,7 @@ from sidebyside.services.lockd import Lockd
 from sidebyside.services.other_build import OtherLockd
 from sidebyside.services.service import GATEWAY
 from sidebyside.system.ports import Ports
-from sidebyside.system.process import output
+from sidebyside.system.process import output, take_peak_resident_bytes
 
 RENEWALS_PER_TTL = 5
 
@@ -30,6 +30,13 @@ class HttpCluster(FleetCluster):
         """The command that runs some of the clients."""
         raise NotImplementedError
 
+    def holders_environment(self) -> dict[str, str]:
+        return self.load_environment()
+
+    def take_gateway_peaks(self) -> list[int]:
+        """The peak resident bytes of each gateway since the previous call; 0 if it does not run."""
+        return [take_peak_resident_bytes(self.pid(each)) if each in self._running else 0 for each in self.gateways]
+
     def restore(self) -> None:
         """Starts the processes that do not run, and waits until all serve."""
         for process in self.process_ids():
@@ -45,7 +52,7 @@ class HttpCluster(FleetCluster):
 
 
 class HttpLockd(HttpCluster, FleetLockd):
-    gateways = (4, 5)
+    gateways: tuple[int, ...] = (4, 5)
     drain_s = 20
 
     def __init__(self, folder: Path, ports: Ports) -> None:
@@ -71,8 +78,16 @@ class HttpLockd(HttpCluster, FleetLockd):
 
     def holders_command(self, prefix: str, clients: int, locks: int) -> list[str]:
         urls = ",".join(f"https://{address}" for address in self._addresses.values())
+        if self.tunnels:
+            flags = generator.flags(endpoints=urls, prefix=prefix, sessions=clients, ttl_ms=1000 * self.ttl_s)
+            return [str(Lockd.build / "bench/load/load-lockd"), "holders", *flags]
         program = Lockd.build / f"bench/load/{self.label_prefix}load-forms-go"
         return [str(program), urls, str(locks), str(clients), str(self.ttl_s), prefix]
+
+    def holders_environment(self) -> dict[str, str]:
+        if self.tunnels:
+            return {**self.tunnel_environment(), "LD_LIBRARY_PATH": str(self.build / "client-lib")}
+        return super().holders_environment()
 
     def load_environment(self) -> dict[str, str]:
         return {**super().load_environment(), "SSL_CERT_FILE": f"{self.folder}/certs/ca.crt"}

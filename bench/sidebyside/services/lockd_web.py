@@ -15,6 +15,7 @@ class LockdWeb(Lockd):
     """If `secured`, all programs use the files and rules of docs/SETUP.md, and the clients are user:app."""
 
     secured = True
+    tunnels = False  # Whether the gateways accept them. This requires `secured`.
     users: tuple[str, ...] = ("app",)
 
     def start(self) -> None:
@@ -37,7 +38,8 @@ class LockdWeb(Lockd):
     def command(self, node: int) -> list[str]:
         if node == GATEWAY:
             addresses = ["--listen", "127.0.0.1:0", "--endpoints", self.endpoints()]
-            return [str(self.build / "web/lockd-web"), *addresses, *self._gateway_options("web")]
+            tunnels = ["--tunnels"] if self.tunnels else []
+            return [str(self.build / "web/lockd-web"), *addresses, *self._gateway_options("web"), *tunnels]
         files = self.folder / f"certs/hosts/127.0.0.{node}/node"
         config = ["--config", f"{files}/lockd.conf", "--tls-key", f"{files}/node.key"]
         return super().command(node) + (config if self.secured else [])
@@ -52,6 +54,11 @@ class LockdWeb(Lockd):
             "LOCKD_BEARER_TOKEN": (self.folder / f"certs/users/{user}/token").read_text().strip(),
             "GATEWAY_CA_FILE": f"{self.folder}/certs/ca.crt",
         }
+
+    def tunnel_environment(self) -> dict[str, str]:
+        """The environment of a native client that has a token but no certificate."""
+        credentials = self.credentials("app")
+        return {name: credentials[name] for name in ("LOCKD_TLS_CA", "LOCKD_BEARER_TOKEN")}
 
     def administer(self, *arguments: str) -> None:
         """Runs lockctl as user:admin."""

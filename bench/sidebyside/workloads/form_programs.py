@@ -7,6 +7,7 @@ from sidebyside import build
 from sidebyside.generator import OVERHEAD_S, Generator
 from sidebyside.results import forms
 from sidebyside.services.lockd import Lockd
+from sidebyside.services.lockd_web import LockdWeb
 from sidebyside.services.service import Service
 from sidebyside.system.process import Failure, output
 from sidebyside.workloads.gateway import Gateway
@@ -32,6 +33,7 @@ def for_lockd(form: str, service: Lockd, gateway: Gateway, python_http: bool = F
     commands = {
         forms.SESSION: [str(programs / "load-forms"), nodes, "session"],
         forms.C: [str(programs / "load-forms"), nodes, "run"],
+        forms.TUNNEL: [str(programs / "load-forms"), gateway.url, "run"],
         forms.PYTHON: [INTERPRETER, "-B", str(SOURCES / "forms.py"), python],
         forms.ASYNCIO: [INTERPRETER, "-B", str(SOURCES / "forms_asyncio.py"), python],
         forms.GO: [str(programs / f"{prefix}load-forms-go"), gateway.url],
@@ -40,8 +42,12 @@ def for_lockd(form: str, service: Lockd, gateway: Gateway, python_http: bool = F
                      gateway.url],
         forms.NODE: ["node", str(SOURCES / "forms.js"), gateway.url],
     }
+    credentials = service.load_environment()
+    if form == forms.TUNNEL:
+        assert isinstance(service, LockdWeb)
+        credentials = service.tunnel_environment()
     environment = {
-        **service.load_environment(),
+        **credentials,
         "LD_LIBRARY_PATH": str(service.build / "client-lib"),
         "PYTHONPATH": str(find_package(service.build)),
         "LOCKD_BENCH_NODE_PACKAGE": str(build.source_tree(service.build) / "sdk/node"),

@@ -2,7 +2,10 @@
 """The recommended form of each language, beside the session calls and etcd's clients."""
 
 import math
+import os
 import statistics
+import subprocess
+import time
 from contextlib import ExitStack
 from typing import Any, NamedTuple, Sequence
 
@@ -10,19 +13,21 @@ from sidebyside.generator import Generator
 from sidebyside.results import forms
 from sidebyside.results.forms import Load
 from sidebyside.services.lockd import Lockd
-from sidebyside.system.process import cpu_seconds
+from sidebyside.services.lockd_web import LockdWeb
+from sidebyside.system.process import Failure, cpu_seconds
 from sidebyside.workloads import form_programs
 from sidebyside.workloads.gateway import Gateway, run_gateway
 from sidebyside.workloads.workload import PairedWorkload, Stage, turns
 
 WARMUP_PASS_S = 3
+LOCKCTL_RUNS_PER_SAMPLE = 10
 # A runtime is warm after this many passes in which it compiled for less than this share of the time. Only the JVM
 # reports that time.
 WARM_PASSES, JIT_SHARE_MAX = 4, 0.05
 JIT_FORMS = (forms.JAVA, forms.NODE, forms.ETCD_NODE)
 # Each form is near those with which it is compared.
-ORDER = (forms.SESSION, forms.C, forms.PYTHON, forms.ASYNCIO, forms.ETCD, forms.GO, forms.JAVA, forms.NODE,
-         forms.ETCD_NODE, forms.ETCD_PYTHON)
+ORDER = (forms.SESSION, forms.C, forms.TUNNEL, forms.PYTHON, forms.ASYNCIO, forms.ETCD, forms.GO, forms.JAVA,
+         forms.NODE, forms.ETCD_NODE, forms.ETCD_PYTHON)
 
 
 class Contender(NamedTuple):
@@ -69,6 +74,9 @@ class Forms(PairedWorkload):
                 contender.generator.release()
             for contender in contenders:
                 contender.generator.wait()
+            for contender in contenders:
+                if contender.form == forms.TUNNEL:
+                    measure_lockctl(contender.stage)
 
 
 def start(stack: ExitStack, stage: Stage) -> list[Contender]:
@@ -80,12 +88,14 @@ def start(stack: ExitStack, stage: Stage) -> list[Contender]:
             for language, form in forms.ETCD_CLIENTS.items() if language in options.languages
         ]
     gateway = stack.enter_context(run_gateway(stage, service.build, https=options.https))
-    selected = [forms.LANGUAGES[language] for language in options.languages]
+    selected = [forms.LANGUAGES[language] for language in options.languages if language in forms.LANGUAGES]
+    if forms.TUNNEL_LANGUAGE in options.languages and isinstance(service, LockdWeb):
+        selected.append(forms.TUNNEL)
     if forms.C in selected:
         selected.append(forms.SESSION)
     return [
         Contender(form, stage, stack.enter_context(form_programs.for_lockd(form, service, gateway).start(stage)),
-                  gateway if form in (forms.GO, forms.JAVA, forms.NODE) else None)
+                  gateway if form in (forms.TUNNEL, forms.GO, forms.JAVA, forms.NODE) else None)
         for form in selected
     ]
 
@@ -130,3 +140,18 @@ def measure(contender: Contender, load: Load, seconds: float) -> None:
         stage.record(case, metric, (used - before[metric]) * 1e6 / result["done"], "µs/pair")
     if "jit_ms" in result:
         stage.record(case, "JIT compilation", result["jit_ms"] / 10 / result["seconds"], "% of the time")
+
+
+def measure_lockctl(stage: Stage) -> None:
+    """Times whole runs, including their TLS handshakes, with a direct connection and a tunnel in turn."""
+    service = stage.service
+    assert isinstance(service, LockdWeb)
+    ways = {"direct": {**service.load_environment(), "LOCKD_ENDPOINTS": service.endpoints()},
+            "tunnel": {**service.tunnel_environment(), "LOCKD_ENDPOINTS": service.gateway_url()}}
+    command = [str(service.build / "cli/lockctl"), "lock", "x", "--", "true"]
+    for way in turns(list(ways), LOCKCTL_RUNS_PER_SAMPLE * stage.scale.forms.samples):
+        environment, began = {**os.environ, **ways[way]}, time.monotonic()
+        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        if done.returncode != 0:
+            raise Failure(f"exit {done.returncode}: {' '.join(command)} ({way})\n{done.stderr}")
+        stage.record(f"lockctl lock, {way}", "wall time", (time.monotonic() - began) * 1e3, "ms")
