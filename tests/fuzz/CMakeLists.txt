@@ -55,3 +55,6 @@ fuzz_target(workloads SOURCES ${PROJECT_SOURCE_DIR}/gateways/base/jwt.c ${PROJEC
             LIBS io PkgConfig::CJOSE PkgConfig::GNUTLS PkgConfig::JANSSON)
 fuzz_target(replies LIBS fuzz-client)
 fuzz_target(certificates LIBS tls)
+fuzz_target(websocket LIBS api)
+fuzz_target(tunnel_responses LIBS lockd-parts)
+fuzz_target(tunnel_filter SOURCES ${PROJECT_SOURCE_DIR}/gateways/http/tunnel/filter.c LIBS api)
