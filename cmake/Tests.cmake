@@ -8,6 +8,7 @@ set(LOCKD_TEST_COSTS
   lint.style=180
   lint.shellcheck=170
   conformance.virtual_java=150
+  gateways.tunnel_restarts=125
   conformance.virtual_python=120
   conformance.virtual_node=120
   sim.more_seeds=110
@@ -16,6 +17,7 @@ set(LOCKD_TEST_COSTS
   docs.recipes=90
   integration.soak_options=80
   integration.lockctl_stopping=75
+  gateways.tunnel_tokens=70
   web.failover=70
   web.api=20)
 

@@ -14,3 +14,10 @@ integration_test(run full WAITS NAME docs.identities_ci ARGS identities_manual c
 integration_test(run search NAME docs.identities_vault ARGS identities_manual vault)
 integration_test(alerts full WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(other_hosts full WAITS)
+
+add_executable(tunnel-lock tunnel_lock.c)
+target_link_libraries(tunnel-lock PRIVATE lockd-shared)
+integration_test(run full NAME gateways.tunnels ARGS tunnels)
+foreach(name tunnel_paths tunnel_tokens tunnel_restarts)
+  integration_test(run full WAITS NAME gateways.${name} ARGS ${name})
+endforeach()

@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How tokens prolong and end the tunnels of lockd-web, and lockctl's token command."""
+import os
+import re
+import time
+from pathlib import Path
+
+from fixture import FOLDER, SELECTED
+from identities import SigningKey, key_set, replace
+from processes import eventually, run_tests
+from tunnel_fixture import (JOB, KEY, OPERATOR, PATTERNS, Client, Gateway, expect_watching, start_cluster,
+                            token_command, write_users)
+
+SHORT = 12  # seconds; a client must connect within this time
+CI = "https://ci.test"
+REFUSED = "refused the new bearer token, so the previous one stays in force"
+
+
+def watch(client):
+    job = client.start("watch")
+    expect_watching(cluster, job)
+    return job
+
+
+def await_end(web, workload, cause):
+    web.await_log(f'event=tunnel-ended from=127.0.0.1 workload="{workload}" reason="[^"]*{cause}')
+
+
+def sockets(job):
+    return {link for link in map(os.path.realpath, Path(f"/proc/{job.process.pid}/fd").iterdir()) if "socket" in link}
+
+
+def test_rotation_and_expiry():
+    """One period of expiry serves all cases. Only a token of the same issuer, workload and user prolongs a tunnel."""
+    other = SigningKey(FOLDER)
+    replace("ci.json", key_set(other))
+    write_users(cluster, [*PATTERNS, f"issuer = ci {CI} ci.json", "jwt = app ci repo:*"])
+    successors = {"repo:rotated": KEY.token("repo:rotated"), "repo:late": None,
+                  "repo:issuer": other.token("repo:issuer", iss=CI), "repo:workload": KEY.token(JOB),
+                  "repo:user": KEY.token(OPERATOR)}
+    with Gateway(cluster) as web:
+        clients, jobs = {}, {}
+        for name, successor in successors.items():
+            clients[name] = Client(web.settings, KEY.token(name, SHORT))
+            jobs[name] = watch(clients[name])
+            if name == "repo:rotated":
+                holder, connections = clients[name].hold("rotated"), sockets(jobs[name])
+            if successor:
+                replace(clients[name].file, successor)
+        for name in "repo:issuer", "repo:workload", "repo:user":
+            jobs[name].await_output(f"{web.url} {REFUSED}: the token belongs to another")
+            await_end(web, name, "has expired")
+        assert connections & sockets(jobs["repo:rotated"]) and "repo:rotated" not in web.log.read_text()
+        holder.finish()
+
+        await_end(web, "repo:late", "has expired")
+        cluster.lockctl("lock", "missed", "--", "true")
+        time.sleep(2)
+        assert "missed" not in jobs["repo:late"].output()
+        replace(clients["repo:late"].file, KEY.token("repo:late"))
+        for job in jobs.values():
+            job.await_output("missed")
+            job.kill()
+    write_users(cluster)
+
+
+def test_refused_token_across_a_restart():
+    with Gateway(cluster) as web:
+        client = Client(web.settings)
+        holder = client.hold("kept")
+        replace(client.file, SigningKey(FOLDER).token(JOB))
+        holder.await_output(REFUSED)
+        web.stop()
+        web.start()
+        web.await_log(f'event=sign-in-failed from=127.0.0.1 workload="{JOB}" reason="[^"]*no key')
+        holder.finish()
+        assert holder.output().count(REFUSED) == 1 and not cluster.is_held("kept"), holder.output()
+
+
+def test_keys_and_patterns_end_tunnels():
+    changes = {"no key": lambda: replace("jwks", key_set(SigningKey(FOLDER))),
+               "no line": lambda: write_users(cluster, []),
+               "another user": lambda: write_users(cluster, [*PATTERNS, f"subject = operator {JOB}"])}
+    for cause, change in changes.items():
+        with Gateway(cluster) as web:
+            job = watch(Client(web.settings))
+            connections = sockets(job)
+            change()
+            await_end(web, JOB, cause)
+            eventually(lambda: not connections & sockets(job), "the tunnel stays open")
+            job.kill()
+        replace("jwks", key_set(KEY))
+        write_users(cluster)
+
+
+def test_first_failure_of_the_command():
+    with Gateway(cluster) as web:
+        for command, cause in (("false", "failed or printed nothing"), ("true", "failed or printed nothing"),
+                               (f"{token_command(600)}; exit 1", "failed or printed nothing"),
+                               ("echo Bearer x", "more than one word"), ("printf %16385s x | tr ' ' x", "16 KiB")):
+            error = Client(web.settings, LOCKD_BEARER_TOKEN_COMMAND=command).fails(69, cause, "ls")
+            assert "LOCKD_BEARER_TOKEN_COMMAND" in error, error
+        Client({}, LOCKD_BEARER_TOKEN_COMMAND="touch ran").run(*cluster.command("ls"))
+        assert not Path("ran").exists(), "the command has run without a URL"
+
+
+def test_troubled_commands_delay_no_renewal():
+    """The second run of each command misbehaves, and the commands recover before the first tokens expire."""
+    troubles = {"slow": ("sleep 5", ""), "hanging": ("sleep 600", "did not finish in time"),
+                "failing": ("", "failed or printed nothing")}
+    with Gateway(cluster) as web:
+        holders = {}
+        for name, (trouble, _) in troubles.items():
+            step = f'[ "$n" != 2 ] || {trouble}' if trouble else '[ "$n" = 1 ] || [ "$n" -gt 8 ] || exit 1'
+            command = f"echo $$ >>{name}; n=$(wc -l <{name}); {step}; {token_command(36)}"
+            holders[name] = Client(web.settings, "unused", LOCKD_BEARER_TOKEN_COMMAND=command).hold(name)
+        time.sleep(37)
+        for name, (_, warning) in troubles.items():
+            holders[name].finish()
+            output = holders[name].output()
+            assert len(re.findall(f"warning: .*{warning}", output)) == bool(warning), (name, output)
+        assert "tunnel-ended" not in web.log.read_text()
+        assert not Path("/proc", Path("hanging").read_text().split()[1]).exists(), "the command has not been killed"
+
+
+cluster = start_cluster()
+run_tests(globals(), SELECTED)
