@@ -16,6 +16,11 @@ static const char *find_header(const struct lockd__response *response, const cha
 	return NULL;
 }
 
+/* strtoul() alone would skip the end of a line. */
+static unsigned long read_number(const char *text) {
+	return *text >= '0' && *text <= '9' ? strtoul(text, NULL, 10) : 0;
+}
+
 size_t lockd__response_take(struct lockd__response *response, int success, const uint8_t *bytes, size_t n) {
 	static const char version[] = "HTTP/1.";
 	const size_t before = response->n, fitting = MIN(n, LOCKD__RESPONSE_BYTES_MAX - before);
@@ -31,13 +36,13 @@ size_t lockd__response_take(struct lockd__response *response, int success, const
 	if (!end || strncmp(text, version, strlen(version)) != 0)
 		return n;
 	response->n_head = (size_t)(end - text) + 4;
-	response->status = (int)MIN(strtoul(text + strlen("HTTP/1.1"), NULL, 10), 999);
+	response->status = (int)MIN(read_number(text + strlen("HTTP/1.1 ")), 999);
 	if (response->status == success) {
 		response->is_complete = true;
 		return response->n_head - before;
 	}
 	length = find_header(response, "Content-Length");
-	response->is_complete |= !length || response->n - response->n_head >= strtoul(length, NULL, 10);
+	response->is_complete |= !length || response->n - response->n_head >= read_number(length);
 	return n;
 }
 
