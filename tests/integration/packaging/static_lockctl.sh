@@ -147,4 +147,15 @@ mkdir root/bin && ln -s /busybox root/bin/sh
 expect_exit 0 timeout -s KILL "$patience" env -i "${enter[@]}" /lockctl campaign hooks one \
 	--cleanup '/busybox touch /markers/cleaned' --check '/busybox touch /markers/checked' --check-interval 200ms -- \
 	/busybox sh -c '[ -e /markers/cleaned ] && until [ -e /markers/checked ]; do /busybox sleep 0.1; done'
+
+echo "A tunnel, with the image's CAs and a token command"
+files=lockd-certs/hosts/127.0.0.1/web
+lockd-web --tunnels --endpoints 127.0.0.1:7600 --listen 127.0.0.1:7680 --host n1.ns.test --users $files/users \
+	--https-cert $files/gateway.crt --https-key $files/gateway.key --tls-ca $files/ca.crt \
+	--tls-cert $files/gateway-client.crt --tls-key $files/gateway.key 2>node-web.log &
+mv root/etc/lockd/token root && rm -r root/etc/lockd && install -D -m 644 $files/ca.crt root/etc/ssl/cert.pem ||
+	fail "cannot replace the certificate by a token"
+expect_exit 0 env -i LOCKD_ENDPOINTS=https://n1.ns.test:7680 LOCKD_BEARER_TOKEN_COMMAND='/busybox cat /token' \
+	"${enter[@]}" /lockctl lock tunnel --wait "$patience" -- /lockctl why tunnel --timeout "$patience"
+expect_text out 'tunnel'
 echo ok
