@@ -21,6 +21,7 @@ enum {
 	WEBSOCKET_ACCEPT_BYTES = 28, /* of the header that answers it */
 	/* The status codes of a close frame. */
 	WEBSOCKET_GOING_AWAY = 1001,
+	WEBSOCKET_REFUSED = 1008, /* the token is no longer valid */
 	WEBSOCKET_FAILED = 1011,
 };
 

@@ -23,7 +23,7 @@ struct cluster_files {
 	struct tls_identity *identity;
 };
 
-static pthread_mutex_t identity_mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_rwlock_t identity_lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
 
 struct cluster_files *cluster_files_new(const struct lockd_access *access, const char *user) {
 	struct cluster_files *files = calloc(1, sizeof *files);
@@ -66,19 +66,20 @@ static const char *load(struct cluster_files *own, char why[TLS_REASON_BYTES_MAX
 	if (tls_identity_new(TLS_USER, &files, why, &identity) < 0)
 		return why;
 	*ret_revoked = tls_identity_validity(identity).revoked;
-	tls_identity_free(cluster_files_lock_identity(own));
+	(void)pthread_rwlock_wrlock(&identity_lock);
+	tls_identity_free(own->identity);
 	own->identity = identity;
 	cluster_files_unlock_identity();
 	return NULL;
 }
 
 struct tls_identity *cluster_files_lock_identity(const struct cluster_files *files) {
-	(void)pthread_mutex_lock(&identity_mutex);
+	(void)pthread_rwlock_rdlock(&identity_lock);
 	return files->identity;
 }
 
 void cluster_files_unlock_identity(void) {
-	(void)pthread_mutex_unlock(&identity_mutex);
+	(void)pthread_rwlock_unlock(&identity_lock);
 }
 
 bool cluster_files_check(struct cluster_files *files) {

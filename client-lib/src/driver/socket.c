@@ -219,7 +219,6 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 	if (gateways) {
 		address = lockd__tunnel_address(sock->tunnel);
 		sock->connector.is_proxy = awaits_proxy(sock);
-		sock->connector.attempt_us = sock->tunnel->gateway->avoided_until_us;
 	}
 	sock->connection = sock->connector.connection = connection;
 	sock->fd = -1;

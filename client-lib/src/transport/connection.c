@@ -148,9 +148,10 @@ static void say_hello(struct lockd__connection *connection) {
 }
 
 void lockd__connection_advance(struct lockd__connection *connection, enum lockd__phase phase) {
+	/* The HELLO of a tunnel waits for the gateway's handshake with the node, so the longer deadline stays. */
 	if (phase == LOCKD__HANDSHAKING)
 		connection->greet_by_us = lockd__clock_us() + HANDSHAKE_US;
-	else if (connection->phase == LOCKD__HANDSHAKING)
+	else if (connection->phase == LOCKD__HANDSHAKING && !connection->client->uses_tunnels)
 		connection->greet_by_us = lockd__clock_us() + LIMIT_HELLO_MS * 1000;
 	connection->phase = phase;
 	connection->phase_us = lockd__clock_us();
@@ -164,6 +165,8 @@ const char *lockd__connection_silence(const struct lockd__connection *connection
 		return "the DNS lookup timed out after 5 s";
 	if (connection->phase == LOCKD__HANDSHAKING && lockd__clock_us() >= connection->greet_by_us)
 		return "TLS failed: no answer within 20 s";
+	if (connection->phase == LOCKD__CONNECTED && connection->client->uses_tunnels)
+		return "the node does not answer the gateway";
 	return lockd__clock_us() < connection->greet_by_us ? "cannot connect: timed out" : "no answer within 5 s";
 }
 

@@ -254,6 +254,19 @@ static bool rests_for_socket(const struct lockd_client *client, const struct loc
 	return false;
 }
 
+/* The first tunnel is a URL's, which the gateway connects to the leader if it can. Each attempt can go to any gateway,
+ * so a second one for the same node is left to the racers and their pacing. */
+static bool rests_for_tunnel(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	if (!client->uses_tunnels || endpoint->node == 0)
+		return false;
+	if (endpoint->learned && endpoint->pinned == 0 && !lockd__endpoint_is_any_greeted(client))
+		return true;
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->connection && !e->greeted && e->node == endpoint->node)
+			return true;
+	return false;
+}
+
 /* ---- Time ------------------------------------------------------------------------------------------------------- */
 
 /* A program that was given nothing but sockets is known by its user, and would be somebody else at any port. So it reaches other
@@ -320,7 +333,8 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 			continue;
 		if (e->connection && e->connection->greet_by_us <= now_us)
 			lockd__connection_fail(e->connection, lockd__connection_silence(e->connection));
-		if (!e->connection && (lockd__endpoint_is_covered(client, e) || rests_for_socket(client, e)))
+		if (!e->connection && (lockd__endpoint_is_covered(client, e) || rests_for_socket(client, e) ||
+				       rests_for_tunnel(client, e)))
 			continue;
 		if (waits_for_use(client, e))
 			continue;
@@ -386,7 +400,7 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	/* The first attempt is quick, because the fault may be that of one connection. */
 	if (!was_greeted)
 		endpoint->dial_us += lockd__pacing_retry_us(client, endpoint);
-	endpoint->spread_us = lockd__pacing_draw_us(client);
+	endpoint->spread_us = lockd__pacing_draw_unneeded_us(client);
 	endpoint->wanted_us = now_us + 1 + lockd__client_jitter_us(client, BACKOFF_US_EAGER);
 	/* What is wrong at its own address says more than that another node cannot reach it either. */
 	if (!endpoint->through[0] || !endpoint->error[0]) {
@@ -676,7 +690,7 @@ static void learn_node(struct lockd_client *client, const Client__HelloReply *re
 	memcpy(endpoint->address, address, sizeof address);
 	/* All clients learn of a new member at the same moment. No call waits for such a delayed attempt. */
 	endpoint->dial_us = lockd__clock_us();
-	endpoint->spread_us = client->settled ? lockd__pacing_draw_us(client) : 0;
+	endpoint->spread_us = client->settled || client->uses_tunnels ? lockd__pacing_draw_unneeded_us(client) : 0;
 	endpoint->tried = endpoint->spread_us > 0;
 }
 
@@ -726,7 +740,8 @@ static void take_cluster(struct lockd_client *client, struct lockd__endpoint *en
 	endpoint->drift_ppm = reply->drift_ppm ? reply->drift_ppm : DRIFT_PPM_UNSAID;
 	endpoint->ttl_ms_min = reply->ttl_ms_min;
 	endpoint->spread_ms = reply->spread_ms;
-	client->spread_us = 0; /* a node that has just restarted reports too little */
+	/* A node that has just restarted reports too little, and so do all nodes after a gateway's crash. */
+	client->spread_us = client->uses_tunnels ? client->spread_us * 3 / 4 : 0;
 	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
 		if (e->used && e->greeted)
 			client->spread_us = MAX(client->spread_us, (int64_t)e->spread_ms * 1000);
@@ -827,6 +842,8 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	if (!lockd__endpoint_is_any_greeted(client))
 		hurry_all(client);
 	endpoint->greeted = true;
+	if (client->uses_tunnels) /* for the delay of the other nodes' tunnels */
+		client->spread_us = MAX(client->spread_us, (int64_t)reply->spread_ms * 1000);
 	take_nodes(client, reply);
 	redirect_pinned(client, endpoint, previous);
 	if (lockd__endpoint_is_covered(client, endpoint)) {

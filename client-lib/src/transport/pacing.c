@@ -32,6 +32,10 @@ enum {
 	RACE_US_MAX = 1000 * 1000,
 	/* Below this spread, a node can do the handshakes of all its clients within a default lease. */
 	SPREAD_US_AFFORDABLE = 6000 * 1000,
+	/* One gateway makes two handshakes for each node's tunnel, and one even if the node is down. A tunnel that is not
+	 * needed follows those that are, within this many spreads. A short command opens only one. */
+	TUNNEL_US = 1000 * 1000,
+	TUNNEL_FACTOR = 8,
 	PERCENT = 100,
 };
 
@@ -41,6 +45,12 @@ static int64_t draw_us(struct lockd_client *client, int64_t max_us) {
 
 int64_t lockd__pacing_draw_us(struct lockd_client *client) {
 	return draw_us(client, client->spread_us);
+}
+
+int64_t lockd__pacing_draw_unneeded_us(struct lockd_client *client) {
+	if (!client->uses_tunnels)
+		return lockd__pacing_draw_us(client);
+	return TUNNEL_US + client->spread_us + draw_us(client, TUNNEL_US + TUNNEL_FACTOR * client->spread_us);
 }
 
 /* A deadline that the library cannot see counts as leaving only the time to connect. */

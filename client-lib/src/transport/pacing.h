@@ -19,6 +19,9 @@ struct lockd__endpoint;
 /* Returns a random delay below the spread. */
 int64_t lockd__pacing_draw_us(struct lockd_client *client);
 
+/* Returns the delay of a connection that the client does not need yet. */
+int64_t lockd__pacing_draw_unneeded_us(struct lockd_client *client);
+
 /* Returns a pause before the client repeats something cheap: dialling a node that is down, or with NULL, a
  * status request. */
 int64_t lockd__pacing_retry_us(struct lockd_client *client, const struct lockd__endpoint *dialled);

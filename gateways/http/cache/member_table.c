@@ -18,7 +18,7 @@ static struct row {
 	struct lookup lookup;
 	atomic_bool is_resolving;
 	int64_t lookup_ms; /* when the next lookup is due */
-	int64_t avoided_until_ms;
+	int64_t avoided_until_ms, succeeded_ms;
 } rows[MEMBERS_MAX];
 
 /* The lookup module keeps the result for lookup_last_good(). */
@@ -92,11 +92,16 @@ bool member_table_find(uint32_t node, struct member *ret) {
 	return best != NULL;
 }
 
-void member_table_note_failure(uint32_t node) {
+void member_table_note(uint32_t node, bool has_succeeded) {
+	const int64_t now_ms = clock_ms();
+
 	(void)pthread_mutex_lock(&mutex);
 	for (struct row *row = rows; row < rows + MEMBERS_MAX; row++)
-		if (row->member.node == node) {
-			row->avoided_until_ms = clock_ms() + AVOID_MS;
+		if (row->member.node == node && has_succeeded) {
+			row->succeeded_ms = now_ms;
+			row->avoided_until_ms = 0;
+		} else if (row->member.node == node && now_ms - row->succeeded_ms >= MEMBER_SLOW_MS) {
+			row->avoided_until_ms = now_ms + AVOID_MS;
 			row->lookup_ms = 0; /* the member may have moved */
 		}
 	(void)pthread_mutex_unlock(&mutex);

@@ -9,6 +9,9 @@
 
 #include <lockd/admin.h>
 
+/* A member that completes no handshake for this long loses its turn. */
+enum { MEMBER_SLOW_MS = 500 };
+
 struct member {
 	uint32_t node;
 	char address[LIMIT_ADDRESS_BYTES_MAX + 1]; /* "host:port" */
@@ -19,7 +22,7 @@ struct member {
 void member_table_update(const struct lockd_node_info *from);
 /* For `node` 0, it prefers the leader among the members that have not failed lately. Returns false if there is none. */
 bool member_table_find(uint32_t node, struct member *ret);
-/* Records that a connection to the member has failed or is slow. */
-void member_table_note_failure(uint32_t node);
+/* Records that a handshake with the member has succeeded, or that one has failed or is slow. */
+void member_table_note(uint32_t node, bool has_succeeded);
 
 #endif

@@ -21,7 +21,6 @@ enum {
 	READS_MAX = 4,           /* for one event */
 	/* The tunnel stops reading what would add to this much unsent output. */
 	BACKLOG_BYTES = 64 << 10,
-	SLOW_MS = 500, /* a member that takes longer to answer loses its turn, and so does one of its addresses */
 	VERIFY_MS = 500,
 	PING_MS = 20000, /* less than the idle timeouts of common proxies */
 	SILENCE_MS = 2 * PING_MS + 5000,
@@ -239,11 +238,13 @@ struct tunnel *tunnel_new(struct request *request, const char *token, const char
 		return NULL;
 	}
 	tunnel->request = request;
+	tunnel->code = WEBSOCKET_FAILED;
 	tunnel->filter.hooks = &hooks;
 	tunnel->filter.reader.is_server = true;
 	(void)client_address(request->connection, request->sign_in.workload, tunnel->filter.host);
 	tunnel->client.tunnel = tunnel->node.tunnel = tunnel;
 	tunnel->client.fd = MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+	tcp_limit_retransmission_pause(tunnel->client.fd, SILENCE_MS);
 	tunnel->node.fd = -1;
 	tunnel->https = tls_transport_detach(request->connection);
 	tunnel->heard_ms = tunnel->pinged_ms = tunnel->verified_ms = clock_ms();
@@ -251,11 +252,12 @@ struct tunnel *tunnel_new(struct request *request, const char *token, const char
 }
 
 /* A node that is down is reported after the upgrade, because proxies eject a gateway for a status of 5xx. */
-void tunnel_start(struct tunnel *tunnel, int epoll_fd) {
+void tunnel_attach(struct tunnel *tunnel, int epoll_fd) {
 	tunnel->epoll_fd = epoll_fd;
-	tcp_limit_retransmission_pause(tunnel->client.fd, SILENCE_MS);
 	watch(&tunnel->client, EPOLL_CTL_ADD, EPOLLIN);
-	if (!member_table_find((uint32_t)request_number(tunnel->request, "node", 0), &tunnel->member))
+	if (tunnel->is_connected)
+		watch(&tunnel->node, EPOLL_CTL_ADD, EPOLLIN);
+	else if (!member_table_find((uint32_t)request_number(tunnel->request, "node", 0), &tunnel->member))
 		end(tunnel, "lockd-web knows no such member with a TCP address, or has not reached the cluster");
 	else if (!(tunnel->tls = user_dial(tunnel->request->user, tunnel->member.address)))
 		end(tunnel, "lockd-web cannot use the user's certificate; see its log");
@@ -264,13 +266,21 @@ void tunnel_start(struct tunnel *tunnel, int epoll_fd) {
 	flush(tunnel);
 }
 
+void tunnel_detach(struct tunnel *tunnel) {
+	member_table_note(tunnel->member.node, true);
+	watch(&tunnel->client, EPOLL_CTL_DEL, 0);
+	watch(&tunnel->node, EPOLL_CTL_DEL, 0);
+}
+
 static void check_credentials(struct tunnel *tunnel) {
 	const struct request *request = tunnel->request;
 	const char *refusal = verify(request, tunnel->token);
 	bool is_renewed;
 
-	if (refusal)
+	if (refusal) {
 		log_refusal(request, "tunnel-ended", refusal);
+		tunnel->code = WEBSOCKET_REFUSED;
+	}
 	end(tunnel, refusal);
 	end(tunnel, user_find_distrust(request->user, tunnel->tls, &is_renewed));
 	if (is_renewed && random() % RENEWAL_SPREAD == 0)
@@ -279,12 +289,12 @@ static void check_credentials(struct tunnel *tunnel) {
 
 void tunnel_tick(struct tunnel *tunnel, int64_t now_ms) {
 	if (tunnel->request->web->stopping || drain_ends_stream(tunnel->request)) {
-		tunnel->is_leaving = true;
+		tunnel->code = WEBSOCKET_GOING_AWAY;
 		end(tunnel, "lockd-web is shutting down");
 		return;
 	}
-	if (!tls_is_ready(tunnel->tls) && now_ms - tunnel->dialled_ms >= SLOW_MS) {
-		member_table_note_failure(tunnel->member.node);
+	if (!tls_is_ready(tunnel->tls) && now_ms - tunnel->dialled_ms >= MEMBER_SLOW_MS) {
+		member_table_note(tunnel->member.node, false);
 		if (!tunnel->is_connected && tunnel->n_attempts < tunnel->member.resolved.n)
 			dial(tunnel);
 	}
@@ -303,15 +313,14 @@ void tunnel_tick(struct tunnel *tunnel, int64_t now_ms) {
 }
 
 void tunnel_free(struct tunnel *tunnel) {
-	const unsigned code = tunnel->is_leaving ? WEBSOCKET_GOING_AWAY : WEBSOCKET_FAILED;
-	char farewell[WEBSOCKET_CONTROL_BYTES_MAX + 1] = {(char)(code >> 8), (char)code};
+	char farewell[WEBSOCKET_CONTROL_BYTES_MAX + 1] = {(char)(tunnel->code >> 8), (char)tunnel->code};
 
 	(void)snprintf(farewell + 2, sizeof farewell - 2, "%s", tunnel->end);
 	(void)filter_send(&tunnel->filter, WEBSOCKET_CLOSE, farewell, 2 + strlen(farewell + 2));
 	write_client(tunnel);
 	watch(&tunnel->client, EPOLL_CTL_DEL, 0);
 	if (tunnel->tls && tunnel->node.fd < 0)
-		member_table_note_failure(tunnel->member.node);
+		member_table_note(tunnel->member.node, false);
 	if (tunnel->node.fd >= 0)
 		(void)close(tunnel->node.fd);
 	request_wake(tunnel->request); /* without a response, so libmicrohttpd closes the connection */

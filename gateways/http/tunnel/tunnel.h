@@ -18,11 +18,11 @@ struct tunnel_socket {
 
 struct tunnel {
 	struct filter filter; /* first, for its hooks */
-	LIST_ENTRY(tunnel) link;
+	TAILQ_ENTRY(tunnel) link;
 	struct request *request;
 	char *token;     /* that is in force */
 	const char *end; /* NULL, or the reason why the tunnel has ended */
-	bool is_leaving; /* it has ended because the gateway stops */
+	unsigned code;   /* for the close frame */
 	int epoll_fd;
 
 	struct tunnel_socket client;
@@ -42,9 +42,12 @@ struct tunnel {
 /* Returns NULL if out of memory. Call it on the event thread, after the connection has been suspended. */
 struct tunnel *tunnel_new(struct request *request, const char *token, const char *key);
 
-/* The other functions run on the thread of the tunnels. Each may set `end`. */
+/* The other functions run on the thread that has the tunnel. Each may set `end`. */
 
-void tunnel_start(struct tunnel *tunnel, int epoll_fd);
+/* Registers the sockets. The first call also dials the member. */
+void tunnel_attach(struct tunnel *tunnel, int epoll_fd);
+/* Undoes that after the handshake with the member, so that another thread can take it. */
+void tunnel_detach(struct tunnel *tunnel);
 void tunnel_serve(struct tunnel_socket *socket, uint32_t events, struct arena *arena);
 /* Call it several times a second. */
 void tunnel_tick(struct tunnel *tunnel, int64_t now_ms);

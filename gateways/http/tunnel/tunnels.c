@@ -14,43 +14,71 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-enum { EVENTS_MAX = 256, TICK_MS = 100 };
+enum { EVENTS_MAX = 64, TICK_MS = 100 };
 
-LIST_HEAD(tunnel_list, tunnel);
+TAILQ_HEAD(tunnel_list, tunnel);
 
+/* A thread with its tunnels. The first one makes the handshakes with the nodes, and then passes each tunnel to the second
+ * one. A crowd of new tunnels thus delays no renewal. */
 struct tunnels {
+	struct tunnels *next; /* NULL for the second thread */
 	pthread_t thread;
 	int epoll_fd, wake_fd;
 	atomic_bool stopping;
-	struct tunnel_list open, ended;
+	struct tunnel_list open, leaving;
 
-	pthread_mutex_t mutex; /* protects `admitted` */
-	struct tunnel_list admitted;
+	pthread_mutex_t mutex; /* protects `arrived` */
+	struct tunnel_list arrived;
 };
 
-/* ---- The thread -------------------------------------------------------------------------------------------------- */
+/* ---- The threads ------------------------------------------------------------------------------------------------- */
 
-/* The tunnel is freed later, because its other socket may have an event in the same batch. */
-static void retire_if_ended(struct tunnels *tunnels, struct tunnel *tunnel) {
-	if (!tunnel->end)
-		return;
-	LIST_REMOVE(tunnel, link);
-	LIST_INSERT_HEAD(&tunnels->ended, tunnel, link);
+static void pass_to(struct tunnels *tunnels, struct tunnel *tunnel) {
+	(void)pthread_mutex_lock(&tunnels->mutex);
+	TAILQ_INSERT_TAIL(&tunnels->arrived, tunnel, link);
+	(void)pthread_mutex_unlock(&tunnels->mutex);
+	(void)eventfd_write(tunnels->wake_fd, 1);
 }
 
-static void start_admitted(struct tunnels *tunnels) {
-	struct tunnel_list admitted = LIST_HEAD_INITIALIZER(admitted);
+static bool is_leaving(const struct tunnels *tunnels, const struct tunnel *tunnel) {
+	return tunnel->end || (tunnels->next && tls_is_ready(tunnel->tls));
+}
+
+/* The tunnel leaves later, because its other socket may have an event in the same batch. */
+static void check_leaving(struct tunnels *tunnels, struct tunnel *tunnel) {
+	if (!is_leaving(tunnels, tunnel))
+		return;
+	TAILQ_REMOVE(&tunnels->open, tunnel, link);
+	TAILQ_INSERT_TAIL(&tunnels->leaving, tunnel, link);
+}
+
+static void take_arrived(struct tunnels *tunnels) {
+	struct tunnel_list arrived = TAILQ_HEAD_INITIALIZER(arrived);
 	struct tunnel *tunnel;
 
 	(void)eventfd_read(tunnels->wake_fd, &(eventfd_t){0});
 	(void)pthread_mutex_lock(&tunnels->mutex);
-	LIST_SWAP(&admitted, &tunnels->admitted, tunnel, link);
+	TAILQ_CONCAT(&arrived, &tunnels->arrived, link);
 	(void)pthread_mutex_unlock(&tunnels->mutex);
-	while ((tunnel = LIST_FIRST(&admitted))) {
-		LIST_REMOVE(tunnel, link);
-		LIST_INSERT_HEAD(&tunnels->open, tunnel, link);
-		tunnel_start(tunnel, tunnels->epoll_fd);
-		retire_if_ended(tunnels, tunnel);
+	while ((tunnel = TAILQ_FIRST(&arrived))) {
+		TAILQ_REMOVE(&arrived, tunnel, link);
+		TAILQ_INSERT_TAIL(&tunnels->open, tunnel, link);
+		tunnel_attach(tunnel, tunnels->epoll_fd);
+		check_leaving(tunnels, tunnel);
+	}
+}
+
+static void release_leaving(struct tunnels *tunnels) {
+	struct tunnel *tunnel;
+
+	while ((tunnel = TAILQ_FIRST(&tunnels->leaving))) {
+		TAILQ_REMOVE(&tunnels->leaving, tunnel, link);
+		if (tunnel->end) {
+			tunnel_free(tunnel);
+		} else {
+			tunnel_detach(tunnel);
+			pass_to(tunnels->next, tunnel);
+		}
 	}
 }
 
@@ -63,66 +91,72 @@ static void *run(void *user) {
 	arena_init(&arena);
 	for (int64_t tick_ms = 0, now_ms = 0; !tunnels->stopping;) {
 		const int n = epoll_wait(tunnels->epoll_fd, events, EVENTS_MAX,
-					 LIST_EMPTY(&tunnels->open) ? -1 : (int)MAX(0, tick_ms - now_ms));
+					 TAILQ_EMPTY(&tunnels->open) ? -1 : (int)MAX(0, tick_ms - now_ms));
 
 		for (int i = 0; i < n; i++) {
 			struct tunnel_socket *socket = events[i].data.ptr;
 
 			if (!socket) {
-				start_admitted(tunnels);
-			} else if (!socket->tunnel->end) {
+				take_arrived(tunnels);
+			} else if (!is_leaving(tunnels, socket->tunnel)) {
 				tunnel_serve(socket, events[i].events, &arena);
-				retire_if_ended(tunnels, socket->tunnel);
+				check_leaving(tunnels, socket->tunnel);
 			}
 		}
 		now_ms = clock_ms();
-		if (now_ms >= tick_ms) {
+		/* While the first thread has a backlog, a late handshake says nothing about the node. */
+		if (now_ms >= tick_ms && (n == 0 || !tunnels->next)) {
 			tick_ms = now_ms + TICK_MS;
-			LIST_FOREACH_SAFE(tunnel, &tunnels->open, link, next) {
+			TAILQ_FOREACH_SAFE (tunnel, &tunnels->open, link, next) {
 				tunnel_tick(tunnel, now_ms);
-				retire_if_ended(tunnels, tunnel);
+				check_leaving(tunnels, tunnel);
 			}
 		}
-		while ((tunnel = LIST_FIRST(&tunnels->ended))) {
-			LIST_REMOVE(tunnel, link);
-			tunnel_free(tunnel);
-		}
+		release_leaving(tunnels);
 	}
 	arena_deinit(&arena);
 	return NULL;
 }
 
-static void tunnels_free(struct tunnels *tunnels) {
-	(void)close(tunnels->epoll_fd);
-	(void)close(tunnels->wake_fd);
-	(void)pthread_mutex_destroy(&tunnels->mutex);
-	free(tunnels);
-}
+/* Takes `next`, also if it fails. */
+static struct tunnels *start_thread(struct tunnels *next) {
+	const int epoll_fd = epoll_create1(EPOLL_CLOEXEC), wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	struct tunnels *tunnels = malloc(sizeof *tunnels);
 
-struct tunnels *tunnels_start(void) {
-	struct tunnels *tunnels = calloc(1, sizeof *tunnels);
-
-	if (!tunnels)
-		return NULL;
-	(void)pthread_mutex_init(&tunnels->mutex, NULL);
-	tunnels->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-	tunnels->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (epoll_ctl(tunnels->epoll_fd, EPOLL_CTL_ADD, tunnels->wake_fd, &(struct epoll_event){.events = EPOLLIN}) ==
-		    0 &&
+	if (tunnels) {
+		*tunnels = (struct tunnels){next, .epoll_fd = epoll_fd, .wake_fd = wake_fd,
+					    .mutex = PTHREAD_MUTEX_INITIALIZER};
+		TAILQ_INIT(&tunnels->open);
+		TAILQ_INIT(&tunnels->leaving);
+		TAILQ_INIT(&tunnels->arrived);
+	}
+	if (tunnels && epoll_ctl(epoll_fd, EPOLL_CTL_ADD, wake_fd, &(struct epoll_event){.events = EPOLLIN}) == 0 &&
 	    pthread_create(&tunnels->thread, NULL, run, tunnels) == 0)
 		return tunnels;
-	tunnels_free(tunnels);
+	(void)close(epoll_fd);
+	(void)close(wake_fd);
+	free(tunnels);
+	tunnels_stop(next);
 	return NULL;
 }
 
+struct tunnels *tunnels_start(void) {
+	struct tunnels *second = start_thread(NULL);
+
+	return second ? start_thread(second) : NULL;
+}
+
 void tunnels_stop(struct tunnels *tunnels) {
-	if (!tunnels)
-		return;
-	tunnels->stopping = true;
-	(void)eventfd_write(tunnels->wake_fd, 1);
-	(void)pthread_join(tunnels->thread, NULL);
-	assert(LIST_EMPTY(&tunnels->open) && LIST_EMPTY(&tunnels->admitted));
-	tunnels_free(tunnels);
+	for (struct tunnels *next; tunnels; tunnels = next) {
+		tunnels->stopping = true;
+		(void)eventfd_write(tunnels->wake_fd, 1);
+		(void)pthread_join(tunnels->thread, NULL);
+		assert(TAILQ_EMPTY(&tunnels->open) && TAILQ_EMPTY(&tunnels->arrived));
+		(void)close(tunnels->epoll_fd);
+		(void)close(tunnels->wake_fd);
+		next = tunnels->next;
+		free(tunnels);
+	}
 }
 
 /* ---- Admission --------------------------------------------------------------------------------------------------- */
@@ -154,7 +188,6 @@ static bool is_upgrade(const struct request *request) {
 }
 
 void get_tunnel(struct request *request) {
-	struct tunnels *tunnels = request->web->tunnels;
 	const char *denial = find_denial(request);
 	struct tunnel *tunnel = NULL;
 
@@ -172,8 +205,5 @@ void get_tunnel(struct request *request) {
 		return;
 	}
 	request_metrics_add(request->route->path, "101", request_metrics_now_us());
-	(void)pthread_mutex_lock(&tunnels->mutex);
-	LIST_INSERT_HEAD(&tunnels->admitted, tunnel, link);
-	(void)pthread_mutex_unlock(&tunnels->mutex);
-	(void)eventfd_write(tunnels->wake_fd, 1);
+	pass_to(request->web->tunnels, tunnel);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /v1/tunnel: admits tunnels, and serves all of them on one thread. */
+/* GET /v1/tunnel: admits tunnels, and serves all of them on two threads. */
 #ifndef GATEWAYS_HTTP_TUNNEL_TUNNELS_H
 #define GATEWAYS_HTTP_TUNNEL_TUNNELS_H
 

@@ -14,6 +14,7 @@ enum { LOCKD__TUNNEL_MESSAGE_BYTES_MAX = LIMIT_BEARER_TOKEN_BYTES_MAX };
 struct lockd__gateways {
 	struct lockd__bearer_token token;
 	unsigned reported_token; /* the number of the last token whose refusal was reported */
+	unsigned reported_end;   /* likewise, for a token that has ended a tunnel */
 	int64_t rejected_us;     /* from then on, a refusal counts for lockd_is_rejected() */
 	struct lockd__https_proxy proxy;
 	LIST_HEAD(, lockd__tunnel) tunnels;
@@ -21,7 +22,7 @@ struct lockd__gateways {
 	size_t n, preferred;
 	struct lockd__gateway {
 		struct lockd__url url;
-		int64_t avoided_until_us;
+		int64_t draining_until_us;
 	} all[];
 };
 

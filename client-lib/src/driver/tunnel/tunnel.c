@@ -12,8 +12,8 @@
 #include <sys/param.h>
 
 enum {
-	/* After a draining gateway has closed a tunnel, the other gateways get this head start. */
-	AVOID_US = 250 * 1000,
+	/* A gateway that has closed a tunnel because it stops is avoided for this long, or until another one fails. */
+	DRAIN_US = 20 * 1000 * 1000,
 	/* A client that has had a tunnel outlasts refusals for this long, because its token may be replaced late. */
 	REFUSALS_US = 60 * 1000 * 1000,
 };
@@ -24,7 +24,7 @@ enum {
 static unsigned count_doubts(const struct lockd__gateways *gateways, const struct lockd__gateway *gateway,
 			     const struct lockd__endpoint *endpoint) {
 	const struct lockd__tunnel *tunnel;
-	unsigned n = gateway->avoided_until_us > lockd__clock_us();
+	unsigned n = gateway->draining_until_us > lockd__clock_us();
 
 	LIST_FOREACH (tunnel, &gateways->tunnels, link)
 		if (tunnel->gateway == gateway && tunnel->connection->endpoint == endpoint)
@@ -35,13 +35,14 @@ static unsigned count_doubts(const struct lockd__gateways *gateways, const struc
 
 static struct lockd__gateway *choose_gateway(struct lockd__gateways *gateways,
 					     const struct lockd__connection *connection) {
-	struct lockd__gateway *best = &gateways->all[gateways->preferred];
+	struct lockd__gateway *best = &gateways->all[gateways->preferred], *end = gateways->all + gateways->n;
 
+	for (struct lockd__gateway *gateway = gateways->all; gateway < end; gateway++)
+		if (strcmp(gateway->url.text, connection->address) == 0)
+			best = gateway;
 	for (size_t i = 0; i < gateways->n; i++) {
 		struct lockd__gateway *gateway = &gateways->all[(gateways->preferred + i) % gateways->n];
 
-		if (strcmp(gateway->url.text, connection->address) == 0)
-			return gateway;
 		if (count_doubts(gateways, gateway, connection->endpoint) <
 		    count_doubts(gateways, best, connection->endpoint))
 			best = gateway;
@@ -88,6 +89,9 @@ void lockd__tunnel_free(struct lockd__tunnel *tunnel) {
 void lockd__tunnel_end(const struct lockd__tunnel *tunnel) {
 	struct lockd__gateways *gateways = tunnel->gateways;
 
+	for (size_t i = 0; tunnel->stage < LOCKD__TUNNEL_ANSWERED && i < gateways->n; i++)
+		if (&gateways->all[i] != tunnel->gateway)
+			gateways->all[i].draining_until_us = 0;
 	if (tunnel->stage < LOCKD__TUNNEL_ANSWERED && tunnel->gateway == &gateways->all[gateways->preferred])
 		gateways->preferred = (gateways->preferred + 1) % gateways->n;
 }
@@ -192,14 +196,18 @@ static void take_verdict(struct lockd__tunnel *tunnel, const struct websocket_pi
 	*tunnel->verdict = '\0';
 }
 
+/* The program may learn of a refusal only much later, or as the loss of a session that belongs to another user. */
 static void take_close(struct lockd__tunnel *tunnel, const struct websocket_piece *piece) {
-	const size_t code_bytes = MIN(piece->n, 2);
+	const int code = piece->n >= 2 ? piece->bytes[0] << 8 | piece->bytes[1] : 0, n = code ? (int)piece->n - 2 : 0;
+	const uint8_t *reason = piece->bytes + 2;
 
-	if (code_bytes == 2 && (piece->bytes[0] << 8 | piece->bytes[1]) == WEBSOCKET_GOING_AWAY &&
-	    tunnel->gateways->n > 1)
-		tunnel->gateway->avoided_until_us = lockd__clock_us() + AVOID_US;
-	fail(tunnel, LOCKD__FAILURE_OTHER, "the gateway closed the tunnel: %.*s", (int)(piece->n - code_bytes),
-	     piece->bytes + code_bytes);
+	if (code == WEBSOCKET_GOING_AWAY)
+		tunnel->gateway->draining_until_us = lockd__clock_us() + DRAIN_US;
+	if (code == WEBSOCKET_REFUSED && tunnel->token > tunnel->gateways->reported_end) {
+		tunnel->gateways->reported_end = tunnel->token;
+		lockd__driver_warn("lockd: %s ended the tunnel: %.*s\n", tunnel->gateway->url.text, n, reason);
+	}
+	fail(tunnel, LOCKD__FAILURE_OTHER, "the gateway closed the tunnel: %.*s", n, reason);
 }
 
 /* Only the node's bytes show that the node is alive, so the core learns nothing of the other messages. */

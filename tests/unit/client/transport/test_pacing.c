@@ -59,6 +59,22 @@ static void test_pacing__a_crash_of_the_leader_costs_few_questions_and_dials(voi
 	check_linear(kill_leader, (struct fleet_work){.dials = 700, .handshakes = 0, .questions = 400});
 }
 
+/* Each dial costs the gateway a handshake, although the node is down. */
+static void test_pacing__tunnels_rarely_dial_a_node_that_they_do_not_need(void **unused) {
+	(void)unused;
+	fleet_begin(SMALL, 0, true);
+	for (unsigned i = 0; i < SMALL; i++)
+		fleet.clients[i]->uses_tunnels = true;
+	fleet.down[3] = true;
+	fleet_run(30000);
+	assert_in_range(fleet.work.dials, 1, SMALL);
+	fleet.down[3] = false;
+	fleet_run(60000);
+	assert_int_equal(fleet_count_connected(3, 0, SMALL), SMALL);
+	assert_int_equal(fleet.lost, 0);
+	fleet_end();
+}
+
 static void test_pacing__a_frozen_leader_costs_no_handshake(void **unused) {
 	(void)unused;
 	check_linear(freeze_leader, (struct fleet_work){.dials = 0, .handshakes = 0, .questions = 100});
@@ -154,6 +170,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_pacing__an_outage_costs_few_handshakes),
 		cmocka_unit_test(test_pacing__a_crash_of_the_leader_costs_few_questions_and_dials),
+		cmocka_unit_test(test_pacing__tunnels_rarely_dial_a_node_that_they_do_not_need),
 		cmocka_unit_test(test_pacing__a_frozen_leader_costs_no_handshake),
 		cmocka_unit_test(test_pacing__a_thousand_forgotten_clients_have_time_for_their_handshakes),
 		cmocka_unit_test(test_pacing__without_it_an_outage_or_a_crash_overloads_the_nodes),
