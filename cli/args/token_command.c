@@ -11,7 +11,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <spawn.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -20,6 +19,7 @@
 #include <unistd.h>
 
 #define VARIABLE "LOCKD_BEARER_TOKEN_COMMAND"
+#define SPACE " \t\r\n"
 
 enum { PERIOD_MS_MIN = 1000, PERIOD_MS_MAX = 60000, TIMEOUT_MS_MIN = 10000, RETRY_DIVISOR = 8 };
 
@@ -28,8 +28,7 @@ static struct {
 	int fd;             /* of the file, which exists only in memory */
 	char path[32];
 	int64_t period_ms;
-	_Atomic pid_t running; /* the process group of the command; 0: none */
-	char token[LIMIT_BEARER_TOKEN_BYTES_MAX + 2];
+	char token[LIMIT_BEARER_TOKEN_BYTES_MAX + 64]; /* with white space and the exit status */
 } source = {.period_ms = PERIOD_MS_MAX};
 
 /* Returns a third of the time until a JSON Web Token expires, within the bounds. */
@@ -55,10 +54,13 @@ static int64_t find_period_ms(const char *token) {
 	return expiry > 0 ? (int64_t)MAX(PERIOD_MS_MIN, MIN(PERIOD_MS_MAX, left_ms / 3)) : PERIOD_MS_MAX;
 }
 
-/* Another part of lockctl may reap the shell, so it reports a failure by printing nothing. Returns 0 or an errno. */
-static int spawn(int output, pid_t *ret) {
-	static const char script[] = "set -- \"$" VARIABLE "\"; unset " VARIABLE "; "
-				     "token=$(eval \"$1\" </dev/null) && printf %s \"$token\"";
+/* The shell prints a zero byte and the exit status after the command's output, because another part of lockctl may reap
+ * it, and a daemon may keep the output open. If its input ends without a line, as when lockctl is killed, it kills its
+ * process group. Returns 0 or an errno. */
+static int spawn(int input, int output, pid_t *ret) {
+	static char script[] = "set -- \"$" VARIABLE "\"; unset " VARIABLE "; "
+			       "{ (eval \"$1\"); printf '\\000%d' $?; } </dev/null & read -r _ || kill -9 0; wait";
+	static char *const arguments[] = {(char *)"sh", (char *)"-c", script, NULL};
 	posix_spawn_file_actions_t actions;
 	posix_spawnattr_t attributes;
 	sigset_t none;
@@ -69,58 +71,58 @@ static int spawn(int output, pid_t *ret) {
 	(void)posix_spawnattr_setsigmask(&attributes, &none);
 	(void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
 	(void)posix_spawn_file_actions_init(&actions);
-	r = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-	if (r == 0)
-		r = posix_spawn(ret, "/bin/sh", &actions, &attributes,
-				(char *[]){(char *)"sh", (char *)"-c", (char *)script, NULL}, source.environment);
+	if (!(r = posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO)) &&
+	    !(r = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO)))
+		r = posix_spawn(ret, "/bin/sh", &actions, &attributes, arguments, source.environment);
 	(void)posix_spawn_file_actions_destroy(&actions);
 	(void)posix_spawnattr_destroy(&attributes);
 	return r;
 }
 
-static void kill_command(void) {
-	const pid_t group = atomic_exchange(&source.running, 0);
-
-	if (group > 0)
-		(void)kill(-group, SIGKILL);
-}
-
-/* Reads until the end of the output. Returns NULL, or the fault. */
+/* Leaves the terminated output in source.token. Returns NULL, or the fault. */
 static const char *read_token(int fd) {
 	const int64_t end_ms = clock_ms() + MAX(TIMEOUT_MS_MIN, source.period_ms);
+	const char *end = NULL, *word;
 	size_t n = 0;
 
-	for (ssize_t more = 1; more > 0; n += (size_t)MAX(more, 0)) {
+	while (!end) {
+		ssize_t more;
+
+		if (n == sizeof source.token)
+			return "the output exceeds 16 KiB; print only the token";
 		if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)MAX(0, end_ms - clock_ms())) == 0)
 			return "the command did not finish in time; give its requests a timeout";
 		more = read(fd, source.token + n, sizeof source.token - n);
+		if (more <= 0)
+			break;
+		n += (size_t)more;
+		end = memchr(source.token, '\0', n - 1);
 	}
-	n -= n > 0 && source.token[n - 1] == '\r';
+	word = end ? source.token + strspn(source.token, SPACE) : NULL;
+	if (!end || end[1] != '0' || word == end)
+		return "the command failed or printed nothing; run it by hand to find the cause";
+	n = strcspn(word, SPACE);
 	if (n > LIMIT_BEARER_TOKEN_BYTES_MAX)
 		return "the token exceeds 16 KiB; remove claims from it";
-	source.token[n] = '\0';
-	if (n == 0)
-		return "the command failed or printed nothing; run it by hand to find the cause";
-	return strpbrk(source.token, " \t\n") ? "the command printed more than one word; print only the token" : NULL;
+	return word[n + strspn(word + n, SPACE)] ? "the command printed more than one word; print only the token"
+						 : NULL;
 }
 
 /* Runs the command and stores its token. Returns NULL, or the fault. */
 static const char *refresh(void) {
+	int input[2] = {-1, -1}, output[2] = {-1, -1}, error;
 	const char *fault;
-	int ends[2], error;
+	pid_t pid = 0;
 	size_t n;
-	pid_t pid;
 
-	if (pipe2(ends, O_CLOEXEC) < 0)
-		return strerror(errno);
-	error = spawn(ends[1], &pid);
-	(void)close(ends[1]);
-	source.running = error ? 0 : pid;
-	fault = error == ENOENT ? "/bin/sh is missing; add a shell" : error ? strerror(error) : read_token(ends[0]);
-	(void)close(ends[0]);
-	if (fault)
-		kill_command();
-	source.running = 0;
+	error = pipe2(input, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ? errno : spawn(input[0], output[1], &pid);
+	(void)close(output[1]);
+	fault = error == ENOENT ? "/bin/sh is missing; add a shell" : error ? strerror(error) : read_token(output[0]);
+	if (!fault)
+		(void)!write(input[1], "\n", 1);
+	(void)close(input[1]);
+	(void)close(input[0]);
+	(void)close(output[0]);
 	if (!error)
 		(void)waitpid(pid, NULL, 0);
 	if (fault)
@@ -145,7 +147,7 @@ static void *repeat(void *unused) {
 
 static int start(void) {
 	const char *fault;
-	sigset_t all, before;
+	sigset_t set, before;
 	pthread_t thread;
 	size_t n = 0;
 	int r;
@@ -156,19 +158,22 @@ static int start(void) {
 	if (source.fd < 0 || !(source.environment = calloc(n + 1, sizeof *environ)))
 		return report_resource_error("store the bearer token", errno);
 	memcpy((void *)source.environment, (void *)environ, n * sizeof *environ);
+	/* No lock is held yet, so a signal can end lockctl at once. */
+	(void)sigemptyset(&set);
+	(void)pthread_sigmask(SIG_SETMASK, &set, &before);
 	fault = refresh();
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (fault) {
 		report(VARIABLE ": %s", fault);
 		return EXIT_UNREACHABLE;
 	}
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	(void)sigfillset(&set);
+	(void)pthread_sigmask(SIG_SETMASK, &set, NULL);
 	r = pthread_create(&thread, NULL, repeat, NULL);
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (r)
 		return report_resource_error("start a thread for " VARIABLE, r);
 	(void)pthread_detach(thread);
-	(void)atexit(kill_command);
 	(void)snprintf(source.path, sizeof source.path, "/proc/self/fd/%d", source.fd);
 	return 0;
 }

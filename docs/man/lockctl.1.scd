@@ -1582,10 +1582,11 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 	them. If the options are given, *lockctl* sets these variables for the command.
 
 *LOCKD_BEARER_TOKEN_COMMAND*, *LOCKD_BEARER_TOKEN_FILE*, *LOCKD_BEARER_TOKEN*
-	The token for URLs, from the first variable that is set. The command runs in _/bin/sh_ and prints a token. If
-	its first run fails, the exit status is 69. *lockctl* repeats it in the background after a third of the token's
-	remaining lifetime, and at least every minute. A run is killed after that interval or 10 s, whichever is longer.
-	A failed run is repeated sooner, and the previous token stays in use. Only *lockctl* runs the command.
+	The token for URLs, from the first variable that is set. The command runs in _/bin/sh_, without input or a
+	terminal, and prints a token. If its first run fails or takes over a minute, the exit status is 69. *lockctl*
+	repeats it in the background after a third of the token's remaining lifetime, and at least every minute. Such a
+	run is killed after that interval or 10 s, whichever is longer. A failed run is repeated sooner, and the previous
+	token stays in use. Only *lockctl* runs the command.
 
 *LOCKD_ARGUMENT_WARNINGS*
 	The value _off_ disables the warnings about probable mistakes in the command line.

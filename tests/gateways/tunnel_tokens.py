@@ -2,6 +2,8 @@
 """How tokens prolong and end the tunnels of lockd-web, and lockctl's token command."""
 import os
 import re
+import select
+import signal
 import time
 from pathlib import Path
 
@@ -54,6 +56,7 @@ def test_rotation_and_expiry():
         holder.finish()
 
         await_end(web, "repo:late", "has expired")
+        jobs["repo:late"].await_output(f"{web.url} ended the tunnel: the token has expired")
         cluster.lockctl("lock", "missed", "--", "true")
         time.sleep(2)
         assert "missed" not in jobs["repo:late"].output()
@@ -97,7 +100,8 @@ def test_first_failure_of_the_command():
     with Gateway(cluster) as web:
         for command, cause in (("false", "failed or printed nothing"), ("true", "failed or printed nothing"),
                                (f"{token_command(600)}; exit 1", "failed or printed nothing"),
-                               ("echo Bearer x", "more than one word"), ("printf %16385s x | tr ' ' x", "16 KiB")):
+                               ("echo Bearer x", "more than one word"), ("printf %16385s x | tr ' ' x", "16 KiB"),
+                               ("yes", "16 KiB")):
             error = Client(web.settings, LOCKD_BEARER_TOKEN_COMMAND=command).fails(69, cause, "ls")
             assert "LOCKD_BEARER_TOKEN_COMMAND" in error, error
         Client({}, LOCKD_BEARER_TOKEN_COMMAND="touch ran").run(*cluster.command("ls"))
@@ -121,6 +125,26 @@ def test_troubled_commands_delay_no_renewal():
             assert len(re.findall(f"warning: .*{warning}", output)) == bool(warning), (name, output)
         assert "tunnel-ended" not in web.log.read_text()
         assert not Path("/proc", Path("hanging").read_text().split()[1]).exists(), "the command has not been killed"
+
+
+def test_processes_of_the_command():
+    """The agent and the stuck command each keep a named pipe open."""
+    def start(command):
+        job = Client(web.settings, LOCKD_BEARER_TOKEN_COMMAND=command).start("lock", "x", "--", "echo", "ran")
+        return job, open("pipe", "r" if "<pipe" not in command else "w")
+
+    os.mkfifo("pipe")
+    with Gateway(cluster) as web:
+        job, agent = start(f"cat <pipe & echo; {token_command(600)}; echo")
+        job.finish()
+        agent.close()
+        assert job.output() == "ran\n"
+        for number in signal.SIGTERM, signal.SIGKILL:
+            job, stuck = start("sleep 600 >pipe")
+            job.process.send_signal(number)
+            assert job.process.wait(20) == -number
+            assert select.select([stuck], [], [], 20)[0], "the command has outlasted lockctl"
+            stuck.close()
 
 
 cluster = start_cluster()
