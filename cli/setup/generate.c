@@ -299,6 +299,22 @@ static int generate_client(struct generator *generator, const struct setup_user 
 	return put_text(generator, "client.env", MODE_PRIVATE_FILE);
 }
 
+/* A pattern for a missing user refuses its workloads, even those that a shorter pattern has admitted so far. */
+static void warn_of_missing_users(const struct generator *generator) {
+	for (const struct pattern *pattern = generator->inputs.patterns.list; pattern; pattern = pattern->next) {
+		bool is_known = false;
+
+		for (size_t i = 0; i < generator->users.n; i++)
+			is_known |= generator->users.users[i].token &&
+				    !strcmp(generator->users.users[i].name, pattern->user);
+		if (!is_known)
+			report("warning: %s/" WORKLOADS_FILE
+			       ":%u: the gateways lack this user, and will refuse the pattern's "
+			       "workloads; correct the name, or run 'lockctl setup user'",
+			       generator->authority->directory, pattern->line);
+	}
+}
+
 static int generate_all(struct generator *generator, bool *ret_changed) {
 	int r;
 
@@ -306,6 +322,7 @@ static int generate_all(struct generator *generator, bool *ret_changed) {
 	    (r = user_list_read(generator->authority, &generator->users)) ||
 	    (r = directory_enter(generator->authority->directory, "hosts", generator->directory)))
 		return r;
+	warn_of_missing_users(generator);
 	for (size_t i = 0; r == 0 && i < generator->hosts.n; i++)
 		r = generate_host(generator, &generator->hosts.hosts[i]);
 	*ret_changed = generator->changed;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define SYSTEM_FILE "/etc/lockd/lockctl.conf"
+#define NO_CERTIFICATE "a CA (tls-ca) is set without a client certificate; set tls-cert and tls-key"
 
 enum { SETTINGS_BYTES_MAX = 64 << 10 };
 
@@ -163,6 +164,11 @@ static int take_files(struct credential_paths *credentials) {
 
 /* ---- Initialisation --------------------------------------------------------------------------------------------- */
 
+static bool has_token(void) {
+	return getenv("LOCKD_BEARER_TOKEN") || getenv("LOCKD_BEARER_TOKEN_FILE") ||
+	       getenv("LOCKD_BEARER_TOKEN_COMMAND");
+}
+
 void credential_paths_deinit(struct credential_paths *credentials) {
 	free(credentials->ca);
 	free(credentials->certificate);
@@ -201,7 +207,8 @@ int credential_paths_init(struct credential_paths *credentials, const struct loc
 	credentials->is_only_incomplete = !credentials->fault[0];
 	if (credentials->ca && !credentials->certificate)
 		find_fault(credentials, "",
-			   "a CA (tls-ca) is set without a client certificate; set tls-cert and tls-key");
+			   has_token() ? NO_CERTIFICATE ", or begin the endpoints with https:// to use the token"
+				       : NO_CERTIFICATE);
 	if (credentials->certificate && !credentials->ca)
 		find_fault(credentials, "",
 			   "a client certificate (tls-cert) is set without a CA to verify the nodes; set tls-ca");

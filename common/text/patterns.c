@@ -53,7 +53,7 @@ static int add_pattern(struct patterns *patterns, const struct settings_pair *pa
 	}
 	if (pattern && !(patterns_have_key(pair->key) && parse_pattern(pattern, pair->key))) {
 		report("%s:%u: expected 'certificate = USER', 'subject = USER' or 'jwt = USER ISSUER-NAME', and one "
-		       "pattern, without quotes; a pattern is a workload's name, or a prefix followed by '*'",
+		       "pattern, without quotes; a pattern is a workload's name, or a non-empty prefix followed by '*'",
 		       path, line);
 	} else if (!pattern || !(found = tsearch(pattern, &patterns->tree, compare))) {
 		report("%s:%u: cannot store the pattern: out of memory", path, line);

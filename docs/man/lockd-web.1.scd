@@ -302,7 +302,7 @@ issuer = github https://token.actions.githubusercontent.com github.json
 jwt = deploy github repo:acme/*
 ```
 
-The rest of the line is one name, or a prefix followed by an asterisk. The longest match wins, and equal patterns are
+The rest of the line is one name, or a non-empty prefix followed by an asterisk. The longest match wins, and equal patterns are
 an error. If the winning pattern's user is missing, the client is refused. A new pattern can move running workloads to
 another user, who cannot renew their leases. Upgrade all gateways before you add overlapping patterns or _issuer_ and
 _jwt_ lines, because older gateways reject such a file.
@@ -351,7 +351,8 @@ force. A tunnel ends within a second when its token expires, loses its key or pa
 
 A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds. It must not
 refuse requests when all gateways have failed recently, as nginx does by default. The configurations in
-_/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS.
+_/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS. Each client has a tunnel for each node, and
+nginx needs two of its _worker_connections_ for each.
 
 # AUDIT LOG
 

@@ -149,8 +149,8 @@ a load balancer in front of two, so that holders keep their locks when one fails
 The client signs in with the token in _bearer_token_file_, *LOCKD_BEARER_TOKEN_FILE* or *LOCKD_BEARER_TOKEN*, in this
 order, and needs no certificate. It reads the file every second. *Replace the token before it expires,* or the client
 can neither renew nor release its locks. If a gateway refuses a new token, the client warns on standard error and keeps
-the previous one. *lockd_is_rejected*() reports a refused tunnel at once if none has worked yet, and otherwise after a
-minute.
+the previous one. It also warns when its token ends a tunnel. *lockd_is_rejected*() reports a refused tunnel at once if
+none has worked yet. Otherwise it does so after a minute, so that waits and watches outlast a late token.
 
 _tls_ca_ and _tls_crl_ verify the server. Without _tls_ca_, or if it is _off_, the client trusts the system's CAs, or
 those of *SSL_CERT_FILE* and *SSL_CERT_DIR*. It uses the HTTP proxy in *HTTPS_PROXY*, with an optional user and

@@ -72,6 +72,9 @@ def test_setup():
         assert sign_in(*workload) == sign_in(*job) == "payments"
         assert sign_in(*bearer(refreshed.token("pay:api", iss="https://pods.test"))) == "app"
         assert sign_in(*own, *bearer(cluster.bearer_token())) == "app"
+    assert "warning" not in run("lockctl setup hosts 2>&1")
+    assert "workloads:6: the gateways lack this user" in run(
+        "echo 'jwt = paymnets ci repo:acme/app' >>lockd-certs/workloads; lockctl setup hosts 2>&1")
     run("rm lockd-certs/{company.crt,workloads}; lockctl setup hosts")
     with start_web(*cluster.gateway_options("web")) as web:
         assert sign_in(*workload) is sign_in(*job) is None

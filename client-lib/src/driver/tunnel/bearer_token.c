@@ -38,7 +38,8 @@ bool lockd__bearer_token_init(struct lockd__bearer_token *token, const char *fil
 	file = file ? file : secure_getenv("LOCKD_BEARER_TOKEN_FILE");
 	if (file && *file)
 		return credential_path_make_absolute(&token->file, NULL, file) == 0;
-	(void)snprintf(token->fault, sizeof token->fault, "a URL needs a bearer token; set LOCKD_BEARER_TOKEN_FILE");
+	(void)snprintf(token->fault, sizeof token->fault, "a URL needs a bearer token; set LOCKD_BEARER_TOKEN_FILE%s",
+		       getenv("LOCKD_BEARER_TOKEN_COMMAND") ? ", because only lockctl runs the token command" : "");
 	if (!text || !*text)
 		return true;
 	copy = strdup(text);
