@@ -56,6 +56,10 @@ static enum rank rank_proxy(const struct lockd_client *client, const struct lock
 			    const struct lockd__endpoint *target) {
 	bool works = !proxy->error[0] && !proxy->through[0];
 
+	/* Its tunnel may not be open yet, and the gateway would connect a URL to the same node again. */
+	if (client->uses_tunnels && proxy->used && proxy->learned && proxy->node != target->node && !proxy->greeted &&
+	    proxy->failures <= 1)
+		return target->suspect || target->greeted ? FOLLOWER : USABLE;
 	if (proxy == target || !proxy->used || !proxy->passes || (proxy->greeted && proxy->node == target->node))
 		return UNUSABLE;
 	if (proxy->greeted && lockd__connection_owes_answer(proxy->connection) &&
@@ -127,7 +131,8 @@ bool lockd__proxy_exists(const struct lockd_client *client, const struct lockd__
 
 const struct lockd__endpoint *lockd__proxy_next(const struct lockd_client *client,
 						const struct lockd__endpoint *target) {
-	const uint64_t excluded = lockd__proxy_is_needed(client, target) ? 0 : ~bit_of(client, target);
+	const bool may_proxy = lockd__proxy_is_needed(client, target) || (client->uses_tunnels && target->node != 0);
+	const uint64_t excluded = may_proxy ? 0 : ~bit_of(client, target);
 	const struct lockd__endpoint *way =
 		find_best(client, target, LAST_RESORT, excluded | target->race.tried_in_round);
 
