@@ -89,11 +89,13 @@ void lockd__tunnel_free(struct lockd__tunnel *tunnel) {
 void lockd__tunnel_end(const struct lockd__tunnel *tunnel) {
 	struct lockd__gateways *gateways = tunnel->gateways;
 
-	for (size_t i = 0; tunnel->stage < LOCKD__TUNNEL_ANSWERED && i < gateways->n; i++)
+	if (tunnel->stage == LOCKD__TUNNEL_ANSWERED)
+		return;
+	if (tunnel->gateway == &gateways->all[gateways->preferred])
+		gateways->preferred = (gateways->preferred + 1) % gateways->n;
+	for (size_t i = 0; i < gateways->n; i++)
 		if (&gateways->all[i] != tunnel->gateway)
 			gateways->all[i].draining_until_us = 0;
-	if (tunnel->stage < LOCKD__TUNNEL_ANSWERED && tunnel->gateway == &gateways->all[gateways->preferred])
-		gateways->preferred = (gateways->preferred + 1) % gateways->n;
 }
 
 const char *lockd__tunnel_address(const struct lockd__tunnel *tunnel) {
