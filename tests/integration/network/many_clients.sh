@@ -18,7 +18,9 @@ trap 'kill $filler; cluster_end' EXIT
 within 300 test -s "$folder/filled" || fail "no client is refused"
 expect_text "$folder/filled" '^200 connections; then: .*too many connections'
 
-# The 200 clients never connect to node 3. The leader gives up on them 5 s after it has first heard that node.
+# The 200 clients never connect to the other nodes. The leader gives up on them 5 s after it has first heard a node.
+# The first check waits for that, or the next one could name node 2.
+expect_exit 0 as_admin "$lockctl" health --can-stop 1
 node_kill 3 TERM
 began=$(now_ms)
 node_start 3 --listen-local off
