@@ -11,7 +11,7 @@ from pathlib import Path
 from fixture import FOLDER, SELECTED, await_metric
 from identities import Authority, openssl, replace
 from processes import run_tests
-from tunnel_fixture import Client, Gateway, expect_errors, expect_watching, nginx, start_cluster
+from tunnel_fixture import JOB, KEY, Client, Gateway, expect_errors, expect_watching, nginx, start_cluster
 
 
 class Connect(socketserver.StreamRequestHandler):
@@ -73,6 +73,9 @@ def test_nginx_with_a_prefix_a_wildcard_and_tls_1_2():
             nginx([web], root.issue("DNS:*.corp.test"), edit) as port, proxy(port) as (address, requests):
         settings = {"HTTPS_PROXY": address, "LOCKD_TLS_CA": root.certificate}
         Client(settings, LOCKD_ENDPOINTS="https://locks.corp.test/locks/")("lock", "a", "--", "true")
+        large = KEY.token(JOB, padding="x" * 11900)
+        assert 16000 < len(large) <= 16384
+        Client(settings, large, LOCKD_ENDPOINTS="https://locks.corp.test/locks")("lock", "a", "--", "true")
         assert requests[0].startswith("CONNECT locks.corp.test:443 "), requests
         expect_errors((Client(settings, LOCKD_ENDPOINTS="https://locks.corp.test"), "404 Not Found"),
                       *((Client(settings, LOCKD_ENDPOINTS=f"https://{host}/locks"), "mismatch")
