@@ -24,7 +24,7 @@ enum {
 	VERIFY_MS = 500,
 	PING_MS = 20000, /* less than the idle timeouts of common proxies */
 	SILENCE_MS = 2 * PING_MS + 5000,
-	/* After the renewal of the user's certificate, each verification replaces one in so many tunnels. */
+	/* After the renewal of the user's certificate, a verification ends a tunnel with the probability 1/N. */
 	RENEWAL_SPREAD = 64,
 };
 
