@@ -23,11 +23,13 @@ peers_are 1
 start 1
 peers_are 1 2 3
 add_learner 2
+# A spare is accepted only after every member has reported its release to the leader, which node 2 must do now.
+eventually at 1 cluster spare 2 || fail "node 2 does not become a spare"
 
 # Node 2 misses the addition of node 3. As a learner, it accepts Raft messages from any node of the cluster.
 node_kill 2 TERM
 add_learner 3
-expect_exit 0 at 1 cluster spare 3
+eventually at 1 cluster spare 3 || fail "node 3 does not become a spare"
 expect_exit 0 at 3 lock x -- true
 freeze "${node_pid[1]}"
 start 2
