@@ -176,6 +176,7 @@ says 1 ' granted '
 for page in "$source"/docs/recipes/*.md; do
 	page=$(basename "$page" .md)
 	[ "$page" != singleton ] || continue # needs systemd; see tests/integration/singleton
+	[ "$page" != switch ] || continue    # needs Redis; see tests/redis/clients
 	[ "$page" = README ] || [ -e "$page.typed" ] || [ -e "$source/tests/services/${page//-/_}.py" ] ||
 		fail "$page.md was not followed"
 done

@@ -4,3 +4,6 @@ integration_test(run full NAME redis.clients.libraries ARGS libraries)
 integration_test(run full NAME redis.clients.counter ARGS counter)
 integration_test(run full NAME redis.clients.manual WAITS TIMED ARGS manual)
 integration_test(comparison full NAME redis.clients.comparison WAITS)
+if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
+  integration_test(run full NAME docs.switch ARGS switch)
+endif()
