@@ -51,6 +51,16 @@ static bool is_late(const struct lockd_client *client, const struct lockd__conne
 	       (!TAILQ_EMPTY(&client->keepalives) || client->leases.held_until_us > now_us);
 }
 
+/* A late keep-alive outweighs a request that cannot be repeated: that call fails, but the holders keep their locks. */
+static bool may_replace(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	const struct lockd__keepalive *keepalive;
+
+	TAILQ_FOREACH (keepalive, &client->keepalives, link)
+		if (keepalive->connection == endpoint->connection && lockd__clock_us() - keepalive->sent_us >= LATE_US)
+			return true;
+	return lockd__endpoint_is_replaceable(endpoint);
+}
+
 /* A gateway renews its leases with ordinary requests. */
 static bool awaits_replies(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	const bool holds_leases = client->leases.held_until_us > lockd__clock_us();
@@ -58,7 +68,7 @@ static bool awaits_replies(const struct lockd_client *client, const struct lockd
 	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
 		if (group->leader.node == endpoint->node &&
 		    (group->leader.doubted || (holds_leases && (group->sent > 0 || !RB_EMPTY(&group->waiting)))))
-			return lockd__endpoint_is_replaceable(endpoint);
+			return may_replace(client, endpoint);
 	return !TAILQ_EMPTY(&client->keepalives);
 }
 
@@ -185,7 +195,7 @@ static bool has_won(const struct lockd__connection *racer, const Client__HelloRe
 	question_us = endpoint->connection->question_us;
 	/* A request that cannot be repeated keeps its connection, unless that is about to count as silent anyway. */
 	is_failing = question_us > endpoint->connection->heard_us && lockd__clock_us() - question_us >= LOCKD__REACH_US;
-	return (is_failing || lockd__endpoint_is_replaceable(endpoint)) &&
+	return (is_failing || may_replace(racer->client, endpoint)) &&
 	       ((question_us > 0 && question_us <= racer->phase_us) || (racer->toward && !endpoint->through[0]));
 }
 

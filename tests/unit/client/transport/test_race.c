@@ -291,6 +291,25 @@ static void test_race__leaves_a_silent_link_despite_requests_that_take_effect_on
 	}
 }
 
+static void test_race__leaves_a_lossy_link_despite_requests_that_take_effect_once(void **unused) {
+	const struct lockd_lease_request request = {.size = sizeof request, .name = "a", .flags = LOCKD_LEASE_ONCE};
+
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		begin(virtual_begin_all(seed));
+		virtual_cluster.greets_only[1] = true;
+		for (int i = 0; i < 20; i++) {
+			assert_int_equal(
+				lockd_lease_acquire_async(client, &request, TIMEOUT_MS, ignore_lease, NULL, NULL),
+				LOCKD_OK);
+			if (!is_proxied())
+				virtual_send_news(1, 1, 0);
+			expect_no_stop(300);
+		}
+		lockd_close(client);
+	}
+}
+
 /* The balancer's endpoint and the leader's each have their own attempt and four racers. Only a small cluster lets them
  * replace a racer every second. The search for a leader can ask once for each other node. */
 static void test_race__adds_few_attempts_while_all_nodes_are_too_busy_to_answer(void **unused) {
@@ -322,6 +341,7 @@ int main(void) {
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
 		cmocka_unit_test(test_race__lasts_until_a_gateway_has_renewed_its_lease),
 		cmocka_unit_test(test_race__leaves_a_silent_link_despite_requests_that_take_effect_once),
+		cmocka_unit_test(test_race__leaves_a_lossy_link_despite_requests_that_take_effect_once),
 		cmocka_unit_test(test_race__adds_few_attempts_while_all_nodes_are_too_busy_to_answer),
 	};
 
