@@ -161,8 +161,15 @@ bool lockd__leavings_next(const struct lockd_client *client, struct lockd__reque
 }
 
 static bool holds_nothing(const struct lockd_session *migrated) {
-	return TAILQ_EMPTY(&migrated->holds) && migrated->n_kept == 0 && migrated->grants.n == 0 &&
-	       !migrated->grants.incomplete;
+	/* A grant stays in the table if a detach has interrupted the call that releases it. */
+	for (uint32_t i = 0; i < migrated->grants.n_max; i++)
+		if (migrated->grants.places[i].token && !migrated->grants.places[i].releasing)
+			return false;
+	return TAILQ_EMPTY(&migrated->holds) && migrated->n_kept == 0 && !migrated->grants.incomplete;
+}
+
+bool lockd__part_must_close(const struct lockd_session *part) {
+	return part->slot != LOCKD__NO_SLOT && part->state == LOCKD_EXPIRED && part->opened == 0 && holds_nothing(part);
 }
 
 /* An expired session is not looked up, because that would renew it, so its releases and cancellations cannot be sent.
@@ -171,9 +178,7 @@ static bool holds_nothing(const struct lockd_session *migrated) {
 static void drop_unsendable_requests(struct lockd_session *migrated) {
 	struct lockd__request *request;
 
-	if (migrated->state != LOCKD_EXPIRED || migrated->opened > 0 || !holds_nothing(migrated))
-		return;
-	if (!lockd__cooldown_releases_save(migrated))
+	if (!lockd__part_must_close(migrated) || !lockd__cooldown_releases_save(migrated))
 		return;
 	migrated->whole->left_to_expire = true;
 	while ((request = TAILQ_FIRST(&migrated->requests)))

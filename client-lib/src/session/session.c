@@ -640,6 +640,7 @@ static void stop(struct lockd_session *session, bool closes_nowait) {
 
 	session->closing = true;
 	session->closes_nowait = closes_nowait;
+	session->reserves = session->whole->detaching && !lockd__part_must_close(session);
 	session->nowait_slot = release ? release->slot : LOCKD__NO_SLOT;
 	lockd__signals_update_session(session);
 	/* An outstanding request may have acquired a lock, so the result of closing this sub-session matters. A migrated
@@ -667,7 +668,7 @@ static void begin_farewell(struct lockd_session *session, struct lockd__farewell
 		farewell->status = session->ended ? LOCKD_SESSION_EXPIRED : LOCKD_OK;
 		return;
 	}
-	request = lockd__request_new(client, NULL, session->whole->detaching ? LOCKD__DETACH : LOCKD__CLOSE, NULL, NULL);
+	request = lockd__request_new(client, NULL, session->reserves ? LOCKD__DETACH : LOCKD__CLOSE, NULL, NULL);
 	if (!request) {
 		farewell->status = LOCKD_NO_MEMORY;
 		return;

@@ -87,6 +87,7 @@ struct lockd_session {
 	struct lockd__cooldown_releases *cooldowns; /* likewise; NULL: none */
 	bool closes_nowait;                         /* its CLOSE replaces unconfirmed releases (rpc/nowait.h) */
 	uint32_t nowait_slot;                       /* then, the slot of the last one, or LOCKD__NO_SLOT */
+	bool reserves;                              /* it ends with a DETACH instead of a CLOSE */
 
 	RB_ENTRY(lockd_session) node;       /* client->sessions, by `group` and `opened`, from OPEN's answer on */
 	LIST_ENTRY(lockd_session) detach;   /* client->detaches, if `le_prev` is set */

@@ -268,6 +268,18 @@ static void test_migration__is_closed_if_it_expires_during_a_release(void **test
 	expect_guest(scene, 2, COMMAND__GUEST__WISH__CLOSE);
 }
 
+/* A detach of the migrated session would reserve the lock that the program has released. */
+static void test_migration__is_closed_if_it_expires_during_a_release_and_a_detach(void **test) {
+	struct scene *scene = *test;
+
+	hold(scene);
+	move_to(scene, 2);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__FIND);
+	assert_int_equal(lockd_release_async(scene->session, "a", TOKEN, fake_done, &scene->result, NULL), LOCKD_OK);
+	assert_int_equal(lockd_session_detach(scene->session, 0), LOCKD_DEADLINE);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__CLOSE);
+}
+
 static void note_hold(void *user, enum lockd_status status, struct lockd_hold *held) {
 	fake_done(user, status, &(struct lockd_grant){.token = lockd_hold_token(held, "b")});
 }
@@ -417,6 +429,8 @@ int main(void) {
 						end),
 		cmocka_unit_test_setup_teardown(test_migration__reports_an_unconfirmed_close, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_closed_if_it_expires_during_a_release, begin, end),
+		cmocka_unit_test_setup_teardown(test_migration__is_closed_if_it_expires_during_a_release_and_a_detach,
+						begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_none_for_a_request_of_several_slots, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__a_close_waits_for_a_release_with_a_cooldown, begin,
 						end),
