@@ -701,8 +701,10 @@ static void switch_over(struct sim *sim, struct model_lock *lock, const Command_
 	for (size_t i = 0; i < lock->n_queue; i++)
 		lock->queue[i].preferred = &lock->queue[i] == target;
 	qsort(lock->queue, lock->n_queue, sizeof(*lock->queue), compare_positions);
-	if (held)
+	if (held) {
 		held->terms.recalled = true;
+		(void)release_if_reserved(sim, (uint32_t)(lock - sim->model.locks), held);
+	}
 }
 
 void model_order(struct sim *sim, const Command__Order *order) {
