@@ -25,7 +25,8 @@ void deadline_checker_look(const struct sim *sim) {
 	if (!sim->library || sim->unchecked)
 		return;
 	TAILQ_FOREACH (claim, &sim->library->live, live) {
-		if (claim->state != CLAIM_HELD || !checker_is_valid(claim->session))
+		/* A program that has been told of a revocation relies on none of that hold's locks. */
+		if (claim->state != CLAIM_HELD || (claim->recalls & LOCKD_TAKEN) || !checker_is_valid(claim->session))
 			continue;
 		FOR_EACH_LOCK(lock, claim_locks(claim))
 		check_deadline(sim, claim, lock);
