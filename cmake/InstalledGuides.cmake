@@ -19,7 +19,7 @@ endfunction()
 # page becomes the page's name, and any other link becomes a path in the source tree.
 function(adapt_link guide text target anchor result)
   cmake_path(GET guide PARENT_PATH directory)
-  cmake_path(SET file NORMALIZE "${directory}/${target}")
+  cmake_path(SET file NORMALIZE "./${directory}/${target}")
   string(FIND ";${FILES}" ";${file}/" directory_position)
 
   if(target STREQUAL "" OR NOT EXISTS "${SOURCE}/${file}") # an anchor, a URL, or code such as f[i](x)
