@@ -28,6 +28,12 @@ build_depends=$(sed -n '/^Build-Depends:/,/^[A-Z]/s/^ \(lib.*-dev\),$/\1/p' "$so
 script_packages=$(sed -n '/^packages=(/,/^)/p' "$source/scripts/packages.sh" | grep -oE 'lib[a-z0-9.-]+-dev' | grep -vE '^lib(c6|cmocka)-dev$' | sort)
 [ "$build_depends" = "$script_packages" ] || fail "debian/control needs $build_depends and scripts/packages.sh installs $script_packages"
 
+# The symbols file alone would accept any library that has the functions, even one without this release's safety fixes.
+while read -r package; do
+	sed -n "/^Package: $package\$/,/^\$/p" "$source/debian/control" | grep -qE '^ liblockd0 \(>?= \$\{\w+:Version\}\),$' ||
+		fail "debian/control: $package accepts an older liblockd0"
+done < <(sed -n 's/^Package: //p' "$source/debian/control" | grep -vxE 'lockd|liblockd0')
+
 different=$(comm -3 <(sed -n 's/^ \(lockd_\w*@\S*\) .*/\1/p' "$source/debian/liblockd0.symbols" | sort) \
 	<(nm -D --defined-only --with-symbol-versions "$build/client-lib/liblockd.so" | awk '$3 ~ /^lockd_/ {sub("@@", "@", $3); print $3}' | sort))
 [ -z "$different" ] || fail "liblockd.so and debian/liblockd0.symbols differ in $different"
