@@ -67,11 +67,16 @@ add_dependencies(lockd-shared lockd-tls)
 install(TARGETS lockd-tls LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} NAMELINK_SKIP)
 install(TARGETS lockd-shared lockd-static
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
+configure_file(remove_other_releases.cmake.in remove_other_releases.cmake @ONLY)
+install(SCRIPT ${CMAKE_CURRENT_BINARY_DIR}/remove_other_releases.cmake)
 install(FILES include/lockd/lockd.h include/lockd/admin.h include/lockd/direct.h include/lockd/fence.h include/lockd/groups.h include/lockd/hold.h include/lockd/lease.h include/lockd/run.h include/lockd/watch.h ${PROJECT_SOURCE_DIR}/api/include/lockd/status.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/lockd)
 
 # Files for pkg-config and find_package(lockd). Their paths are relative, so that an installation can be moved or staged
-# under another prefix.
+# under another prefix. A directory that was configured as an absolute path replaces the prefix in cmake_path(APPEND).
+set(pc_prefix "\${prefix}")
+cmake_path(APPEND pc_prefix ${CMAKE_INSTALL_LIBDIR} OUTPUT_VARIABLE pc_libdir)
+cmake_path(APPEND pc_prefix ${CMAKE_INSTALL_INCLUDEDIR} OUTPUT_VARIABLE pc_includedir)
 file(RELATIVE_PATH pc_to_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 file(RELATIVE_PATH config_to_libdir ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/lockd ${CMAKE_INSTALL_FULL_LIBDIR})
 file(RELATIVE_PATH config_to_includedir ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/lockd ${CMAKE_INSTALL_FULL_INCLUDEDIR})

@@ -289,6 +289,7 @@ lockd_test(docs.installed_links quick TIMEOUT 1200 LABELS integration NEEDS manu
 integration_test(packaging/cmake_consumer full ALONE ARGS ${PROJECT_SOURCE_DIR}
                  ON_CHANGE cmake/Dependencies.cmake cmake/Embedded.cmake api/CMakeLists.txt client-lib/CMakeLists.txt
                            client-lib/*cmake* api/*.cmake common/CMakeLists.txt tls/CMakeLists.txt)
+integration_test(packaging/absolute_directories full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/pure_wheel full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/version full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/debian_metadata full ARGS ${PROJECT_SOURCE_DIR})

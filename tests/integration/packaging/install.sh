@@ -15,7 +15,7 @@ expect_text "$(find "$root/usr" -name lockd.service)" '^ExecStart=/usr/sbin/lock
 for page in lockctl.1 lockd-web.1 lockd-redis.1 lockd.8 lockd.conf.5 lockd.3; do
 	[ -n "$(find "$root/usr/share/man" -name "$page*")" ] || fail "no man page $page"
 done
-for page in COMPATIBILITY GUARANTEES OPERATIONS RECOVERY TROUBLESHOOTING SECURITY ACCESS HTTP REDIS \
+for page in CHANGELOG COMPATIBILITY GUARANTEES OPERATIONS RECOVERY TROUBLESHOOTING SECURITY ACCESS HTTP REDIS \
 	recipes/{nightly,singleton}; do
 	[ -s "$root/usr/share/doc/lockd/$page.md" ] || fail "no $page.md, where the manual looks for it"
 done
@@ -53,14 +53,17 @@ expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^ExecStart=$prefi
 expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^EnvironmentFile=-$prefix/etc/default/lockd-backup\$"
 [ -x "$prefix/libexec/lockd/lockd-backup" ] && [ -s "$prefix/lib/systemd/system/lockd-backup.timer" ] || fail "no backup timer"
 echo 'log-level = debug' >>"$prefix/etc/lockd/lockd.conf"
+lib=$(dirname "$(find "$prefix" -name 'liblockd.so')")
+touch "$lib"/liblockd{,-tls}.so.0.{1.0,99.0} "$lib/liblockdev.so.0.1.0"
 install_there
+[ "$(find "$lib" -name 'liblockd*.so.0.*' | wc -l)" = 3 ] && [ -e "$lib/liblockdev.so.0.1.0" ] ||
+	fail "the installation must remove exactly the libraries of other releases: $(ls "$lib")"
 expect_text "$prefix/etc/lockd/lockd.conf" '^log-level = debug$'
 expect_text "$folder/log" "Kept: $prefix/etc/lockd/lockd.conf"
 
 # Programs against what is there.
 node_start 1
 cluster_wait_leader >/dev/null || fail "no leader"
-lib=$(dirname "$(find "$prefix" -name 'liblockd.so')")
 # The library finds what it needs for TLS beside itself; this node takes none.
 expect_exit 0 "$prefix/bin/lockctl" cert user ann --dir "$folder/certs"
 ann=$folder/certs/users/ann
