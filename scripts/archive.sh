@@ -23,10 +23,11 @@ prefix=$stage/$name
 private=$prefix/lib/lockd
 
 install_lockd() {
+	rm -rf "$build/docs" # The man pages of an earlier build have its date.
 	build_target all
 	DESTDIR=$stage logged cmake --install "$build"
 	mv "$stage/usr/local" "$prefix"
-	cp LICENSE "$prefix/share/doc/lockd"
+	install -m 644 LICENSE "$prefix/share/doc/lockd"
 	# Unpacking must not replace a configuration. The static library would need the development files of other libraries.
 	rm -r "${prefix:?}/etc" "$prefix/lib/liblockd.a"
 	# shellcheck disable=SC2016 # pkg-config expands the variable.
@@ -102,5 +103,6 @@ warn_if_outdated "${packages[@]}"
 archive=$output/$name-linux-$(uname -m).tar.gz
 mkdir -p "$output"
 (cd "$stage" && find "$name" ! -type d -o -path '*/lockd' -o -path '*/lockd/*' | sort |
-	tar -c -z -f "$archive" --no-recursion --numeric-owner --owner 0 --group 0 -T -)
+	tar -c -z -f "$archive" --no-recursion --numeric-owner --owner 0 --group 0 --mtime "@$SOURCE_DATE_EPOCH" \
+		--mode go-w,a-s --format gnu -T -)
 echo "$archive"

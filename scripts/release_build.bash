@@ -4,6 +4,7 @@
 umask 022
 export LC_ALL=C
 unset LD_LIBRARY_PATH
+export CCACHE_BASEDIR= # With a base directory, ccache changes the file names in assertions.
 
 grep -qx VERSION_CODENAME=bookworm /etc/os-release || {
 	echo "$0: this system is not Debian 12; run the script there, for example in a container" >&2
@@ -14,6 +15,9 @@ scripts/packages.sh build
 . scripts/apt.bash
 install_packages dpkg-dev
 eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_MAINT_APPEND=-g0 dpkg-buildflags --export=sh)"
+# The date of the man pages and of the archive's files. `git archive` gives exported files the time of their commit.
+[ ! -e .git ] || : "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct)}"
+export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(stat -c %Y cmake/commit.txt)}
 
 build=$PWD/build/archive/build
 mkdir -p "$build"
@@ -29,9 +33,11 @@ logged() {
 }
 
 # build_target TARGET. The systemd units get the paths of /usr/local. Everything else finds its files relative to itself.
+# An absolute run path in the build tree would leave its length in the installed files.
 build_target() {
 	CFLAGS="$CFLAGS $CPPFLAGS" logged cmake -S . -B "$build" -G Ninja --fresh -DLOCKD_TESTS=OFF \
-		-DLOCKD_SELF_CONTAINED=ON -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib
+		-DLOCKD_SELF_CONTAINED=ON -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib \
+		-DCMAKE_BUILD_RPATH_USE_ORIGIN=ON
 	logged cmake --build "$build" --target "$1"
 }
 
