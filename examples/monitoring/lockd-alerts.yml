@@ -315,6 +315,19 @@ groups:
           summary: "The gateway {{ $labels.instance }} cannot reach the cluster"
           description: Its log gives the reason.
 
+      # PromQL cannot order versions, so a gateway that is newer than the nodes is reported too. Without the label
+      # `cluster`, a gateway is compared with the nodes of all jobs.
+      - alert: LockdGatewayVersionDiffers
+        expr: >-
+          label_replace(lockd_gateway_build_info, "release", "$1", "version", "([^+]*).*")
+          unless on (cluster, release) label_replace(lockd_build_info, "release", "$1", "version", "([^+]*).*")
+          and on (cluster) lockd_build_info
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.program }} on {{ $labels.instance }} runs release {{ $labels.release }}, but no node does"
+          description: Finish the upgrade, and restart the gateway. An older gateway lacks the security fixes of the nodes.
+
       - alert: LockdGatewayNearLimit
         expr: lockd_gateway_limit_used / lockd_gateway_limit_max > 0.8
         for: 5m

@@ -33,6 +33,26 @@ tests:
               summary: The gateway bad cannot reach the cluster
               description: Its log gives the reason.
 
+  - name: an old gateway, unlike one whose nodes are old too or are not scraped
+    interval: 1m
+    input_series:
+      - {series: 'lockd_build_info{cluster="a", version="0.9.0+g1"}', values: 1x20}
+      - {series: 'lockd_build_info{cluster="b", version="0.8.1+g2"}', values: 1x20}
+      - series: 'lockd_gateway_build_info{cluster="a", instance="bad", program="lockd-web", version="0.8.1+g2"}'
+        values: 1x20
+      - series: 'lockd_gateway_build_info{cluster="b", instance="good", program="lockd-web", version="0.8.1+g2"}'
+        values: 1x20
+      - series: 'lockd_gateway_build_info{cluster="c", instance="good", program="lockd-web", version="0.8.1+g2"}'
+        values: 1x20
+    alert_rule_test:
+      - alertname: LockdGatewayVersionDiffers
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a, instance: bad, program: lockd-web, version: 0.8.1+g2, release: 0.8.1}
+            exp_annotations:
+              summary: lockd-web on bad runs release 0.8.1, but no node does
+              description: Finish the upgrade, and restart the gateway. An older gateway lacks the security fixes of the nodes.
+
   - name: near a limit
     interval: 1m
     input_series:
