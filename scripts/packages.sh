@@ -48,7 +48,7 @@ if [[ ${1:-} =~ ^(variants|search)$ ]]; then
 fi
 [ "${1:-}" != search ] || packages+=(podman runc netavark aardvark-dns containerd containernetworking-plugins)
 [ "${1:-}" != search ] || packages+=(iptables conntrack dnsmasq-base)
-[ "${1:-}" != search ] || packages+=(busybox-static debhelper debootstrap dh-python lintian musl-tools)
+[ "${1:-}" != search ] || packages+=(busybox-static debhelper debootstrap dh-python faketime lintian musl-tools)
 [ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user wine wine64)
 [ "${1:-}" != coverage ] || packages+=(gcovr)
 [ "${1:-}" != services ] || packages+=(celery python3-redis redis-server postgresql keepalived ctdb supervisor)

@@ -225,13 +225,12 @@ has_members 1,2,3,4,5
 
 section "Upgrade and monitor"
 invocation=$(here 3 systemctl show --property InvocationID lockd)
-echo "block OPERATIONS/Upgrade.1" >>"$work/ran" # packaging/packages.sh runs it.
+printf 'block OPERATIONS/%s\n' Upgrade.{1,3} Downgrade.{1,2} >>"$work/ran" # packaging/upgrade.sh runs these.
 block 3 "OPERATIONS/Upgrade.2"
 [ "$(here 3 systemctl show --property InvocationID lockd)" != "$invocation" ] || fail "node 3 was not restarted"
 on 3 systemctl reload lockd
-block 1 "OPERATIONS/Upgrade.3"
+block 1 "OPERATIONS/Upgrade.4"
 on 1 lockctl status --output node,machine
-on 1 lockctl lock --ttl 5s brief -- true
 on 1 lockctl ls --read stale
 on 1 systemd-run --unit holder lockctl lock held -- sleep 600
 await is_held held

@@ -164,7 +164,7 @@ on 1 grep -x 'log-level = debug' /usr/local/etc/lockd/lockd.conf
 for i in 1 2 3; do
 	on $i bash -ec "$(sed "s/--can-stop 3/--can-stop $i/" "$work/shared/blocks/OPERATIONS/Upgrade.2")"
 done
-follow 1 OPERATIONS/Upgrade.3
+follow 1 OPERATIONS/Upgrade.4
 
 leader=$(here 4 lockctl status --json | jq -er '.nodes[] | select(.role == "leader").node') || fail "no leader"
 on "$leader" sh -ec 'systemctl kill --signal KILL lockd; systemctl stop lockd'
@@ -180,7 +180,6 @@ eventually here 2 systemctl is-active worker || fail "the singleton does not sta
 exits 75 4 lockctl lock services/worker --try -- true
 
 echo "Uninstalling"
-on 1 systemctl disable --now lockd lockd-web lockd-redis lockd-backup.timer
 follow 1 "INSTALL/The binary archive.2"
 on 1 sh -c '! find /usr/local -path /usr/local/etc -prune -o -path "*lock*" ! -type d -print | grep .'
 on 1 ls /usr/local/etc/lockd/lockd.conf /var/lib/lockd/raft.db

@@ -124,7 +124,7 @@ sleep 2
 start_peer 1
 wait $!
 [ "$(pid)" -ne "$before" ]
-bash -e OPERATIONS/Upgrade.3
+bash -e OPERATIONS/Upgrade.4
 lockctl lease renew held "$token"
 not systemctl is-active lockd-web
 grep -qx 'log-level = debug' /etc/lockd/lockd.conf
