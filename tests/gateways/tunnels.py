@@ -121,6 +121,9 @@ def test_sources_of_the_token():
 
 
 def test_python_chooses_http():
+    if re.search(r"^LOCKD_SANITIZE:STRING=.", (BUILD / "CMakeCache.txt").read_text(), re.M):
+        print("skipped: python_chooses_http, because Python cannot load a library with sanitizers")
+        return
     code = "import lockd, sys\nwith lockd.Client(sys.argv[1]) as client, client.lock('python'): pass"
     with Gateway(cluster, tunnels=False) as web:
         client = Client(web.settings, PYTHONPATH=HERE.parents[1] / "sdk/python", LD_LIBRARY_PATH=BUILD / "client-lib")
