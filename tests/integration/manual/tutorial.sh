@@ -11,8 +11,18 @@ awk '/^```$/ {file = ""} file {print >file}
 	/^```sh$/ {file = "block" ++n; printf "" >("expected" n)} /^```text$/ {file = "expected" n}' "$source/docs/TUTORIAL.md"
 blocks=$(grep -c '^```sh$' "$source/docs/TUTORIAL.md")
 block_with() { grep -lF -- "$1" block* | sed 's/block//' | sort -n | head -n 1; }
-kill_leader=$(block_with 'signal_leader KILL') gateways=$(block_with 'lockd-web --listen')
+kill_leader=$(block_with '$leader/lock') gateways=$(block_with 'lockd-web --listen')
 [ "$blocks" -ge 10 ] && [ "$kill_leader" ] && [ "$gateways" ] || fail "the tutorial lacks a step"
+! cat block$(seq -s ' block' "$(block_with 'lockctl lock ')") | grep '() *{' >out ||
+	fail "the tutorial defines a function before its first lock"
+
+# The user's PATH has no sbin directory, as on Debian, and no program of procps, as in Debian's container image.
+mkdir bin && ln -st bin /usr/bin/* && rm -f bin/{ps,pgrep,pkill,pidwait,kill,free,top,uptime,watch} || fail "no copy of /usr/bin"
+user_path=/usr/local/bin:$work/bin
+# A missing program would make a loop wait until the timeout.
+cat >missing <<-END
+	command_not_found_handle() { echo "\$1 is not installed" >>'$work/missing.log'; kill -KILL \$\$; }
+END
 
 # Tokens are numbered in the order of their values, so the comparison covers their order and their equality.
 # normalize TOKENS FILE: keeps the counts of nodes, masks other numbers, and removes the shell's reports of killed jobs.
@@ -40,8 +50,7 @@ for shell in bash zsh; do
 		[ "$i" != "$gateways" ] ||
 			echo "curl -fs --retry 60 --retry-delay 1 --retry-all-errors -o ~/page \"\$LOCKD_GATEWAYS/v1/lock?name=tutorial\""
 	done >typed
-	# Debian's users have no sbin directory in PATH.
-	PATH=${PATH//sbin/none} timeout $((3 * patience)) $shell typed >out 2>&1 </dev/null ||
+	BASH_ENV=$work/missing PATH=$user_path timeout $((3 * patience)) $shell typed >out 2>&1 </dev/null ||
 		fail "the tutorial in $shell ends with $?: $(tail actual*)"
 	number_tokens actual* >actual.sed
 	for i in $(seq 1 "$blocks"); do
@@ -58,7 +67,7 @@ workers=$(block_with 'worker A') pause=$(block_with 'kill -STOP')
 (exec -a 'lockctl lock tutorial' sleep 3600) &
 unrelated=$!
 {
-	cat block1 block2
+	cat block1 "block$(block_with 'cat >append')"
 	head -n 3 "block$pause"
 	echo "lockctl revoke --now tutorial; echo $unrelated worker >>pids"
 	cat "block$workers"{,}
@@ -67,7 +76,8 @@ unrelated=$!
 	cat "block$blocks"
 } >typed
 shell=bash
-timeout $((3 * patience)) bash typed >out 2>&1 </dev/null || fail "the abandoned tutorial ends with $?"
+BASH_ENV=$work/missing PATH=$user_path timeout $((3 * patience)) bash typed >out 2>&1 </dev/null ||
+	fail "the abandoned tutorial ends with $?"
 kill $unrelated || fail "the tutorial has stopped an unrelated process"
 expect_no_remains
 echo ok
