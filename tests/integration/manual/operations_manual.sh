@@ -263,7 +263,12 @@ block 2 "OPERATIONS/Daily backups.2"
 on 2 sh -ec 'for file in /var/backups/lockd/*.backup /lockd-2*; do lockctl backup --verify $file; done'
 on 1 sh -ec 'mkdir /srv/backup; mv /lockd-2* /srv/backup/lockd-2026-11-22; cp -a /srv/backup /shared'
 block 1 "RECOVERY/Practise a recovery.1"
+real_token=$(token)
+block 1 "RECOVERY/Practise a recovery.2"
+printed '^ *3 +1 +[1-9]' # The copy has the third group, with its slots.
+[ "$(grep -xE '[0-9]+' "$out")" -gt "$real_token" ] || fail "the copy's fencing token is not above the cluster's"
 on 1 lockd check /srv/drill
+await is_healthy
 
 section "Recover one group"
 for i in 4 5; do ip link set "port$i" down; done
