@@ -226,16 +226,8 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 
 ## Leases by name
 
-A lease by name is a lock that stays held after *lockctl* exits. It is meant for jobs whose steps are
-separate processes, such as CI pipelines. *lease run* renews the lease during a step, and stops the step if the lease is
-lost. Nothing renews the lease between steps, so choose a TTL longer than the longest pause.
-
-```
-token=$(lockctl lease acquire deploy --ttl 5m --wait 1h)
-lockctl lease run deploy "$token" -- make migrate
-lockctl lease run deploy "$token" -- make deploy
-lockctl lease release deploy "$token"
-```
+A lease by name is a lock that stays held after *lockctl* exits. Nothing renews it between commands, so choose
+a TTL longer than the longest pause. _recipes/ci-pipeline.md_ shows the subcommands in order.
 
 Any process on any host can renew or release the lease with the token that *lease acquire* printed. One from *show* can
 belong to an acquire that later fails. With access rules, that process must have the same principal as the one that
@@ -544,9 +536,8 @@ detection apply per Raft group.
 *cluster copies* _COPIES_
 	Sets the replication factor, which is the number of voters per group: 3 to 9, or "all" (the initial setting).
 	While the cluster has fewer voters than _COPIES_, every group uses all of them.
-	Group 1 keeps all its voters. In the other groups, the nodes that are not chosen as voters are standby replicas.
-	A standby proxies client connections, but normally receives no log entries. It catches up on demand, for example
-	to serve a read. *status --json* shows its role as "bystander".
+	Group 1 keeps all its voters. In the other groups, the remaining nodes are standby replicas, whose role
+	*status --json* shows as "bystander"; see _SHARDING.md_.
 
 	*A group is unavailable if a majority of its own voters are down*, however large the cluster is. *cluster
 	groups* lists them under _VOTERS_. Each group's voters are chosen again whenever the cluster's voters change.
@@ -577,11 +568,7 @@ reason and the remedy. *lockd_get_layout*(3) lists the possible reasons.
 ## Access control
 
 An access rule gives a *principal*, which is a client identity, permissions on the lock names that begin with a prefix.
-_ACCESS.md_ explains how rules combine, and how to set the first ones. For example:
-
-```
-lockctl rule set user:ci see,lock deploy/
-```
+_ACCESS.md_ explains how rules combine, and how to set the first ones.
 
 *rule set* _PRINCIPAL_ _RIGHTS_ [_PREFIX_]
 	Creates a rule, or replaces the rule with the same principal and prefix. Without _PREFIX_, the rule covers all
@@ -949,8 +936,7 @@ See also *ENVIRONMENT* and *FILES*.
 	Use the lock as a semaphore of size _N_, and acquire _K_ permits. All clients must use the same _N_: a request
 	with another size waits until the lock is free, and later requests queue behind it. Each holder receives a
 	different token. These tokens cannot be used for fencing, because a resource that rejects lower tokens would
-	reject valid holders. To change a limit while clients run, keep _N_ and change _K_: 20/60 admits three holders,
-	and 12/60 five.
+	reject valid holders. _recipes/workers.md_ shows how to change a limit while clients run.
 
 *--once-per* _DURATION_
 	Run the command once per _DURATION_, measured from the grant. The lock spends the rest of that time in
@@ -1650,26 +1636,6 @@ Skip a job if an earlier run is still in progress:
 
 ```
 lockctl lock sync --try --quiet -E 0 -- rsync.sh
-```
-
-Pass the fencing token to a program that writes to a database:
-
-```
-lockctl lock import --wait 10m -- sh -c 'import --fence "$LOCKD_TOKEN" data.csv'
-```
-
-Run a test suite against a temporary cluster:
-
-```
-lockctl dev -- make test
-```
-
-Hold a lock manually:
-
-```
-$ lockctl lock maintenance
-maintenance 1099511627777
-^C
 ```
 
 Keep one of several servers active, and follow the leader changes:

@@ -214,13 +214,15 @@ Do not use it as a liveness probe, or as the readiness probe of a pod that also 
 
 # DRAINING
 
-A drain spreads the TLS handshakes of a restart. Each open connection gets a turn in its first three quarters. The turn
-aborts an event stream or a tunnel. The next acquire, renewal or batch within 4 seconds gets status 503, and the connection closes.
-The packages then try their next gateway; waiters keep their positions.
+When a gateway stops, all its clients connect to other gateways at once, and their TLS handshakes can overload these.
+With *--drain*, the gateway moves its clients gradually. It picks a moment for each open connection within the first
+three quarters of the drain. At that moment, it aborts the connection's event stream or tunnel. If the connection sends an
+acquire, renewal or batch in the next 4 seconds, the gateway answers with status 503 and closes it. The packages then try
+their next gateway, and waiters keep their positions.
 
 New connections and sessions are served to the end, and _/readyz_ answers 200 with _"draining": true_, because clients
-may have no other gateway. Those that connect meanwhile, or that a load balancer sends back, move only at the end. The drain ends early if the last 4 seconds had
-no such requests or streams. Allow 10 seconds more for the stop.
+may have no other gateway. Clients that connect during the drain therefore move only when it ends. The drain ends
+early after 4 seconds without such requests or streams. Give the process 10 seconds more than the drain to exit.
 
 # LOAD BALANCERS
 
@@ -302,8 +304,8 @@ issuer = github https://token.actions.githubusercontent.com github.json
 jwt = deploy github repo:acme/*
 ```
 
-The rest of the line is one name, or a non-empty prefix followed by an asterisk. The longest match wins, and equal patterns are
-an error. If the winning pattern's user is missing, the client is refused. A new pattern can move running workloads to
+The rest of the line is one name, or a non-empty prefix followed by an asterisk. The longest match wins, and
+equal patterns are an error. If the winning pattern's user is missing, the client is refused. A new pattern can move running workloads to
 another user, who cannot renew their leases. Upgrade all gateways before you add overlapping patterns or _issuer_ and
 _jwt_ lines, because older gateways reject such a file.
 
@@ -346,7 +348,7 @@ permit, such as recalls and switchovers. Whatever the rules say, it denies backu
 the leadership and the slots, and reading or changing rules. Unlike an HTTP session, a session in a tunnel has no secret
 ID, so the workloads of one user can renew, use and close each other's sessions.
 
-A new token prolongs a tunnel only if it has the same issuer, workload and user. Otherwise the previous token stays in
+The client sends each new bearer token through its open tunnels. The gateway accepts it only if it has the same issuer, workload and user. Otherwise the previous token stays in
 force. A tunnel ends within a second when its token expires, loses its key or pattern, or maps to another user.
 
 A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds. It must not

@@ -44,7 +44,7 @@ The guides that this page names, such as _OPERATIONS.md_, are in _share/doc/lock
 	_lockd.service_ would take them. Only root can read that directory.
 
 *--version*
-	Prints the release and the commit, such as _0.5.0+g1a2b3c4_.
+	Prints the release and the commit, in the form RELEASE+gCOMMIT.
 
 *--help*
 	Lists every key with its range and default.
