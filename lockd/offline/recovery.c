@@ -225,7 +225,8 @@ int recovery_draw(struct node_uuid *ret_incarnation, struct recovery_error *ret_
 void recovery_describe_succession(const struct recovery_config *config, FILE *out) {
 	if (config->drill) {
 		fprintf(out, "This is a drill: the new cluster never stops the old one. Both grant the same\n"
-			     "locks, so give its address to no program that uses the old one.\n");
+			     "locks, so give its address to no program that uses the old one.\n"
+			     "Start lockd with the same address options as this command.\n");
 		return;
 	}
 	fprintf(out,

@@ -273,6 +273,7 @@ static void test_recovery__records_every_replaced_cluster_except_in_a_drill(void
 	config.client_address = "drill:9";
 	assert_int_equal(run(), 0);
 	assert_non_null(strstr(said, "This is a drill"));
+	assert_non_null(strstr(said, "the same address options"));
 	(void)assert_replaces(clusters, 4, 0);
 }
 
