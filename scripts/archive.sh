@@ -54,7 +54,8 @@ bundle_libraries() {
 		packages+=("$package")
 		install -m 644 "$path" "$private/${renamed[$soname]}"
 		patchelf --set-soname "${renamed[$soname]}" "$private/${renamed[$soname]}"
-	done < <(dynamic_files | xargs -d '\n' ldd | awk '$2 == "=>" && $1 !~ /^liblockd/ {print $1, $3}' | sort -u)
+	done < <(dynamic_files | LD_PRELOAD='' xargs -d '\n' ldd |
+		awk '$2 == "=>" && $1 !~ /^liblockd/ {print $1, $3}' | sort -u)
 }
 
 # link_privately FILE: makes the file load the bundled libraries.
