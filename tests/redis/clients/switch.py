@@ -170,14 +170,21 @@ def test_loss_of_either_lock_stops_the_work():
         assert 0 < in_redis("PTTL", "orders") <= 30000, "the check does not restart the TTL"
         in_redis("DEL", "orders")
         assert worker.ask("check") == "LockNotOwnedError"
-        assert worker.ask("leave") == "LockNotOwnedError"
+        worker.do("leave")  # An exception of the release would hide that of the block.
         assert_free()
 
         worker.do("enter")
         revoke()
-        eventually(lambda: worker.ask("check") == "RuntimeError", "the check ignores the loss of lockd's lock")
+        eventually(lambda: worker.ask("check") == "LockLost", "the check ignores the loss of lockd's lock")
         assert worker.ask("leave") == "LockLost"
         assert_free()
+
+
+def test_threads_and_children():
+    for phase in "old", "both", "new":
+        with Worker(phase) as worker:
+            worker.do("enter", "check_in_thread", "fork", "check", "leave")
+    assert_free()
 
 
 def test_failed_second_acquire_releases_the_first_lock():

@@ -13,6 +13,7 @@ import sqlite3
 import sys
 import time
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/recipes/switch.md"
@@ -83,6 +84,24 @@ class Application:
                 jobs.write(".")
             # redis-py polls, so its lock must sometimes be free, however slow the machine is.
             idle_seconds = random.uniform(0, 12) * min(time.monotonic() - began, 0.25)
+
+    def check_in_thread(self):
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(self.check_locks).result()
+
+    def fork(self):
+        """A child leaves its parent's block, and takes another lock."""
+        if (child := os.fork()) == 0:
+            status = 1
+            try:
+                self.leave()
+                with self.recipe["locked"]("child"):
+                    status = 0
+            except Exception:
+                traceback.print_exc()
+            finally:
+                os._exit(status)
+        assert os.waitpid(child, 0)[1] == 0
 
     def use_gateway(self):
         """Runs two steps, each of which lasts until the next line of the input."""
