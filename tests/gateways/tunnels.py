@@ -24,6 +24,7 @@ UPGRADE = ("Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 
 BEARER = f"Authorization: Bearer {KEY.token(JOB)}"
 BINARY, PING, HELLO, REQUEST = 2, 9, 1, 3
 VERSION_1 = b"\x08\x01\x10\x01"  # the body of a Hello
+SANITIZED = re.search(r"^LOCKD_SANITIZE:STRING=.", (BUILD / "CMakeCache.txt").read_text(), re.M)
 
 
 def connect(web, *certificate):
@@ -121,7 +122,7 @@ def test_sources_of_the_token():
 
 
 def test_python_chooses_http():
-    if re.search(r"^LOCKD_SANITIZE:STRING=.", (BUILD / "CMakeCache.txt").read_text(), re.M):
+    if SANITIZED:
         print("skipped: python_chooses_http, because Python cannot load a library with sanitizers")
         return
     code = "import lockd, sys\nwith lockd.Client(sys.argv[1]) as client, client.lock('python'): pass"
@@ -242,7 +243,10 @@ def test_large_replies_and_clients_that_do_not_read():
                 raise AssertionError("the gateway has read 128 MiB of pings")
             time.sleep(2)
             Client(web.settings)("lock", "unaffected", "--", "true")
-            assert peak_mib() - before < 24, (before, peak_mib())
+            if SANITIZED:
+                print("skipped: the memory limit does not apply under a sanitizer")
+            else:
+                assert peak_mib() - before < 24, (before, peak_mib())
             received = 0
             while received < 32 << 20:
                 assert (piece := lister.recv(65536)), f"the tunnel has ended after {received} bytes"
