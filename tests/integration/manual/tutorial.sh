@@ -13,7 +13,7 @@ blocks=$(grep -c '^```sh$' "$source/docs/TUTORIAL.md")
 block_with() { grep -lF -- "$1" block* | sed 's/block//' | sort -n | head -n 1; }
 kill_leader=$(block_with '$leader/lock') gateways=$(block_with 'lockd-web --listen')
 [ "$blocks" -ge 10 ] && [ "$kill_leader" ] && [ "$gateways" ] || fail "the tutorial lacks a step"
-! cat block$(seq -s ' block' "$(block_with 'lockctl lock ')") | grep '() *{' >out ||
+! seq -f block%g "$(block_with 'lockctl lock ')" | xargs grep '() *{' >out ||
 	fail "the tutorial defines a function before its first lock"
 
 # The user's PATH has no sbin directory, as on Debian, and no program of procps, as in Debian's container image.
