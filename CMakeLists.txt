@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-project(lockd VERSION 0.8.1 LANGUAGES C)
+project(lockd VERSION 0.9.0 LANGUAGES C)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   include(cmake/Embedded.cmake)
