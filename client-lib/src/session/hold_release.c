@@ -28,13 +28,20 @@ static void await_callback(struct lockd_client *client, const struct lockd_hold 
 }
 
 /* Returns the request that releases the hold. Returns NULL, with the result in *ret, if the lock was cached instead,
- * the session is unusable or memory is exhausted. */
+ * the session is unusable, or memory is exhausted. */
 static struct lockd__request *release_new(struct lockd_hold *hold, bool is_stage, uint32_t cooldown_ms,
 					  enum lockd_status *ret) {
 	struct lockd_session *session = hold->session;
 	struct lockd__request *request;
 
 	*ret = lockd__session_status(session);
+	/* A sub-session ends alone if all its locks were released by name or revoked. The session itself is intact. */
+	if (*ret == LOCKD_OK && session->ended) {
+		if (!(hold->nowait && cooldown_ms == 0) && !(is_stage && lockd__hold_count_unreleased(hold) == 0))
+			*ret = LOCKD_NOT_HOLDER;
+		lockd__hold_free(hold);
+		return NULL;
+	}
 	if (*ret == LOCKD_OK && cooldown_ms == 0 && lockd__cache_accepts(hold)) {
 		lockd__signal_reset(hold);
 		lockd__hold_discard_recalls(hold);

@@ -3,6 +3,7 @@
 #include "tests/unit/client/harness/fake.h"
 
 #include "api/slot.h"
+#include "client-lib/src/client.h"
 #include "client-lib/src/session/grants.h"
 
 #include <setjmp.h>
@@ -320,6 +321,32 @@ static void acquire_hold(struct scene *scene) {
 	fake_await(&scene->result);
 }
 
+static bool has_ended(const struct lockd_hold *held) {
+	bool ended;
+
+	assert_int_equal(lockd__client_enter(held->client), LOCKD_OK);
+	ended = held->session->ended;
+	lockd__client_leave(held->client);
+	return ended;
+}
+
+static void test_migration__ends_alone_if_its_hold_has_no_lock_left(void **test) {
+	struct scene *scene = *test;
+
+	acquire_hold(scene);
+	scene->result = (struct fake_result){0};
+	assert_int_equal(lockd_release_async(scene->session, "a", TOKEN, fake_done, &scene->result, NULL), LOCKD_OK);
+	(void)expect(scene, 1, CLIENT__REQUEST__BODY_GIVE);
+	answer(scene, 1, LOCKD_OK, TOKEN);
+	fake_await(&scene->result);
+	move_to(scene, 2);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__HAVE);
+	answer(scene, 2, LOCKD_SESSION_EXPIRED, 0);
+	for (int ms = 0; ms < FAKE_PATIENCE_MS && !has_ended(scene->hold); ms += 10)
+		usleep(10 * 1000);
+	assert_int_equal(lockd_hold_release(scene->hold, 0, 1000), LOCKD_NOT_HOLDER);
+}
+
 static const Client__Request *expect_cooldown(struct scene *scene, uint32_t group) {
 	const Client__Request *request = expect(scene, group, CLIENT__REQUEST__BODY_GIVE);
 
@@ -431,6 +458,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_migration__is_closed_if_it_expires_during_a_release, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_closed_if_it_expires_during_a_release_and_a_detach,
 						begin, end),
+		cmocka_unit_test_setup_teardown(test_migration__ends_alone_if_its_hold_has_no_lock_left, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_none_for_a_request_of_several_slots, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__a_close_waits_for_a_release_with_a_cooldown, begin,
 						end),
