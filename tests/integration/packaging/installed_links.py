@@ -36,7 +36,7 @@ def main():
                   for page in sorted(root.rglob("*.md")) for link in links(page) if not works(page, link)]
         # Links between installed files must stay links.
         for page, link in [("CONCEPTS.md", "fencing/README.md"), ("OPERATIONS.md", "monitoring"),
-                           ("HTTP.md", "sdk/go/README.md"), ("election/README.md", "../HTTP.md#hold-a-lease"),
+                           ("LANGUAGES.md", "sdk/go/README.md"), ("election/README.md", "../HTTP.md#hold-a-lease"),
                            ("OPERATIONS.md", "CHANGELOG.md"), ("CHANGELOG.md", "COMPATIBILITY.md")]:
             if link not in links(root / page):
                 faults.append(f"{page}: the link to {link} is missing")
