@@ -291,6 +291,24 @@ static void test_race__leaves_a_silent_link_despite_requests_that_take_effect_on
 	}
 }
 
+/* A gateway has no session, so no late keep-alive makes it leave the link. */
+static void test_race__renews_a_lease_despite_requests_that_take_effect_once(void **unused) {
+	const struct lockd_lease_request request = {.size = sizeof request, .name = "b", .flags = LOCKD_LEASE_ONCE};
+	struct lockd_lease lease;
+
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin_all(seed);
+		virtual_cluster.answer_lease = grant;
+		assert_int_equal(lockd_lease_keep_alive(client, "a", TOKEN, 4500, &lease), LOCKD_OK);
+		virtual_cluster.greets_only[1] = true;
+		assert_int_equal(lockd_lease_acquire_async(client, &request, TIMEOUT_MS, ignore_lease, NULL, NULL),
+				 LOCKD_OK);
+		assert_int_equal(lockd_lease_keep_alive(client, "a", TOKEN, 4500, &lease), LOCKD_OK);
+		lockd_close(client);
+	}
+}
+
 static void test_race__leaves_a_lossy_link_despite_requests_that_take_effect_once(void **unused) {
 	const struct lockd_lease_request request = {.size = sizeof request, .name = "a", .flags = LOCKD_LEASE_ONCE};
 
@@ -341,6 +359,7 @@ int main(void) {
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
 		cmocka_unit_test(test_race__lasts_until_a_gateway_has_renewed_its_lease),
 		cmocka_unit_test(test_race__leaves_a_silent_link_despite_requests_that_take_effect_once),
+		cmocka_unit_test(test_race__renews_a_lease_despite_requests_that_take_effect_once),
 		cmocka_unit_test(test_race__leaves_a_lossy_link_despite_requests_that_take_effect_once),
 		cmocka_unit_test(test_race__adds_few_attempts_while_all_nodes_are_too_busy_to_answer),
 	};
