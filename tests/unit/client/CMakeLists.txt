@@ -18,7 +18,7 @@ unit_test(client-connector driver/test_connector.c harness/fake.c ../net/fake_re
   ${CMAKE_DL_LIBS})
 target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
-foreach(noun url response)
+foreach(noun url response gateway_choice)
   unit_test(client-${noun} test_${noun}.c LIBS lockd-parts)
 endforeach()
 unit_test(client-bearer_token test_bearer_token.c harness/single_thread.c

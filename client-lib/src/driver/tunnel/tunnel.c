@@ -20,11 +20,19 @@ enum {
 
 /* ---- Choosing a path -------------------------------------------------------------------------------------------- */
 
+/* In a rolling restart, all gateways can have drained recently. The one that began first is then likely to be back. */
+static bool is_draining(const struct lockd__gateways *gateways, const struct lockd__gateway *gateway) {
+	for (size_t i = 0; i < gateways->n; i++)
+		if (gateways->all[i].draining_until_us < gateway->draining_until_us)
+			return gateway->draining_until_us > lockd__clock_us();
+	return false;
+}
+
 /* Counts the signs that the gateway does not serve this endpoint: silent tunnels, and attempts without an answer. */
 static unsigned count_doubts(const struct lockd__gateways *gateways, const struct lockd__gateway *gateway,
 			     const struct lockd__endpoint *endpoint) {
 	const struct lockd__tunnel *tunnel;
-	unsigned n = gateway->draining_until_us > lockd__clock_us();
+	unsigned n = is_draining(gateways, gateway);
 
 	LIST_FOREACH (tunnel, &gateways->tunnels, link)
 		if (tunnel->gateway == gateway && tunnel->connection->endpoint == endpoint)
