@@ -845,6 +845,8 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	if (client->uses_tunnels) /* for the delay of the other nodes' tunnels */
 		client->spread_us = MAX(client->spread_us, (int64_t)reply->spread_ms * 1000);
 	take_nodes(client, reply);
+	if (previous != 0 && previous != endpoint->node)
+		lockd__race_hand_over(client, endpoint, lockd__endpoint_of_node(client, previous));
 	redirect_pinned(client, endpoint, previous);
 	if (lockd__endpoint_is_covered(client, endpoint)) {
 		endpoint->failures = 0;

@@ -211,6 +211,21 @@ void lockd__race_answered(struct lockd__connection *racer, const Client__HelloRe
 	lockd__endpoint_adopt(racer, reply);
 }
 
+void lockd__race_hand_over(struct lockd_client *client, const struct lockd__endpoint *from,
+			   struct lockd__endpoint *to) {
+	struct lockd__connection *racer;
+
+	assert(from != to);
+	if (!to || to->greeted)
+		return;
+	if (to->race.began_us == 0)
+		to->race = from->race;
+	TAILQ_FOREACH (racer, &client->connections, link)
+		if (racer->endpoint == from && racer->purpose == LOCKD__RACER && racer->toward == to->node &&
+		    find_racers(client, to).n < RACERS_MAX)
+			racer->endpoint = to;
+}
+
 bool lockd__race_may_succeed(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	return is_wanted(client, endpoint) && endpoint->race.began_us > 0 &&
 	       (find_racers(client, endpoint).n > 0 ||

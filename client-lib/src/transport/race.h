@@ -19,6 +19,10 @@ bool lockd__race_needs_proof(const struct lockd_client *client, const struct loc
 /* A racer has received its HELLO_REPLY. */
 void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply);
 
+/* A load balancer or gateway has led `from` to another node. The race for its previous node continues at `to`, which is
+ * another endpoint of that node, or NULL. */
+void lockd__race_hand_over(struct lockd_client *client, const struct lockd__endpoint *from, struct lockd__endpoint *to);
+
 /* Whether a racer is in progress, or will start at once. */
 bool lockd__race_may_succeed(const struct lockd_client *client, const struct lockd__endpoint *endpoint);
 

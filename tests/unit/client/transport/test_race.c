@@ -189,6 +189,39 @@ static void test_race__spends_no_turn_on_an_address_that_a_balancer_hides(void *
 	assert_true(n_racers > 0);
 }
 
+static const struct lockd__connection *find_racer_toward(uint32_t node) {
+	const struct lockd__connection *connection;
+
+	TAILQ_FOREACH (connection, &client->connections, link)
+		if (connection->purpose == LOCKD__RACER && connection->toward == node)
+			return connection;
+	return NULL;
+}
+
+/* The balancer avoids the leader, so the client's own attempt reaches a follower while the first racer is in progress. */
+static void test_race__keeps_its_racers_when_the_balancer_picks_another_node(void **unused) {
+	(void)unused;
+	for (seed = 1; seed < SEEDS; seed += 2) {
+		int64_t dialled_us;
+
+		client = virtual_begin(seed);
+		client->uses_tunnels = true;
+		virtual_cluster.direct = true;
+		virtual_cluster.picks_of_node_1 = 1;
+		begin(client);
+		virtual_cluster.connects_only[1] = virtual_cluster.ejected[1] = true;
+		virtual_silence(1);
+		while (!find_racer_toward(1))
+			expect_no_stop(STEP_MS);
+		dialled_us = find_racer_toward(1)->dialled_us;
+		while (!lockd__endpoint_of_node(client, 1)->greeted)
+			expect_no_stop(STEP_MS);
+		assert_int_equal(lockd__endpoint_of_node(client, 1)->connection->dialled_us, dialled_us);
+		expect_no_stop(6000);
+		lockd_close(client);
+	}
+}
+
 static void test_race__passes_a_frozen_node_with_the_first_connection(void **unused) {
 	(void)unused;
 	for (seed = 0; seed < 4; seed++) {
@@ -354,6 +387,7 @@ int main(void) {
 		cmocka_unit_test(test_race__passes_a_failed_node_behind_a_balancer),
 		cmocka_unit_test(test_race__passes_a_frozen_node_in_any_crowd),
 		cmocka_unit_test(test_race__spends_no_turn_on_an_address_that_a_balancer_hides),
+		cmocka_unit_test(test_race__keeps_its_racers_when_the_balancer_picks_another_node),
 		cmocka_unit_test(test_race__passes_a_frozen_node_with_the_first_connection),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
