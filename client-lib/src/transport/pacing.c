@@ -36,6 +36,8 @@ enum {
 	 * needed follows those that are, within this many spreads. A short command opens only one. */
 	TUNNEL_US = 1000 * 1000,
 	TUNNEL_FACTOR = 8,
+	/* A tunnel is greeted after four round trips, so at most two racers make their handshakes at a time. */
+	TUNNEL_RACE_ROUND_TRIPS = 2,
 	PERCENT = 100,
 };
 
@@ -86,6 +88,8 @@ int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__e
 	if (!is_balanced && way != endpoint && endpoint->silence.connection && endpoint->silence.wait_percent > 0 &&
 	    client->spread_us > SPREAD_US_AFFORDABLE)
 		least_us = MAX(least_us, client->spread_us / RETRY_DIVISOR);
+	if (client->uses_tunnels && established && race->n_started >= 1)
+		least_us = MAX(least_us, TUNNEL_RACE_ROUND_TRIPS * (endpoint->reached ? endpoint : way)->round_trip_us);
 	return race->last_us + MAX(MIN(least_us, RACE_US_MAX), MIN(patience_us, left_us / 2));
 }
 

@@ -198,17 +198,21 @@ static const struct lockd__connection *find_racer_toward(uint32_t node) {
 	return NULL;
 }
 
+static void begin_with_tunnels(void) {
+	client = virtual_begin(seed);
+	client->uses_tunnels = true;
+	virtual_cluster.direct = true;
+	virtual_cluster.picks_of_node_1 = 1;
+	begin(client);
+}
+
 /* The balancer avoids the leader, so the client's own attempt reaches a follower while the first racer is in progress. */
 static void test_race__keeps_its_racers_when_the_balancer_picks_another_node(void **unused) {
 	(void)unused;
 	for (seed = 1; seed < SEEDS; seed += 2) {
 		int64_t dialled_us;
 
-		client = virtual_begin(seed);
-		client->uses_tunnels = true;
-		virtual_cluster.direct = true;
-		virtual_cluster.picks_of_node_1 = 1;
-		begin(client);
+		begin_with_tunnels();
 		virtual_cluster.connects_only[1] = virtual_cluster.ejected[1] = true;
 		virtual_silence(1);
 		while (!find_racer_toward(1))
@@ -218,6 +222,30 @@ static void test_race__keeps_its_racers_when_the_balancer_picks_another_node(voi
 			expect_no_stop(STEP_MS);
 		assert_int_equal(lockd__endpoint_of_node(client, 1)->connection->dialled_us, dialled_us);
 		expect_no_stop(6000);
+		lockd_close(client);
+	}
+}
+
+/* Returns when the first racer after `time_us` was dialled. */
+static int64_t await_racer_after(int64_t time_us) {
+	const struct lockd__connection *connection;
+
+	for (;; expect_no_stop(STEP_MS))
+		TAILQ_FOREACH (connection, &client->connections, link)
+			if (connection->purpose == LOCKD__RACER && connection->dialled_us > time_us)
+				return connection->dialled_us;
+}
+
+static void test_race__leaves_two_round_trips_between_the_racers_of_a_distant_tunnel(void **unused) {
+	(void)unused;
+	for (seed = 1; seed < SEEDS; seed += 2) {
+		int64_t first_us;
+
+		begin_with_tunnels();
+		virtual_cluster.states[1] = VIRTUAL_FROZEN;
+		virtual_cluster.picks_of_node_1 = 10;
+		first_us = await_racer_after(0);
+		assert_in_range(await_racer_after(first_us) - first_us, 2 * 200000, 3 * 200000);
 		lockd_close(client);
 	}
 }
@@ -388,6 +416,7 @@ int main(void) {
 		cmocka_unit_test(test_race__passes_a_frozen_node_in_any_crowd),
 		cmocka_unit_test(test_race__spends_no_turn_on_an_address_that_a_balancer_hides),
 		cmocka_unit_test(test_race__keeps_its_racers_when_the_balancer_picks_another_node),
+		cmocka_unit_test(test_race__leaves_two_round_trips_between_the_racers_of_a_distant_tunnel),
 		cmocka_unit_test(test_race__passes_a_frozen_node_with_the_first_connection),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
