@@ -12,6 +12,7 @@ free_ports 3
 python3 -c '
 import socket, sys, time
 full = socket.socket()
+full.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
 full.bind(("127.0.0.1", int(sys.argv[1])))
 full.listen(0)
 waiting = [socket.socket() for _ in range(4)]
