@@ -58,7 +58,7 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 		(void)setenv("LOCKD_ENDPOINTS", found, 1);
 	}
 	if (found && strncasecmp(found, "https://", strlen("https://")) == 0)
-		r = token_command_start(&options.bearer_token_file);
+		r = token_command_start(arguments, &options.bearer_token_file);
 
 	status = r ? LOCKD_OK : lockd_open_with(&options, ret);
 	if (status == LOCKD_MISUSE) {

@@ -178,10 +178,11 @@ static int start(void) {
 	return 0;
 }
 
-int token_command_start(const char **ret_path) {
+int token_command_start(const struct arguments *arguments, const char **ret_path) {
 	const char *command = getenv(VARIABLE);
 	const int r = command && *command && !*source.path ? start() : 0;
 
+	(void)arguments;
 	*ret_path = *source.path ? source.path : NULL;
 	return r;
 }

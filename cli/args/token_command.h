@@ -3,8 +3,10 @@
 #ifndef CLI_ARGS_TOKEN_COMMAND_H
 #define CLI_ARGS_TOKEN_COMMAND_H
 
+struct arguments;
+
 /* The first call waits for the first token. Stores the path of a file that always has the latest token, or NULL if the
  * variable is not set. Returns 0, or an exit status after a message. */
-int token_command_start(const char **ret_path);
+int token_command_start(const struct arguments *arguments, const char **ret_path);
 
 #endif
