@@ -95,6 +95,8 @@ lead() {
 	redis "$self" ping >/dev/null || give_up "Redis is not ready at $self; see its log"
 	[ "$(info "$self" run_id)" = "$(info 127.0.0.1 run_id)" ] || give_up "$self and 127.0.0.1 must be the same server"
 	may_write "$self" || give_up "it cannot write the key $key; allow EVAL and SET for the default user of Redis"
+	[[ $(info "$self" maxmemory_policy) != allkeys* || $(info "$self" maxmemory) == 0 ]] ||
+		give_up "its maxmemory-policy can evict the key $key; use noeviction or a volatile policy"
 	require_best_copy "$self"
 	redis "$self" replicaof no one >/dev/null || exit
 	say "$self is the primary"

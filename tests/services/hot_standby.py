@@ -346,6 +346,16 @@ def forbid_the_position(primary):
         eventually(lambda: len(standbys()) == 2, "a host is not a candidate")
 
 
+def allow_eviction(primary):
+    for address in hosts:
+        redis(address, "config set maxmemory 1gb maxmemory-policy allkeys-lru")
+    hosts[primary].run("lockctl recall redis/primary")
+    eventually(lambda: not primaries(), "the primary stays")
+    await_refusal(primary, "can evict the key")
+    for address in hosts:
+        redis(address, "config set maxmemory 0 maxmemory-policy noeviction")
+
+
 def fail_the_first_write(primary):
     """The term ends, unless Redis only waits for a replica. This access rule allows the position's key only."""
     target = standbys()[0]
@@ -422,7 +432,7 @@ def restart_equal_copies(primary):
 # After these events, the old primary's copy takes part in the comparison, so no acknowledged write may be lost.
 lossless = [switch_over, switch_to_lagging_replica, recall_with_lagging_replica, kill_lockctl, partition,
             stop_the_cluster] * 2 + [refuse_switchovers, reach_limits, fill_the_disk, crash_repeatedly,
-                                     change_password, forbid_the_position, fail_the_first_write]
+                                     change_password, forbid_the_position, allow_eviction, fail_the_first_write]
 events = [*lossless, *[stale_replica, lagging_replica, empty_replica, long_absent_host] * 2, *[restart_all] * 6,
           restart_redis, lone_survivor, absent_survivor, adopt_existing_data, outdated_password, too_many_clients,
           freeze_the_script, restart_equal_copies]
