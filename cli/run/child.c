@@ -182,20 +182,16 @@ bool child_program_exists(const char *program) {
 	}
 }
 
+void child_signal(const struct child *child, int signal) {
+	(void)guard_signal_group(child->guard, signal);
+}
+
 /* The watchdog reaps the command, after which its number may be used again. */
-static void send_signal(const struct child *child, pid_t target, int signal) {
+void child_signal_main(const struct child *child, int signal) {
 	assert(child->pid > 0);
 	/* ESRCH: it has just ended, and SIGCHLD will tell. */
 	if (!guard_change_is_end(guard_command_change(child->guard)))
-		(void)kill(target, signal);
-}
-
-void child_signal(const struct child *child, int signal) {
-	send_signal(child, -child->pid, signal);
-}
-
-void child_signal_main(const struct child *child, int signal) {
-	send_signal(child, child->pid, signal);
+		(void)kill(child->pid, signal);
 }
 
 enum child_event child_poll(struct child *child, int *ret_detail) {

@@ -55,7 +55,7 @@ bool child_program_exists(const char *program);
 int child_start(struct child *child, const struct child_options *options, const struct child_lock *lock,
 		struct guard *guard);
 
-/* To the command's group, and to its main process. Neither has an effect once that process has ended. */
+/* To the command's group, and to its main process. Neither has an effect once its recipients have ended. */
 void child_signal(const struct child *child, int signal);
 void child_signal_main(const struct child *child, int signal);
 

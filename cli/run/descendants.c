@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { FIELD_STATE = 3, FIELD_PARENT = 4, FIELD_START = 22 }; /* of /proc/PID/stat */
+enum { FIELD_STATE = 3, FIELD_PARENT = 4, FIELD_SESSION = 6, FIELD_START = 22 }; /* of /proc/PID/stat */
 enum { CHILDREN_MAX = 512 };
 
 /* A record of getdents64(2). Not every C library declares it. */
@@ -26,18 +26,20 @@ struct directory_entry {
 
 struct process {
 	struct process_start start;
-	pid_t parent;
+	pid_t parent, session;
 	bool is_zombie;
 	char name[16];
 };
 
 struct walk {
+	pid_t root; /* 0: the caller */
 	struct process_start since;
+	bool skips_daemons;
 	int signal;       /* 0: none */
 	char *text;       /* receives the list; NULL: none */
 	size_t text_left; /* bytes, including the terminator */
 	int proc_fd;
-	pid_t self;
+	pid_t self, session;
 	size_t n_running;
 };
 
@@ -57,6 +59,8 @@ static bool parse_stat(const char *text, struct process *ret) {
 			process.is_zombie = *field == 'Z';
 		if (i == FIELD_PARENT)
 			process.parent = (pid_t)strtol(field, NULL, 10);
+		if (i == FIELD_SESSION)
+			process.session = (pid_t)strtol(field, NULL, 10);
 	}
 	process.start.ticks = strtoull(field, NULL, 10);
 	*ret = process;
@@ -107,7 +111,7 @@ static bool is_descendant(const struct walk *walk, struct process process) {
 	char path[32];
 
 	while (!is_earlier(process.start, walk->since)) {
-		if (process.parent == walk->self)
+		if (process.parent == walk->root)
 			return true;
 		(void)snprintf(path, sizeof path, "%d/stat", (int)process.parent);
 		if (!read_stat(walk->proc_fd, path, &process))
@@ -148,7 +152,8 @@ static void visit_hidden_children(struct walk *walk, pid_t parent) {
 		char text[2];
 
 		descendants_read_file(children[i], "stat", text, sizeof text);
-		if (*text || (kill(children[i], walk->signal) < 0 && errno == ESRCH))
+		if (*text || (walk->skips_daemons && getsid(children[i]) != walk->session) ||
+		    (kill(children[i], walk->signal) < 0 && errno == ESRCH))
 			continue;
 		if (waitid(P_PID, (id_t)children[i], &ended, WEXITED | WNOHANG | WNOWAIT) == 0 && ended.si_pid != 0)
 			continue;
@@ -164,7 +169,8 @@ static void visit(struct walk *walk, const char *name) {
 
 	if (fd < 0)
 		return;
-	if (read_stat(fd, "stat", &process) && is_descendant(walk, process)) {
+	if (read_stat(fd, "stat", &process) && (!walk->skips_daemons || process.session == walk->session) &&
+	    is_descendant(walk, process)) {
 		visit_hidden_children(walk, process.start.pid);
 		/* A process is also shown as a zombie if only its first thread has exited. */
 		if (walk->signal)
@@ -178,14 +184,19 @@ static void visit(struct walk *walk, const char *name) {
 
 /* opendir() would allocate memory. */
 static void visit_all(struct walk *walk) {
+	struct process self = {0};
 	char entries[8192];
 	long n;
 
-	walk->self = descendants_own_start().pid;
+	(void)read_stat(AT_FDCWD, "/proc/self/stat", &self);
+	walk->self = self.start.pid;
+	walk->session = self.session;
+	if (!walk->root)
+		walk->root = walk->self;
 	walk->proc_fd = walk->self > 0 ? open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 	if (walk->proc_fd < 0)
 		return;
-	visit_hidden_children(walk, walk->self);
+	visit_hidden_children(walk, walk->root);
 	while ((n = syscall(SYS_getdents64, walk->proc_fd, entries, sizeof entries)) > 0) {
 		for (long at = 0; at < n;) {
 			unsigned short length;
@@ -208,6 +219,15 @@ struct process_start descendants_own_start(void) {
 size_t descendants_signal(struct process_start since, int signal) {
 	struct walk walk = {.since = since, .signal = signal};
 
+	visit_all(&walk);
+	return walk.n_running;
+}
+
+size_t descendants_in_session(struct process_start root, int signal, char *text, size_t n) {
+	struct walk walk = {.root = root.pid, .since.ticks = root.ticks, .skips_daemons = true, .signal = signal,
+			    .text = text, .text_left = n};
+
+	*text = '\0';
 	visit_all(&walk);
 	return walk.n_running;
 }

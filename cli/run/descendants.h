@@ -25,6 +25,10 @@ size_t descendants_signal(struct process_start since, int signal);
 /* Writes a list such as "pid 12 (sleep), pid 14 (dd)" of the running descendants. It is cut to fit `n` bytes. */
 void descendants_describe(struct process_start since, char *text, size_t n);
 
+/* Signals and lists the descendants of `root` that are in the caller's session, which leaves out daemons. The signal can
+ * be 0. Returns their number. */
+size_t descendants_in_session(struct process_start root, int signal, char *text, size_t n);
+
 /* Reads the beginning of /proc/PID/NAME as a string, which is empty after an error. */
 void descendants_read_file(pid_t pid, const char *name, char *text, size_t n);
 

@@ -75,6 +75,7 @@ enum {
 	COMMIT_MS = 1000,
 	SHOW_MS = 1000,
 	PRINT_RETRY_MS = 100,
+	RENEWAL_POLL_MS = 20,
 	BACKOFF_MS_MIN = 50,
 	BACKOFF_MS_MAX = 1600,
 };
@@ -160,10 +161,9 @@ static int fail(struct hold *hold, enum lockd_status status) {
 static bool is_temporary(const struct hold *hold, enum lockd_status status) {
 	if (status == LOCKD_OK || !hold->arguments->outlasts_outages || lockd_is_rejected(hold->client))
 		return false;
-	if (exit_status_of(status) == EXIT_UNREACHABLE || lockd_is_replaced(hold->client))
+	if (exit_status_of(status) == EXIT_UNREACHABLE || status == LOCKD_CANCELLED || lockd_is_replaced(hold->client))
 		return true;
-	return arguments_given(hold->arguments, OPTION_FOREVER) &&
-	       (status == LOCKD_LIMIT || status == LOCKD_CANCELLED || status == LOCKD_NO_MEMORY);
+	return arguments_given(hold->arguments, OPTION_FOREVER) && (status == LOCKD_LIMIT || status == LOCKD_NO_MEMORY);
 }
 
 /* Returns QUEUE_AGAIN or an exit status. A failure that repeats itself is reported once. */
@@ -492,6 +492,11 @@ static int acquire(struct hold *hold) {
 		hold->plain = true;
 		return acquire(hold);
 	}
+	if (status == LOCKD_CANCELLED) {
+		report("%s: %s: an administrator has ended the wait, with 'lockctl session end' or 'lockctl revoke'",
+		       arguments->verb->name, subject_of(hold));
+		return EXIT_UNREACHABLE; /* as after `session end --now` */
+	}
 	if (status == LOCKD_SESSION_EXPIRED && !is_shut_out(hold->client)) {
 		r = fail(hold, status);
 		report("%s: %s: a wait ends with 'lockctl session end', or with an outage longer than the TTL%s",
@@ -585,20 +590,43 @@ static int run_command(struct hold *hold, struct child_lock lock, struct lease *
 	return r;
 }
 
+/* Returns an exit status if the work would have to be stopped at once, and otherwise 0. */
+static int confirm_grant(struct hold *hold, struct lease *lease) {
+	const int64_t margin_ms = lease->ladder.kill_after_ms + lease->ladder.cleanup_margin_ms;
+	const int64_t end_ms = clock_ms() + lease_remaining_ms(lease);
+	const char *cause;
+	char reason[512] = "";
+	int64_t left_ms;
+
+	/* After an outage, the grant can arrive before the next renewal. */
+	while ((left_ms = lease_remaining_ms(lease)) > 0 && left_ms <= margin_ms && clock_ms() < end_ms) {
+		hold->signal = signals_pause(&hold->signals, RENEWAL_POLL_MS);
+		if (hold->signal)
+			return EXIT_SIGNALLED + hold->signal;
+	}
+	if (left_ms <= margin_ms) {
+		cause = "the lease was lost";
+		lockd_session_last_error(hold->session, reason, sizeof reason);
+	} else if (hold->held && lockd_hold_recall(hold->held)) {
+		cause = "the lock was recalled or revoked";
+	} else {
+		return 0;
+	}
+	report("%s: %s: %s before the work started%s%s%s", lease->verb, lease->name, cause, *reason ? " (" : "", reason,
+	       *reason ? ")" : "");
+	hold->interrupted = true;
+	return EXIT_LEASE_LOST;
+}
+
 static int work(struct hold *hold, struct child_lock lock, struct lease *lease) {
 	const struct arguments *arguments = hold->arguments;
-	int r;
+	int r = confirm_grant(hold, lease);
 
-	if (!arguments->command)
+	if (r)
+		return r;
+	if (!arguments->command) {
+		hold->started = true;
 		return hold_until_interrupted(hold, lease);
-	/* A grant that was delivered late is worth nothing: the command would start without the lock. */
-	if (lockd_session_remaining_ms(hold->session) == 0) {
-		char reason[512];
-
-		lockd_session_last_error(hold->session, reason, sizeof reason);
-		report("%s: %s: the lease was lost before the command started (%s)", lease->verb, lease->name, reason);
-		hold->interrupted = true;
-		return EXIT_LEASE_LOST;
 	}
 	if (arguments_given(arguments, OPTION_FOREVER) && !arguments_given(arguments, OPTION_QUIET))
 		report("%s: %s: elected with token %" PRIu64 ": starting %s", lease->verb, lease->name, lease->token,
@@ -713,7 +741,7 @@ static int run_in_session(struct hold *hold) {
 			(void)cleanup_run(hold->arguments, &hold->signals, &(int){0});
 		return r;
 	}
-	if (hold->arguments->once_per_ms > 0 && (hold->started || !hold->arguments->command) &&
+	if (hold->arguments->once_per_ms > 0 && hold->started &&
 	    !cooldown_omit(hold->arguments, subject_of(hold), &hold->held, hold->lost)) {
 		int failure = start_cooldown(hold, r != 0);
 

@@ -15,6 +15,7 @@ enum {
 	WATCHDOG_MS = 5, /* lets lockctl act before the watchdog; well within the library's lease margin */
 	LINGER_MS = 500, /* helpers that end this soon after the main process are not taken for a daemon */
 	POLL_MS = 10,    /* for the end of a process that is not the main one */
+	SLOW_POLL_MS = 200, /* after LINGER_MS; the end of the last descendant is noticed at once */
 };
 
 struct run {
@@ -27,6 +28,8 @@ struct run {
 	int end_signal;             /* the first of SIGINT, SIGQUIT and SIGTERM that lockctl has received; 0: none */
 	struct start_script script; /* the programs that have received the stop signal together with the main process */
 	bool has_stop_signal;
+	bool has_hangup;
+	bool stop_is_due; /* for the processes that have not received the latest stop signal */
 	bool is_killing;
 	bool main_has_ended;
 };
@@ -56,6 +59,11 @@ static void signal_command(struct run *run, int signal) {
 	/* A later signal would reach the commands of the script's trap. */
 	bool is_first_stop = is_end_signal(signal) && !run->has_stop_signal && !run->main_has_ended;
 
+	run->stop_is_due |= is_end_signal(signal);
+	run->has_hangup |= signal == SIGHUP;
+	/* A script's background jobs ignore SIGINT and SIGQUIT. */
+	if (is_end_signal(signal) && run->main_has_ended)
+		signal = SIGTERM;
 	if (!is_mixed(run)) {
 		child_signal(&run->child, translate(run, signal));
 		return;
@@ -74,19 +82,20 @@ static void kill_all(struct run *run) {
 	run->is_killing = true;
 }
 
-/* A service's log should say why its next start has to recover. */
+/* The log should say why the command's next start has to recover. */
 static void kill_late_command(struct run *run) {
 	const struct lease *lease = run->lease;
-	bool is_reported = (is_forever(run) || lease->ladder.stop_timeout_ms) && !run->is_killing;
 
+	if (run->is_killing)
+		return;
 	kill_all(run);
-	if (is_reported && lease->ladder.cause == LADDER_LOST && !lease->ladder.session_ended)
+	if (lease->ladder.cause == LADDER_LOST && !lease->ladder.session_ended)
 		report("%s: %s: %s is being killed at once, because another client may hold the lock", lease->verb,
 		       lease->name, lease->command);
-	else if (is_reported && clock_ms() < lease->ladder.limit_ms)
+	else if (clock_ms() < lease->ladder.limit_ms)
 		report("%s: %s: %s is being killed during its stop, because the lease cannot be renewed", lease->verb,
 		       lease->name, lease->command);
-	else if (is_reported)
+	else
 		report("%s: %s: %s %s; see --signal, --stop-timeout and --kill-after", lease->verb, lease->name,
 		       lease->command,
 		       run->main_has_ended ? "has exited, and its remaining processes are being killed"
@@ -161,9 +170,9 @@ static void on_signal(struct run *run, int signal) {
 	if (!run->end_signal && is_end_signal(signal)) {
 		run->end_signal = signal;
 		/* Many services abort a stop that is in progress when they receive a second signal. */
-		if (run->lease->ladder.stopping && run->lease->ladder.stop_timeout_ms)
+		if (run->lease->ladder.stopping)
 			return;
-		if (is_forever(run) || run->lease->ladder.stop_timeout_ms) {
+		if (is_forever(run) || run->job->arguments->stop_timeout_ms) {
 			ladder_signalled(&run->lease->ladder, clock_ms());
 			leader_check_withdraw(run->lease->check);
 		}
@@ -227,13 +236,17 @@ static int64_t step(struct run *run) {
 	}
 }
 
-/* Waits until the watchdog has a result, or `end_ms` is reached. */
+/* After the end of the main process, waits until the watchdog has a result, or `end_ms` is reached. */
 static enum guard_state await_descendants(struct run *run, int64_t end_ms) {
 	enum guard_state state = guard_poll(&run->job->guard);
 
 	while (state == GUARD_WATCHING && clock_ms() < end_ms) {
 		int64_t wake_ms = step(run), left_ms = end_ms - clock_ms();
 
+		if (run->stop) {
+			stop_with_command(run, run->stop, false);
+			continue;
+		}
 		state = guard_poll(&run->job->guard);
 		if (state == GUARD_WATCHING && left_ms > 0)
 			signals_wait(run->job->signals, run->job->wake_fd,
@@ -250,7 +263,7 @@ static int die_with_watchdog(struct run *run) {
 	child_signal(&run->child, SIGKILL);
 	guard_kill_orphans(&run->job->guard, lease->command);
 	child_end(&run->child);
-	report("%s: %s: %s was killed together with its parent, lockctl-guard; the lock becomes free when the lease "
+	report("%s: %s: %s was killed together with its parent, lock-watchdog; the lock becomes free when the lease "
 	       "expires",
 	       lease->verb, lease->name, lease->command);
 	run->job->signal = SIGKILL;
@@ -259,28 +272,74 @@ static int die_with_watchdog(struct run *run) {
 	return EXIT_SIGNALLED + SIGKILL;
 }
 
-/* Whether a process that has received the stop signal together with the main process may still act on it. */
-static bool is_still_stopping(struct run *run) {
-	const struct ladder *ladder = &run->lease->ladder;
-
-	if (run->is_killing)
-		return false;
-	if (is_mixed(run))
-		return start_script_is_running(&run->script);
-	return ladder->stop_timeout_ms && (ladder->stopping || run->end_signal) && kill(-run->child.pid, 0) == 0;
+/* Whether all descendants must end, including daemons, and within a time limit. */
+static bool ends_all(const struct run *run) {
+	return run->lease->ladder.stopping || guard_has_timed_out(&run->job->guard) || is_service(run) ||
+	       (run->end_signal && (is_mixed(run) || run->job->arguments->stop_timeout_ms));
 }
 
-/* Ends the processes that the main process has left. Returns `status` unless the watchdog was killed. */
+/* Returns whether a process remains that keeps the lock. The first recipients of a stop signal may stop the others in
+ * their own way, so these receive it only afterwards. */
+static bool poll_workers(struct run *run) {
+	struct guard *guard = &run->job->guard;
+	const int signal = run->stop_is_due ? translate(run, SIGTERM) : 0;
+	char list[GUARD_LIST_BYTES];
+
+	if (is_mixed(run) && ends_all(run)) {
+		if (signal && !start_script_is_running(&run->script)) {
+			guard_signal_all(guard, signal);
+			run->stop_is_due = false;
+		}
+		return true;
+	}
+	if (guard_signal_group(guard, 0))
+		return true;
+	run->stop_is_due = false;
+	/* A search can miss a process whose parent ends during it. */
+	for (int i = 0; i < 2; i++)
+		if (guard_signal_workers(guard, signal, list))
+			return true;
+	return false;
+}
+
+static void report_workers(const struct run *run) {
+	const struct lease *lease = run->lease;
+	char list[GUARD_LIST_BYTES];
+
+	(void)guard_signal_workers(&run->job->guard, 0, list);
+	report("%s: %s: %s has ended; waiting for its remaining processes%s%s%s", lease->verb, lease->name,
+	       lease->command, *list ? ": " : "", list,
+	       ends_all(run) ? "" : "; the lock stays held until they end, and SIGTERM to lockctl stops them");
+}
+
+/* Keeps the lock while the processes that the main process has left are working or stopping. */
+static void await_workers(struct run *run) {
+	const int64_t report_at_ms = clock_ms() + LINGER_MS;
+	bool is_reported = false;
+
+	while (!run->is_killing && guard_poll(&run->job->guard) == GUARD_WATCHING && poll_workers(run)) {
+		if (ends_all(run))
+			ladder_signalled(&run->lease->ladder, clock_ms());
+		if (!is_reported && clock_ms() >= report_at_ms) {
+			report_workers(run);
+			is_reported = true;
+		}
+		(void)await_descendants(run, clock_ms() + (is_reported ? SLOW_POLL_MS : POLL_MS));
+	}
+}
+
+/* Ends all processes that the main process has left. Returns `status` unless the watchdog was killed. */
 static int end_descendants(struct run *run, int status) {
+	const bool has_ended_by_itself = !run->lease->ladder.stopping && !run->end_signal;
 	enum guard_state state;
 
-	ladder_exited(&run->lease->ladder, clock_ms());
-	while (is_still_stopping(run) && await_descendants(run, clock_ms() + POLL_MS) == GUARD_WATCHING)
-		continue;
-	if (is_mixed(run))
-		guard_signal_all(&run->job->guard, translate(run, run->end_signal ? run->end_signal : SIGTERM));
-	else
-		kill_all(run);
+	if (has_ended_by_itself) {
+		ladder_exited(&run->lease->ladder, clock_ms());
+		run->stop_is_due = true;
+	}
+	if (!has_ended_by_itself || is_mixed(run))
+		await_workers(run);
+	kill_all(run);
 	state = await_descendants(run, INT64_MAX);
 	if (state == GUARD_KILLED)
 		return die_with_watchdog(run);
@@ -308,10 +367,17 @@ static bool is_terminal_signal(int signal) {
 /* Returns lockctl's exit status. */
 static int finish(struct run *run, enum child_event event, int detail) {
 	struct job *job = run->job;
+	const bool had_terminal = run->in_foreground;
 	int status = event == CHILD_EXITED ? detail : EXIT_SIGNALLED + detail;
 
 	run->main_has_ended = true;
 	leader_check_withdraw(run->lease->check);
+	child_end(&run->child);
+	if (!ends_all(run) && (status != 0 || run->end_signal || run->has_hangup))
+		await_workers(run);
+	if (guard_poll(&job->guard) == GUARD_KILLED)
+		return die_with_watchdog(run);
+
 	/* The watchdog can time out under a valid lease if lockctl's main thread was blocked. */
 	job->interrupted = run->lease->ladder.stopping ||
 			   (is_service(run) && guard_has_timed_out(&job->guard) && !run->end_signal);
@@ -320,16 +386,13 @@ static int finish(struct run *run, enum child_event event, int detail) {
 	} else if (event == CHILD_KILLED) {
 		job->signal = run->end_signal && detail == translate(run, run->end_signal) ? run->end_signal : detail;
 		status = EXIT_SIGNALLED + job->signal;
-		if (run->in_foreground && is_terminal_signal(job->signal))
-			(void)kill(0, job->signal);
 	}
-	child_end(&run->child);
-
 	if (status == 0 && !run->end_signal && job->arguments->verb->run == verb_campaign)
 		status = check_for_daemon(run);
-	if (run->lease->ladder.stopping || guard_has_timed_out(&job->guard) || is_service(run) ||
-	    (run->end_signal && (is_mixed(run) || job->arguments->stop_timeout_ms)))
+	if (ends_all(run))
 		status = end_descendants(run, status);
+	if (had_terminal && is_terminal_signal(job->signal))
+		(void)kill(0, job->signal);
 	return status;
 }
 

@@ -20,8 +20,9 @@
  * --forever, the command starts in the background, because lockctl must see ^C to limit the stop.
  *
  * Signals go to the command's group, or with --kill-mode mixed to its main process (start_script.h). --signal
- * replaces TERM. After the main process has ended, its descendants are killed if the ladder has stopped it, if INT, QUIT
- * or TERM was forwarded in mixed mode or with --stop-timeout, and always with --forever or --cleanup. */
+ * replaces TERM. After a failure or a signal, the lock stays held until the command's workers (watchdog.h) have ended.
+ * All descendants are ended if the ladder has stopped the command, if INT, QUIT or TERM was forwarded in mixed mode or
+ * with --stop-timeout, and always with --forever or --cleanup. */
 #ifndef CLI_RUN_JOB_H
 #define CLI_RUN_JOB_H
 

@@ -58,13 +58,9 @@ static void limit(struct ladder *ladder, int64_t limit_ms) {
 	ladder->limited = true;
 }
 
-static int64_t planned_stop_ms(const struct ladder *ladder) {
-	return ladder->stop_timeout_ms ? ladder->stop_timeout_ms : ladder->kill_after_ms;
-}
-
 void ladder_signalled(struct ladder *ladder, int64_t now_ms) {
 	if (!ladder->limited)
-		limit(ladder, now_ms + planned_stop_ms(ladder));
+		limit(ladder, now_ms + ladder->stop_timeout_ms);
 }
 
 void ladder_exited(struct ladder *ladder, int64_t now_ms) {
@@ -94,12 +90,12 @@ static enum ladder_cause find_cause(const struct ladder *ladder, bool lost, int6
 static bool begin_stop(struct ladder *ladder, int64_t now_ms) {
 	ladder->stopping = true;
 	/* A planned stop is in progress. Many services abort theirs on a second signal. */
-	if (ladder->limited && ladder->stop_timeout_ms)
+	if (ladder->limited)
 		return false;
 	if (ladder->cause == LADDER_EXPIRING)
 		limit(ladder, lease_limit_ms(ladder));
 	else
-		limit(ladder, now_ms + (ladder->cause == LADDER_RECALLED ? planned_stop_ms(ladder) : ladder->kill_after_ms));
+		limit(ladder, now_ms + (ladder->cause == LADDER_RECALLED ? ladder->stop_timeout_ms : ladder->kill_after_ms));
 	return now_ms < lease_limit_ms(ladder) && !ladder->killed;
 }
 

@@ -2,7 +2,7 @@
 /* Decides when to check, to stop and to kill the command that runs under a lease. It performs no I/O and reads no clock.
  *
  *   cause of the stop                            SIGKILL follows after
- *   a recall, or a signal to lockctl             stop_timeout_ms, or else kill_after_ms
+ *   a recall, or a signal to lockctl             stop_timeout_ms
  *   a revocation, an ended session, bad health   kill_after_ms
  *   the lease is running out                     the rest of kill_after_ms
  *
@@ -33,7 +33,7 @@ enum ladder_cause { LADDER_NO_CAUSE, LADDER_RECALLED, LADDER_REVOKED, LADDER_UNH
 struct ladder {
 	/* Set by the caller. */
 	int64_t kill_after_ms;
-	int64_t stop_timeout_ms;   /* 0: none */
+	int64_t stop_timeout_ms;
 	int64_t cleanup_margin_ms; /* 0: no cleanup */
 	struct check_options check;
 	int recall; /* the latest enum lockd_recall, or 0 */

@@ -58,7 +58,7 @@ int64_t lease_keeper_step(struct lease_keeper *keeper) {
 
 	keeper->paused_ms = keeper->step_due_ms ? now_ms - keeper->step_due_ms : 0;
 	keeper->step_due_ms = now_ms + interval_ms;
-	if (!idle || keeper->revoked || now_ms >= keeper->end_ms)
+	if (!idle || now_ms >= keeper->end_ms)
 		return interval_ms;
 	if (now_ms < keeper->sent_ms + interval_ms)
 		return keeper->sent_ms + interval_ms - now_ms;

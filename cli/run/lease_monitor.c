@@ -9,6 +9,9 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+
+enum { STOP_TIMEOUT_MS_DEFAULT = 90 * 1000 }; /* as in systemd */
 
 static void explain(const struct lease *lease, enum ladder_cause cause, char *text, size_t n) {
 	const struct lease_keeper *keeper = lease->keeper;
@@ -57,6 +60,8 @@ static void say_stopping(struct lease *lease, enum ladder_cause cause) {
 	lease->has_reported_loss = cause != LADDER_RECALLED && cause != LADDER_UNHEALTHY;
 	if (lease->has_reported_loss)
 		explain(lease, cause, reason, sizeof reason);
+	if (cause == LADDER_RECALLED && lease->keeper && lease->keeper->revoked)
+		cause = LADDER_REVOKED;
 	report("%s: %s: %s%s%s%s%s%s", lease->verb, lease->name,
 	       causes[cause == LADDER_EXPIRING && !command ? LADDER_LOST : cause], command ? ": stopping " : "",
 	       command ? command : "", *reason ? " (" : "", reason, *reason ? ")" : "");
@@ -66,9 +71,8 @@ static void say_stopping(struct lease *lease, enum ladder_cause cause) {
 static int find_recall(const struct lease *lease) {
 	if (!lease->keeper)
 		return lease->held ? lockd_hold_recall(lease->held) : 0;
-	if (lease->keeper->revoked)
-		return LOCKD_TAKEN;
-	return lease->keeper->recalled ? LOCKD_WANTED : 0;
+	/* A revoked lease stays valid until its end. */
+	return lease->keeper->recalled || lease->keeper->revoked ? LOCKD_WANTED : 0;
 }
 
 static void collect_check(struct lease *lease) {
@@ -163,7 +167,8 @@ void lease_begin(struct lease *lease, const struct arguments *arguments, int ttl
 
 	lease->ladder = (struct ladder){
 		.kill_after_ms = kill_after_ms(arguments, ttl_ms),
-		.stop_timeout_ms = arguments->stop_timeout_ms,
+		.stop_timeout_ms = arguments->stop_timeout_ms ? arguments->stop_timeout_ms
+							      : MAX(STOP_TIMEOUT_MS_DEFAULT, kill_after_ms(arguments, ttl_ms)),
 		.cleanup_margin_ms = arguments->cleanup_margin_ms,
 		.check = arguments->check,
 	};

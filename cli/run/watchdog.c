@@ -38,6 +38,7 @@ struct guard_shared {
 	/* Written by the watchdog. */
 	struct process_start start; /* of the watchdog; set before `command` */
 	_Atomic pid_t command;
+	_Atomic pid_t group; /* the command's; 0 once it is empty, because the ID can then be reused */
 	_Atomic struct guard_change change;
 	atomic_bool timed_out;
 	_Atomic enum guard_state state;
@@ -53,13 +54,12 @@ struct watchdog {
 	struct guard_shared *shared;
 	const char *name;
 	pid_t lockctl;
-	pid_t group; /* the command's; 0 once it is empty, because the ID can then be reused */
 	bool is_subreaper;
 	struct process_start since;
 };
 
 static void describe_survivors(const char *name, struct process_start since, char message[MESSAGE_BYTES]) {
-	char list[512];
+	char list[GUARD_LIST_BYTES];
 
 	descendants_describe(since, list, sizeof list);
 	(void)snprintf(message, MESSAGE_BYTES,
@@ -103,11 +103,11 @@ static bool reap(struct watchdog *watchdog) {
 			change = (struct guard_change){(uint16_t)(change.number + 1), (uint8_t)info.si_code,
 						       (uint8_t)info.si_status};
 	} while (r == 0 && info.si_pid != 0);
-	if (watchdog->group && kill(-watchdog->group, 0) < 0 && errno == ESRCH)
-		watchdog->group = 0;
+	if (shared->group && kill(-shared->group, 0) < 0 && errno == ESRCH)
+		shared->group = 0;
 
 	/* The state comes first, or lockctl could take the command for a daemon. The watchdog's exit wakes lockctl. */
-	is_done = r < 0 && (watchdog->is_subreaper || !watchdog->group);
+	is_done = r < 0 && (watchdog->is_subreaper || !shared->group);
 	if (is_done)
 		shared->state = GUARD_DONE;
 	shared->change = change;
@@ -116,7 +116,7 @@ static bool reap(struct watchdog *watchdog) {
 	return !is_done;
 }
 
-/* A command that signals its parent means lockctl. Other senders, such as pkill or systemd, signal lockctl too. */
+/* A command that signals its parent means lockctl. Other senders, such as systemd, signal lockctl too. */
 static void await_signal(const struct watchdog *watchdog, int64_t wait_ms) {
 	const struct timespec limit = {.tv_sec = wait_ms / 1000, .tv_nsec = wait_ms % 1000 * 1000000};
 	pid_t command = watchdog->shared->command;
@@ -156,8 +156,8 @@ static void kill_descendants(struct watchdog *watchdog) {
 	int64_t limit_ms = clock_ms() + KILL_LIMIT_MS;
 
 	while (reap(watchdog)) {
-		if (watchdog->group)
-			(void)kill(-watchdog->group, SIGKILL);
+		if (shared->group)
+			(void)kill(-shared->group, SIGKILL);
 		(void)descendants_signal(watchdog->since, SIGKILL);
 		await_signal(watchdog, shared->state == GUARD_FAILED ? FAILED_REPEAT_MS : KILL_REPEAT_MS);
 		if (shared->state == GUARD_WATCHING && clock_ms() >= limit_ms && reap(watchdog)) {
@@ -206,7 +206,7 @@ static pid_t start_command(struct guard_shared *shared, const struct guard_comma
 		return -1;
 	/* Both processes do this, so that each can rely on it. */
 	(void)setpgid(pid, pid);
-	shared->command = pid > 0 ? pid : getpid();
+	shared->group = shared->command = pid > 0 ? pid : getpid();
 	if (pid > 0)
 		return pid;
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -222,7 +222,7 @@ _Noreturn static void run_watchdog(struct guard_shared *shared, const struct gua
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
 	(void)setpgid(0, 0);
-	(void)prctl(PR_SET_NAME, "lockctl-guard");
+	(void)prctl(PR_SET_NAME, "lock-watchdog"); /* `pkill -9 lockctl` must not match it */
 	(void)prctl(PR_SET_PDEATHSIG, SIGCHLD);
 	/* Some emulators reject this. The watchdog then reaches little more than the command's process group. */
 	watchdog.is_subreaper = prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
@@ -231,8 +231,7 @@ _Noreturn static void run_watchdog(struct guard_shared *shared, const struct gua
 	if (is_orphaned(&watchdog))
 		_exit(0);
 
-	watchdog.group = start_command(shared, command);
-	if (watchdog.group < 0) {
+	if (start_command(shared, command) < 0) {
 		int error = errno;
 
 		(void)!write(command->error_fd, &error, sizeof error);
@@ -293,6 +292,16 @@ void guard_set_deadline(struct guard *guard, int64_t kill_at_ms) {
 
 pid_t guard_command_pid(const struct guard *guard) {
 	return guard->shared->command;
+}
+
+bool guard_signal_group(const struct guard *guard, int signal) {
+	const pid_t group = guard->shared->group;
+
+	return group && (kill(-group, signal) == 0 || errno != ESRCH);
+}
+
+bool guard_signal_workers(const struct guard *guard, int signal, char list[GUARD_LIST_BYTES]) {
+	return descendants_in_session(guard->shared->start, signal, list, GUARD_LIST_BYTES) > 0;
 }
 
 struct guard_change guard_command_change(const struct guard *guard) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The watchdog (lockctl-guard) is the parent of the command and a subreaper, so every process that the command starts
+/* The watchdog (lock-watchdog) is the parent of the command and a subreaper, so every process that the command starts
  * stays its descendant (ADR 50). It kills them all when lockctl asks for that, dies, or is stopped or hung when the
  * lease expires. When no descendant is left, it runs the cleanup, if there is one, and exits.
  *
@@ -57,6 +57,13 @@ void guard_set_deadline(struct guard *guard, int64_t kill_at_ms);
 /* Returns the ID of the command's main process, or 0 if it has not been created. */
 pid_t guard_command_pid(const struct guard *guard);
 struct guard_change guard_command_change(const struct guard *guard);
+
+enum { GUARD_LIST_BYTES = 512 };
+
+/* Signal the command's process group, and its workers: all descendants that have not started a session of their own.
+ * The signal can be 0. Both return whether there was a recipient. `list` receives the workers' IDs and names. */
+bool guard_signal_group(const struct guard *guard, int signal);
+bool guard_signal_workers(const struct guard *guard, int signal, char list[GUARD_LIST_BYTES]);
 
 /* Has the watchdog send a signal and SIGCONT to all descendants. */
 void guard_signal_all(struct guard *guard, int signal);

@@ -139,7 +139,7 @@ _Noreturn static void run_watchdog(struct runtime *runtime, int timer_fd, int ho
 
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
-	(void)prctl(PR_SET_NAME, "lockctl-guard");
+	(void)prctl(PR_SET_NAME, "lock-watchdog");
 	while (poll(fds, sizeof fds / sizeof *fds, -1) <= 0)
 		continue;
 	/* The timer has an interval once it is set. If the holder never had the lock, the state is not its own. */

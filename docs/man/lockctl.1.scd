@@ -106,8 +106,8 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 
 	For a semaphore, the token of any holder is accepted, but only the first 1000 holders can be checked.
 
-	Do not use *check* for cached locks (*LOCKD_CACHE*). Their clients issue tokens without telling the cluster, so
-	*check* can report a current token as invalid.
+	The client of a cached lock (*LOCKD_CACHE*) issues tokens without telling the cluster. *check* says that it cannot
+	check such a token, and exits with status 1.
 
 *singleton* _SERVICE_
 	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
@@ -271,8 +271,8 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 
 *lease run* _NAME_ _TOKEN_ -- _COMMAND_...
 	Renews the lease, runs the command, and keeps renewing until the command exits. The lease then stays held for
-	its TTL. Signals, *--kill-after*, *--kill-mode*, *--signal*, *-q* and the exit status are the same as for
-	*lock*; see *RUNNING A COMMAND*.
+	its TTL. Signals, workers, the options for a stop, *-q* and the exit status are the same as for *lock*; see
+	*RUNNING A COMMAND*.
 	*LOCKD_SESSION* and *LOCKD_CONTROL* are empty, and the command changes the value with *lease renew --value*.
 
 	If the lease has ended, or was revoked or recalled (also by *--max-hold*), *lockctl* stops the command, or does
@@ -389,6 +389,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *session end* _SESSION_
 	Blocks renewal of the session, so that it ends when its lease expires. Its locks then pass to the next waiters.
+	If the session is waiting for a lock, its client gives up the wait and does not start its work.
 	With *--now*, the session ends immediately; use that only if its client has stopped.
 	The command applies to all Raft groups. If a group does not confirm it, *lockctl* names that group and exits
 	with status 69. The command takes effect there when the group has caught up.
@@ -843,14 +844,14 @@ See also *ENVIRONMENT* and *FILES*.
 	expiry*). Other errors are still reported.
 
 *--kill-after* _DURATION_
-	The time between SIGTERM and SIGKILL when *lockctl* stops the command, at most a third of the TTL. It is also
-	the safety margin: the stop begins this long before the lease expires. The default is 5s or a fifth of the TTL,
-	whichever is shorter. Requires a command or *--listen*.
+	The time between SIGTERM and SIGKILL when the lock is being lost or the service is unhealthy, at most a third of
+	the TTL. It is also the safety margin: the stop begins this long before the lease expires. The default is 5s or
+	a fifth of the TTL, whichever is shorter. Requires a command or *--listen*.
 
 *--stop-timeout* _DURATION_
-	The time between SIGTERM and SIGKILL in a planned stop, such as a recall; see *Stopping the command*. It can
-	exceed the TTL, because *lockctl* keeps renewing the lease. The first signal to *lockctl* is not forwarded if a
-	stop has already begun. Requires a command.
+	The time between SIGTERM and SIGKILL in a planned stop, such as a recall; see *Stopping the command*. The
+	default is 90s or *--kill-after*, whichever is longer. It can exceed the TTL, because *lockctl* keeps renewing
+	the lease. The first signal to *lockctl* is not forwarded if a stop has already begun. Requires a command.
 
 *--kill-mode* _MODE_
 	Which processes receive a signal first: _group_ or _mixed_; see *Stopping the command*. The default is _group_,
@@ -887,8 +888,8 @@ See also *ENVIRONMENT* and *FILES*.
 	If the command ends by itself, *lockctl* stops its remaining processes, resigns and exits with the command's
 	status. If that status is 0 but processes remain, the command has daemonized, and the exit status is 70.
 
-	SIGTERM, SIGINT and SIGQUIT are forwarded to the command, which then has *--stop-timeout* or else
-	*--kill-after* to exit, and *lockctl* ends with it. If the command has to be killed, a shell reports status 137.
+	SIGTERM, SIGINT and SIGQUIT are forwarded to the command, which then has *--stop-timeout* to exit, and
+	*lockctl* ends with it. If the command has to be killed, a shell reports status 137.
 	SIGHUP is only forwarded, so that the command can reload. Any of the four ends a standby. So does a permanent
 	error, such as a denied permission or a certificate that the nodes reject. Other TLS errors count as an outage.
 
@@ -1123,6 +1124,11 @@ JSON output always includes this information, in the field "answer".
 receives the variables listed under *ENVIRONMENT*. When it exits, *lockctl* releases the lock and exits with the same
 status.
 
+The command's _workers_ are the processes that it starts, except daemons, which have left its session with *setsid*(2).
+If the command fails or ends after a signal, *lockctl* keeps the lock until the workers have ended too, and lists them on
+standard error. Meanwhile, a loss or a recall stops them, and SIGTERM or ^C sends them the stop signal. A command that
+succeeds by itself can leave processes behind, which then run without the lock.
+
 ## Fencing
 
 A process that was paused beyond its lease can still act when it resumes. Send *LOCKD_TOKEN* to the protected resource,
@@ -1202,16 +1208,15 @@ selects its recipients:
 |  1. The stop begins
 :  The process group receives the stop signal.
 :  The main process receives the stop signal.
-|  2. The main process has exited
-:  All processes receive SIGKILL.
+|  2. These recipients have exited
+:  The other workers receive the stop signal. When they have exited, step 3 follows.
 :  All processes receive the stop signal.
 |  3. The time limit is reached
 :  All processes receive SIGKILL.
 :  All processes receive SIGKILL.
 
-"All processes" are the command's descendants, including daemons and others that have left its process group or session.
-*lockctl* releases the lock only after all of them have ended. This needs _/proc_, with or without *hidepid*, but no
-privileges.
+"All processes" are the command's descendants, including daemons. *lockctl* releases the lock only after all of them have
+ended. Finding those outside the process group needs _/proc_, with or without *hidepid*, but no privileges.
 
 The time limit counts from step 1, and depends on the cause of the stop. Step 3 comes earlier if the lease expires
 first; see *Lease expiry*.
@@ -1219,20 +1224,20 @@ first; see *Lease expiry*.
 [[ *Cause*
 :< *Time limit*
 |  *recall*, *revoke*, *--max-hold*
-:  *--stop-timeout* if given, otherwise *--kill-after*
+:  *--stop-timeout*
 |  *revoke --now*, *session end --now*, failed health checks
 :  *--kill-after*
 |  The lease is running out
 :  *--kill-after*
 |  SIGTERM, SIGINT, SIGQUIT to *lockctl*
-:  *--stop-timeout* if given, otherwise *--kill-after* with *--forever*, otherwise none
+:  *--stop-timeout* if it or *--forever* is given, otherwise none
 
-For example, a server runs under *campaign --forever --stop-timeout 1m*, and thus in mixed mode. After a recall, its
+For example, a server runs under *campaign --forever*, and thus in mixed mode. After a recall, its
 main process receives SIGTERM. If that process exits 20s later, its remaining workers receive SIGTERM. Any worker that
-still runs after another 40s receives SIGKILL.
+still runs after another 70s receives SIGKILL.
 
-In group mode with *--stop-timeout*, step 2 waits until the whole process group has exited. Mixed mode lets the main
-process stop its helpers in order. Unlike *KillMode=mixed* in systemd, it gives the others the rest of the time limit.
+Mixed mode lets the main process stop its helpers in order. Unlike *KillMode=mixed* in systemd, it gives the others the
+rest of the time limit.
 
 If the main process is a shell, as with a start script, mixed mode treats the programs that the shell is running as main
 processes too. They receive the stop signal in step 1, so a script that forwards the signal sends a second one; prefer
@@ -1243,15 +1248,11 @@ processes too. They receive the stop signal in step 1, so a script that forwards
 - A program that reads the output of another, such as *tee*, receives the signal only after the other has ended.
 
 A signal that *lockctl* forwards goes to the recipients of step 1. A forwarded SIGINT or SIGQUIT takes the place of the
-stop signal in steps 1 and 2.
+stop signal there. After a forwarded signal without a time limit, daemons keep running. In mixed mode and with
+*--cleanup*, they are stopped too, and *--stop-timeout* counts from the exit of the main process.
 
-If the main process exits while no time limit is running, steps 2 and 3 follow only in these cases, and *--kill-after*
-counts from the exit:
-
-- *--forever* or *--cleanup* is given.
-- The mode is mixed, and *lockctl* has forwarded SIGTERM, SIGINT or SIGQUIT.
-
-Otherwise, processes that outlive the command keep running without the lock.
+With *--forever* or *--cleanup*, no process outlives a command that ends by itself. In mixed mode, the remaining
+processes receive the stop signal and have *--kill-after* to exit. In group mode, they are killed at once.
 
 A process can survive SIGKILL if it runs as another user (*sudo*(8)) or is blocked in the kernel. After 5s, *lockctl*
 reports it and lets the lease expire instead of releasing the lock. With *--forever*, it campaigns again when that
@@ -1281,7 +1282,7 @@ _/bin/sh_ with its output on standard error, and must be safe to repeat. It runs
 running out, SIGTERM and SIGKILL come earlier by *--cleanup-margin*. The cleanup itself is never killed, so give it a
 limit with *timeout*(1) if it can hang.
 
-If the cleanup fails, or takes longer than both the TTL and *--stop-timeout*, *lockctl* leaves the lease to expire, and
+If the cleanup fails, or takes longer than the TTL and any explicit *--stop-timeout*, *lockctl* leaves the lease to expire, and
 the lock-delay (*--lock-delay*) applies. A candidate with *--forever* repeats the cleanup, and campaigns only after it
 has succeeded. If *lockctl* exits instead, status 70 replaces status 0.
 
@@ -1294,8 +1295,9 @@ A late cleanup can also undo the next term of its own host if *lockctl* was rest
 Signals, ^C and ^Z affect the command as if the shell had started it directly.
 
 SIGINT (^C), SIGQUIT, SIGTERM, SIGHUP
-	The signal is forwarded to the command. If it kills the command, *lockctl* releases the lock and terminates by
-	the same signal, so ^C also ends a calling script. If the command handles the signal, its exit status is used.
+	The signal is forwarded to the command. If it kills the command, *lockctl* waits for the workers, releases the
+	lock and terminates by the same signal, so ^C also ends a calling script. If the command handles the signal, its
+	exit status is used.
 	If no command is running, *lockctl* releases the lock or leaves the queue, and terminates. If the cluster does
 	not confirm that within *--timeout*, *lockctl* says so. The session then expires after its TTL, and can be
 	granted the lock until then.
@@ -1328,7 +1330,7 @@ The command runs in its own process group.
 
 If standard input and output are a terminal and *lockctl* is in the foreground, the command's group becomes the
 foreground group. In a pipeline and with *--forever*, this happens only when the command reads from the terminal or
-changes its settings. From then on, ^C reaches only the command and does not start *--kill-after*.
+changes its settings. From then on, ^C reaches only the command and does not start *--stop-timeout*.
 
 ## In a container
 
@@ -1339,7 +1341,7 @@ Without _/bin/sh_, *--check* and *--cleanup* fail at startup with status 70. The
 
 ## If lockctl is killed
 
-The command's parent is a watchdog process, _lockctl-guard_. It kills all processes of the command if *lockctl* is
+The command's parent is a watchdog process, _lock-watchdog_. It kills all processes of the command if *lockctl* is
 killed, or is stopped or hung when the lease expires. If the watchdog itself is killed, *lockctl* kills the command's
 processes and terminates by SIGKILL. In all these cases, the lock becomes free when the lease expires. The watchdog
 passes on to *lockctl* the signals that the command sends to its parent, except SIGSTOP.
@@ -1348,7 +1350,7 @@ These processes are not killed:
 
 - those that run as another user, unless *lockctl* runs as root
 - those that another program starts for the command, such as a Docker container or a systemd unit
-- all but the main process, if *lockctl* and the watchdog are killed together, as by *pkill -9 lockctl*
+- all but the main process, if *lockctl* and the watchdog are killed together
 
 For the first and the last case, run *lockctl* as process 1 of a container or under *systemd-run --wait --pipe*, because
 every process there is killed when *lockctl* ends.
@@ -1537,7 +1539,7 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 :  The backup is corrupt.
 |  *69*
 :  The cluster is unreachable or unavailable (no quorum, overload or a full disk), the nodes reject your
-   certificate, the session expired during the wait, or the cooldown of *--once-per* was not confirmed in time.
+   certificate, the session expired or was ended during the wait, or the cooldown of *--once-per* was not confirmed in time.
 |  *70*
 :  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, an exceeded
    limit or quota (which the message names), an unusable *--listen* address, a failed cleanup, and a command
@@ -1548,7 +1550,7 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 |  *77*
 :  The access rules deny the operation. The message shows your principal.
 |  *79*
-:  The command was stopped because the lease was lost, the lock was recalled or revoked, *--max-hold* was reached,
+:  The command was stopped, or not started, because the lease was lost, the lock was recalled or revoked, *--max-hold* was reached,
    or the service was unhealthy. For *lease*: the lease has ended or was revoked.
 |  *126*
 :  The command could not be executed.

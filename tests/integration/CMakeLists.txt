@@ -95,6 +95,7 @@ foreach(suite stopping health_check cleanup forever leader_check blocked_output 
   integration_test(lockctl/candidates full WAITS NAME integration.lockctl_${suite} ARGS ${suite})
   integration_test(lockctl/process_1 search WAITS NAME integration.process_1_${suite} ARGS lockctl/candidates ${suite})
 endforeach()
+integration_test(lockctl/candidates full WAITS NAME integration.lockctl_workers ARGS workers)
 foreach(script lockctl/commands lockctl/lockctl_lock_options lockctl/notify lockctl/once_per_outage
                lockctl/scheduled_jobs lockctl/switchover lockctl/wait_outage lockctl/wait_timeouts
                lockctl/waits_and_results locks/cooldown_max_hold locks/elections locks/multi_lock_conflicts)

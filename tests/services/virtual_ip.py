@@ -138,12 +138,12 @@ def test_faults():
     with candidates(candidate):
         survive_faults(21000)
         fail_over("the death of the script", "pkill -KILL -f '^virtual-ip'", 2000)
-        fail_over("the death of the watchdog", "pkill -KILL -o -x lockctl-guard")
+        fail_over("the death of the watchdog", "pkill -KILL -o -x lock-watchdog")
         fail_over("a freeze of the script", "pkill -STOP -f '^virtual-ip'", 16000)
         # Without a restart, no cleanup runs. In the second round, the last refresh is close to the end of the lease.
         for delay in 0, 14:
             fail_over("the death of lockctl and its watchdog",
-                      f"touch off; pkill -STOP lockctl; sleep {delay}; pkill -KILL lockctl")
+                      f"touch off; pkill -STOP '^lock(ctl|-watchdog)'; sleep {delay}; pkill -KILL '^lock(ctl|-watchdog)'")
             assert not new.has_process("python3"), "the service survives"
             new.start("rm off; until [ -e off ]; do sh ../candidate || true; done")
 

@@ -15,7 +15,7 @@ ONE_TERM = ["cleaned", "term", "cleaned"]
 
 
 def lead(name, *options, ending="idle"):
-    holder = Lockctl("campaign", name, "a", CLEANUP, "--kill-after=200ms", *options,
+    holder = Lockctl("campaign", name, "a", CLEANUP, "--kill-after=200ms", "--stop-timeout=200ms", *options,
                      script=f"{DAEMON} note watchdog $PPID; note events term; {ending}")
     assert holder.await_lines("events", 2)[:2] == ["cleaned", "term"]
     return holder

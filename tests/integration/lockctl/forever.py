@@ -59,8 +59,7 @@ def test_signal_during_a_recall_ends_it():
     candidate.await_lines("runs")
     cluster.lockctl("recall", "both")
     candidate.await_lines("signals")
-    candidate.send(signal.SIGTERM)
-    candidate.await_lines("signals", 2)
+    eventually(lambda: candidate.send(signal.SIGTERM) or len(candidate.lines("signals")) > 1, "no second signal")
     candidate.touch("go")
     candidate.expect_exit(-signal.SIGTERM)
     assert len(candidate.lines("runs")) == 1

@@ -60,7 +60,7 @@ expect_stopped job 'recalled.*: stopping sh'
 expect_exit 79 "$lockctl" lease run job "$token" -- touch "$folder/ran"
 
 acquire revoked 10m
-start revoked '' --kill-after 200ms
+start revoked '' --stop-timeout 200ms
 expect_exit 0 "$lockctl" break revoked
 expect_stopped revoked 'revoked the lock: stopping sh'
 expect_exit 79 "$lockctl" lease run revoked "$token" -- touch "$folder/ran"

@@ -3,6 +3,7 @@
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -37,7 +38,7 @@ def test_recall_kills_other_sessions():
 
 
 def test_max_hold_kills_other_sessions():
-    holder = Lockctl("lock", "limited", LONG, "--max-hold=1ms", "--kill-after=2m",
+    holder = Lockctl("lock", "limited", LONG, "--max-hold=1s",
                      script=DAEMON + "until [ -e go ]; do sleep 0.02; done", under=["env", "--ignore-signal=TERM"])
     successor = start_successor("limited", holder.pid_in("daemon"))
     holder.await_error("maximum hold time")
@@ -60,6 +61,14 @@ def test_death_of_lockctl_kills_other_sessions():
     processes = holder.pid_in("daemon"), holder.pid_in("watchdog")
     os.killpg(holder.process.pid, signal.SIGKILL)
     eventually(lambda: not any(map(is_running, processes)), "the daemon or the watchdog outlives lockctl")
+
+
+def test_pkill_spares_the_watchdog():
+    holder = Lockctl("lock", "pkill", LONG, script=DAEMON + "idle")
+    daemon = holder.pid_in("daemon")
+    for name in "STOP", "KILL":
+        subprocess.run(["pkill", f"-{name}", "--session", str(holder.process.pid), "lockctl"], check=True)
+    eventually(lambda: not is_running(daemon), "the daemon outlives lockctl")
 
 
 def test_frozen_lockctl_loses_its_processes():
@@ -103,8 +112,8 @@ def test_survivor_is_reported_and_keeps_the_lock():
     if not works(*no_kill, "setpriv", "--reuid=65534"):
         return
     script = "setpriv --reuid=65534 sh -c '. ./functions; note survivor $$; idle' & " + DAEMON + "note runs; idle"
-    once = Lockctl("lock", "survived", LONG, script=script, under=no_kill)
-    forever = Lockctl("campaign", "survived-too", "value", "--forever", script=script, under=no_kill)
+    once = Lockctl("lock", "survived", LONG, "--stop-timeout=1s", script=script, under=no_kill)
+    forever = Lockctl("campaign", "survived-too", "value", "--forever", "--stop-timeout=1s", script=script, under=no_kill)
     for holder, name in (once, "survived"), (forever, "survived-too"):
         holder.await_lines("survivor")
         holder.await_lines("runs")
@@ -128,7 +137,7 @@ def test_survivor_with_blocked_or_without_lockctl():
         return
     script = "exec 2>&-; setpriv --reuid=65534 sh -c '. ./functions; note survivor; idle' & idle"
     with full_pipe() as (_, writer):
-        blocked = Lockctl("lock", "unreported", script=script, under=no_kill, stderr=writer)
+        blocked = Lockctl("lock", "unreported", "--stop-timeout=1s", script=script, under=no_kill, stderr=writer)
         dead = Lockctl("lock", "orphaned", script=script, under=no_kill, process_1=False)
         for holder in blocked, dead:
             holder.await_lines("survivor")
@@ -190,7 +199,7 @@ def test_mixed_signals_the_main_process_first():
 
 
 def test_forever_limits_the_stop():
-    holder = Lockctl("campaign", "stubborn", "value", LONG, "--forever", "--kill-after=100ms",
+    holder = Lockctl("campaign", "stubborn", "value", LONG, "--forever", "--stop-timeout=100ms",
                      script="trap '' TERM;" + DAEMON + "idle")
     daemon = holder.pid_in("daemon")
     holder.send(signal.SIGTERM)
@@ -240,7 +249,7 @@ def test_planned_stop_outlasts_the_ttl():
     token = cluster.lockctl("lease", "acquire", "slow-lease")
     verbs = (["lock", "slow"], ["lease", "run", "slow-lease", token], ["campaign", "slow-signal", "a", "--forever"],
              ["lock", "slow-broken"], ["lock", "slow-revoked"])
-    holders = [Lockctl(*verb, "--stop-timeout=10m", script=SLOW_STOP + "note ready; idle") for verb in verbs]
+    holders = [Lockctl(*verb, script=SLOW_STOP + "note ready; idle") for verb in verbs]
     for holder in holders:
         holder.await_lines("ready")
     for name in "slow", "slow-lease", "slow-broken", "slow-revoked":
@@ -277,7 +286,7 @@ def test_service_behind_a_script_gets_one_signal():
                             (f"trap true TERM; (trap true TERM; MIXED=1 {run}); true", ["--forever"]), (run, []),
                             (f"MIXED=1 python3 -c '{SERVICE}' | cat; true", ["--forever", "--signal=INT"])):
         for shell in "sh", "bash":
-            holder = Lockctl("campaign", "script", "a", LONG, "--stop-timeout=5m", *options, "--", shell, "-c", script)
+            holder = Lockctl("campaign", "script", "a", LONG, *options, "--", shell, "-c", script)
             holder.await_lines("out")
             holder.send(signal.SIGTERM)
             holder.process.wait(PATIENCE)
@@ -286,8 +295,7 @@ def test_service_behind_a_script_gets_one_signal():
 
 def test_signal_does_not_disturb_a_planned_stop():
     service = SERVICE.replace("time.sleep(0.3)", 'print("stopping", flush=True); time.sleep(1)')
-    holder = Lockctl("campaign", "twice", "a", LONG, "--forever", "--stop-timeout=5m", "--", sys.executable, "-c",
-                     service)
+    holder = Lockctl("campaign", "twice", "a", LONG, "--forever", "--", sys.executable, "-c", service)
     holder.await_lines("out")
     cluster.lockctl("recall", "twice")
     holder.await_lines("out", 2)

@@ -26,7 +26,7 @@ class OnTerminal(Lockctl):
 
 def test_interrupt_key_limits_the_stop():
     for key in b"\x03", b"\x1c":
-        leader = OnTerminal("stubborn", "--kill-after=100ms", script="trap '' INT QUIT; note pid $$; idle")
+        leader = OnTerminal("stubborn", "--stop-timeout=100ms", script="trap '' INT QUIT; note pid $$; idle")
         pid = leader.pid_in("pid")
         leader.press(key)
         leader.expect_exit(-signal.SIGKILL)
@@ -34,11 +34,11 @@ def test_interrupt_key_limits_the_stop():
 
 
 def test_interrupted_command_is_no_daemon():
-    leader = OnTerminal("handled", "--kill-after=2s", script="trap 'exit 0' INT; (note ready; idle) & wait")
+    leader = OnTerminal("handled", script="trap 'exit 0' INT; (note ready; idle) & wait")
     leader.await_lines("ready")
     leader.press(b"\x03")
     leader.expect_exit(0)
-    assert "foreground" not in leader.errors() and "its remaining processes" in leader.errors(), leader.errors()
+    assert "foreground" not in leader.errors() and "killed" not in leader.errors(), leader.errors()
 
 
 def test_command_can_read_the_terminal():

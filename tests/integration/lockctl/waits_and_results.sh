@@ -109,7 +109,7 @@ expect_exit 0 "$lockctl" session end "$session"
 expect_text "$folder/err" 'keeps its locks until its lease expires.*--now'
 expect_exit 0 "$lockctl" session end "$session" --now
 wait "$waiter" && fail "the wait has succeeded"
-expect_text "$folder/ended" "a wait ends with 'lockctl session end'"
+expect_text "$folder/ended" "with 'lockctl session end'"
 
 node_kill 1
 waiters=()

@@ -28,7 +28,8 @@ cli_test(switchover)
 cli_test(wait_notice)
 cli_test(hold)
 target_link_options(test-cli-hold PRIVATE
-  -Wl,--wrap=clock_gettime,--wrap=lockd_acquire_with_async,--wrap=lockd_acquire_async,--wrap=signals_pause)
+  -Wl,--wrap=clock_gettime,--wrap=lockd_acquire_with_async,--wrap=lockd_acquire_async,--wrap=signals_pause
+  -Wl,--wrap=lockd_hold_recall,--wrap=report_queue_start)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
 target_compile_definitions(test-cli-top PRIVATE _GNU_SOURCE)

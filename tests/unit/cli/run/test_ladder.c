@@ -205,11 +205,11 @@ static void play(struct ladder ladder, int history) {
 			first_cause_at = now;
 		unplanned |= now < first_cause_at && (event == EXIT || event == FAILED_CHECK || lease_end - now <= 3000);
 		overdue = (!ended && now >= lease_end - ladder.cleanup_margin_ms) || now >= taken_at + 2000 ||
-			  now >= first_cause_at + (ladder.stop_timeout_ms ? ladder.stop_timeout_ms : 2000);
+			  now >= first_cause_at + ladder.stop_timeout_ms;
 
 		while ((action = ladder_step(&ladder, LOCKD_SAFE, ended || now > lease_end ? 0 : lease_end - now, now, &wake))) {
 			assert_true(action != LADDER_TERM || ended || now < lease_end);
-			assert_true(action != LADDER_KILL || overdue || unplanned || !ladder.stop_timeout_ms);
+			assert_true(action != LADDER_KILL || overdue || unplanned);
 			assert_true(action != LADDER_CHECK || (terms == 0 && now < first_cause_at));
 			assert_int_equal(kills, 0);
 			terms += action == LADDER_TERM;
@@ -227,7 +227,7 @@ static void test_ladder__kills_in_time_and_not_early_in_any_order_of_events(void
 	for (int i = 0; i < HISTORY_LENGTH; i++)
 		histories *= N_EVENTS;
 	for (int history = 0; history < histories; history++) {
-		play(begun((struct ladder){0}), history);
+		play(begun((struct ladder){.stop_timeout_ms = 2000}), history);
 		play(begun((struct ladder){.stop_timeout_ms = 9000, .cleanup_margin_ms = 1000, .check = check}), history);
 	}
 }

@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <setjmp.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -16,6 +17,8 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+
+#define SEE_STOP_OPTIONS "; see --signal, --stop-timeout and --kill-after\n"
 
 /* Whom the fake library shows. */
 #define HELD_BY " (held by alice on build1, pid 4242, make \"all\", for 850ms)"
@@ -454,14 +457,20 @@ static void test_verb_lock__lost_lease_kills_a_command_that_does_not_stop(void *
 	(void)state;
 	expect("lock deploy --kill-after 50ms -- sh -c 'trap \"\" TERM; echo EXPIRED >$FAKE_FIFO; sleep 60; echo "
 	       "survived'",
-	       EXIT_LEASE_LOST, "", "lockctl: lock: deploy: the lease is lost: stopping sh\n");
+	       EXIT_LEASE_LOST, "",
+	       "lockctl: lock: deploy: the lease is lost: stopping sh\n"
+	       "lockctl: lock: deploy: sh has not stopped in time and is being killed" SEE_STOP_OPTIONS);
 }
 
 static void test_verb_lock__lost_lease_kills_what_the_command_leaves_behind(void **state) {
+	struct process process;
+
 	(void)state;
 	/* The background process ignores SIGTERM and would hold the output open for a minute. */
-	expect("lock deploy -- sh -c '(trap \"\" TERM; echo EXPIRED >$FAKE_FIFO; sleep 60) & wait'", EXIT_LEASE_LOST,
-	       "", "lockctl: lock: deploy: the lease is lost: stopping sh\n");
+	process_run(&process, "lock deploy -- sh -c '(trap \"\" TERM; echo EXPIRED >$FAKE_FIFO; sleep 60) & wait'");
+	assert_non_null(strstr(process.err, " being killed" SEE_STOP_OPTIONS));
+	assert_int_equal(process.status, EXIT_LEASE_LOST);
+	process_free(&process);
 }
 
 static void test_verb_lock__lost_lease_kills_other_sessions(void **state) {
@@ -482,7 +491,9 @@ static void test_verb_lock__stops_the_command_before_the_lease_ends(void **state
 static void test_verb_lock__a_stopped_command_is_stopped_all_the_same(void **state) {
 	(void)state;
 	expect("lock deploy -- sh -c 'trap \"exit 0\" TERM; (sleep 0.05; echo EXPIRED >$FAKE_FIFO) & kill -STOP $$'",
-	       EXIT_LEASE_LOST, "", "lockctl: lock: deploy: the lease is lost: stopping sh\n");
+	       EXIT_LEASE_LOST, "",
+	       "lockctl: lock: deploy: the lease is lost: stopping sh\n"
+	       "lockctl: lock: deploy: sh is being killed during its stop, because the lease cannot be renewed\n");
 }
 
 static void hold_and_signal(const char *line, const char *says, int signal) {
@@ -549,6 +560,41 @@ static void test_verb_lock__a_granted_wait_goes_on(void **state) {
 	setenv("FAKE_ACQUIRE", "PENDING", 1);
 	process_start(&process, "lock deploy --wait 1m -- echo run");
 	tell("GRANT\n");
+	process_wait(&process);
+	assert_string_equal(process.out, "run\n");
+	assert_int_equal(process.status, 0);
+	process_free(&process);
+}
+
+static void test_verb_lock__starts_nothing_at_the_end_of_the_lease(void **state) {
+	static const char *const lines[] = {"lock deploy -- echo run", "lock deploy"};
+	struct process process;
+
+	(void)state;
+	setenv("FAKE_ACQUIRE", "PENDING", 1);
+	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+		(void)unlink(getenv("FAKE_LOG"));
+		process_start(&process, lines[i]);
+		process_await_log("acquire");
+		tell("JEOPARDY 300\nGRANT\n");
+		process_wait(&process);
+		assert_string_equal(process.out, "");
+		assert_string_equal(process.err, "lockctl: lock: deploy: the lease was lost before the work started\n");
+		assert_int_equal(process.status, EXIT_LEASE_LOST);
+		process_free(&process);
+	}
+}
+
+static void test_verb_lock__awaits_the_renewal_after_a_late_grant(void **state) {
+	struct process process;
+
+	(void)state;
+	setenv("FAKE_ACQUIRE", "PENDING", 1);
+	process_start(&process, "lock deploy --ttl 1h --kill-after 2m -- echo run");
+	process_await_log("acquire");
+	tell("JEOPARDY 60000\nGRANT\n");
+	assert_int_equal(poll(&(struct pollfd){.fd = process.out_fd, .events = POLLIN}, 1, 200), 0);
+	tell("SAFE\n");
 	process_wait(&process);
 	assert_string_equal(process.out, "run\n");
 	assert_int_equal(process.status, 0);
@@ -630,6 +676,8 @@ int main(void) {
 		TEST(without_command_ends_with_the_lease),
 		TEST(interrupted_while_waiting_gives_up_the_seat),
 		TEST(a_granted_wait_goes_on),
+		TEST(starts_nothing_at_the_end_of_the_lease),
+		TEST(awaits_the_renewal_after_a_late_grant),
 		TEST(stopped_for_long_while_waiting_it_queues_again),
 		TEST(session_lost_while_waiting_is_unreachable),
 	};
