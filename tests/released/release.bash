@@ -24,7 +24,7 @@ declare -A releases=(
 	[0.7.4]='0468c0f 14'
 	[0.8.0]='4766af9 14'
 	[0.8.1]='51dbab5 14'
-	[0.9.0]='40b5f758 14'
+	[0.9.0]='40b5f75 14'
 )
 # The state machine version of the first of these releases that has a feature.
 declare -A features=([groups]=8 [rule_sync]=10 [group_clock]=10 [leases]=10 [lease_updates]=11 [shared_leases]=12
