@@ -224,9 +224,9 @@ size_t descendants_signal(struct process_start since, int signal) {
 }
 
 size_t descendants_in_session(struct process_start root, int signal, char *text, size_t n) {
-	struct walk walk = {.root = root.pid, .since.ticks = root.ticks, .skips_daemons = true, .signal = signal,
-			    .text = text, .text_left = n};
+	struct walk walk = {.root = root.pid, .skips_daemons = true, .signal = signal, .text = text, .text_left = n};
 
+	walk.since.ticks = root.ticks;
 	*text = '\0';
 	visit_all(&walk);
 	return walk.n_running;

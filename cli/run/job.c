@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 enum {
-	STOP_MS = 1000,  /* time allowed for the command to handle SIGTSTP, for example to restore the screen */
-	WATCHDOG_MS = 5, /* lets lockctl act before the watchdog; well within the library's lease margin */
-	LINGER_MS = 500, /* helpers that end this soon after the main process are not taken for a daemon */
-	POLL_MS = 10,    /* for the end of a process that is not the main one */
+	STOP_MS = 1000,     /* time allowed for the command to handle SIGTSTP, for example to restore the screen */
+	WATCHDOG_MS = 5,    /* lets lockctl act before the watchdog; well within the library's lease margin */
+	LINGER_MS = 500,    /* helpers that end this soon after the main process are not taken for a daemon */
+	POLL_MS = 10,       /* for the end of a process that is not the main one */
 	SLOW_POLL_MS = 200, /* after LINGER_MS; the end of the last descendant is noticed at once */
 };
 

@@ -163,12 +163,12 @@ void lease_check_margin(const struct arguments *arguments, int ttl_ms) {
 }
 
 void lease_begin(struct lease *lease, const struct arguments *arguments, int ttl_ms) {
+	const int default_stop_ms = MAX(STOP_TIMEOUT_MS_DEFAULT, kill_after_ms(arguments, ttl_ms));
 	const int64_t now_ms = clock_ms();
 
 	lease->ladder = (struct ladder){
 		.kill_after_ms = kill_after_ms(arguments, ttl_ms),
-		.stop_timeout_ms = arguments->stop_timeout_ms ? arguments->stop_timeout_ms
-							      : MAX(STOP_TIMEOUT_MS_DEFAULT, kill_after_ms(arguments, ttl_ms)),
+		.stop_timeout_ms = arguments->stop_timeout_ms ? arguments->stop_timeout_ms : default_stop_ms,
 		.cleanup_margin_ms = arguments->cleanup_margin_ms,
 		.check = arguments->check,
 	};

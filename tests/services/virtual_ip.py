@@ -143,7 +143,7 @@ def test_faults():
         # Without a restart, no cleanup runs. In the second round, the last refresh is close to the end of the lease.
         for delay in 0, 14:
             fail_over("the death of lockctl and its watchdog",
-                      f"touch off; pkill -STOP '^lock(ctl|-watchdog)'; sleep {delay}; pkill -KILL '^lock(ctl|-watchdog)'")
+                      f"touch off; both='^lock(ctl|-watchdog)'; pkill -STOP $both; sleep {delay}; pkill -KILL $both")
             assert not new.has_process("python3"), "the service survives"
             new.start("rm off; until [ -e off ]; do sh ../candidate || true; done")
 

@@ -59,16 +59,10 @@ def test_lease_run_kills_other_sessions():
 def test_death_of_lockctl_kills_other_sessions():
     holder = Lockctl("lock", "killed", LONG, script=DAEMON + "note watchdog $PPID; idle", under=NO_CAPABILITIES)
     processes = holder.pid_in("daemon"), holder.pid_in("watchdog")
+    matches = subprocess.check_output(["pgrep", "--session", str(holder.process.pid), "lockctl"], text=True)
+    assert matches.split() == [str(holder.process.pid)], "pkill -9 lockctl would kill the watchdog too"
     os.killpg(holder.process.pid, signal.SIGKILL)
     eventually(lambda: not any(map(is_running, processes)), "the daemon or the watchdog outlives lockctl")
-
-
-def test_pkill_spares_the_watchdog():
-    holder = Lockctl("lock", "pkill", LONG, script=DAEMON + "idle")
-    daemon = holder.pid_in("daemon")
-    for name in "STOP", "KILL":
-        subprocess.run(["pkill", f"-{name}", "--session", str(holder.process.pid), "lockctl"], check=True)
-    eventually(lambda: not is_running(daemon), "the daemon outlives lockctl")
 
 
 def test_frozen_lockctl_loses_its_processes():
@@ -113,7 +107,8 @@ def test_survivor_is_reported_and_keeps_the_lock():
         return
     script = "setpriv --reuid=65534 sh -c '. ./functions; note survivor $$; idle' & " + DAEMON + "note runs; idle"
     once = Lockctl("lock", "survived", LONG, "--stop-timeout=1s", script=script, under=no_kill)
-    forever = Lockctl("campaign", "survived-too", "value", "--forever", "--stop-timeout=1s", script=script, under=no_kill)
+    forever = Lockctl("campaign", "survived-too", "value", "--forever", "--stop-timeout=1s", script=script,
+                      under=no_kill)
     for holder, name in (once, "survived"), (forever, "survived-too"):
         holder.await_lines("survivor")
         holder.await_lines("runs")

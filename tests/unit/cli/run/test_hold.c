@@ -96,7 +96,10 @@ static void test_hold__limits_a_planned_stop(void **state) {
 	static const struct {
 		const char *option;
 		int64_t limit_ms;
-	} rows[] = {{"--quiet", 90000}, {"--kill-after=1s", 90000}, {"--kill-after=2m", 120000}, {"--stop-timeout=1s", 1000}};
+	} rows[] = {{"--quiet", 90000},
+		    {"--kill-after=1s", 90000},
+		    {"--kill-after=2m", 120000},
+		    {"--stop-timeout=1s", 1000}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
