@@ -438,7 +438,7 @@ A user with a certificate gets the cached list only while some node accepts that
 *lockd-web* needs no restart after *lockd restore* or *lockd recover*. It switches to the new cluster and logs a warning
 about 5 to 15 seconds after a node at one of its endpoints has a leader. Sessions of the old cluster then report
 _SESSION_EXPIRED_, and waiting lease requests get status 504. Event streams end with an _id_ from which they resume with
-a gap.
+a gap. Tunnels reconnect.
 
 While its own cluster has no leader, *lockd-web* treats any other cluster at its endpoints in this way. Remove the
 address of a retired node from *--endpoints* before another cluster reuses it.

@@ -154,7 +154,7 @@ struct user *users_find(struct users *users, const char *token, gnutls_session_t
 	else if (!record && token)
 		ret->refusal = "unknown bearer token";
 	if (record)
-		(void)user_ref(&record->user);
+		(void)user_ref(record->user);
 	(void)pthread_mutex_unlock(&users->mutex);
-	return record ? &record->user : NULL;
+	return record ? record->user : NULL;
 }

@@ -28,7 +28,7 @@ static bool check_files(const struct users *users, struct user_record *record) {
 		return !has_none;
 	usable = cluster_files_check(record->files);
 	if (usable)
-		record->user.lacks_files = false;
+		record->user->lacks_files = false;
 	return usable;
 }
 
@@ -40,8 +40,8 @@ bool users_check_files(struct users *users, enum check_scope scope) {
 		usable = check_files(users, record);
 	TAILQ_FOREACH (record, &users->active, next) {
 		if (!record->files)
-			record->user.lacks_files = users->anonymous->user.lacks_files;
-		if (scope == CHECK_ALL || (scope == CHECK_NEW && record->user.lacks_files) ||
+			record->user->lacks_files = users->anonymous->user->lacks_files;
+		if (scope == CHECK_ALL || (scope == CHECK_NEW && record->user->lacks_files) ||
 		    (record->files && cluster_files_have_changed(record->files)))
 			usable = check_files(users, record) && usable;
 	}
@@ -52,9 +52,9 @@ bool users_can_serve(const struct users *users) {
 	const struct user_record *record;
 
 	TAILQ_FOREACH (record, &users->active, next)
-		if (!record->user.lacks_files)
+		if (!record->user->lacks_files)
 			return true;
-	return !users->anonymous->user.lacks_files || (users->endpoints && strchr(users->endpoints, '/'));
+	return !users->anonymous->user->lacks_files || (users->endpoints && strchr(users->endpoints, '/'));
 }
 
 #define TRUST_FILES(options) (const char *[]){(options)->server_ca, (options)->server_crl}, 2

@@ -5,7 +5,7 @@
 #include "tls/tls.h"
 
 static struct cluster_files *files_of(const struct user *user) {
-	return ((const struct user_record *)user)->files;
+	return user_handle_of(user)->record->files;
 }
 
 bool user_has_own_principal(const struct user *user) {

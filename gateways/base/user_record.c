@@ -24,16 +24,25 @@ int user_credentials_make(struct user_file_entry *entry, struct user_credentials
 	return entry->cert ? certificate_read(entry->cert, &ret->certificate) : 0;
 }
 
-void user_record_free(struct user_record *record) {
-	if (record->hooks)
-		limits_remove_user(&record->user);
-	if (record->hooks && record->hooks->detach)
-		record->hooks->detach(&record->user);
-	lockd_close(record->user.client);
+static void user_record_unref(struct user_record *record) {
+	if (--record->n_handles > 0)
+		return;
 	cluster_files_free(record->files);
 	user_file_entry_free(&record->entry);
 	user_credentials_free(&record->credentials);
 	free(record);
+}
+
+void user_handle_free(struct user *user) {
+	struct user_handle *handle = user_handle_of(user);
+
+	if (handle->hooks)
+		limits_remove_user(user);
+	if (handle->hooks && handle->hooks->detach)
+		handle->hooks->detach(user);
+	lockd_close(user->client);
+	user_record_unref(handle->record);
+	free(handle);
 }
 
 void user_records_free(struct user_record_list *list) {
@@ -41,7 +50,7 @@ void user_records_free(struct user_record_list *list) {
 
 	while ((record = TAILQ_FIRST(list))) {
 		TAILQ_REMOVE(list, record, next);
-		user_record_free(record);
+		user_handle_free(record->user);
 	}
 }
 
@@ -51,17 +60,25 @@ static bool has_own_certificate(const struct options *options) {
 	return path && *path;
 }
 
-static int open_handle(const struct users *users, struct user_record *record) {
-	const struct user_file_entry *entry = &record->entry;
+static int report_no_memory(void) {
+	report("cannot add a user: out of memory");
+	return EXIT_OTHER;
+}
+
+static struct lockd_access access_of(const struct users *users, const struct user_file_entry *entry) {
 	const struct options *options = users->options;
-	const struct lockd_access access = {.size = sizeof access,
-					    .endpoints = entry->name ? users->tcp_endpoints : users->endpoints,
-					    .owner = entry->name,
-					    .tls_ca = options->tls_ca,
-					    .tls_crl = options->tls_crl,
-					    .tls_cert = entry->cert ? entry->cert : options->tls_cert,
-					    .tls_key = entry->cert ? entry->key : options->tls_key};
-	const bool has_files = !entry->name || entry->cert;
+
+	return (struct lockd_access){.size = sizeof(struct lockd_access),
+				     .endpoints = entry->name ? users->tcp_endpoints : users->endpoints,
+				     .owner = entry->name,
+				     .tls_ca = options->tls_ca,
+				     .tls_crl = options->tls_crl,
+				     .tls_cert = entry->cert ? entry->cert : options->tls_cert,
+				     .tls_key = entry->cert ? entry->key : options->tls_key};
+}
+
+static int open_client(const struct users *users, const struct user_file_entry *entry, struct lockd_client **ret) {
+	const struct lockd_access access = access_of(users, entry);
 	enum lockd_status status;
 
 	if (entry->name && users->endpoints && *users->endpoints && !*users->tcp_endpoints) {
@@ -70,14 +87,8 @@ static int open_handle(const struct users *users, struct user_record *record) {
 		       program.name);
 		return EXIT_USAGE;
 	}
-	if (entry->name && !entry->cert && has_own_certificate(options))
-		gateway_log(LOG_LEVEL_WARNING,
-			    "user %s has no certificate and therefore has the permissions of %s's own certificate; "
-			    "add the user's certificate and key to %s",
-			    user_file_loggable_name(entry->name), program.name, options->user_file);
 	/* The library would take URLs, and all users would then share the token of the environment. */
-	status = users->endpoints && strstr(users->endpoints, "://") ? LOCKD_MISUSE
-								     : lockd_open_with(&access, &record->user.client);
+	status = users->endpoints && strstr(users->endpoints, "://") ? LOCKD_MISUSE : lockd_open_with(&access, ret);
 	if (status == LOCKD_MISUSE) {
 		const char *list = users->endpoints ? users->endpoints : "";
 		const char *stray = settings_find_stray_text(list);
@@ -91,53 +102,70 @@ static int open_handle(const struct users *users, struct user_record *record) {
 		report("cannot create a cluster client: %s", lockd_status_text(status));
 		return EXIT_OTHER;
 	}
-	record->user.has_two_principals =
-		!entry->name && users->endpoints && strchr(users->endpoints, '/') && *users->tcp_endpoints;
-	record->user.lacks_files = true; /* until check_files() */
-	record->files = has_files ? cluster_files_new(&access, entry->name) : NULL;
-	if ((record->files || !has_files) && users->hooks.attach(users->hooks.arg, &record->user)) {
-		record->hooks = &users->hooks;
-		limits_add_user(&record->user);
-		return 0;
+	return 0;
+}
+
+int user_handle_new(const struct users *users, struct user_record *record, struct user **ret) {
+	struct user_handle *handle = calloc(1, sizeof *handle);
+	struct user *user;
+	int r;
+
+	if (!handle)
+		return report_no_memory();
+	handle->record = record;
+	record->n_handles++;
+	user = &handle->user;
+	user->name = record->entry.name;
+	user->has_two_principals =
+		!user->name && users->endpoints && strchr(users->endpoints, '/') && *users->tcp_endpoints;
+	user->lacks_files = true; /* until check_files() */
+	r = open_client(users, &record->entry, &user->client);
+	if (r == 0 && !users->hooks.attach(users->hooks.arg, user))
+		r = report_no_memory();
+	if (r) {
+		user_handle_free(user);
+		return r;
 	}
-	report("cannot add a user: out of memory");
-	return EXIT_OTHER;
+	handle->hooks = &users->hooks;
+	limits_add_user(user);
+	*ret = user;
+	return 0;
+}
+
+static int find_files(const struct users *users, struct user_record *record) {
+	const struct user_file_entry *entry = &record->entry;
+	const struct lockd_access access = access_of(users, entry);
+
+	if (!entry->name || entry->cert) {
+		record->files = cluster_files_new(&access, entry->name);
+		return record->files ? 0 : report_no_memory();
+	}
+	if (has_own_certificate(users->options))
+		gateway_log(LOG_LEVEL_WARNING,
+			    "user %s has no certificate and therefore has the permissions of %s's own certificate; "
+			    "add the user's certificate and key to %s",
+			    user_file_loggable_name(entry->name), program.name, users->options->user_file);
+	return 0;
 }
 
 int user_record_new(const struct users *users, struct user_file_entry *entry, struct user_record **ret) {
 	struct user_record *record = calloc(1, sizeof *record);
 	int r;
 
-	if (!record) {
-		report("cannot add a user: out of memory");
-		return EXIT_OTHER;
-	}
+	if (!record)
+		return report_no_memory();
+	record->n_handles = 1; /* keeps the record during this function */
 	r = entry ? user_credentials_make(entry, &record->credentials) : 0;
 	if (entry) {
 		record->entry = *entry;
 		*entry = (struct user_file_entry){0};
 	}
-	record->user.name = record->entry.name;
 	if (r == 0)
-		r = open_handle(users, record);
+		r = find_files(users, record);
+	if (r == 0)
+		r = user_handle_new(users, record, &record->user);
 	if (r == 0)
 		*ret = record;
-	else
-		user_record_free(record);
+	user_record_unref(record);
 	return r;
-}
-
-struct user_record *user_record_reopen(const struct users *users, const struct user_record *old) {
-	struct user_record *record = calloc(1, sizeof *record);
-
-	if (!record || !user_file_entry_copy(&old->entry, &record->entry)) {
-		report("cannot create a cluster client: out of memory");
-		free(record);
-		return NULL;
-	}
-	record->user.name = record->entry.name;
-	if (open_handle(users, record) == 0)
-		return record;
-	user_record_free(record);
-	return NULL;
 }

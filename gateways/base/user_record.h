@@ -20,15 +20,29 @@ struct user_credentials {
 	struct file_watch certificate_watch;
 };
 
+/* Everything about a user that is independent of the cluster. It is freed with its last handle. */
 struct user_record {
-	struct user user;
-	const struct user_hooks *hooks; /* NULL until the user is attached */
+	struct user *user; /* in the current handle, which a restore or forced recovery replaces */
+	unsigned n_handles;
 	TAILQ_ENTRY(user_record) next;
 	struct user_file_entry entry; /* its tokens have moved to `credentials` */
 	struct user_credentials credentials;
 	struct cluster_files *files; /* NULL for a user who connects with the gateway's own certificate */
 };
 
+/* Everything about a user that belongs to one cluster. */
+struct user_handle {
+	struct user user;
+	struct user_record *record;
+	const struct user_hooks *hooks; /* NULL until the user is attached */
+	SLIST_ENTRY(user_handle) next;  /* in users->removed */
+};
+
+static inline struct user_handle *user_handle_of(const struct user *user) {
+	return (struct user_handle *)user;
+}
+
+SLIST_HEAD(user_handle_list, user_handle);
 TAILQ_HEAD(user_record_list, user_record);
 
 /* Starts zeroed. Borrows the texts in `at` from the options and the patterns. */
@@ -50,12 +64,13 @@ struct users {
 	unsigned polls;                /* calls of users_poll_files() */
 	char *endpoints;               /* NULL: the library's default */
 	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */
-	struct user_record *anonymous; /* not in either list */
+	struct user_record *anonymous; /* not in `active` */
 	pthread_mutex_t mutex;         /* protects `anonymous`, the credentials and the members below */
 	struct tls_verifier *trust;    /* NULL without a CA for the users */
 	struct issuers issuers;
 	struct patterns patterns;
-	struct user_record_list active, removed;
+	struct user_record_list active;
+	struct user_handle_list removed;
 };
 
 struct user_record *users_find_by_name(const struct users *users, const char *name);
@@ -78,9 +93,9 @@ void user_credentials_free(struct user_credentials *credentials);
 /* Takes ownership of the strings in `entry`, which is NULL for the anonymous user. Returns 0, or an exit status after
  * printing an error. */
 int user_record_new(const struct users *users, struct user_file_entry *entry, struct user_record **ret);
-/* Returns a record for the same user with a new client handle and no credentials, or NULL after printing an error. */
-struct user_record *user_record_reopen(const struct users *users, const struct user_record *old);
-void user_record_free(struct user_record *record);
+/* Opens a handle without making it the current one. Returns 0, or an exit status after printing an error. */
+int user_handle_new(const struct users *users, struct user_record *record, struct user **ret);
+void user_handle_free(struct user *user);
 void user_records_free(struct user_record_list *list);
 
 #endif

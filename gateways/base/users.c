@@ -67,6 +67,12 @@ static int prepare(const struct users *users, struct user_file *file, struct cha
 	return r;
 }
 
+/* Call with the mutex. */
+static void remove_handle(struct users *users, struct user *user) {
+	SLIST_INSERT_HEAD(&users->removed, user_handle_of(user), next);
+	user->removed = true;
+}
+
 /* Removes users that are no longer in the file. Their waits and streams end, and their other requests complete. */
 static void apply_change(struct users *users, struct change *change, struct patterns *patterns) {
 	const struct patterns previous = users->patterns;
@@ -87,9 +93,9 @@ static void apply_change(struct users *users, struct change *change, struct patt
 	}
 	TAILQ_FOREACH (gone, &users->active, next) {
 		tls_status_forget_user(gone->entry.name);
-		gone->user.removed = true;
+		remove_handle(users, gone->user);
 	}
-	TAILQ_CONCAT(&users->removed, &users->active, next);
+	TAILQ_INIT(&users->active);
 	TAILQ_CONCAT(&users->active, &stay, next);
 	TAILQ_CONCAT(&users->active, &change->added, next);
 	(void)pthread_mutex_unlock(&users->mutex);
@@ -244,7 +250,6 @@ static int open_at(const struct options *options, const struct user_hooks *hooks
 	users->options = options;
 	(void)pthread_mutex_init(&users->mutex, NULL);
 	TAILQ_INIT(&users->active);
-	TAILQ_INIT(&users->removed);
 	users->hooks = *hooks;
 	r = user_record_new(users, NULL, &users->anonymous);
 	if (r == 0 && options->user_file)
@@ -326,64 +331,59 @@ void users_report_reload(bool complete) {
 }
 
 /* Each user switches separately, because a user who was added recently may already hold locks in the new cluster. */
-static void follow_cluster(struct users *users, struct user_record *old) {
-	struct user_record *record = lockd_is_replaced(old->user.client) ? user_record_reopen(users, old) : NULL;
+static bool follow_cluster(struct users *users, struct user_record *record) {
+	struct user *old = record->user, *user;
 
-	if (!record)
-		return;
-	record->user.lacks_files = old->user.lacks_files;
+	if (!lockd_is_replaced(old->client) || user_handle_new(users, record, &user) != 0)
+		return false;
 	if (users->hooks.on_replaced)
-		users->hooks.on_replaced(&record->user);
+		users->hooks.on_replaced(user);
 	(void)pthread_mutex_lock(&users->mutex);
-	record->credentials = old->credentials;
-	old->credentials = (struct user_credentials){0};
-	if (old == users->anonymous) {
-		users->anonymous = record;
-	} else {
-		TAILQ_INSERT_BEFORE(old, record, next);
-		TAILQ_REMOVE(&users->active, old, next);
-	}
-	TAILQ_INSERT_TAIL(&users->removed, old, next);
-	old->user.replaced = true;
-	old->user.removed = true;
+	record->user = user;
+	old->replaced = true;
+	remove_handle(users, old);
 	(void)pthread_mutex_unlock(&users->mutex);
 	gateway_log(
 		LOG_LEVEL_WARNING,
 		"the endpoints lead to another cluster, as after a restore or forced recovery; user %s now uses that "
 		"cluster and has lost all sessions",
-		record->user.name ? record->user.name : "(anonymous)");
+		user->name ? user->name : "(anonymous)");
+	return true;
 }
 
 void users_follow_cluster(struct users *users) {
-	for (struct user_record *record = TAILQ_FIRST(&users->active), *following; record; record = following) {
-		following = TAILQ_NEXT(record, next);
-		follow_cluster(users, record);
-	}
-	follow_cluster(users, users->anonymous);
+	bool has_new_handles = follow_cluster(users, users->anonymous);
+	struct user_record *record;
+
+	TAILQ_FOREACH (record, &users->active, next)
+		has_new_handles |= follow_cluster(users, record);
+	if (has_new_handles)
+		(void)users_check_files(users, CHECK_ALL); /* An error is logged, and affects only its user. */
 }
 
 void users_sweep(struct users *users) {
-	struct user_record_list referenced = TAILQ_HEAD_INITIALIZER(referenced);
-	struct user_record *record;
+	struct user_handle_list referenced = SLIST_HEAD_INITIALIZER(referenced);
+	struct user_handle *handle;
 
 	/* Lookups cannot reach removed users, and only this thread changes the list. */
-	while ((record = TAILQ_FIRST(&users->removed))) {
-		TAILQ_REMOVE(&users->removed, record, next);
-		if (record->user.refs > 0)
-			TAILQ_INSERT_TAIL(&referenced, record, next);
+	while ((handle = SLIST_FIRST(&users->removed))) {
+		SLIST_REMOVE_HEAD(&users->removed, next);
+		if (handle->user.refs > 0)
+			SLIST_INSERT_HEAD(&referenced, handle, next);
 		else
-			user_record_free(record);
+			user_handle_free(&handle->user);
 	}
-	TAILQ_CONCAT(&users->removed, &referenced, next);
+	users->removed = referenced;
 }
 
 void users_close(struct users *users) {
 	if (!users)
 		return;
 	user_records_free(&users->active);
-	user_records_free(&users->removed);
+	for (struct user_handle *handle; (handle = SLIST_FIRST(&users->removed)); user_handle_free(&handle->user))
+		SLIST_REMOVE_HEAD(&users->removed, next);
 	if (users->anonymous)
-		user_record_free(users->anonymous);
+		user_handle_free(users->anonymous->user);
 	free_lines(users);
 	tls_verifier_free(users->trust);
 	issuers_deinit(&users->issuers);
@@ -398,7 +398,7 @@ struct user *users_ref_anonymous(struct users *users) {
 	struct user *user;
 
 	(void)pthread_mutex_lock(&users->mutex);
-	user = user_ref(&users->anonymous->user);
+	user = user_ref(users->anonymous->user);
 	(void)pthread_mutex_unlock(&users->mutex);
 	return user;
 }
@@ -414,7 +414,7 @@ struct user *users_ref_in_turn(struct users *users, unsigned turn) {
 	record = TAILQ_FIRST(&users->active);
 	for (unsigned i = 0; record && i < turn % n; i++)
 		record = TAILQ_NEXT(record, next);
-	user = user_ref(record ? &record->user : &users->anonymous->user);
+	user = user_ref(record ? record->user : users->anonymous->user);
 	(void)pthread_mutex_unlock(&users->mutex);
 	return user;
 }
@@ -424,17 +424,21 @@ struct user *users_ref_for_polling(struct users *users) {
 	struct user *user;
 
 	(void)pthread_mutex_lock(&users->mutex);
-	if (user_is_shut_out(&users->anonymous->user))
+	if (user_is_shut_out(users->anonymous->user))
 		record = TAILQ_FIRST(&users->active);
-	while (record && user_is_shut_out(&record->user))
+	while (record && user_is_shut_out(record->user))
 		record = TAILQ_NEXT(record, next);
-	user = user_ref(record ? &record->user : &users->anonymous->user);
+	user = user_ref(record ? record->user : users->anonymous->user);
 	(void)pthread_mutex_unlock(&users->mutex);
 	return user;
 }
 
 bool user_is_shut_out(const struct user *user) {
 	return user->lacks_files || lockd_is_rejected(user->client);
+}
+
+bool user_is_same(const struct user *a, const struct user *b) {
+	return user_handle_of(a)->record == user_handle_of(b)->record;
 }
 
 bool users_configured(struct users *users) {

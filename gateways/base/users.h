@@ -74,6 +74,8 @@ struct user *users_ref_for_polling(struct users *users);
 /* Returns whether there is any user besides the anonymous one. */
 bool users_configured(struct users *users);
 
+/* Returns whether both are the same user, even if one of them belongs to a replaced cluster. */
+bool user_is_same(const struct user *a, const struct user *b);
 /* Returns whether the user's own TLS files keep it from connecting, whatever the state of the cluster is. */
 bool user_is_shut_out(const struct user *user);
 

@@ -39,13 +39,15 @@ static void end(struct tunnel *tunnel, const char *reason) {
 static const char *verify(const struct request *request, const char *token) {
 	struct sign_in sign_in;
 	struct user *user = users_find(request->web->users, token, NULL, &sign_in);
+	bool is_same_user;
 
 	if (!user)
 		return sign_in.refusal;
+	is_same_user = user_is_same(user, request->user);
 	user_unref(user);
 	if (memcmp(sign_in.identity, request->sign_in.identity, sizeof sign_in.identity) != 0)
 		return "the token belongs to another issuer or workload than the tunnel";
-	return user == request->user ? NULL : "the token belongs to another user than the tunnel";
+	return is_same_user ? NULL : "the token belongs to another user than the tunnel";
 }
 
 static void log_refusal(const struct request *request, const char *event, const char *reason) {
@@ -282,6 +284,8 @@ static void check_credentials(struct tunnel *tunnel) {
 		tunnel->code = WEBSOCKET_REFUSED;
 	}
 	end(tunnel, refusal);
+	if (request->user->replaced) /* the tunnel would keep the old client handle open */
+		end(tunnel, "lockd-web has switched to another cluster");
 	end(tunnel, user_find_distrust(request->user, tunnel->tls, &is_renewed));
 	if (is_renewed && random() % RENEWAL_SPREAD == 0)
 		end(tunnel, TLS_REASON_RENEWED);
