@@ -154,6 +154,28 @@ class Locks(GatewayTest):
 
 
 class Asyncio(GatewayTest):
+    def test_a_grant_that_ends_while_the_loop_is_blocked_is_not_used(self):
+        async def use(client):
+            async with client.lock(self.name) as guard:
+                return guard.token, guard.stop_reason
+
+        async def main(order):
+            async with lockd.aio.Client(proxy.url) as client:
+                task = asyncio.ensure_future(use(client))
+                await asyncio.sleep(0)
+                token = eventually(self.holder).token
+                eventually(lambda: proxy.received(self.name, "renew"))
+                cluster.lockctl(order, self.name)
+                # The client has processed one renewal when it sends the next, or has stopped renewing.
+                count = len(proxy.received(self.name, "renew"))
+                eventually(lambda: len(proxy.received(self.name, "renew")) > count + 1 or not self.holder())
+                used, stop_reason = await task
+                self.assertEqual((used > token, stop_reason), (True, None))
+
+        for order in "recall", "revoke":
+            proxy = self.proxy()
+            asyncio.run(main(order), debug=False)
+
     def test_closing_cancels_the_block(self):
         async def main():
             async with lockd.aio.Client() as client, client.lock(self.name, ttl=LONG_TTL):

@@ -15,7 +15,7 @@ from lockd.errors import Misuse
 from lockd.web.engine import WebEngine
 from lockd.web.gateways import Gateways
 from lockd.web.holder import WebHolderRead, WebObservation
-from lockd.web.lock import WebLock
+from lockd.web.lock import WebLockRequest
 from lockd.web.named_lease import WebLeaseAcquire, WebLeaseState, WebLeaseWithdrawal
 from lockd.web.renewed_lease import Renewals
 
@@ -30,7 +30,7 @@ _ALTERNATIVES = {
 class WebBackend(Backend):
     def __init__(self, urls: str, settings: WebSettings, *, for_asyncio: bool) -> None:
         self.engine = engine = WebEngine(Gateways(urls, settings), for_asyncio)
-        self.new_request = partial(WebLock, engine, Renewals(engine))
+        self.new_request = partial(WebLockRequest, engine, Renewals(engine))
         self.new_lease_acquire = partial(WebLeaseAcquire, engine)
         self.new_lease_state = partial(WebLeaseState, engine)
         self.new_withdrawal = partial(WebLeaseWithdrawal, engine)

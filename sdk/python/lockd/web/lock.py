@@ -11,6 +11,7 @@ from lockd import errors
 from lockd.core import log, nesting
 from lockd.core.attempt import LOSS_TEXTS, Attempt, StopReason, Wait
 from lockd.core.callbacks import Job
+from lockd.core.claim_with_options import NAMES_RULE
 from lockd.core.clock import now
 from lockd.core.engine import GRACE, Operation
 from lockd.core.green_threads import get_native_id
@@ -28,8 +29,8 @@ _NAMES_MAX = 64
 _ENDED = "the lock was lost or released"
 
 
-class WebLock(WebOperation, Attempt):
-    """This is also its own attempt.Request."""
+class WebLockRequest:
+    """See attempt.Request."""
 
     def __init__(
         self,
@@ -41,14 +42,41 @@ class WebLock(WebOperation, Attempt):
         *,
         is_campaign: bool = False,
     ) -> None:
-        Attempt.__init__(self, engine, options)
         if len(options.names) > _NAMES_MAX:
-            raise errors.Misuse(self.doing, reason=self.misuse)
+            raise errors.Misuse(options.subject.after("acquiring"), reason=NAMES_RULE)
         wait, (ttl, label), (permits, size) = options.check_wait(wait), options.session_key, options.permits or (0, 0)
-        self._terms = Terms(wait, check_timeout(timeout), options.margin, ttl_ms=to_ms(ttl or 0, "ttl"), label=label,
-                            value=options.value, delay_ms=options.lock_delay_ms, unless_resting=options.period_ms > 0,
-                            shared=bool(options.shared), permits=permits, of=size)
-        self.deadline_error, self._terms.is_campaign = self._terms.deadline_error, is_campaign
+        terms = Terms(wait, check_timeout(timeout), options.margin, ttl_ms=to_ms(ttl or 0, "ttl"), label=label,
+                      value=options.value, delay_ms=options.lock_delay_ms, unless_resting=options.period_ms > 0,
+                      shared=bool(options.shared), permits=permits, of=size)
+        terms.is_campaign, self._timeout = is_campaign, terms.timeout
+        self._new_attempt = partial(WebLock, engine, renewals, options, terms)
+        self.attempt = self._new_attempt()
+        nesting.check(engine, options.names, wait)
+
+    def steps(self, *, may_block: bool = False) -> Iterator[Wait]:
+        """A grant can be recalled or lost before the caller runs again, for example if its event loop is blocked."""
+        started, timeout = now(), self._timeout
+        while True:
+            yield from self.attempt.steps(timeout)
+            if not self.attempt.was_deposed():
+                break
+            self.abandon()
+            yield Wait(self.attempt.left, self.attempt.left.is_done, CLEANUP_SECONDS)
+            self.attempt.log_unused_grant()
+            self.attempt = self._new_attempt()
+            if self._timeout is not None:
+                timeout = max(0.0, started + float(self._timeout) - now())
+        if self.attempt.options.shared or self.attempt.options.permits:
+            nesting.remember(self.attempt)
+
+    def abandon(self) -> None:
+        self.attempt.abandon()
+
+
+class WebLock(WebOperation, Attempt):
+    def __init__(self, engine: WebEngine, renewals: Renewals, options: LockOptions, terms: Terms) -> None:
+        Attempt.__init__(self, engine, options)
+        self._terms, self.deadline_error = terms, terms.deadline_error
         self.left = WebOperation(engine, self.left.doing)
         self.names: tuple[str, ...] = options.names
         self.released: bool = False
@@ -58,17 +86,12 @@ class WebLock(WebOperation, Attempt):
         self._changes: set[WebOperation] = set()
         self._notified_signals = 0
         self._is_confirmed = self._was_closed = False
-        nesting.check(engine, options.names, wait)
 
     # ---- For any thread ----
 
-    @property
-    def attempt(self) -> Attempt:
-        return self
-
-    def steps(self, *, may_block: bool = False) -> Iterator[Wait]:
+    def steps(self, timeout: float | None) -> Iterator[Wait]:
         self.engine.check_may_wait(self.doing)
-        self.engine.post(partial(self.launch, self._acquire, self._terms.timeout))
+        self.engine.post(partial(self.launch, self._acquire, timeout))
         while not self.is_done() and not self.engine.has_ended():
             self._warnings.log()
             yield Wait(self, self.is_done, _LOG_SECONDS)
@@ -76,8 +99,6 @@ class WebLock(WebOperation, Attempt):
             yield Wait(self.left, self.left.is_done, CLEANUP_SECONDS)
         self.check()
         self._warnings.log()
-        if self._terms.mode:
-            nesting.remember(self)
 
     def abandon(self) -> None:
         self.engine.post(self._give_up)
@@ -135,6 +156,12 @@ class WebLock(WebOperation, Attempt):
     def log_lost_leadership(self) -> None:
         if (loss := self._loss()) and not self.engine.closing:
             log.warn("lost the leadership of %s: %s", self.options.subject, loss.cause)
+
+    def log_unused_grant(self) -> None:
+        if not self.engine.closing:
+            cause = loss.cause if (loss := self._loss()) else "the lock was recalled"
+            log.warn("acquiring %s again, because its grant ended before the code started: %s", self.options.subject,
+                     cause)
 
     def new_value_change(self, value: str) -> tuple[Operation, Job]:
         to_bytes(value, "value")
