@@ -197,6 +197,10 @@ An acquire responds within 10 seconds or a quarter of the TTL, whichever is shor
 A repeated acquire must have the same names and mode (*shared*, *permits*, *of*), and no other *value*, *delay_ms* or
 *hold_ms*. Otherwise it fails with _MISMATCH_.
 
+An acquire fails with _RECALLED_ if its grant is recalled, revoked or in the last tenth of its lease. The gateway releases
+that hold, unless an earlier response has listed it. If an operator ends a waiting session, its acquires fail with
+_CANCELLED_.
+
 When a session expires with locks, each lock-delay (*delay_ms*) becomes a cooldown. The gateway logs _event=expired_
 with _kind=http-session_ and the fields of *lockd*(8). _gateway_lease=lost_ means that the gateway had lost its own
 session, so the client may have been unable to renew. Beyond 100 lines a minute and the reserve (see *LIMITS*),

@@ -271,6 +271,8 @@ or grant expires during the call. For an acquire with *LOCKD_LEASE_ONCE*, see *G
 
 *LOCKD_RECALLED*
 	An operator, an access rule or a forced recovery has revoked the lease. Stop using the lock and release the lease.
+	An acquire also returns this instead of a grant that is already recalled. Without an ID, it has released the
+	grant; with one, call *lockd_lease_withdraw*().
 
 *LOCKD_MISMATCH*
 	The _ttl_version_ of an update is outdated. The lease was not changed. For an acquire, the ID already holds or

@@ -426,6 +426,47 @@ def removed_waiter(run):
 
 
 @scenario("requests", OVER_HTTP)
+def ended_waiter(run):
+    """The ended request is granted the lock. With a long TTL, only its release lets the next one succeed."""
+    for form in run.lock, run.lead:
+        holders = run.lock(LONG_TTL_MS, suffix=form.__name__)
+        expect(holders, "started")
+        waiters = form(LONG_TTL_MS, suffix=form.__name__)
+        run.await_waiters(waiters)
+        for holder in holders:
+            run.cluster.lockctl("session", "end", run.cluster.show(holder.name)["waiters"][0]["session"])
+            holder.finish()
+        expect_fresh_grants(run, waiters)
+
+
+@scenario("requests", OVER_HTTP)
+def ending_grant(run):
+    """The response with the first grant is lost, and the grant is recalled or revoked before the next request."""
+    def acquire(exchange):
+        status, grant = exchange.forward()
+        if status != 200 or exchange.name in ended:
+            return exchange.reply(status, grant)
+        with mutex:
+            if exchange.name not in ended:
+                run.cluster.lockctl(exchange.name.rpartition(".")[2], exchange.name)
+                ended.add(exchange.name)
+        exchange.drop()
+
+    ended, mutex = set(), threading.Lock()
+    proxy = start_proxy(run, acquire=acquire)
+    for form, order in (run.lock, "recall"), (run.lead, "recall"), (run.lock, "revoke"):
+        expect_fresh_grants(run, form(LONG_TTL_MS, suffix=f"{form.__name__}.{order}", urls=[proxy.url]))
+
+
+def expect_fresh_grants(run, drivers):
+    for driver, token in zip(drivers, expect(drivers, "started")):
+        lock = run.cluster.http("lock", name=driver.name)
+        assert (lock["token"], lock["recalled"], lock["holders"][0]["barred"]) == (token, False, False), lock
+    finish(drivers)
+    complete(drivers, "ok")
+
+
+@scenario("requests", OVER_HTTP)
 def late_grant(run):
     """The first grant leaves 100 ms more than the margin and a tenth of the TTL, and is delayed for longer."""
     def acquire(exchange):

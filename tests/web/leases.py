@@ -148,11 +148,58 @@ def test_semaphore_leases_and_sessions() -> None:
 
 
 def test_recall_and_revocation() -> None:
-    token = one.post(ACQUIRE, name="recalled", hold_ms=1, **LONG)["token"]
+    token = one.post(ACQUIRE, name="recalled", hold_ms=2000, **LONG)["token"]
     eventually(lambda: two.post(RENEW, name="recalled", token=token)["recalled"], "hold_ms does not recall the lock")
     one.post("break", name="recalled", token=token)
     assert error_of(two.post(RENEW, 409, name="recalled", token=token))[0] == "RECALLED"
     two.post(RELEASE, name="recalled", token=token)
+
+
+def end_grant(how: str, name: str) -> None:
+    lock = eventually(lambda: (lock := two.get(f"lock?name={name}")).get("holders") and lock)
+    two.post(how, name=name, token=lock["token"])
+
+
+def test_acquire_returns_no_ending_lease() -> None:
+    """A recall or a revocation precedes the repetition of a request whose first response was lost."""
+    for how in "recall", "break":
+        request = {"name": f"ending/{how}", "request_id": "a", **LONG}
+        token = one.post(ACQUIRE, **request)["token"]
+        end_grant(how, request["name"])
+        assert error_of(one.post(ACQUIRE, 409, **request))[0] == "RECALLED"
+        two.post(RELEASE, name=request["name"], token=token)  # the first caller may have been working
+
+
+def test_acquire_returns_no_ending_hold() -> None:
+    """The lock is granted and then recalled or revoked between two polls."""
+    for how in "recall", "break":
+        name, session = f"hold/{how}", one.post("open", ttl_ms=20000)["session"]
+        first = two.post(ACQUIRE, name=name, **LONG)["token"]
+        assert not one.post("acquire", 202, session=session, name=name, hold="h")["held"]
+        two.post(RELEASE, name=name, token=first)
+        end_grant(how, name)
+        one.post("acquire", 409, session=session, name=name, hold="later", wait_ms=50)  # its reply follows the event
+        assert error_of(one.post("acquire", 409, session=session, name=name, hold="h"))[0] == "RECALLED"
+        eventually(lambda: is_free(name))
+
+        one.post("acquire", session=session, name=name, hold="h")
+        end_grant(how, name)
+        eventually(lambda: one.post("renew", session=session)["holds"][0]["recall"])
+        assert error_of(one.post("acquire", 409, session=session, name=name, hold="h"))[0] == "RECALLED"
+        one.post("release", session=session, hold="h")
+        one.post("close", session=session)
+
+
+def test_ended_waiter_gets_no_grant() -> None:
+    for path, fields in (ACQUIRE, {"request_id": "a", **LONG}), (ACQUIRE, LONG):
+        name = f"ended/{uuid.uuid4()}"
+        token = two.post(ACQUIRE, name=name, **LONG)["token"]
+        with one.begin(path, name=name, **fields) as waiter:
+            await_waiters(name, 1)
+            two.post("end-session", id=two.get(f"lock?name={name}")["waiters"][0]["session"])
+            two.post(RELEASE, name=name, token=token)
+            status, document, _ = receive(waiter)
+        assert status == 409 and error_of(document)[0] in ("RECALLED", "CANCELLED"), (path, document)
 
 
 def test_queue_position_survives_an_instance() -> None:

@@ -65,7 +65,8 @@ struct lockd_lease {
 
 /* Acquires a lease. If wait_ms passes first, the result is WAIT_EXPIRED, or QUEUED for a request with an ID. Such a
  * request keeps its position if the call is repeated promptly; a caller that gives up calls lockd_lease_withdraw().
- * After DEADLINE, the library withdraws a request without an ID in the background. */
+ * After DEADLINE, the library withdraws a request without an ID in the background. The result is RECALLED if the grant
+ * is already recalled or revoked. */
 LOCKD_PUBLIC enum lockd_status lockd_lease_acquire(struct lockd_client *client,
 						   const struct lockd_lease_request *request, int timeout_ms,
 						   struct lockd_lease *ret);

@@ -317,6 +317,25 @@ static void handle_granted(struct lockd__lease_call *call, const Client__Reply *
 	lockd__request_finish(call->client, request, LOCKD_OK, call->lease.token, call->lease.revision);
 }
 
+/* An acquire reports no grant that has been recalled, because its caller would start work and stop it halfway. */
+static bool is_recalled_grant(const struct lockd__lease_call *call, const Client__Reply *reply) {
+	const Command__Lease *first = call->updating ? &call->probe : &call->body;
+
+	return first->action == COMMAND__LEASE__ACTION__ACQUIRE && reply->status == LOCKD_OK && reply->n_held > 0 &&
+	       reply->held[0]->terms && reply->held[0]->terms->recalled;
+}
+
+/* Ends an acquire whose grant is recalled or revoked. Other callers may rely on the rest of the TTL if the acquire has
+ * LOCKD_LEASE_ONCE or an ID. */
+static void refuse_grant(struct lockd__lease_call *call, const Client__Reply *reply) {
+	if (call->request->as.lease.once)
+		lockd__request_finish(call->client, call->request, LOCKD_STALE, 0, reply->revision);
+	else if (call->has_id)
+		leave(call, LOCKD_RECALLED);
+	else
+		withdraw(call, LOCKD_RECALLED);
+}
+
 static void declare_ttl(struct lockd_client *client, const char *name, uint32_t ttl_ms) {
 	struct lockd__lease_call *call =
 		client->leases.declaring
@@ -373,6 +392,9 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 		call->updating = false;
 		call->body = call->probe;
 		send_next(call);
+	} else if (is_recalled_grant(call, reply) ||
+		   (reply->status == LOCKD_RECALLED && action == COMMAND__LEASE__ACTION__ACQUIRE && !call->has_id)) {
+		refuse_grant(call, reply);
 	} else if (reply->status == LOCKD_OK && action != COMMAND__LEASE__ACTION__DECLARE) {
 		handle_granted(call, reply);
 	} else if (reply->status == LOCKD_QUEUED) {
@@ -380,12 +402,6 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 	} else if (reply->status == LOCKD_SESSION_EXPIRED) {
 		/* An operator ended the waiter, or this process was paused for longer than its TTL. */
 		lockd__request_finish(client, request, LOCKD_CANCELLED, 0, reply->revision);
-	} else if (reply->status == LOCKD_RECALLED && action == COMMAND__LEASE__ACTION__ACQUIRE && !call->has_id) {
-		/* Other callers may rely on the rest of the TTL of an acquire with LOCKD_LEASE_ONCE. */
-		if (request->as.lease.once)
-			lockd__request_finish(client, request, LOCKD_STALE, 0, reply->revision);
-		else
-			withdraw(call, LOCKD_RECALLED);
 	} else if (action == COMMAND__LEASE__ACTION__ACQUIRE && request->in_doubt && !request->as.lease.once &&
 		   (reply->status == LOCKD_HELD || reply->status == LOCKD_RESTING)) {
 		/* An earlier transmission may still be on its way, and find the lock free. */

@@ -194,8 +194,8 @@ static void finish_acquire(struct request *request) {
 			"the request was withdrawn or removed from the queue; to try again, use a new request_id");
 	} else if (call->status == LOCKD_RECALLED) {
 		request_fail_with(request, call->status, NULL,
-				  "the lease that was granted for this request_id was revoked; try again with a new "
-				  "request_id");
+				  "the lease was recalled or revoked before the acquire returned it; release it, and "
+				  "try again with a new request_id");
 	} else if (call->status == LOCKD_MISMATCH) {
 		request_fail_with(request, call->status, "request_id",
 				  "this request_id holds or waits for the lock in another mode; repeat that request "

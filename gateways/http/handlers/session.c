@@ -44,6 +44,7 @@ struct hold {
 	bool listed;
 	bool withdrawn;   /* the wait was cancelled because the client had stopped polling */
 	bool timed_out;   /* it was dropped at give_up_ms */
+	bool reported;    /* a response has contained the grant */
 	bool downgrading; /* http_session_share() uses `held` without the mutex */
 	LIST_HEAD(, hold_poll) polls;
 	int64_t polled_ms;
@@ -143,6 +144,13 @@ static void on_done(void *user, enum lockd_status status, struct lockd_hold *hel
 	(void)pthread_mutex_unlock(&sessions->mutex);
 }
 
+/* Responses report recalls. Without a callback, the library would let the whole session expire after a revocation. */
+static void on_recall(void *user, struct lockd_hold *held, enum lockd_recall recall) {
+	(void)user;
+	(void)held;
+	(void)recall;
+}
+
 static struct hold *find_hold(struct http_session *session, const char *key) {
 	struct hold *hold;
 
@@ -162,6 +170,7 @@ static json_t *names_document(const struct lockd_with *with) {
 
 static enum lockd_status hold_new(struct http_session *session, char *key, const struct lockd_with *with,
 				  struct hold **ret) {
+	struct lockd_with watched = *with;
 	enum lockd_status status;
 	struct hold *hold;
 
@@ -187,9 +196,10 @@ static enum lockd_status hold_new(struct http_session *session, char *key, const
 	hold->give_up_ms = INT64_MAX;
 	if (with->wait_ms > 0)
 		hold->give_up_ms = clock_ms() + web_wait_limit_ms(with->wait_ms);
+	watched.on_recall = on_recall;
 	status = with->value && !hold->value
 			 ? LOCKD_NO_MEMORY
-			 : lockd_acquire_with_async(session->handle, with, on_done, hold, &hold->sequence);
+			 : lockd_acquire_with_async(session->handle, &watched, on_done, hold, &hold->sequence);
 	if (status) {
 		hold_free(hold);
 		return status;
@@ -247,10 +257,19 @@ enum lockd_status http_session_acquire(struct http_session *session, const struc
 	return status;
 }
 
+/* The client must start no work under such a grant. The signal of a loss is final, whereas an HTTP session can recover
+ * from jeopardy, so only the first response depends on it. */
+static bool hold_is_ending(const struct hold *hold) {
+	if (hold->state != HOLD_HELD)
+		return false;
+	return hold->reported ? lockd_hold_recall(hold->held) != 0 : lockd_hold_signal(hold->held) != LOCKD_SIGNAL_NONE;
+}
+
 enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 	struct http_session *session = poll->session;
 	struct hold *hold = poll->hold;
 	enum lockd_status status;
+	bool is_ending;
 
 	(void)pthread_mutex_lock(&session->sessions->mutex);
 	hold->polled_ms = clock_ms();
@@ -258,9 +277,15 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 		hold->timed_out = true;
 		hold_drop(hold);
 	}
+	/* A client that knows the grant may be working already, so only that client can release it. */
+	is_ending = !session->closing && hold_is_ending(hold);
+	if (is_ending && !hold->reported && !hold->downgrading)
+		hold_drop(hold);
 	LIST_REMOVE(poll, next);
 	if (session->closing || session->user->replaced)
 		status = LOCKD_SESSION_EXPIRED;
+	else if (is_ending)
+		status = http_session_lease_ms(session) > 0 ? LOCKD_RECALLED : LOCKD_SESSION_EXPIRED;
 	else if (!hold->listed)
 		status = hold->timed_out ? LOCKD_WAIT_EXPIRED : LOCKD_CANCELLED;
 	else if (hold->state == HOLD_WAITS || (hold->state == HOLD_REFUSED && hold->withdrawn))
@@ -362,12 +387,13 @@ enum lockd_status http_session_set_value(struct http_session *session, const cha
 
 /* ---- JSON -------------------------------------------------------------------------------------------------------- */
 
-static json_t *hold_document(const struct hold *hold) {
+static json_t *hold_document(struct hold *hold) {
 	static const char *const recalls[] = {[LOCKD_WANTED] = "wanted", [LOCKD_TAKEN] = "taken"};
 	json_t *locks = json_array();
 	const char *name;
 	int recall = lockd_hold_recall(hold->held);
 
+	hold->reported = true;
 	for (size_t i = 0; (name = lockd_hold_name(hold->held, i)); i++)
 		(void)json_array_append_new(locks, json_pack("{s:o, s:o}", "name", to_json_text(name), "token",
 							     to_json_id(lockd_hold_token(hold->held, name))));

@@ -133,6 +133,10 @@ static void finish_acquire(struct request *request) {
 	else if (status == LOCKD_QUEUED)
 		request_accept(request, json_pack("{s:s, s:b, s:I}", "hold", poll->key, "held", 0, "lease_ms",
 						  (json_int_t)http_session_lease_ms(poll->session)));
+	else if (status == LOCKD_RECALLED)
+		request_fail_with(request, status, "hold",
+				  "the grant is recalled, revoked or about to expire; release the hold if an earlier "
+				  "response has listed it, and try again");
 	else
 		fail_acquire(request, status);
 	http_session_unpin(poll->session);

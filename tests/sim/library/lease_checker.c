@@ -196,6 +196,9 @@ void lease_checker_granted(const struct lease_call *call) {
 	TRACE("p%u lease %s holds lock-%u token=%" PRIx64, call->program->process.id, lease->label, lease->lock,
 	      call->result.token);
 	check_usable(call);
+	if (call->result.recalled)
+		verdict_fail(VERDICT_SAFETY, "P16 recalled-lease-granted",
+			     "lease %s is granted although it is recalled", lease->label);
 	if (library->longest_lease_ms < call->result.ttl_ms)
 		library->longest_lease_ms = call->result.ttl_ms;
 	lease->token = call->result.token;
@@ -233,6 +236,8 @@ void lease_checker_refused(const struct lease_call *call) {
 	if (lease->flags & LOCKD_LEASE_ONCE)
 		allowed |= STATUS(STALE) | (sim->plan.calm ? 0 : STATUS(NOT_HOLDER));
 	allowed |= checker_rule_statuses(call->program, STATE_MAY_LOCK, 1U << lease->lock, call->begun);
+	if (lease->hold_ms > 0 || sim->plan.orders || sim->plan.rules_every)
+		allowed |= STATUS(RECALLED);
 	call->lease->refused = call->status == LOCKD_HELD || call->status == LOCKD_RESTING;
 	checker_status(call->program, "lease_acquire", call->status, allowed | (revoked ? STATUS(RECALLED) : 0));
 	if (call->status == LOCKD_WAIT_EXPIRED && !lease->has_id)

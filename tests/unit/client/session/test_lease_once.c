@@ -19,6 +19,7 @@ enum {
 	TTL_MS = 10000,
 	TIMEOUT_MS = 300,
 	SILENCE = -1,
+	RECALLED_GRANT = -2,
 	ONCE_RELEASE = LOCKD_LEASE_ONCE | LOCKD_LEASE_RELEASE,
 };
 
@@ -36,6 +37,7 @@ static size_t n_sent;
 
 static bool answer_lease(const Client__Request *request, Client__Reply *reply) {
 	static Client__Held held = CLIENT__HELD__INIT, *list[] = {&held};
+	static Record__Terms terms = RECORD__TERMS__INIT;
 	int status = statuses[n_sent > 0];
 	struct transmission *transmission;
 
@@ -46,6 +48,9 @@ static bool answer_lease(const Client__Request *request, Client__Reply *reply) {
 					      .version = request->lease_version};
 	if (transmission->once)
 		memcpy(transmission->nonce, request->lease_once.data, LIMIT_NONCE_BYTES);
+	terms.recalled = status == RECALLED_GRANT;
+	status = terms.recalled ? LOCKD_OK : status;
+	held.terms = &terms;
 	held.token = TOKEN;
 	reply->status = (uint32_t)status;
 	reply->ttl_ms = status == LOCKD_OK ? TTL_MS : 0;
@@ -220,6 +225,25 @@ static void test_lease_once__acquire_is_not_undone_after_a_revocation(void **unu
 	assert_true(was_undone());
 }
 
+static void test_lease_once__acquire_returns_no_recalled_grant(void **unused) {
+	(void)unused;
+	script(RECALLED_GRANT, LOCKD_OK);
+	assert_int_equal(try_lock(LOCKD_LEASE_ONCE), LOCKD_STALE);
+	assert_false(was_undone());
+	script(RECALLED_GRANT, LOCKD_OK);
+	assert_int_equal(try_lock(0), LOCKD_RECALLED);
+	assert_true(was_undone());
+	script(RECALLED_GRANT, LOCKD_OK);
+	assert_int_equal(acquire((struct lockd_lease_request){.request_id = "id"}), LOCKD_RECALLED);
+	assert_false(was_undone());
+	assert_int_equal(sent[n_sent - 1].action, COMMAND__LEASE__ACTION__ABANDON);
+	/* The recall arrives while the acquire changes the value. */
+	script(LOCKD_OK, RECALLED_GRANT);
+	assert_int_equal(acquire((struct lockd_lease_request){.request_id = "id", .value = "new"}), LOCKD_RECALLED);
+	script(RECALLED_GRANT, LOCKD_OK);
+	assert_int_equal(change_with(0), LOCKD_OK);
+}
+
 static void cancel_after_grant(unsigned flags) {
 	static jmp_buf cancelled;
 
@@ -249,6 +273,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_timeout, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_with_an_id_is_only_abandoned, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_after_a_revocation, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_once__acquire_returns_no_recalled_grant, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__acquire_is_not_undone_when_its_thread_is_cancelled,
 						start, halt),
 	};
