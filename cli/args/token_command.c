@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/token_command.h"
 #include "api/limits.h"
+#include "cli/args/arguments.h"
 #include "cli/base/report.h"
 #include "common/system/clock.h"
 
@@ -21,13 +22,14 @@
 #define VARIABLE "LOCKD_BEARER_TOKEN_COMMAND"
 #define SPACE " \t\r\n"
 
-enum { PERIOD_MS_MIN = 1000, PERIOD_MS_MAX = 60000, TIMEOUT_MS_MIN = 10000, RETRY_DIVISOR = 8 };
+enum { PERIOD_MS_MIN = 1000, PERIOD_MS_MAX = 60000, TIMEOUT_MS_MIN = 10000, RETRY_DIVISOR = 8, FIRST_RETRY_MS = 250 };
 
 static struct {
 	char **environment; /* a copy, because the main thread changes its own */
 	int fd;             /* of the file, which exists only in memory */
 	char path[32];
 	int64_t period_ms;
+	bool has_token;
 	char token[LIMIT_BEARER_TOKEN_BYTES_MAX + 64]; /* with white space and the exit status */
 } source = {.period_ms = PERIOD_MS_MAX};
 
@@ -85,6 +87,8 @@ static const char *read_token(int fd) {
 	const char *end = NULL, *word;
 	size_t n = 0;
 
+	if (!source.has_token && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, TIMEOUT_MS_MIN) == 0)
+		report("warning: " VARIABLE ": the command has printed nothing for %d s", TIMEOUT_MS_MIN / 1000);
 	while (!end) {
 		ssize_t more;
 
@@ -127,6 +131,7 @@ static const char *refresh(void) {
 		(void)waitpid(pid, NULL, 0);
 	if (fault)
 		return fault;
+	source.has_token = true;
 	source.period_ms = find_period_ms(source.token);
 	/* One write replaces the whole file. The library ignores the padding. */
 	n = strlen(source.token);
@@ -145,7 +150,31 @@ static void *repeat(void *unused) {
 	return unused;
 }
 
-static int start(void) {
+/* Returns how long the call may wait for the cluster. */
+static int64_t find_timeout_ms(const struct arguments *arguments) {
+	if (arguments->outlasts_outages)
+		return INT64_MAX / 2;
+	return arguments->wait_ms > 0 && !arguments_given(arguments, OPTION_TIMEOUT) ? arguments->wait_ms
+										     : arguments->timeout_ms;
+}
+
+/* Repeats the command until it prints a token or the time is over. Returns NULL, or the last fault. */
+static const char *await_first_token(int64_t end_ms) {
+	const char *fault, *previous = NULL;
+	int64_t pause_ms = FIRST_RETRY_MS;
+
+	while ((fault = refresh()) && clock_ms() < end_ms) {
+		if (fault != previous || pause_ms == PERIOD_MS_MAX)
+			report("warning: " VARIABLE ": %s; lockctl tries again", fault);
+		previous = fault;
+		(void)poll(NULL, 0, (int)MAX(0, MIN(pause_ms, end_ms - clock_ms())));
+		pause_ms = MIN(2 * pause_ms, PERIOD_MS_MAX);
+		source.period_ms = MIN(PERIOD_MS_MAX, end_ms - clock_ms()); /* limits the next run */
+	}
+	return fault;
+}
+
+static int start(const struct arguments *arguments) {
 	const char *fault;
 	sigset_t set, before;
 	pthread_t thread;
@@ -159,9 +188,11 @@ static int start(void) {
 		return report_resource_error("store the bearer token", errno);
 	memcpy((void *)source.environment, (void *)environ, n * sizeof *environ);
 	/* No lock is held yet, so a signal can end lockctl at once. */
-	(void)sigemptyset(&set);
-	(void)pthread_sigmask(SIG_SETMASK, &set, &before);
-	fault = refresh();
+	(void)sigfillset(&set);
+	(void)sigdelset(&set, SIGUSR1);
+	(void)sigdelset(&set, SIGUSR2);
+	(void)pthread_sigmask(SIG_UNBLOCK, &set, &before);
+	fault = await_first_token(clock_ms() + find_timeout_ms(arguments));
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (fault) {
 		report(VARIABLE ": %s", fault);
@@ -180,9 +211,8 @@ static int start(void) {
 
 int token_command_start(const struct arguments *arguments, const char **ret_path) {
 	const char *command = getenv(VARIABLE);
-	const int r = command && *command && !*source.path ? start() : 0;
+	const int r = command && *command && !*source.path ? start(arguments) : 0;
 
-	(void)arguments;
 	*ret_path = *source.path ? source.path : NULL;
 	return r;
 }

@@ -5,8 +5,9 @@
 
 struct arguments;
 
-/* The first call waits for the first token. Stores the path of a file that always has the latest token, or NULL if the
- * variable is not set. Returns 0, or an exit status after a message. */
+/* The first call waits for the first token, and repeats a failed command for as long as the subcommand would wait for
+ * the cluster. Stores the path of a file that always has the latest token, or NULL if the variable is not set. Returns
+ * 0, or an exit status after a message. */
 int token_command_start(const struct arguments *arguments, const char **ret_path);
 
 #endif
