@@ -13,14 +13,22 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
-enum { FIRST_MS = 1000, REPEAT_MS = 3000, LOOK_MS_MIN = 100, LOOK_MS_MAX = 1000 };
+enum { FIRST_MS = 1000, REPEAT_MS = 3000, REMINDER_MS = 3 * 60 * 1000, LOOK_MS_MIN = 100, LOOK_MS_MAX = 1000 };
+
+static bool is_in_ci(void) {
+	const char *value = getenv("CI");
+
+	return value && *value && strcmp(value, "0") != 0 && strcasecmp(value, "false") != 0;
+}
 
 void wait_notice_init(struct wait_notice *notice, const struct arguments *arguments) {
 	bool forever = arguments_given(arguments, OPTION_FOREVER);
-	bool shown = (forever || isatty(STDERR_FILENO)) && !arguments_given(arguments, OPTION_QUIET) &&
+	bool shown = (forever || is_in_ci() || isatty(STDERR_FILENO)) && !arguments_given(arguments, OPTION_QUIET) &&
 		     arguments->wait_ms != LOCKD_TRY;
 	bool may_mean_wait = arguments_given(arguments, OPTION_TIMEOUT) && arguments->wait_ms == LOCKD_FOREVER &&
 			     arguments->verb->options[OPTION_WAIT] && !forever &&
@@ -31,6 +39,10 @@ void wait_notice_init(struct wait_notice *notice, const struct arguments *argume
 	*notice = (struct wait_notice){
 		.arguments = arguments,
 		.sizes_only = sizes_only,
+		.in_ci = shown && is_in_ci(),
+		.began_ms = clock_ms(),
+		.outage_due_ms =
+			arguments_given(arguments, OPTION_QUIET) ? INT64_MAX : clock_ms() + WAIT_NOTICE_OUTAGE_MS,
 		.due_ms = shown        ? clock_ms() + FIRST_MS
 			  : sizes_only ? clock_ms() + REPEAT_MS
 				       : INT64_MAX,
@@ -115,13 +127,23 @@ static bool explain_lock(struct wait_notice *notice, const char *name, const str
 }
 
 static void explain_outage(struct wait_notice *notice, struct lockd_client *client, const char *name) {
-	char reason[512];
+	char *reason = notice->cause;
 
 	if (!is_new(notice, (struct wait_reason){.kind = WAIT_CLUSTER}))
 		return;
-	lockd_last_error(client, reason, sizeof reason);
+	lockd_last_error(client, reason, sizeof notice->cause);
 	report("%s: %s: waiting for the cluster to respond%s%s%s", notice->arguments->verb->name, name,
 	       *reason ? " (" : "", reason, *reason ? ")" : "");
+}
+
+/* An earlier message can lack the cause, because a connection attempt had not ended. */
+static void explain_lasting_outage(struct wait_notice *notice, struct lockd_client *client) {
+	char cause[sizeof notice->cause];
+
+	lockd_last_error(client, cause, sizeof cause);
+	if (strcmp(cause, notice->cause) != 0)
+		notice->reported = (struct wait_reason){0};
+	explain_outage(notice, client, notice->arguments->operands[0]);
 }
 
 static void explain(struct wait_notice *notice, struct lockd_client *client, int look_ms) {
@@ -185,21 +207,38 @@ static void check_timeout(struct wait_notice *notice, int64_t now_ms) {
 	notice->warning_due_ms = INT64_MAX;
 }
 
+/* Thousands of CI jobs can wait for one lock, so each reads it only for a reminder once it knows the reason. */
+static int64_t find_next_check_ms(const struct wait_notice *notice, int64_t now_ms) {
+	if (!notice->in_ci)
+		return now_ms + REPEAT_MS;
+	if (notice->reported.kind == WAIT_HOLDER || notice->reported.kind == WAIT_COOLDOWN)
+		return notice->reminder_ms;
+	return MIN(notice->reminder_ms, now_ms + MAX(REPEAT_MS, now_ms - notice->began_ms));
+}
+
 int64_t wait_notice_step(struct wait_notice *notice, struct lockd_client *client, int64_t deadline_ms) {
 	int64_t now_ms = clock_ms(), left_ms = deadline_ms - now_ms;
 
+	if (now_ms >= notice->outage_due_ms && !notice->is_queued)
+		explain_lasting_outage(notice, client);
+	if (now_ms >= notice->outage_due_ms || notice->is_queued)
+		notice->outage_due_ms = INT64_MAX;
 	if (now_ms >= notice->due_ms) {
 		const int look_ms = left_ms < LOOK_MS_MAX ? (int)left_ms : LOOK_MS_MAX;
 		bool is_done = false;
 
+		if (notice->in_ci && now_ms >= notice->reminder_ms) {
+			notice->reported = (struct wait_reason){0};
+			notice->reminder_ms = now_ms + REMINDER_MS;
+		}
 		if (left_ms >= LOOK_MS_MIN && notice->sizes_only)
 			is_done = check_sizes(notice, client, look_ms);
 		else if (left_ms >= LOOK_MS_MIN)
 			explain(notice, client, look_ms);
-		notice->due_ms = is_done ? INT64_MAX : clock_ms() + REPEAT_MS;
+		notice->due_ms = is_done ? INT64_MAX : find_next_check_ms(notice, clock_ms());
 	}
 	if (!notice->is_queued)
-		return notice->due_ms;
+		return MIN(notice->due_ms, notice->outage_due_ms);
 	check_timeout(notice, now_ms);
 	return notice->due_ms < notice->warning_due_ms ? notice->due_ms : notice->warning_due_ms;
 }

@@ -9,9 +9,9 @@ from pathlib import Path
 
 from fixture import FOLDER, SELECTED
 from identities import SigningKey, key_set, replace
-from processes import eventually, run_tests
-from tunnel_fixture import (JOB, KEY, OPERATOR, PATTERNS, Client, Gateway, expect_watching, start_cluster,
-                            token_command, write_users)
+from processes import PATIENCE, eventually, run_tests
+from tunnel_fixture import (JOB, KEY, LOCKCTL, OPERATOR, PATIENT, PATTERNS, Client, Gateway, Job, expect_watching,
+                            start_cluster, token_command, write_users)
 
 SHORT = 12  # seconds; a client must connect within this time
 CI = "https://ci.test"
@@ -102,10 +102,47 @@ def test_first_failure_of_the_command():
                                (f"{token_command(600)}; exit 1", "failed or printed nothing"),
                                ("echo Bearer x", "more than one word"), ("printf %16385s x | tr ' ' x", "16 KiB"),
                                ("yes", "16 KiB")):
-            error = Client(web.settings, LOCKD_BEARER_TOKEN_COMMAND=command).fails(69, cause, "ls")
+            error = Client(web.settings, LOCKD_BEARER_TOKEN_COMMAND=command).fails(69, cause, "ls", "--timeout=1s")
             assert "LOCKD_BEARER_TOKEN_COMMAND" in error, error
         Client({}, LOCKD_BEARER_TOKEN_COMMAND="touch ran").run(*cluster.command("ls"))
         assert not Path("ran").exists(), "the command has run without a URL"
+
+
+def test_first_run_is_repeated():
+    """Each command fails until the file `up` exists."""
+    def start(*arguments):
+        return Job([LOCKCTL, *arguments], client.environment)
+
+    with Gateway(cluster) as web:
+        client = Client(web.settings, LOCKD_BEARER_TOKEN_COMMAND=f"[ -e up ] && {token_command(600)}")
+        patient = [start("ls", PATIENT), start("lock", "a", "--wait=1h", "--", "true"),
+                   start("lease", "acquire", "b", "--wait=forever")]
+        service = start("campaign", "c", "me", "--forever", "--", "true")
+        for job in *patient, service:
+            job.await_output("failed or printed nothing")
+        for job in start("lock", "d", "--", "true"), start("lock", "d", "--wait=1h", "--timeout=1s", "--", "true"):
+            assert job.process.wait(PATIENCE) == 69, job.output()
+        service.process.terminate()
+        assert service.process.wait(PATIENCE) == -signal.SIGTERM
+        Path("up").touch()
+        for job in patient:
+            job.finish()
+            assert job.output().count("tries again") == 1, job.output()
+
+
+def test_long_waits_name_a_wrong_setting():
+    with Gateway(cluster) as web:
+        mistakes = {"LOCKD_TLS_CA to its CA": {"LOCKD_TLS_CA": None},
+                    "needs a bearer token": {"LOCKD_BEARER_TOKEN_FILE": None},
+                    "HTTPS_PROXY": {"HTTPS_PROXY": "socks5://127.0.0.1"},
+                    "printed nothing for": {"LOCKD_BEARER_TOKEN_COMMAND": "sleep 600"}}
+        commands = ["lock x --wait=1h -- true", "campaign x me --wait=1h", "lease acquire x --wait=1h"]
+        jobs = [(cause, Job([LOCKCTL, *command.split()], Client(web.settings, **mistake).environment))
+                for cause, mistake in mistakes.items() for command in commands]
+        for cause, job in jobs:
+            job.await_output(cause)
+            assert job.is_running(), job.output()
+            job.kill()
 
 
 def test_troubled_commands_delay_no_renewal():

@@ -13,6 +13,8 @@ if [ ${#paths[@]} -gt 0 ]; then
 	! omits 'the whole test' "${paths[@]}" || exit 77
 fi
 
+unset CI # With this variable, a waiting lockctl prints its reason.
+
 # A test that runs CTest itself must not count those tests twice.
 export LOCKD_TEST_CPU=/dev/null
 [ -z "${LOCKD_TEST_REPORTS:-}" ] || LOCKD_TEST_CPU=$LOCKD_TEST_REPORTS/$name.cpu

@@ -26,6 +26,7 @@ lockd_test(unit.cli-manual-margins quick NEEDS lockctl-fake COMMAND ${CMAKE_CURR
 cli_test(help)
 cli_test(switchover)
 cli_test(wait_notice)
+target_link_options(test-cli-wait_notice PRIVATE -Wl,--wrap=isatty,--wrap=lockd_look,--wrap=report)
 cli_test(hold)
 target_link_options(test-cli-hold PRIVATE
   -Wl,--wrap=clock_gettime,--wrap=lockd_acquire_with_async,--wrap=lockd_acquire_async,--wrap=signals_pause
