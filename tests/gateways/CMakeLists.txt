@@ -10,7 +10,7 @@ integration_test(run full WAITS NAME gateways.mounted_secrets ARGS mounted_secre
 integration_test(run full WAITS PROCESSORS 2 NAME gateways.restarts ARGS restarts)
 integration_test(run full NAME docs.identities ARGS identities_manual rules)
 integration_test(run full NAME docs.identities_setup ARGS identities_manual setup)
-integration_test(run full WAITS NAME docs.identities_ci ARGS identities_manual ci)
+integration_test(run full WAITS NAME docs.ci_pipeline ARGS ci_recipe)
 integration_test(run search NAME docs.identities_vault ARGS identities_manual vault)
 integration_test(alerts full WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(other_hosts full WAITS)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the recipes of docs/IDENTITIES.md as printed. tests/containers runs the one for Kubernetes."""
-import http.server
+"""Runs the recipes of docs/IDENTITIES.md as printed. ci_recipe.py runs the one for CI jobs, and tests/containers
+the one for Kubernetes."""
 import json
 import os
 import re
@@ -8,7 +8,6 @@ import shlex
 import shutil
 import subprocess
 import sys
-import threading
 from pathlib import Path
 
 from fixture import BUILD, FOLDER, PORTS, SELECTED, start_redis, start_web
@@ -79,49 +78,6 @@ def test_setup():
     with start_web(*cluster.gateway_options("web")) as web:
         assert sign_in(*workload) is sign_in(*job) is None
         assert sign_in(*own, *bearer(cluster.bearer_token())) == "app"
-
-
-def workflows():
-    """Returns the workflows of the CI recipe. Debian installs the YAML parser only for its own interpreter."""
-    convert = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
-    return [json.loads(subprocess.check_output(["/usr/bin/python3", "-c", convert], input=text.encode()))
-            for text in re.findall(r"```yaml\n(.*?)```", (DOCS / "recipes/ci-pipeline.md").read_text(), re.S)]
-
-
-def test_ci():
-    """Runs the setup and both workflows with a local issuer. The job for GitHub outlasts its first token."""
-    class Issuer(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            body = key_set(key)
-            if self.path != "/.well-known/jwks":
-                assert (self.path, self.headers["Authorization"]) == ("/token?v=2&audience=lockd", "Bearer runner")
-                body = json.dumps({"value": key.token("repo:acme/app:environment:prod", 12, iss=issuer)})
-            self.wfile.write(f"HTTP/1.0 200 OK\r\n\r\n{body}".encode())
-
-    def run_job(command, seconds, variables):
-        url = variables["LOCKD_ENDPOINTS"].replace("locks.example.com", f"127.0.0.1:{web.port}")
-        Path("deploy.sh").write_text(f"#!/bin/sh\nlockctl why deploy; sleep {seconds}; echo deployed\n")
-        Path("deploy.sh").chmod(0o755)
-        return subprocess.run(["bash", "-ec", command], capture_output=True, text=True,
-                              env={**os.environ, **variables, "LOCKD_TLS_CA": str(cluster.ca), "LOCKD_ENDPOINTS": url})
-
-    key, server = SigningKey(FOLDER, "RS256"), http.server.ThreadingHTTPServer(("127.0.0.1", 0), Issuer)
-    issuer = f"http://127.0.0.1:{server.server_port}"
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    run(blocks("CI jobs")[0].replace("https://token.actions.githubusercontent.com", issuer))
-    run("echo 'jwt = deploy github project_path:acme/app:*' >>lockd-certs/workloads; lockctl setup hosts")
-    github, gitlab = workflows()
-    github, gitlab = github["jobs"]["deploy"], gitlab["deploy"]
-    (variable, claims), = gitlab["id_tokens"].items()
-    with start_web(*cluster.gateway_options("web")) as web:
-        job = run_job(github["steps"][-1]["run"], 22, {**github["env"], "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "runner",
-                                                       "ACTIONS_ID_TOKEN_REQUEST_URL": f"{issuer}/token?v=2"})
-        assert job.returncode == 0 and re.search(r"github:repo:acme/app:.*deployed", job.stdout, re.S), job
-        for project, status in ("app", 0), ("other", 69):
-            token = key.token(f"project_path:acme/{project}:ref_type:branch:ref:main", iss=issuer, **claims)
-            job = run_job(gitlab["script"][0], 0, {**gitlab["variables"], variable: token})
-            assert (job.returncode, "deployed" in job.stdout) == (status, status == 0), job
-    cluster.lockctl("lock", "deploy", "--try", "--", "true")
 
 
 def test_vault():

@@ -116,17 +116,6 @@ lockctl lock db/primary --wait $patience -- true || fail "active: the maintenanc
 follow active '/^lockctl lease acquire/,/^lockctl lease release/!d'
 says 1 '^no host serves$'
 
-follow ci-pipeline
-says 2 '^(migrating|deploying) with token [1-9][0-9]*$'
-lockctl lock deploy --try -- true || fail "ci-pipeline: the lock is not free"
-
-# The last step of a cancelled pipeline runs while the migration still does.
-follow ci-pipeline 's/attempt-1/attempt-2/
-	/migrating/s/sh -c .*/.\/job migration \& until [ -e migration ]; do sleep 0.1; done/
-	/deploying/s/sh -c .*/true/; /release deploy "$token"/d
-	$a lockctl lock deploy --try -- echo overlap >>migration || true'
-[ "$(xargs <migration)" = 'started saved' ] || fail "ci-pipeline: the migration has $(xargs <migration)"
-
 follow workers
 says 1 '^convert has 3 of 3 permits taken$'
 says 2 'in the queue'
@@ -175,6 +164,7 @@ says 1 ' granted '
 # The recipes that need several hosts and large packages have their tests in tests/services.
 for page in "$source"/docs/recipes/*.md; do
 	page=$(basename "$page" .md)
+	[ "$page" != ci-pipeline ] || continue # needs an issuer; see tests/gateways
 	[ "$page" != singleton ] || continue # needs systemd; see tests/integration/singleton
 	[ "$page" != switch ] || continue    # needs Redis; see tests/redis/clients
 	[ "$page" = README ] || [ -e "$page.typed" ] || [ -e "$source/tests/services/${page//-/_}.py" ] ||

@@ -25,17 +25,17 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp) {
 	return 0;
 }
 
-int __wrap_isatty(int fd);
-void __wrap_report(const char *format, ...) __attribute__((format(printf, 1, 2)));
-enum lockd_status __wrap_lockd_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
-				    int timeout_ms, struct lockd_views **ret);
+int fake_isatty(int fd) __asm__("__wrap_isatty");
+__attribute__((format(printf, 1, 2))) void fake_report(const char *format, ...) __asm__("__wrap_report");
+enum lockd_status fake_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
+			    int timeout_ms, struct lockd_views **ret) __asm__("__wrap_lockd_look");
 
-int __wrap_isatty(int fd) {
+int fake_isatty(int fd) {
 	(void)fd;
 	return 0;
 }
 
-void __wrap_report(const char *format, ...) {
+void fake_report(const char *format, ...) {
 	va_list arguments;
 
 	va_start(arguments, format);
@@ -44,8 +44,8 @@ void __wrap_report(const char *format, ...) {
 	n_messages++;
 }
 
-enum lockd_status __wrap_lockd_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
-				    int timeout_ms, struct lockd_views **ret) {
+enum lockd_status fake_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
+			    int timeout_ms, struct lockd_views **ret) {
 	static const struct lockd_person holder = {.owner = "ann", .host = "runner", .label = "run 4711"};
 	static const struct lockd_person *const holders[] = {&holder};
 	static struct lockd_view view = {.name = "job", .n_holders = 1, .holders = holders, .waiting = 1};
