@@ -28,7 +28,8 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_CLEANUP_MARGIN] = {"cleanup-margin", 0, "DURATION",
 				   "time for the cleanup before the lease expires (default: a tenth of the TTL)"},
 	[OPTION_STOP_TIMEOUT] = {"stop-timeout", 0, "DURATION",
-				 "time to stop after a recall or a signal; may exceed the TTL"},
+				 "time to stop after a recall or a signal; may exceed the TTL\n"
+				 "(default: the longer of 90s and --kill-after)"},
 	[OPTION_KILL_AFTER] = {"kill-after", 0, "DURATION",
 			       "time from SIGTERM to SIGKILL, and the lease margin\n"
 			       "(at most TTL/3; default: the shorter of 5s and TTL/5)"},
