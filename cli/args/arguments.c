@@ -849,13 +849,10 @@ static int take_terms(struct parse *parse) {
 		return r;
 	if (arguments_given(arguments, OPTION_NO_COOLDOWN_ON_FAILURE) && (!arguments->once_per_ms || !arguments->command))
 		return usage(arguments->verb, "--no-cooldown-on-failure requires --once-per and a command");
-	/* Holders that overlap would each run the job of a period. A refusal would stop existing jobs altogether. */
-	if (arguments->once_per_ms > 0 && arguments->permits_of > 0) {
-		report("%s: warning: --once-per acquires the lock exclusively; remove %s", arguments->verb->name,
-		       arguments_given(arguments, OPTION_SHARED) ? "--shared" : "--permits");
-		arguments->given[OPTION_SHARED] = arguments->given[OPTION_PERMITS] = false;
-		arguments->permits = arguments->permits_of = 0;
-	}
+	/* Holders that overlap would each run the job of a period. */
+	if (arguments->once_per_ms > 0 && arguments->permits_of > 0)
+		return usage(arguments->verb, "--once-per acquires the lock exclusively; remove %s",
+			     arguments_given(arguments, OPTION_SHARED) ? "--shared" : "--permits");
 	arguments->resume = parse->texts[OPTION_RESUME];
 	return 0;
 }
@@ -993,8 +990,10 @@ int arguments_parse(int argc, char **argv, struct arguments *ret) {
 	};
 	int r = parse_all(argc, argv, &parse);
 
-	if (r || !(parse.arguments.given[OPTION_HELP] || parse.arguments.given[OPTION_VERSION]))
-		mistakes_report(locate_operands(&parse), r != 0);
+	if (r)
+		(void)mistakes_report(locate_operands(&parse), true);
+	else if (!parse.arguments.given[OPTION_HELP] && !parse.arguments.given[OPTION_VERSION])
+		r = mistakes_report(locate_operands(&parse), false);
 	if (r == 0)
 		*ret = parse.arguments;
 	return r;

@@ -17,23 +17,30 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define OPT_OUT "if the command is correct as written, set " MISTAKES_VARIABLE "=off"
+
 struct review {
 	struct command_line line;
 	struct correction correction;
 	int dashes;       /* index of the first "--" in argv, or argc */
 	bool has_program; /* the correction has "--" before a program */
-	bool warned;
+	enum { HARMLESS, WARNED, REFUSED } verdict;
 };
 
-__attribute__((format(printf, 2, 3))) static void warn(struct review *review, const char *format, ...) {
+#define refuse(review, ...) note(review, REFUSED, __VA_ARGS__)
+#define warn(review, ...) note(review, WARNED, __VA_ARGS__)
+
+__attribute__((format(printf, 3, 4))) static void note(struct review *review, unsigned verdict, const char *format,
+						       ...) {
 	char text[1536];
 	va_list arguments;
 
 	va_start(arguments, format);
 	(void)vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
-	report("%s: warning: %s", review->line.verb->name, text);
-	review->warned = true;
+	report("%s: %s%s", review->line.verb->name, verdict == WARNED ? "warning: " : "", text);
+	if (verdict > review->verdict)
+		review->verdict = verdict;
 }
 
 static bool is_verb(const struct review *review, const char *name) {
@@ -116,10 +123,10 @@ static void check_program(struct review *review) {
 	if (program == 0)
 		return;
 	if (line->verb->takes_names && review->dashes > program && review->dashes < line->argc)
-		warn(review,
-		     "'%s' is a program, but is taken as a lock name; only the words after -- run, on this host "
-		     "(to run two commands, use -- sh -c 'FIRST && SECOND')",
-		     line->argv[program]);
+		refuse(review,
+		       "'%s' is a program, but is taken as a lock name; only the words after -- run, on this host "
+		       "(to run two commands, use -- sh -c 'FIRST && SECOND')",
+		       line->argv[program]);
 	correction_insert(&review->correction, program, "--");
 	review->has_program = true;
 	while (line->n_operands > 0 && line->operands[line->n_operands - 1] >= program)
@@ -136,7 +143,7 @@ static void check_missing_dashes(struct review *review) {
 	if (!line->verb->takes_command || n == 0 || review->has_program || review->dashes < line->argc)
 		return;
 	if (is_verb(review, "campaign") && line->n_operands == 2 && is_program(operand(review, 1))) {
-		warn(review, "'%s' is a program, but is taken as VALUE and does not run", operand(review, 1));
+		refuse(review, "'%s' is a program, but is taken as VALUE and does not run", operand(review, 1));
 		correction_insert(&review->correction, line->operands[1], "VALUE --");
 	} else if (line->n_operands > n) {
 		correction_insert(&review->correction, line->operands[n], "--");
@@ -175,8 +182,8 @@ static bool check_options_as_operands(struct review *review) {
 		if (rest ? !is_option && *rest : !is_option || !strchr(word, '=') || i < line->verb->operands_min)
 			continue;
 		if (role_of(review, i))
-			warn(review, "'%s' does not begin with two hyphens, so it is taken as %s", word,
-			     role_of(review, i));
+			refuse(review, "'%s' does not begin with two hyphens, so it is taken as %s", word,
+			       role_of(review, i));
 		correction_replace(&review->correction, line->operands[i], "--%s", name);
 	}
 	return review->correction.edits != NULL;
@@ -202,7 +209,7 @@ static bool check_missing_values(struct review *review) {
 		if (!mistakes_lacks_value(use))
 			continue;
 		if (option_takes_free_text(use->id))
-			warn(review, "'%s' is taken as the value of --%s", use->value, option_rows[use->id].name);
+			refuse(review, "'%s' is taken as the value of --%s", use->value, option_rows[use->id].name);
 		correction_insert(&review->correction, use->last, option_rows[use->id].argument);
 	}
 	return review->correction.edits != NULL;
@@ -252,44 +259,15 @@ static void check_repeated_option(struct review *review, enum option_id id) {
 	}
 	if (!differs || id == OPTION_CAN_STOP)
 		return;
-	warn(review, "--%s is given more than once, and only the last value is used", option_rows[id].name);
+	/* A wrapper may supply a default that its caller overrides. Any node leads to the others. */
+	note(review, takes_list(id) && id != OPTION_ENDPOINTS && id != OPTION_OUTPUT ? REFUSED : WARNED,
+	     "--%s is given more than once, and only the last value is used", option_rows[id].name);
 	for (const struct option_use *use = first; use <= last; use++) {
 		if (use->id != id || use == (takes_list(id) ? first : last))
 			continue;
 		if (takes_list(id))
 			append_item(review, first->last, use->value);
 		remove_option(review, use);
-	}
-}
-
-static bool has_flag(const struct review *review, enum option_id id, int *ret_index) {
-	for (int i = 1; i < review->dashes; i++) {
-		const char *word = review->line.argv[i];
-
-		if (strncmp(word, "--", 2) == 0 && option_find(word + 2) == (int)id) {
-			*ret_index = i;
-			return true;
-		}
-	}
-	return false;
-}
-
-static void check_backup_options(struct review *review) {
-	const struct command_line *line = &review->line;
-	int index;
-	bool verifies = has_flag(review, OPTION_VERIFY, &index);
-
-	if (!is_verb(review, "backup") || line->n_operands == 0)
-		return;
-	for (size_t i = 0; verifies && i < line->n_options; i++) {
-		if (line->options[i].id != OPTION_NODE)
-			continue;
-		warn(review, "--node has no effect, because --verify reads only the file");
-		remove_option(review, &line->options[i]);
-	}
-	if (!verifies && strcmp(line->argv[line->operands[0]], "-") == 0 && has_flag(review, OPTION_JSON, &index)) {
-		warn(review, "--json has no effect, because the backup itself goes to standard output");
-		correction_remove(&review->correction, index, index);
 	}
 }
 
@@ -307,7 +285,7 @@ static void check_repeated_limits(struct review *review, const struct option_use
 			kept += (int)(comma + 1 - at);
 			continue;
 		}
-		warn(review, "--limit lists '%.*s' more than once, and only the last value is used", n, at);
+		refuse(review, "--limit lists '%.*s' more than once, and only the last value is used", n, at);
 		correction_replace(&review->correction, use->last, "%.*s%s", kept,
 				   correction_word(&review->correction, use->last), comma + 1);
 	}
@@ -331,7 +309,7 @@ static void check_certificate_hosts(struct review *review, const struct option_u
 	}
 	if (n == strlen(word))
 		return;
-	warn(review, "--also takes hosts without ports; no client can match a host name that contains a port");
+	refuse(review, "--also takes hosts without ports; no client can match a host name that contains a port");
 	correction_replace(&review->correction, use->last, "%s", hosts);
 }
 
@@ -421,8 +399,8 @@ static void check_split_value(struct review *review, const struct option_use *us
 		return;
 
 	if (role_of(review, line->n_operands - 1))
-		warn(review, "the value of --%s is only '%s', and '%s' is taken as %s", option_rows[use->id].name,
-		     use->value, operand(review, first), role_of(review, first));
+		refuse(review, "the value of --%s is only '%s', and '%s' is taken as %s", option_rows[use->id].name,
+		       use->value, operand(review, first), role_of(review, first));
 	correction_remove(&review->correction, use->last + 1, use->last + (int)joined);
 	while (joined-- > 0)
 		drop_operand(review, first);
@@ -442,7 +420,7 @@ static const char *find_omitted_option(const struct review *review, const char *
 	/* Numbers are common as lock names. */
 	if (verb->takes_names)
 		return strpbrk(word, "smh") && !has_option(review, OPTION_WAIT) ? "--wait" : NULL;
-	if (is_number(word) && (ms < ARGUMENT_TTL_MS_MIN || ms > ARGUMENT_TTL_MS_MAX))
+	if (ms < ARGUMENT_TTL_MS_MIN || ms > ARGUMENT_TTL_MS_MAX) /* such as the commit ID 4711815d */
 		return NULL;
 	return has_option(review, OPTION_TTL) ? NULL : "--ttl";
 }
@@ -458,7 +436,7 @@ static void check_omitted_option(struct review *review) {
 		if (!option)
 			continue;
 		if (role_of(review, i))
-			warn(review, "'%s' is taken as %s, not as the value of %s", word, role_of(review, i), option);
+			refuse(review, "'%s' is taken as %s, not as the value of %s", word, role_of(review, i), option);
 		correction_insert(&review->correction, line->operands[i], option);
 		drop_operand(review, i);
 		return;
@@ -488,19 +466,23 @@ static void check_permissions(struct review *review) {
 
 	if (!is_verb(review, "rule set") && !is_verb(review, "rule test"))
 		return;
-	if (line->n_operands == 3 && is_verb(review, "rule set") && (word = operand(review, 2))) {
-		if (is_permission_list(word))
-			warn(review, "'%s' is taken as PREFIX, not as a permission", word);
-		if (!*word) {
-			warn(review, "PREFIX is empty, so the rule covers all lock names");
-			correction_remove(&review->correction, line->operands[2], line->operands[2]);
-		}
-	}
+	if (line->n_operands == 3 && is_verb(review, "rule set") && (word = operand(review, 2)) &&
+	    is_permission_list(word))
+		refuse(review, "'%s' is taken as PREFIX, not as a permission", word);
 	while (line->n_operands > line->verb->operands_min && (word = operand(review, 2)) && is_permission_list(word)) {
 		append_item(review, line->operands[1], word);
 		correction_remove(&review->correction, line->operands[2], line->operands[2]);
 		drop_operand(review, 2);
 	}
+}
+
+/* An unset variable is as likely after "--". No command is suggested, because the intended prefix is unknown. */
+static void check_empty_prefix(struct review *review) {
+	const struct command_line *line = &review->line;
+
+	if ((is_verb(review, "rule set") || is_verb(review, "rule remove")) &&
+	    line->n_operands == verb_operands_max(line->verb) && !*line->argv[line->operands[line->n_operands - 1]])
+		refuse(review, "PREFIX is empty; give a prefix, or omit PREFIX if you mean all lock names");
 }
 
 /* "ls 'batch*'" */
@@ -510,7 +492,7 @@ static void check_wildcard(struct review *review) {
 
 	if (!role || strcmp(role, "PREFIX") != 0 || !word || !strchr(word, '*'))
 		return;
-	warn(review, "PREFIX does not support wildcards, so the '*' in '%s' matches only a literal '*'", word);
+	refuse(review, "PREFIX does not support wildcards, so the '*' in '%s' matches only a literal '*'", word);
 	if (*word == '*')
 		correction_remove(&review->correction, index, index);
 	else
@@ -537,9 +519,9 @@ static void check_all(struct review *review, bool refused) {
 	}
 	for (int id = 0; id < N_OPTIONS; id++)
 		check_repeated_option(review, (enum option_id)id);
-	check_backup_options(review);
 	check_omitted_option(review);
 	check_permissions(review);
+	check_empty_prefix(review);
 	check_wildcard(review);
 	check_missing_dashes(review);
 }
@@ -552,40 +534,46 @@ static void hide_token(struct review *review) {
 			correction_replace(&review->correction, line->operands[i], "TOKEN");
 }
 
-static bool warnings_are_off(void) {
+bool mistakes_are_allowed(void) {
 	const char *setting = getenv(MISTAKES_VARIABLE);
 
 	return setting && strcmp(setting, "off") == 0;
+}
+
+int mistakes_refuse(void) {
+	report(OPT_OUT);
+	return EXIT_USAGE;
 }
 
 /* Prints the corrected command, and frees the correction. */
 static void conclude(struct review *review, bool refused) {
 	char command[3072];
 
-	if ((refused || review->warned) && correction_format(&review->correction, "lockctl", command, sizeof command))
+	if ((refused || review->verdict) && correction_format(&review->correction, "lockctl", command, sizeof command))
 		report("did you mean: %s", command);
-	if (review->warned && !refused)
-		report("if the command is correct as written, set " MISTAKES_VARIABLE "=off");
+	if (review->verdict && !refused)
+		report(OPT_OUT);
 	correction_deinit(&review->correction);
 }
 
-void mistakes_report(const struct command_line *line, bool refused) {
+int mistakes_report(const struct command_line *line, bool refused) {
 	struct review review = {.line = *line, .correction = {.argc = line->argc, .argv = line->argv}, .dashes = 1};
 
-	if (!line->verb || (!refused && warnings_are_off()))
-		return;
+	if (!line->verb || (!refused && mistakes_are_allowed()))
+		return 0;
 	while (review.dashes < line->argc && strcmp(line->argv[review.dashes], "--") != 0)
 		review.dashes++;
 	check_all(&review, refused);
 	hide_token(&review);
 	conclude(&review, refused);
+	return review.verdict == REFUSED ? EXIT_USAGE : 0;
 }
 
 void mistakes_report_timeout(const struct arguments *arguments) {
 	struct review review = {.line.verb = arguments->verb, .correction.argv = arguments->argv};
 	const char *value;
 
-	if (warnings_are_off())
+	if (mistakes_are_allowed())
 		return;
 	while (arguments->argv[review.correction.argc])
 		review.correction.argc++;

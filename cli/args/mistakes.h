@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Probable mistakes in a command line, and the corrected command. The parser alone decides whether the command runs,
- * so a script that relies on one of these forms gets a warning and keeps working. */
+/* Probable mistakes in a command line, and the corrected command. A mistake that changes the effect of the command is
+ * refused, because the warning of an unattended job is not read. */
 #ifndef CLI_ARGS_MISTAKES_H
 #define CLI_ARGS_MISTAKES_H
 
 #include "cli/args/option_table.h"
 #include "cli/args/verb.h"
 
-/* The value "off" disables the warnings. */
+/* The value "off" disables the refusals and the warnings. */
 #define MISTAKES_VARIABLE "LOCKD_ARGUMENT_WARNINGS"
 
 enum { COMMAND_LINE_OPTIONS_MAX = 64, COMMAND_LINE_OPERANDS_MAX = 66 };
@@ -35,8 +35,13 @@ bool mistakes_lacks_value(const struct option_use *use);
 /* Returns the index in argv of an extra operand that probably begins the command to run, or 0. */
 int mistakes_find_program(const struct command_line *line);
 
-/* Prints the warnings and the corrected command, if there are any. `refused`: the parser has printed an error. */
-void mistakes_report(const struct command_line *line, bool refused);
+/* Prints the mistakes and the corrected command, if there are any. `refused`: the parser has printed an error. Returns
+ * EXIT_USAGE if a mistake forbids running the command, or else 0. */
+int mistakes_report(const struct command_line *line, bool refused);
+
+/* For a subcommand that finds a mistake itself. The second function names the variable, and returns EXIT_USAGE. */
+bool mistakes_are_allowed(void);
+int mistakes_refuse(void);
 
 /* Warns that the wait for a lock has outlasted --timeout, which must be given, and shows the command with --wait. */
 void mistakes_report_timeout(const struct arguments *arguments);

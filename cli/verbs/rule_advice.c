@@ -36,44 +36,37 @@ static bool covers(const struct lockd_rule *other, const struct lockd_rule *rule
 	       starts_with(rule->principal, other->principal, strlen(other->principal) - 1);
 }
 
-bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored) {
-	const char *prefix = prefix_of(rule);
-	int n = (int)strcspn(prefix, "*");
+/* The functions named report_* print a line that begins with `lead` for a mistake, and return whether there is one. */
+static bool report_spelling(const char *lead, const struct lockd_rule *rule) {
+	const char *prefix = prefix_of(rule), *star = strchr(rule->principal, '*');
 
-	if (!ends_with_star(prefix))
-		return true;
-	for (size_t i = 0; i < stored->n; i++)
-		if (has_same_key(stored->rules[i], rule))
-			return true;
-	if (n == 0)
-		report("rule set: '%s': a prefix does not support wildcards; omit PREFIX to cover all names", prefix);
+	if (*prefix == '*')
+		report("%s: '%s': a prefix does not support wildcards; omit PREFIX to cover all names", lead, prefix);
+	else if (strchr(prefix, '*'))
+		report("%s: '%s': a prefix does not support wildcards; use '%.*s', which covers all names that begin "
+		       "with that text",
+		       lead, prefix, (int)strcspn(prefix, "*"), prefix);
+	else if (star && star[1])
+		report("%s: in the principal '%s', '*' is a wildcard only as the last character; set a rule for each "
+		       "principal instead",
+		       lead, rule->principal);
+	else if (strstr(rule->principal, ",user:") || strstr(rule->principal, ": ") ||
+		 !strcmp(rule->principal, "user:"))
+		report("%s: '%s' is taken literally as the name of one principal; set a separate rule for each "
+		       "principal, in the form user:NAME",
+		       lead, rule->principal);
 	else
-		report("rule set: '%s': a prefix does not support wildcards; use '%.*s', which covers all names that "
-		       "begin with that text",
-		       prefix, n, prefix);
-	return false;
+		return false;
+	return true;
 }
 
-static void warn_of_spelling(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored) {
-	const char *prefix = prefix_of(rule), *star = strchr(rule->principal, '*');
+/* A name without a scheme is correct for certificates that have only common names, which slashes join. */
+static void warn_of_common_name(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored) {
 	bool uses_user_names = false;
 
-	if (strchr(prefix, '*'))
-		report("%s: warning: the '*' in the prefix '%s' is not a wildcard and matches only a literal '*'; "
-		       "replace this rule with one for the prefix '%.*s'",
-		       verb, prefix, (int)strcspn(prefix, "*"), prefix);
-	if (star && star[1])
-		report("%s: warning: in the principal '%s', '*' is a wildcard only as the last character; set a rule "
-		       "for each principal instead",
-		       verb, rule->principal);
-	if (strstr(rule->principal, ",user:") || strstr(rule->principal, ": ") || strcmp(rule->principal, "user:") == 0)
-		report("%s: warning: '%s' is taken literally as the name of one principal; set a separate rule for "
-		       "each principal, in the form user:NAME",
-		       verb, rule->principal);
-	/* A name without a scheme is correct for certificates that have only common names, which slashes join. */
 	for (size_t i = 0; i < stored->n; i++)
 		uses_user_names = uses_user_names || starts_with(stored->rules[i]->principal, "user:", strlen("user:"));
-	if (uses_user_names && !star && !is_anybody(rule) && !strpbrk(rule->principal, ":/"))
+	if (uses_user_names && !is_anybody(rule) && !strpbrk(rule->principal, ":/*"))
 		report("%s: warning: the principal '%s' matches only a certificate with that common name and no URI; "
 		       "for a local user or a certificate from 'lockctl cert', use 'user:%s'",
 		       verb, rule->principal, rule->principal);
@@ -83,42 +76,77 @@ static bool is_overridden(uint32_t limit, uint32_t other) {
 	return limit > 0 && other > limit;
 }
 
+static bool has_limits(const struct lockd_rule *rule) {
+	return rule->sessions || rule->locks || rule->waiters || rule->hold_ms;
+}
+
 /* Rules only add permissions, so a rule that grants less than a broader one restricts nothing. */
+static bool report_no_effect(const char *lead, const struct lockd_rule *rule, const struct lockd_rule *other) {
+	const char *prefix = prefix_of(rule);
+
+	if (has_same_key(rule, other) || !covers(other, rule) || strcmp(prefix, prefix_of(other)) != 0)
+		return false;
+	if (!has_limits(rule) && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
+		report("%s: the rule for %s%s%s does not restrict that principal, because the broader rule for %s also "
+		       "applies and grants more permissions; move the extra permissions from the broader rule to rules "
+		       "for individual principals",
+		       lead, rule->principal, *prefix ? " under " : "", prefix, other->principal);
+	else if (is_overridden(rule->sessions, other->sessions) || is_overridden(rule->locks, other->locks) ||
+		 is_overridden(rule->waiters, other->waiters) || is_overridden(rule->hold_ms, other->hold_ms))
+		report("%s: a --limit or --max-hold value for %s%s%s has no effect, because the higher value in the "
+		       "rule for %s takes precedence; lower or remove the value for %s",
+		       lead, rule->principal, *prefix ? " under " : "", prefix, other->principal, other->principal);
+	else
+		return false;
+	return true;
+}
+
+/* The first rules give each principal its permissions while `anybody all` keeps the clients working. */
+static bool prepares_removal(const struct lockd_rule *rule, const struct lockd_rule *other) {
+	return rule->rights != 0 && is_anybody(other) && other->rights == RULE_RIGHTS_ALL && !has_limits(other);
+}
+
+bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored) {
+	const struct lockd_rule *old = NULL;
+
+	for (size_t i = 0; i < stored->n; i++)
+		old = has_same_key(stored->rules[i], rule) ? stored->rules[i] : old;
+	if (old && old->rights == rule->rights && old->sessions == rule->sessions && old->locks == rule->locks &&
+	    old->waiters == rule->waiters && old->hold_ms == rule->hold_ms)
+		return true;
+	for (size_t i = 0; i < stored->n; i++)
+		if (!prepares_removal(rule, stored->rules[i]) && report_no_effect("rule set", rule, stored->rules[i]))
+			return false;
+	return old || !report_spelling("rule set", rule);
+}
+
 static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, const struct lockd_rule *other) {
 	const char *prefix = prefix_of(rule), *other_prefix = prefix_of(other);
-	bool has_limits = rule->sessions || rule->locks || rule->waiters || rule->hold_ms;
-	bool same_prefix = strcmp(prefix, other_prefix) == 0;
 
-	if (has_same_key(rule, other) || !covers(other, rule))
+	if (strcmp(prefix, other_prefix) == 0 || !covers(other, rule))
 		return;
-	if (same_prefix && !has_limits && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
-		report("%s: warning: the rule for %s%s%s does not restrict that principal, because the broader rule "
-		       "for %s also applies and grants more permissions; move the extra permissions from the broader "
-		       "rule to rules for individual principals",
-		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
-	if (!same_prefix && !has_limits && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
+	if (!has_limits(rule) && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
 	    strcmp(rule->principal, other->principal) != 0 && starts_with(other_prefix, prefix, strlen(prefix)))
 		report("%s: warning: %s can still access names under %s, because the rule for %s has a longer prefix "
 		       "and takes precedence; remove the permissions from the rule with the longer prefix",
 		       verb, rule->principal, other_prefix, other->principal);
-	if (strcmp(verb, "rule set") == 0 && !same_prefix && other->hold_ms > 0 && rule->hold_ms == 0 &&
+	if (strcmp(verb, "rule set") == 0 && other->hold_ms > 0 && rule->hold_ms == 0 &&
 	    (rule->rights & LOCKD_MAY_LOCK) && starts_with(prefix, other_prefix, strlen(other_prefix)))
 		report("%s: warning: the new rule has no --max-hold and overrides the rule on the shorter prefix "
 		       "'%s', so that rule's maximum hold time no longer applies under %s for %s; repeat --max-hold "
 		       "in the new rule",
 		       verb, other_prefix, prefix, rule->principal);
-	if (same_prefix &&
-	    (is_overridden(rule->sessions, other->sessions) || is_overridden(rule->locks, other->locks) ||
-	     is_overridden(rule->waiters, other->waiters) || is_overridden(rule->hold_ms, other->hold_ms)))
-		report("%s: warning: a --limit or --max-hold value for %s%s%s has no effect, because the higher "
-		       "value in the rule for %s takes precedence; lower or remove the value for %s",
-		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal, other->principal);
 }
 
 void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored) {
-	warn_of_spelling(verb, rule, stored);
+	char lead[32];
+
+	(void)snprintf(lead, sizeof lead, "%s: warning", verb);
+	if (!report_spelling(lead, rule))
+		warn_of_common_name(verb, rule, stored);
 	for (size_t i = 0; i < stored->n; i++)
-		warn_of_overlap(verb, rule, stored->rules[i]);
+		if (!report_no_effect(lead, rule, stored->rules[i]))
+			warn_of_overlap(verb, rule, stored->rules[i]);
 }
 
 void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const struct lockd_rules *stored) {

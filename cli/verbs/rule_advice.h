@@ -6,8 +6,8 @@
 #include <lockd/admin.h>
 #include <stdbool.h>
 
-/* Returns false after printing an error if the prefix is written as a pattern, such as "deploy*". A rule that is
- * already among `stored` may still be changed. */
+/* Returns false after printing an error if the rule is misspelt, or if one of `stored` keeps it from restricting anything.
+ * A stored rule may be set again, and a misspelt one may be changed. */
 bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored);
 /* Prints warnings about `rule`, which is one of `stored`. */
 void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/verbs/singleton_unit_check.h"
 #include "cli/args/arguments.h"
+#include "cli/args/mistakes.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
 #include "cli/verbs/singleton_mount_check.h"
@@ -191,17 +192,24 @@ static int check_order(const char *unit, const struct unit_properties *service) 
 	return EXIT_OTHER;
 }
 
-static void warn(const char *unit, const struct unit_properties *service, const struct unit_properties *timer,
-		 const struct arguments *arguments) {
+static int check_settings(const char *unit, const struct unit_properties *service, const struct unit_properties *timer,
+			  const struct arguments *arguments) {
 	bool scheduled = unit_property_is(timer, "LoadState", "loaded") ||
 			 strstr(unit_property(service, "TriggeredBy"), ".timer");
 	bool is_job = scheduled || unit_property_is(service, "Type", "oneshot") || arguments->once_per_ms > 0;
+	const char *mistake = NULL;
 
-	if (scheduled && arguments->once_per_ms == 0)
-		report("singleton: warning: %s is started by a timer, so every host will run the job in turn; to run "
-		       "it on only one host, add --once-per with a duration slightly shorter than the timer's "
-		       "interval",
-		       unit);
+	if (*unit_property(service, "PAMName"))
+		mistake =
+			"has PAMName=, so pam_systemd may move its processes to a login session, where they are not "
+			"killed when the lease ends; remove PAMName=, or check that its PAM service lacks pam_systemd";
+	else if (scheduled && arguments->once_per_ms == 0)
+		mistake = "is started by a timer, so every host would run the job in turn; to run it on only one host, "
+			  "add --once-per with a duration slightly shorter than the timer's interval";
+	if (mistake && !mistakes_are_allowed()) {
+		report("singleton: %s %s", unit, mistake);
+		return mistakes_refuse();
+	}
 	if (!is_job && unit_property_is(service, "Restart", "no"))
 		report("singleton: warning: %s has Restart=no, so a host on which the service crashes will not "
 		       "request the lock again; consider Restart=on-failure",
@@ -210,10 +218,7 @@ static void warn(const char *unit, const struct unit_properties *service, const 
 		report("singleton: warning: %s has RemainAfterExit=yes, so the host keeps the lock after the "
 		       "service's processes have exited; consider RemainAfterExit=no",
 		       unit);
-	if (*unit_property(service, "PAMName"))
-		report("singleton: warning: %s has PAMName=, so pam_systemd may move its processes to a login "
-		       "session, where they are not killed when the lease ends; use a PAM service without pam_systemd",
-		       unit);
+	return 0;
 }
 
 int singleton_unit_check(const char *unit, const char *gate, const struct arguments *arguments) {
@@ -232,7 +237,7 @@ int singleton_unit_check(const char *unit, const char *gate, const struct argume
 		r = EXIT_OTHER;
 	} else if ((r = check_files(unit, &service)) == 0 && (r = singleton_mount_check(unit, &service, gate)) == 0 &&
 		   (r = check_order(unit, &service)) == 0 && (r = unit_properties_read(timer_unit, &timer)) == 0) {
-		warn(unit, &service, &timer, arguments);
+		r = check_settings(unit, &service, &timer, arguments);
 	}
 	free(timer.text);
 	free(service.text);

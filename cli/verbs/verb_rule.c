@@ -2,6 +2,7 @@
 /* rule set, rule remove, rule ls, rule test: subcommands that manage and test access rules (ACLs). */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
+#include "cli/args/mistakes.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 #include "cli/verbs/rule_advice.h"
@@ -43,14 +44,14 @@ static int check_rule(struct lockd_client *client, const struct arguments *argum
 	bool accepted;
 
 	if (status)
-		return refuse(client, arguments, status);
+		return status == LOCKD_DENIED ? 0 : report_status(client, arguments->verb->name, status);
 	accepted = rule_advice_accepts(rule, rules);
 	lockd_rules_free(rules);
-	return accepted ? 0 : EXIT_USAGE;
+	return accepted ? 0 : mistakes_refuse();
 }
 
 static int set_rule(struct lockd_client *client, const struct arguments *arguments, const struct lockd_rule *rule) {
-	int r = rule->prefix && strchr(rule->prefix, '*') ? check_rule(client, arguments, rule) : 0;
+	int r = mistakes_are_allowed() ? 0 : check_rule(client, arguments, rule);
 	struct lockd_rules *rules;
 	enum lockd_status status;
 

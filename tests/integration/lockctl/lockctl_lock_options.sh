@@ -107,12 +107,6 @@ expect_text "$folder/err" 'nightly: not held'
 expect_exit 0 "$lockctl" wake nightly
 expect_exit 1 "$lockctl" wake nightly
 expect_exit 0 "$lockctl" lock nightly --try -- true
-# Holders that overlap would each run the job, so --once-per overrides the other modes.
-for mode in --shared --permits=1/2; do
-	expect_exit 75 "$lockctl" lock nightly $mode --once-per 1h -- "$lockctl" lock nightly $mode --once-per 1h --try -- true
-	expect_text "$folder/err" "exclusively; remove ${mode%=*}"
-	expect_exit 0 "$lockctl" wake nightly
-done
 # A holder that releases after `break` starts the cooldown. After `break --now`, it can no longer do so.
 for how in "75 break" "0 break --now"; do
 	read -r expected verb <<<"$how"

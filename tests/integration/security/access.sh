@@ -122,19 +122,34 @@ expect_text "$folder/err" "a prefix does not support wildcards; use 'deploy/'"
 # warns PATTERN PRINCIPAL RIGHTS PREFIX
 warns() {
 	expect_exit 0 ann rule set "${@:2}"
-	expect_text "$folder/err" "$1"
+	expect_text "$folder/err" "warning: .*$1"
+	LOCKD_ARGUMENT_WARNINGS='' expect_exit 0 ann rule set "${@:2}"
 	expect_exit 0 ann rule ls
-	expect_text "$folder/err" "$1"
+	expect_text "$folder/err" "warning: .*$1"
 	expect_exit 0 ann rule remove "$2" "${@:4}"
 }
-warns 'the rule for user:50002 does not restrict that principal.* rule for anybody .* grants more' user:50002 none
-warns "a literal '\*'" user:50001 all 'a/*/b'
-warns "'\*' is a wildcard only as the last character" 'user:*-prod' all
+refuses() {
+	expect_exit 64 ann rule set "${@:2}"
+	expect_text "$folder/err" "$1"
+	expect_exit 1 ann rule remove "$2" "${@:4}"
+	LOCKD_ARGUMENT_WARNINGS=off warns "$@"
+}
+refuses 'the rule for user:50002 does not restrict that principal.* rule for anybody .* grants more' user:50002 none
+refuses 'does not restrict' user:50002 see
+refuses "does not support wildcards; use 'a/'" user:50001 all 'a/*/b'
+refuses "'\*' is a wildcard only as the last character" 'user:*-prod' all
+expect_exit 0 ann rule set anybody all new/
+refuses 'does not restrict' user:50002 none new/
+warns 'does not restrict' user:50002 see,lock new/ # as before the removal of the rule for anybody
+expect_exit 0 ann rule set anybody all new/ --max-hold 2h
+expect_exit 64 ann rule set user:50002 all new/ --max-hold 1h
+expect_text "$folder/err" 'has no effect, because the higher value'
+expect_exit 0 ann rule remove anybody new/
 warns "use 'user:bob'" bob all
 expect_exit 0 ann rule set 'Users/Ann Admin' all
 ! grep 'common name' "$folder/err" || fail "joined common names are taken for a user name"
 expect_exit 0 ann rule remove 'Users/Ann Admin'
-warns 'is taken literally' user:50001,user:50002 all
+refuses 'is taken literally' user:50001,user:50002 all
 expect_exit 64 ann rule set '*' see
 expect_exit 0 ann rule set user:50002 lock short/ --max-hold 1s
 expect_exit 0 ann rule set user:50002 lock short/long/

@@ -87,8 +87,14 @@ unit lockd.service
 refuses 70 'must run for the lock to be acquired' lockd
 
 warns() { unit a.service "${@:2}" && expect_exit 0 "$lockctl" singleton a && expect_text err "warning: .*$1"; }
-warns 'add --once-per' TriggeredBy=other.timer
 warns Restart=on-failure Restart=no
 warns RemainAfterExit RemainAfterExit=yes
-warns pam_systemd PAMName=login
+
+refuses_mistake() {
+	unit a.service "${@:2}" && refuses 64 "$1" a
+	LOCKD_ARGUMENT_WARNINGS=off expect_exit 0 "$lockctl" singleton a
+}
+refuses_mistake pam_systemd PAMName=login
+refuses_mistake 'add --once-per' TriggeredBy=other.timer
+expect_exit 0 "$lockctl" singleton a --once-per 20h
 echo ok

@@ -24,7 +24,8 @@ append() { there tee -a "$1" >/dev/null; }
 # singleton SERVICE OPTION...
 singleton() {
 	mkdir -p "$units/$1.service.d"
-	there lockctl singleton "$@" >"$shared/$1.conf" 2>"$shared/$1.warnings" || fail "$(cat "$shared/$1.warnings")"
+	there env "LOCKD_ARGUMENT_WARNINGS=${LOCKD_ARGUMENT_WARNINGS:-}" lockctl singleton "$@" \
+		>"$shared/$1.conf" 2>"$shared/$1.warnings" || fail "$(cat "$shared/$1.warnings")"
 	cp "$shared/$1.conf" "$units/$1.service.d/lockd.conf"
 }
 value() { there systemctl show --value --property="$2" "$1"; }

@@ -155,8 +155,9 @@ prepare_timer() {
 		unit $name.service '[Service]' "ExecStart=sh -c 'echo ran >>/shared/$name.runs'"
 	done
 	echo 'Type=oneshot' >>"$units/nightly.service"
-	singleton job && singleton nightly --once-per 1h
-	expect_text "$shared/job.warnings" 'add --once-per'
+	! there lockctl singleton job 2>"$shared/err" || fail "a timer without --once-per is accepted"
+	expect_text "$shared/err" 'add --once-per'
+	LOCKD_ARGUMENT_WARNINGS=off singleton job && singleton nightly --once-per 1h
 	[ ! -s "$shared/nightly.warnings" ] || fail "$(cat "$shared/nightly.warnings")"
 }
 check_timer() {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The warnings and corrected commands for probable mistakes. The only program in PATH is a file named kubectl. */
+/* The refusals, warnings and corrected commands for probable mistakes. The only program in PATH is a file named kubectl. */
 #include "cli/args/arguments.h"
 #include "cli/args/mistakes.h"
 #include "cli/base/report.h"
@@ -59,7 +59,7 @@ static void expect_correction(const struct row *row, int status) {
 		expect_silence(row->corrected);
 }
 
-static void test_mistakes__warns_about_forms_that_a_script_can_rely_on(void **state) {
+static void test_mistakes__refuses_forms_that_change_the_effect(void **state) {
 	static const struct row rows[] = {
 		{"lock m kubectl exec db-0 -- touch \"a b'c\"", "lock m -- kubectl exec db-0 -- touch 'a b'\\''c'"},
 		{"lock m ./kubectl exec -n prod -- x", "lock m -- ./kubectl exec -n prod -- x"},
@@ -71,36 +71,37 @@ static void test_mistakes__warns_about_forms_that_a_script_can_rely_on(void **st
 		{"lock job ttl=30 -- x", "lock job '--ttl=30' -- x"},
 		{"lock job \xe2\x80\x93try -- x", "lock job --try -- x"},
 		{"lock job --label --try -- x", "lock job --label TEXT --try -- x"},
-		{"lock job -qw 5 --wait 6", "lock job -q --wait 6"},
 		{"lease acquire e 15m", "lease acquire e --ttl 15m"},
 		{"lease acquire e 900", "lease acquire e --ttl 900"},
 		{"lease acquire e --ttl 15 m", "lease acquire e --ttl 15m"},
 		{"rule set user:bob see lock", "rule set user:bob see,lock"},
-		{"rule set user:bob all ''", "rule set user:bob all"},
 		{"rule set u see --limit locks=1,waiters=2,locks=3", "rule set u see --limit 'waiters=2,locks=3'"},
 		{"ls 'batch/*'", "ls batch/"},
 		{"top '*'", "top"},
 		{"ls -o name token", "ls -o name,token"},
 		{"ls --endpoints a:7600 b:7600", "ls --endpoints a:7600,b:7600"},
-		{"ls --endpoints a --endpoints b --endpoints c", "ls --endpoints a,b,c"},
 		{"cluster move --slots 1 5-9 --to 2", "cluster move --slots 1,5-9 --to 2"},
-		{"backup --verify f --node 2", "backup --verify f"},
-		{"backup - --json", "backup -"},
+		{"cluster move --slots 1 --slots 2 --to 2", "cluster move --slots 1,2 --to 2"},
 		{"cert user bob --days 2 years", "cert user bob --days 730"},
 		{"cert user bob 90", "cert user bob --days 90"},
 		{"cert nodes f --also a:7600,fd00::1", "cert nodes f --also a,fd00::1"},
-		{"singleton w --ttl 5 --ttl 6", "singleton w --ttl 6"},
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		expect_correction(&rows[i], 0);
-	assert_int_equal(parse("lock a kubectl version -- x"), 0);
+		expect_correction(&rows[i], EXIT_USAGE);
+	assert_int_equal(parse("lock a kubectl version -- x"), EXIT_USAGE);
 	assert_non_null(strstr(messages, "to run two commands, use -- sh -c"));
 	assert_int_equal(setenv(MISTAKES_VARIABLE, "off", 1), 0);
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		expect_silence(rows[i].line);
 	assert_int_equal(unsetenv(MISTAKES_VARIABLE), 0);
+}
+
+static void test_mistakes__only_warns_of_an_overridden_option(void **state) {
+	(void)state;
+	expect_correction(&(struct row){"lock job -qw 5 --wait 6", "lock job -q --wait 6"}, 0);
+	expect_correction(&(struct row){"ls --endpoints a --endpoints b --endpoints c", "ls --endpoints a,b,c"}, 0);
 }
 
 static void test_mistakes__corrects_refused_commands(void **state) {
@@ -133,7 +134,7 @@ static void test_mistakes__prints_no_token(void **state) {
 	assert_null(strstr(messages, "4711"));
 	expect_correction(&(struct row){"lock token-job kubectl -- x --token 4711 'Authorization: Bearer 4711' y",
 					"lock token-job -- kubectl -- x --token REDACTED REDACTED y"},
-			  0);
+			  EXIT_USAGE);
 }
 
 static void test_mistakes__accepts_ordinary_commands_silently(void **state) {
@@ -148,6 +149,7 @@ static void test_mistakes__accepts_ordinary_commands_silently(void **state) {
 		"lease acquire e 15m --ttl 1h",
 		"lease acquire -- e 15m",
 		"lease acquire e 1234567",
+		"lease acquire e 4711815d",
 		"rule set u see locks/",
 		"rule test u see lock",
 		"ls -- 'a*'",
@@ -171,6 +173,11 @@ static void test_mistakes__names_the_cause_of_a_refusal(void **state) {
 		{"cluster add 65536", "expected a node ID from 1 to 65535"},
 		{"cluster change +65536", "expected a node ID from 1 to 65535"},
 		{"cluster add 4 --peer-address fd00::4:7601", "put an IPv6 address in brackets: [fd00::4]:7601"},
+		{"rule set user:bob all ''", "PREFIX is empty; give a prefix, or omit PREFIX"},
+		{"rule set -- user:bob all ''", "PREFIX is empty"},
+		{"rule remove user:bob ''", "PREFIX is empty"},
+		{"lock a --shared --once-per 1h -- x", "exclusively; remove --shared"},
+		{"lock a --permits 1/2 --once-per 1h -- x", "exclusively; remove --permits"},
 		{"cert ls --dir ''", "--dir is empty"},
 		{"lock a --wait 30d", "expected 0s to 24d20h;"},
 		{"lock a --ttl 30m1h", "in the order d, h, m, s, ms"},
@@ -200,7 +207,8 @@ static int setup(void **state) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_mistakes__warns_about_forms_that_a_script_can_rely_on),
+		cmocka_unit_test(test_mistakes__refuses_forms_that_change_the_effect),
+		cmocka_unit_test(test_mistakes__only_warns_of_an_overridden_option),
 		cmocka_unit_test(test_mistakes__corrects_refused_commands),
 		cmocka_unit_test(test_mistakes__prints_no_token),
 		cmocka_unit_test(test_mistakes__accepts_ordinary_commands_silently),
