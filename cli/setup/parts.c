@@ -7,7 +7,7 @@
 #include "cli/cert/directory.h"
 #include "cli/setup/service.h"
 #include "cli/setup/user_list.h"
-#include "common/text/endpoints.h"
+#include "common/discovery/client_file.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +18,7 @@ static int locate(struct part *part) {
 	int r = 0;
 
 	if (part->kind == PART_ROOT)
-		(void)snprintf(part->settings, sizeof part->settings, "%s", ENDPOINTS_SYSTEM_FILE);
+		(void)snprintf(part->settings, sizeof part->settings, "%s", CLIENT_FILE_SYSTEM);
 	else
 		r = service_settings_file(part->unit, part->settings);
 	if (r || part->kind != PART_NODE)

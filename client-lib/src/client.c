@@ -100,6 +100,15 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 
 /* ---- Frames ----------------------------------------------------------------------------------------------------- */
 
+static void take_local_hello_reply(struct lockd_client *client, struct lockd__endpoint *endpoint,
+				   const Client__HelloReply *hello) {
+	endpoint->tried = true;
+	endpoint->founded = hello->incarnation.len == LIMIT_UUID_BYTES;
+	if (endpoint->founded)
+		memcpy(client->local_incarnation, hello->incarnation.data, LIMIT_UUID_BYTES);
+	lockd__client_kick(client);
+}
+
 /* false: it is no such frame. */
 static bool take_hello_reply(struct lockd_client *client, struct lockd__connection *connection, uint64_t id,
 			     const uint8_t *body, size_t body_bytes) {
@@ -109,6 +118,8 @@ static bool take_hello_reply(struct lockd_client *client, struct lockd__connecti
 		return false;
 	if (connection->purpose == LOCKD__PROBE)
 		lockd__link_probe_answered(client, hello);
+	else if (connection->purpose == LOCKD__LOCAL)
+		take_local_hello_reply(client, connection->endpoint, hello);
 	else if (connection->purpose == LOCKD__RACER)
 		lockd__race_answered(connection, hello);
 	else if (connection->endpoint->greeted)

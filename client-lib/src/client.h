@@ -37,6 +37,8 @@ struct lockd_client {
 	const char *ignored_settings; /* the driver's addition to a connection error, or NULL */
 	bool uses_tunnels;            /* the driver dials every endpoint at one of several gateways */
 	bool credentials_unusable;    /* the driver's latest attempt to load the TLS plug-in and files has failed */
+	bool withholds_acquires;      /* none is sent until the driver clears this or ends them (driver/local_node.h) */
+	uint8_t local_incarnation[LIMIT_UUID_BYTES]; /* the cluster ID that a LOCKD__LOCAL connection has reported */
 
 	/* Requests to the driver. */
 	bool kicked;         /* call lockd__client_tick() */

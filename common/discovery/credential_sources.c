@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/discovery/credential_sources.h"
 #include "api/settings.h"
+#include "common/discovery/client_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <lockd/lockd.h>
 #include <stdio.h>
@@ -11,10 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SYSTEM_FILE "/etc/lockd/lockctl.conf"
 #define NO_CERTIFICATE "a CA (tls-ca) is set without a client certificate; set tls-cert and tls-key"
-
-enum { SETTINGS_BYTES_MAX = 64 << 10 };
 
 /* The file names that one source specifies. NULL: not specified. */
 struct named {
@@ -106,19 +103,16 @@ static void note_ignored(struct credential_paths *credentials, const char *what,
 
 /* Returns the number of bytes read, or 0 if the file is empty or unreadable. */
 static size_t read_file(struct credential_paths *credentials, const char *path, char *text) {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-	ssize_t n = fd < 0 ? -1 : read(fd, text, SETTINGS_BYTES_MAX);
+	ssize_t n = client_file_read(path, text);
 
-	if (n < 0 && errno != ENOENT && access(path, F_OK) == 0 && !is_complete(credentials))
+	if (n < 0 && access(path, F_OK) == 0 && !is_complete(credentials))
 		note_ignored(credentials, path, "the file cannot be read; check its type and permissions");
-	if (fd >= 0)
-		(void)close(fd);
 	return n > 0 ? (size_t)n : 0;
 }
 
 /* Only a syntax error beside relevant TLS settings fails the connections. Programs work despite the other mistakes. */
 static int take_file(struct credential_paths *credentials, const char *path) {
-	char *text = malloc(SETTINGS_BYTES_MAX + 1), folder[PATH_MAX], where[PATH_MAX + 16];
+	char *text = malloc(CLIENT_FILE_BYTES_MAX + 1), folder[PATH_MAX], where[PATH_MAX + 16];
 	const char *wanted = is_complete(credentials) ? "tls-crl" : "tls-";
 	struct client_settings config;
 	bool is_relevant;
@@ -128,18 +122,13 @@ static int take_file(struct credential_paths *credentials, const char *path) {
 	if (!text)
 		return -ENOMEM;
 	n = read_file(credentials, path, text);
-	is_relevant = !credentials->off && memmem(text, n, wanted, strlen(wanted));
+	is_relevant = memmem(text, n, wanted, strlen(wanted));
 	settings_parse_client(text, n, NULL, &config);
 	(void)snprintf(where, sizeof where, "%s%s%.0u", path, config.line ? ":" : "", config.line);
 	if (config.malformed && is_relevant)
 		find_fault(credentials, where, config.fault);
 	else if (config.fault[0])
 		note_ignored(credentials, where, config.fault);
-	if (config.has_endpoints && credentials->lacks_endpoints) {
-		(void)snprintf(where, sizeof where, "'endpoints' in %s", path);
-		note_ignored(credentials, where, "set LOCKD_ENDPOINTS to that value");
-		credentials->lacks_endpoints = false;
-	}
 	(void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
 	if (is_relevant)
 		r = take(credentials,
@@ -149,17 +138,10 @@ static int take_file(struct credential_paths *credentials, const char *path) {
 }
 
 static int take_files(struct credential_paths *credentials) {
-	const char *config = unless_empty(secure_getenv("XDG_CONFIG_HOME")),
-		   *home = unless_empty(secure_getenv("HOME"));
 	char path[PATH_MAX];
-	int n = 0, r = 0;
+	int r = client_file_find_user_path(true, path) ? take_file(credentials, path) : 0;
 
-	if (config || home)
-		n = snprintf(path, sizeof path, "%s%s/lockd/lockctl.conf", config ? config : home,
-			     config ? "" : "/.config");
-	if (n > 0 && n < (int)sizeof path)
-		r = take_file(credentials, path);
-	return r < 0 || (credentials->off && !credentials->lacks_endpoints) ? r : take_file(credentials, SYSTEM_FILE);
+	return r < 0 || credentials->off ? r : take_file(credentials, CLIENT_FILE_SYSTEM);
 }
 
 /* ---- Initialisation --------------------------------------------------------------------------------------------- */
@@ -191,14 +173,14 @@ int credential_paths_init(struct credential_paths *credentials, const struct loc
 		if (access->size >= offsetof(struct lockd_access, tls_crl) + sizeof access->tls_crl)
 			program.crl = access->tls_crl;
 	}
-	credentials->lacks_endpoints = !(access && access->endpoints) && !unless_empty(getenv("LOCKD_ENDPOINTS"));
-	if (credentials->lacks_endpoints && unless_empty(getenv("LOCKD_GATEWAYS")))
+	if (!(access && access->endpoints) && !unless_empty(getenv("LOCKD_ENDPOINTS")) &&
+	    unless_empty(getenv("LOCKD_GATEWAYS")))
 		note_ignored(credentials, "LOCKD_GATEWAYS",
 			     "this client connects to the nodes, so set LOCKD_ENDPOINTS");
 	r = take(credentials, &program);
 	if (r == 0 && !credentials->off)
 		r = take(credentials, &environment);
-	if (r == 0 && (!credentials->off || credentials->lacks_endpoints))
+	if (r == 0 && !credentials->off)
 		r = take_files(credentials);
 	if (r < 0) {
 		credential_paths_deinit(credentials);

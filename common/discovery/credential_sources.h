@@ -20,7 +20,6 @@ struct credential_paths {
 	char fault[320];         /* a configuration error, which fails every connection */
 	bool is_only_incomplete; /* it is that a CA or a certificate is set without the other, which HTTPS allows */
 	char ignored[512];       /* "; ignored WHAT: REMEDY" for each setting that has no effect */
-	bool lacks_endpoints;    /* the default address applies, and `ignored` names no file's endpoints */
 };
 
 /* `credentials` must be zeroed. Returns 0 or -ENOMEM. A configuration error is only recorded. */

@@ -48,11 +48,12 @@ _endpoints_
 	defaults to 7600. If a host name has several addresses, they are tried in order, and each reconnection starts
 	with the next one. Each connection starts a new lookup. If that fails or takes more than 50 ms, the library
 	uses the addresses of the last successful lookup in this process.
-	The list can instead have only URLs; see *TUNNELS*. Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
+	The list can instead have only URLs; see *TUNNELS*. Default: *LOCKD_ENDPOINTS*, the *endpoints* in
+	_lockctl.conf_ (see *lockctl*(1)), or else 127.0.0.1:7600. If that file is needed but unreadable or invalid,
+	the call prints the cause and returns *MISUSE*.
 
-	The library takes only the TLS keys from _lockctl.conf_. It ignores *endpoints* there, and *LOCKD_GATEWAYS*.
-	While no node is connected, *lockd_last_error*() points out ignored settings, such as these two, the misspelt
-	key *tls_ca*, or a file that is unreadable or in UTF-16.
+	With the file's endpoints, acquires fail with *WRONG_CLUSTER* while a node of another cluster answers at
+	127.0.0.1:7600. Held locks are not affected. Set *LOCKD_ENDPOINTS* to choose a cluster.
 
 _owner_, _host_
 	Names shown with each of the client's sessions. Default: the current user and host.

@@ -180,7 +180,8 @@ details. An expired wait or a cancellation leaves its text unchanged, except for
 	are missing or cannot be loaded, if the client trusts no node, or if *lockd_is_rejected*(3) returns 1.
 
 *WRONG_CLUSTER*
-	The cluster was replaced, and the program must open a new client; see *lockd_is_replaced*(3).
+	The cluster was replaced, and the program must open a new client; see *lockd_is_replaced*(3). Or the local node is
+	not in the cluster of _lockctl.conf_; see *lockd_open*(3).
 
 *LIMIT*, *NO_MEMORY*
 	A resource is exhausted; *lockd_last_error*(3) names a limit. *lockd_lead*() retries instead, once it has started.

@@ -271,7 +271,8 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 		return r;
 	if (endpoints)
 		endpoints_trim(endpoints);
-	r = open_at(options, hooks, endpoints, ret);
+	/* Without an address, the client of a later user would follow a lockctl.conf that has appeared meanwhile. */
+	r = open_at(options, hooks, endpoints ? endpoints : "127.0.0.1", ret);
 	free(endpoints);
 	return r;
 }

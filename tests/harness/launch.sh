@@ -21,6 +21,16 @@ export LOCKD_TEST_CPU=/dev/null
 unset LOCKD_TEST_REPORTS
 trap 'times >>"$LOCKD_TEST_CPU"' EXIT
 
+# The machine's lockctl.conf would supply endpoints and TLS files, so a private mount makes it look empty.
+for file in /etc/lockd/lockctl.conf "${XDG_CONFIG_HOME:-${HOME:-}/.config}/lockd/lockctl.conf"; do
+	[ -s "$file" ] || continue
+	hide=(unshare --mount)
+	[ "$EUID" = 0 ] || hide+=(--map-current-user --keep-caps)
+	"${hide[@]}" true || { echo "cannot hide $file from the test; allow user namespaces, or move the file" >&2; exit 1; }
+	# shellcheck disable=SC2016
+	set -- "${hide[@]}" sh -c 'mount --bind /dev/null "$0" && exec setpriv --inh-caps=-all "$@"' "$file" "$@"
+done
+
 if [ "$kind" = computes ]; then
 	"$@"
 else

@@ -295,6 +295,7 @@ integration_test(packaging/pure_wheel full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/version full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/debian_metadata full ARGS ${PROJECT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with sanitizers.
+  integration_test(library/local_node full WAITS NEEDS lockctl-cert lockd-web)
   integration_test(failover/every_interface quick WAITS NEEDS lockctl-cert lockd-web ARGS ${PROJECT_SOURCE_DIR})
   integration_test(library/python full TIMED ARGS ${PROJECT_SOURCE_DIR})
   set(singleton systemd cli/singleton cli/*/*singleton* tests/integration/singleton)

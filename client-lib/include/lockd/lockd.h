@@ -48,7 +48,7 @@ enum { LOCKD_FOREVER = -1, LOCKD_TRY = 0 };
 
 struct lockd_options {
 	const char *endpoints; /* "host:port,host:port"; a bare host means port 7600, and what begins with a slash is the path
-				  of a node's Unix socket. NULL: LOCKD_ENDPOINTS or 127.0.0.1:7600 */
+				  of a node's Unix socket. NULL: LOCKD_ENDPOINTS, lockctl.conf, or 127.0.0.1:7600 */
 	const char *owner;     /* shown with every session; NULL: the user's name */
 	const char *host;      /* NULL: the host's name */
 };

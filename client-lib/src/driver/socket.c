@@ -209,7 +209,8 @@ void lockd__sockets_serve(struct lockd_client *client, const int *fds, int n) {
 /* ---- Opening and closing ---------------------------------------------------------------------------------------- */
 
 bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
-	struct lockd__gateways *gateways = connection->client->driver->gateways;
+	struct lockd__gateways *gateways =
+		connection->purpose == LOCKD__LOCAL ? NULL : connection->client->driver->gateways;
 	struct lockd__socket *sock = calloc(1, sizeof *sock);
 
 	if (!sock || (gateways && !(sock->tunnel = lockd__tunnel_new(gateways, connection)))) {
@@ -296,6 +297,16 @@ static void ask_proxy(struct lockd__socket *sock) {
 	(void)send_some(sock, (uint8_t *)request, lockd__tunnel_write_connect(sock->tunnel, request, sizeof request));
 }
 
+/* A Unix socket needs no TLS: it is private, and the kernel identifies the client. The settings for HTTPS do not apply to
+ * the local node. */
+static bool needs_tls(const struct lockd__socket *sock) {
+	const struct lockd__credentials *credentials = &sock->connection->client->driver->credentials;
+
+	if (credentials->is_https)
+		return sock->tunnel != NULL;
+	return sock->connector.address[0] != '/' && lockd__credentials_wanted(credentials);
+}
+
 static void continue_connecting(struct lockd__socket *sock) {
 	struct lockd__connection *connection = sock->connection;
 	int fd;
@@ -305,8 +316,7 @@ static void continue_connecting(struct lockd__socket *sock) {
 	fd = lockd__connector_step(&sock->connector);
 	if (fd < 0)
 		return;
-	/* A Unix socket needs no TLS: it is private, and the kernel identifies the client. */
-	if (sock->connector.address[0] != '/' && lockd__credentials_wanted(&connection->client->driver->credentials))
+	if (needs_tls(sock))
 		start_tls(sock);
 	sock->fd = fd;
 	if (connection->dead) {
@@ -339,7 +349,8 @@ static void check_token(struct lockd_client *client) {
 	if (lockd__bearer_token_reload(client, &client->driver->gateways->token))
 		lockd__endpoint_retry_all(client);
 	LIST_FOREACH (sock, &client->driver->sockets, link) {
-		lockd__tunnel_offer_token(sock->tunnel);
+		if (sock->tunnel)
+			lockd__tunnel_offer_token(sock->tunnel);
 		write_output(sock);
 	}
 }

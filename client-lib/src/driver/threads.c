@@ -346,7 +346,7 @@ static void *run_io(void *arg) {
 	struct lockd_client *client = arg;
 	struct lockd__driver *driver = client->driver;
 	int fds[LOCKD__POLLER_EVENTS_MAX], n;
-	int64_t tick_us = 0, wake_us;
+	int64_t tick_us = 0, wake_us, local_us;
 
 	(void)prctl(PR_SET_NAME, "lockd-io");
 	(void)lockd__driver_defer_cancellation();
@@ -354,7 +354,10 @@ static void *run_io(void *arg) {
 	for (;;) {
 		if (client->kicked || lockd__clock_us() >= tick_us)
 			tick_us = lockd__client_tick(client);
+		local_us = lockd__local_node_tick(&driver->local_node, client);
 		wake_us = lockd__sockets_tick(client);
+		if (local_us < wake_us)
+			wake_us = local_us;
 		if (driver->stopping && LIST_EMPTY(&driver->sockets))
 			break;
 		/* The callback thread could not be started, so there is no session that a callback could delay. */
@@ -381,7 +384,7 @@ static void *run_io(void *arg) {
 }
 
 bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access,
-			 struct lockd__gateways *gateways) {
+			 struct lockd__gateways *gateways, const char *file) {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct lockd__driver *driver;
 
@@ -398,6 +401,8 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 	if (credential_paths_init(&driver->credentials.paths, access) < 0)
 		goto free_driver;
 	client->ignored_settings = driver->credentials.paths.ignored;
+	if (file)
+		lockd__local_node_start(&driver->local_node, client, file);
 	if (!lockd__poller_init(&driver->poller))
 		goto free_credentials;
 	if (start_thread(run_io, client, &driver->io_thread)) {

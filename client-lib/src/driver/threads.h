@@ -10,6 +10,7 @@
 
 #include "client-lib/src/base/driver.h"
 #include "client-lib/src/driver/credentials.h"
+#include "client-lib/src/driver/local_node.h"
 #include "client-lib/src/driver/output_timer.h"
 #include "client-lib/src/driver/poller.h"
 #include "client-lib/src/driver/tunnel/gateways.h"
@@ -38,11 +39,13 @@ struct lockd__driver {
 	LIST_HEAD(, lockd__sleeper) cancellable; /* sleepers that have a canceller */
 	LIST_HEAD(, lockd__socket) sockets;
 	struct lockd__output_timer output_timer;
+	struct lockd__local_node local_node;
 	uint8_t input[32 << 10];
 };
 
-/* Takes `gateways` if it succeeds. Returns false if out of memory, file descriptors or threads. */
+/* Takes `gateways` if it succeeds. `file` is the lockctl.conf that has named the endpoints, or NULL. Returns false if out
+ * of memory, file descriptors or threads. */
 bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access,
-			 struct lockd__gateways *gateways);
+			 struct lockd__gateways *gateways, const char *file);
 
 #endif

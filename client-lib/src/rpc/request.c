@@ -176,6 +176,13 @@ bool lockd__request_needs_leader(const struct lockd__request *request) {
 	return !request->endpoint && !request->anywhere;
 }
 
+bool lockd__request_acquires(const struct lockd__request *request) {
+	if (request->kind != LOCKD__LEASE)
+		return request->kind == LOCKD__ACQUIRE;
+	return ((const Command__Lease *)request->command.body)->action == COMMAND__LEASE__ACTION__ACQUIRE &&
+	       !(request->as.lease.once && (request->state == LOCKD__SENT || request->in_doubt));
+}
+
 Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request) {
 	if (request->kind != LOCKD__INHERIT)
 		return COMMAND__INHERIT__SCOPE__EXACT;
@@ -214,7 +221,7 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 	}
 	if (request->home->leader.node == 0)
 		lockd__endpoint_want(client);
-	if (request->home->leader.node == 0 || !lockd__request_needs_leader(request))
+	if (request->home->leader.node == 0 || !lockd__request_needs_leader(request) || client->withholds_acquires)
 		lockd__client_kick(client);
 	(void)lockd__request_flush(client, lockd__clock_us());
 }
@@ -416,6 +423,8 @@ static bool can_take(const struct lockd__connection *connection, const struct lo
 static bool may_go(const struct lockd__request *request, const struct lockd__connection *connection) {
 	/* The cancellation speaks for an acquire that is being given up. */
 	if (lockd__request_cancellation(request))
+		return false;
+	if (request->home->client->withholds_acquires && lockd__request_acquires(request))
 		return false;
 	return can_take(connection, request) && !lockd__nowait_delays(request);
 }
@@ -719,6 +728,8 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 	assert(request->state != LOCKD__FINISHED);
 	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE)
 		forget_earlier_refusal(client, request);
+	if (status == LOCKD_CANCELLED && request->kind == LOCKD__ACQUIRE && request->as.acquire.wrong_cluster)
+		status = LOCKD_WRONG_CLUSTER;
 	request->status = status;
 	request->grant = (struct lockd_grant){.token = token, .revision = revision, .sequence = request->number};
 	if (status != LOCKD_OK)

@@ -205,6 +205,9 @@ void lockd__requests_redirect(struct lockd_client *client, struct lockd__endpoin
 
 bool lockd__request_needs_leader(const struct lockd__request *request);
 
+/* Whether it asks for a lock or a lease by name, and can still be undone. */
+bool lockd__request_acquires(const struct lockd__request *request);
+
 /* Returns EXACT for any request that is not an Inherit. */
 Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request);
 

@@ -68,6 +68,7 @@ union lockd__arguments {
 		struct lockd__stages *stages; /* owned; NULL unless the locks are in several slots */
 		bool staged;                  /* further stages follow the current one */
 		bool pipelined;               /* it got its sequence while a release was unconfirmed (nowait.h) */
+		bool wrong_cluster;           /* the reason for its cancellation (driver/local_node.h) */
 		bool recalled, taken;         /* reported by an event that overtook the reply */
 	} acquire;
 	struct {

@@ -142,7 +142,7 @@ static void say_hello(struct lockd__connection *connection) {
 	hello.status_max = LOCKD_MOVED;
 	hello.follows = true;
 	hello.toward = connection->toward;
-	if (client->settled)
+	if (client->settled && connection->purpose != LOCKD__LOCAL)
 		hello.incarnation = (ProtobufCBinaryData){.len = LIMIT_UUID_BYTES, .data = client->incarnation};
 	lockd__connection_send(connection, FRAME_HELLO, 0, &hello.base);
 }
@@ -184,6 +184,13 @@ void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd_
 	connection->endpoint = NULL;
 	TAILQ_REMOVE(&client->connections, connection, link);
 	lockd__driver_disconnect(connection);
+	if (connection->purpose == LOCKD__LOCAL) {
+		endpoint->connection = NULL;
+		endpoint->tried = true;
+		endpoint->refused = connection->phase > LOCKD__CONNECTING && !endpoint->founded;
+		lockd__client_kick(client);
+		return;
+	}
 	if (connection->purpose != LOCKD__OWN) {
 		if (connection->purpose == LOCKD__PROBE)
 			client->probe.connection = NULL;

@@ -29,6 +29,7 @@ enum lockd__purpose {
 	LOCKD__OWN,   /* the endpoint's connection, or its silent one */
 	LOCKD__RACER, /* race.h */
 	LOCKD__PROBE, /* rpc/link_probe.h */
+	LOCKD__LOCAL, /* driver/local_node.h */
 };
 
 /* The causes of a connection's failure that the library tells apart. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# client_settings.sh BUILD: a program that cannot connect is told which settings the library has ignored. It uses the
-# default address, so the test has a private network.
+# client_settings.sh BUILD: a program is told of a faulty lockctl.conf, and of settings that the library has ignored. It
+# uses the default address, so the test has a private network.
 . "$(dirname "$0")/../harness/doc_commands.bash"
 build=$(realpath "$1")
 doc_isolate "$(realpath "$0")" "$build"
@@ -21,23 +21,42 @@ reports() {
 
 reports ''
 LOCKD_GATEWAYS=http://127.0.0.2:7680 reports '; ignored LOCKD_GATEWAYS: .* set LOCKD_ENDPOINTS'
-echo 'endpoints = 127.0.0.2' >"$file"
-reports "; ignored 'endpoints' in $file: set LOCKD_ENDPOINTS to that value"
-LOCKD_TLS_CA=off reports "; ignored 'endpoints' .*"
-LOCKD_GATEWAYS=http://127.0.0.2:7680 LOCKD_ENDPOINTS=127.0.0.1 reports ''
+LOCKD_ENDPOINTS='' reports ''
+echo 'endpoints = 127.0.0.1' >"$file"
+reports "; the endpoints are those in $file unless LOCKD_ENDPOINTS is set"
+LOCKD_TLS_CA=off reports "; the endpoints are those in $file .*"
+
+# refuses PATTERN: lockd_open() fails instead of using the default address.
+refuses() {
+	"$build/tests/integration/last-error" >out 2>&1
+	[ $? = 2 ] && grep -qE "^lockd: cannot open a client: $1.*; correct the file, or set LOCKD_ENDPOINTS" out ||
+		fail "no refusal with '$1'"
+}
+echo 'endpoints = a b' >"$file"
+refuses "$file: 'endpoints' is not"
+echo 'endpoints' >"$file"
+refuses "$file:1: expected KEY = VALUE"
 printf '\ntls_ca = ca.crt\n' >"$file"
-reports "refused; ignored $file:2: unknown key \(expected .*tls-ca.*\): tls_ca"
+refuses "$file:2: unknown key"
+
+export LOCKD_ENDPOINTS=127.0.0.1
+LOCKD_GATEWAYS=http://127.0.0.2:7680 reports "refused; ignored $file:2: unknown key \(expected .*tls-ca.*\): tls_ca"
 LOCKD_ENDPOINTS=127.0.0.1,127.0.0.2 reports '; ignored .*: tls_ca; 127.0.0.2:7600: [^;]*'
 rm "$file" && mkdir "$file"
 reports "; ignored $file: the file cannot be read; .*"
+LOCKD_ENDPOINTS='' refuses "cannot read $file"
 rmdir "$file"
 echo 'tls-ca = ca.crt' | iconv -t UTF-16 >"$file"
 reports "refused; ignored $file: .*UTF-16.*save it as UTF-8"
 
-# Such a file does not keep a program from a node without TLS, and is then not mentioned.
-"$build/lockd/lockd" --data data --reserve-mib 0 2>node.log &
+# With explicit endpoints, such a file does not keep a program from a node without TLS, and is then not mentioned.
+"$build/lockd/lockd" 2>node.log &
 doc_await 'ready: ' node.log
 LOCKD_ENDPOINTS=127.0.0.1,127.0.0.1:1 "$build/tests/integration/last-error" >out 2>&1 || fail "no connection"
 ! grep ignored out || fail "a connected client reports its settings"
-kill $! && wait
+
+# A node and lockctl work together without any setting.
+rm "$file" && LOCKD_ENDPOINTS='' "$build/cli/lockctl" lock first --timeout "${patience}s" -- true || fail "no lock"
+[ -e lockd-data/superblock ] || fail "no ./lockd-data"
+kill $! && wait $! || fail "exit $? on SIGTERM"
 echo ok

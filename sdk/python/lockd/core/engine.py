@@ -22,7 +22,19 @@ from lockd.core.clock import now
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.core.internal_threads import is_internal
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
-from lockd.errors import Closed, Deadline, Forked, Limit, Misuse, NoMemory, SessionExpired, Unreachable, check, error_of
+from lockd.errors import (
+    Closed,
+    Deadline,
+    Forked,
+    Limit,
+    Misuse,
+    NoMemory,
+    SessionExpired,
+    Unreachable,
+    WrongCluster,
+    check,
+    error_of,
+)
 from lockd.library import Options, check_timeout, library, queries, take, to_bytes
 
 if TYPE_CHECKING:
@@ -126,6 +138,8 @@ class Operation(Notifier):
         if self.status is None:
             if status == Limit.number:
                 reason = self.limit_text or reason or self.engine.last_error()
+            elif status == WrongCluster.number:
+                reason = reason or self.engine.last_error()
             self.reason = reason
             self.status = status
             self.notify()
@@ -265,7 +279,8 @@ class Engine:
         check(
             library.lockd_open(options, self.handle),
             f"creating a client for {shown!r}" if shown else "creating a client",
-            misuse='endpoints must be "HOST:PORT,HOST:PORT"; owner is limited to 128 bytes and host to 256',
+            misuse=("" if shown else "lockctl.conf must be readable and valid (see standard error); ") +
+            'endpoints must be "HOST:PORT,HOST:PORT"; owner is limited to 128 bytes and host to 256',
         )
 
     # ---- For any thread ----

@@ -113,6 +113,8 @@ class LockRequest:
         except errors.Error as error:
             if self._options.names[1:] and isinstance(error, errors.SessionExpired):  # it may have held some of them
                 log.warn("%s; starting again", error)
+            if isinstance(error, errors.WrongCluster) and attempt.has_session:  # the local node is in another one
+                raise
             if isinstance(error, _TRANSIENT):
                 return False
             if self._options.period_ms and isinstance(error, (errors.Held, errors.InCooldown)):

@@ -4,7 +4,6 @@
 #include "common/text/endpoints.h"
 #include "cli/base/report.h"
 
-#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -40,25 +39,18 @@ static void test_endpoints__refuses_a_file_it_does_not_understand(void **state) 
 	for (size_t i = 0; i < sizeof contents / sizeof *contents; i++) {
 		char *found = NULL;
 
-		assert_int_equal(endpoints_read(write_file(contents[i]), &found), EXIT_USAGE);
+		write_file(contents[i]);
+		assert_int_equal(endpoints_find(&found), EXIT_USAGE);
 		assert_null(found);
 	}
-}
-
-static void test_endpoints__missing_file_is_told_apart(void **state) {
-	char *found = NULL;
-
-	(void)state;
-	assert_int_equal(endpoints_read("/nowhere/lockctl.conf", &found), -ENOENT);
-	assert_null(found);
 }
 
 static void test_endpoints__lines_are_joined(void **state) {
 	char *found = NULL;
 
 	(void)state;
-	assert_int_equal(
-		endpoints_read(write_file("; the test cluster\nendpoints = a:1,b:2\n\nendpoints = c:3\n"), &found), 0);
+	write_file("; the test cluster\nendpoints = a:1,b:2\n\nendpoints = c:3\n");
+	assert_int_equal(endpoints_find(&found), 0);
 	assert_string_equal(found, "a:1,b:2,c:3");
 	free(found);
 }
@@ -67,7 +59,8 @@ static void test_endpoints__comments_may_follow_them(void **state) {
 	char *found = NULL;
 
 	(void)state;
-	assert_int_equal(endpoints_read(write_file("endpoints = a:1 # here\n  b:2 ; there\n"), &found), 0);
+	write_file("endpoints = a:1 # here\n  b:2 ; there\n");
+	assert_int_equal(endpoints_find(&found), 0);
 	assert_string_equal(found, "a:1,b:2");
 	free(found);
 }
@@ -129,7 +122,7 @@ static void test_endpoints__blanks_around_commas_do_not_matter(void **state) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		TEST(refuses_a_file_it_does_not_understand), TEST(missing_file_is_told_apart),  TEST(lines_are_joined),
+		TEST(refuses_a_file_it_does_not_understand), TEST(lines_are_joined),
 		TEST(option_then_environment_then_file),     TEST(damaged_file_names_its_line),
 		cmocka_unit_test(test_endpoints__blanks_around_commas_do_not_matter),
 		TEST(comments_may_follow_them),
