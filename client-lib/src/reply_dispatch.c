@@ -145,6 +145,7 @@ static void handle_moved(struct lockd_client *client, struct lockd__request *req
 static void handle_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__request *acquire = request->as.cancel.target;
 
+	lockd__keepalive_released(request->session);
 	/* A retry would return the same status. Only OK means that the acquire was undone. */
 	if (acquire)
 		lockd__request_finish(client, acquire,
@@ -202,6 +203,10 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 		return;
 	if (try_lock && !cancel && await_recalls(client, request, reply))
 		return;
+	if (reply->status == LOCKD_OK && (reply->barred || request->as.acquire.taken)) {
+		lockd__request_reject_grant(client, request);
+		cancel = request->as.acquire.cancel;
+	}
 	if (cancel && reply->status == LOCKD_OK &&
 	    (cancel->sequence || request->as.acquire.taken || !(request->done || request->hold_done))) {
 		/* The lock was granted, but the cancellation releases it, and its reply ends the acquire. The

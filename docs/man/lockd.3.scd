@@ -325,8 +325,8 @@ should return quickly: a slow one does not delay keep-alives or blocking calls, 
 client, including the report of an expired session. To run callbacks on your own thread, see *lockd_dispatch*(3).
 
 A hold's signal and its descriptor wait for no callback. Like the report of an expired session, they need no memory, new
-thread or new descriptor. Renewal resumes when such a shortage ends. If a revocation could not be reported to the
-callback of *lockd_session_on_recall*(3) for lack of memory, the session expires instead.
+thread or new descriptor. Renewal resumes when such a shortage ends. If memory is too short to track or report
+a revocation, the session expires instead.
 
 # THREAD CANCELLATION
 

@@ -61,8 +61,7 @@ void lockd_lock_list_free(struct lockd_lock_list *list);
 
 # DESCRIPTION
 
-These calls remain supported, but new programs should use the calls on the right. A lock from *lockd_acquire*() has no
-signal, so its holder must track recalls and the lease by itself.
+These calls remain supported, but new programs should use the calls on the right, whose locks have a signal.
 
 [[ *Older call*
 :< *Replacement*
@@ -112,13 +111,14 @@ has ended. Do not repeat it if the session may have another shared hold of the l
 
 ## Recalls
 
-To learn of recalls and revocations, call *lockd_session_on_recall*() once after opening the session. The library then
-calls _on_recall_ with *LOCKD_WANTED* or *LOCKD_TAKEN*; see RECALLS in *lockd_acquire_with*(3). A lost notification is
-delivered after the library has reconnected.
+After *lockd_session_on_recall*(), the library calls _on_recall_, unless it is NULL, with *LOCKD_WANTED* or
+*LOCKD_TAKEN*; see RECALLS in *lockd_acquire_with*(3).
 
 *lockd_grant_recall*() returns the same value, or 0 if there has been no recall. It also returns *LOCKD_TAKEN* if the
-session has expired or does not hold the lock with this token. It never blocks. A program that only polls passes NULL as
-_on_recall_; otherwise tracking starts with the first poll, which cannot report a recall yet.
+session has expired or does not hold the lock with this token. It never blocks.
+
+Until the program has called either function, an immediate revocation abandons the session; see
+*lockd_session_abandon*(3).
 
 ## Reading locks
 

@@ -169,7 +169,8 @@ returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns 
 
 *LOCKD_TAKEN*
 	An operator revoked the lock immediately (*lockctl revoke --now*), and another session may already hold it. Stop
-	using it and release the hold.
+	using it and release the hold. If the program has no _on_recall_ and checks only its session, the library calls
+	*lockd_session_abandon*(3).
 
 After every reconnect or leader change, the library compares the session's holds with the cluster's, so it also reports
 a revocation whose notification was lost.
@@ -213,7 +214,7 @@ After *DEADLINE*, the library releases any late grant.
 	The lock was not granted within _wait_ms_.
 
 *CANCELLED*
-	The acquire was cancelled by *lockd_cancel*() or by an operator.
+	The acquire was cancelled by *lockd_cancel*(), or an operator ended the session or revoked the grant first.
 
 *DEADLINE*
 	No response arrived in time, and the outcome is unknown.

@@ -122,7 +122,7 @@ this requires unwind tables for _fn_ and the code that it calls, which are the d
 
 A session serves one call at a time, so revoking a lock affects no other call. To save two requests per call, a loop of
 *lockd_run*() with the same _ttl_ms_ and _label_ reuses each session for up to 2 s. In that time, *lockctl session end*
-can affect a later call than the one that the operator saw; that call gets its signal as usual.
+can affect a later call than the one that the operator saw, so a call that has only just begun queues again.
 
 A client keeps at most 1024 idle sessions, each for at most 3 s, and *lockd_close*(3) closes them. They hold no locks, but
 appear in listings and count towards the _sessions_ limit of an access rule. If that limit refuses a session to these
@@ -172,8 +172,8 @@ details. An expired wait or a cancellation leaves its text unchanged, except for
 	With _once_per_ms_: the lock is in cooldown, or in the lock-delay of another client.
 
 *CANCELLED*
-	The call was cancelled. *lockd_run*() also returns this if an operator removes it from the queue, or revokes one
-	of its locks while it waits for another.
+	The call was cancelled. *lockd_run*() also returns this if an operator ends its session without *--now*, or
+	revokes one of its locks, before _fn_ starts.
 
 *UNREACHABLE*, *DISK_FULL*
 	The cluster did not respond within a limited wait. *UNREACHABLE* also ends an unlimited wait if the TLS files

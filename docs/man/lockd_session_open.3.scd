@@ -2,7 +2,7 @@ lockd_session_open(3)
 
 # NAME
 
-lockd_session_open, lockd_session_open_for, lockd_session_open_async, lockd_session_close, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_set_margin, lockd_session_last_error, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
+lockd_session_open, lockd_session_open_for, lockd_session_open_async, lockd_session_close, lockd_session_abandon, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_set_margin, lockd_session_last_error, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
 
 # SYNOPSIS
 
@@ -36,6 +36,7 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client,
 enum lockd_status lockd_session_close(struct lockd_session *session, int timeout_ms);
 enum lockd_session_state lockd_session_get_state(struct lockd_session *session);
 int64_t lockd_session_remaining_ms(struct lockd_session *session);
+void lockd_session_abandon(struct lockd_session *session);
 enum lockd_status lockd_session_set_margin(struct lockd_session *session,
                                            uint32_t margin_ms);
 void lockd_session_last_error(struct lockd_session *session, char *text, size_t n);
@@ -70,6 +71,9 @@ return *CLOSED*. Whatever the result, the handle is freed and keep-alives and ca
 the end of the lease. If the cluster has not confirmed the close, the library retries in the background until
 *lockd_close*(3); failing that, the session expires.
 
+*lockd_session_abandon*() reports a revocation that the program does not watch: the session becomes *LOCKD_EXPIRED* and
+is not renewed. Its other locks stay held until they are released or the lease ends, even after *lockd_session_close*().
+
 *lockd_session_remaining_ms*() returns how long the lease is still guaranteed. The lease starts when the last
 acknowledged keep-alive was sent, and is shortened to allow for clock drift. Check it after every blocking operation,
 and stop using the locks when it is 0.
@@ -101,7 +105,7 @@ bytes and always NUL-terminated. It is empty if every renewal was on time. TROUB
 	prepare to stop.
 
 *LOCKD_EXPIRED*
-	The lease has run out by the client's clock, or the cluster has ended the session. This state is final, and the
+	The lease has run out by the client's clock, or the session was ended or abandoned. This state is final, and the
 	library cancels waiting acquires. Stop using the locks, then release them or close the session. Otherwise they
 	stay unavailable until the session also expires in the cluster.
 
@@ -158,7 +162,7 @@ an error. The accessors cannot fail.
 	is retried in the background.
 
 *SESSION_EXPIRED*
-	The lease ended before or during *lockd_session_close*().
+	The session expired before or during *lockd_session_close*().
 
 *CLOSED*, *NO_MEMORY*, *FORKED*
 	See *lockd*(3).

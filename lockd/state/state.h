@@ -213,6 +213,7 @@ struct state_session {
 	bool entrusted; /* somebody may go on with what it holds */
 	bool detached;  /* it is over, and that is what is awaited */
 	bool renewable; /* false: an operator wants it to end, or something that it has not given back */
+	bool evicted;   /* an operator has ended it, so it is never renewed again */
 	struct state_text principal; /* whose it is; empty: anybody's */
 	state_session_id parent;     /* of a sub-session: its session in group 1; otherwise 0 */
 	uint64_t client_hash;        /* of a provisional successor: identifies the client of its predecessor */

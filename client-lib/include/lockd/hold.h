@@ -169,8 +169,12 @@ LOCKD_PUBLIC enum lockd_status lockd_session_on_recall(struct lockd_session *ses
 						       void *user);
 
 /* Like lockd_hold_recall(), for the lock `name` with this fencing token. Returns LOCKD_TAKEN for a lock that the session
- * does not hold. Without lockd_session_on_recall(), the first call starts the tracking, so it cannot report a recall yet. */
+ * does not hold. Until the program has called either function, an immediate revocation abandons the session. */
 LOCKD_PUBLIC int lockd_grant_recall(struct lockd_session *session, const char *name, uint64_t token);
+
+/* Reports a revocation through the session: it becomes LOCKD_EXPIRED and is not renewed. Its other locks stay held until
+ * they are released or the lease ends, even if the session is closed. For language bindings. */
+LOCKD_PUBLIC void lockd_session_abandon(struct lockd_session *session);
 
 /* ---- Session handover -------------------------------------------------------------------------------------------- */
 

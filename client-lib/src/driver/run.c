@@ -182,7 +182,7 @@ static enum lockd_status acquire(struct run *run) {
 	/* A request for several locks holds some while it waits. The cluster does not report which. */
 	if (with.n_names > 1 && status == LOCKD_SESSION_EXPIRED)
 		find_loss(run, LOCKD_SIGNAL_LOST);
-	if (with.n_names > 1 && status == LOCKD_CANCELLED)
+	if (status == LOCKD_CANCELLED)
 		run->loss.cause = "an operator revoked one of the requested locks or cancelled the request";
 	return status;
 }
@@ -243,11 +243,18 @@ static enum lockd_status campaign(struct run *run) {
 	run->open_ms = ATTEMPT_MS_MIN;
 	for (bool is_first = true; !is_cancelled(run); is_first = false) {
 		/* If an idle session fails, the others may have ended too. */
-		enum lockd_status status = is_first && reuse_session(run) ? LOCKD_OK : open_session(run);
-		int64_t queued_us = is_first ? LOCKD__NEVER : lockd__clock_us();
+		bool is_reused = is_first && reuse_session(run);
+		enum lockd_status status = is_reused ? LOCKD_OK : open_session(run);
+		int64_t queued_us = lockd__clock_us();
 
 		if (status == LOCKD_OK)
 			status = acquire(run);
+		/* An operator who has ended the session before this call did not mean this call. */
+		if (status == LOCKD_CANCELLED && is_reused && run->request.n_names == 1 &&
+		    lockd__clock_us() < queued_us + LOCKD__REUSE_US_MAX) {
+			run->loss = (struct lockd__loss){0};
+			status = LOCKD_SESSION_EXPIRED;
+		}
 		if (status == LOCKD_OK && !is_cancelled(run))
 			return LOCKD_OK;
 		/* A standby can wait for days between two outages. */

@@ -804,6 +804,11 @@ void lockd__request_cancel(struct lockd_client *client, struct lockd__request *a
 	lockd__request_submit(client, cancel);
 }
 
+void lockd__request_reject_grant(struct lockd_client *client, struct lockd__request *acquire) {
+	acquire->as.acquire.taken = true;
+	lockd__request_cancel(client, acquire);
+}
+
 /* The cancellation of an acquire that may have reached the cluster and has none yet. NULL: it needs none. */
 static struct lockd__request *take_spare(struct lockd__request *request) {
 	struct lockd__request *cancel;

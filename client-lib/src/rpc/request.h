@@ -226,6 +226,8 @@ bool lockd__request_is_lookup(const struct lockd__request *request);
 
 /* Begins to give up an acquire. One that was never sent is finished, as CANCELLED, at once. */
 void lockd__request_cancel(struct lockd_client *client, struct lockd__request *acquire);
+/* The same, but the acquire also fails if its grant overtakes the cancellation. */
+void lockd__request_reject_grant(struct lockd_client *client, struct lockd__request *acquire);
 
 /* Ends all requests of a session that its program has nothing more to expect of. Those that may have begun to wait or to
  * hold are cancelled, releases continue after a detach or the end of the lease, and the library goes on with that until the cluster

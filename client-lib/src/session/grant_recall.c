@@ -30,6 +30,8 @@ static void call_back(struct lockd_session *whole, const struct lockd__granted *
 }
 
 static void notify(struct lockd_session *session, struct lockd__granted *grant, enum lockd_recall recall) {
+	if (recall == LOCKD_TAKEN && !grant->releasing && !session->whole->tracks_recalls)
+		lockd__session_abandon(session->whole);
 	if (!grant->releasing && (recall == LOCKD_TAKEN || !grant->wanted))
 		call_back(session->whole, grant, recall);
 	if (recall == LOCKD_TAKEN)
@@ -42,16 +44,15 @@ void lockd__grant_begin(struct lockd_session *session, const struct lockd__reque
 	struct lockd__granted *grant =
 		lockd__grants_add(&session->grants, request->slot, request->grant.token, request->name);
 
-	if (session->grants.incomplete && session->whole->on_recall)
+	if (session->grants.incomplete)
 		expire_soon(session->whole);
 	if (!grant)
 		return;
 	grant->listing = session->attention.listing;
-	if (session->whole->tracks_recalls)
-		lockd__recall_subscribe(session);
+	lockd__recall_subscribe(session);
 	lockd__recall_check_grant(session, request->grant.revision);
 	if (request->as.acquire.recalled)
-		notify(session, grant, request->as.acquire.taken ? LOCKD_TAKEN : LOCKD_WANTED);
+		notify(session, grant, LOCKD_WANTED);
 }
 
 static struct lockd__granted *find(struct lockd_session *session, ProtobufCBinaryData name, uint64_t token) {
@@ -97,16 +98,6 @@ void lockd__notices_discard(struct lockd_session *whole) {
 
 /* ---- Public calls ----------------------------------------------------------------------------------------------- */
 
-/* Sessions that never ask about recalls do not subscribe, so that they cost the leader nothing after a failover. */
-static void track_recalls(struct lockd_session *whole) {
-	if (whole->tracks_recalls)
-		return;
-	whole->tracks_recalls = true;
-	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
-		if (part->grants.n > 0)
-			lockd__recall_subscribe(part);
-}
-
 enum lockd_status lockd_session_on_recall(struct lockd_session *session, lockd_grant_recall_fn *on_recall, void *user) {
 	enum lockd_status status = session ? lockd__client_enter(session->client) : LOCKD_MISUSE;
 
@@ -117,7 +108,7 @@ enum lockd_status lockd_session_on_recall(struct lockd_session *session, lockd_g
 	} else {
 		session->on_recall = on_recall;
 		session->recall_user = user;
-		track_recalls(session);
+		session->tracks_recalls = true;
 	}
 	lockd__client_leave(session->client);
 	return status;
@@ -131,8 +122,12 @@ static int find_recall(struct lockd_session *whole, const char *name, uint64_t t
 
 	if (!part || (status != LOCKD_OK && status != LOCKD_LIMIT))
 		return LOCKD_TAKEN;
-	if (!grant)
-		return lockd__hold_get_recall(lockd__hold_find(part, name, token));
+	if (!grant) {
+		struct lockd_hold *hold = lockd__hold_find(part, name, token);
+
+		hold->first->signal.watched = true;
+		return lockd__hold_get_recall(hold);
+	}
 	if (grant->releasing || strcmp(grant->name, name) != 0)
 		return LOCKD_TAKEN;
 	return grant->wanted ? LOCKD_WANTED : 0;
@@ -143,7 +138,7 @@ int lockd_grant_recall(struct lockd_session *session, const char *name, uint64_t
 
 	if (!session || !name || lockd__client_enter(session->client) != LOCKD_OK)
 		return LOCKD_TAKEN;
-	track_recalls(session);
+	session->tracks_recalls = true;
 	recall = find_recall(session, name, token);
 	lockd__client_leave(session->client);
 	return recall;

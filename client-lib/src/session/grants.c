@@ -65,6 +65,13 @@ struct lockd__granted *lockd__grants_find(const struct lockd__grants *grants, ui
 	return place && place->token ? place : NULL;
 }
 
+bool lockd__grants_any(const struct lockd__grants *grants) {
+	for (uint32_t i = 0; i < grants->n_max; i++)
+		if (grants->places[i].token && !grants->places[i].releasing)
+			return true;
+	return grants->incomplete;
+}
+
 /* The entries after the gap are inserted again. */
 bool lockd__grants_remove(struct lockd__grants *grants, uint32_t slot, uint64_t token) {
 	struct lockd__granted *place = lockd__grants_find(grants, slot, token);

@@ -25,6 +25,8 @@ struct lockd__grants {
 /* The results of these two functions are valid until the set changes. lockd__grants_add() returns NULL if out of memory. */
 struct lockd__granted *lockd__grants_add(struct lockd__grants *grants, uint32_t slot, uint64_t token, const char *name);
 struct lockd__granted *lockd__grants_find(const struct lockd__grants *grants, uint32_t slot, uint64_t token);
+/* Whether there is a grant that the program has not asked to release. */
+bool lockd__grants_any(const struct lockd__grants *grants);
 /* Returns false if there is no such grant. Other grants may move into the vacated entry. */
 bool lockd__grants_remove(struct lockd__grants *grants, uint32_t slot, uint64_t token);
 /* Moves all grants of the slot. */

@@ -111,7 +111,7 @@ void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *req
 	}
 	lockd__recall_check_grant(hold->session, reply->revision);
 	lockd__recall_retry_now(hold->session);
-	if (request->as.acquire.taken || !lockd__hold_has_tokens(hold))
+	if (!lockd__hold_has_tokens(hold))
 		lockd__hold_record_recall(hold, LOCKD_TAKEN);
 	else if (recalled)
 		lockd__hold_record_recall(hold, LOCKD_WANTED);
@@ -305,8 +305,7 @@ static void give_up_older_grants(const struct lockd_hold *hold, const char *name
 		if (!older || !older->shared || request->sequence == 0 || request->sequence > hold->sequence ||
 		    !find_name(older, name))
 			continue;
-		request->as.acquire.taken = true; /* so the cancellation also undoes a grant that overtakes it */
-		lockd__request_cancel(hold->client, request);
+		lockd__request_reject_grant(hold->client, request);
 	}
 }
 

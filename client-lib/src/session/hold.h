@@ -116,6 +116,8 @@ void lockd__hold_release_by_name(struct lockd__request *release);
 void lockd__hold_record_recall(struct lockd_hold *hold, enum lockd_recall recall);
 /* The same for the hold with this sequence. Returns false if there is none. */
 bool lockd__hold_notify(struct lockd_session *session, uint64_t sequence, enum lockd_recall kind);
+/* Abandons the session if the program has a revoked hold that it does not watch. */
+void lockd__holds_report_unwatched(struct lockd_session *whole);
 /* Returns 0, LOCKD_WANTED or LOCKD_TAKEN, for all stages together. */
 int lockd__hold_get_recall(const struct lockd_hold *hold);
 /* The two steps of a listing (recall_subscription.h): for each page, and after the last one. */

@@ -5,11 +5,34 @@
 
 #include <string.h>
 
+static bool is_watched(const struct lockd_hold *first) {
+	return first->on_recall || first->signal.watched;
+}
+
+void lockd__holds_report_unwatched(struct lockd_session *whole) {
+	const struct lockd_hold *hold;
+
+	if (!whole->has_had_revocation)
+		return;
+	whole->has_had_revocation = false;
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
+		TAILQ_FOREACH (hold, &part->holds, link)
+			if (hold->taken && hold->first && !is_watched(hold->first) &&
+			    lockd__hold_count_unreleased(hold) > 0)
+				lockd__session_abandon(whole);
+}
+
 static void call_back(struct lockd_hold *hold, enum lockd_recall recall) {
 	struct lockd_client *client = hold->client;
 
 	hold = hold->first;
 	lockd__signal_update(hold);
+	/* The program may still ask for the signal. Unless it has a callback for the session, its next call decides. */
+	if (hold && recall == LOCKD_TAKEN && !is_watched(hold)) {
+		hold->whole->has_had_revocation = true;
+		if (hold->whole->on_state)
+			lockd__holds_report_unwatched(hold->whole);
+	}
 	if (!hold || !hold->on_recall)
 		return;
 	if (!hold->recalls)
@@ -66,8 +89,6 @@ void lockd__hold_deliver(struct lockd_hold *first) {
 		hold->first = first;
 		if (hold->wanted)
 			call_back(hold, LOCKD_WANTED);
-		if (hold->taken)
-			call_back(hold, LOCKD_TAKEN);
 	}
 }
 
@@ -151,6 +172,7 @@ int lockd_hold_recall(struct lockd_hold *hold) {
 
 	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return LOCKD_TAKEN;
+	hold->signal.watched = true;
 	recall = lockd__session_status(hold->whole) == LOCKD_SESSION_EXPIRED ? LOCKD_TAKEN
 									     : lockd__hold_get_recall(hold);
 	lockd__client_leave(hold->client);

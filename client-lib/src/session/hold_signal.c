@@ -72,7 +72,7 @@ void lockd__signal_monitor(struct lockd_hold *hold) {
 
 	if (hold->signal.monitored)
 		return;
-	hold->signal.monitored = true;
+	hold->signal.monitored = hold->signal.watched = true;
 	hold->signal.fd = -1;
 	LIST_INSERT_HEAD(&signals->monitored, hold, signal.link);
 	if (margin_begin_us(hold) < signals->check_us) {
@@ -91,6 +91,7 @@ void lockd__signal_reset(struct lockd_hold *hold) {
 	struct lockd__signal_waiter *waiter;
 
 	signal->value = LOCKD_SIGNAL_NONE;
+	signal->watched = false;
 	if (!signal->monitored)
 		return;
 	LIST_FOREACH (waiter, &signal->waiters, link) {
@@ -159,6 +160,7 @@ enum lockd_signal lockd_hold_signal(struct lockd_hold *hold) {
 
 	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return LOCKD_SIGNAL_LOST;
+	hold->signal.watched = true;
 	value = refresh(hold, lockd__clock_us());
 	lockd__client_leave(hold->client);
 	return value;
@@ -169,7 +171,7 @@ int64_t lockd_hold_remaining_ms(struct lockd_hold *hold) {
 
 	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return 0;
-	hold->whole->run.reads_remaining = true;
+	hold->whole->run.reads_remaining = hold->signal.watched = true;
 	if (lockd__hold_get_recall(hold) != LOCKD_TAKEN)
 		left_us = lease_end_us(hold) - lockd__clock_us();
 	lockd__client_leave(hold->client);

@@ -15,6 +15,7 @@
 /* Per hold. */
 struct lockd__signal {
 	enum lockd_signal value;
+	bool watched; /* the program has asked for the signal, the recall or the remaining time */
 	bool monitored;
 	int fd;                      /* while monitored: the descriptor of lockd_hold_fd(), or -1 */
 	LIST_ENTRY(lockd_hold) link; /* client->signals.monitored */

@@ -16,7 +16,8 @@ static bool is_reusable(struct lockd_session *whole, int64_t now_us) {
 	if (now_us >= whole->run.reuse_end_us || whole->callers > 0 || whole->left_to_expire)
 		return false;
 	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
-		if (part->state != LOCKD_SAFE || part->slot != LOCKD__NO_SLOT || !TAILQ_EMPTY(&part->requests))
+		if (part->state != LOCKD_SAFE || part->renewal_blocked || part->slot != LOCKD__NO_SLOT ||
+		    !TAILQ_EMPTY(&part->requests))
 			return false;
 	return true;
 }

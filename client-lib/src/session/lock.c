@@ -37,28 +37,44 @@ struct acquire_wait {
 };
 
 static struct lockd__request *release_new(struct lockd_session *session, const char *name, uint64_t token);
+static enum lockd_status release_status(struct lockd_session *session, const char *name, uint64_t token);
 
 static void give_up(struct lockd_session *whole, const char *name, uint64_t token, struct lockd_hold *hold) {
 	struct lockd__request *release;
 
 	if (hold)
 		lockd__hold_give_up(hold);
+	else if (whole->state == LOCKD_EXPIRED && !whole->client->closing)
+		(void)release_status(whole, name, token); /* sends the release if the cluster still needs it */
 	else if (!whole->closing && !whole->client->closing && (release = release_new(whole, name, token)))
 		lockd__request_submit(whole->client, release);
+}
+
+/* A grant can end while it waits for its callback or its thread. `hold` is NULL for a plain acquire. */
+static enum lockd_status check_grant(struct lockd_session *whole, const char *name, uint64_t token,
+				     const struct lockd_hold *hold) {
+	if (lockd__session_is_closed(whole))
+		return LOCKD_CLOSED;
+	if (lockd__session_status(whole) == LOCKD_SESSION_EXPIRED)
+		return LOCKD_SESSION_EXPIRED;
+	if (hold)
+		return lockd__hold_is_incomplete(hold) || lockd__hold_get_recall(hold) == LOCKD_TAKEN ? LOCKD_CANCELLED
+												      : LOCKD_OK;
+	return lockd__part_holding(whole, name, token) ? LOCKD_OK : LOCKD_CANCELLED;
 }
 
 enum lockd_status lockd__acquire_report(struct lockd_session *whole, const char *name, enum lockd_status status,
 					struct lockd_grant *grant, struct lockd_hold **hold) {
 	if (status != LOCKD_OK)
 		return status;
-	if (!lockd__session_is_closed(whole) && !lockd__hold_is_incomplete(*hold)) {
+	status = check_grant(whole, name, grant->token, *hold);
+	if (status == LOCKD_OK) {
 		lockd__hold_deliver(*hold);
 		return LOCKD_OK;
 	}
 	give_up(whole, name, grant->token, *hold);
 	*grant = (struct lockd_grant){.sequence = grant->sequence};
 	*hold = NULL;
-	status = lockd__session_is_closed(whole) ? LOCKD_CLOSED : LOCKD_CANCELLED;
 	lockd__session_amend(whole, grant, status);
 	return status;
 }

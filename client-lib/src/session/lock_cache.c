@@ -197,7 +197,7 @@ struct lockd_hold *lockd__cache_take(struct lockd_session *session, const struct
 		return NULL;
 	if (!(with->flags & LOCKD_CACHE) || with->flags & LOCKD_SHARED || with->of > 1 || with->delay_ms > 0 ||
 	    with->hold_ms > 0 || strcmp(hold->value, value) != 0 || session->state != LOCKD_SAFE ||
-	    is_asked_for(session, with->names[0]) || !advance(hold)) {
+	    session->renewal_blocked || is_asked_for(session, with->names[0]) || !advance(hold)) {
 		lockd__hold_release_in_background(hold);
 		return NULL;
 	}

@@ -56,7 +56,9 @@ void lockd__loss_record(struct lockd_session *part, int64_t now_us) {
 	lockd__loss_note_pause(pauses, now_us); /* this thread may have resumed before the one that ticks */
 	for (size_t i = 0; i < LOCKD__PAUSES; i++)
 		paused_us += pauses->end_us[i] > due_us ? pauses->length_us[i] : 0;
-	if (part->renewal_blocked)
+	if (part->whole->abandoned)
+		loss.cause = LOCKD__ENDED_EARLY "one of the session's locks was revoked";
+	else if (part->renewal_blocked)
 		loss.cause = LOCKD__ENDED_EARLY "it blocked renewal after an admin operation or the maximum hold time";
 	else if (loss.is_final && (now_us < part->lease_us || part->lease_us == 0))
 		loss.cause = part->ended ? LOCKD__ENDED_EARLY "the session was ended" : no_memory;

@@ -162,10 +162,7 @@ bool lockd__leavings_next(const struct lockd_client *client, struct lockd__reque
 
 static bool holds_nothing(const struct lockd_session *migrated) {
 	/* A grant stays in the table if a detach has interrupted the call that releases it. */
-	for (uint32_t i = 0; i < migrated->grants.n_max; i++)
-		if (migrated->grants.places[i].token && !migrated->grants.places[i].releasing)
-			return false;
-	return TAILQ_EMPTY(&migrated->holds) && migrated->n_kept == 0 && !migrated->grants.incomplete;
+	return !lockd__grants_any(&migrated->grants) && TAILQ_EMPTY(&migrated->holds) && migrated->n_kept == 0;
 }
 
 bool lockd__part_must_close(const struct lockd_session *part) {

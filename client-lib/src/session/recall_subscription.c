@@ -132,6 +132,11 @@ int64_t lockd__attend_flush(struct lockd_client *client, int64_t now_us) {
 		if (!leader)
 			continue;
 		TAILQ_REMOVE(&client->attending.unsent, session, attention.unsent);
+		/* After a failover, a session without locks costs the leader nothing. Its next grant subscribes it. */
+		attention->wanted = session->grants.n > 0 || session->whole->has_had_holds || attention->inheriting ||
+				    !TAILQ_EMPTY(&session->requests);
+		if (!attention->wanted)
+			continue;
 		attention->connection = leader;
 		request_page(session, 0);
 		attention->frame_id = attention->page_id;
@@ -243,7 +248,7 @@ bool lockd__attend_event(struct lockd_client *client, uint64_t frame_id, const C
 	request = lockd__window_find(&session->window, event->sequence);
 	if (request && request->kind == LOCKD__ACQUIRE) {
 		request->as.acquire.recalled = true;
-		request->as.acquire.taken = request->as.acquire.taken || recall == LOCKD_TAKEN;
+		request->as.acquire.taken = request->as.acquire.taken || recall == LOCKD_TAKEN || event->seized;
 	}
 	return true;
 }

@@ -225,13 +225,21 @@ void lockd__session_give_up(struct lockd_session *session) {
 		lapse(session);
 }
 
+void lockd__session_abandon(struct lockd_session *whole) {
+	if (whole->state == LOCKD_EXPIRED)
+		return;
+	whole->abandoned = true;
+	whole->client->session_check_us = 0;
+	lockd__client_kick(whole->client);
+}
+
 int64_t lockd__session_update(struct lockd_session *session, int64_t now_us) {
 	int64_t safe_to_us;
 
 	/* A guest holds its locks before it has an id. */
 	if (session->state == LOCKD_EXPIRED || (session->opened == 0 && !session->granted))
 		return LOCKD__NEVER;
-	if (now_us >= session->lease_us) {
+	if (now_us >= session->lease_us || session->abandoned) {
 		lapse(session);
 		return LOCKD__NEVER;
 	}
@@ -707,12 +715,22 @@ static enum lockd_status end_farewell(struct lockd_session *session, struct lock
 	return status;
 }
 
+/* Another thread may still rely on the remaining time that it has read before the session was abandoned. */
+static bool must_outlast_close(struct lockd_session *whole) {
+	for (struct lockd_session *part = whole; part && whole->abandoned; part = lockd__part_next(whole, part))
+		if (lockd__clock_us() < part->lease_us && (lockd__holds_any(part) || lockd__grants_any(&part->grants)))
+			return true;
+	return false;
+}
+
 /* All parts at once. What went wrong with any of them; the whole has the first word. */
 static enum lockd_status close_all(struct lockd_session *whole, int64_t deadline_us) {
 	struct lockd__farewell farewell;
 	enum lockd_status status, other;
 	struct lockd_session *part;
 
+	if (must_outlast_close(whole))
+		return LOCKD_SESSION_EXPIRED;
 	begin_farewell(whole, &farewell);
 	TAILQ_FOREACH (part, &whole->parts, part)
 		begin_farewell(part, part->farewell);
@@ -790,6 +808,7 @@ enum lockd_session_state lockd_session_get_state(struct lockd_session *session) 
 
 	if (!session || lockd__client_enter(session->client) != LOCKD_OK)
 		return LOCKD_EXPIRED;
+	lockd__holds_report_unwatched(session);
 	update_all(session, lockd__clock_us());
 	state = state_of_all(session);
 	lockd__client_leave(session->client);
@@ -802,12 +821,21 @@ int64_t lockd_session_remaining_ms(struct lockd_session *session) {
 	if (!session || lockd__client_enter(session->client) != LOCKD_OK)
 		return 0;
 	now_us = lockd__clock_us();
+	lockd__holds_report_unwatched(session);
 	update_all(session, now_us);
 	session->run.reads_remaining = true;
 	if (session->state != LOCKD_EXPIRED)
 		remaining_ms = (lockd__session_lease_us(session) - now_us) / 1000;
 	lockd__client_leave(session->client);
 	return remaining_ms;
+}
+
+void lockd_session_abandon(struct lockd_session *session) {
+	if (!session || lockd__client_enter(session->client) != LOCKD_OK)
+		return;
+	lockd__session_abandon(session);
+	update_all(session, lockd__clock_us());
+	lockd__client_leave(session->client);
 }
 
 uint32_t lockd_session_ttl_ms(struct lockd_session *session) {

@@ -62,6 +62,7 @@ struct lockd_session {
 	bool ended;   /* the cluster has said so; otherwise an EXPIRED one may still stand there */
 	bool awaited; /* the program does not have it yet: no callbacks before that of the OPEN */
 	bool default_ttl; /* the program chose no TTL, so OPEN raises it to the leader's minimum */
+	bool abandoned;   /* of the whole: it expires before its lease ends (lockd__session_abandon()) */
 	uint32_t ttl_ms;
 	uint32_t place;           /* on the roll */
 	struct lockd__roll *roll; /* once it is in client->sessions */
@@ -121,6 +122,7 @@ struct lockd_session {
 	struct lockd__attention attention;
 	bool left_to_expire; /* of the whole: a migrated session may have locks whose release was never confirmed */
 	bool tracks_recalls; /* of the whole: the program asks about recalls of locks from lockd_acquire() */
+	bool has_had_revocation; /* of the whole: of an unwatched hold, since lockd__holds_report_unwatched() */
 	bool has_had_holds;   /* of the whole: a token may identify more than one use of a lock */
 	bool orders_releases; /* of the whole: there has been an ordered release */
 	lockd_grant_recall_fn *on_recall;
@@ -216,6 +218,9 @@ void lockd__session_expire(struct lockd_session *session);
 
 /* As if its lease had run out. */
 void lockd__session_give_up(struct lockd_session *session);
+/* Makes the next update report the session as expired, which ends its renewal. The cluster keeps its locks until they
+ * are released or their leases end, even if the program closes the session. */
+void lockd__session_abandon(struct lockd_session *whole);
 /* Frees a part that has nothing; the program hears if the others are safe. */
 void lockd__session_forget_part(struct lockd_session *part);
 /* The callback of its OPEN has returned. Frees the session if that has failed. */

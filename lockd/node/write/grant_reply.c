@@ -58,6 +58,22 @@ void held_fill_one(struct replica *replica, state_session_id session, Client__Re
 	held_fill(replica, session, 1, UINT64_MAX, 1, reply);
 }
 
+/* Whether the request's grant can end only in the loss of its session. A revocation of another request's lock does not
+ * count, because releasing that lock saves the session. */
+static bool grant_is_ending(const struct replica *replica, const struct state_outcome *outcome) {
+	const struct lease *lease = lease_find(&replica->leases, outcome->session);
+	struct state_grant grant = {.sequence = outcome->sequence};
+	struct state_session session;
+
+	if (!lease || !lease->barred || !state_get_session(replica->state, outcome->session, &session))
+		return false;
+	while (state_next_held(replica->state, session.id, grant.sequence, grant.name, &grant) &&
+	       grant.sequence == outcome->sequence)
+		if (session.evicted || grant.terms.seized)
+			return true;
+	return false;
+}
+
 void held_reply(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
@@ -65,7 +81,8 @@ void held_reply(struct replica *replica, const struct asker *asker, const struct
 		reply_denied(replica->node, asker->connection, asker->id);
 		return;
 	}
-	if (!outcome->recalled && (outcome->status != LOCKD_OK || !outcome->detailed)) {
+	reply.barred = outcome->status == LOCKD_OK && grant_is_ending(replica, outcome);
+	if (!reply.barred && !outcome->recalled && (outcome->status != LOCKD_OK || !outcome->detailed)) {
 		client_reply_outcome(replica->node, asker, outcome);
 		return;
 	}

@@ -325,6 +325,7 @@ static void session_describe(const struct session *session, struct state_session
 		.entrusted = session->heir != NULL,
 		.detached = session->detached,
 		.renewable = !session->evicted && !session->detached && session->n_seized == 0,
+		.evicted = session->evicted,
 		.principal = principal_name(session->principal),
 		.parent = session->parent,
 		.client_hash = session->heir ? session->heir->client_hash : 0,

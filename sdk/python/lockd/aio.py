@@ -386,6 +386,7 @@ class Session(_Scope, SessionBase):
 async def _acquire(claim: Claim, make_result: Callable[[], _Resource]) -> _Resource:
     try:
         await run(claim, claim.acquire, claim.timeout)
+        claim.check_grant()
         return make_result()
     except BaseException as error:
         claim.engine.post(claim.abandon)
@@ -401,12 +402,14 @@ class _Held(_Scope, ClaimBase):
     async def wait_recalled(self, timeout: float | None = None) -> Recall | None:
         """Wait until the lock is recalled or lost, and return `recall`. Returns None after `timeout` seconds."""
         self._claim.engine.check_may_wait(self._claim.subject.after("waiting for a recall of"))
+        self._claim.is_watched = True
         await wait_for_signal(self._claim, self._claim.get_recall, check_timeout(timeout))
         return self.recall
 
     async def wait_lost(self, timeout: float | None = None) -> bool:
         """Wait until `recall` is TAKEN and return True. Returns False after `timeout` seconds."""
         self._claim.engine.check_may_wait(self._claim.subject.after("waiting for the loss of"))
+        self._claim.is_watched = True
         return await wait_for_signal(self._claim, self._claim.is_lost, check_timeout(timeout))
 
     async def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:

@@ -37,12 +37,14 @@ class _Held(DirectScope, ClaimBase, NoDecorator):
     def wait_recalled(self, timeout: float | None = None) -> Recall | None:
         """Wait until the lock is recalled or lost, and return `recall`. Returns None after `timeout` seconds."""
         self._claim.engine.check_may_wait(self._claim.subject.after("waiting for a recall of"))
+        self._claim.is_watched = True
         self._claim.wait_for(self._claim.get_recall, check_timeout(timeout))
         return self.recall
 
     def wait_lost(self, timeout: float | None = None) -> bool:
         """Wait until `recall` is TAKEN and return True. Returns False after `timeout` seconds."""
         self._claim.engine.check_may_wait(self._claim.subject.after("waiting for the loss of"))
+        self._claim.is_watched = True
         return self._claim.wait_for(self._claim.is_lost, check_timeout(timeout))
 
     def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:

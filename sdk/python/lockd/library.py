@@ -283,6 +283,7 @@ def _load(kind: type[ctypes.CDLL]) -> Any:
         "lockd_release_async": (c_int, c_void_p, c_char_p, c_uint64, GrantFunction, c_void_p, POINTER(c_uint64)),
         "lockd_set_value_async": (c_int, c_void_p, c_char_p, c_uint64, c_char_p, GrantFunction, c_void_p),
         "lockd_cancel": (c_int, c_void_p, c_uint64),
+        "lockd_session_abandon": (None, c_void_p),
         "lockd_grant_recall": (c_int, c_void_p, c_char_p, c_uint64),
         "lockd_acquire_with": (c_int, c_void_p, POINTER(With), c_int, POINTER(c_void_p)),
         "lockd_acquire_with_async": (c_int, c_void_p, POINTER(With), HoldFunction, c_void_p, POINTER(c_uint64)),

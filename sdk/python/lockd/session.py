@@ -193,6 +193,7 @@ def _await_grant(claim: Claim) -> None:
     if not claim.acquire_directly():
         claim.engine.post(claim.acquire)
     elif claim.status == 0:
+        claim.check_grant()
         return
     else:
         timeout = direct_call.shorten(timeout)
@@ -200,6 +201,7 @@ def _await_grant(claim: Claim) -> None:
         claim.engine.post(claim.abandon)
         claim.raise_unanswered()
     claim.check()
+    claim.check_grant()
 
 
 def _await_withdrawal(claim: Claim, error: BaseException) -> None:

@@ -7,6 +7,7 @@
 
 #include <lockd/admin.h>
 #include <lockd/groups.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -170,6 +171,34 @@ static void test_a_blocked_session_is_replaced(void) {
 	AWAIT(!is_same(blocked, run(names[1], note_holder)));
 }
 
+static void *wait_until_ended(void *unused) {
+	struct holder holder;
+
+	EXPECT(lockd_run(client, names[1], LOCKD_FOREVER, &options, note_holder, &holder), LOCKD_CANCELLED);
+	return unused;
+}
+
+static int end_waiter(void *thread, struct lockd_hold *hold) {
+	struct lockd_views *views;
+	struct holder waiter;
+
+	CHECK(pthread_create(thread, NULL, wait_until_ended, NULL) == 0);
+	AWAIT(count_waiters(observer, names[1]) == 1);
+	OK(lockd_look(observer, lockd_hold_name(hold, 0), NULL, PATIENCE_MS, &views));
+	(void)snprintf(waiter.session, sizeof waiter.session, "%s", views->views[0]->waiters[0]->session);
+	lockd_views_free(views);
+	end_session(LOCKD_ORDER_EVICT, waiter);
+	return 0;
+}
+
+static void test_an_ended_waiter_does_not_run(void) {
+	pthread_t thread;
+
+	OK(lockd_run(client, names[1], LOCKD_FOREVER, &options, end_waiter, &thread));
+	CHECK(pthread_join(thread, NULL) == 0);
+	CHECK(count_waiters(observer, names[1]) == -1);
+}
+
 /* One node cannot lose the quorum of a single group, so this ends the lease of the sub-session directly. */
 static int expire_second_group(void *found, struct lockd_hold *hold) {
 	struct lockd_session *part;
@@ -250,6 +279,7 @@ int main(int argc, char **argv) {
 		test_an_unconfirmed_release_ends_the_reuse,
 		test_an_ended_session_is_replaced,
 		test_a_blocked_session_is_replaced,
+		test_an_ended_waiter_does_not_run,
 		test_a_call_does_not_depend_on_earlier_groups,
 		test_a_child_leaves_idle_sessions_alone,
 		test_access_rules,

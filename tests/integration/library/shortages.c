@@ -222,8 +222,8 @@ static void signal_needs_no_descriptor(void) {
 }
 
 static void on_grant(void *user, enum lockd_status status, const struct lockd_grant *grant) {
-	OK(status);
-	*(_Atomic uint64_t *)user = grant->token;
+	(void)grant;
+	*(_Atomic int *)user = (int)status;
 }
 
 /* Another process gives the order, because this one has no memory. */
@@ -254,17 +254,19 @@ static void revocation_needs_no_memory(void) {
 }
 
 static void grant_without_memory_can_be_revoked(void) {
-	static _Atomic uint64_t token;
+	static _Atomic int status = LOCKD_QUEUED;
 
 	OK(open_session(LONG_TTL_MS));
-	OK(lockd_session_on_recall(session, on_recall, NULL));
 	has_memory = true;
 	allocations_left = 0;
-	OK(lockd_acquire_async(session, name, NULL, LOCKD_TRY, on_grant, &token, NULL));
+	OK(lockd_acquire_async(session, name, NULL, LOCKD_TRY, on_grant, &status, NULL));
 	AWAIT(allocations_left < 0);
 	allocations_left = LONG_MAX;
-	AWAIT(token != 0);
-	revoke_lock();
+	AWAIT(status != LOCKD_QUEUED);
+	if (status == LOCKD_OK) /* with TLS, another allocation can fail first */
+		revoke_lock();
+	else
+		CHECK(status == LOCKD_SESSION_EXPIRED);
 	AWAIT(is_told);
 }
 

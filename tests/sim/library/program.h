@@ -39,6 +39,7 @@ struct program_session {
 	bool disturbed;                  /* an operator has acted on it or on one of its locks, so it may expire */
 	bool established;                /* it has had half its TTL left outside a disturbance, so P17 applies to it */
 	bool ended_by_order;             /* it may have lost all its locks at once */
+	bool evicted;                    /* an operator has tried to block its renewal */
 	uint64_t overdue[SIM_LOCKS_MAX]; /* the token of its latest grant that has reached a max-hold period */
 	uint32_t linger_ms;              /* lockd_session_entrust() has returned OK or DEADLINE; otherwise 0 */
 	bool entrust_in_doubt;           /* it has returned DEADLINE, so only a confirmed detach reserves the locks */

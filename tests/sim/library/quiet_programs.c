@@ -83,6 +83,7 @@ static void call(struct program *program, bool writes) {
 	checker_status(program, writes ? "try-lock" : "look", status,
 		       STATUS_NO_REPLY | STATUS(NOT_FOUND) | (sim->plan.clients ? STATUS(HELD) | STATUS(RESTING) : 0) |
 			       (is_established ? 0 : STATUS(SESSION_EXPIRED)) |
+			       (program->sessions[0]->disturbed ? STATUS(CANCELLED) : 0) |
 			       (writes ? checker_claim_statuses(&claim)
 				       : checker_rule_statuses(program, STATE_MAY_SEE, claim.locks, claim.begun)));
 	if (hold)

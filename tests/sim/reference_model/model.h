@@ -127,6 +127,7 @@ struct model_grant {
 	uint64_t value; /* model_value() */
 	struct model_terms terms;
 	sim_usec complete_at; /* since when the request has held all its names; 0: it does not */
+	bool to_evicted;      /* an operator had ended the session before this grant */
 };
 
 struct model_want {

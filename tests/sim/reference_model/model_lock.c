@@ -68,6 +68,7 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 	*new = (struct model_grant){
 		.session = seat->session, .sequence = seat->sequence, .granted = model->revision, .terms = seat->terms};
 	new->value = seat->value;
+	new->to_evicted = seat->session->evicted;
 	new->terms.permits = want->permits;
 	new->terms.of = want->of;
 	new->terms.timed = model->version >= STATE_MACHINE_VERSION_CLOCK && seat->enqueued > model->raised;

@@ -168,10 +168,21 @@ void lockd__keepalive_released(struct lockd_session *session) {
 		retry_refused(session);
 }
 
+/* If a session has nothing but one acquire, either an operator has ended it or that request's lock is being revoked. */
+static void end_sole_wait(struct lockd_session *session) {
+	struct lockd__request *request = TAILQ_FIRST(&session->requests);
+
+	if (request && request->kind == LOCKD__ACQUIRE && !TAILQ_NEXT(request, member) && session->grants.n == 0 &&
+	    !lockd__holds_any(session))
+		lockd__request_reject_grant(session->client, request);
+}
+
 static void note_refusal(struct lockd_session *session, const struct lockd__keepalive *keepalive) {
 	session->renewal_blocked = true;
 	if (keepalive->frame_id < session->released_frame_id) /* the confirmation has overtaken this reply */
 		retry_refused(session);
+	else
+		end_sole_wait(session);
 }
 
 static void renew(const struct lockd__keepalive *keepalive, const Client__Reply *reply, uint32_t drift_ppm) {

@@ -44,7 +44,7 @@ void lockd__keepalive_now(struct lockd__group *group);
 /* This roll is to be called then. */
 void lockd__keepalive_due(struct lockd_client *client, struct lockd__roll *roll, int64_t due_us);
 
-/* A release of the session was confirmed. It may have ended a revocation, so a refused session is renewed at once. */
+/* A release or cancellation was confirmed. It may have ended a revocation, so a refused session is renewed at once. */
 void lockd__keepalive_released(struct lockd_session *session);
 
 /* false: no keep-alive waits for this answer. */

@@ -16,7 +16,7 @@ from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.engine import Operation
 from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
 from lockd.core.green_threads import get_native_id
-from lockd.errors import Cancelled, Closed, NotHolder, Phrase, WaitDeadline, about
+from lockd.errors import Cancelled, Closed, NotHolder, Phrase, SessionExpired, WaitDeadline, about
 from lockd.library import NAME_RULE, Direct, GrantFunction, atomic, check_timeout, queries, to_bytes, to_ms
 
 _ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wait` is
@@ -72,6 +72,8 @@ class Claim(Operation):
         self.left = self.new_release()
         """The release by leave(). It also finishes if there is nothing to release."""
         self._on_recall = lease.engine.wrap_callback(on_recall)
+        self.is_watched = on_recall is not None
+        """Whether the program has asked for recalls. Otherwise its session reports a revocation."""
 
     @property
     def released(self) -> bool:
@@ -90,6 +92,19 @@ class Claim(Operation):
 
     def is_lost(self) -> bool:
         return self.get_recall() is Recall.TAKEN
+
+    def is_revoked_unnoticed(self) -> bool:
+        return self.status == 0 and not (self.is_watched or self.abandoned) and self.is_lost() and not self.released
+
+    def check_grant(self) -> None:
+        """Raise if the lock was lost while its grant waited for the caller, which must then post abandon()."""
+        if not self.is_lost():
+            return
+        if self.lease.closing or not self.lease.handle:
+            raise Closed(self.doing)
+        if queries.lockd_session_remaining_ms(self.lease.handle) == 0:
+            raise SessionExpired(self.doing, reason=self.lease.last_error())
+        raise Cancelled(self.doing, text="an operator has revoked the lock")
 
     def until_expiry(self) -> float:
         if self.status != 0:
@@ -276,6 +291,8 @@ class Claim(Operation):
     def recalled(self, recall: int) -> None:
         if self._on_recall and not (self.released or self.abandoned or self.lease.closing):
             self._on_recall(Recall(recall))
+        if recall == Recall.TAKEN and not self.is_watched:
+            self.lease.note_revocation()
         self.notify()
         self.engine.close_if_unused()
 
@@ -375,4 +392,5 @@ class ClaimBase:
 
         It is TAKEN once the lock is revoked or released, the lease has ended, or the session is closed.
         """
+        self._claim.is_watched = True
         return self._claim.get_recall()

@@ -45,7 +45,7 @@ class LockAttempt(Attempt):
         if options.permits:
             self.semaphore = options.names, options.permits[1]
         self.margin = 0.0
-        self.has_session = False
+        self.has_session = self.is_reused = False
         self._pool, self._wait_until = pool, wait_until
         self._thread = get_native_id()
         self._opening = False
@@ -101,7 +101,7 @@ class LockAttempt(Attempt):
     def log_lost_grant(self) -> None:
         """The caller requests the lock again, because it was lost before the code could start."""
         if not self.engine.closing:
-            loss = StopReason.REVOKED if self._lease_remaining() > 0 else StopReason.LOST
+            loss = StopReason.REVOKED if self._lease_remaining() > self.margin else StopReason.LOST
             log.warn("lost %s before the code started: %s", self.options.subject, self._explain(loss))
 
     def _explain(self, loss: StopReason) -> str:
@@ -190,7 +190,7 @@ class LockAttempt(Attempt):
         while offer := self._pool.newest_offer(self.options.session_key):
             self._offer = offer
             if self._pool.take(offer, self.number):
-                self.session = offer.session
+                self.session, self.is_reused = offer.session, True
                 return True
         return False
 
@@ -242,7 +242,8 @@ class LockAttempt(Attempt):
             returned, _, remaining_ms = self._exit_results[:_STATE_STEPS]
             if now() < returned + remaining_ms / 1000:
                 self._revealed_loss = StopReason.LOST
-        self._end(is_reusable=status == 0)
+        may_be_ended = self.claim.status == Cancelled.number and not self.claim.abandoned  # by an operator
+        self._end(is_reusable=status == 0 and not may_be_ended)
 
     def _end(self, *, is_reusable: bool) -> None:
         if is_reusable:

@@ -23,6 +23,7 @@ _CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate
 _RENEWAL_CHECK_SECONDS = 0.01  # nor for a renewal
 _BACKOFF_MIN, _BACKOFF_MAX = 0.02, 2.0
 _WARNING_SECONDS = 10.0
+_STALE_END_SECONDS = 2.0  # with the default TTL, a keep-alive reveals an ended session within this time
 _SIZE_CHECK_SECONDS = 3.0
 
 # An outage causes these errors, so every request tries again.
@@ -117,6 +118,10 @@ class LockRequest:
                 raise
             if isinstance(error, _TRANSIENT):
                 return False
+            # An operator who has ended the session while it was idle did not mean this request.
+            may_be_stale = attempt.is_reused and not self._options.names[1:] and now() - started < _STALE_END_SECONDS
+            if isinstance(error, errors.Cancelled) and may_be_stale:
+                return False
             if self._options.period_ms and isinstance(error, (errors.Held, errors.InCooldown)):
                 raise errors.skipped(attempt.doing, error.status) from None
             if not self._is_campaign or isinstance(error, _PERMANENT):
@@ -131,7 +136,7 @@ class LockRequest:
         limit = now() + attempt.margin
         while attempt.until_margin() <= 0 and not attempt.claim.is_lost() and now() < limit:
             yield Wait(attempt, attempt.claim.is_lost, self._limit(_RENEWAL_CHECK_SECONDS))
-        if not (is_held := attempt.remaining() > 0):
+        if not (is_held := attempt.remaining() > attempt.margin):
             attempt.log_lost_grant()
         return is_held
 

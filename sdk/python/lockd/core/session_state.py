@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
 DEFAULT_TIMEOUT = 10.0
 CLOSE_BRIEFLY_MS = 2000  # the timeout for closing a session that the program did not ask to close
+_POLLED_CLAIMS_MAX = 16  # so few are checked without a notification, which a blocked event loop delays
 
 
 class SessionState(enum.IntEnum):
@@ -73,6 +74,7 @@ class Lease(Operation, Part):
         self._has_met_limit = False
         self._last_error = ""  # saved before the handle is freed
         self._margin = -1.0
+        self._has_revocation = False  # since the last report_revocation()
 
     def declare_margin(self, margin: float) -> None:
         """Tell the library when the holder will stop, so that it reconnects in time. 0 would mean undeclared."""
@@ -88,6 +90,19 @@ class Lease(Operation, Part):
 
     def is_confirmed_closed(self) -> bool:
         return self.closed.status in (0, SessionExpired.number)
+
+    def report_revocation(self) -> None:
+        """Expire the session if the program has a revoked lock that it does not watch."""
+        if self._has_revocation or len(self.claims) <= _POLLED_CLAIMS_MAX:
+            self._has_revocation = False
+            if any(claim.is_revoked_unnoticed() for claim in list(self.claims)):
+                queries.lockd_session_abandon(self.handle)
+
+    def note_revocation(self) -> None:
+        """Without on_state, the program's next question decides, because it may still be about the lock."""
+        self._has_revocation = True
+        if self._on_state:
+            self.report_revocation()
 
     def _report_expiry(self) -> None:
         is_expired = queries.lockd_session_get_state(self.handle) == SessionState.EXPIRED
@@ -255,10 +270,12 @@ class SessionBase:
     @property
     def state(self) -> SessionState:
         """The state of the lease. A closed session reports EXPIRED."""
+        self._lease.report_revocation()
         return SessionState(queries.lockd_session_get_state(self._lease.handle))
 
     @property
     def remaining(self) -> float:
         """Seconds until the lease ends, or 0 if it has ended. Read it again after any blocking operation."""
+        self._lease.report_revocation()
         remaining_ms: int = queries.lockd_session_remaining_ms(self._lease.handle)
         return remaining_ms / 1000

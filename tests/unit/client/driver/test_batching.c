@@ -275,5 +275,6 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_batching__only_blocking_calls_wait_for_woken_threads, start, halt),
 	};
 
+	fake_takes_attend = true;
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

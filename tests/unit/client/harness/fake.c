@@ -117,6 +117,8 @@ void fake_reply_status(struct fake *fake, const struct fake_request *request, en
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
 	reply.status = status;
+	if (status == LOCKD_OK && request->message->body_case == CLIENT__REQUEST__BODY_ACQUIRE)
+		reply.token = request->message->sequence; /* every grant has one */
 	fake_reply(fake, request, &reply);
 }
 
@@ -214,7 +216,11 @@ static void answer(struct fake *fake, struct connection *connection, uint64_t id
 	free(statuses);
 }
 
+bool fake_takes_attend;
+
 static bool is_dropped(const struct fake_manner *manner, const Client__Request *request) {
+	if (request->body_case == CLIENT__REQUEST__BODY_ATTEND && !fake_takes_attend)
+		return true;
 	return manner->silent || (manner->drops_keep_alive && request->body_case == CLIENT__REQUEST__BODY_KEEP_ALIVE);
 }
 

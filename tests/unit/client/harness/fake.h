@@ -58,6 +58,9 @@ void fake_secure(struct tls_identity *identity);
 /* Whether that is who has come last, with TLS. */
 bool fake_met(struct fake *fake, const char *principal);
 
+/* Whether all nodes hand over recall subscriptions, which they otherwise drop. Set it before the first node exists. */
+extern bool fake_takes_attend;
+
 struct fake *fake_new(const struct fake_manner *manner);
 void fake_free(struct fake *fake);
 const char *fake_address(const struct fake *fake); /* "127.0.0.1:port" */

@@ -308,5 +308,6 @@ int main(void) {
 		TEST(test_nowait__is_repeated_before_a_detach),
 	};
 
+	fake_takes_attend = true;
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,9 @@ static state_session_id holder, rival;
 static uint64_t rival_sequence;
 static Client__Request__BodyCase refused; /* the leader answers requests of this kind with `refusal` */
 static enum lockd_status refusal;
-static bool has_waiter_quota; /* it answers a Take that would wait for "b" with LIMIT */
+static unsigned subscriptions; /* Attend requests so far */
+static bool marks_grants;      /* it sets Reply.barred */
+static bool has_waiter_quota;  /* it answers a Take that would wait for "b" with LIMIT */
 static struct lockd_client *client;
 static struct lockd_session *session;
 static char reserved[HELD_MAX + 1]; /* the first letters of the locks that a DETACH has found, or "-" before it */
@@ -59,6 +61,7 @@ static bool translate(const Client__Request *request, struct script *ret) {
 	case CLIENT__REQUEST__BODY_GIVE:
 		script_give(ret, holder, request->sequence, request->give->target, request->give->rest_ms);
 		return true;
+	case CLIENT__REQUEST__BODY_CLOSE: script_close(ret, holder, request->sequence); return true;
 	case CLIENT__REQUEST__BODY_USE: script_use(ret, holder, request->sequence, request->use->target); return true;
 	case CLIENT__REQUEST__BODY_CANCEL:
 		script_cancel(ret, holder, request->sequence, request->cancel->target);
@@ -84,6 +87,7 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 		   replica_holder(&replica, "b")) {
 		reply->status = LOCKD_LIMIT;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_ATTEND) {
+		subscriptions++;
 		reply->listed = true;
 		list_grants(1, UINT64_MAX, reply);
 	} else if (request->body_case == CLIENT__REQUEST__BODY_DETACH) {
@@ -93,6 +97,7 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 			reserved[reply->n_held] = (char)reply->held[reply->n_held]->name.data[0];
 		reply->n_held = 0;
 	} else if (translate(request, &script)) {
+		reply->barred = marks_grants;
 		reply->status = (uint32_t)replica_request(&replica, &script);
 		reply->token = replica_only(&replica, STATE_ANSWERED)->token;
 		reply->revision = replica_only(&replica, STATE_ANSWERED)->revision;
@@ -168,7 +173,8 @@ static int start(void **unused) {
 	holder = replica_open(&replica, 1);
 	rival = replica_open(&replica, 2);
 	rival_sequence = 0;
-	has_waiter_quota = false;
+	subscriptions = 0;
+	has_waiter_quota = marks_grants = false;
 	refusal = LOCKD_BUSY;
 	memcpy(reserved, "-", sizeof "-");
 	refused = CLIENT__REQUEST__BODY__NOT_SET;
@@ -615,6 +621,142 @@ static void test_hold__closing_the_client_completes_a_detach(void **unused) {
 	assert_string_equal(reserved, "k");
 }
 
+/* ---- Revocations ---- */
+
+static uint64_t acquire_plain(const char *name) {
+	struct lockd_grant grant;
+
+	assert_int_equal(lockd_acquire(session, name, NULL, LOCKD_TRY, TIMEOUT_MS, &grant), LOCKD_OK);
+	return grant.token;
+}
+
+static void revoke_now(const char *name) {
+	struct script script;
+
+	script_order(&script, COMMAND__ORDER__KIND__BREAK, name, replica_token(&replica, name), 0);
+	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+	reconnect();
+}
+
+static void test_hold__revoked_plain_lock_expires_a_session_that_keeps_its_other_locks(void **unused) {
+	uint64_t token = acquire_plain("released");
+	char text[256];
+
+	(void)unused;
+	acquire_plain("revoked");
+	acquire_plain("in use");
+	revoke_now("revoked");
+	assert_int_equal(lockd_session_get_state(session), LOCKD_EXPIRED);
+	assert_int_equal(lockd_session_remaining_ms(session), 0);
+	lockd_session_last_error(session, text, sizeof text);
+	assert_non_null(strstr(text, "was revoked"));
+
+	assert_int_equal(lockd_release(session, "released", token, TIMEOUT_MS), LOCKD_SESSION_EXPIRED);
+	virtual_run(client, TIMEOUT_MS);
+	assert_int_equal(rival_try_lock("released"), LOCKD_OK);
+	assert_int_equal(lockd_session_close(session, TIMEOUT_MS), LOCKD_SESSION_EXPIRED);
+	virtual_run(client, TIMEOUT_MS);
+	assert_int_equal(rival_try_lock("in use"), LOCKD_HELD);
+}
+
+static void test_hold__revoked_plain_lock_spares_a_session_that_polls(void **unused) {
+	uint64_t token = acquire_plain("lock");
+
+	(void)unused;
+	assert_int_equal(lockd_grant_recall(session, "lock", token), 0);
+	revoke_now("lock");
+	assert_int_equal(lockd_session_get_state(session), LOCKD_SAFE);
+	assert_int_equal(lockd_grant_recall(session, "lock", token), LOCKD_TAKEN);
+}
+
+static void test_hold__revocation_expires_the_session_only_if_the_hold_is_unwatched(void **unused) {
+	struct lockd_hold *watched = acquire("watched", NULL, 0);
+
+	(void)unused;
+	acquire("unwatched", NULL, 0);
+	revoke_now("watched");
+	assert_int_equal(lockd_hold_signal(watched), LOCKD_SIGNAL_REVOKED);
+	assert_int_equal(lockd_session_get_state(session), LOCKD_SAFE);
+	revoke_now("unwatched");
+	assert_int_equal(lockd_session_remaining_ms(session), 0);
+}
+
+static void note_state(void *user, struct lockd_session *handle, enum lockd_session_state state) {
+	(void)handle;
+	*(enum lockd_session_state *)user = state;
+}
+
+static void test_hold__revocation_of_an_unwatched_hold_reaches_the_session_callback(void **unused) {
+	static enum lockd_session_state state = LOCKD_SAFE;
+	const struct lockd_session_options options = {.ttl_ms = TTL_MS, .on_state = note_state, .user = &state};
+
+	(void)unused;
+	assert_int_equal(lockd_session_close(session, TIMEOUT_MS), LOCKD_OK);
+	holder = replica_open(&replica, 3);
+	assert_int_equal(lockd_session_open(client, &options, RETRY_MS, &session), LOCKD_OK);
+	acquire("lock", NULL, 0);
+	revoke_now("lock");
+	assert_int_equal(state, LOCKD_EXPIRED);
+}
+
+static void test_hold__plain_locks_cost_one_subscription_and_none_while_idle(void **unused) {
+	(void)unused;
+	for (int i = 0; i < 3; i++) {
+		uint64_t token = acquire_plain("lock");
+
+		virtual_run(client, 1);
+		assert_int_equal(lockd_release(session, "lock", token, TIMEOUT_MS), LOCKD_OK);
+	}
+	reconnect();
+	assert_int_equal(subscriptions, 1);
+	acquire_plain("lock");
+	revoke_now("lock");
+	assert_int_equal(lockd_session_get_state(session), LOCKD_EXPIRED);
+}
+
+/* ---- Grants that are ending ---- */
+
+static void test_hold__ending_grant_is_released_unused(void **unused) {
+	struct lockd_grant grant;
+	struct lockd_hold *hold;
+
+	(void)unused;
+	marks_grants = true;
+	assert_int_equal(try_lock("a", NULL, 0, &hold), LOCKD_CANCELLED);
+	assert_int_equal(lockd_acquire(session, "b", NULL, LOCKD_TRY, TIMEOUT_MS, &grant), LOCKD_CANCELLED);
+	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
+	assert_int_equal(rival_try_lock("b"), LOCKD_OK);
+}
+
+static void test_hold__cache_is_not_used_while_renewal_is_blocked(void **unused) {
+	struct lockd_hold *hold;
+
+	(void)unused;
+	use_and_cache();
+	virtual_cluster.renewal = LOCKD_RECALLED;
+	marks_grants = true;
+	virtual_run(client, TTL_MS / 4);
+	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_CANCELLED);
+}
+
+/* A refusal may also concern another lock of the session, whose release ends it. */
+static void test_hold__refused_renewal_ends_the_wait_of_a_session_without_locks(void **unused) {
+	const struct lockd_with with = {
+		.size = sizeof with, .names = (const char *[]){"lock"}, .n_names = 1, .wait_ms = LOCKD_FOREVER};
+	struct lockd_hold *other = acquire("other", NULL, 0);
+	enum lockd_status status = LOCKD_QUEUED;
+
+	(void)unused;
+	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	virtual_cluster.renewal = LOCKD_RECALLED;
+	virtual_run(client, TTL_MS / 4);
+	assert_int_equal(status, LOCKD_QUEUED);
+	assert_int_equal(lockd_hold_release(other, 0, TIMEOUT_MS), LOCKD_OK);
+	virtual_run(client, TIMEOUT_MS);
+	assert_int_equal(status, LOCKD_CANCELLED);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, halt)
 
 int main(void) {
@@ -645,6 +787,14 @@ int main(void) {
 		TEST(test_hold__detach_continues_after_its_timeout_for_longer_than_a_ttl),
 		TEST(test_hold__detach_repeats_a_cancellation_beyond_the_window),
 		TEST(test_hold__closing_the_client_completes_a_detach),
+		TEST(test_hold__revoked_plain_lock_expires_a_session_that_keeps_its_other_locks),
+		TEST(test_hold__revoked_plain_lock_spares_a_session_that_polls),
+		TEST(test_hold__revocation_expires_the_session_only_if_the_hold_is_unwatched),
+		TEST(test_hold__revocation_of_an_unwatched_hold_reaches_the_session_callback),
+		TEST(test_hold__plain_locks_cost_one_subscription_and_none_while_idle),
+		TEST(test_hold__ending_grant_is_released_unused),
+		TEST(test_hold__cache_is_not_used_while_renewal_is_blocked),
+		TEST(test_hold__refused_renewal_ends_the_wait_of_a_session_without_locks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -394,5 +394,6 @@ int main(void) {
 		cmocka_unit_test(test_lock_options__says_that_it_was_taken),
 	};
 
+	fake_takes_attend = true;
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

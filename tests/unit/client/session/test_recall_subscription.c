@@ -155,5 +155,6 @@ int main(void) {
 		cmocka_unit_test(test_recall_subscription__checks_a_grant_that_is_older_than_the_listing),
 	};
 
+	fake_takes_attend = true;
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
