@@ -218,7 +218,7 @@ static void test_verb_lock__passes_signals_on_to_the_command(void **state) {
 		char line[256], *ready;
 
 		snprintf(line, sizeof line,
-			 "lock deploy -- sh -c 'trap \"echo got; kill \\$! 2>/dev/null; exit 3\" %d; sleep 60 >&- 2>&- & echo "
+			 "lock deploy -- sh -c 'trap \"echo got; kill -9 \\$! 2>/dev/null; exit 3\" %d; sleep 60 >&- 2>&- & echo "
 			 "ready; "
 			 "wait'",
 			 signals[i]);
