@@ -69,7 +69,11 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 		       what, arguments->token, arguments->request_id ? " and this request ID" : "");
 		return EXIT_LEASE_LOST;
 	case LOCKD_RECALLED:
-		report("%s: the lease was revoked and cannot be renewed; stop the work and release the lease", what);
+		if (arguments->verb->run == verb_lease_acquire)
+			report("%s: the grant was recalled or revoked; to try again, use a new request ID", what);
+		else
+			report("%s: the lease was revoked and cannot be renewed; stop the work and release the lease",
+			       what);
 		return EXIT_LEASE_LOST;
 	case LOCKD_CANCELLED:
 		report("%s: the request was withdrawn or removed from the queue; to try again, use a new request ID",

@@ -34,7 +34,8 @@ lockctl show -- -x
 ```
 
 If a valid command line is probably a mistake, such as *--once-per 20 h*, *lockctl* suggests a correction on standard
-error, and then runs the command as written. The suggestion hides fencing tokens and credentials.
+error. If the mistake would change the effect, it exits with status 64; see *LOCKD_ARGUMENT_WARNINGS*. The suggestion
+hides fencing tokens and credentials.
 
 Lock names are 1 to 512 bytes long, values at most 4096 bytes, and labels at most 256 bytes. All must be UTF-8 without
 control characters. In text output, each byte of an invisible or direction-changing character is escaped as _\\xNN_.
@@ -54,8 +55,9 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	receives SIGINT, SIGTERM, SIGHUP or SIGQUIT, then releases it and exits with status 0. During the wait, these
 	signals make it leave the queue and terminate by the same signal.
 
-	If standard error is a terminal, *lockctl* reports after a second why it waits: a holder, a cooldown or an
-	outage, for example. *campaign* and *lease acquire* do the same.
+	If standard error is a terminal or *CI* is set, *lockctl* reports after a second why it waits: a holder, a
+	cooldown or an outage, for example. Otherwise it is silent, unless the cluster has not responded after 10s.
+	*campaign* and *lease acquire* do the same.
 
 	With a command, several names may be given, and all the locks are held together. They are acquired in sorted
 	order, so two such requests cannot deadlock with each other. Nested *lockctl lock* commands can deadlock, and
@@ -250,7 +252,7 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 	*lock*.
 
 	The option *--max-hold* sets an advisory limit on how long the lock is held. After that time, renewals still
-	succeed but print a warning.
+	succeed but print a warning. If the grant is already recalled or revoked, the exit status is 79.
 
 	If *lockctl* fails, reaches the end of *--wait* or is interrupted by a signal, it withdraws the request. If the
 	cluster does not confirm that within about a second, *lockctl* prints the command that releases the lock, and a
@@ -576,11 +578,11 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 	names.
 
 	A trailing _\*_ in _PRINCIPAL_ matches any suffix, and "anybody" matches every client. _RIGHTS_ is "all",
-	"none", or a comma-separated list of "see", "lock", "revoke" (shown as "break") and "admin". *rule set* and
-	*rule ls* warn about rules that have no effect.
+	"none", or a comma-separated list of "see", "lock", "revoke" (shown as "break") and "admin". *rule ls*
+	warns about rules that have no effect.
 
-	The exit status is 64 if a new _PREFIX_ ends in an asterisk, 69 if a Raft group does not confirm the change, and
-	77 if you lack permission or would lock yourself out.
+	The exit status is 64 if _PREFIX_ is empty or has an asterisk, or if the rule would restrict nothing.
+	It is 69 if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out.
 
 *rule remove* _PRINCIPAL_ [_PREFIX_]
 	Removes a rule. Removing the last rule gives every client full access. Exits with status 1 if the rule does not
@@ -945,7 +947,7 @@ See also *ENVIRONMENT* and *FILES*.
 
 	While the lock is held, *lockctl* waits. It exits with status 75 when another host has run the job, even if that
 	run outlasted _DURATION_. With *--try*, or when *--wait* ends, any holder makes it skip the job. There is no
-	cooldown if the command cannot be started. *--shared* and *--permits* are ignored with a warning.
+	cooldown if the command cannot be started. *--shared* and *--permits* are refused.
 
 	All hosts must use the same *--lock-delay*, because *lockctl* takes a delay of another length for a cooldown,
 	and skips the job.
@@ -1480,8 +1482,8 @@ it again.
 
 ## Timers and sockets
 
-If a timer starts the service on every host, the hosts run it one after another. To run it on only one of them, add
-*--once-per* with a duration slightly shorter than the timer's interval:
+A service that a timer starts requires *--once-per*, so that only one host runs it. Give it
+a duration slightly shorter than the timer's interval:
 
 ```
 lockctl singleton report --once-per 20h
@@ -1503,7 +1505,7 @@ the drop-in or from _lockctl.conf_, because the service could otherwise make roo
 - When systemd skips a start, it still starts the units that depend on the service.
 - A stop with *systemctl --job-mode=ignore-dependencies* does not take a standby host out of the queue.
 - Processes outside the service's control group are not killed. Examples are a container that the service starts
-  through a daemon, and a session of *pam_systemd*(8).
+  through a daemon, and a session of *pam_systemd*(8), for which *PAMName=* is refused.
 - A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
 - The drop-in relies on *ExecCondition=* and *ExecStartPre=*. If another drop-in resets *ExecCondition=*, the service
   fails to start. If it resets both settings, the service runs without the lock.
@@ -1571,13 +1573,17 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 
 *LOCKD_BEARER_TOKEN_COMMAND*, *LOCKD_BEARER_TOKEN_FILE*, *LOCKD_BEARER_TOKEN*
 	The token for URLs, from the first variable that is set. The command runs in _/bin/sh_, without input or a
-	terminal, and prints a token. If its first run fails or takes over a minute, the exit status is 69. *lockctl*
+	terminal, and prints a token. If its first run fails or takes over a minute, it is repeated for as long as
+	*lockctl* would wait for the cluster, and then the exit status is 69. *lockctl* also
 	repeats it in the background after a third of the token's remaining lifetime, and at least every minute. Such a
 	run is killed after that interval or 10 s, whichever is longer. A failed run is repeated sooner, and the previous
 	token stays in use. Only *lockctl* runs the command.
 
 *LOCKD_ARGUMENT_WARNINGS*
-	The value _off_ disables the warnings about probable mistakes in the command line.
+	The value _off_ runs a command as written although it looks like a mistake, such as a rule without effect.
+
+*CI*
+	Unless it is empty, _0_ or _false_, a wait for a lock is explained every three minutes.
 
 *XDG_CONFIG_HOME*, *HOME*
 	Used to locate the user's configuration file.
@@ -1604,7 +1610,8 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 
 _~/.config/lockd/lockctl.conf_, _/etc/lockd/lockctl.conf_
 	If neither *--endpoints* nor *LOCKD_ENDPOINTS* is set, the endpoints come from the first of these files that
-	lists any. The final default is 127.0.0.1:7600. The client library ignores this key.
+	lists any. The final default is 127.0.0.1:7600. C and Python programs use this key too; see
+	*lockd_open*(3).
 
 	```
 	endpoints = 10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
