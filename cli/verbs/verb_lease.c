@@ -185,7 +185,6 @@ static enum lockd_status acquire(const struct arguments *arguments, struct attem
 		request.permits = arguments->permits;
 		request.of = arguments->permits_of;
 	}
-	attempt->wait_end_ms = arguments->wait_ms == LOCKD_FOREVER ? INT64_MAX : clock_ms() + arguments->wait_ms;
 	wait_notice_init(&attempt->notice, arguments);
 	attempt->notice.lease_label = request.label;
 	if (arguments->outlasts_outages)
@@ -308,6 +307,8 @@ int verb_lease_acquire(const struct arguments *arguments) {
 	r = signals_block_for_lock(&attempt.signals);
 	if (r)
 		return r;
+	/* The token command can use part of the wait. */
+	attempt.wait_end_ms = arguments->wait_ms == LOCKD_FOREVER ? INT64_MAX : clock_ms() + arguments->wait_ms;
 	r = open_polled(arguments, &attempt.client, &attempt.poll_fd);
 	if (r) {
 		(void)signals_flush_reports(&attempt.signals, 0);
