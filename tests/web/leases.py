@@ -191,7 +191,8 @@ def test_acquire_returns_no_ending_hold() -> None:
 
 
 def test_ended_waiter_gets_no_grant() -> None:
-    for path, fields in (ACQUIRE, {"request_id": "a", **LONG}), (ACQUIRE, LONG):
+    session = {"session": one.post("open", ttl_ms=LONG_TTL_MS)["session"]}
+    for path, fields in (ACQUIRE, {"request_id": "a", **LONG}), (ACQUIRE, LONG), ("acquire", session):
         name = f"ended/{uuid.uuid4()}"
         token = two.post(ACQUIRE, name=name, **LONG)["token"]
         with one.begin(path, name=name, **fields) as waiter:
@@ -200,6 +201,21 @@ def test_ended_waiter_gets_no_grant() -> None:
             two.post(RELEASE, name=name, token=token)
             status, document, _ = receive(waiter)
         assert status == 409 and error_of(document)[0] in ("RECALLED", "CANCELLED"), (path, document)
+
+
+def test_session_survives_an_immediate_revocation() -> None:
+    """The revoked lock is granted between two polls, so that no response has reported it."""
+    session = one.post("open", ttl_ms=20000)["session"]
+    first = two.post(ACQUIRE, name="unpolled", **LONG)["token"]
+    one.post("acquire", 202, session=session, name="unpolled", hold="revoked")
+    two.post(RELEASE, name="unpolled", token=first)
+    one.post("acquire", session=session, name="unaffected", hold="kept")
+    two.post("break", name="unpolled", token=two.get("lock?name=unpolled")["token"], now=True)
+    one.post("acquire", 409, session=session, name="unaffected", wait_ms=50)  # its reply follows the event
+    eventually(lambda: any(hold["recall"] == "taken" for hold in one.post("renew", session=session)["holds"]))
+    assert not one.post("renew", session=session)["jeopardy"]
+    one.post("release", session=session, hold="kept")
+    one.post("close", session=session)
 
 
 def test_queue_position_survives_an_instance() -> None:

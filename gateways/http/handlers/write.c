@@ -133,6 +133,10 @@ static void finish_acquire(struct request *request) {
 	else if (status == LOCKD_QUEUED)
 		request_accept(request, json_pack("{s:s, s:b, s:I}", "hold", poll->key, "held", 0, "lease_ms",
 						  (json_int_t)http_session_lease_ms(poll->session)));
+	else if (status == LOCKD_CANCELLED)
+		request_fail_with(request, status, NULL,
+				  "the hold was released, or an operator has revoked its grant or ended the session; "
+				  "if the session's lease_ms keeps falling, open a new session");
 	else if (status == LOCKD_RECALLED)
 		request_fail_with(request, status, "hold",
 				  "the grant is recalled, revoked or about to expire; release the hold if an earlier "
