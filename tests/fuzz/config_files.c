@@ -3,8 +3,10 @@
  * opened. */
 #include "tests/fuzz/target.h"
 
+#include "api/settings.h"
 #include "cli/base/report.h"
 #include "cli/cert/hosts.h"
+#include "common/discovery/client_file.h"
 #include "common/text/endpoints.h"
 #include "gateways/base/log.h"
 #include "gateways/base/user_file.h"
@@ -47,16 +49,17 @@ static void read_as_node(char *path) {
 	REQUIRE(memchr(error.text, '\0', sizeof error.text));
 }
 
-static void read_as_lockctl(const char *path) {
-	char *endpoints = NULL;
-	int r;
+static void read_as_client(const char *path) {
+	static char text[CLIENT_FILE_BYTES_MAX + 1], endpoints[sizeof text];
+	const ssize_t n = client_file_read(path, text);
+	struct client_settings settings;
 
-	said[0] = '\0';
-	r = endpoints_read(path, &endpoints);
-	REQUIRE(r == 0 || (r == EXIT_USAGE && said[0] && !endpoints));
-	if (endpoints)
+	if (n < 0)
+		return;
+	settings_parse_client(text, (size_t)n, endpoints, &settings);
+	REQUIRE(memchr(settings.fault, '\0', sizeof settings.fault));
+	if (!settings.fault[0] && settings.has_endpoints)
 		endpoints_trim(endpoints);
-	free(endpoints);
 }
 
 static void read_as_lockctl_cert(const char *path) {
@@ -88,7 +91,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 	REQUIRE(file >= 0 && write(file, bytes, n) == (ssize_t)n && fchmod(file, 0600) == 0);
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", file);
 	read_as_node(path);
-	read_as_lockctl(path);
+	read_as_client(path);
 	read_as_lockctl_cert(path);
 	read_as_user_file(path);
 	(void)close(file);
