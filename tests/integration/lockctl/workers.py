@@ -163,4 +163,22 @@ def test_revoked_step_stops_while_its_lease_lasts():
         assert holder.lines("data") == ([] if is_forced else ["saved"])
 
 
+def test_ended_waiter_starts_nothing():
+    """With a long TTL, the grant comes before a refused keep-alive."""
+    holder = Lockctl("lock", "ended", LONG)
+    holder.await_lines("out")
+    waiters = []
+    for wait in "1h", "forever":
+        waiters.append(Lockctl("lock", "ended", LONG, f"--wait={wait}", script="note sessions $LOCKD_SESSION"))
+        await_waiters("ended", len(waiters))
+    sessions = [waiter["session"] for waiter in cluster.show("ended")["waiters"]]
+    for session in sessions:
+        cluster.lockctl("session", "end", session)
+    holder.send(signal.SIGTERM)
+    waiters[0].expect_exit(69)
+    assert "has ended the wait" in waiters[0].errors() and not waiters[0].lines("sessions"), waiters[0].errors()
+    waiters[1].expect_exit(0)
+    assert waiters[1].lines("sessions")[0] not in sessions
+
+
 main(globals())
