@@ -56,9 +56,11 @@ def refusal_of(call: Call, is_blocked: bool) -> str | None:
     """Returns the result of a call whose code does not run."""
     if not call.period_ms:
         return None
+    if call.shared or call.of:
+        return "invalid"
     if call.language == "lockctl":
         return "skipped" if is_blocked and call.wait_ms == 0 else None
-    if call.shared or call.of or call.wait_ms and call.language not in ("go", "java", "node"):
+    if call.wait_ms and call.language not in ("go", "java", "node"):
         return "invalid"
     return "skipped" if is_blocked else None
 
@@ -130,7 +132,7 @@ def verify_grants(run: Run, tokens: dict[Call, str]) -> None:
                                     lock["value"] or "", len(lock["holders"])) for lock in locks}
 
     def expect(call: Call) -> tuple:
-        mode = not call.period_ms and (call.shared or call.of and (call.permits, call.of))
+        mode = call.shared or call.of and (call.permits, call.of)
         return tokens[call], {(mode, call.value, 1)}
 
     verify("the token, the mode, the value and the number of holders", tokens, observe, expect)
