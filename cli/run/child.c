@@ -105,6 +105,7 @@ static int spawn(struct child *child, struct start *start) {
 
 	command.cleanup = (struct hook){start->options->cleanup, start->environment,
 					&start->options->signals->mask_before, STDERR_FILENO};
+	command.has_terminal = child->terminal >= 0;
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return -errno;
 	start->failed = command.error_fd = ends[1];

@@ -373,7 +373,7 @@ static int finish(struct run *run, enum child_event event, int detail) {
 	run->main_has_ended = true;
 	leader_check_withdraw(run->lease->check);
 	child_end(&run->child);
-	if (!ends_all(run) && (status != 0 || run->end_signal || run->has_hangup))
+	if (!ends_all(run) && (status != 0 || run->end_signal || run->has_hangup || guard_was_interrupted(&job->guard)))
 		await_workers(run);
 	if (guard_poll(&job->guard) == GUARD_KILLED)
 		return die_with_watchdog(run);

@@ -41,6 +41,7 @@ struct guard_shared {
 	_Atomic pid_t group; /* the command's; 0 once it is empty, because the ID can then be reused */
 	_Atomic struct guard_change change;
 	atomic_bool timed_out;
+	atomic_bool was_interrupted; /* set before the command's end is published */
 	_Atomic enum guard_state state;
 	atomic_int cleanup_status;
 	char survivors[MESSAGE_BYTES]; /* the message for GUARD_FAILED; set before `has_message` */
@@ -54,6 +55,7 @@ struct watchdog {
 	struct guard_shared *shared;
 	const char *name;
 	pid_t lockctl;
+	pid_t sentinel; /* 0: none */
 	bool is_subreaper;
 	struct process_start since;
 };
@@ -88,6 +90,16 @@ static void signal_lockctl(const struct watchdog *watchdog, int signal) {
 		(void)kill(watchdog->lockctl, signal);
 }
 
+/* A signal from the terminal has a lower number than SIGRTMAX, so the sentinel takes it first. */
+static void end_sentinel(struct watchdog *watchdog) {
+	int status;
+
+	(void)kill(watchdog->sentinel, SIGRTMAX);
+	(void)kill(watchdog->sentinel, SIGCONT);
+	(void)waitpid(watchdog->sentinel, &status, WUNTRACED); /* a stopped one must not block the watchdog */
+	watchdog->sentinel = 0;
+}
+
 /* Collects the changes of all children. Returns whether any descendant is left. */
 static bool reap(struct watchdog *watchdog) {
 	struct guard_shared *shared = watchdog->shared;
@@ -102,6 +114,10 @@ static bool reap(struct watchdog *watchdog) {
 		if (r == 0 && info.si_pid == shared->command && !guard_change_is_end(change))
 			change = (struct guard_change){(uint16_t)(change.number + 1), (uint8_t)info.si_code,
 						       (uint8_t)info.si_status};
+		if (info.si_pid == watchdog->sentinel && info.si_code != CLD_STOPPED && info.si_code != CLD_CONTINUED)
+			watchdog->sentinel = 0;
+		if (watchdog->sentinel && guard_change_is_end(change))
+			end_sentinel(watchdog);
 	} while (r == 0 && info.si_pid != 0);
 	if (shared->group && kill(-shared->group, 0) < 0 && errno == ESRCH)
 		shared->group = 0;
@@ -215,6 +231,28 @@ static pid_t start_command(struct guard_shared *shared, const struct guard_comma
 	_exit(EXIT_OTHER);
 }
 
+/* The terminal signals only the command's group, and the command can handle that and exit with status 0. The sentinel
+ * is a member of that group which records such a signal. Returns its ID, or 0. */
+static pid_t start_sentinel(struct guard_shared *shared) {
+	const pid_t parent = getpid(), pid = fork();
+	sigset_t set;
+	int signal;
+
+	if (pid != 0)
+		return pid < 0 ? 0 : pid;
+	(void)close(STDERR_FILENO);
+	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != parent || setpgid(0, shared->command) < 0)
+		_exit(0);
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGHUP);
+	(void)sigaddset(&set, SIGINT);
+	(void)sigaddset(&set, SIGQUIT);
+	(void)sigaddset(&set, SIGRTMAX);
+	shared->was_interrupted = sigwait(&set, &signal) == 0 && signal != SIGRTMAX;
+	_exit(0);
+}
+
 _Noreturn static void run_watchdog(struct guard_shared *shared, const struct guard_command *command, pid_t lockctl) {
 	struct watchdog watchdog = {.shared = shared, .name = command->name, .lockctl = lockctl};
 	sigset_t all;
@@ -238,6 +276,8 @@ _Noreturn static void run_watchdog(struct guard_shared *shared, const struct gua
 		_exit(0);
 	}
 	close_descriptors(command->error_fd);
+	if (command->has_terminal)
+		watchdog.sentinel = start_sentinel(shared);
 	watch(&watchdog);
 	kill_descendants(&watchdog);
 	if (command->cleanup.command)
@@ -324,6 +364,10 @@ void guard_kill_all(struct guard *guard) {
 
 bool guard_has_timed_out(const struct guard *guard) {
 	return guard->shared->timed_out;
+}
+
+bool guard_was_interrupted(const struct guard *guard) {
+	return guard->shared->was_interrupted;
 }
 
 enum guard_state guard_poll(struct guard *guard) {

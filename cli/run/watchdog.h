@@ -46,6 +46,7 @@ struct guard_command {
 	void *user;
 	int error_fd; /* receives an errno value if the process cannot be created */
 	struct hook cleanup;
+	bool has_terminal;
 };
 
 /* Starts the watchdog, which starts the command and then closes `error_fd`. It kills all descendants when clock_ms()
@@ -73,6 +74,9 @@ void guard_kill_all(struct guard *guard);
 
 /* Whether the watchdog has begun to kill without a request, because the deadline has passed. */
 bool guard_has_timed_out(const struct guard *guard);
+
+/* Whether the command's group has received SIGINT, SIGQUIT or SIGHUP. This is known only with `has_terminal`. */
+bool guard_was_interrupted(const struct guard *guard);
 
 /* Does not block. GUARD_FAILED becomes GUARD_DONE when the remaining processes end. */
 enum guard_state guard_poll(struct guard *guard);
