@@ -9,6 +9,7 @@
 #include "cli/output/table.h"
 #include "common/text/correction.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -125,7 +126,8 @@ static void check_program(struct review *review) {
 	if (line->verb->takes_names && review->dashes > program && review->dashes < line->argc)
 		refuse(review,
 		       "'%s' is a program, but is taken as a lock name; only the words after -- run, on this host "
-		       "(to run two commands, use -- sh -c 'FIRST && SECOND')",
+		       "(to run two commands, use -- sh -c 'FIRST && SECOND'; if it is a lock name, also put -- before "
+		       "the names)",
 		       line->argv[program]);
 	correction_insert(&review->correction, program, "--");
 	review->has_program = true;
@@ -348,16 +350,18 @@ static size_t join_duration(struct review *review, const struct option_use *use,
 
 	for (size_t i = 0; i < n && used < sizeof text; i++) {
 		used += (size_t)snprintf(text + used, sizeof text - used, " %s", words[i]);
+		for (char *at = text; *at; at++)
+			*at = (char)tolower((unsigned char)*at);
 		if (used < sizeof text && duration_parse_up_to(text, UINT64_MAX, &ms) == 0)
 			joined = i + 1;
 	}
-	for (size_t i = 0; i < joined; i++)
-		correction_replace(&review->correction, use->last, "%s%s",
-				   correction_word(&review->correction, use->last), words[i]);
+	for (size_t i = 0, at = strlen(use->value) + 1; i < joined; at += strlen(words[i++]) + 1)
+		correction_replace(&review->correction, use->last, "%s%.*s",
+				   correction_word(&review->correction, use->last), (int)strlen(words[i]), text + at);
 	return joined;
 }
 
-/* "--days 1 year". The result is that of join_duration(). */
+/* "--days 1 year" and "--once-per 1 week". The result is that of join_duration(). */
 static size_t join_days(struct review *review, const struct option_use *use) {
 	static const struct {
 		const char *plural;
@@ -367,10 +371,10 @@ static size_t join_days(struct review *review, const struct option_use *use) {
 	size_t n = strlen(word);
 
 	for (size_t i = 0; is_number(use->value) && i < sizeof units / sizeof *units; i++) {
-		if ((n != 1 && n + 1 < strlen(units[i].plural)) || strncmp(word, units[i].plural, n) != 0)
+		if ((n != 1 && n + 1 < strlen(units[i].plural)) || strncasecmp(word, units[i].plural, n) != 0)
 			continue;
-		correction_replace(&review->correction, use->last, "%.*s%lu", (int)(use->value - option), option,
-				   strtoul(use->value, NULL, 10) * units[i].days);
+		correction_replace(&review->correction, use->last, "%.*s%lu%s", (int)(use->value - option), option,
+				   strtoul(use->value, NULL, 10) * units[i].days, use->id == OPTION_DAYS ? "" : "d");
 		return 1;
 	}
 	return 0;
@@ -378,6 +382,7 @@ static size_t join_days(struct review *review, const struct option_use *use) {
 
 /* "--once-per 20 h" and "--endpoints a:7600 b:7600" */
 static void check_split_value(struct review *review, const struct option_use *use) {
+	const bool is_duration = strcmp(option_rows[use->id].argument, "DURATION") == 0;
 	struct command_line *line = &review->line;
 	size_t first = 0, n = 0, joined = 0;
 
@@ -389,9 +394,9 @@ static void check_split_value(struct review *review, const struct option_use *us
 	if (n == 0)
 		return;
 
-	if (strcmp(option_rows[use->id].argument, "DURATION") == 0)
+	if (is_duration)
 		joined = join_duration(review, use, n);
-	else if (use->id == OPTION_DAYS)
+	if (joined == 0 && (is_duration || use->id == OPTION_DAYS))
 		joined = join_days(review, use);
 	while (takes_list(use->id) && joined < n && continues_list(review, use, operand(review, first + joined)))
 		append_item(review, use->last, operand(review, first + joined++));

@@ -65,6 +65,8 @@ static void test_mistakes__refuses_forms_that_change_the_effect(void **state) {
 		{"lock m ./kubectl exec -n prod -- x", "lock m -- ./kubectl exec -n prod -- x"},
 		{"campaign db kubectl", "campaign db VALUE -- kubectl"},
 		{"lock job --once-per 20 h -- x", "lock job --once-per 20h -- x"},
+		{"lock job --once-per 20 H -- x", "lock job --once-per 20h -- x"},
+		{"lock job --once-per 1 week -- x", "lock job --once-per 7d -- x"},
 		{"lock --wait 1 h 30 min job -- x", "lock --wait 1h30min job -- x"},
 		{"lock job -w1h 30m kubectl -- x", "lock job -w1h30m -- kubectl -- x"},
 		{"lock job 30s -- x", "lock job --wait 30s -- x"},
