@@ -413,10 +413,10 @@ const struct verb verbs[] = {
 		.description = "Sends SIGTERM to the lockctl process that leads the election and waits for its\n"
 			       "leadership to end. Fails if the leader runs on another host or is not lockctl.\n"
 			       "The exit status is 1 if the election has no leader, and 70 if the leader has not\n"
-			       "resigned within --timeout.\n"
+			       "resigned within --timeout, or by default 2m.\n"
 			       "\n"
 			       "Example:\n"
-			       "  lockctl resign db/primary --timeout 30s\n",
+			       "  lockctl resign db/primary --timeout 5m\n",
 		.overrides = OVERRIDES(
 			{OPTION_TIMEOUT,
 			 "maximum wait for the cluster to respond, and then for the leadership to end"}),

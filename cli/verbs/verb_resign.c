@@ -91,6 +91,8 @@ static int find_process(const char *election, const struct lockd_session_info *h
 	return 0;
 }
 
+enum { STOP_MS = 2 * 60 * 1000 }; /* outlasts the default of --stop-timeout */
+
 static bool wait_over(const struct resignation *resignation, int timeout_ms) {
 	struct pollfd fd = {.fd = resignation->over_fd, .events = POLLIN};
 	int64_t deadline = clock_read_ms(CLOCK_MONOTONIC) + timeout_ms, left;
@@ -126,9 +128,9 @@ static int ask(const struct arguments *arguments, struct lockd_client *client, c
 		report("resign: %s: cannot send SIGTERM to pid %" PRIu32 ": %s", election, lock->holder.pid,
 		       strerror(errno));
 		r = EXIT_OTHER;
-	} else if (!wait_over(&resignation, arguments->timeout_ms)) {
+	} else if (!wait_over(&resignation, arguments_given(arguments, OPTION_TIMEOUT) ? arguments->timeout_ms : STOP_MS)) {
 		report("resign: %s: pid %" PRIu32
-		       " is still the leader after SIGTERM; retry with a longer --timeout, or use 'lockctl revoke'",
+		       " is still the leader after SIGTERM; 'lockctl observe' shows when its command has stopped",
 		       election, lock->holder.pid);
 		r = EXIT_OTHER;
 	}

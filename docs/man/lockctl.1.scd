@@ -335,11 +335,11 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *resign* _NAME_
 	Makes the election's leader resign. The leader must be a *lockctl* process on this host. It receives SIGTERM and
-	forwards the signal to its command. *resign* waits up to *--timeout* for the leadership to end. If the leader
-	runs on another host or is not *lockctl*, no signal is sent: the error identifies the leader, and the exit
-	status is 70. Exits with status 1 if there is no leader. SIGTERM also ends a candidate with *--forever*; to keep
-	it as a standby, use *recall*. If the leader is in a container, run *resign* in the same container.
-	If the leader is process 1, its end can kill *resign* too.
+	forwards the signal to its command. *resign* waits up to *--timeout*, by default 2m, for the leadership to end.
+	If the leader runs on another host or is not *lockctl*, no signal is sent: the error identifies the leader, and
+	the exit status is 70. Exits with status 1 if there is no leader. SIGTERM also ends a candidate with
+	*--forever*; to keep it as a standby, use *recall*. If the leader is in a container, run *resign* in the same
+	container. If the leader is process 1, its end can kill *resign* too.
 
 ## Lock and session administration
 
@@ -391,7 +391,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *session end* _SESSION_
 	Blocks renewal of the session, so that it ends when its lease expires. Its locks then pass to the next waiters.
-	If the session is waiting for a lock, its client gives up the wait and does not start its work.
+	If the session is waiting for a lock, its client starts no work in that session.
 	With *--now*, the session ends immediately; use that only if its client has stopped.
 	The command applies to all Raft groups. If a group does not confirm it, *lockctl* names that group and exits
 	with status 69. The command takes effect there when the group has caught up.
@@ -581,8 +581,8 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 	"none", or a comma-separated list of "see", "lock", "revoke" (shown as "break") and "admin". *rule ls*
 	warns about rules that have no effect.
 
-	The exit status is 64 if _PREFIX_ is empty or has an asterisk, or if the rule would restrict nothing.
-	It is 69 if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out.
+	The exit status is 64 if _PREFIX_ is empty or has an asterisk, or if the rule would restrict nothing. It is 69
+	if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out.
 
 *rule remove* _PRINCIPAL_ [_PREFIX_]
 	Removes a rule. Removing the last rule gives every client full access. Exits with status 1 if the rule does not
@@ -1225,8 +1225,10 @@ first; see *Lease expiry*.
 
 [[ *Cause*
 :< *Time limit*
-|  *recall*, *revoke*, *--max-hold*
+|  *recall*, *--max-hold*
 :  *--stop-timeout*
+|  *revoke*, which blocks renewal
+:  *--stop-timeout* or the rest of the lease, whichever is shorter
 |  *revoke --now*, *session end --now*, failed health checks
 :  *--kill-after*
 |  The lease is running out
@@ -1574,10 +1576,10 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 *LOCKD_BEARER_TOKEN_COMMAND*, *LOCKD_BEARER_TOKEN_FILE*, *LOCKD_BEARER_TOKEN*
 	The token for URLs, from the first variable that is set. The command runs in _/bin/sh_, without input or a
 	terminal, and prints a token. If its first run fails or takes over a minute, it is repeated for as long as
-	*lockctl* would wait for the cluster, and then the exit status is 69. *lockctl* also
-	repeats it in the background after a third of the token's remaining lifetime, and at least every minute. Such a
-	run is killed after that interval or 10 s, whichever is longer. A failed run is repeated sooner, and the previous
-	token stays in use. Only *lockctl* runs the command.
+	*lockctl* would wait for the cluster, and then the exit status is 69. *lockctl* also repeats it in the
+	background after a third of the token's remaining lifetime, and at least every minute. Such a run is killed
+	after that interval or 10 s, whichever is longer. A failed run is repeated sooner, and the previous token stays
+	in use. Only *lockctl* runs the command.
 
 *LOCKD_ARGUMENT_WARNINGS*
 	The value _off_ runs a command as written although it looks like a mistake, such as a rule without effect.

@@ -52,8 +52,8 @@ _endpoints_
 	_lockctl.conf_ (see *lockctl*(1)), or else 127.0.0.1:7600. If that file is needed but unreadable or invalid,
 	the call prints the cause and returns *MISUSE*.
 
-	With the file's endpoints, acquires fail with *WRONG_CLUSTER* while a node of another cluster answers at
-	127.0.0.1:7600. Held locks are not affected. Set *LOCKD_ENDPOINTS* to choose a cluster.
+	With the file's endpoints, acquires fail with *WRONG_CLUSTER* while a node of another cluster at
+	127.0.0.1:7600 accepts the client's TLS settings. Held locks are not affected. Set *LOCKD_ENDPOINTS* to choose a cluster.
 
 _owner_, _host_
 	Names shown with each of the client's sessions. Default: the current user and host.

@@ -185,8 +185,8 @@ static void test_verb_election__resign_says_when_the_leader_stays(void **state) 
 
 	lead_from_here(campaign.pid);
 	snprintf(message, sizeof message,
-		 "lockctl: resign: db/primary: pid %d is still the leader after SIGTERM; retry with a longer "
-		 "--timeout, or use 'lockctl revoke'\n",
+		 "lockctl: resign: db/primary: pid %d is still the leader after SIGTERM; 'lockctl observe' shows "
+		 "when its command has stopped\n",
 		 (int)campaign.pid);
 	expect("resign db/primary --timeout 50ms", EXIT_OTHER, "", message);
 	process_wait(&campaign);
