@@ -17,8 +17,17 @@ expect_exit 0 "$lockctl" backup "$folder/backup"
 node_kill 1
 rm -r "$folder/node1"
 expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1" --node 1 "${peer_flags[@]}" --yes
-node_start 1 || fail "the restored node does not start"
+node_start 1 --listen-local "$folder/socket" || fail "the restored node does not start"
 eventually "$lockctl" ls || fail "the restored node does not serve"
+
+# A client that may see only its own names learns the reason too.
+rule() { expect_exit 0 "$lockctl" --endpoints "$folder/socket" rule "$@"; }
+rule set "user:$(id -un)" all
+rule set anybody see job
+expect_exit 0 "$lockctl" why job
+expect_text "$folder/err" 'waiting period'
+rule remove anybody job
+rule set anybody all
 
 web_start --act
 try='{"name": "job", "wait_ms": 0}'

@@ -56,25 +56,17 @@ void recovery_status_report(const struct lockd_node_list *list, const char *verb
 
 uint32_t recovery_status_find_wait(struct lockd_client *client, const char *const *names, size_t n, size_t *ret_index) {
 	enum { TIMEOUT_MS = 300 };
-	struct lockd_layout *layout = NULL;
 	struct lockd_recovery recovery;
 	struct lockd_node_list *list;
 	bool found = false;
 
 	if (lockd_nodes(client, TIMEOUT_MS, &list) != LOCKD_OK)
 		return 0;
-	for (uint32_t group = 1; group <= LOCKD_GROUPS_MAX && !found; group++)
-		found = recovery_status_find(list, group, &recovery);
-	if (found)
-		(void)lockd_get_layout(client, TIMEOUT_MS, &layout); /* An error leaves it NULL. */
-	found = false;
-	for (size_t i = 0; layout && i < n && !found; i++) {
-		found = recovery_status_find(list, layout->slots[lockd_slot_of(names[i])]->group, &recovery) &&
-			!recovery.running;
+	for (size_t i = 0; i < n && !found; i++) {
+		found = recovery_status_find(list, lockd_group_of(client, names[i]), &recovery) && !recovery.running;
 		if (found)
 			*ret_index = i;
 	}
-	lockd_layout_free(layout);
 	lockd_node_list_free(list);
 	if (!found)
 		return 0;

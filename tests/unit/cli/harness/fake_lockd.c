@@ -1066,6 +1066,11 @@ uint32_t lockd_slot_of(const char *name) {
 	return (uint32_t)strlen(name);
 }
 
+uint32_t lockd_group_of(struct lockd_client *client, const char *name) {
+	assert(client && name);
+	return 1;
+}
+
 enum lockd_status lockd_grow(struct lockd_client *client, uint32_t groups, int timeout_ms) {
 	assert(client);
 	note("grow %" PRIu32 " timeout %d", groups, timeout_ms);
