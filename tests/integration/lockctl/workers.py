@@ -148,6 +148,17 @@ def test_planned_stop_outlasts_kill_after():
         finish(holder, successor, status)
 
 
+def test_resign_outlasts_a_slow_stop():
+    holder = Lockctl("campaign", "resigned", "a", "--forever", script=f"exec {WORKER}")
+    holder.await_lines("worker")
+    resign = Lockctl("resign", "resigned")
+    holder.await_lines("events")
+    time.sleep(5.5)  # longer than the default of --timeout
+    holder.touch("go")
+    resign.expect_exit(0)
+    assert holder.lines("data") == ["saved"]
+
+
 def test_revoked_step_stops_while_its_lease_lasts():
     for is_forced in False, True:
         token = cluster.lockctl("lease", "acquire", "revoked", LONG)
