@@ -116,6 +116,8 @@ static void hold_quietly(int n) {
 	struct lockd_session *session = open_session(&shop, "checkout");
 	char name[64];
 
+	/* The session must outlast the revocation of one lock. */
+	(void)lockd_session_on_recall(session, NULL, NULL);
 	for (int i = 0; i < n; i++) {
 		enum lockd_status status;
 
