@@ -11,7 +11,7 @@
 enum {
 	/* Protocol versions this build speaks, client and peer protocol alike. */
 	PROTOCOL_VERSION_MIN = 1,
-	PROTOCOL_VERSION_MAX = 1,
+	PROTOCOL_VERSION_MAX = 2,
 
 	FRAME_HEADER_BYTES = 4 + 1 + 8,
 	FRAME_CHECKSUM_BYTES = 8,
