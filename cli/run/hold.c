@@ -410,7 +410,7 @@ static struct lockd_with request_of(struct hold *hold, int wait_ms) {
 		.n_names = arguments->n_names > 0 ? arguments->n_names : 1,
 		.value = hold->value,
 		.wait_ms = wait_ms,
-		.flags = arguments->once_per_ms > 0 ? LOCKD_UNLESS_RESTING : 0,
+		.flags = arguments->once_per_ms > 0 ? LOCKD_UNLESS_COOLDOWN : 0,
 		.permits = arguments->permits,
 		.of = arguments->permits_of,
 		.delay_ms = (uint32_t)arguments->delay_ms,

@@ -10,7 +10,7 @@ static const struct {
 	const char *name;
 	unsigned rights;
 } rights[] = {
-	{"see", LOCKD_MAY_SEE},          {"lock", LOCKD_MAY_LOCK}, {"break", LOCKD_MAY_BREAK},
+	{"see", LOCKD_MAY_SEE},          {"lock", LOCKD_MAY_LOCK}, {"break", LOCKD_MAY_REVOKE},
 	{"admin", LOCKD_MAY_ADMINISTER}, {"all", RULE_RIGHTS_ALL}, {"none", 0},
 	{"revoke", LOCKD_MAY_REVOKE},
 };

@@ -82,7 +82,7 @@ static void report_revocation(struct lockd_client *client, const struct lockd_or
 
 /* An operation that takes effect later says so everywhere. The others are confirmed only on a terminal. */
 static void report_result(struct lockd_client *client, const struct lockd_order *order, const char *what) {
-	if (order->kind == LOCKD_ORDER_SEIZE)
+	if (order->kind == LOCKD_ORDER_REVOKE)
 		report_revocation(client, order, what);
 	else if (order->kind == LOCKD_ORDER_EVICT)
 		report("%s: renewal is blocked, but the session keeps its locks until its lease expires; if its client "
@@ -92,7 +92,7 @@ static void report_result(struct lockd_client *client, const struct lockd_order 
 		return;
 	else if (order->kind == LOCKD_ORDER_RECALL)
 		report("%s: the holder was asked to release the lock and may refuse; 'lockctl revoke' forces it", what);
-	else if (order->kind == LOCKD_ORDER_BREAK)
+	else if (order->kind == LOCKD_ORDER_REVOKE_NOW)
 		report("%s: revoked immediately; the former holder may still be working", what);
 	else
 		report("%s: the %s has ended", what,
@@ -145,7 +145,7 @@ int verb_recall(const struct arguments *arguments) {
 }
 
 int verb_break(const struct arguments *arguments) {
-	return give(arguments, arguments_given(arguments, OPTION_NOW) ? LOCKD_ORDER_BREAK : LOCKD_ORDER_SEIZE);
+	return give(arguments, arguments_given(arguments, OPTION_NOW) ? LOCKD_ORDER_REVOKE_NOW : LOCKD_ORDER_REVOKE);
 }
 
 int verb_wake(const struct arguments *arguments) {

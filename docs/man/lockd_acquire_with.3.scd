@@ -111,8 +111,6 @@ _flags_ is a bitwise OR of the following:
 	group: it misses a cycle that spans groups or includes a lock that moved while held. Deadlocks are detected
 	between sessions, so threads that share a session can cause false positives.
 
-The older names of the last three flags are *LOCKD_KEEP*, *LOCKD_UNLESS_RESTING* and *LOCKD_UNLESS_CIRCLE*.
-
 ## Asynchronous calls
 
 *lockd_acquire_with_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the hold or an

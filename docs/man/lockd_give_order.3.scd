@@ -35,11 +35,11 @@ the operation applies to all of them. Each holder of a semaphore has its own tok
 *LOCKD_ORDER_RECALL*
 	Asks the holder to release the lock.
 
-*LOCKD_ORDER_REVOKE*, or its older name *LOCKD_ORDER_SEIZE*
+*LOCKD_ORDER_REVOKE*
 	Revokes the lock safely. The holder is asked to release it and cannot renew its session until it does. The lock
 	becomes free at the latest when the holder's lease expires, even if the session has a successor.
 
-*LOCKD_ORDER_REVOKE_NOW*, or its older name *LOCKD_ORDER_BREAK*
+*LOCKD_ORDER_REVOKE_NOW*
 	Revokes the lock immediately. The old holder may still be running when the next one starts, so this is safe only
 	if the resource checks fencing tokens.
 

@@ -48,7 +48,6 @@ _rights_
 	The permissions, as a bitwise OR of *LOCKD_MAY_SEE* (read and watch), *LOCKD_MAY_LOCK* (acquire),
 	*LOCKD_MAY_REVOKE* (recall, revoke and end cooldowns) and *LOCKD_MAY_ADMINISTER* (change rules). On the empty
 	prefix, *LOCKD_MAY_ADMINISTER* also covers membership, backups and other clients' sessions.
-	*LOCKD_MAY_BREAK* is the older name of *LOCKD_MAY_REVOKE*.
 
 _sessions_, _locks_, _waiters_
 	The maximum that each matching principal may have at one time; 0 sets no limit. These require an empty prefix.

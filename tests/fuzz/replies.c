@@ -49,7 +49,7 @@ static void on_hold(void *user, enum lockd_status status, struct lockd_hold *hol
 
 static void on_session(void *user, enum lockd_status status, struct lockd_session *session) {
 	static const char *const names[] = {"a", "b"};
-	struct lockd_with with = {.size = sizeof with, .names = names, .n_names = 1, .flags = LOCKD_KEEP};
+	struct lockd_with with = {.size = sizeof with, .names = names, .n_names = 1, .flags = LOCKD_CACHE};
 
 	(void)user;
 	if (status != LOCKD_OK)

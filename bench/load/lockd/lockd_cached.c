@@ -24,7 +24,7 @@ static uint64_t use(struct lockd_session *session, const char *name, uint64_t la
 		.names = &name,
 		.n_names = 1,
 		.wait_ms = LOCKD_FOREVER,
-		.flags = LOCKD_KEEP,
+		.flags = LOCKD_CACHE,
 	};
 	struct lockd_hold *hold;
 	enum lockd_status status = lockd_acquire_with(session, &with, LOCKD_FOREVER, &hold);

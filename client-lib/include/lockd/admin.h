@@ -59,17 +59,14 @@ LOCKD_PUBLIC enum lockd_status lockd_transfer_leader(struct lockd_client *client
 
 enum lockd_order_kind {
 	LOCKD_ORDER_RECALL, /* asks the holders of a lock to give it back: LOCKD_WANTED */
-	LOCKD_ORDER_SEIZE,  /* the same, and their sessions are renewed no more until they have: at the latest when the
+	LOCKD_ORDER_REVOKE, /* the same, and their sessions are renewed no more until they have: at the latest when the
 			       lease is over, the lock is free */
-	LOCKD_ORDER_BREAK,  /* takes the lock at once. The holder may still be at work: two programs may believe that they
-			       hold the lock, and only a resource that checks tokens is safe */
+	LOCKD_ORDER_REVOKE_NOW, /* takes the lock at once. The holder may still be at work: two programs may believe that they
+				   hold the lock, and only a resource that checks tokens is safe */
 	LOCKD_ORDER_WAKE,   /* ends a rest */
 	LOCKD_ORDER_EVICT,  /* a session is renewed no more, and ends when its lease is over */
 	LOCKD_ORDER_END,    /* ends a session at once; for one whose program is gone */
 	LOCKD_ORDER_SWITCHOVER, /* moves the waiter with `value` to the front of the queue, and recalls the holder */
-
-	LOCKD_ORDER_REVOKE = LOCKD_ORDER_SEIZE,     /* lockctl revoke */
-	LOCKD_ORDER_REVOKE_NOW = LOCKD_ORDER_BREAK, /* lockctl revoke --now */
 };
 
 /* A connected client whose certificate expires soon. Later versions may append members. */
@@ -158,11 +155,9 @@ LOCKD_PUBLIC enum lockd_status lockd_give_order(struct lockd_client *client, con
 enum lockd_right {
 	LOCKD_MAY_SEE = 1,        /* that they are held, by whom and what happens to them */
 	LOCKD_MAY_LOCK = 2,
-	LOCKD_MAY_BREAK = 4,      /* recall them, take them back, end their rest */
+	LOCKD_MAY_REVOKE = 4,     /* recall them, take them back, end their rest */
 	LOCKD_MAY_ADMINISTER = 8, /* change rules of that prefix and longer ones; where it is empty also members, backups and the
 				     sessions of others */
-
-	LOCKD_MAY_REVOKE = LOCKD_MAY_BREAK,
 };
 
 /* The longest prefix that has any rule decides about a name; of its rules those add up that are meant for a principal, and

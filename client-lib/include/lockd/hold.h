@@ -31,11 +31,6 @@ enum lockd_with_flag {
 	/* Return DEADLOCK if waiting would create a wait-for cycle. Detection is per Raft group. It works on sessions,
 	 * so threads that share a session can cause false positives. */
 	LOCKD_UNLESS_DEADLOCK = 1 << 3,
-
-	/* Older names. */
-	LOCKD_KEEP = LOCKD_CACHE,
-	LOCKD_UNLESS_RESTING = LOCKD_UNLESS_COOLDOWN,
-	LOCKD_UNLESS_CIRCLE = LOCKD_UNLESS_DEADLOCK,
 };
 
 enum lockd_recall {

@@ -18,8 +18,8 @@ static bool is_order(const struct lockd_order *order) {
 
 	switch (order->kind) {
 	case LOCKD_ORDER_RECALL:
-	case LOCKD_ORDER_SEIZE:
-	case LOCKD_ORDER_BREAK:
+	case LOCKD_ORDER_REVOKE:
+	case LOCKD_ORDER_REVOKE_NOW:
 		if (order->token == 0)
 			return false;
 		/* fall through */

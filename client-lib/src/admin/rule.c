@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RIGHTS_ALL = LOCKD_MAY_SEE | LOCKD_MAY_LOCK | LOCKD_MAY_BREAK | LOCKD_MAY_ADMINISTER };
+enum { RIGHTS_ALL = LOCKD_MAY_SEE | LOCKD_MAY_LOCK | LOCKD_MAY_REVOKE | LOCKD_MAY_ADMINISTER };
 
 static bool is_rule(const struct lockd_rule *rule) {
 	return LOCKD__IS_SUPPORTED(rule, sizeof *rule) && text_fits(rule->prefix, LIMIT_NAME_BYTES_MAX) &&

@@ -325,7 +325,7 @@ void post_recall(struct request *request) {
 }
 
 void post_break(struct request *request) {
-	run_admin_operation(request, request_flag(request, "now") ? LOCKD_ORDER_BREAK : LOCKD_ORDER_SEIZE);
+	run_admin_operation(request, request_flag(request, "now") ? LOCKD_ORDER_REVOKE_NOW : LOCKD_ORDER_REVOKE);
 }
 
 void post_wake(struct request *request) {

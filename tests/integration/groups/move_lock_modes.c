@@ -108,12 +108,12 @@ static void kept(void) {
 	struct lockd_hold *hold;
 	uint64_t token;
 
-	OK(take(a, name, LOCKD_KEEP, LOCKD_TRY, &hold));
+	OK(take(a, name, LOCKD_CACHE, LOCKD_TRY, &hold));
 	token = lockd_hold_token(hold, NULL);
 	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
 	move(name);
 	CHECK(count(name) == 1);
-	OK(take(a, name, LOCKD_KEEP, LOCKD_TRY, &hold));
+	OK(take(a, name, LOCKD_CACHE, LOCKD_TRY, &hold));
 	CHECK(lockd_hold_token(hold, NULL) == ++token);
 	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
 	move(name);
@@ -130,7 +130,7 @@ static void resting(void) {
 	OK(take(a, "guests/{rest}short", 0, LOCKD_TRY, &hold));
 	OK(lockd_hold_release(hold, 300, PATIENCE_MS));
 	move("{rest}");
-	EXPECT(take(b, "guests/{rest}long", LOCKD_UNLESS_RESTING, LOCKD_FOREVER, &hold), LOCKD_RESTING);
+	EXPECT(take(b, "guests/{rest}long", LOCKD_UNLESS_COOLDOWN, LOCKD_FOREVER, &hold), LOCKD_RESTING);
 	OK(take(b, "guests/{rest}short", 0, LOCKD_FOREVER, &hold));
 	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
 }

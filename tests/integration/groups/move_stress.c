@@ -69,7 +69,7 @@ static void take_with(struct worker *worker, int first) {
 					.names = &names[first],
 					.n_names = (size_t)n,
 					.wait_ms = LOCKD_FOREVER,
-					.flags = n == 1 ? LOCKD_KEEP : 0};
+					.flags = n == 1 ? LOCKD_CACHE : 0};
 	struct lockd_hold *hold;
 
 	succeed(lockd_acquire_with(worker->session, &with, PATIENCE_MS, &hold), "acquire with");

@@ -157,16 +157,16 @@ static void test_each_lock_of_a_hold_has_its_own_value(void) {
 
 static void test_a_change_ends_with_one_use_of_a_cached_lock(void) {
 	const char *const name = "cached";
-	struct lockd_hold *hold = acquire(&name, 1, LOCKD_KEEP);
+	struct lockd_hold *hold = acquire(&name, 1, LOCKD_CACHE);
 	uint64_t token = lockd_hold_token(hold, NULL);
 
 	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
 	EXPECT(lockd_set_value(session, name, token, "late", PATIENCE_MS), LOCKD_NOT_HOLDER);
-	hold = acquire(&name, 1, LOCKD_KEEP);
+	hold = acquire(&name, 1, LOCKD_CACHE);
 	OK(lockd_set_value(session, name, lockd_hold_token(hold, NULL), "second", PATIENCE_MS));
 	expect_value(name, "second");
 	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
-	hold = acquire(&name, 1, LOCKD_KEEP);
+	hold = acquire(&name, 1, LOCKD_CACHE);
 	expect_value(name, "first");
 	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
 }

@@ -290,7 +290,7 @@ static void acquire_with(struct worker *worker, unsigned index) {
 		break;
 	case 2: with.n_names = 1 + below(worker, LOCKS - lock < 3 ? LOCKS - lock : 3); break;
 	case 3: with.hold_ms = 1; break;
-	default: with.flags = LOCKD_KEEP;
+	default: with.flags = LOCKD_CACHE;
 	}
 	with.names = &names[lock];
 	with.wait_ms = random_wait(worker);

@@ -61,7 +61,7 @@ static uint32_t get_cooldown_ms(const char *name) {
 
 static void test_invalid_options(void) {
 	const struct lockd_run_options *const invalid[] = {
-		OPTIONS(.flags = LOCKD_KEEP),
+		OPTIONS(.flags = LOCKD_CACHE),
 		OPTIONS(.flags = LOCKD_SHARED, .permits = 1, .of = 2),
 		OPTIONS(.permits = 1),
 		OPTIONS(.of = 2),
@@ -177,8 +177,10 @@ static void test_a_job_outlasts_its_period(void) {
 
 /* The session outlives the signal, so the release could still start a cooldown. */
 static int outlive_margin(void *user, struct lockd_hold *hold) {
-	const struct lockd_order order = {
-		.size = sizeof order, .kind = LOCKD_ORDER_SEIZE, .name = "lost", .token = lockd_hold_token(hold, NULL)};
+	const struct lockd_order order = {.size = sizeof order,
+					  .kind = LOCKD_ORDER_REVOKE,
+					  .name = "lost",
+					  .token = lockd_hold_token(hold, NULL)};
 
 	(void)user;
 	OK(lockd_give_order(client, &order, PATIENCE_MS));

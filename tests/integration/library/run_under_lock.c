@@ -153,7 +153,7 @@ static int drain(void *user, struct lockd_hold *hold) {
 	lockd_run_cancel(&canceller);
 	CHECK(is_readable(fd, PATIENCE_MS));
 	CHECK(lockd_hold_signal(hold) == LOCKD_SIGNAL_CANCELLED);
-	order(LOCKD_ORDER_BREAK, hold, 0);
+	order(LOCKD_ORDER_REVOKE_NOW, hold, 0);
 	CHECK(lockd_hold_wait_lost(hold, PATIENCE_MS) == LOCKD_SIGNAL_REVOKED);
 	CHECK(lockd_hold_remaining_ms(hold) == 0);
 	return 0;
@@ -179,7 +179,7 @@ static int outlive_lease(void *user, struct lockd_hold *hold) {
 
 	(void)user;
 	OK(lockd_hold_fd(hold, &fd));
-	order(LOCKD_ORDER_SEIZE, hold, 0);
+	order(LOCKD_ORDER_REVOKE, hold, 0);
 	do {
 		CHECK(is_readable(fd, PATIENCE_MS));
 		CHECK(read(fd, &count, sizeof count) == sizeof count);
@@ -231,7 +231,7 @@ static int serve_term(void *user, struct lockd_hold *hold) {
 
 	CHECK(lockd_hold_token(hold, NULL) > last_token);
 	last_token = lockd_hold_token(hold, NULL);
-	order(term == 2 ? LOCKD_ORDER_BREAK : LOCKD_ORDER_RECALL, hold, 0);
+	order(term == 2 ? LOCKD_ORDER_REVOKE_NOW : LOCKD_ORDER_RECALL, hold, 0);
 	CHECK(lockd_hold_wait(hold, PATIENCE_MS) != LOCKD_SIGNAL_NONE);
 	return term < 3 ? 0 : term == 3 ? LOCKD_CANCELLED : -9;
 }
@@ -257,7 +257,7 @@ static void test_signal_covers_every_lock_of_a_hold(void) {
 
 	OK(lockd_acquire_with(session, &with, PATIENCE_MS, &hold));
 	OK(lockd_hold_fd(hold, &fd));
-	order(LOCKD_ORDER_BREAK, hold, 4);
+	order(LOCKD_ORDER_REVOKE_NOW, hold, 4);
 	CHECK(is_readable(fd, PATIENCE_MS));
 	CHECK(lockd_hold_signal(hold) == LOCKD_SIGNAL_REVOKED);
 	OK(lockd_session_close(session, PATIENCE_MS));
@@ -311,7 +311,7 @@ static pthread_t start_waiter(struct lockd_hold *hold) {
 /* The second acquire reuses the cached hold. */
 static void test_release_and_close_end_a_wait(void) {
 	struct lockd_session *session = open_session(client);
-	struct lockd_hold *hold = acquire(session, "cached", LOCKD_KEEP);
+	struct lockd_hold *hold = acquire(session, "cached", LOCKD_CACHE);
 	pthread_t thread = start_waiter(hold);
 	int fd;
 
@@ -320,7 +320,7 @@ static void test_release_and_close_end_a_wait(void) {
 	CHECK(pthread_join(thread, NULL) == 0);
 	CHECK(fcntl(fd, F_GETFD) == -1);
 
-	thread = start_waiter(acquire(session, "cached", LOCKD_KEEP));
+	thread = start_waiter(acquire(session, "cached", LOCKD_CACHE));
 	OK(lockd_session_close(session, PATIENCE_MS));
 	CHECK(pthread_join(thread, NULL) == 0);
 }

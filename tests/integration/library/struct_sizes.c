@@ -78,7 +78,7 @@ static void test_leases_and_administration(void) {
 	LATER(lockd_lease_change, change, .name = "lease", .value = "changed");
 	LATER(lockd_order, order, .kind = LOCKD_ORDER_RECALL, .name = "lease");
 	LATER(lockd_rule, rule, .principal = "anybody",
-	      .rights = LOCKD_MAY_SEE | LOCKD_MAY_LOCK | LOCKD_MAY_BREAK | LOCKD_MAY_ADMINISTER);
+	      .rights = LOCKD_MAY_SEE | LOCKD_MAY_LOCK | LOCKD_MAY_REVOKE | LOCKD_MAY_ADMINISTER);
 	struct lockd_lease lease;
 
 	CHECKS(request, lockd_lease_acquire(client, &request.known, PATIENCE_MS, &lease));

@@ -168,7 +168,7 @@ static void test_leader_learns_of_a_revocation(void) {
 	order.token = grant.token;
 	OK(lockd_give_order(client, &order, PATIENCE_MS));
 	AWAIT(lockd_grant_recall(session, order.name, grant.token) == LOCKD_WANTED);
-	order.kind = LOCKD_ORDER_BREAK;
+	order.kind = LOCKD_ORDER_REVOKE_NOW;
 	OK(lockd_give_order(client, &order, PATIENCE_MS));
 	AWAIT(revoked == 1);
 	CHECK(lockd_grant_recall(session, order.name, grant.token) == LOCKD_TAKEN);

@@ -85,7 +85,7 @@ static void circles(void) {
 	EXPECT(lockd_acquire_with(b, &right, TIMEOUT_MS, &second), LOCKD_OK);
 	EXPECT(lockd_acquire(a, names[1], NULL, LOCKD_FOREVER, 300, &grant), LOCKD_DEADLINE);
 	right.wait_ms = left.wait_ms = LOCKD_FOREVER;
-	right.flags = left.flags = LOCKD_UNLESS_CIRCLE;
+	right.flags = left.flags = LOCKD_UNLESS_DEADLOCK;
 	EXPECT(lockd_acquire_with(b, &right, TIMEOUT_MS, &third), LOCKD_DEADLOCK);
 	EXPECT(lockd_hold_release(first, 0, TIMEOUT_MS), LOCKD_OK);
 	EXPECT(lockd_hold_release(second, 0, TIMEOUT_MS), LOCKD_OK);
@@ -99,7 +99,7 @@ static void rests(void) {
 	struct lockd_hold *hold;
 	int64_t begun;
 
-	job.flags = LOCKD_UNLESS_RESTING;
+	job.flags = LOCKD_UNLESS_COOLDOWN;
 	EXPECT(lockd_acquire_with(a, &job, TIMEOUT_MS, &hold), LOCKD_OK);
 	begun = now_ms();
 	EXPECT(lockd_hold_release(hold, 700, TIMEOUT_MS), LOCKD_OK);
@@ -109,7 +109,7 @@ static void rests(void) {
 	EXPECT(lockd_hold_release(hold, 31 * 86400000U, TIMEOUT_MS), LOCKD_MISUSE); /* the hold stays usable */
 	EXPECT(lockd_hold_release_async(hold, 31 * 86400000U), LOCKD_MISUSE);
 	EXPECT(lockd_hold_release(hold, 3600000, TIMEOUT_MS), LOCKD_OK);
-	job.flags = LOCKD_UNLESS_RESTING;
+	job.flags = LOCKD_UNLESS_COOLDOWN;
 	EXPECT(lockd_acquire_with(b, &job, TIMEOUT_MS, &hold), LOCKD_RESTING);
 	EXPECT(lockd_give_order(client, &wake, TIMEOUT_MS), LOCKD_OK);
 	EXPECT(lockd_acquire_with(a, &job, TIMEOUT_MS, &hold), LOCKD_OK);
@@ -129,7 +129,7 @@ static void kept(void) {
 	uint64_t last = 0;
 	int64_t begun;
 
-	keep.flags = LOCKD_KEEP;
+	keep.flags = LOCKD_CACHE;
 	for (int i = 0; i < 20000; i++) {
 		EXPECT(lockd_acquire_with(a, &keep, TIMEOUT_MS, &hold), LOCKD_OK);
 		CHECK(lockd_hold_token(hold, NULL) > last);
@@ -164,7 +164,7 @@ static void taken(void) {
 	EXPECT(lockd_give_order(client, &order, TIMEOUT_MS), LOCKD_OK);
 	for (int64_t end = now_ms() + TIMEOUT_MS; lockd_hold_recall(hold) != LOCKD_WANTED; usleep(1000))
 		CHECK(now_ms() < end);
-	order.kind = LOCKD_ORDER_BREAK;
+	order.kind = LOCKD_ORDER_REVOKE_NOW;
 	EXPECT(lockd_give_order(client, &order, TIMEOUT_MS), LOCKD_OK);
 	EXPECT(lockd_acquire_with(b, &alone, TIMEOUT_MS, &next), LOCKD_OK);
 	EXPECT(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_NOT_HOLDER);
@@ -206,7 +206,7 @@ static void handed_on_kept(void) {
 	uint64_t token;
 	char id[64];
 
-	keep.flags = LOCKD_KEEP;
+	keep.flags = LOCKD_CACHE;
 	EXPECT(lockd_session_open(client, NULL, TIMEOUT_MS, &old), LOCKD_OK);
 	(void)snprintf(id, sizeof id, "%s", lockd_session_id(old));
 	for (int i = 0; i < 10; i++) {

@@ -93,11 +93,11 @@ static void max_hold(struct worker *w) {
 static void cached(struct worker *w) {
 	struct lockd_with with = new_request(w, "cached");
 
-	with.flags = LOCKD_KEEP;
+	with.flags = LOCKD_CACHE;
 	with.value = NULL;
 	release(acquire(w->first, &with));
 	release(acquire(w->first, &with));
-	with.flags = LOCKD_UNLESS_CIRCLE;
+	with.flags = LOCKD_UNLESS_DEADLOCK;
 	release(acquire(w->second, &with));
 }
 
@@ -118,7 +118,7 @@ static void waiters_and_cooldown(struct worker *w) {
 	OK(lockd_cancel(w->second, sequence));
 	EXPECT(lockd_resolve(w->second, sequence, PATIENCE_MS, NULL), LOCKD_CANCELLED);
 	OK(lockd_hold_release(hold, HOUR_MS, PATIENCE_MS));
-	with.flags = LOCKD_UNLESS_RESTING;
+	with.flags = LOCKD_UNLESS_COOLDOWN;
 	EXPECT(lockd_acquire_with(w->second, &with, PATIENCE_MS, &refused), LOCKD_RESTING);
 	administer(w, LOCKD_ORDER_WAKE, 0);
 }
@@ -129,8 +129,8 @@ static void revocation(struct worker *w) {
 	const uint64_t token = lockd_hold_token(hold, NULL);
 
 	administer(w, LOCKD_ORDER_RECALL, token);
-	administer(w, LOCKD_ORDER_SEIZE, token);
-	administer(w, LOCKD_ORDER_BREAK, token);
+	administer(w, LOCKD_ORDER_REVOKE, token);
+	administer(w, LOCKD_ORDER_REVOKE_NOW, token);
 	EXPECT(lockd_hold_release(hold, 0, PATIENCE_MS), LOCKD_NOT_HOLDER);
 }
 
@@ -181,7 +181,7 @@ static void end_lock_delays(struct worker *w, struct lockd_session *evicted, lon
 	for (long i = 0; i < w->rounds; i++) {
 		struct lockd_with with = new_request(w, "delayed");
 
-		with.flags = LOCKD_UNLESS_RESTING;
+		with.flags = LOCKD_UNLESS_COOLDOWN;
 		EXPECT(lockd_acquire_with(w->first, &with, PATIENCE_MS, &refused), LOCKD_RESTING);
 		administer(w, LOCKD_ORDER_WAKE, 0);
 	}

@@ -224,7 +224,7 @@ void lease_checker_refused(const struct lease_call *call) {
 	sim_usec waited = sim->now - call->begun;
 
 	if (lease->wait_ms != LOCKD_TRY)
-		allowed = STATUS_NO_REPLY | (lease->flags & LOCKD_UNLESS_RESTING ? STATUS(RESTING) : 0);
+		allowed = STATUS_NO_REPLY | (lease->flags & LOCKD_UNLESS_COOLDOWN ? STATUS(RESTING) : 0);
 	if (lease->wait_ms > 0 && waited >= (sim_usec)lease->wait_ms * 800)
 		allowed |= lease->has_id ? STATUS(QUEUED) : STATUS(WAIT_EXPIRED);
 	if (lease->wait_ms > 0 && lease->has_id && (lease->flags & LOCKD_LEASE_RELAYED) &&
@@ -246,7 +246,7 @@ void lease_checker_refused(const struct lease_call *call) {
 		return;
 	/* The claim period can pass before a callback runs. A cooldown can remove the waiter as its wait ends. */
 	if (call->status == LOCKD_QUEUED && !call->done && !holds_or_waits(sim, lease) &&
-	    !((lease->flags & LOCKD_UNLESS_RESTING) && checker_model_lock(sim, lease->lock)->rest_until > call->begun))
+	    !((lease->flags & LOCKD_UNLESS_COOLDOWN) && checker_model_lock(sim, lease->lock)->rest_until > call->begun))
 		verdict_fail(VERDICT_SAFETY, "P16 lease-not-queued", "lease %s is told QUEUED and is not in the queue",
 			     lease->label);
 	if ((call->status == LOCKD_WAIT_EXPIRED || call->status == LOCKD_HELD) && holds_or_waits(sim, lease))

@@ -209,7 +209,7 @@ static void draw_options(struct claim *claim, struct lockd_with *with) {
 
 	if (kind < 3) {
 		claim->cached = true;
-		with->flags = LOCKD_KEEP;
+		with->flags = LOCKD_CACHE;
 		return;
 	}
 	if (kind < 5) {
@@ -222,8 +222,8 @@ static void draw_options(struct claim *claim, struct lockd_with *with) {
 	}
 	while (program_chance(program, style == STYLE_SHARED ? 60 : 30))
 		claim->locks |= 1U << program_draw(program, 0, sim_of(claim)->plan.locks - 1);
-	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_RESTING : 0;
-	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_CIRCLE : 0;
+	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_COOLDOWN : 0;
+	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_DEADLOCK : 0;
 	with->delay_ms = program_chance(program, 10) ? program_draw(program, 1, 500) : 0;
 	with->hold_ms = program_chance(program, 10) ? program_draw(program, 1, 1000) : 0;
 	claim->max_hold = with->hold_ms > 0;
@@ -285,7 +285,7 @@ static struct claim *acquire_cached(struct program_session *session, uint32_t lo
 	claim->cached = true;
 	claim->asynchronous = asynchronous;
 	claim->wait_ms = wait_ms;
-	acquire_with(claim, (struct lockd_with){.flags = LOCKD_KEEP}, program_draw_timeout_ms(session->program));
+	acquire_with(claim, (struct lockd_with){.flags = LOCKD_CACHE}, program_draw_timeout_ms(session->program));
 	return claim;
 }
 

@@ -134,7 +134,7 @@ static void test_lock_options__refuses_bad_arguments(void **test) {
 	assert_int_equal(lockd_acquire_with(scene.session, NULL, 0, &hold), LOCKD_MISUSE);
 	asked.n_names = 2; /* the same name twice */
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
-	asked = with(names, LOCKD_KEEP | LOCKD_SHARED);
+	asked = with(names, LOCKD_CACHE | LOCKD_SHARED);
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
 	asked = with(names, 1u << 31);
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
@@ -155,13 +155,13 @@ static void test_lock_options__refuses_bad_arguments(void **test) {
 
 static void test_lock_options__that_is_kept_needs_no_message(void **test) {
 	const char *name = "lock";
-	struct lockd_with asked = with(&name, LOCKD_KEEP);
+	struct lockd_with asked = with(&name, LOCKD_CACHE);
 	struct lockd_hold *hold;
 	struct scene scene;
 
 	(void)test;
 	begin(&scene);
-	acquire(&scene, name, LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, name, LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	for (uint64_t i = 0; i < 100; i++) {
 		assert_int_equal(lockd_hold_token(scene.hold, NULL), TOKEN + i);
 		assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);
@@ -185,12 +185,12 @@ static void test_lock_options__that_is_kept_needs_no_message(void **test) {
 /* More tokens are requested long before they run out, because a busy thread can use them up within one round trip. */
 static void test_lock_options__that_is_kept_draws_tokens_early(void **test) {
 	const char *name = "lock";
-	struct lockd_with asked = with(&name, LOCKD_KEEP);
+	struct lockd_with asked = with(&name, LOCKD_CACHE);
 	struct scene scene;
 
 	(void)test;
 	begin(&scene);
-	acquire(&scene, name, LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, name, LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	for (int i = 0; i < LIMIT_TOKENS_PER_KEEP / 8; i++) {
 		assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);
 		assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &scene.hold), LOCKD_OK);
@@ -201,7 +201,7 @@ static void test_lock_options__that_is_kept_draws_tokens_early(void **test) {
 
 /* Acquires and releases the cached lock, and returns the token that it got. */
 static uint64_t use(struct scene *scene, const char *name) {
-	struct lockd_with asked = with(&name, LOCKD_KEEP);
+	struct lockd_with asked = with(&name, LOCKD_CACHE);
 	uint64_t token;
 
 	assert_int_equal(lockd_acquire_with(scene->session, &asked, FAKE_PATIENCE_MS, &scene->hold), LOCKD_OK);
@@ -247,7 +247,7 @@ static void test_lock_options__that_is_kept_waits_for_tokens(void **test) {
 
 	(void)test;
 	begin(&scene);
-	acquire(&scene, "lock", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, "lock", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);
 	assert_int_equal(pthread_create(&thread, NULL, answer_late, &scene), 0);
 	for (int i = 1; i < LIMIT_TOKENS_PER_KEEP; i++)
@@ -272,13 +272,13 @@ static void test_lock_options__that_is_kept_goes_back_when_somebody_wants_it(voi
 
 	(void)test;
 	begin(&scene);
-	acquire(&scene, "lock", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, "lock", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);
 	tell(&scene, CLIENT__EVENT__KIND__RECALLED, 1);
 	expect(&scene, CLIENT__REQUEST__BODY_GIVE);
 
 	/* If the lock is in use, the library reports that (USE), and returns the lock when the program releases it. */
-	acquire(&scene, "lock", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, "lock", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	tell(&scene, CLIENT__EVENT__KIND__RECALLED, 3);
 	expect(&scene, CLIENT__REQUEST__BODY_USE);
 	assert_int_equal(lockd_hold_recall(scene.hold), LOCKD_WANTED);
@@ -297,7 +297,7 @@ static void test_lock_options__that_is_kept_goes_back_with_the_lease(void **test
 	manner.drops_keep_alive = true;
 	fake_set(scene.fake, &manner);
 	scene.session = fake_session(scene.client, 1000);
-	acquire(&scene, "lock", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, "lock", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	assert_int_equal(lockd_hold_release(scene.hold, 0, FAKE_PATIENCE_MS), LOCKD_OK);
 	expect(&scene, CLIENT__REQUEST__BODY_GIVE);
 	assert_int_equal(lockd_session_get_state(scene.session), LOCKD_EXPIRED);
@@ -321,8 +321,8 @@ static void test_lock_options__is_asked_back_in_vain_when_its_session_ends(void 
 	begin(&scene);
 	manner.takes_close = true;
 	fake_set(scene.fake, &manner);
-	acquire(&scene, "used", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
-	acquire(&scene, "kept", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, "used", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, "kept", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	assert_int_equal(lockd_hold_release(scene.hold, 0, FAKE_PATIENCE_MS), LOCKD_OK);
 	await_subscription(&scene);
 	assert_int_equal(pthread_create(&thread, NULL, close_session, scene.session), 0);
@@ -342,7 +342,7 @@ static void test_lock_options__that_is_kept_goes_back_with_the_handle(void **tes
 
 	(void)test;
 	begin(&scene);
-	acquire(&scene, "lock", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
+	acquire(&scene, "lock", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, false);
 	assert_int_equal(lockd_hold_release(scene.hold, 0, FAKE_PATIENCE_MS), LOCKD_OK);
 	lockd_close(scene.client);
 	scene.client = NULL;
@@ -357,7 +357,7 @@ static void test_lock_options__that_is_wanted_at_once_is_not_kept(void **test) {
 
 	(void)test;
 	begin(&scene);
-	acquire(&scene, "lock", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, true);
+	acquire(&scene, "lock", LOCKD_CACHE, LIMIT_TOKENS_PER_KEEP, true);
 	assert_int_equal(lockd_hold_recall(scene.hold), LOCKD_WANTED);
 	expect(&scene, CLIENT__REQUEST__BODY_USE);
 	assert_int_equal(lockd_hold_release_async(scene.hold, 0), LOCKD_OK);
