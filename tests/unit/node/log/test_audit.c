@@ -20,11 +20,10 @@ static const struct state *state_at(struct cluster *cluster, uint32_t node) {
 }
 
 /* Founded and quiet, with a checkpoint on every disk; nothing is audited before `interval`. */
-static uint32_t begin(struct bench *bench, size_t n, uint32_t interval, uint32_t version) {
+static uint32_t begin(struct bench *bench, size_t n, uint32_t interval) {
 	struct node_config config = {.checkpoint_log_entries = 4,
 				     .trailing_log_entries = 100,
-				     .state_hash_interval = interval,
-				     .machine_version_max = version};
+				     .state_hash_interval = interval};
 	uint32_t leader;
 
 	*bench = (struct bench){.sequence = 1, .connection = 100};
@@ -81,24 +80,13 @@ static void corrupt(struct bench *bench, uint32_t node) {
 	cluster_advance(&bench->cluster, 2 * SECOND);
 }
 
-static void test_audit__says_nothing_under_version_1(void **unused) {
-	struct bench bench;
-	uint32_t leader;
-
-	(void)unused;
-	leader = begin(&bench, 3, INTERVAL, 1);
-	work(&bench, leader, 3 * INTERVAL);
-	assert_int_equal(count_verdicts(&bench.cluster, leader), 0);
-	cluster_deinit(&bench.cluster);
-}
-
 static void test_audit__confirms_equal_states_once_per_interval(void **unused) {
 	struct bench bench;
 	uint32_t leader;
 	raft_index last;
 
 	(void)unused;
-	leader = begin(&bench, 3, INTERVAL, 2);
+	leader = begin(&bench, 3, INTERVAL);
 	work(&bench, leader, 4 * INTERVAL);
 	last = state_applied(state_at(&bench.cluster, leader));
 	assert_in_range(count_verdicts(&bench.cluster, leader), last / INTERVAL - 1, last / INTERVAL);
@@ -115,7 +103,7 @@ static void test_audit__stops_a_follower_that_differs(void **unused) {
 	uint32_t leader, deviant;
 
 	(void)unused;
-	leader = begin(&bench, 3, 2 * INTERVAL, 2);
+	leader = begin(&bench, 3, 2 * INTERVAL);
 	deviant = leader % 3 + 1;
 	corrupt(&bench, deviant);
 	work(&bench, leader, 2 * INTERVAL);
@@ -136,7 +124,7 @@ static void test_audit__stops_a_leader_that_differs(void **unused) {
 	uint32_t leader, deviant, next;
 
 	(void)unused;
-	leader = begin(&bench, 3, 4 * INTERVAL, 2);
+	leader = begin(&bench, 3, 4 * INTERVAL);
 	deviant = leader % 3 + 1;
 	corrupt(&bench, deviant);
 	cluster_send_transfer(&bench.cluster, leader, leader, 9, deviant);
@@ -157,7 +145,7 @@ static void test_audit__does_nothing_without_a_majority(void **unused) {
 	const char *first;
 
 	(void)unused;
-	leader = begin(&bench, 2, 2 * INTERVAL, 2);
+	leader = begin(&bench, 2, 2 * INTERVAL);
 	corrupt(&bench, 3 - leader);
 	leader = cluster_await_leader(&bench.cluster, 0);
 	work(&bench, leader, 2 * INTERVAL);
@@ -186,7 +174,7 @@ static void answer_late(struct cluster *cluster, uint32_t leader, raft_index ind
 		message.to = leader;
 		message.term = status.term;
 		message.index = status.commit;
-		message.machine_version = 2;
+		message.machine_version = STATE_MACHINE_VERSION_MAX;
 		message.state_index = index;
 		message.state_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
 		event.body_bytes = peer__message__pack(&message, body);
@@ -201,7 +189,7 @@ static void test_audit__counts_no_answer_to_an_earlier_question(void **unused) {
 	uint32_t leader;
 
 	(void)unused;
-	leader = begin(&bench, 3, 2 * INTERVAL, 2);
+	leader = begin(&bench, 3, 2 * INTERVAL);
 	work(&bench, leader, 2 * INTERVAL - 1 - (unsigned)state_applied(state_at(cluster, leader)));
 	cluster_send_acquire(cluster, leader, leader, 7, bench.opened, bench.sequence, "last", 0);
 	cluster_settle(cluster);
@@ -221,7 +209,7 @@ static void test_audit__spares_a_replica_until_it_remembers(void **unused) {
 	uint32_t leader;
 
 	(void)unused;
-	leader = begin(&bench, 3, 2 * INTERVAL, 2);
+	leader = begin(&bench, 3, 2 * INTERVAL);
 	deviant = cluster_node(&bench.cluster, leader % 3 + 1);
 	work(&bench, leader, 2 * INTERVAL - (unsigned)state_applied(state_at(&bench.cluster, leader)));
 	assert_int_equal(count_verdicts(&bench.cluster, leader), 1);
@@ -236,7 +224,6 @@ static void test_audit__spares_a_replica_until_it_remembers(void **unused) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_audit__says_nothing_under_version_1),
 		cmocka_unit_test(test_audit__confirms_equal_states_once_per_interval),
 		cmocka_unit_test(test_audit__stops_a_follower_that_differs),
 		cmocka_unit_test(test_audit__stops_a_leader_that_differs),

@@ -58,6 +58,7 @@ static void test_outbox__withholds_a_vote_until_it_is_durable(void **unused) {
 	vote.index = status.last + 10;
 	vote.index_term = status.term;
 	vote.round = 1;
+	vote.machine_version = STATE_MACHINE_VERSION_MAX;
 	event.body = body;
 	event.body_bytes = peer__message__pack(&vote, body);
 	saved.seq = 0;
@@ -116,6 +117,7 @@ static void test_outbox__frames_with_damaged_entries_are_dropped_by_the_receiver
 	append.index = status.last;
 	append.index_term = raft_term_at(node_raft(cluster_node(&cluster, follower)->node, 1), status.last);
 	append.wait_us = 200000;
+	append.machine_version = STATE_MACHINE_VERSION_MAX;
 	entry.term = status.term;
 	entry.type = RAFT_ENTRY_COMMANDS;
 	entry.data = cluster_bytes("damaged");
