@@ -308,8 +308,13 @@ own free function, which also frees the strings in the list.
 
 # LIBRARY VERSIONS
 
-A program works with every later version of the library. Structs that begin with _size_ can grow, so zero all members
-that the program does not set. _COMPATIBILITY.md_ in _share/doc/lockd_ covers older libraries and nodes.
+A program that was built with the previous release works with this library. Structs that begin with _size_ can grow, so
+set _size_ to the size of the whole struct, and zero all members that the program does not set. Rebuild a program of an
+earlier release if the dynamic loader refuses it, or if a call returns *MISUSE* for its struct.
+
+The library refuses a node that is too old, and tries the other endpoints. If none remains, calls return *UNREACHABLE*,
+and *lockd_last_error*(3) names the node to upgrade. _COMPATIBILITY.md_ in _share/doc/lockd_ lists the supported
+releases.
 
 # THREADS
 

@@ -84,10 +84,7 @@ On *OK*, both functions fill in _ret_:
 	_write_ returned a nonzero value.
 
 *LIMIT*
-	The state of a group exceeds 1 GiB, and the node is a 32-bit build or too old.
-
-*INVALID*
-	The node's version does not support backups.
+	The state of a group exceeds 1 GiB, and the node is a 32-bit build.
 
 *DEADLINE*
 	The backup did not complete within _timeout_ms_. *lockd_last_error*(3) reports whether slot moves kept

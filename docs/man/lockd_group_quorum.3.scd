@@ -28,7 +28,7 @@ _tolerance_
 	over its groups.
 
 _estimated_
-	Nonzero if the leader runs an older release. The result is then derived from the status of the nodes.
+	Always 0.
 
 _members_, _n_members_
 	All members of group 1, or the voters of another group. Only a voter whose _condition_ is
@@ -64,6 +64,9 @@ otherwise or after an error.
 
 *NOT_FOUND*
 	No responding node leads the group.
+
+*TOO_OLD*
+	The leader has sent no assessment. Upgrade that node.
 
 *MISUSE*
 	A pointer is NULL, _group_ is 0, or _ret->size_ is not set.

@@ -78,12 +78,11 @@ struct lockd_expiring_client {
 /* How a node's connections are protected, as it says itself. Begin with {.size = sizeof(struct lockd_protection)}. */
 struct lockd_protection {
 	size_t size;
-	const char *tls; /* "off", "accept", "dial" or "require", as in lockd.conf(5); "": its program is too old to say */
+	const char *tls; /* "off", "accept", "dial" or "require", as in lockd.conf(5) */
 	int open;        /* anybody who reaches its ports from other machines may use and change the cluster */
 	uint32_t plain_nodes, plain_clients; /* connected to it without TLS; Unix sockets do not count */
 	const char *plain;                   /* where the first of these clients are, with commas */
-	/* The members below are 0 if TLS is off, or if the node or the library is older. Times are in seconds since the
-	 * Unix epoch. */
+	/* The members below are 0 if TLS is off. Times are in seconds since the Unix epoch. */
 	int64_t now;                   /* the node's clock */
 	int64_t certificate_end;       /* the earliest expiry of the node's certificate and the CAs in its chain */
 	int64_t ca_end;                /* the earliest expiry of a trusted CA that may be in use */

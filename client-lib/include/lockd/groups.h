@@ -38,7 +38,7 @@ enum lockd_condition {
 	LOCKD_CONDITION_CATCHING_UP,  /* has just begun to follow this leader, and still lacks entries */
 	LOCKD_CONDITION_LAGGING,      /* takes several seconds to store an entry */
 	LOCKD_CONDITION_DISCONNECTED, /* follows the leader, but cannot exchange messages with another voter */
-	LOCKD_CONDITION_INELIGIBLE,   /* runs an older release, which reports only that the node cannot lead */
+	LOCKD_CONDITION_INELIGIBLE,   /* never reported */
 };
 
 /* Why a voter with a higher priority than the leader does not take over. Later versions may add values. */
@@ -62,7 +62,7 @@ struct lockd_quorum_member {
 struct lockd_quorum {
 	size_t size;
 	int tolerance; /* how many more voters can fail; -1: the group cannot commit */
-	int estimated; /* the leader runs an older release, so the result is derived from the status of the nodes */
+	int estimated; /* always 0 */
 	size_t n_members;
 	struct lockd_quorum_member members[LOCKD_QUORUM_MEMBERS_MAX]; /* group 1: all members; otherwise the voters */
 	/* For each of `members`: the time for a write if a quorum of the other voters is clearly faster; otherwise 0. */
@@ -73,7 +73,8 @@ struct lockd_quorum {
 };
 
 /* Gets the failure tolerance of a group from a result of lockd_nodes(). Returns NOT_FOUND if no responding node leads
- * the group. The tolerance of the cluster is the minimum over its groups. See lockd_group_quorum(3). */
+ * the group, and TOO_OLD if the leader has sent no assessment. The tolerance of the cluster is the minimum over its
+ * groups. See lockd_group_quorum(3). */
 LOCKD_PUBLIC enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_t group,
 						  struct lockd_quorum *ret);
 /* Returns 1 if the group keeps a quorum without `node`, and otherwise 0. A voter counts only if its confirmed_ms is at
@@ -114,7 +115,7 @@ struct lockd_layout {
 	uint32_t moves;                        /* total number of moves started */
 	int settled;                           /* no slot move or replica change is pending or in progress */
 	uint32_t copies;                       /* replication factor set by lockd_set_copies() */
-	/* Voters' node IDs per group, starting with group 1: ascending and 0-terminated. Older nodes report none. */
+	/* Voters' node IDs per group, starting with group 1: ascending and 0-terminated. */
 	const uint32_t *const *voters;
 };
 

@@ -28,7 +28,7 @@ enum lockd_lease_flag {
 	LOCKD_LEASE_RELEASE = 1 << 18,
 	/* As the only flag of a change without a TTL or a value: renew like lockd_lease_keep_alive(). */
 	LOCKD_LEASE_KEEP_ALIVE = 1 << 19,
-	/* Acquire `permits` of `of`. An older library refuses this flag, whereas it would ignore those members. */
+	/* Acquire `permits` of `of`. */
 	LOCKD_LEASE_SEMAPHORE = 1 << 20,
 };
 

@@ -198,8 +198,8 @@ typedef void lockd_grant_fn(void *user, enum lockd_status status, const struct l
 /* Acquires the lock `name` for the session.
  *
  * wait_ms: LOCKD_TRY: only if it is free and nobody waits (else HELD); LOCKD_FOREVER: as long as it takes; otherwise
- * the maximum time in the queue (then WAIT_EXPIRED). The cluster runs this timer. Since state machine version 9, it
- * continues across leader changes and slot moves.
+ * the maximum time in the queue (then WAIT_EXPIRED). The cluster runs this timer, which continues across leader changes
+ * and slot moves.
  *
  * value: carried by the holder and shown to observers; NULL: empty.
  *
@@ -230,7 +230,7 @@ LOCKD_PUBLIC enum lockd_status lockd_release_async(struct lockd_session *session
 /* Changes the value of a lock that the session holds exclusively, from lockd_acquire() or as part of a hold. The token
  * stays the same, and observers receive the new value. NULL is the empty value. Changes of one lock take effect in the
  * order of the calls. After DEADLINE the change continues in the background; after UNREACHABLE it has no effect.
- * Returns NOT_HOLDER unless the lock is held exclusively with this token, and TOO_OLD on an older cluster. */
+ * Returns NOT_HOLDER unless the lock is held exclusively with this token. */
 LOCKD_PUBLIC enum lockd_status lockd_set_value(struct lockd_session *session, const char *name, uint64_t token,
 					       const char *value, int timeout_ms);
 LOCKD_PUBLIC enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name, uint64_t token,
@@ -404,7 +404,7 @@ struct lockd_node_info {
 	uint32_t lease_ms; /* leader only: what is left of its lease; UINT32_MAX: it never ends (sole voter) */
 	int fit;           /* could lead: its disk keeps up, and it is not stopping */
 	/* Of the state machine: the version that the log may use, and the latest that this node's program knows. The
-	 * first rises to the lowest of the second among all members. 0: its program is too old to say. */
+	 * first rises to the lowest of the second among all members. */
 	uint32_t machine_version, machine_version_max;
 	uint32_t heartbeat_ms, promise_ms, drift_ppm, election_ms_min, election_ms_max;
 	uint32_t ttl_ms_min;                 /* smallest TTL that suits these times */

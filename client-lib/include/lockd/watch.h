@@ -102,9 +102,9 @@ struct lockd_person {
 	const char *value;      /* waiter only: the value that it will publish as holder */
 	const char *principal;  /* authenticated identity, such as "user:app"; empty if anonymous */
 	uint32_t held, waiting; /* grants and waiting requests of the session in the lock's Raft group */
-	uint64_t token;         /* holder only: its fencing token; 0: the node is too old to report it */
+	uint64_t token;         /* holder only: its fencing token */
 	uint64_t ttl_version;   /* of an exclusive lease by name (lease.h), and 1 until it is claimed; otherwise 0 */
-	uint64_t waited_ms;     /* waiter only: its time in the queue; 0: the node is too old to report it */
+	uint64_t waited_ms;     /* waiter only: its time in the queue */
 	int waited_is_minimum;  /* like held_is_minimum */
 	int connection_closed;  /* the leader saw the connection of the last renewal close; 0 for a lease by name */
 };
@@ -140,9 +140,8 @@ LOCKD_PUBLIC enum lockd_status lockd_look(struct lockd_client *client, const cha
 LOCKD_PUBLIC enum lockd_status lockd_look_below(struct lockd_client *client, const char *prefix,
 						const struct lockd_read *read, int timeout_ms,
 						struct lockd_views **ret);
-/* Returns the oldest waiting requests of each Raft group, each as a view with only a name and one waiter. An older node
- * lists locks instead, as for lockd_look_below(). *ret_incomplete is nonzero if a group has more, or has not responded
- * within half of the timeout. */
+/* Returns the oldest waiting requests of each Raft group, each as a view with only a name and one waiter.
+ * *ret_incomplete is nonzero if a group has more, or has not responded within half of the timeout. */
 LOCKD_PUBLIC enum lockd_status lockd_look_waits(struct lockd_client *client, int timeout_ms, struct lockd_views **ret,
 						int *ret_incomplete);
 LOCKD_PUBLIC void lockd_views_free(struct lockd_views *views);
