@@ -708,6 +708,14 @@ static void switch_over(struct sim *sim, struct model_lock *lock, const Command_
 	}
 }
 
+static int compare_grants(const void *left, const void *right) {
+	const struct model_grant *a = left, *b = right;
+
+	if (a->session != b->session)
+		return a->session->id < b->session->id ? -1 : 1;
+	return (a->sequence > b->sequence) - (a->sequence < b->sequence);
+}
+
 void model_order(struct sim *sim, const Command__Order *order) {
 	uint32_t at = model_lock_of(order->name.data, order->name.len);
 	struct model_lock *lock = &sim->model.locks[at];
@@ -723,6 +731,10 @@ void model_order(struct sim *sim, const Command__Order *order) {
 	}
 	for (size_t i = 0; i < lock->n_grants;) {
 		struct model_grant *held = &lock->grants[i];
+
+		/* The order matters: a holder that loses a shared lock can free other locks of its request. */
+		if (i == 0)
+			qsort(lock->grants, lock->n_grants, sizeof(*lock->grants), compare_grants);
 		if (held->token != order->token) {
 			i++;
 		} else if (order->kind == COMMAND__ORDER__KIND__BREAK) {
@@ -755,8 +767,7 @@ static const struct model_grant *leader_of(const struct model_lock *lock) {
 	const struct model_grant *first = NULL;
 	for (size_t i = 0; i < lock->n_grants; i++) {
 		const struct model_grant *held = &lock->grants[i];
-		if (!first || held->session->id < first->session->id ||
-		    (held->session == first->session && held->sequence < first->sequence))
+		if (!first || compare_grants(held, first) < 0)
 			first = held;
 	}
 	return first;
