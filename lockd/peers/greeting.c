@@ -284,7 +284,6 @@ static void welcome(struct peers *peers, struct link *link, struct peer *peer, c
 	link->kind = LINK_INBOUND;
 	link->deadline = UINT64_MAX;
 	peer->inbound = link;
-	peer->muted_until = 0;
 	if (hello->unheard && peer->outbound && !peer->attempt) {
 		log_warning("peer receives nothing from this node, reconnecting: peer=%u", peer->node);
 		peer->reachable = false;
@@ -462,8 +461,6 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 		return;
 	}
 	memset(peers->refused_with, 0, sizeof peers->refused_with);
-	/* A peer without a connection may be unable to dial this node, and must still get its messages. */
-	peer->muted_until = peer->inbound && is_unheard(peers, link) ? peers_after_ms(peers, PEERS_MUTE_MS_MAX) : 0;
 	if (peer->outbound)
 		link_replace(peers, peer->outbound);
 	link->kind = LINK_OUTBOUND;

@@ -53,7 +53,6 @@ struct peer {
 	uint32_t backoff_ms;
 	raft_usec sent_at;       /* the last frame */
 	raft_usec unanswered_at; /* the first of a run of frames since the peer was heard; 0: none */
-	raft_usec muted_until;   /* no message is sent before then, unless the peer is heard (peers.h) */
 	struct urgent urgent;
 	struct announced_address announced;
 	enum { DOUBT_NONE, DOUBT_ASKED, DOUBT_ANSWERED } doubt; /* whether a caller is the process at its address */

@@ -170,7 +170,7 @@ static uint64_t incarnation_tag(const struct hello *own) {
 static void on_raft_frame(struct peers *peers, struct link *link, const struct frame *frame, struct events *events) {
 	struct node_event *event;
 
-	link->peer->unanswered_at = link->peer->muted_until = 0;
+	link->peer->unanswered_at = 0;
 	if (frame->type == FRAME_HELLO) {
 		greeting_on_accusation(peers, link, frame);
 		return;
@@ -461,7 +461,7 @@ void peers_send(struct peers *peers, const struct node_peer_frame *frame) {
 	uint64_t id;
 
 	/* Messages are lossy by contract: Raft sends again. */
-	if (!peer || !peer->outbound || peers->now < peer->muted_until)
+	if (!peer || !peer->outbound)
 		return;
 	id = frame->type == FRAME_PEER_MESSAGE ? incarnation_tag(&peers->own) : 0;
 	if (peer->unanswered_at == 0 || peers->now - peer->sent_at > PEERS_SILENCE_MS_MAX * 1000)

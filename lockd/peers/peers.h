@@ -10,8 +10,7 @@
  * after a cut, TCP itself may wait for minutes before it tries again.
  *
  * The fault may just as well be in the connection that the peer has dialled, which only the peer can replace. The new
- * HELLO therefore says `unheard`. Releases up to 0.8.0 ignore that, so this node also sends no messages until the peer
- * is heard, for long enough that the peer notices a silence itself.
+ * HELLO therefore says `unheard`.
  *
  * Who the others are says the peer table, which follows the members of the latest configuration.
  *
@@ -35,7 +34,6 @@ enum {
 	PEERS_LOOK_MS_MAX = 2000,        /* who runs there? With dialling less than LIMIT_HELLO_MS */
 	PEERS_BLANK_MS_MAX = 200,        /* silent for so long: a peer that was blank may be so still */
 	PEERS_SILENCE_MS_MAX = 2000,     /* unanswered for so long: dial anew */
-	PEERS_MUTE_MS_MAX = 2 * PEERS_SILENCE_MS_MAX,
 	PEERS_QUIET_MS_MAX = 500,        /* a stranger that says nothing for so long gives way to others */
 	PEERS_FINISH_MS = 1000,          /* for the rest of a replaced connection's output */
 	PEERS_REFUSALS_MAX = 16,         /* callers whose refusal is remembered, so that it is reported once */
