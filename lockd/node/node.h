@@ -175,6 +175,7 @@ struct node_met {
 	const struct node_uuid *replaces;
 	size_t n_replaces;
 	bool joining; /* its handshake was accepted, but it has not received the bootstrap entry yet */
+	bool too_old; /* its release is refused; with `joining`, nothing else speaks against it */
 };
 
 /* A client as the driver knows it, whatever it says itself. Borrowed during the step. */

@@ -20,7 +20,6 @@ enum { CRL_EXCHANGE_SIGNAL = SIGURG };
 
 /* The state of an outbound connection. Starts zeroed. */
 struct crl_link {
-	bool supported; /* both ends have announced support */
 	bool reply_owed;
 	uint64_t version; /* of the last offer that was sent */
 };

@@ -228,7 +228,8 @@ static bool is_news(struct peers *peers, uint32_t node, const char *text) {
 	return !known;
 }
 
-static void tell_of_candidate(struct peers *peers, const struct hello *hello, bool joining, struct events *events) {
+static void tell_of_candidate(struct peers *peers, const struct hello *hello, const struct hello_verdict *verdict,
+			      struct events *events) {
 	struct caller *caller = fatal_alloc(sizeof *caller);
 
 	memcpy(caller->peer_address, hello->peer_address, sizeof caller->peer_address);
@@ -239,7 +240,8 @@ static void tell_of_candidate(struct peers *peers, const struct hello *hello, bo
 					.client_address = caller->client_address,
 					.replaces = caller->replaces,
 					.n_replaces = hello->n_replaces,
-					.joining = joining};
+					.joining = verdict->joining,
+					.too_old = verdict->too_old};
 	memcpy(caller->replaces, hello->replaces, sizeof caller->replaces);
 	LIST_INSERT_HEAD(&peers->callers, caller, next);
 	events_add(events, NODE_PEER_MET)->met = &caller->met;
@@ -364,13 +366,12 @@ void greeting_answer(struct peers *peers, struct link *link, const struct hello 
 	note_cluster(peers, hello);
 	if (verdict.status == LOCKD_OK && doubt_begin(peers, link, hello))
 		return;
-	if (verdict.status == LOCKD_OK)
+	if (verdict.status == LOCKD_OK) {
 		take_process(peers, hello, NODE_HAS_CALLED, events);
-	verdict.joining = verdict.status == LOCKD_OK && hello->blank && !peers->own.blank && hello->peer_address[0];
-	if (verdict.candidate)
-		tell_of_candidate(peers, hello, false, events);
-	else if (verdict.joining)
-		tell_of_candidate(peers, hello, true, events);
+		verdict.joining = hello->blank && !peers->own.blank && hello->peer_address[0];
+	}
+	if (verdict.candidate || verdict.joining)
+		tell_of_candidate(peers, hello, &verdict, events);
 	if (verdict.status == LOCKD_OK) {
 		if (hello->purpose == PEER_PURPOSE_RAFT || hello->purpose == PEER_PURPOSE_SNAPSHOT ||
 		    hello->purpose == PEER_PURPOSE_CLIENT)
@@ -465,7 +466,6 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 		link_replace(peers, peer->outbound);
 	link->kind = LINK_OUTBOUND;
 	link->deadline = UINT64_MAX;
-	link->crls.supported = peers->own.revocations && hello->revocations;
 	peer->outbound = link;
 	peer->attempt = NULL;
 	peer->backoff_ms = PEER_BACKOFF_MS_MIN;
@@ -548,7 +548,7 @@ void greeting_on_reply(struct peers *peers, struct link *link, const struct fram
 		connection_close(link->connection, "busy");
 		return;
 	} else if (hello.status != LOCKD_OK && link->purpose == PEER_PURPOSE_CLIENT) {
-		/* An older version does not know of it: nothing is wrong between the two nodes. */
+		/* The peer may not know this node as a member yet: nothing is wrong with the link. */
 		passing_fail(peers, link, hello.text);
 		link->kind = LINK_REPLACED;
 		connection_close(link->connection, "refused");

@@ -295,7 +295,7 @@ static bool stays_apart(const struct hello *own, const struct hello *theirs) {
 
 /* 0, or what is wrong before anybody's membership counts. */
 static int judge_basics(const struct hello *own, const struct hello *theirs, char text[160]) {
-	if (theirs->protocol_max < PROTOCOL_VERSION_MIN || theirs->protocol_min > PROTOCOL_VERSION_MAX) {
+	if (theirs->protocol_min > PROTOCOL_VERSION_MAX) {
 		snprintf(text, 160, "node %u supports protocol versions %u to %u, but node %u supports %u to %u", theirs->node,
 			 theirs->protocol_min, theirs->protocol_max, own->node, PROTOCOL_VERSION_MIN,
 			 PROTOCOL_VERSION_MAX);
@@ -386,6 +386,21 @@ static bool has_vote(const struct hello *own, const struct raft_configuration *m
 	       (self->roles & (RAFT_ROLE_VOTER | RAFT_ROLE_VOTER_OUTGOING)) != 0;
 }
 
+/* Protocol 1 covers many releases. `revocations` came with state machine version 14, which every member must support. */
+static bool is_too_old(const struct hello *theirs) {
+	return theirs->protocol_max < PROTOCOL_VERSION_MIN || (theirs->protocol_max == 1 && !theirs->revocations);
+}
+
+/* The leader still learns of the node, so that it can name the cause when an operator adds or promotes it. */
+static void refuse_too_old(const struct hello *own, const struct hello *theirs, struct hello_verdict *ret) {
+	ret->joining = ret->status == LOCKD_OK && !own->blank;
+	ret->too_old = true;
+	ret->status = LOCKD_PROTOCOL;
+	snprintf(ret->text, sizeof ret->text,
+		 "node %u runs a release that is too old for this cluster: upgrade lockd on it, and restart it",
+		 theirs->node);
+}
+
 void hello_judge(const struct hello *own, const struct hello *theirs, const struct hello_view *view,
 		 struct hello_verdict *ret) {
 	const struct raft_member *member = member_of(view->members, theirs->node);
@@ -402,11 +417,12 @@ void hello_judge(const struct hello *own, const struct hello *theirs, const stru
 				 "node %u belongs to no cluster yet and has no peer line for node %u", own->node,
 				 theirs->node);
 		}
-	} else if (!theirs->blank && !has_vote(own, view->members)) {
-		return;
-	} else if (!member) {
-		judge_outsider(theirs, view, ret);
-	} else if (memcmp(member->store.bytes, theirs->store.bytes, LIMIT_UUID_BYTES) != 0) {
-		judge_double(theirs, member, view, ret);
+	} else if (theirs->blank || has_vote(own, view->members)) {
+		if (!member)
+			judge_outsider(theirs, view, ret);
+		else if (memcmp(member->store.bytes, theirs->store.bytes, LIMIT_UUID_BYTES) != 0)
+			judge_double(theirs, member, view, ret);
 	}
+	if (is_too_old(theirs))
+		refuse_too_old(own, theirs, ret);
 }

@@ -65,7 +65,7 @@ struct hello {
 	struct node_uuid successor;            /* with superseded_at, as in struct successor */
 	uint32_t successor_round;
 	struct successors undone; /* the stops that were undone; their addresses are not sent */
-	bool revocations;                      /* it understands FRAME_PEER_REVOCATIONS */
+	bool revocations;                      /* set by every release since 0.5.0 */
 	bool unheard;                          /* it receives nothing on the connection that we have dialled */
 };
 
@@ -101,6 +101,7 @@ struct hello_verdict {
 	bool forgetful; /* it is refused, and must not go on */
 	bool copied;    /* likewise */
 	bool supersedes; /* it is refused, and our cluster has replaced its own */
+	bool too_old;    /* it is refused because of its release */
 };
 
 void hello_judge(const struct hello *own, const struct hello *theirs, const struct hello_view *view,

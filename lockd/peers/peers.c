@@ -68,7 +68,7 @@ void peers_init(struct peers *peers, const struct peers_config *config) {
 				.own = {.protocol_min = PROTOCOL_VERSION_MIN,
 					.protocol_max = PROTOCOL_VERSION_MAX,
 					.blank = true,
-					.revocations = config->crls != NULL,
+					.revocations = true,
 					.node = config->self,
 					.store = config->store}};
 	node_get_memory(config->node, &peers->own.memory);
@@ -506,7 +506,7 @@ void peers_flush(struct peers *peers) {
 		if (peer->urgent.n > 0 &&
 		    connection_output_bytes(peer->outbound->connection) <= LIMIT_PEER_OUTPUT_BYTES_MAX / 2)
 			urgent_send(&peer->urgent, peer->outbound->connection);
-		if (peer->outbound->crls.supported)
+		if (peers->crls)
 			crl_exchange_send(peers->crls, peer->outbound);
 		connection_flush(peer->outbound->connection);
 	}

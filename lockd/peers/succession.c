@@ -56,7 +56,7 @@ static uint32_t find_round(const struct successors *undone, const struct node_uu
 	return round;
 }
 
-/* An earlier release reports only the address. */
+/* A marker that release 0.4.0 wrote has only the address. */
 static bool is_undone(const struct successors *undone, const struct successor *reported) {
 	if (reported->round > 0)
 		return reported->round <= find_round(undone, &reported->cluster);

@@ -67,8 +67,10 @@ static void candidate_add(struct node *node, const struct node_met *met, const s
 	const struct raft_member *member =
 		configuration_find(raft_members(node_find_replica(node, NODE_GROUP_MEMBERS)->raft, NULL), met->node);
 
-	*candidate = (struct candidate){
-		.address = members_copy_address(address), .store = met->store, .met = node->clocks.mono};
+	*candidate = (struct candidate){.address = members_copy_address(address),
+					.store = met->store,
+					.met = node->clocks.mono,
+					.too_old = met->too_old};
 	if (member)
 		memcpy(candidate->beside.bytes, member->store.bytes, sizeof member->store.bytes);
 	candidate->n_replaces = met->n_replaces < LIMIT_PAST_STORES_MAX ? met->n_replaces : LIMIT_PAST_STORES_MAX;

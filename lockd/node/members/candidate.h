@@ -15,6 +15,7 @@ struct candidate {
 	raft_usec met;                                    /* mono, its last call */
 	struct node_uuid replaces[LIMIT_PAST_STORES_MAX]; /* the latest first */
 	size_t n_replaces;
+	bool too_old; /* it cannot be a member before it is upgraded */
 };
 
 struct candidates {

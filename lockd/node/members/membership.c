@@ -101,6 +101,16 @@ static bool membership_is_replaced(const struct replica *replica, const struct r
 	return !raft_get_peer(replica->raft, member->node, &peer) || candidate->met > peer.contact;
 }
 
+/* A member that has answered since the refused call has been upgraded, or was not the caller. */
+static bool membership_is_too_old(const struct replica *replica, uint32_t node) {
+	const struct candidate *candidate = candidate_find(&replica->node->candidates, node);
+	struct raft_peer peer;
+
+	if (!candidate || !candidate->too_old || membership_hears(replica, node))
+		return false;
+	return !raft_get_peer(replica->raft, node, &peer) || candidate->met > peer.contact;
+}
+
 /* Makes a candidate a member without a role. */
 static bool membership_admit(const struct replica *replica, uint32_t node, struct configuration *to,
 			     struct membership_fault *fault) {
@@ -175,6 +185,13 @@ static bool membership_change(struct replica *replica, const Client__MemberChang
 	}
 	if (position < 0 && change->kind == CLIENT__MEMBER_CHANGE__KIND__SAME)
 		return MEMBERSHIP_FAULT(fault, LOCKD_INVALID, "node %u is not a member", change->node);
+	if ((position < 0 || change->kind == CLIENT__MEMBER_CHANGE__KIND__VOTER ||
+	     change->kind == CLIENT__MEMBER_CHANGE__KIND__SPARE) &&
+	    membership_is_too_old(replica, change->node))
+		return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY,
+					"node %u runs a release that is too old for this cluster: upgrade lockd on it, "
+					"restart it, and repeat the command",
+					change->node);
 	if (position >= 0 && membership_is_replaced(replica, &to->core.members[position]))
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_NOT_READY,

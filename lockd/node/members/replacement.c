@@ -58,7 +58,7 @@ static bool replacement_is_due(const struct replica *replica, const struct raft_
 			       const struct raft_member *member) {
 	const struct candidate *candidate = candidate_find(&replica->node->candidates, member->node);
 
-	return candidate && candidate_replaces(candidate, member) &&
+	return candidate && !candidate->too_old && candidate_replaces(candidate, member) &&
 	       replacement_is_silent(replica, member, candidate->met) &&
 	       !replacement_is_taken(members, &candidate->store) &&
 	       replacement_can_commit(replica, members, member->node);

@@ -62,16 +62,35 @@ static void test_request__refuses_unknown_protocols_and_names_both_ranges(void *
 
 	(void)unused;
 	founded(&cluster);
-	frame = greet(&cluster, 5, 2, 9, "");
+	frame = greet(&cluster, 5, 3, 9, "");
 	assert_non_null(frame);
 	assert_true(frame->close);
 	reply = client__hello_reply__unpack(NULL, frame->n, frame->body);
 	assert_int_equal(reply->status, LOCKD_PROTOCOL);
-	assert_non_null(strstr((char *)reply->text.data, "2 to 9"));
-	assert_non_null(strstr((char *)reply->text.data, "1 to 1"));
+	assert_non_null(strstr((char *)reply->text.data, "3 to 9"));
+	assert_non_null(strstr((char *)reply->text.data, "1 to 2"));
 	client__hello_reply__free_unpacked(reply, NULL);
 	frame = greet(&cluster, 6, 0, 0, "");
 	assert_true(frame->close);
+	cluster_deinit(&cluster);
+}
+
+static void test_request__chooses_the_highest_common_protocol(void **unused) {
+	static const struct {
+		uint32_t min, max, chosen;
+	} cases[] = {{1, 1, 1}, {1, 2, 2}, {2, 2, 2}, {2, 3, 2}};
+	struct cluster cluster;
+
+	(void)unused;
+	founded(&cluster);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct cluster_frame *frame = greet(&cluster, 5 + i, cases[i].min, cases[i].max, "");
+		Client__HelloReply *reply = client__hello_reply__unpack(NULL, frame->n, frame->body);
+
+		assert_int_equal(reply->status, LOCKD_OK);
+		assert_int_equal(reply->protocol, cases[i].chosen);
+		client__hello_reply__free_unpacked(reply, NULL);
+	}
 	cluster_deinit(&cluster);
 }
 
@@ -92,7 +111,7 @@ static void test_request__refuses_another_incarnation(void **unused) {
 	assert_false(frame->close);
 	reply = client__hello_reply__unpack(NULL, frame->n, frame->body);
 	assert_int_equal(reply->status, LOCKD_OK);
-	assert_int_equal(reply->protocol, 1);
+	assert_int_equal(reply->protocol, 2);
 	assert_int_equal(reply->leader, 1);
 	assert_int_equal(reply->group, 1);
 	assert_int_equal(reply->drift_ppm, 100000);
@@ -341,6 +360,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_request__closes_when_the_first_frame_is_no_hello),
 		cmocka_unit_test(test_request__refuses_unknown_protocols_and_names_both_ranges),
+		cmocka_unit_test(test_request__chooses_the_highest_common_protocol),
 		cmocka_unit_test(test_request__refuses_another_incarnation),
 		cmocka_unit_test(test_request__closes_on_garbage),
 		cmocka_unit_test(test_request__names_the_field_that_is_out_of_range),

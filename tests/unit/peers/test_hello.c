@@ -18,9 +18,9 @@ static struct hello_verdict verdict;
 
 static int set_up(void **state) {
 	(void)state;
-	own = (struct hello){.protocol_min = 1, .protocol_max = 1, .incarnation = {{7}}, .node = 1, .store = {{1}}};
+	own = (struct hello){.protocol_min = 1, .protocol_max = 2, .incarnation = {{7}}, .node = 1, .store = {{1}}};
 	theirs = (struct hello){
-		.protocol_min = 1, .protocol_max = 1, .incarnation = {{7}}, .node = 2, .store = {{2}}, .to = 1};
+		.protocol_min = 1, .protocol_max = 2, .incarnation = {{7}}, .node = 2, .store = {{2}}, .to = 1};
 	members = (struct raft_configuration){.n = 2,
 					      .members = {{.node = 1, .store = {{1}}, .roles = RAFT_ROLE_VOTER},
 							  {.node = 2, .store = {{2}}, .roles = RAFT_ROLE_VOTER}}};
@@ -52,8 +52,49 @@ static void assert_welcome(bool listed) {
 
 static void test_hello__refuses_another_protocol(void **state) {
 	(void)state;
-	theirs.protocol_min = theirs.protocol_max = 2;
-	assert_refused(true, LOCKD_PROTOCOL, "node 2 supports protocol versions 2 to 2, but node 1 supports 1 to 1");
+	theirs.protocol_min = theirs.protocol_max = 3;
+	assert_refused(true, LOCKD_PROTOCOL, "node 2 supports protocol versions 3 to 3, but node 1 supports 1 to 2");
+}
+
+static void test_hello__accepts_the_previous_and_the_next_release(void **state) {
+	(void)state;
+	theirs.protocol_min = 2;
+	theirs.protocol_max = 3;
+	assert_welcome(true);
+	theirs.protocol_min = theirs.protocol_max = 1;
+	theirs.revocations = true;
+	assert_welcome(true);
+}
+
+/* Protocol 0 stands for any version below the minimum. */
+static void test_hello__refuses_a_release_that_is_too_old(void **state) {
+	(void)state;
+	for (uint32_t protocol = 0; protocol <= 1; protocol++) {
+		(void)set_up(NULL);
+		theirs.protocol_min = theirs.protocol_max = protocol;
+		theirs.revocations = protocol == 0;
+		assert_refused(true, LOCKD_PROTOCOL,
+			       "node 2 runs a release that is too old for this cluster: upgrade lockd on it, and restart it");
+		assert_true(verdict.too_old && verdict.joining);
+
+		/* The leader must learn of a new node, to name the cause. */
+		theirs.blank = true;
+		theirs.node = 4;
+		judge(false);
+		assert_int_equal(verdict.status, LOCKD_PROTOCOL);
+		assert_true(verdict.too_old && verdict.candidate && !verdict.joining);
+
+		own.blank = true;
+		judge(true);
+		assert_int_equal(verdict.status, LOCKD_PROTOCOL);
+		assert_false(verdict.candidate || verdict.joining);
+
+		/* A node of a superseded cluster stops only after this status. */
+		own.blank = theirs.blank = false;
+		theirs.incarnation.bytes[15] = 1;
+		judge(false);
+		assert_int_equal(verdict.status, LOCKD_WRONG_CLUSTER);
+	}
 }
 
 static void test_hello__refuses_its_own_number(void **state) {
@@ -460,6 +501,8 @@ static void test_hello__says_whom_it_passes_on(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_hello__refuses_another_protocol, set_up),
+		cmocka_unit_test_setup(test_hello__accepts_the_previous_and_the_next_release, set_up),
+		cmocka_unit_test_setup(test_hello__refuses_a_release_that_is_too_old, set_up),
 		cmocka_unit_test_setup(test_hello__refuses_its_own_number, set_up),
 		cmocka_unit_test_setup(test_hello__refuses_a_call_for_somebody_else, set_up),
 		cmocka_unit_test_setup(test_hello__refuses_an_unknown_node_while_nobody_is_founded, set_up),

@@ -191,6 +191,52 @@ static void call(struct cluster *cluster, uint32_t at, uint32_t id, const char *
 	cluster_post(cluster, at, &(struct node_event){.kind = NODE_PEER_MET, .met = &met});
 }
 
+static void test_membership__names_a_node_that_is_too_old(void **unused) {
+	struct node_met met = {.node = 4, .store = {{4}}, .peer_address = "p:1", .too_old = true};
+	const struct node_event call = {.kind = NODE_PEER_MET, .met = &met};
+	const char *cause = "node 4 runs a release that is too old for this cluster: upgrade";
+	struct cluster cluster;
+	uint32_t leader;
+
+	(void)unused;
+	leader = begin(&cluster, 3, 4, &plain);
+	cluster_stop(&cluster, 4);
+	cluster_post(&cluster, leader, &call);
+	CHANGE(&cluster, leader, 1, VOTER(4));
+	cluster_settle(&cluster);
+	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, cause);
+	CHANGE(&cluster, leader, 2, ABSENT(3), VOTER(4));
+	cluster_settle(&cluster);
+	assert_refused(&cluster, leader, 2, LOCKD_NOT_READY, cause);
+	CHANGE(&cluster, leader, 3, {CLIENT__MEMBER_CHANGE__KIND__SPARE, 4, -1});
+	cluster_settle(&cluster);
+	assert_refused(&cluster, leader, 3, LOCKD_NOT_READY, cause);
+	assert_members(&cluster, leader, "1v 2v 3v ");
+
+	/* It is upgraded and added, and then downgraded. It cannot be promoted, but it can be removed. */
+	met.too_old = false;
+	cluster_post(&cluster, leader, &call);
+	CHANGE(&cluster, leader, 4, LEARNER(4));
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(cluster_take_status(&cluster, leader, 4), LOCKD_OK);
+	met.too_old = met.joining = true;
+	cluster_post(&cluster, leader, &call);
+	CHANGE(&cluster, leader, 5, VOTER(4));
+	cluster_settle(&cluster);
+	assert_refused(&cluster, leader, 5, LOCKD_NOT_READY, cause);
+	CHANGE(&cluster, leader, 6, ABSENT(4));
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(cluster_take_status(&cluster, leader, 6), LOCKD_OK);
+
+	/* A caller with the ID of a member that responds does not block changes of that member. */
+	met = (struct node_met){.node = leader % 3 + 1, .store = {{9}}, .peer_address = "p:1", .too_old = true};
+	cluster_post(&cluster, leader, &call);
+	CHANGE(&cluster, leader, 7, VOTER(met.node));
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(cluster_take_status(&cluster, leader, 7), LOCKD_OK);
+	cluster_deinit(&cluster);
+}
+
 static void test_membership__has_a_largest_cluster(void **unused) {
 	struct cluster_change changes[RAFT_MEMBERS_MAX];
 	struct cluster cluster;
@@ -756,6 +802,7 @@ int main(void) {
 		cmocka_unit_test(test_membership__leaves_at_least_one_voter),
 		cmocka_unit_test(test_membership__needs_a_majority_of_the_voters_to_be),
 		cmocka_unit_test(test_membership__makes_one_change_at_a_time),
+		cmocka_unit_test(test_membership__names_a_node_that_is_too_old),
 		cmocka_unit_test(test_membership__has_a_largest_cluster),
 		cmocka_unit_test(test_membership__does_not_add_what_cannot_be_reached_or_shares_a_disk),
 		cmocka_unit_test(test_membership__answers_at_once_what_is_so_already),

@@ -90,6 +90,28 @@ static void test_replacement__is_not_for_a_store_that_lives(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_replacement__is_not_for_a_node_that_is_too_old(void **unused) {
+	struct node_met met = {.store = {{99}}, .peer_address = "p:1", .n_replaces = 1};
+	struct cluster cluster;
+	struct node_uuid old;
+	uint32_t leader;
+
+	(void)unused;
+	leader = begin_three(&cluster);
+	met.node = leader % 3 + 1;
+	old = store_of(&cluster, leader, met.node);
+	met.replaces = &old;
+	cluster_stop(&cluster, met.node);
+	cluster_advance(&cluster, SECOND);
+	for (int too_old = 1; too_old >= 0; too_old--) {
+		met.too_old = too_old;
+		cluster_post(&cluster, leader, &(struct node_event){.kind = NODE_PEER_MET, .met = &met});
+		cluster_advance(&cluster, 3 * SECOND);
+		assert_int_equal(strstr(cluster_node(&cluster, leader)->traces, "event=replacing") == NULL, too_old);
+	}
+	cluster_deinit(&cluster);
+}
+
 /* The leader does not take its own call for one of somebody else. */
 static void test_replacement__is_not_for_the_leader(void **unused) {
 	struct cluster cluster;
@@ -524,6 +546,7 @@ static void test_replacement__shows_in_the_status(void **unused) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_replacement__is_not_for_a_store_that_lives),
+		cmocka_unit_test(test_replacement__is_not_for_a_node_that_is_too_old),
 		cmocka_unit_test(test_replacement__is_not_for_the_leader),
 		cmocka_unit_test(test_replacement__needs_a_call_behind_the_last_answer),
 		cmocka_unit_test(test_replacement__waits_until_the_old_store_is_silent),
