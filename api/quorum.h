@@ -21,7 +21,7 @@ enum quorum_condition {
 	QUORUM_CATCHING_UP,  /* has just begun to follow this leader, and still lacks entries */
 	QUORUM_LAGGING,      /* takes several seconds to store an entry */
 	QUORUM_DISCONNECTED, /* follows the leader, but cannot exchange messages with another voter */
-	QUORUM_INELIGIBLE,   /* runs an older release, which reports only that the node cannot lead */
+	QUORUM_INELIGIBLE,   /* unused; reserved, because the library's API has it */
 };
 
 /* The same flags as in enum raft_member_role. */

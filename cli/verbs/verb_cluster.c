@@ -240,17 +240,6 @@ int verb_cluster_members(struct lockd_client *client, const struct arguments *ar
 
 /* ---- Changing --------------------------------------------------------------------------------------------------- */
 
-static int report_change(struct lockd_client *client, const struct arguments *arguments, enum lockd_status status) {
-	char reason[512];
-
-	lockd_last_error(client, reason, sizeof reason);
-	/* An older leader cannot explain its refusal. */
-	if (status != LOCKD_TOO_OLD || !strstr(reason, "spares"))
-		return report_refusal(client, arguments->verb->name, "cluster members", status);
-	report("%s: %s", arguments->verb->name, reason);
-	return exit_status_of(status);
-}
-
 static int send_change(struct lockd_client *client, const struct arguments *arguments,
 		       const struct lockd_member_change *changes, size_t n) {
 	struct delayed_report delayed;
@@ -260,7 +249,7 @@ static int send_change(struct lockd_client *client, const struct arguments *argu
 			     "the membership change; 'lockctl cluster members' shows its progress");
 	status = lockd_change_members(client, changes, n, arguments->timeout_ms);
 	delayed_report_end(&delayed);
-	return status ? report_change(client, arguments, status) : 0;
+	return status ? report_refusal(client, arguments->verb->name, "cluster members", status) : 0;
 }
 
 /* Returns a voter that the leader does not reach, or 0. */

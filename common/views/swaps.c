@@ -20,24 +20,12 @@ static uint32_t find_substitute(const struct lockd_node_list *list, const struct
 
 /* ---- The state of the cluster ----------------------------------------------------------------------------------- */
 
-/* An older release has the same configuration, but does not report the pair. */
-static uint32_t find_older_node(const struct lockd_node_list *list, const struct lockd_node_info *view,
-				uint32_t replaced) {
-	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
-		if (node->status == LOCKD_OK && node->configuration_index == view->configuration_index &&
-		    cluster_find_member(node, replaced) && find_substitute(list, node, replaced) == 0)
-			return node->node;
-	return 0;
-}
-
-static void write_pair(char *text, uint32_t replaced, uint32_t substitute, uint32_t older_node) {
-	warnings_append(text, "spare %" PRIu32 " has replaced node %" PRIu32 " as a voter; ", substitute, replaced);
-	if (older_node)
-		warnings_append(text, "after node %" PRIu32 " is upgraded, ", older_node);
+static void write_pair(char *text, uint32_t replaced, uint32_t substitute) {
 	warnings_append(text,
-			"the leader swaps them back when node %" PRIu32
+			"spare %" PRIu32 " has replaced node %" PRIu32
+			" as a voter; the leader swaps them back when node %" PRIu32
 			" has been healthy for long enough and all voters are healthy",
-			replaced);
+			substitute, replaced, replaced);
 }
 
 static void write_without_pair(char *text, uint32_t replaced) {
@@ -60,7 +48,7 @@ void swaps_warn(const struct lockd_node_list *list, const struct lockd_node_info
 		substitute = find_substitute(list, view, member->node);
 		text = warnings_begin(warnings);
 		if (substitute)
-			write_pair(text, member->node, substitute, find_older_node(list, view, member->node));
+			write_pair(text, member->node, substitute);
 		else
 			write_without_pair(text, member->node);
 		warnings_append(text, " ('lockctl cluster spare %" PRIu32 "' keeps the present roles)", member->node);

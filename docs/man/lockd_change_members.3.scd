@@ -72,16 +72,13 @@ has changed. If the leader rejects the request, *lockd_last_error*(3) starts wit
 	Another membership change or leadership transfer is in progress. The request had no effect.
 
 *NOT_READY*
-	A node has not connected, does not respond or did not catch up. The voters are unchanged, but a node that did
-	not catch up remains a learner. For a transfer, the target is not a voter, is not eligible to lead, or did not
-	take over in time.
+	A node has not connected, runs a release that is too old, does not respond or did not catch up. The voters are
+	unchanged, but a node that did not catch up remains a learner. For a transfer, the target is not a voter, is not
+	eligible to lead, or did not take over in time.
 
 *INVALID*, *LIMIT*
 	The resulting membership would be invalid or too large. The request had no effect. A spare is *INVALID* if the
 	node is a voter, or if the replication factor is reduced.
-
-*TOO_OLD*
-	The cluster does not support spares yet. The request had no effect.
 
 *DEADLINE*
 	The outcome is unknown. The change may still complete, or may stop with a joining node left as a learner. Repeat

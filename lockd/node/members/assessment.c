@@ -38,8 +38,6 @@ void assessment_note_message(struct replica *replica, const struct raft_message 
 
 	if (message->type == RAFT_VOTE) {
 		assessment->transferred = message->flags & RAFT_FLAG_TRANSFER;
-	} else if (message->type == RAFT_HEARTBEAT_REPLY && !(message->flags & RAFT_FLAG_REJECT)) {
-		assessment->log_matches = message->hint_index > 0;
 	} else if (message->type == RAFT_TIMEOUT_NOW && replica->node->stalled && !replica->node->stopping) {
 		assessment->failovers += message->term != assessment->stalled_term;
 		assessment->stalled_term = message->term;
@@ -91,9 +89,7 @@ static enum quorum_condition assess_member(const struct replica *replica, uint16
 		return log;
 	if (heard)
 		return peer->condition == QUORUM_OK ? log : (enum quorum_condition)peer->condition;
-	if (peer && peer->reports)
-		return QUORUM_DISCONNECTED; /* Raft messages arrive, but no reports */
-	return progress.unfit ? QUORUM_INELIGIBLE : log;
+	return QUORUM_DISCONNECTED; /* Raft messages arrive, but no reports */
 }
 
 static void time_round(struct replica *replica, struct assessed_member *member) {
@@ -153,7 +149,7 @@ uint8_t assessment_get_verdict(const struct replica *replica, uint32_t member) {
 	return QUORUM_UNKNOWN;
 }
 
-/* The links of a member that runs an older release are unknown, and are assumed to work. */
+/* Only the links between members that this node hears are judged. */
 static uint16_t find_unheard(const struct node *node, const struct quorum *quorum, uint32_t id) {
 	const struct health_peer *peer = health_find_peer(node, id);
 	uint16_t unheard = 0;
@@ -181,7 +177,7 @@ static uint32_t find_confirmed_ms(const struct replica *replica, uint16_t positi
 
 	if (!raft_get_peer(replica->raft, id, &progress))
 		at = node->health.written_at;
-	else if (peer && peer->reports && peer->confirmed_at < progress.contact)
+	else if (peer && peer->confirmed_at < progress.contact)
 		at = peer->confirmed_at;
 	else
 		at = progress.contact;
@@ -270,13 +266,8 @@ void assessment_hear_verdict(struct replica *replica, uint32_t from, uint8_t ver
 }
 
 static enum quorum_condition find_leaders_verdict(const struct replica *replica) {
-	const struct health_peer *leader = health_find_peer(replica->node, replica->status.leader);
-
 	if (replica->status.installing)
 		return QUORUM_SNAPSHOT;
-	/* A leader of an older release sends no verdict. A follower that needs a snapshot cannot match its log. */
-	if (leader && !leader->reports)
-		return replica->assessment.log_matches ? QUORUM_OK : QUORUM_CATCHING_UP;
 	if (replica->assessment.verdict == QUORUM_UNKNOWN)
 		return QUORUM_CATCHING_UP;
 	return (enum quorum_condition)replica->assessment.verdict;

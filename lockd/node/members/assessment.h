@@ -25,7 +25,6 @@ struct assessment {
 	} members[RAFT_MEMBERS_MAX];  /* by position in the latest configuration */
 
 	uint8_t verdict;        /* the latest on this node from any leader; QUORUM_UNKNOWN: none since the start */
-	bool log_matches;       /* the last heartbeat reply confirmed a part of the leader's log */
 	bool transferred;       /* this node's last campaign was requested by the previous leader */
 	raft_term stalled_term; /* the last term in which it handed over because of its disk */
 	uint64_t failovers;     /* as in struct node_part */

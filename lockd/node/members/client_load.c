@@ -24,9 +24,7 @@ uint32_t client_load_spread_ms(const struct node *node) {
 }
 
 void client_load_note_report(const struct node *node, struct client_load *load, uint32_t reported, bool is_first) {
-	/* A member reports its count plus one, because an older one reports 0. */
-	load->known = reported > 0;
-	load->clients = load->known ? reported - 1 : 0;
+	load->clients = reported > 0 ? reported - 1 : 0;
 	if (is_first || (load->clients > load->mark && are_many(node, load->clients - load->mark))) {
 		load->mark = load->clients;
 		load->grew_at = node->clocks.mono;
@@ -39,7 +37,7 @@ uint32_t client_load_find_missing(const struct node *node, uint32_t member) {
 	const raft_usec limit = ARRIVAL_PAUSE_US + ARRIVAL_SPREADS * spread_us;
 	const uint32_t own = client_load_count(node);
 
-	if (!health_hears(node, peer) || !peer->load.known || peer->load.clients >= own)
+	if (!health_hears(node, peer) || peer->load.clients >= own)
 		return 0;
 	if (now - peer->load.grew_at > ARRIVAL_PAUSE_US || now - peer->heard_since > limit)
 		return 0;

@@ -17,7 +17,6 @@ enum {
 
 /* A member's connections, from its health reports. */
 struct client_load {
-	bool known; /* its release reports them */
 	uint32_t clients;
 	uint32_t mark;     /* `clients` at `grew_at` */
 	raft_usec grew_at; /* the first report, or the latest that showed significantly more than `mark` */
@@ -28,7 +27,7 @@ uint32_t client_load_count(const struct node *node);
 /* Returns HelloReply.spread_ms: the time for the handshakes of all clients of this node, or 0 if that is small. */
 uint32_t client_load_spread_ms(const struct node *node);
 
-/* `reported` is Health.clients. `is_first` means that the member's reports have just begun or resumed. */
+/* `reported` is Health.clients, the count plus one. `is_first`: the member's reports have just begun or resumed. */
 void client_load_note_report(const struct node *node, struct client_load *load, uint32_t reported, bool is_first);
 
 /* Returns how many clients of this node the member lacks, or 0 if they are few or have stopped arriving. */

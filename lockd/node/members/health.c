@@ -161,27 +161,15 @@ void health_note_peer_down(struct node *node, uint32_t id) {
 	struct health_peer *peer = get_peer(node, id);
 
 	if (peer)
-		*peer = (struct health_peer){.node = id,
-					     .reports = peer->reports,
-					     .supports_spares = peer->supports_spares,
-					     .supports_swap_back = peer->supports_swap_back,
-					     .down_at = node->clocks.mono,
-					     .contact_at = peer->contact_at};
+		*peer = (struct health_peer){.node = id, .down_at = node->clocks.mono, .contact_at = peer->contact_at};
 }
 
-/* The link works, and the process may run a release that sends no reports. */
+/* The link works, although no report has arrived on it yet. */
 void health_note_handshake(struct node *node, uint32_t id) {
 	struct health_peer *peer = (struct health_peer *)health_find_peer(node, id);
 
 	if (peer)
 		peer->contact_at = 0;
-}
-
-/* An older release never answers a report, and the driver takes unanswered messages for a broken connection. A peer
- * therefore gets reports only while it sends them itself, to this node or to another. */
-static void note_reporter(struct node *node, struct health_peer *peer) {
-	peer->report_due = peer->report_due || peer->send_until < node->clocks.mono;
-	peer->send_until = node->clocks.mono + silence_limit(node);
 }
 
 static void take_report(struct node *node, struct health_peer *peer, const Peer__Health *report) {
@@ -193,8 +181,6 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 		peer->heard_since = now;
 	}
 	peer->heard_at = peer->contact_at = now;
-	peer->supports_spares = report->spares;
-	peer->supports_swap_back = report->swap_back;
 	peer->clock = report->clock_us;
 	/* The clocks of both nodes start again after a reboot. */
 	if (peer->disk_clock > peer->clock)
@@ -206,13 +192,8 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 	peer->slow = report->slow;
 	peer->avoided = report->avoided;
 	peer->n_hears = 0;
-	for (size_t i = 0; i < report->n_hears && i < RAFT_MEMBERS_MAX; i++) {
-		struct health_peer *other = get_peer(node, report->hears[i]);
-
+	for (size_t i = 0; i < report->n_hears && i < RAFT_MEMBERS_MAX; i++)
 		peer->hears[peer->n_hears++] = report->hears[i];
-		if (other)
-			note_reporter(node, other);
-	}
 	for (size_t i = 0; i < report->verdicts.len && i < node->n_replicas; i++)
 		assessment_hear_verdict(node->replicas[i], peer->node, report->verdicts.data[i]);
 }
@@ -220,13 +201,8 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 bool health_recv(struct node *node, uint32_t from, const Peer__Message *in) {
 	struct health_peer *peer = node->config.health_reports ? get_peer(node, from) : NULL;
 
-	if (peer) {
-		peer->reports = in->health_reports;
-		if (peer->reports)
-			note_reporter(node, peer);
-		if (in->health)
-			take_report(node, peer, in->health);
-	}
+	if (peer && in->health)
+		take_report(node, peer, in->health);
 	return in->health != NULL;
 }
 
@@ -252,7 +228,7 @@ static void send_report(struct node *node, struct health_peer *to) {
 	report.write_us = disk_speed_write_time(&node->health.speed);
 	report.slow = node->health.speed.slow;
 	report.avoided = avoidance_applies(node, node->id);
-	report.spares = report.swap_back = true;
+	report.spares = report.swap_back = true; /* release 0.9.0 reads them */
 	report.caught_up = is_displaced(node) && node_get_learner_verdict(node) == QUORUM_OK;
 	report.clients = 1 + client_load_count(node);
 	report.hears = hears;
@@ -276,17 +252,15 @@ static void send_report(struct node *node, struct health_peer *to) {
 }
 
 static void send_reports(struct node *node) {
-	struct health *health = &node->health;
-	raft_usec now = node->clocks.mono;
-	bool due = now >= health->report_at;
+	const struct raft_configuration *members;
 
-	if (due)
-		health->report_at = now + HEALTH_REPORT_INTERVAL_US;
-	for (struct health_peer *peer = health->peers; peer < health->peers + RAFT_MEMBERS_MAX; peer++) {
-		if ((due || peer->report_due) && peer->send_until >= now && is_member(node, peer->node))
-			send_report(node, peer);
-		peer->report_due = false;
-	}
+	if (node->clocks.mono < node->health.report_at)
+		return;
+	node->health.report_at = node->clocks.mono + HEALTH_REPORT_INTERVAL_US;
+	members = raft_members(node->replicas[0]->raft, NULL);
+	for (uint16_t i = 0; members && i < members->n; i++)
+		if (members->members[i].node != node->id)
+			send_report(node, get_peer(node, members->members[i].node));
 }
 
 void health_advance(struct node *node) {

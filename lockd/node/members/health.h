@@ -19,12 +19,7 @@ enum { HEALTH_REPORT_INTERVAL_US = 250 * 1000 };
 /* Times are on this node's monotonic clock unless noted. */
 struct health_peer {
 	uint32_t node;        /* 0: unused */
-	bool reports;         /* its latest message came from a release that sends health reports */
-	bool supports_spares; /* according to its latest report, however old */
-	bool supports_swap_back;
-	raft_usec send_until; /* it is known to run such a release, and gets reports, until then */
 	raft_usec down_at;    /* its connection closed; 0: never */
-	bool report_due;      /* send the next report without delay */
 	raft_usec disk_clock; /* the value of `clock` when this node's disk last completed a write */
 
 	raft_usec contact_at;  /* its latest report, even on a closed connection; 0: none since a handshake */
@@ -62,8 +57,7 @@ raft_usec health_time_limit(const struct node *node);
 const struct health_peer *health_find_peer(const struct node *node, uint32_t id);
 /* Whether the peer's latest report is recent. `peer` may be NULL. */
 bool health_hears(const struct node *node, const struct health_peer *peer);
-/* Whether the reports show that the link to the member is broken in either direction. False if they show nothing, as
- * for a member that runs an older release. */
+/* Whether the reports show that the link to the member is broken in either direction. False if they show nothing. */
 bool health_is_cut_off_from(const struct node *node, uint32_t id);
 
 /* Whether the reports show a broken link between two other members that this node hears. */

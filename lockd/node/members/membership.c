@@ -511,15 +511,10 @@ static void membership_confirm(struct replica *replica) {
 		membership_end(replica, LOCKD_OK, NULL);
 }
 
-/* A member that has just started gets some time to report its release. */
-static bool membership_allows_spares(const struct replica *replica, const struct configuration *from,
-				     const struct configuration *to, struct membership_fault *fault) {
-	int status = spares_check_change(replica, from, to, fault->text, sizeof fault->text);
-
-	if (status == LOCKD_INVALID ||
-	    replica->node->clocks.mono - replica->membership.began >= health_time_limit(replica->node))
-		fault->status = status;
-	return status == LOCKD_OK;
+static bool membership_allows_spares(const struct configuration *from, const struct configuration *to,
+				     struct membership_fault *fault) {
+	fault->status = spares_check_change(from, to, fault->text, sizeof fault->text);
+	return fault->status == LOCKD_OK;
 }
 
 static void membership_step(struct replica *replica, const struct configuration *from) {
@@ -528,7 +523,7 @@ static void membership_step(struct replica *replica, const struct configuration 
 
 	if (replica->membership.began == 0)
 		replica->membership.began = replica->node->clocks.mono;
-	if (membership_aim(replica, from, to, &fault) && membership_allows_spares(replica, from, to, &fault)) {
+	if (membership_aim(replica, from, to, &fault) && membership_allows_spares(from, to, &fault)) {
 		if (membership_is_there(replica, from, to)) {
 			membership_confirm(replica);
 			return;

@@ -133,7 +133,7 @@ static uint32_t route_choose_relay(const struct node *node, const struct route *
 	return current + route_patience(node) >= latest->pong_at ? route->via : latest->node;
 }
 
-/* An older release answers no pings, so its ordinary messages must end the probing too. */
+/* A node that has only one group so far answers no pings, so its ordinary messages must end the probing too. */
 static bool route_needs_probing(const struct node *node, const struct route *route) {
 	return route_is_within(node, route->used_at, 2 * node->config.timing.election_max) &&
 	       (route->unanswered_at > 0 || route_is_recent(node, route->relayed_at));

@@ -237,26 +237,7 @@ void spares_advance(struct replica *replica) {
 
 #define SPARE_REFUSE(text, n, status, ...) ((void)snprintf(text, n, __VA_ARGS__), (status))
 
-/* A leader of an older release would replace no voter, and would drop the marks in its next membership change. */
-static int check_release(const struct replica *replica, uint32_t member, char *text, size_t n) {
-	const struct health_peer *peer = health_find_peer(replica->node, member);
-
-	if (member == replica->node->id || (peer && peer->reports && peer->supports_spares))
-		return LOCKD_OK;
-	if (membership_hears(replica, member) && (!peer || !peer->reports || health_hears(replica->node, peer)))
-		return SPARE_REFUSE(text, n, LOCKD_TOO_OLD, "node %u runs a release without spares: upgrade it",
-				    member);
-	return SPARE_REFUSE(text, n, LOCKD_NOT_READY,
-			    "node %u does not respond to the leader, so it is not known to support spares: start it, "
-			    "replace it or remove it first",
-			    member);
-}
-
-int spares_check_change(const struct replica *replica, const struct configuration *from, const struct configuration *to,
-			char *text, size_t n) {
-	bool marks = false;
-	int status = LOCKD_OK;
-
+int spares_check_change(const struct configuration *from, const struct configuration *to, char *text, size_t n) {
 	for (const struct raft_member *member = to->core.members; member < to->core.members + to->core.n; member++) {
 		const struct raft_member *before = configuration_find(&from->core, member->node);
 
@@ -278,10 +259,6 @@ int spares_check_change(const struct replica *replica, const struct configuratio
 				text, n, LOCKD_INVALID,
 				"node %u is a voter, and only a learner can become a spare: demote it first",
 				member->node);
-		marks = marks || !before || before->tag == CONFIGURATION_UNMARKED;
 	}
-	for (uint16_t i = 0; marks && status == LOCKD_OK && i < from->core.n; i++)
-		if (configuration_find(&to->core, from->core.members[i].node))
-			status = check_release(replica, from->core.members[i].node, text, n);
-	return status;
+	return LOCKD_OK;
 }

@@ -23,8 +23,7 @@ void spares_watch(struct node *node);
 void spares_advance(struct replica *replica);
 
 /* Checks whether the leader of group 1 may change the configuration `from` to `to`. Returns LOCKD_OK, or a status and
- * its explanation. With TOO_OLD and NOT_READY, a member's next health report can change the result. */
-int spares_check_change(const struct replica *replica, const struct configuration *from, const struct configuration *to,
-			char *text, size_t n);
+ * its explanation. */
+int spares_check_change(const struct configuration *from, const struct configuration *to, char *text, size_t n);
 
 #endif

@@ -65,18 +65,6 @@ bool swap_back_watch(struct swap_back *swap_back, const struct node *node) {
 
 /* ---- On the leader ----------------------------------------------------------------------------------------------- */
 
-/* Such a member would drop the pairs as a leader. A member that has been down since this node started is not waited
- * for, because a lost learner would then block the swap for ever. */
-static bool runs_older_release(const struct replica *replica, uint32_t member) {
-	const struct health_peer *peer = health_find_peer(replica->node, member);
-
-	if (member == replica->node->id)
-		return false;
-	if (membership_hears(replica, member))
-		return !(peer && peer->reports && peer->supports_swap_back);
-	return peer && peer->supports_spares && !peer->supports_swap_back;
-}
-
 /* The failure tolerance cannot fall if all future voters are healthy, and the incoming one is connected to them and
  * has the log of every group. */
 static bool is_safe(const struct replica *replica, const struct raft_member *substitute, uint32_t displaced) {
@@ -87,7 +75,7 @@ static bool is_safe(const struct replica *replica, const struct raft_member *sub
 		bool will_vote =
 			member->node == displaced || (member != substitute && (member->roles & RAFT_ROLE_VOTER));
 
-		if (runs_older_release(replica, member->node) || (will_vote && !swap_is_healthy(replica, member->node)))
+		if (will_vote && !swap_is_healthy(replica, member->node))
 			return false;
 	}
 	return health_hears(replica->node, peer) && peer->caught_up && !health_misses_a_voter(replica->node, displaced);

@@ -18,7 +18,7 @@ enum {
 static raft_usec transit_write_time(const struct node *node, uint32_t member) {
 	const struct health_peer *peer = health_find_peer(node, member);
 
-	if (member == node->id || !peer || !peer->reports)
+	if (member == node->id || !peer)
 		return disk_speed_write_time(&node->health.speed);
 	return health_hears(node, peer) ? peer->write_time : 0;
 }

@@ -11,9 +11,8 @@ struct fixture {
 	uint64_t session, sequence;
 };
 
-static void begin(struct fixture *f, bool health_reports) {
-	struct node_config config = {
-		.checkpoint_log_entries = 5, .trailing_log_entries = 5, .health_reports = health_reports};
+static void begin(struct fixture *f) {
+	struct node_config config = {.checkpoint_log_entries = 5, .trailing_log_entries = 5, .health_reports = true};
 
 	*f = (struct fixture){0};
 	cluster_init_with(&f->cluster, 3, &config);
@@ -70,7 +69,7 @@ static void test_assessment__finds_a_disk_that_hangs_in_an_idle_cluster(void **u
 	for (int leader_hangs = 0; leader_hangs <= 1; leader_hangs++) {
 		uint32_t hung;
 
-		begin(&f, true);
+		begin(&f);
 		hung = leader_hangs ? f.leader : f.follower;
 		cluster_advance(&f.cluster, 3 * SECOND);
 		assert_true(can_stop(&f, f.other, 3000));
@@ -96,7 +95,7 @@ static void test_assessment__counts_a_slow_disk(void **unused) {
 	struct fixture f;
 
 	(void)unused;
-	begin(&f, true);
+	begin(&f);
 	for (int i = 0; i < 15; i++) {
 		cluster_node(&f.cluster, f.follower)->hold_saves = true;
 		write_entries(&f, 1);
@@ -109,38 +108,34 @@ static void test_assessment__counts_a_slow_disk(void **unused) {
 	cluster_deinit(&f.cluster);
 }
 
-/* The leader runs an older release in the first pass. */
 static void test_assessment__counts_a_restarted_node_only_after_its_snapshot(void **unused) {
 	struct fixture f;
 
 	(void)unused;
-	for (int reports = 0; reports <= 1; reports++) {
-		begin(&f, reports);
-		cluster_stop(&f.cluster, f.follower);
-		write_entries(&f, 30);
-		cluster_node(&f.cluster, f.follower)->refuse_snapshots = true;
-		f.cluster.config.health_reports = true;
-		cluster_restart(&f.cluster, f.follower);
-		for (int i = 0; i < 100; i++) {
-			assert_int_not_equal(verdict_on(&f, f.follower), QUORUM_OK);
-			cluster_advance(&f.cluster, 50 * CLUSTER_MS);
-		}
-		assert_int_equal(condition_of(&f, f.follower), QUORUM_SNAPSHOT);
-		assert_false(can_stop(&f, f.leader, UINT32_MAX));
-
-		cluster_node(&f.cluster, f.follower)->refuse_snapshots = false;
-		cluster_advance(&f.cluster, 3 * SECOND);
-		assert_int_equal(verdict_on(&f, f.follower), QUORUM_OK);
-		assert_true(can_stop(&f, f.leader, 3000));
-		cluster_deinit(&f.cluster);
+	begin(&f);
+	cluster_stop(&f.cluster, f.follower);
+	write_entries(&f, 30);
+	cluster_node(&f.cluster, f.follower)->refuse_snapshots = true;
+	cluster_restart(&f.cluster, f.follower);
+	for (int i = 0; i < 100; i++) {
+		assert_int_not_equal(verdict_on(&f, f.follower), QUORUM_OK);
+		cluster_advance(&f.cluster, 50 * CLUSTER_MS);
 	}
+	assert_int_equal(condition_of(&f, f.follower), QUORUM_SNAPSHOT);
+	assert_false(can_stop(&f, f.leader, UINT32_MAX));
+
+	cluster_node(&f.cluster, f.follower)->refuse_snapshots = false;
+	cluster_advance(&f.cluster, 3 * SECOND);
+	assert_int_equal(verdict_on(&f, f.follower), QUORUM_OK);
+	assert_true(can_stop(&f, f.leader, 3000));
+	cluster_deinit(&f.cluster);
 }
 
 static void test_assessment__stops_counting_a_node_as_soon_as_it_stops(void **unused) {
 	struct fixture f;
 
 	(void)unused;
-	begin(&f, true);
+	begin(&f);
 	cluster_post(&f.cluster, f.follower, &(struct node_event){.kind = NODE_STOP});
 	cluster_settle(&f.cluster);
 	assert_int_equal(condition_of(&f, f.follower), QUORUM_STOPPING);
@@ -151,30 +146,11 @@ static void test_assessment__stops_counting_a_node_as_soon_as_it_stops(void **un
 	cluster_deinit(&f.cluster);
 }
 
-static void test_assessment__counts_a_follower_of_an_older_release(void **unused) {
-	struct fixture f;
-
-	(void)unused;
-	begin(&f, true);
-	cluster_stop(&f.cluster, f.follower);
-	f.cluster.config.health_reports = false;
-	cluster_restart(&f.cluster, f.follower);
-	cluster_advance(&f.cluster, 5 * SECOND);
-	assert_int_equal(tolerance(&f), 1);
-	assert_true(can_stop(&f, f.leader, 3000));
-
-	cluster_node(&f.cluster, f.follower)->hold_saves = true;
-	write_entries(&f, 1);
-	cluster_advance(&f.cluster, 5 * SECOND);
-	assert_int_equal(condition_of(&f, f.follower), QUORUM_LAGGING);
-	cluster_deinit(&f.cluster);
-}
-
 static void test_assessment__makes_all_nodes_ready_after_a_full_outage(void **unused) {
 	struct fixture f;
 
 	(void)unused;
-	begin(&f, true);
+	begin(&f);
 	for (uint32_t id = 1; id <= 3; id++)
 		cluster_stop(&f.cluster, id);
 	cluster_restart(&f.cluster, 1);
@@ -199,7 +175,7 @@ static void test_assessment__counts_a_crash_as_a_failover_but_no_transfer(void *
 	uint64_t before;
 
 	(void)unused;
-	begin(&f, true);
+	begin(&f);
 	cluster_send_transfer(&f.cluster, f.leader, CONNECTION, 77, f.follower);
 	assert_int_equal(cluster_await_leader(&f.cluster, f.leader), f.follower);
 	assert_int_equal(failovers_of(&f, f.follower), 0);
@@ -216,7 +192,7 @@ static void test_assessment__counts_a_transfer_after_a_stall_as_a_failover(void 
 	uint64_t before;
 
 	(void)unused;
-	begin(&f, true);
+	begin(&f);
 	before = failovers_of(&f, f.leader);
 	cluster_node(&f.cluster, f.leader)->hold_saves = true;
 	cluster_send_acquire(&f.cluster, f.leader, CONNECTION, 77, f.session, 1, "lock", 0);
@@ -318,7 +294,6 @@ int main(void) {
 		cmocka_unit_test(test_assessment__counts_a_slow_disk),
 		cmocka_unit_test(test_assessment__counts_a_restarted_node_only_after_its_snapshot),
 		cmocka_unit_test(test_assessment__stops_counting_a_node_as_soon_as_it_stops),
-		cmocka_unit_test(test_assessment__counts_a_follower_of_an_older_release),
 		cmocka_unit_test(test_assessment__makes_all_nodes_ready_after_a_full_outage),
 		cmocka_unit_test(test_assessment__counts_a_crash_as_a_failover_but_no_transfer),
 		cmocka_unit_test(test_assessment__counts_a_transfer_after_a_stall_as_a_failover),

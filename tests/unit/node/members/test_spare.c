@@ -29,24 +29,6 @@ static void test_spare__excludes_a_reduced_replication_factor(void **unused) {
 	cluster_deinit(&f.cluster);
 }
 
-static void test_spare__needs_the_support_of_every_member(void **unused) {
-	struct fixture f;
-
-	(void)unused;
-	begin(&f, 3, 4);
-	cluster_stop(&f.cluster, 3);
-	f.cluster.config.health_reports = false;
-	cluster_restart(&f.cluster, 3);
-	cluster_advance(&f.cluster, 2 * SECOND);
-	assert_int_equal(mark(&f, 4), LOCKD_TOO_OLD);
-	assert_non_null(strstr(f.text, "node 3 runs a release without spares"));
-	cluster_stop(&f.cluster, 3);
-	assert_int_equal(mark(&f, 4), LOCKD_NOT_READY);
-	assert_non_null(strstr(f.text, "node 3 does not respond"));
-	assert_roles(&f, "vvvl");
-	cluster_deinit(&f.cluster);
-}
-
 static void test_spare__takes_the_place_of_a_dead_voter_after_the_delay(void **unused) {
 	struct fixture f;
 
@@ -215,7 +197,6 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_spare__refuses_a_voter),
 		cmocka_unit_test(test_spare__excludes_a_reduced_replication_factor),
-		cmocka_unit_test(test_spare__needs_the_support_of_every_member),
 		cmocka_unit_test(test_spare__takes_the_place_of_a_dead_voter_after_the_delay),
 		cmocka_unit_test(test_spare__leaves_plain_learners_alone),
 		cmocka_unit_test(test_spare__keeps_a_voter_behind_one_broken_link),

@@ -185,23 +185,6 @@ static void test_swap_back__waits_until_the_voter_has_the_log_of_every_group(voi
 	cluster_deinit(&f.cluster);
 }
 
-static void test_swap_back__waits_for_the_upgrade_of_every_member(void **unused) {
-	struct fixture f;
-
-	(void)unused;
-	begin_swapped(&f, 5);
-	cluster_stop(&f.cluster, 5);
-	f.cluster.config.health_reports = false;
-	cluster_restart(&f.cluster, 5);
-	f.cluster.config.health_reports = true;
-	bring_back(&f, 3, "vvrvs");
-	cluster_stop(&f.cluster, 5);
-	cluster_restart(&f.cluster, 5);
-	cluster_advance(&f.cluster, MARGIN);
-	assert_roles(&f, "vvvss");
-	cluster_deinit(&f.cluster);
-}
-
 static void test_swap_back__follows_the_place_when_the_substitute_dies(void **unused) {
 	struct fixture f;
 
@@ -307,7 +290,6 @@ int main(void) {
 		cmocka_unit_test(test_swap_back__survives_a_restart_of_all_nodes),
 		cmocka_unit_test(test_swap_back__waits_while_the_failure_tolerance_could_fall),
 		cmocka_unit_test(test_swap_back__waits_until_the_voter_has_the_log_of_every_group),
-		cmocka_unit_test(test_swap_back__waits_for_the_upgrade_of_every_member),
 		cmocka_unit_test(test_swap_back__follows_the_place_when_the_substitute_dies),
 		cmocka_unit_test(test_swap_back__follows_the_place_when_a_displaced_voter_is_promoted),
 		cmocka_unit_test(test_swap_back__undoes_two_swaps_in_any_order),

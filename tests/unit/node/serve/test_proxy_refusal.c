@@ -91,29 +91,11 @@ static void test_proxy_refusal__also_on_a_learner(void **unused) {
 	expect_refusal_until_repair();
 }
 
-/* Followers of such a release send each other nothing. */
-static void test_proxy_refusal__not_for_a_release_without_health_reports(void **unused) {
-	struct node_uuid store;
-
-	(void)unused;
-	begin();
-	cluster_stop(&cluster, third);
-	cluster.config.health_reports = false;
-	cluster_restart(&cluster, third);
-	memset(store.bytes, (int)third, sizeof store.bytes);
-	node_meet_process(cluster_node(&cluster, follower)->node, third, &store,
-			  &(struct node_memory){.boot_count = 2, .boot = 200}, NODE_HAS_CALLED);
-	cluster_advance(&cluster, 5 * SECOND);
-	assert_true(proxies(follower, third));
-	cluster_deinit(&cluster);
-}
-
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_proxy_refusal__lasts_while_the_link_is_broken),
 		cmocka_unit_test(test_proxy_refusal__also_if_only_the_leader_hears_nothing),
 		cmocka_unit_test(test_proxy_refusal__also_on_a_learner),
-		cmocka_unit_test(test_proxy_refusal__not_for_a_release_without_health_reports),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
