@@ -7,6 +7,7 @@
 #include <lockd/admin.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -15,6 +16,9 @@ enum {
 	STARTING_MS = 5000,
 	JOINING_MS = 5000, /* An uninitialised node repeats its request to join every second. */
 	OVERLOAD_BYTES = 192,
+	/* The N of releases 0.N: the oldest that nodes accept as a peer, and the oldest that is supported. */
+	RELEASE_ACCEPTED_MIN = 5,
+	RELEASE_SUPPORTED_MIN = 9,
 };
 
 static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
@@ -141,7 +145,6 @@ static void add_quorum(const struct lockd_node_list *list, uint32_t group, struc
 		summary->tolerance = quorum.tolerance;
 		summary->weakest_group = group;
 	}
-	summary->estimated = summary->estimated || quorum.estimated;
 	for (size_t i = 0; i < quorum.n_members && summary->n_exclusions < LOCKD_QUORUM_MEMBERS_MAX; i++)
 		if (quorum.members[i].condition != LOCKD_CONDITION_OK &&
 		    !find_exclusion(summary, quorum.members[i].node))
@@ -242,10 +245,6 @@ static bool explain_exclusion(struct cluster_summary *summary, uint32_t id) {
 			    exclusion->member.peer);
 		return true;
 	case LOCKD_CONDITION_UNREACHABLE:
-		if (summary->estimated) {
-			text = "not responding; check the node and the network";
-			break;
-		}
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is not answering node %" PRIu32 ", the leader of group %" PRIu32
 			    "; check the network between them",
@@ -257,7 +256,6 @@ static bool explain_exclusion(struct cluster_summary *summary, uint32_t id) {
 	case LOCKD_CONDITION_SNAPSHOT: text = "receiving a snapshot; wait until it has caught up"; break;
 	case LOCKD_CONDITION_CATCHING_UP: text = "catching up with the log; if this lasts, check its disk"; break;
 	case LOCKD_CONDITION_LAGGING: text = "several seconds behind; if this lasts, check its disk and network"; break;
-	case LOCKD_CONDITION_INELIGIBLE: text = "stalled on its disk or shutting down; check its log"; break;
 	default: text = "not counted towards a quorum; upgrade lockctl to see the cause";
 	}
 	add_problem(summary, PROBLEM_MEMBER, id, "node %" PRIu32 " is %s", id, text);
@@ -343,13 +341,19 @@ static void check_clusters(const struct lockd_node_list *list, const struct lock
 	}
 }
 
-/* A node that refuses the handshake reports no ID, so its row is found by its address. */
-static bool is_superseded(const struct lockd_node_list *list, const struct lockd_peer_info *member) {
+/* After a refused handshake a node has no ID, so its row is found by its address. */
+static bool has_refusal(const struct lockd_node_list *list, const struct lockd_peer_info *member, const char *words) {
 	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
-		if (node->status != LOCKD_OK && strstr(node->reason, "has replaced its cluster") &&
+		if (node->status != LOCKD_OK && strstr(node->reason, words) &&
 		    (node->node == member->node || strcmp(node->endpoint, member->client_address) == 0))
 			return true;
 	return false;
+}
+
+/* Whether the node reports a release before 0.`minor`. */
+static bool is_older_than(const struct lockd_node_info *node, long minor) {
+	return node->status == LOCKD_OK && strncmp(node->version, "0.", 2) == 0 &&
+	       strtol(node->version + 2, NULL, 10) < minor;
 }
 
 /* An uninitialised node refuses the handshake of a client that already knows the cluster ID. No node proxies for it, so
@@ -376,7 +380,12 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 	char overload[OVERLOAD_BYTES];
 	uint32_t id = member->node;
 
-	if (responds && node->restoring)
+	if (responds ? is_older_than(node, RELEASE_ACCEPTED_MIN) : has_refusal(list, member, "too old"))
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32
+			    " runs a release that is too old for this cluster; upgrade lockd on it, and restart it",
+			    id);
+	else if (responds && node->restoring)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is restoring its data from the other nodes; check its disk", id);
 	else if (responds && node->disk_full)
@@ -386,7 +395,7 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 	else if (!up && node && is_in_other_cluster(node, source))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " belongs to another cluster; find out which of the two is in use", id);
-	else if (!up && !responds && is_superseded(list, member))
+	else if (!up && !responds && has_refusal(list, member, "has replaced its cluster"))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " has stopped serving, because it has met a recovered or restored cluster; "
 			    "see SUPERSEDED CLUSTER in lockd(8), and undo the stop on that node if it was a mistake",
@@ -422,6 +431,16 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    "node %" PRIu32 " is %" PRIu64
 			    " log entries behind; if this lasts, check its disk and network",
 			    id, source->commit - member->match);
+}
+
+/* The handshakes cannot tell these releases from a supported one. */
+static void warn_of_releases(const struct lockd_node_list *list, struct warnings *warnings) {
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
+		if (is_older_than(node, RELEASE_SUPPORTED_MIN) && !is_older_than(node, RELEASE_ACCEPTED_MIN))
+			warnings_append(warnings_begin(warnings),
+					"node %" PRIu32 " runs release %.40s, but only 0.%d.0 and later are supported; "
+					"upgrade lockd on it, and restart it",
+					node->node, node->version, RELEASE_SUPPORTED_MIN);
 }
 
 static void warn_of_backups(const struct lockd_node_list *list, struct warnings *warnings) {
@@ -497,6 +516,7 @@ void cluster_collect_warnings(const struct lockd_node_list *list, enum client_na
 	char overload[OVERLOAD_BYTES];
 
 	tls_warnings_collect(list, naming, ret);
+	warn_of_releases(list, ret);
 	warn_of_backups(list, ret);
 	if (describe_overload(list, 0, overload))
 		warnings_append(warnings_begin(ret), "%s", overload);
@@ -576,13 +596,11 @@ const char *cluster_health_name(enum cluster_health health) {
 }
 
 void cluster_describe_tolerance(const struct cluster_summary *summary, char *text, size_t n) {
-	const char *note = summary->estimated ? " (estimated, because a leader runs an older release)" : "";
-
 	if (summary->tolerance == 0)
-		(void)snprintf(text, n, "no more nodes can fail%s", note);
+		(void)snprintf(text, n, "no more nodes can fail");
 	else
-		(void)snprintf(text, n, "%d more node%s can fail%s", summary->tolerance,
-			       summary->tolerance == 1 ? "" : "s", note);
+		(void)snprintf(text, n, "%d more node%s can fail", summary->tolerance,
+			       summary->tolerance == 1 ? "" : "s");
 }
 
 static json_t *exclusions_document(const struct cluster_summary *summary) {

@@ -46,7 +46,6 @@ struct cluster_summary {
 	uint32_t voters, voters_up;
 	int tolerance; /* how many more nodes can fail: the minimum over all groups; -1: a group has no quorum */
 	uint32_t weakest_group; /* the first group with that tolerance */
-	bool estimated;         /* a leader runs an older release */
 	size_t n_exclusions;
 	struct cluster_exclusion exclusions[LOCKD_QUORUM_MEMBERS_MAX];
 	uint64_t sessions;               /* including leases by name, but not sub-sessions */

@@ -99,12 +99,12 @@ static void test_table__wraps_at_separators_and_between_characters(void **state)
 
 static void test_table__status_keeps_versions_that_differ(void **state) {
 	static const char *const same[] = {"CHECKPOINT, VERSION"};
-	static const char *const different[] = {" 0.1.0 ", " 0.2.0+g0123abc "};
+	static const char *const different[] = {" 0.9.0 ", " 0.9.1+g0123abc "};
 
 	(void)state;
-	setenv("FAKE_VERSION", "0.1.0", 1);
+	setenv("FAKE_VERSION", "0.9.0", 1);
 	expect_shown(100, "status", same, 1);
-	setenv("FAKE_VERSION", "0.2.0+g0123abc", 1);
+	setenv("FAKE_VERSION", "0.9.1+g0123abc", 1);
 	expect_shown(100, "status", different, 2);
 }
 

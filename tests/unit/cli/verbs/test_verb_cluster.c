@@ -191,6 +191,32 @@ static void test_verb_cluster__names_overload_as_the_cause_of_elections(void **s
 	process_free(&process);
 }
 
+static void test_verb_cluster__health_names_a_member_of_an_old_release(void **state) {
+	static const struct {
+		const char *variable, *value, *line;
+	} cases[] = {
+		{"FAKE_REASON", "the node is too old", "\nnode 3 runs a release that is too old for this cluster; upgrade"},
+		{"FAKE_VERSION", "0.4.0", "\nnode 2 runs a release that is too old for this cluster; upgrade"},
+		{"FAKE_VERSION", "0.5.0", "\nwarning: node 2 runs release 0.5.0, but only 0.9.0 and later"},
+		{"FAKE_VERSION", "0.8.1+g0123abc", "\nwarning: node 2 runs release 0.8.1+g0123abc, but"},
+		{"FAKE_VERSION", "0.9.0+g0123abc", NULL},
+		{"FAKE_VERSION", "0.10.0", NULL},
+		{"FAKE_VERSION", "1.0.0", NULL},
+	};
+	struct process process;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		setenv(cases[i].variable, cases[i].value, 1);
+		process_run(&process, "health");
+		unsetenv(cases[i].variable);
+		assert_non_null(strstr(process.out, "voters are up"));
+		if (cases[i].line ? !strstr(process.out, cases[i].line) : strstr(process.out, "release") != NULL)
+			fail_msg("%s=%s: %s", cases[i].variable, cases[i].value, process.out);
+		process_free(&process);
+	}
+}
+
 static void test_verb_cluster__warns_of_a_loopback_address_among_remote_ones(void **state) {
 	static const struct {
 		const char *variable, *address, *remedy;
@@ -267,6 +293,7 @@ int main(void) {
 		TEST(members_show_who_is_given_a_new_store),
 		TEST(without_a_leader_a_follower_is_asked),
 		TEST(names_overload_as_the_cause_of_elections),
+		TEST(health_names_a_member_of_an_old_release),
 		TEST(warns_of_a_loopback_address_among_remote_ones),
 		TEST(members_json_has_all_that_is_known),
 	};

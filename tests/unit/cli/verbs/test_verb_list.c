@@ -214,7 +214,7 @@ static void test_verb_list__status_has_a_row_for_a_silent_node(void **state) {
 	       "ENDPOINT      NODE ROLE        TERM LEADER LEASE    RTT COMMIT APPLIED LOG                CHECKPOINT "
 	       "SESSIONS LOCKS UPTIME VERSION REASON\n"
 	       "10.0.0.1:7600    1 leader         7      1 140ms      -   1203    1203 1001-1204 (40 KiB)       1000 "
-	       "       3     2  3h00m 0.1.0   -\n"
+	       "       3     2  3h00m 0.9.0   -\n"
 	       "10.0.0.2:7600    2 follower       7      1     - 0.85ms   1203    1202 1-1203 (0 KiB)              0 "
 	       "       0     0    0ms -       -\n"
 	       "10.0.0.3:7600    - unreachable    -      -     -      -      -       - -                           - "
@@ -229,7 +229,7 @@ static void test_verb_list__status_has_a_row_for_a_silent_node(void **state) {
 	       "10.0.0.1:7600    1 leader    7      1 endless   -   1203    1203 1001-1204 (40 KiB)       1000        "
 	       "3  "
 	       "   2 "
-	       " 3h00m 0.1.0\n",
+	       " 3h00m 0.9.0\n",
 	       ABSENT_MEMBERS);
 }
 
@@ -242,7 +242,7 @@ static void test_verb_list__status_shows_versions_until_all_are_upgraded(void **
 	process_run(&process, "status");
 	assert_int_equal(process.status, 0);
 	assert_non_null(strstr(process.out, " VERSION MACHINE KNOWN REASON\n"));
-	assert_non_null(strstr(process.out, " 3h00m 0.1.0         1     2 -\n"));
+	assert_non_null(strstr(process.out, " 3h00m 0.9.0         1     2 -\n"));
 	assert_non_null(strstr(process.out, "   0ms -             1     1 -\n"));
 	assert_non_null(strstr(process.out, "     - -             -     - cannot connect: Connection refused\n"));
 	process_free(&process);
@@ -269,14 +269,14 @@ static void test_verb_list__status_shows_what_ails_the_disks(void **state) {
 
 	(void)state;
 	setenv("FAKE_DAMAGE", "1", 1);
-	expect_disks(" VERSION DISK ", " 0.1.0   ok ",
+	expect_disks(" VERSION DISK ", " 0.9.0   ok ",
 		     " -       ok, repaired 1 time, last: raft.db is damaged -\n");
 	setenv("FAKE_DAMAGE", "2", 1);
-	expect_disks(" VERSION DISK ", " 0.1.0   ok ",
+	expect_disks(" VERSION DISK ", " 0.9.0   ok ",
 		     " -       ok, repaired 2 times, last: raft.db is damaged -\n");
 	setenv("FAKE_RESTORING", "1", 1);
 	setenv("FAKE_DISK_FULL", "1", 1);
-	expect_disks(" VERSION DISK ", " 0.1.0   full: requests are refused until there is space    -\n",
+	expect_disks(" VERSION DISK ", " 0.9.0   full: requests are refused until there is space    -\n",
 		     " -       restoring from the other nodes: raft.db is damaged ");
 	document = run_json("status --json");
 	nodes = json_object_get(document, "nodes");
