@@ -102,7 +102,7 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 		       what, *reason ? reason : lockd_status_text(status));
 	else if (status == LOCKD_LIMIT && (!strcmp(what, "watch") || !strcmp(what, "observe")))
 		report("%s: the cluster has too many watches or observers; stop those that you no longer need", what);
-	else if (status == LOCKD_LIMIT && strstr(reason, "been reached: ")) /* an older node names no limit */
+	else if (status == LOCKD_LIMIT && strstr(reason, "been reached: ")) /* a repeated reply names no limit */
 		report("%s: %s", what, reason);
 	else if (status == LOCKD_LIMIT)
 		report("%s: %s; check the session, lock and waiter limits in 'lockctl rule ls'", what,

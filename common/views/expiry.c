@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <time.h>
 
-enum { MINUTE_S = 60, HOUR_S = 60 * MINUTE_S, WARNING_S = 28 * EXPIRY_DAY_S };
+enum { MINUTE_S = 60, HOUR_S = 60 * MINUTE_S };
 
 bool expiry_is_near(int64_t warning, int64_t end, int64_t now) {
-	return end > 0 && now > 0 && now >= warning && end - now < WARNING_S;
+	return end > 0 && now > 0 && now >= warning;
 }
 
 struct expiry_text expiry_describe(int64_t end, int64_t now) {

@@ -12,8 +12,7 @@ struct expiry_text {
 	char text[96];
 };
 
-/* True from `warning` on, as in the alert LockdCertificateExpiresSoon. An older node reports 0 for it, which means 28
- * days before `end`. False if `end` or `now` is 0 (unknown). */
+/* True from `warning` on, as in the alert LockdCertificateExpiresSoon. False if `end` or `now` is 0 (unknown). */
 bool expiry_is_near(int64_t warning, int64_t end, int64_t now);
 /* Returns "expires on 2027-01-31 UTC (in 12 days)" or "expired on 2027-01-31 UTC". */
 struct expiry_text expiry_describe(int64_t end, int64_t now);

@@ -270,8 +270,7 @@ static void write_client(char *text, const struct client *client) {
 		warnings_append(text, "run 'lockctl cert renew %s'", certificate->principal);
 	else
 		warnings_append(text, "renew it");
-	warnings_append(text,
-			" and copy the files (a program with an older liblockd shows the renewal after it reconnects)");
+	warnings_append(text, " and copy the files");
 }
 
 static void warn_of_named_clients(struct warnings *warnings, const struct reports *nodes) {
@@ -323,8 +322,7 @@ static void warn_of_old_ca(struct warnings *warnings, const struct reports *node
 		warnings_append(
 			warnings_begin(warnings),
 			"%s%s%s is connected with a certificate of the old CA, as on %" PRIu32
-			" connection%s in all; copy the new files to the clients before 'lockctl cert replace-ca finish' (a "
-			"program with an older liblockd shows them after it reconnects)",
+			" connection%s in all; copy the new files to the clients before 'lockctl cert replace-ca finish'",
 			named ? named->old_ca_client : "a client", named ? " at " : "",
 			named ? named->old_ca_address : "", connections, connections == 1 ? "" : "s");
 	else if (n_switched > 0 && n_switched == nodes->n)
@@ -345,7 +343,6 @@ void tls_warnings_collect(const struct lockd_node_list *list, enum client_naming
 	struct report reports[REPORTS_MAX];
 	struct reports nodes = {0};
 
-	/* An older node or library leaves `now` at 0. */
 	for (size_t row = 0; row < list->n && nodes.n < REPORTS_MAX; row++) {
 		struct report *report = &reports[nodes.n];
 

@@ -71,9 +71,6 @@ static void add_edges(const struct search *search, size_t from) {
 		const struct lockd_view *row = graph->waits->views[i];
 		struct wait_edge edge = {.from = from};
 
-		/* An older node lists locks without their waiters. */
-		if (row->n_waiters < row->waiting && find_lock(search, row, &edge.to))
-			row = graph->locks[edge.to];
 		(void)require(graph, row->n_waiters >= row->waiting);
 		if (match_process(held, row, &edge) && find_lock(search, row, &edge.to) && !(linked >> edge.to & 1) &&
 		    require(graph, graph->n_edges < WAIT_GRAPH_EDGES_MAX)) {
@@ -111,9 +108,7 @@ static void drop_released(const struct search *search) {
 
 /* The independent threads of a pool form cycles all the time, but only for as long as each holds its lock. */
 static bool has_lasted(const struct wait_graph *graph, const struct wait_edge *edge) {
-	const uint64_t waited_ms = edge->waiter->waited_ms; /* 0: an older node */
-
-	return graph->locks[edge->from]->held_ms >= CYCLE_MS_MIN && (waited_ms == 0 || waited_ms >= CYCLE_MS_MIN);
+	return graph->locks[edge->from]->held_ms >= CYCLE_MS_MIN && edge->waiter->waited_ms >= CYCLE_MS_MIN;
 }
 
 static void mark_cycles(struct wait_graph *graph) {

@@ -209,22 +209,20 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} requests per second are rejected"
 
-      # Redis keys and waiters that have left expire in healthy use. Only an older release counts them here.
+      # Redis keys and waiters that have left expire in healthy use, and are not counted here.
       - alert: LockdSessionsLost
-        expr: >-
-          sum by (job, cluster) (
-            increase(lockd_holders_expired_total[10m]) or increase(lockd_sessions_expired_total[10m])) > 20
+        expr: sum by (job, cluster) (increase(lockd_holders_expired_total[10m])) > 20
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} sessions expired within 10 minutes"
           description: Their locks were released. Run lockctl history NAME to see the previous holders of a lock.
 
-      # The warning time depends on the lifetime of the certificate. Older releases do not report it.
+      # The warning time depends on the lifetime of the certificate.
       # Add no delay: the warning about a one-hour certificate begins three minutes before its expiry.
       - alert: LockdCertificateExpiresSoon
         expr: >-
-          lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() < 28 * 86400 > 0
-          unless lockd_tls_warning_timestamp_seconds > time()
+          lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() > 0
+          and lockd_tls_warning_timestamp_seconds <= time()
         labels: {severity: warning}
         annotations:
           summary: >-
@@ -233,8 +231,7 @@ groups:
             {{ $labels.instance }}{{ end }} expires in {{ $value | humanizeDuration }}
           description: >-
             Renew the certificate, or the CA that expires first, and install
-            it{{ if eq $labels.file "client-cert" }} on the client. A program with an older liblockd shows the renewal
-            after it reconnects{{ end }}.
+            it{{ if eq $labels.file "client-cert" }} on the client{{ end }}.
 
       - alert: LockdCertificateExpired
         expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} <= time()

@@ -161,6 +161,10 @@ tests:
     input_series:
       - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd-gateway", instance="bad", file="user-cert", user="ann"}'
         values: 86400x2
+      - series: 'lockd_tls_warning_timestamp_seconds{job="lockd-gateway", instance="bad", file="user-cert", user="ann"}'
+        values: 0x2
+      - series: 'lockd_tls_warning_timestamp_seconds{job="lockd-gateway", instance="good", file="https-crl"}'
+        values: 0x2
       - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd-gateway", instance="good", file="https-crl"}'
         values: 86400x2
     alert_rule_test:

@@ -22,11 +22,9 @@ web_start --allow-writes
 expect_status 503
 ! grep "${client_port[1]}" body || fail "the response names a node"
 
-# Like an older gateway, the second server responds to the check with 404.
+# Nothing listens at the address of the second server.
 free_ports 2
 gateway_port[1]=${url##*:} gateway_port[2]=${ports[-2]}
-python3 -m http.server --bind 127.0.0.1 "${gateway_port[2]}" >older.log 2>&1 &
-eventually is_listening "${gateway_port[2]}" || fail "the older gateway does not listen"
 with_gateways haproxy-gateways.cfg | sed "s/bind :8080/bind 127.0.0.1:${ports[-1]}/" >test.cfg
 haproxy -db -n 200 -f test.cfg >haproxy.log 2>&1 &
 eventually haproxy_avoids_gateway || fail "HAProxy uses a gateway without a cluster: $(cat haproxy.log)"
@@ -60,5 +58,4 @@ expect_fast "leaving a gateway that reaches only an isolated leader" $(($(now_ms
 eventually has_status 503 || fail "the check succeeds with a minority"
 thaw "${node_pid[$follower]}"
 eventually has_status 200 || fail "the check does not recover"
-! grep 'web2 is DOWN.*wrong status' haproxy.log || fail "HAProxy rejects an older gateway"
 echo ok

@@ -169,6 +169,7 @@ tests:
     interval: 30s
     input_series:
       - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="tls-cert"}', values: 2419800x60}
+      - {series: 'lockd_tls_warning_timestamp_seconds{job="lockd", instance="a", file="tls-cert"}', values: 600x60}
       - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="b", file="tls-crl"}', values: 600x60}
       - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="c", file="tls-ca"}', values: 9000000x19 600x40}
       - {series: 'lockd_tls_reload_failed{job="lockd", instance="a"}', values: 0x19 1x40}
@@ -211,6 +212,8 @@ tests:
     input_series:
       - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="client-cert", user="user:app"}'
         values: 600x30
+      - series: 'lockd_tls_warning_timestamp_seconds{job="lockd", instance="a", file="client-cert", user="user:app"}'
+        values: 0x30
       - {series: 'lockd_tls_missing_revocations{job="lockd", instance="a"}', values: 2x30}
       - {series: 'lockd_tls_missing_revocations{job="lockd", instance="b"}', values: 2x5 0x25}
     alert_rule_test:
@@ -221,9 +224,7 @@ tests:
           - exp_labels: {severity: warning, job: lockd, instance: a, file: client-cert, user: "user:app"}
             exp_annotations:
               summary: The certificate of user:app, connected to a, expires in 5m 0s
-              description: >-
-                Renew the certificate, or the CA that expires first, and install it on the client. A program with an
-                older liblockd shows the renewal after it reconnects.
+              description: Renew the certificate, or the CA that expires first, and install it on the client.
       - eval_time: 20m
         alertname: LockdCertificateExpired
         exp_alerts:
