@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/decode.h"
 #include "client-lib/src/transport/race.h"
 #include "client-lib/src/session/deadline.h"
 #include "client-lib/src/session/drain.h"
 
 #include "api/frame.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,13 +111,8 @@ static void take_local_hello_reply(struct lockd_client *client, struct lockd__en
 	lockd__client_kick(client);
 }
 
-/* false: it is no such frame. */
-static bool take_hello_reply(struct lockd_client *client, struct lockd__connection *connection, uint64_t id,
-			     const uint8_t *body, size_t body_bytes) {
-	Client__HelloReply *hello = client__hello_reply__unpack(&client->arena.allocator, body_bytes, body);
-
-	if (!hello || id != 0)
-		return false;
+static void take_hello_reply(struct lockd_client *client, struct lockd__connection *connection,
+			     const Client__HelloReply *hello) {
 	if (connection->purpose == LOCKD__PROBE)
 		lockd__link_probe_answered(client, hello);
 	else if (connection->purpose == LOCKD__LOCAL)
@@ -126,7 +123,6 @@ static bool take_hello_reply(struct lockd_client *client, struct lockd__connecti
 		lockd__endpoint_news(client, connection->endpoint, hello);
 	else
 		lockd__endpoint_greet(client, connection->endpoint, hello);
-	return true;
 }
 
 /* Which group has answered. Of several only those who wait can say; NULL: nobody does. */
@@ -177,25 +173,33 @@ static void take_event(struct lockd_client *client, uint64_t id, const Client__E
 
 void lockd__client_frame(struct lockd_client *client, struct lockd__connection *connection, uint8_t type, uint64_t id,
 			 const uint8_t *body, size_t body_bytes) {
-	ProtobufCAllocator *allocator = &client->arena.allocator;
 	bool greeted = connection->endpoint->greeted && connection->purpose == LOCKD__OWN;
-	Client__Reply *reply;
-	Client__Event *event;
+	const ProtobufCMessageDescriptor *schema = NULL;
+	const void *message = NULL;
+	int r;
 
-	if (arena_reset(&client->arena, body_bytes) < 0) {
-		lockd__connection_fail(connection, "out of memory for a reply");
+	if (type == FRAME_REPLY && connection->purpose == LOCKD__PROBE && client->probe.questions > 0) {
+		lockd__link_probe_replied(client);
 		return;
 	}
-	if (type == FRAME_HELLO_REPLY && take_hello_reply(client, connection, id, body, body_bytes))
-		return;
-	if (type == FRAME_REPLY && connection->purpose == LOCKD__PROBE && client->probe.questions > 0)
-		lockd__link_probe_replied(client);
-	else if (type == FRAME_REPLY && greeted && (reply = client__reply__unpack(allocator, body_bytes, body)))
-		take_reply(client, connection, id, reply, body, body_bytes);
-	else if (type == FRAME_EVENT && greeted && (event = client__event__unpack(allocator, body_bytes, body)))
-		take_event(client, id, event);
-	else
+	if (type == FRAME_HELLO_REPLY && id == 0)
+		schema = &client__hello_reply__descriptor;
+	else if (type == FRAME_REPLY && greeted)
+		schema = &client__reply__descriptor;
+	else if (type == FRAME_EVENT && greeted)
+		schema = &client__event__descriptor;
+
+	r = schema ? lockd__decode(&client->arena, schema, body, body_bytes, &message) : -EBADMSG;
+	if (r == -ENOMEM)
+		lockd__connection_fail(connection, "out of memory for a reply");
+	else if (r < 0)
 		lockd__connection_fail(connection, "the server sent an invalid message; check that this is a lockd client port");
+	else if (type == FRAME_HELLO_REPLY)
+		take_hello_reply(client, connection, message);
+	else if (type == FRAME_REPLY)
+		take_reply(client, connection, id, message, body, body_bytes);
+	else
+		take_event(client, id, message);
 }
 
 /* ---- Entering and leaving --------------------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 #include "client-lib/src/rpc/page.h"
 
 #include "api/slot.h"
+#include "client-lib/src/base/decode.h"
 #include "client-lib/src/client.h"
 
 #include <stdio.h>
@@ -15,15 +16,16 @@ void lockd__page_deinit(struct lockd__page *page) {
 
 enum lockd_status lockd__page_decode(struct lockd__page *page) {
 	struct lockd__waiter *waiter = &page->waiter;
+	const void *reply;
 
 	arena_init(&page->arena);
 	if (waiter->status != LOCKD_OK || !waiter->body)
 		return waiter->status;
-	if (arena_reset(&page->arena, waiter->body_bytes) < 0)
-		return LOCKD_NO_MEMORY;
-	page->reply = client__reply__unpack(&page->arena.allocator, waiter->body_bytes, waiter->body);
 	/* It was decoded once when it came; only memory can be missing. */
-	return page->reply ? LOCKD_OK : LOCKD_NO_MEMORY;
+	if (lockd__decode(&page->arena, &client__reply__descriptor, waiter->body, waiter->body_bytes, &reply) < 0)
+		return LOCKD_NO_MEMORY;
+	page->reply = reply;
+	return LOCKD_OK;
 }
 
 enum lockd_status lockd__page_fetch(struct lockd_client *client, struct lockd__request *request, int64_t deadline_us,

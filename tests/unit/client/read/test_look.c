@@ -574,6 +574,52 @@ static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(vo
 	trusts_leader = false;
 }
 
+/* A later release adds fields and need not pad its replies. Short rows decode to many times their size. */
+static void test_look__list_decodes_short_rows_with_unknown_fields(void **test) {
+	enum { ROWS = 1000 };
+	static Client__Lock locks[ROWS], *rows[ROWS];
+	static char names[ROWS][8];
+	ProtobufCMessageUnknownField unknown[] = {
+		{.tag = 900, .wire_type = PROTOBUF_C_WIRE_TYPE_VARINT, .len = 1, .data = (uint8_t[]){1}},
+		{.tag = 901, .wire_type = PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, .len = 2, .data = (uint8_t[]){1, 'x'}},
+	};
+	Client__Session holder = CLIENT__SESSION__INIT;
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	struct fake *fake = fake_new(&fake_leader);
+	struct call call = {.client = fake_client(fake_address(fake))};
+	struct fake_request request;
+	pthread_t thread;
+
+	(void)test;
+	holder.pid = 9;
+	reply.base.unknown_fields = holder.base.unknown_fields = unknown;
+	reply.base.n_unknown_fields = holder.base.n_unknown_fields = 2;
+	for (unsigned i = 0; i < ROWS; i++) {
+		snprintf(names[i], sizeof names[i], "%03u", i);
+		client__lock__init(rows[i] = &locks[i]);
+		locks[i].name = bytes(names[i]);
+		locks[i].holder = &holder;
+		locks[i].base.unknown_fields = unknown;
+		locks[i].base.n_unknown_fields = 2;
+	}
+	reply.locks = rows;
+	reply.n_locks = ROWS;
+
+	pthread_create(&thread, NULL, list, &call);
+	request = fake_take_kind(fake, CLIENT__REQUEST__BODY_LIST);
+	fake_reply(fake, &request, &reply);
+	fake_request_free(&request);
+	pthread_join(thread, NULL);
+	assert_int_equal(call.status, LOCKD_OK);
+	assert_int_equal(call.locks->n, ROWS);
+	assert_string_equal(call.locks->locks[ROWS - 1].name, "999");
+	assert_int_equal(call.locks->locks[ROWS - 1].holder.pid, 9);
+	assert_int_equal(fake_hellos(fake), 1);
+	lockd_lock_list_free(call.locks);
+	lockd_close(call.client);
+	fake_free(fake);
+}
+
 static void test_look__nodes_says_all_that_a_node_knows(void **test) {
 	struct fake_manner manner = fake_leader;
 	Client__Peer peer = CLIENT__PEER__INIT, *peers[] = {&peer};
@@ -853,6 +899,7 @@ int main(void) {
 		cmocka_unit_test(test_look__pages_of_a_weak_list_come_from_one_node),
 		cmocka_unit_test(test_look__a_read_of_one_node_goes_nowhere_else),
 		cmocka_unit_test(test_look__nodes_names_another_cluster_whose_node_is_not_a_member),
+		cmocka_unit_test(test_look__list_decodes_short_rows_with_unknown_fields),
 		cmocka_unit_test(test_look__nodes_says_all_that_a_node_knows),
 		cmocka_unit_test(test_look__nodes_lists_the_unreachable),
 		cmocka_unit_test(test_look__nodes_gives_a_node_that_hangs_little_time),
