@@ -19,11 +19,8 @@ static void complete(struct async_call *call, struct async_result result) {
 }
 
 void async_call_on_grant(void *user, enum lockd_status status, const struct lockd_grant *grant) {
-	struct async_result result = {.status = status};
-
-	if (status == LOCKD_OK)
-		result.grant = *grant;
-	complete(user, result);
+	(void)grant;
+	complete(user, (struct async_result){.status = status});
 }
 
 void async_call_on_hold(void *user, enum lockd_status status, struct lockd_hold *hold) {

@@ -11,8 +11,7 @@
 
 struct async_result {
 	enum lockd_status status;
-	/* On success, the member that the call's callback receives is set. */
-	struct lockd_grant grant;
+	/* On success, the member that the call's callback receives is set, if it is one of these. */
 	struct lockd_hold *hold;
 	struct lockd_session *session;
 	struct lockd_lease lease;

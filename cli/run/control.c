@@ -85,9 +85,7 @@ static void change_all_locks(const struct control *control, const struct address
 	}
 	change->sender = *sender;
 	change->unfinished = 1;
-	if (!control->held)
-		change_lock(control, change, control->name, control->token, value);
-	for (size_t i = 0; control->held && (name = lockd_hold_name(control->held, i)); i++)
+	for (size_t i = 0; (name = lockd_hold_name(control->held, i)); i++)
 		change_lock(control, change, name, lockd_hold_token(control->held, name), value);
 	on_changed(change, LOCKD_OK, NULL);
 }

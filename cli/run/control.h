@@ -17,9 +17,7 @@ enum { CONTROL_NAME_CHARS = 16, CONTROL_SECRET_CHARS = 32 };
 struct control {
 	/* Set by the caller. */
 	struct lockd_session *session;
-	struct lockd_hold *held; /* NULL: the lock is `name` with `token` */
-	const char *name;
-	uint64_t token;
+	struct lockd_hold *held;
 
 	char key[CONTROL_NAME_CHARS + CONTROL_SECRET_CHARS + 1]; /* for LOCKD_CONTROL; empty: not started */
 	int fd;

@@ -62,9 +62,8 @@ struct hold {
 	struct wait_notice wait_notice;
 
 	struct async_call call; /* the session is open, or not; then: the lock is granted, or not */
-	struct lockd_grant grant;
-	struct lockd_hold *held; /* NULL: granted by a cluster that knows plain locks only */
-	bool plain;              /* it is such a one */
+	struct lockd_hold *held;
+	uint64_t token; /* of `name` */
 };
 
 enum {
@@ -104,7 +103,6 @@ static bool take_answer(struct hold *hold, enum lockd_status *ret_status) {
 
 	if (!async_call_take(&hold->call, &result))
 		return false;
-	hold->grant = result.grant;
 	hold->held = result.hold;
 	*ret_status = result.status;
 	return true;
@@ -393,14 +391,6 @@ static enum lockd_status give_up(struct hold *hold) {
 	return status ? status : LOCKD_WAIT_EXPIRED;
 }
 
-/* A member that is older does not know such requests; for a plain lock there is the older one. */
-static bool may_be_plain(const struct hold *hold) {
-	const struct arguments *arguments = hold->arguments;
-
-	return !hold->plain && arguments->n_names <= 1 && arguments->permits_of == 0 && arguments->once_per_ms == 0 &&
-	       arguments->delay_ms == 0 && arguments->max_hold_ms == 0;
-}
-
 static struct lockd_with request_of(struct hold *hold, int wait_ms) {
 	const struct arguments *arguments = hold->arguments;
 
@@ -423,9 +413,6 @@ static struct lockd_with request_of(struct hold *hold, int wait_ms) {
 static enum lockd_status ask(struct hold *hold, int wait_ms) {
 	const struct lockd_with with = request_of(hold, wait_ms);
 
-	if (hold->plain)
-		return lockd_acquire_async(hold->session, hold->name, hold->value, wait_ms, async_call_on_grant,
-					   &hold->call, NULL);
 	return lockd_acquire_with_async(hold->session, &with, async_call_on_hold, &hold->call, NULL);
 }
 
@@ -488,10 +475,6 @@ static int acquire(struct hold *hold) {
 		return QUEUE_AGAIN;
 	if (status == LOCKD_RESTING && (deadline = find_lock_delay_end_ms(hold)) > 0)
 		return await_answer(hold, NULL, deadline, &status) == EINTR ? EXIT_SIGNALLED + hold->signal : QUEUE_AGAIN;
-	if (status == LOCKD_TOO_OLD && may_be_plain(hold)) {
-		hold->plain = true;
-		return acquire(hold);
-	}
 	if (status == LOCKD_CANCELLED) {
 		report("%s: %s: an administrator has ended the wait, with 'lockctl session end' or 'lockctl revoke'",
 		       arguments->verb->name, subject_of(hold));
@@ -506,9 +489,7 @@ static int acquire(struct hold *hold) {
 	}
 	if (status)
 		return refuse(hold, status);
-	if (hold->held)
-		hold->grant = (struct lockd_grant){.token = lockd_hold_token(hold->held, hold->name),
-						   .revision = lockd_hold_revision(hold->held)};
+	hold->token = lockd_hold_token(hold->held, hold->name);
 	hold->acquired = true;
 	return 0;
 }
@@ -517,11 +498,11 @@ static int print_grant(struct hold *hold) {
 	int r;
 
 	if (!arguments_given(hold->arguments, OPTION_JSON)) {
-		printf("%s %" PRIu64 "\n", hold->name, hold->grant.token);
+		printf("%s %" PRIu64 "\n", hold->name, hold->token);
 		return report_stdout();
 	}
 	r = document_print(json_pack("{s:o, s:o, s:o, s:o, s:o}", "name", document_text(hold->name), "token",
-				     document_id(hold->grant.token), "revision", document_id(hold->grant.revision),
+				     document_id(hold->token), "revision", document_id(lockd_hold_revision(hold->held)),
 				     "session", document_text(lockd_session_id(hold->session)), "value",
 				     document_text(hold->value)),
 			   DOCUMENT_LINE);
@@ -574,7 +555,7 @@ static char *list_tokens(struct hold *hold) {
 }
 
 static int run_command(struct hold *hold, struct child_lock lock, struct lease *lease) {
-	struct control control = {.session = hold->session, .held = hold->held, .name = hold->name, .token = lock.token};
+	struct control control = {.session = hold->session, .held = hold->held};
 	int r;
 
 	control_start(&control);
@@ -607,7 +588,7 @@ static int confirm_grant(struct hold *hold, struct lease *lease) {
 	if (left_ms <= margin_ms) {
 		cause = "the lease was lost";
 		lockd_session_last_error(hold->session, reason, sizeof reason);
-	} else if (hold->held && lockd_hold_recall(hold->held)) {
+	} else if (lockd_hold_recall(hold->held)) {
 		cause = "the lock was recalled or revoked";
 	} else {
 		return 0;
@@ -646,7 +627,7 @@ static int work(struct hold *hold, struct child_lock lock, struct lease *lease) 
 static int hold_lock(struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
 	struct child_lock lock = {
-		.name = hold->name, .session = lockd_session_id(hold->session), .token = hold->grant.token, .control = ""};
+		.name = hold->name, .session = lockd_session_id(hold->session), .token = hold->token, .control = ""};
 	int r;
 	struct lease lease = {
 		.verb = arguments->verb->name,
@@ -654,7 +635,7 @@ static int hold_lock(struct hold *hold) {
 		.client = hold->client,
 		.session = hold->session,
 		.held = hold->held,
-		.token = hold->grant.token,
+		.token = hold->token,
 		.notifies = arguments_given(arguments, OPTION_NOTIFY),
 		.check = hold->check,
 		.probe.hook = {.command = arguments->check.command, .signal_mask = &hold->signals.mask_before},
@@ -724,7 +705,6 @@ static int run_in_session(struct hold *hold) {
 	lease_check_margin(hold->arguments, hold->ttl_ms);
 	if (arguments_given(hold->arguments, OPTION_NOTIFY))
 		notice_begin(&hold->notice, hold->client);
-	hold->plain = false; /* the cluster may have been upgraded */
 	r = acquire(hold);
 	notice_end(&hold->notice);
 	if (!hold->acquired) {

@@ -29,7 +29,7 @@ cli_test(wait_notice)
 target_link_options(test-cli-wait_notice PRIVATE -Wl,--wrap=isatty,--wrap=lockd_look,--wrap=report)
 cli_test(hold)
 target_link_options(test-cli-hold PRIVATE
-  -Wl,--wrap=clock_gettime,--wrap=lockd_acquire_with_async,--wrap=lockd_acquire_async,--wrap=signals_pause
+  -Wl,--wrap=clock_gettime,--wrap=lockd_acquire_with_async,--wrap=signals_pause
   -Wl,--wrap=lockd_hold_recall,--wrap=report_queue_start)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)

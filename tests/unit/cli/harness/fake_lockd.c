@@ -34,6 +34,11 @@ struct lockd_client {
 	int unused;
 };
 
+struct lockd_hold {
+	const char *const *names;
+	size_t n_names;
+};
+
 struct lockd_session {
 	struct lockd_session_options options;
 	pthread_t thread;
@@ -43,8 +48,9 @@ struct lockd_session {
 	pthread_mutex_t mutex;
 	enum lockd_session_state state;
 	int64_t deadline_ms;
-	lockd_grant_fn *done; /* of an acquire without an answer */
-	bool granted;         /* told before the acquire came */
+	lockd_hold_fn *done; /* of an acquire without an answer */
+	bool granted;        /* told before the acquire came */
+	struct lockd_hold hold;
 	void *user;
 };
 
@@ -149,8 +155,7 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
  */
 
 static void obey(struct lockd_session *session, const char *line) {
-	struct lockd_grant grant = {.token = TOKEN, .revision = REVISION};
-	lockd_grant_fn *done = NULL;
+	lockd_hold_fn *done = NULL;
 	long ms;
 
 	pthread_mutex_lock(&session->mutex);
@@ -171,7 +176,7 @@ static void obey(struct lockd_session *session, const char *line) {
 	}
 	pthread_mutex_unlock(&session->mutex);
 	if (done)
-		done(session->user, LOCKD_OK, &grant);
+		done(session->user, LOCKD_OK, &session->hold);
 	else
 		session->options.on_state(session->options.user, session, session->state);
 }
@@ -239,7 +244,7 @@ enum lockd_status lockd_session_close(struct lockd_session *session, int timeout
 		close(session->stop);
 	}
 	if (session->done)
-		session->done(session->user, LOCKD_CANCELLED, &(struct lockd_grant){0});
+		session->done(session->user, LOCKD_CANCELLED, NULL);
 	pthread_mutex_destroy(&session->mutex);
 	free(session);
 	return answer("FAKE_CLOSE");
@@ -286,7 +291,7 @@ const char *lockd_session_id(struct lockd_session *session) {
  */
 
 /* True: the acquire stays without an answer until the FIFO says GRANT. */
-static bool leave_pending(struct lockd_session *session, lockd_grant_fn *done, void *user) {
+static bool leave_pending(struct lockd_session *session, lockd_hold_fn *done, void *user) {
 	const char *status = getenv("FAKE_ACQUIRE");
 	bool pending = status && !strcmp(status, "PENDING");
 
@@ -302,30 +307,24 @@ static bool leave_pending(struct lockd_session *session, lockd_grant_fn *done, v
 	return pending;
 }
 
-enum lockd_status lockd_acquire_async(struct lockd_session *session, const char *name, const char *value, int wait_ms,
-				      lockd_grant_fn *done, void *user, uint64_t *ret_sequence) {
-	struct lockd_grant grant = {.token = TOKEN, .revision = REVISION, .sequence = 1};
-
-	/* Some milliseconds of the wait have passed before. */
-	note("acquire %s value %s wait %d", name, or_null(value), wait_ms > 0 ? (wait_ms + 99) / 100 * 100 : wait_ms);
-	if (ret_sequence)
-		*ret_sequence = 1;
-	if (!leave_pending(session, done, user))
-		done(user, session->granted ? LOCKD_OK : answer("FAKE_ACQUIRE"), &grant);
-	return LOCKD_OK;
-}
-
-/* ---- What only a newer cluster knows: real processes are asked for it in tests/integration/lockctl/lockctl_lock_options.sh ---------------- */
-
 enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const struct lockd_with *with,
 					   lockd_hold_fn *done, void *user, uint64_t *ret_sequence) {
-	(void)session;
-	(void)with;
+	enum lockd_status status;
+
+	/* Some milliseconds of the wait have passed before. */
+	note("acquire %s value %s wait %d", with->names[0], or_null(with->value),
+	     with->wait_ms > 0 ? (with->wait_ms + 99) / 100 * 100 : with->wait_ms);
 	if (ret_sequence)
 		*ret_sequence = 1;
-	done(user, LOCKD_TOO_OLD, NULL);
+	session->hold = (struct lockd_hold){with->names, with->n_names};
+	if (leave_pending(session, done, user))
+		return LOCKD_OK;
+	status = session->granted ? LOCKD_OK : answer("FAKE_ACQUIRE");
+	done(user, status, status == LOCKD_OK ? &session->hold : NULL);
 	return LOCKD_OK;
 }
+
+/* ---- Stubs: tests/integration/lockctl/lockctl_lock_options.sh covers these calls with real processes -------------- */
 
 enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms, lockd_grant_fn *done,
 						void *user) {
@@ -358,20 +357,18 @@ enum lockd_status lockd_set_value_async(struct lockd_session *session, const cha
 }
 
 const char *lockd_hold_name(struct lockd_hold *hold, size_t i) {
-	(void)hold;
-	(void)i;
-	return NULL;
+	return i < hold->n_names ? hold->names[i] : NULL;
 }
 
 uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 	(void)hold;
 	(void)name;
-	return 0;
+	return TOKEN;
 }
 
 uint64_t lockd_hold_revision(struct lockd_hold *hold) {
 	(void)hold;
-	return 0;
+	return REVISION;
 }
 
 uint64_t lockd_hold_age_ms(struct lockd_hold *hold) {

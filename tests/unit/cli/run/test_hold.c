@@ -18,14 +18,13 @@
 /* How long each attempt waits in the queue before it fails, and the pause that must follow. */
 static const struct { int queued_s, pause_ms; } attempts[] = {{0, 0}, {0, 50}, {1, 100}, {0, 200}, {60, 0}, {0, 50}};
 
-static size_t n_attempts, n_requests_with_options;
-static int recall; /* with which each request is granted; 0: the cluster supports only plain locks */
+static size_t n_attempts;
+static int recall; /* with which each request is granted; 0: the requests fail as in `attempts` */
 static _Atomic time_t now_s = 1;
 
 __attribute__((visibility("default"))) int fake_clock_gettime(clockid_t clock,
 							      struct timespec *ret) __asm__("__wrap_clock_gettime");
 __typeof__(lockd_acquire_with_async) fake_acquire_with __asm__("__wrap_lockd_acquire_with_async");
-__typeof__(lockd_acquire_async) fake_acquire __asm__("__wrap_lockd_acquire_async");
 __typeof__(lockd_hold_recall) fake_recall __asm__("__wrap_lockd_hold_recall");
 __typeof__(signals_pause) fake_pause __asm__("__wrap_signals_pause");
 int fake_queue_start(void) __asm__("__wrap_report_queue_start");
@@ -44,24 +43,20 @@ int fake_clock_gettime(clockid_t clock, struct timespec *ret) {
 enum lockd_status fake_acquire_with(struct lockd_session *session, const struct lockd_with *with, lockd_hold_fn *done,
 				    void *user, uint64_t *ret_sequence) {
 	(void)session, (void)with, (void)ret_sequence;
-	n_requests_with_options++;
-	done(user, recall ? LOCKD_OK : LOCKD_TOO_OLD, recall ? (struct lockd_hold *)&recall : NULL);
+	if (recall) {
+		done(user, LOCKD_OK, (struct lockd_hold *)&recall);
+		return LOCKD_OK;
+	}
+	if (n_attempts == sizeof attempts / sizeof *attempts)
+		return LOCKD_DENIED;
+	now_s += attempts[n_attempts].queued_s;
+	done(user, LOCKD_UNREACHABLE, NULL);
 	return LOCKD_OK;
 }
 
 int fake_recall(struct lockd_hold *hold) {
 	(void)hold;
 	return recall;
-}
-
-enum lockd_status fake_acquire(struct lockd_session *session, const char *name, const char *value, int wait_ms,
-			       lockd_grant_fn *done, void *user, uint64_t *ret_sequence) {
-	(void)session, (void)name, (void)value, (void)wait_ms, (void)ret_sequence;
-	if (n_attempts == sizeof attempts / sizeof *attempts)
-		return LOCKD_DENIED;
-	now_s += attempts[n_attempts].queued_s;
-	done(user, LOCKD_UNREACHABLE, &(struct lockd_grant){0});
-	return LOCKD_OK;
 }
 
 int fake_pause(struct signals *signals, int64_t pause_ms) {
@@ -71,14 +66,14 @@ int fake_pause(struct signals *signals, int64_t pause_ms) {
 	return 0;
 }
 
-static void test_hold__forgets_its_back_off_and_its_fallback(void **state) {
+static void test_hold__forgets_its_back_off(void **state) {
 	const char *argv[] = {"lockctl", "campaign", "a", "b", "--forever", "--quiet", NULL};
 	struct arguments arguments;
 
 	(void)state;
 	assert_int_equal(arguments_parse(6, (char **)argv, &arguments), 0);
 	assert_int_equal(hold_run(&arguments, "b"), exit_status_of(LOCKD_DENIED));
-	assert_int_equal(n_requests_with_options, n_attempts + 1);
+	assert_int_equal(n_attempts, sizeof attempts / sizeof *attempts);
 }
 
 /* An attempt to start the command would give status 127. */
@@ -115,7 +110,7 @@ static void test_hold__limits_a_planned_stop(void **state) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_hold__forgets_its_back_off_and_its_fallback),
+		cmocka_unit_test(test_hold__forgets_its_back_off),
 		cmocka_unit_test(test_hold__starts_nothing_under_a_recalled_grant),
 		cmocka_unit_test(test_hold__limits_a_planned_stop),
 	};
