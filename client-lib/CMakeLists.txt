@@ -24,7 +24,7 @@ target_link_libraries(lockd-parts PUBLIC lockd-core lockd-driver)
 set(objects $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:lockd-driver> $<TARGET_OBJECTS:api>
   $<TARGET_OBJECTS:common-discovery>)
 
-add_library(lockd-shared SHARED ${objects} symbol_versions.c unwinder.c)
+add_library(lockd-shared SHARED ${objects} unwinder.c)
 set_target_properties(lockd-shared PROPERTIES
   OUTPUT_NAME lockd VERSION ${PROJECT_VERSION} SOVERSION 0 LINKER_LANGUAGE C
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map)

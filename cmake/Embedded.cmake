@@ -34,7 +34,7 @@ target_link_libraries(lockd
 
 get_target_property(type lockd TYPE)
 if(type STREQUAL SHARED_LIBRARY)
-  target_sources(lockd PRIVATE client-lib/symbol_versions.c client-lib/unwinder.c)
+  target_sources(lockd PRIVATE client-lib/unwinder.c)
   target_link_options(lockd PRIVATE -Wl,--version-script=${PROJECT_SOURCE_DIR}/client-lib/liblockd.map -Wl,-z,nodelete)
 else()
   # Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide

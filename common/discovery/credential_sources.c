@@ -170,8 +170,7 @@ int credential_paths_init(struct credential_paths *credentials, const struct loc
 		program.ca = access->tls_ca;
 		program.certificate = access->tls_cert;
 		program.key = access->tls_key;
-		if (access->size >= offsetof(struct lockd_access, tls_crl) + sizeof access->tls_crl)
-			program.crl = access->tls_crl;
+		program.crl = access->tls_crl;
 	}
 	if (!(access && access->endpoints) && !unless_empty(getenv("LOCKD_ENDPOINTS")) &&
 	    unless_empty(getenv("LOCKD_GATEWAYS")))

@@ -10,12 +10,7 @@
 #include <lockd/admin.h>
 #include <string.h>
 
-/* The size of the struct in its first release. */
-enum { ORDER_BYTES_MIN = offsetof(struct lockd_order, value) };
-
 static bool is_order(const struct lockd_order *order) {
-	const char *value = order->size >= ORDER_BYTES_MIN + sizeof order->value ? order->value : NULL;
-
 	switch (order->kind) {
 	case LOCKD_ORDER_RECALL:
 	case LOCKD_ORDER_REVOKE:
@@ -25,7 +20,8 @@ static bool is_order(const struct lockd_order *order) {
 		/* fall through */
 	case LOCKD_ORDER_WAKE: return text_is_lock_name(order->name);
 	case LOCKD_ORDER_SWITCHOVER:
-		return text_is_lock_name(order->name) && value && *value && text_fits(value, LIMIT_VALUE_BYTES_MAX);
+		return text_is_lock_name(order->name) && order->value && *order->value &&
+		       text_fits(order->value, LIMIT_VALUE_BYTES_MAX);
 	case LOCKD_ORDER_EVICT:
 	case LOCKD_ORDER_END: return lockd__session_read_id(order->session) > 0;
 	default: return false;
@@ -43,7 +39,7 @@ enum lockd_status lockd_give_order(struct lockd_client *client, const struct loc
 	enum lockd_status status;
 	bool ends_session;
 
-	if (!client || !LOCKD__IS_SUPPORTED(order, ORDER_BYTES_MIN) || timeout_ms < LOCKD_FOREVER || !is_order(order))
+	if (!client || !LOCKD__IS_SUPPORTED(order, sizeof *order) || timeout_ms < LOCKD_FOREVER || !is_order(order))
 		return LOCKD_MISUSE;
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)

@@ -15,7 +15,7 @@ static inline bool lockd__struct_is_supported(const void *given, size_t size_min
 	return size >= size_min;
 }
 
-/* Whether the struct is present, has at least the size of its first release, and sets no member of a later version.
+/* Whether the struct is present, has at least `size_min` bytes, and sets no member of a later version.
  * Ignoring such a member could leave the caller with fewer locks than it asked for. */
 #define LOCKD__IS_SUPPORTED(given, size_min) lockd__struct_is_supported(given, size_min, sizeof *(given))
 

@@ -98,7 +98,7 @@ static enum lockd_status open_from_file(const struct lockd_access *access, struc
 static enum lockd_status open_client(const struct lockd_access *access, struct lockd_client **ret) {
 	const char *variable = getenv("LOCKD_ENDPOINTS");
 
-	if (!ret || !LOCKD__IS_SUPPORTED(access, offsetof(struct lockd_access, tls_crl)) ||
+	if (!ret || !LOCKD__IS_SUPPORTED(access, offsetof(struct lockd_access, bearer_token_file)) ||
 	    !text_fits(access->owner, LIMIT_OWNER_BYTES_MAX) || !text_fits(access->host, LIMIT_HOST_BYTES_MAX))
 		return LOCKD_MISUSE;
 	if (access->endpoints)

@@ -58,26 +58,14 @@ static bool is_request_id(const char *text) {
 	return *text && text_fits(text, LIMIT_REQUEST_ID_BYTES_MAX);
 }
 
-/* The structure of an older program can end before `host`, `flags` or a later member, which then counts as 0. */
-#define MEMBER(object, member)                                                                                         \
-	((object)->size >= offsetof(__typeof__(*(object)), member) + sizeof((object)->member) ? (object)->member : 0)
-
-static const char *host_of(const struct lockd_lease_request *request) {
-	return MEMBER(request, host);
-}
-
-static uint64_t flags_of(const struct lockd_lease_change *change) {
-	return MEMBER(change, flags);
-}
-
 static bool is_valid_change(const struct lockd_lease_change *change) {
-	const char *request_id = MEMBER(change, request_id);
+	const char *request_id = change->request_id;
 	bool changes_nothing = change->ttl_ms == 0 && !change->value;
 
 	if (!text_fits(change->value, LIMIT_VALUE_BYTES_MAX) || (request_id && !is_request_id(request_id)) ||
-	    (MEMBER(change, cooldown_ms) > 0 && flags_of(change) != LOCKD_LEASE_RELEASE))
+	    (change->cooldown_ms > 0 && change->flags != LOCKD_LEASE_RELEASE))
 		return false;
-	switch (flags_of(change)) {
+	switch (change->flags) {
 	case 0: return true;
 	case LOCKD_LEASE_KEEP_ALIVE:
 	case LOCKD_LEASE_RELEASE: return changes_nothing && change->ttl_version == 0;
@@ -88,7 +76,7 @@ static bool is_valid_change(const struct lockd_lease_change *change) {
 }
 
 static bool is_valid_mode(const struct lockd_lease_request *request) {
-	uint32_t permits = MEMBER(request, permits), of = MEMBER(request, of);
+	uint32_t permits = request->permits, of = request->of;
 
 	/* In the protocol, the largest size means a shared lock. */
 	if (request->flags & LOCKD_LEASE_SEMAPHORE)
@@ -108,7 +96,7 @@ static bool is_valid(const struct arguments *arguments) {
 	if ((acquire->flags & LOCKD_LEASE_ONCE) && (acquire->request_id || acquire->wait_ms != LOCKD_TRY))
 		return false;
 	return text_fits(acquire->value, LIMIT_VALUE_BYTES_MAX) && text_fits(acquire->label, LIMIT_LABEL_BYTES_MAX) &&
-	       text_fits(host_of(acquire), LIMIT_HOST_BYTES_MAX) &&
+	       text_fits(acquire->host, LIMIT_HOST_BYTES_MAX) &&
 	       (!acquire->request_id || is_request_id(acquire->request_id)) && acquire->wait_ms >= LOCKD_FOREVER &&
 	       (acquire->flags & ~(unsigned)ACQUIRE_FLAGS) == 0 && is_valid_mode(acquire);
 }
@@ -136,13 +124,13 @@ static void fill_change(struct lockd__lease_call *call, const struct lockd_lease
 	call->new_ttl_ms = change->ttl_ms;
 	call->sets_value = change->value != NULL;
 	call->body.value = text_of("");
-	if (MEMBER(change, request_id)) {
+	if (change->request_id) {
 		derive_nonce(change->name, change->request_id, call->holder);
 		call->request->as.lease.holder = call->holder;
 	}
 	if (change->ttl_version > 0 && call->body.action == COMMAND__LEASE__ACTION__RENEW)
 		lockd__lease_call_set_update(call, change->token, change->ttl_version);
-	if (flags_of(change) & LOCKD_LEASE_ONCE) {
+	if (change->flags & LOCKD_LEASE_ONCE) {
 		lockd__driver_random(call->nonce, LIMIT_NONCE_BYTES);
 		call->request->as.lease.once = call->nonce;
 		call->request->as.lease.version = change->ttl_version;
@@ -153,11 +141,11 @@ static void fill_acquire(struct lockd__lease_call *call, const struct lockd_leas
 	fill_nonce(call, acquire->request_id);
 	call->relayed = (acquire->flags & LOCKD_LEASE_RELAYED) != 0;
 	call->request->as.lease.once = acquire->flags & LOCKD_LEASE_ONCE ? call->nonce : NULL;
-	/* A semaphore of size 1 is an exclusive lock, which older clusters support too. */
+	/* A semaphore of size 1 is an exclusive lock. */
 	if (acquire->flags & LOCKD_SHARED) {
 		call->body.permits = 1;
 		call->body.of = UINT32_MAX;
-	} else if (MEMBER(acquire, of) > 1) {
+	} else if (acquire->of > 1) {
 		call->body.permits = acquire->permits;
 		call->body.of = acquire->of;
 	}
@@ -182,7 +170,7 @@ static enum lockd_status start(struct lockd_client *client, const struct argumen
 	if (acquire && client->requests >= LOCKD__REQUESTS_MAX)
 		return lockd__requests_refuse(client);
 	call = lockd__lease_call_new(client, arguments->action, arguments->name, acquire ? acquire->value : new_value,
-				     acquire ? acquire->label : NULL, acquire ? host_of(acquire) : NULL);
+				     acquire ? acquire->label : NULL, acquire ? acquire->host : NULL);
 	if (!call)
 		return LOCKD_NO_MEMORY;
 	call->relayed = true; /* costs a renewal almost nothing */
@@ -265,7 +253,7 @@ static enum lockd_status run_async(struct lockd_client *client, const struct arg
 }
 
 static const char *name_of(const struct lockd_lease_request *request) {
-	return LOCKD__IS_SUPPORTED(request, offsetof(struct lockd_lease_request, host)) ? request->name : NULL;
+	return LOCKD__IS_SUPPORTED(request, sizeof *request) ? request->name : NULL;
 }
 
 enum lockd_status lockd_lease_acquire(struct lockd_client *client, const struct lockd_lease_request *request,
@@ -334,15 +322,15 @@ enum lockd_status lockd_lease_release_async(struct lockd_client *client, const c
 }
 
 static struct arguments arguments_of_change(const struct lockd_lease_change *change, int timeout_ms) {
-	if (!LOCKD__IS_SUPPORTED(change, offsetof(struct lockd_lease_change, flags)))
+	if (!LOCKD__IS_SUPPORTED(change, sizeof *change))
 		return (struct arguments){0};
-	return (struct arguments){flags_of(change) & LOCKD_LEASE_RELEASE ? COMMAND__LEASE__ACTION__RELEASE
-									 : COMMAND__LEASE__ACTION__RENEW,
+	return (struct arguments){change->flags & LOCKD_LEASE_RELEASE ? COMMAND__LEASE__ACTION__RELEASE
+								      : COMMAND__LEASE__ACTION__RENEW,
 				  .name = change->name,
 				  .change = change,
 				  .token = change->token,
-				  .keep_alive = flags_of(change) == LOCKD_LEASE_KEEP_ALIVE,
-				  .rest_ms = MEMBER(change, cooldown_ms),
+				  .keep_alive = change->flags == LOCKD_LEASE_KEEP_ALIVE,
+				  .rest_ms = change->cooldown_ms,
 				  .timeout_ms = timeout_ms};
 }
 

@@ -87,10 +87,7 @@ static void test_leases_and_administration(void) {
 	CHECKS(change, lockd_lease_update(client, &change.known, PATIENCE_MS, &lease));
 	CHECKS(change, lockd_lease_update_async(client, &change.known, PATIENCE_MS, on_lease, NULL));
 	CHECKS(order, lockd_give_order(client, &order.known, PATIENCE_MS));
-	order.known.size = offsetof(struct lockd_order, value); /* as first released */
-	order.known.value = "beyond the size";
-	OK(lockd_give_order(client, &order.known, PATIENCE_MS));
-	order.known.kind = LOCKD_ORDER_SWITCHOVER;
+	order.known.size = offsetof(struct lockd_order, value);
 	CHECK(lockd_give_order(client, &order.known, PATIENCE_MS) == LOCKD_MISUSE);
 	CHECKS(rule, lockd_set_rule(client, &rule.known, PATIENCE_MS));
 }

@@ -138,8 +138,7 @@ static void test_credentials__take_the_crl_from_any_source(void **state) {
 	assert_string_equal(found(NULL), "/ca /cert /key");
 	setenv("LOCKD_TLS_CRL", "/e/crl", 1);
 	assert_string_equal(found(&access), "/ca /cert /key /p/crl");
-	access.size = offsetof(struct lockd_access, tls_crl); /* an older program */
-	assert_string_equal(found(&access), "/ca /cert /key /e/crl");
+	assert_string_equal(found(NULL), "/ca /cert /key /e/crl");
 }
 
 static void test_credentials__stay_where_the_program_was_when_it_opened(void **state) {
@@ -183,7 +182,7 @@ static void test_credentials__ignore_a_broken_file_that_says_nothing_of_them(voi
 }
 
 static void test_credentials__need_the_whole_struct(void **state) {
-	struct lockd_access access = {.size = offsetof(struct lockd_access, tls_crl) - 1, .endpoints = "127.0.0.1:1"};
+	struct lockd_access access = {.size = offsetof(struct lockd_access, tls_crl), .endpoints = "127.0.0.1:1"};
 	struct lockd_client *client = NULL;
 
 	(void)state;

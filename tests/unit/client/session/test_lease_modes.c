@@ -94,19 +94,17 @@ static void test_lease_modes__reject_invalid_arguments(void **unused) {
 	assert_int_equal(sent.n, 0);
 }
 
-static void test_lease_modes__ignore_the_bytes_after_an_older_structure(void **unused) {
-	struct lockd_lease_request request = {.size = offsetof(struct lockd_lease_request, permits), .of = 2};
-	struct lockd_lease_change change = {
-		.size = offsetof(struct lockd_lease_change, cooldown_ms), .cooldown_ms = 1, .request_id = "id"};
+static void test_lease_modes__refuse_a_structure_without_them(void **unused) {
+	struct lockd_lease_request request = {.size = offsetof(struct lockd_lease_request, permits)};
+	struct lockd_lease_change change = {.size = offsetof(struct lockd_lease_change, cooldown_ms)};
 
 	(void)unused;
-	assert_int_equal(acquire(request), LOCKD_OK);
-	assert_int_equal(sent.of, 0);
-	assert_int_equal(update(change), LOCKD_OK);
-	assert_false(sent.has_holder);
+	assert_int_equal(acquire(request), LOCKD_MISUSE);
+	assert_int_equal(update(change), LOCKD_MISUSE);
+	assert_int_equal(sent.n, 0);
 }
 
-static void test_lease_modes__semaphore_of_size_1_works_on_older_clusters(void **unused) {
+static void test_lease_modes__semaphore_of_size_1_is_an_exclusive_lock(void **unused) {
 	(void)unused;
 	assert_int_equal(acquire((struct lockd_lease_request){.flags = LOCKD_LEASE_SEMAPHORE, .permits = 1, .of = 1}),
 			 LOCKD_OK);
@@ -133,9 +131,8 @@ static void test_lease_modes__change_keeps_alive_and_releases(void **unused) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_arguments, start, halt),
-		cmocka_unit_test_setup_teardown(test_lease_modes__ignore_the_bytes_after_an_older_structure, start,
-						halt),
-		cmocka_unit_test_setup_teardown(test_lease_modes__semaphore_of_size_1_works_on_older_clusters, start,
+		cmocka_unit_test_setup_teardown(test_lease_modes__refuse_a_structure_without_them, start, halt),
+		cmocka_unit_test_setup_teardown(test_lease_modes__semaphore_of_size_1_is_an_exclusive_lock, start,
 						halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_keeps_the_value, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__change_keeps_alive_and_releases, start, halt),

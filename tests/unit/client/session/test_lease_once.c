@@ -136,21 +136,6 @@ static void test_lease_once__rejects_invalid_arguments(void **unused) {
 	assert_int_equal(n_sent, 0);
 }
 
-static void test_lease_once__ignores_the_bytes_after_an_older_structure(void **unused) {
-	static const uint64_t garbage[] = {UINT64_MAX, ONCE_RELEASE};
-
-	(void)unused;
-	for (size_t i = 0; i < sizeof garbage / sizeof *garbage; i++) {
-		const struct lockd_lease_change change = {.size = offsetof(struct lockd_lease_change, flags),
-							  .ttl_version = VERSION,
-							  .flags = garbage[i]};
-
-		assert_int_equal(update(change), LOCKD_OK);
-		assert_int_equal(sent[i].action, COMMAND__LEASE__ACTION__RENEW);
-		assert_false(sent[i].once);
-	}
-}
-
 /* The first transmission could still arrive, and find the lock free. */
 static void test_lease_once__ordinary_acquire_is_undone_if_its_repetition_is_refused(void **unused) {
 	(void)unused;
@@ -264,8 +249,6 @@ static void test_lease_once__acquire_is_not_undone_when_its_thread_is_cancelled(
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_lease_once__rejects_invalid_arguments, start, halt),
-		cmocka_unit_test_setup_teardown(test_lease_once__ignores_the_bytes_after_an_older_structure, start,
-						halt),
 		cmocka_unit_test_setup_teardown(
 			test_lease_once__ordinary_acquire_is_undone_if_its_repetition_is_refused, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_once__nonce_identifies_the_call, start, halt),

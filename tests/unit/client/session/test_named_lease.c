@@ -57,30 +57,22 @@ static void test_named_lease__counts_from_the_request(void **test) {
 	fake_free(fake);
 }
 
-static bool sends_host(size_t request_size) {
-	const struct lockd_lease_request acquire = {.size = request_size, .name = "a", .host = "other"};
+static void test_named_lease__sends_the_host_of_the_request(void **test) {
+	const struct lockd_lease_request acquire = {.size = sizeof acquire, .name = "a", .host = "other"};
 	struct fake *fake = fake_new(&fake_leader);
 	struct lockd_client *client = fake_client(fake_address(fake));
 	struct outcome outcome = {0};
 	struct fake_request request;
-	ProtobufCBinaryData host;
-	bool sent;
 
+	(void)test;
 	assert_int_equal(lockd_lease_acquire_async(client, &acquire, LOCKD_FOREVER, note_lease, &outcome, NULL),
 			 LOCKD_OK);
 	request = fake_take_kind(fake, CLIENT__REQUEST__BODY_LEASE);
-	host = request.message->lease->host;
-	sent = host.len == strlen(acquire.host) && memcmp(host.data, acquire.host, host.len) == 0;
+	assert_int_equal(request.message->lease->host.len, strlen(acquire.host));
+	assert_memory_equal(request.message->lease->host.data, acquire.host, strlen(acquire.host));
 	fake_request_free(&request);
 	lockd_close(client);
 	fake_free(fake);
-	return sent;
-}
-
-static void test_named_lease__accepts_a_request_that_ends_before_the_host(void **test) {
-	(void)test;
-	assert_true(sends_host(sizeof(struct lockd_lease_request)));
-	assert_false(sends_host(offsetof(struct lockd_lease_request, host)));
 }
 
 /* The first transmission of a release has an unknown outcome, and the second finds no lease. */
@@ -118,7 +110,7 @@ static void test_named_lease__repeated_release_fails_without_its_cooldown(void *
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_named_lease__counts_from_the_request),
-		cmocka_unit_test(test_named_lease__accepts_a_request_that_ends_before_the_host),
+		cmocka_unit_test(test_named_lease__sends_the_host_of_the_request),
 		cmocka_unit_test(test_named_lease__repeated_release_fails_without_its_cooldown),
 	};
 
