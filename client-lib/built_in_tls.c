@@ -4,10 +4,6 @@
 
 extern const struct lockd__plugin lockd_tls_plugin;
 
-enum tls_failure lockd__plugin_get_failure(const struct lockd__plugin *plugin, const void *tls) {
-	return plugin->get_failure(tls);
-}
-
 const struct lockd__plugin *lockd__plugin_load(char *why) {
 	(void)why;
 	return &lockd_tls_plugin;

@@ -79,22 +79,12 @@ static void finish_with(struct lockd_client *client, struct lockd__request *requ
 	lockd__request_finish(client, request, (enum lockd_status)reply->status, reply->token, reply->revision);
 }
 
-static bool inherits_exactly(const struct lockd__request *request) {
-	return request->kind == LOCKD__INHERIT &&
-	       lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT;
-}
-
 static void handle_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
 	struct lockd_session *session = request->session;
 
 	if (reply->status != LOCKD_OK) {
 		finish_with(client, request, reply);
-		return;
-	}
-	/* The locks that this reply lists for a successor may have moved, unless the successor is provisional. */
-	if (inherits_exactly(request) && request->map_changes != client->map.changes) {
-		lockd__request_send_again(client, request, 0);
 		return;
 	}
 	/* Any transmission of a retried OPEN may have opened the session, so the lease counts from the first. */
@@ -243,12 +233,6 @@ static void handle_release(struct lockd_client *client, struct lockd__request *r
 		finish_with(client, request, reply);
 }
 
-static void handle_order(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	if (request->waiter)
-		request->waiter->propagated = reply->propagated;
-	finish_with(client, request, reply);
-}
-
 static void handle_read(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
 			const uint8_t *body, size_t body_bytes) {
 	struct lockd__waiter *waiter = request->waiter;
@@ -266,14 +250,11 @@ static void handle_read(struct lockd_client *client, struct lockd__request *requ
 	lockd__request_finish(client, request, status, 0, reply->revision);
 }
 
-/* A node that predates the request type replies INVALID. */
-static bool is_unsupported(const struct lockd__request *request, const Client__Reply *reply) {
-	static const char unknown[] = "unknown to this version";
-	size_t n = sizeof unknown - 1;
-
-	return (request->command.body || request->kind == LOCKD__CHANGE_MEMBERS || request->kind == LOCKD__DETACH) &&
-	       reply->status == LOCKD_INVALID && reply->text.len >= n &&
-	       memcmp(reply->text.data + reply->text.len - n, unknown, n) == 0;
+/* Below state machine version 9, group 1 keeps a rule change to itself. NOT_FOUND claims an effect too: the removal. */
+static bool is_unpropagated(const struct lockd_client *client, const struct lockd__request *request,
+			    const Client__Reply *reply) {
+	return request->command.body_case == CLIENT__REQUEST__BODY_SET_RULE && client->n_groups > 1 &&
+	       !reply->propagated && (reply->status == LOCKD_OK || reply->status == LOCKD_NOT_FOUND);
 }
 
 /* An earlier transmission of the request may have removed the rule. */
@@ -312,9 +293,9 @@ static bool may_precede_denial(const struct lockd__request *request, const Clien
 /* For the kinds whose final reply does more than end the request. */
 static void (*const handlers[LOCKD__REQUEST_KINDS])(struct lockd_client *, struct lockd__request *,
 						    const Client__Reply *) = {
-	[LOCKD__OPEN] = handle_open,    [LOCKD__INHERIT] = handle_open,    [LOCKD__CLOSE] = handle_close,
-	[LOCKD__DETACH] = handle_close, [LOCKD__ACQUIRE] = handle_acquire, [LOCKD__CANCEL] = handle_cancel,
-	[LOCKD__ORDER] = handle_order,  [LOCKD__RELEASE] = handle_release,
+	[LOCKD__OPEN] = handle_open,       [LOCKD__INHERIT] = handle_open,    [LOCKD__CLOSE] = handle_close,
+	[LOCKD__DETACH] = handle_close,    [LOCKD__ACQUIRE] = handle_acquire, [LOCKD__CANCEL] = handle_cancel,
+	[LOCKD__RELEASE] = handle_release,
 };
 
 static void handle_result(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
@@ -325,9 +306,14 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 	lockd__note_error(client, reply);
 	if (type->closes && lockd__cooldown_releases_answered(client, request, reply))
 		return;
-	if (is_unsupported(request, reply)) {
-		refusal.status = LOCKD_TOO_OLD;
+	if (is_unpropagated(client, request, reply)) {
+		static const char cause[] = "a group's state machine version is too old to copy the rule from group 1; "
+					    "upgrade all nodes, then repeat the change";
+
+		refusal.status = LOCKD_INCOMPLETE;
+		refusal.text = (ProtobufCBinaryData){.len = sizeof cause - 1, .data = (uint8_t *)cause};
 		reply = &refusal;
+		lockd__note_error(client, reply);
 	} else if (may_precede_denial(request, reply)) {
 		refusal.status = LOCKD_DEADLINE;
 		reply = &refusal;
@@ -355,7 +341,7 @@ static bool may_be_own(const struct lockd__request *request, const Client__Reply
  * nothing, and a provisional successor can itself be inherited. */
 static bool may_open_again(const struct lockd__request *request) {
 	if (request->kind == LOCKD__INHERIT)
-		return !inherits_exactly(request);
+		return true;
 	return request->kind == LOCKD__OPEN && request->session && request->session != request->session->whole &&
 	       request->slot == LOCKD__NO_SLOT;
 }
@@ -442,9 +428,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		/* For an OPEN, this means that the predecessor's lease has not yet expired. The cluster is reachable, so
 		 * a timeout must return DEADLINE. */
 		request->in_doubt = request->in_doubt || opens;
-		if (inherits_exactly(request) && request->as.open.one_group && client->n_groups > 1)
-			lockd__request_finish(client, request, LOCKD_MOVED, 0, 0);
-		else if (opens)
+		if (opens)
 			lockd__request_send_again(client, request, retry_delay_us(client, request));
 		else
 			handle_result(client, request, reply, body, body_bytes);

@@ -247,7 +247,7 @@ static size_t make_greeting(uint8_t *out) {
 	hello.protocol = hello.protocol_min = hello.protocol_max = 1;
 	hello.incarnation = (ProtobufCBinaryData){.len = sizeof incarnation, .data = incarnation};
 	hello.node = hello.leader = hello.group = 1;
-	hello.process = 1;
+	hello.process = hello.term = 1;
 	return seal(out, FRAME_HELLO_REPLY, 0, client__hello_reply__pack(&hello, out + FRAME_HEADER_BYTES));
 }
 

@@ -20,15 +20,14 @@ static bool is_rule(const struct lockd_rule *rule) {
 	       rule->rights <= RIGHTS_ALL;
 }
 
-static enum lockd_status change_in(struct lockd_client *client, uint32_t group, const struct lockd_rule *rule,
-				   bool remove, int64_t deadline_us, bool *ret_propagated) {
+static enum lockd_status send_change(struct lockd_client *client, const struct lockd_rule *rule, bool remove,
+				     int64_t deadline_us) {
 	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__ORDER, NULL, NULL);
 	struct lockd__waiter waiter = {0};
-	enum lockd_status status;
 
 	if (!request)
 		return LOCKD_NO_MEMORY;
-	request->group = group;
+	request->group = LOCKD__GROUP_MEMBERS;
 	request->command = lockd__command_set_rule(rule, remove);
 	if (!request->command.body) {
 		lockd__request_free(request);
@@ -36,15 +35,12 @@ static enum lockd_status change_in(struct lockd_client *client, uint32_t group, 
 	}
 	request->waiter = &waiter;
 	lockd__request_submit(client, request);
-	status = lockd__waiter_wait(client, &waiter, request, deadline_us);
-	*ret_propagated = waiter.propagated;
-	return status;
+	return lockd__waiter_wait(client, &waiter, request, deadline_us);
 }
 
 static enum lockd_status change(struct lockd_client *client, const struct lockd_rule *rule, bool remove,
 				int timeout_ms) {
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
-	bool propagated = false;
 	enum lockd_status status;
 
 	if (!client || timeout_ms < LOCKD_FOREVER || !is_rule(rule))
@@ -52,15 +48,7 @@ static enum lockd_status change(struct lockd_client *client, const struct lockd_
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)
 		return status;
-	status = change_in(client, LOCKD__GROUP_MEMBERS, rule, remove, deadline_us, &propagated);
-	/* Before state machine version 9, group 1 does not propagate rules to the other groups. */
-	for (uint32_t group = 2;
-	     !propagated && group <= client->n_groups && (status == LOCKD_OK || status == LOCKD_NOT_FOUND); group++) {
-		enum lockd_status other = change_in(client, group, rule, remove, deadline_us, &propagated);
-
-		if (other != LOCKD_NOT_FOUND && other != LOCKD_OK)
-			status = other;
-	}
+	status = send_change(client, rule, remove, deadline_us);
 	lockd__client_leave_blocking(client);
 	return status;
 }

@@ -34,23 +34,11 @@ static bool is_same(const struct lockd__stamp *a, const struct lockd__stamp *b) 
 }
 
 static void *load(const struct lockd__credentials *credentials, char *why) {
-	const struct lockd__plugin *plugin = credentials->plugin;
+	const struct credential_paths *paths = &credentials->paths;
 
-	if (credentials->is_https && plugin->size > offsetof(struct lockd__plugin, new_https_identity))
-		return plugin->new_https_identity(credentials->paths.ca, credentials->paths.crl, why);
-	if (credentials->is_https) {
-		(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support URLs; upgrade it",
-			       LOCKD__PLUGIN_FILE);
-		return NULL;
-	}
-	if (!credentials->paths.crl)
-		return plugin->new_identity(credentials->paths.ca, credentials->paths.certificate,
-					    credentials->paths.key, why);
-	if (lockd__plugin_has_crl(plugin))
-		return plugin->new_identity_with_crl(credentials->paths.ca, credentials->paths.certificate,
-						     credentials->paths.key, credentials->paths.crl, why);
-	(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support tls-crl; upgrade it", LOCKD__PLUGIN_FILE);
-	return NULL;
+	if (credentials->is_https)
+		return credentials->plugin->new_https_identity(paths->ca, paths->crl, why);
+	return credentials->plugin->new_identity_with_crl(paths->ca, paths->certificate, paths->key, paths->crl, why);
 }
 
 /* Reloads the files if they have changed. Returns false, with the reason in `why`, if there is no usable identity. */
@@ -85,9 +73,7 @@ void lockd__credentials_reload(struct lockd__credentials *credentials) {
 }
 
 const char *lockd__credentials_find_distrust(const struct lockd__credentials *credentials, const void *tls) {
-	const struct lockd__plugin *plugin = credentials->plugin;
-
-	return lockd__plugin_has_crl(plugin) ? plugin->find_distrust(tls, credentials->identity) : NULL;
+	return credentials->plugin->find_distrust(tls, credentials->identity);
 }
 
 void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address,

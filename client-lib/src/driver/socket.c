@@ -126,7 +126,7 @@ void lockd__sockets_write(struct lockd_client *client) {
 /* ---- Reading ---------------------------------------------------------------------------------------------------- */
 
 static void fail_tls(struct lockd__socket *sock) {
-	enum tls_failure cause = lockd__plugin_get_failure(sock->plugin, sock->tls);
+	enum tls_failure cause = sock->plugin->get_failure(sock->tls);
 	enum lockd__failure failure = cause == TLS_FAILURE_REJECTED    ? LOCKD__FAILURE_REJECTED
 				      : cause == TLS_FAILURE_UNTRUSTED ? LOCKD__FAILURE_TLS_SETTINGS
 								       : LOCKD__FAILURE_OTHER;

@@ -13,18 +13,6 @@
 #define LOCKD__PLUGIN_FOLDER "/usr/local/lib"
 #endif
 
-enum tls_failure lockd__plugin_get_failure(const struct lockd__plugin *plugin, const void *tls) {
-	/* The plug-ins of 0.4.0 and earlier report only a text. */
-	static const char rejected[] = "the peer rejected our certificate";
-	static const char untrusted[] = "the peer's certificate was not signed by a trusted CA";
-
-	if (plugin->size > offsetof(struct lockd__plugin, get_failure))
-		return plugin->get_failure(tls);
-	if (strncmp(plugin->reason(tls), rejected, strlen(rejected)) == 0)
-		return TLS_FAILURE_REJECTED;
-	return strcmp(plugin->reason(tls), untrusted) == 0 ? TLS_FAILURE_UNTRUSTED : TLS_FAILURE_OTHER;
-}
-
 /* Returns false for the static library, and if the plug-in is not in the directory of the shared one. */
 static bool find_beside_library(char ret[PATH_MAX]) {
 	static const char library[] = "/liblockd.so";
@@ -70,7 +58,7 @@ const struct lockd__plugin *lockd__plugin_load(char *why) {
 	/* No mutex is used: a forked child could inherit it locked, and loading twice is harmless. */
 	handle = open_any(flags);
 	plugin = handle ? dlsym(handle, LOCKD__PLUGIN_SYMBOL) : NULL;
-	if (plugin && plugin->size > offsetof(struct lockd__plugin, reason)) {
+	if (plugin && plugin->size >= sizeof *plugin) {
 		lockd__exit_precede_openssl();
 		loaded = plugin;
 		return plugin;

@@ -3,7 +3,7 @@
  * not load OpenSSL, and programs with their own copy of OpenSSL do not conflict with it.
  *
  * The library and the plug-in may be of different versions, so members are only ever appended to this interface, and
- * `size` shows which are present. The functions correspond to those in tls/tls.h. */
+ * the library refuses a plug-in whose `size` is too small. The functions correspond to those in tls/tls.h. */
 #ifndef CLIENT_LIB_DRIVER_TLS_PLUGIN_H
 #define CLIENT_LIB_DRIVER_TLS_PLUGIN_H
 
@@ -18,7 +18,7 @@
 
 enum { LOCKD__PLUGIN_WHY_BYTES_MAX = 320 };
 
-/* Allocated and freed by the plug-in. Older plug-ins may use a different malloc() than the program. */
+/* Allocated and freed by the plug-in. */
 struct lockd__plugin_buffer {
 	uint8_t *bytes;
 	size_t n, max;
@@ -28,7 +28,7 @@ struct lockd__plugin {
 	size_t size;
 	void (*free_buffer)(struct lockd__plugin_buffer *buffer);
 
-	/* On failure, returns NULL and writes the reason to `why` (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */
+	/* Only the library of 0.9.0 calls this. */
 	void *(*new_identity)(const char *ca, const char *certificate, const char *key, char *why);
 	void (*free_identity)(void *identity);
 
@@ -41,23 +41,15 @@ struct lockd__plugin {
 	bool (*is_ready)(const void *tls);
 	const char *(*reason)(const void *tls);
 
-	/* Present if lockd__plugin_has_crl(). `crl` may be NULL. */
+	/* `crl` may be NULL. On failure, returns NULL and writes the reason to `why` (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */
 	void *(*new_identity_with_crl)(const char *ca, const char *certificate, const char *key, const char *crl,
 				       char *why);
 	const char *(*find_distrust)(const void *tls, const void *identity);
-
-	/* Call it through lockd__plugin_get_failure(). */
 	enum tls_failure (*get_failure)(const void *tls);
 
-	/* Absent before 0.9. Both files may be NULL. */
+	/* The same for a gateway. Both files may be NULL. */
 	void *(*new_https_identity)(const char *ca, const char *crl, char *why);
 };
-
-static inline bool lockd__plugin_has_crl(const struct lockd__plugin *plugin) {
-	return plugin->size > offsetof(struct lockd__plugin, find_distrust);
-}
-
-enum tls_failure lockd__plugin_get_failure(const struct lockd__plugin *plugin, const void *tls);
 
 /* Loads the plug-in, which is never unloaded. On failure, returns NULL and writes the reason to `why`
  * (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */

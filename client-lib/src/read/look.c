@@ -545,7 +545,7 @@ static void fill_groups(struct lockd__pool *pool, const Client__NodeStatus *stat
 	if (!ret->groups || !ret->root_sessions)
 		return;
 	ret->n_groups = status->n_groups;
-	/* An older node reports no such count. Nearly all of its sessions in the other groups are sub-sessions. */
+	/* A node without this count is refused only once it knows a leader (transport/endpoint.c). */
 	ret->root_sessions[0] = status->root_sessions ? status->root_sessions - 1 : status->sessions;
 	for (size_t i = 0; i < ret->n_groups; i++) {
 		const Client__GroupStatus *group = status->groups[i];

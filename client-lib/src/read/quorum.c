@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The failure tolerance of a group, from its leader's report. If the leader runs an older release, the report is
- * estimated from the status of the nodes. */
+/* The failure tolerance of a group, from its leader's report. */
 #include "client-lib/src/read/quorum.h"
 
 #include <assert.h>
@@ -8,16 +7,13 @@
 #include <lockd/groups.h>
 #include <string.h>
 
-/* In an estimate, a member is caught up if it lacks at most this many entries. */
-enum { ESTIMATE_LAG_ENTRIES_MAX = 1000 };
-
 static_assert((int)LOCKD_QUORUM_MEMBERS_MAX == (int)QUORUM_MEMBERS_MAX, "the public struct holds a whole report");
-static_assert((int)LOCKD_CONDITION_OK == (int)QUORUM_OK && (int)LOCKD_CONDITION_INELIGIBLE == (int)QUORUM_INELIGIBLE,
+static_assert((int)LOCKD_CONDITION_OK == (int)QUORUM_OK &&
+		      (int)LOCKD_CONDITION_DISCONNECTED == (int)QUORUM_DISCONNECTED,
 	      "conditions are passed on unchanged");
 
 void lockd__node_health_fill(struct lockd__pool *pool, const Client__NodeStatus *status,
 			     struct lockd__node_health *ret) {
-	ret->condition = (enum quorum_condition)status->condition;
 	ret->groups = lockd__pool_alloc(pool, status->n_quorums * sizeof *ret->groups + 1);
 	ret->n_groups = ret->groups ? status->n_quorums : 0;
 	for (size_t i = 0; i < ret->n_groups; i++) {
@@ -49,116 +45,38 @@ static bool get_replica(const struct lockd_node_list *list, size_t row, uint32_t
 }
 
 /* Returns the row of the leader with the highest term, or list->n if there is none. */
-static size_t find_leader(const struct lockd_node_list *list, uint32_t group, struct lockd_group *ret) {
+static size_t find_leader(const struct lockd_node_list *list, uint32_t group) {
 	size_t found = list->n;
+	uint64_t term = 0;
 	struct lockd_group replica;
 
 	for (size_t row = 0; row < list->n; row++) {
 		if (!get_replica(list, row, group, &replica) || replica.leader == 0 ||
-		    replica.leader != list->nodes[row].node || (found < list->n && replica.term <= ret->term))
+		    replica.leader != list->nodes[row].node || (found < list->n && replica.term <= term))
 			continue;
 		found = row;
-		*ret = replica;
+		term = replica.term;
 	}
 	return found;
 }
 
-/* Returns the row in which an initialised member has responded, or list->n. */
-static size_t find_member(const struct lockd_node_list *list, uint32_t id) {
-	size_t row = 0;
-
-	while (row < list->n &&
-	       (list->nodes[row].node != id || list->nodes[row].status != LOCKD_OK || list->nodes[row].n_peers == 0))
-		row++;
-	return row;
-}
-
-static enum quorum_condition estimate_own_condition(const struct lockd_node_list *list, size_t row) {
-	if (lockd__node_health_of(list, row)->condition != QUORUM_UNKNOWN)
-		return lockd__node_health_of(list, row)->condition;
-	if (list->nodes[row].disk_full)
-		return QUORUM_DISK_FULL;
-	return list->nodes[row].fit ? QUORUM_OK : QUORUM_INELIGIBLE;
-}
-
-/* For group 1, whose leader reports the progress of each member. `row` is that of the member, or list->n. */
-static enum quorum_condition estimate_by_progress(const struct lockd_node_list *list, size_t row,
-						  const struct lockd_node_info *leader,
-						  const struct lockd_peer_info *peer) {
-	if (peer->contact_ms < 0 || peer->contact_ms > leader->election_ms_max)
-		return QUORUM_UNREACHABLE;
-	if (peer->snapshot)
-		return QUORUM_SNAPSHOT;
-	/* The leader takes a while to notice a member that has just stopped, so the member must respond itself. */
-	if (row == list->n)
-		return QUORUM_UNREACHABLE;
-	if (!peer->caught_up && (peer->match == 0 || peer->match + ESTIMATE_LAG_ENTRIES_MAX < leader->commit))
-		return QUORUM_CATCHING_UP;
-	return estimate_own_condition(list, row);
-}
-
-static enum quorum_condition estimate_by_log(const struct lockd_node_list *list, size_t row,
-					     const struct lockd_group *leader, const struct lockd_group *replica) {
-	if (replica->leader != leader->leader)
-		return QUORUM_UNREACHABLE;
-	if (replica->log_last + 1 < leader->log_first)
-		return QUORUM_SNAPSHOT;
-	if (replica->log_last + ESTIMATE_LAG_ENTRIES_MAX < leader->commit)
-		return QUORUM_CATCHING_UP;
-	return estimate_own_condition(list, row);
-}
-
-/* The voters of another group than 1 are not reported. A member that does not respond is assumed to be one of them,
- * which can only lower the tolerance. */
-static void estimate(const struct lockd_node_list *list, size_t leader_row, uint32_t group,
-		     const struct lockd_group *led, struct quorum *ret) {
-	const struct lockd_node_info *leader = &list->nodes[leader_row];
-
-	*ret = (struct quorum){.leader = leader->node};
-	for (size_t i = 0; i < leader->n_peers && i < QUORUM_MEMBERS_MAX; i++) {
-		const struct lockd_peer_info *peer = &leader->peers[i];
-		size_t row = find_member(list, peer->node);
-		enum quorum_condition condition = QUORUM_UNREACHABLE;
-		struct lockd_group replica;
-
-		if (group > 1 && !(peer->roles & (LOCKD_ROLE_VOTER | LOCKD_ROLE_OUTGOING)))
-			continue;
-		if (peer->node == leader->node) {
-			condition = estimate_own_condition(list, leader_row);
-		} else if (group == 1) {
-			condition = estimate_by_progress(list, row, leader, peer);
-		} else if (row < list->n && get_replica(list, row, group, &replica)) {
-			if (strcmp(replica.role, "bystander") == 0)
-				continue;
-			condition = estimate_by_log(list, row, led, &replica);
-		}
-		ret->members[ret->n++] = (struct quorum_member){
-			.node = peer->node, .roles = (uint8_t)peer->roles, .condition = (uint8_t)condition};
-	}
-}
-
-static enum lockd_status get_quorum(const struct lockd_node_list *list, uint32_t group, struct quorum *ret,
-				    int *ret_estimated) {
+static enum lockd_status get_quorum(const struct lockd_node_list *list, uint32_t group, struct quorum *ret) {
 	const struct lockd__node_health *health;
-	struct lockd_group led = {0};
 	size_t row;
 
 	if (!list || group == 0)
 		return LOCKD_MISUSE;
-	row = find_leader(list, group, &led);
+	row = find_leader(list, group);
 	if (row == list->n)
 		return LOCKD_NOT_FOUND;
 	health = lockd__node_health_of(list, row);
-	*ret_estimated = 0;
 	for (size_t i = 0; i < health->n_groups; i++) {
 		if (health->groups[i].group == group) {
 			*ret = health->groups[i].quorum;
 			return LOCKD_OK;
 		}
 	}
-	*ret_estimated = 1;
-	estimate(list, row, group, &led, ret);
-	return LOCKD_OK;
+	return LOCKD_TOO_OLD;
 }
 
 enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_t group, struct lockd_quorum *ret) {
@@ -168,14 +86,11 @@ enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_
 
 	if (!ret || ret->size < sizeof ret->size)
 		return LOCKD_MISUSE;
-	status = get_quorum(list, group, &quorum, &result.estimated);
+	status = get_quorum(list, group, &quorum);
 	if (status != LOCKD_OK)
 		return status;
 	result.size = ret->size;
 	result.tolerance = quorum_tolerance(&quorum);
-	/* An estimate errs on the low side, and the group does have a leader. */
-	if (result.estimated && result.tolerance < 0)
-		result.tolerance = 0;
 	result.n_members = quorum.n;
 	for (uint16_t i = 0; i < quorum.n; i++) {
 		struct lockd_quorum_member *member = &result.members[i];
@@ -194,9 +109,8 @@ enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_
 
 int lockd_group_can_stop(const struct lockd_node_list *list, uint32_t group, uint32_t node, uint32_t within_ms) {
 	struct quorum quorum;
-	int estimated;
 
-	return get_quorum(list, group, &quorum, &estimated) == LOCKD_OK && quorum_can_stop(&quorum, node, within_ms);
+	return get_quorum(list, group, &quorum) == LOCKD_OK && quorum_can_stop(&quorum, node, within_ms);
 }
 
 const char *lockd_condition_name(enum lockd_condition condition) {

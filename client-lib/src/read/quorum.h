@@ -10,7 +10,6 @@
 #include <lockd/lockd.h>
 
 struct lockd__node_health {
-	enum quorum_condition condition; /* UNKNOWN: the node runs an older release, or did not respond */
 	struct lockd__led_group {
 		uint32_t group;
 		struct quorum quorum;

@@ -50,8 +50,7 @@ static void subscribe(struct lockd_watcher *watch, struct lockd__stream *stream,
 
 	body.prefix = (ProtobufCBinaryData){.len = strlen(watch->prefix), .data = (uint8_t *)watch->prefix};
 	body.after = stream->after;
-	/* Older nodes refuse a Watch with this field. They are those that report no minimum TTL. */
-	body.moves = leader->endpoint && leader->endpoint->ttl_ms_min > 0;
+	body.moves = true;
 	request.group = lockd__group_on_wire(group_of(watch, stream));
 	request.body_case = CLIENT__REQUEST__BODY_WATCH;
 	request.watch = &body;

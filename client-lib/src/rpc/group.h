@@ -65,7 +65,7 @@ struct lockd__group *lockd__group_of_slot(struct lockd_client *client, uint32_t 
 /* Returns the highest generation among the group's slots. A listing of the group is complete only after the group has
  * imported that generation. */
 uint32_t lockd__slot_generation(const struct lockd__group *group);
-/* Returns the value for Request.group: 0 for group 1, which is the only group that older nodes support. */
+/* Returns the value for Request.group: 0 for group 1. */
 uint32_t lockd__group_on_wire(const struct lockd__group *group);
 
 #endif

@@ -69,8 +69,6 @@ struct lockd__request *lockd__request_new(struct lockd_client *client, struct lo
 			return NULL;
 		}
 		request->as.acquire.spare->slot = request->slot;
-	} else if (lockd__request_types[kind].opens) {
-		request->as.open.one_group = client->n_groups == 1;
 	}
 	return request;
 }
@@ -181,12 +179,6 @@ bool lockd__request_acquires(const struct lockd__request *request) {
 		return request->kind == LOCKD__ACQUIRE;
 	return ((const Command__Lease *)request->command.body)->action == COMMAND__LEASE__ACTION__ACQUIRE &&
 	       !(request->as.lease.once && (request->state == LOCKD__SENT || request->in_doubt));
-}
-
-Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request) {
-	if (request->kind != LOCKD__INHERIT)
-		return COMMAND__INHERIT__SCOPE__EXACT;
-	return ((const Command__Inherit *)request->command.body)->scope;
 }
 
 bool lockd__request_is_lookup(const struct lockd__request *request) {

@@ -49,7 +49,6 @@ struct lockd__waiter {
 	uint8_t *body; /* of the reply to a read; the waiter frees it */
 	size_t body_bytes;
 	struct lockd_hold *hold; /* of lockd_acquire_with() */
-	bool propagated;         /* Reply.propagated of a rule change */
 };
 
 struct lockd__request {
@@ -207,9 +206,6 @@ bool lockd__request_needs_leader(const struct lockd__request *request);
 
 /* Whether it asks for a lock or a lease by name, and can still be undone. */
 bool lockd__request_acquires(const struct lockd__request *request);
-
-/* Returns EXACT for any request that is not an Inherit. */
-Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request);
 
 /* Whether a leader that is well answers without waiting for anybody else. */
 bool lockd__request_is_prompt(const struct lockd__request *request);

@@ -50,7 +50,6 @@ union lockd__arguments {
 		uint8_t nonce[LIMIT_NONCE_BYTES];
 		int64_t nonce_us;   /* the first transmission with this nonce; 0: none yet */
 		int64_t give_up_us; /* see lockd__parts_give_up(); 0: never */
-		bool one_group;     /* the client knew of no other group when it made the request */
 	} open;
 	/* CLOSE, DETACH. The session's handle may be freed before the reply arrives, so the request has its ID. */
 	struct {

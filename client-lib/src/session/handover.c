@@ -4,7 +4,6 @@
  * has all of them and confirms. An attempt that fails at any point can therefore be repeated. */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/session/legacy_handover.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -83,15 +82,14 @@ struct attempt {
 	const char *secret;
 	int64_t deadline_us;
 	struct lockd_session *session; /* NULL until the session in group 1 has been inherited */
-	bool provisional;
 };
 
-static enum lockd_status open_successor(struct attempt *attempt, Command__Inherit__Scope scope) {
+static enum lockd_status open_successor(struct attempt *attempt) {
 	Command__Inherit target = COMMAND__INHERIT__INIT;
 	struct lockd__command command;
 
 	target.from = attempt->from;
-	target.scope = scope;
+	target.scope = COMMAND__INHERIT__SCOPE__SESSION;
 	command = lockd__command_inherit(&target, attempt->secret);
 	if (!command.body)
 		return LOCKD_NO_MEMORY;
@@ -173,20 +171,17 @@ static enum lockd_status complete(const struct attempt *attempt) {
 		return LOCKD_CLOSED;
 	if (whole->state == LOCKD_EXPIRED)
 		return LOCKD_SESSION_EXPIRED;
-	for (struct lockd_session *part = whole; part && attempt->provisional; part = lockd__part_next(whole, part))
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
 		if (!part->ended && !lockd__request_submit_own(part, LOCKD__NO_SLOT, lockd__command_confirm()))
 			return LOCKD_NO_MEMORY;
 	lockd__session_handed_over(whole, LOCKD_OK);
 	return LOCKD_OK;
 }
 
-static enum lockd_status inherit_provisionally(struct attempt *attempt) {
-	enum lockd_status status = open_successor(attempt, COMMAND__INHERIT__SCOPE__SESSION);
+static enum lockd_status inherit_locks(const struct attempt *attempt) {
+	enum lockd_status status = lockd__client_enter_blocking(attempt->client);
 
-	attempt->provisional = status == LOCKD_OK;
-	if (status == LOCKD_NOT_FOUND)
-		return LOCKD_SESSION_EXPIRED;
-	if (status != LOCKD_OK || (status = lockd__client_enter_blocking(attempt->client)) != LOCKD_OK)
+	if (status != LOCKD_OK)
 		return status;
 	status = inherit_subsessions(attempt);
 	if (status == LOCKD_OK)
@@ -195,41 +190,19 @@ static enum lockd_status inherit_provisionally(struct attempt *attempt) {
 	return status;
 }
 
-/* For clusters before state machine version 10. Returns MOVED if groups were added while the successor waited. */
-static enum lockd_status inherit_by_search(struct attempt *attempt) {
-	enum lockd_status status = lockd__client_enter_blocking(attempt->client);
-	struct lockd__predecessor predecessor;
-
-	if (status != LOCKD_OK)
-		return status;
-	status = lockd__legacy_handover_find(attempt->client, attempt->from, attempt->deadline_us, &predecessor);
-	lockd__client_leave_blocking(attempt->client);
-	if (status == LOCKD_OK)
-		status = open_successor(attempt, COMMAND__INHERIT__SCOPE__EXACT);
-	if (status == LOCKD_OK && (status = lockd__client_enter_blocking(attempt->client)) == LOCKD_OK) {
-		if (predecessor.identity)
-			status = lockd__legacy_handover_inherit(&predecessor, attempt->session, attempt->secret,
-								attempt->deadline_us);
-		if (status == LOCKD_OK)
-			status = complete(attempt);
-		lockd__client_leave_blocking(attempt->client);
-	}
-	lockd__legacy_handover_deinit(&predecessor);
-	return status;
-}
-
 static enum lockd_status inherit(struct attempt *attempt) {
 	for (;;) {
-		enum lockd_status status = inherit_provisionally(attempt);
+		enum lockd_status status = open_successor(attempt);
 
-		if (status == LOCKD_TOO_OLD)
-			status = inherit_by_search(attempt);
+		if (status != LOCKD_OK)
+			return status == LOCKD_NOT_FOUND ? LOCKD_SESSION_EXPIRED : status;
+		status = inherit_locks(attempt);
 		if (status == LOCKD_OK)
 			return LOCKD_OK;
-		/* A detached provisional session can be inherited again at once. Any other one just ends. */
+		/* A detached provisional session can be inherited again at once. */
 		(void)lockd_session_detach(attempt->session, 0);
 		attempt->session = NULL;
-		if (status != LOCKD_MOVED && !(status == LOCKD_SESSION_EXPIRED && attempt->provisional))
+		if (status != LOCKD_SESSION_EXPIRED)
 			return status;
 	}
 }

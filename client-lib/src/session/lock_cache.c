@@ -99,14 +99,6 @@ void lockd__cache_stop(struct lockd_session *session, const char *name) {
 			hold->in_doubt = true;
 }
 
-void lockd__cache_distrust(struct lockd_session *session) {
-	struct lockd_hold *hold;
-
-	lockd__holds_give_back(session);
-	TAILQ_FOREACH (hold, &session->holds, link)
-		hold->in_doubt = true;
-}
-
 static void end_draw(struct lockd__request *request, enum lockd_status status) {
 	const Command__Draw *draw = (const Command__Draw *)request->command.body;
 	struct lockd_hold *hold = lockd__hold_of(request->session, draw->target);

@@ -26,7 +26,5 @@ void lockd__cache_remove(struct lockd_hold *hold);
 
 /* Releases the cached lock `name`, and prevents a hold that is in use from being cached. */
 void lockd__cache_stop(struct lockd_session *session, const char *name);
-/* Does the same for all locks of the sub-session. */
-void lockd__cache_distrust(struct lockd_session *session);
 
 #endif

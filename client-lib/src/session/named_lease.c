@@ -238,7 +238,7 @@ static bool needs_update(const struct lockd__lease_call *call, const Client__Rep
 
 	if (call->body.ttl_version > 0)
 		return false;
-	/* An older cluster reports no value. An acquire then keeps the value of the grant, and an update fails. */
+	/* Below state machine version 11, no value is reported. An acquire then keeps the value of the grant, and an update fails. */
 	if (reply->ttl_version == 0)
 		return call->body.action == COMMAND__LEASE__ACTION__RENEW && (call->new_ttl_ms > 0 || call->sets_value);
 	return (call->new_ttl_ms > 0 && call->new_ttl_ms != reply->ttl_ms) ||
@@ -384,8 +384,8 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 			return false;
 		lockd__request_finish(client, request, call->outcome, 0, reply->revision);
 	} else if (action == COMMAND__LEASE__ACTION__ABANDON) {
-		/* An older cluster refuses this action, which must not appear in lockd_last_error(). */
-		if (reply->status != LOCKD_INVALID && reply->status != LOCKD_TOO_OLD)
+		/* The refusal of an older state machine version must not appear in lockd_last_error(). */
+		if (reply->status != LOCKD_TOO_OLD)
 			return false;
 		lockd__request_finish(client, request, reply->status, 0, 0);
 	} else if (call->updating && (reply->status == LOCKD_MISMATCH || reply->status == LOCKD_NOT_HOLDER)) {

@@ -4,7 +4,6 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/grant_recall.h"
-#include "client-lib/src/session/lock_cache.h"
 
 #include "api/frame.h"
 
@@ -180,15 +179,6 @@ static void take_page(struct lockd_session *session, const Client__Reply *reply,
 	lockd__driver_signal(&session->whole->resolved);
 }
 
-/* An older node cannot list the grants. A cached lock may have been revoked since the previous subscription. */
-static void take_unlisted(struct lockd_session *session) {
-	if (session->attention.listing)
-		lockd__cache_distrust(session);
-	session->attention.listing = session->attention.frame_id;
-	session->attention.inheriting = false;
-	lockd__driver_signal(&session->whole->resolved);
-}
-
 static void take_refusal(struct lockd_session *session, struct lockd__connection *connection,
 			 const Client__Reply *reply) {
 	mark_unsent(session);
@@ -214,10 +204,7 @@ bool lockd__attend_answered(struct lockd_client *client, struct lockd__connectio
 		take_refusal(session, connection, reply);
 	} else if (paged && !session->closing) {
 		forget_page(session);
-		if (reply->listed)
-			take_page(session, reply, frame_id == session->attention.frame_id);
-		else
-			take_unlisted(session);
+		take_page(session, reply, frame_id == session->attention.frame_id);
 	}
 	return true;
 }

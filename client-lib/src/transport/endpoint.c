@@ -574,6 +574,13 @@ static bool refuses(struct lockd_client *client, const Client__HelloReply *reply
 			       lockd_status_text(LOCKD_PROTOCOL), reply->protocol);
 		return true;
 	}
+	/* Such a node cannot list a session's grants, so every hold would seem revoked. Its news is checked too. */
+	if (reply->leader != 0 && reply->term == 0) {
+		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX,
+			       "node %u runs lockd 0.3.0 or earlier, which is too old for this client; upgrade the node",
+			       reply->node);
+		return true;
+	}
 	if ((n != 0 && n != LIMIT_UUID_BYTES) || reply->node == 0) {
 		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX, "the node's handshake is malformed");
 		return true;
@@ -766,7 +773,7 @@ static Client__Group named_leader(const Client__HelloReply *reply, const struct 
 static void take_leader(struct lockd__group *group, uint32_t node, Client__Group named, bool is_news) {
 	struct lockd__leader *leader = &group->leader;
 
-	if (named.leader == 0 || (leader->node != 0 && named.term > 0 && named.term < leader->named_term))
+	if (named.leader == 0 || (leader->node != 0 && named.term < leader->named_term))
 		return;
 	leader->named_term = named.term;
 	if (leader->node == 0 || is_news || (named.leader == node && leader->expected == node))

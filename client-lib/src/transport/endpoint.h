@@ -71,10 +71,10 @@ struct lockd__endpoint {
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
 	char through[LOCKD__ADDRESS_BYTES_MAX]; /* of the other node that is dialled in its place; empty: none */
 	uint32_t node;                          /* which node answers there; 0: not known yet */
-	uint64_t process;                       /* and which of its processes; 0: an older one, which does not say */
+	uint64_t process;                       /* and which of its processes; 0: not known yet */
 	uint32_t leaders[LIMIT_GROUPS_MAX];     /* of each group, as its node has last named them; 0: none */
 	uint32_t drift_ppm;
-	uint32_t ttl_ms_min; /* 0: the node does not report it */
+	uint32_t ttl_ms_min; /* 0: not known yet */
 	uint32_t spread_ms;  /* as its node has last reported it (pacing.h) */
 	struct lockd__silence silence;
 	struct lockd__race race;

@@ -58,6 +58,13 @@ add_dependencies(test-client-tls_stream lockd-tls)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 
+add_library(short-plugin SHARED EXCLUDE_FROM_ALL harness/short_plugin.c)
+target_include_directories(short-plugin PRIVATE $<TARGET_PROPERTY:lockd-core,INTERFACE_INCLUDE_DIRECTORIES>)
+set_target_properties(short-plugin PROPERTIES OUTPUT_NAME lockd-tls SOVERSION 0 LIBRARY_OUTPUT_DIRECTORY short-plugin)
+unit_test(client-tls_plugin driver/test_tls_plugin.c LIBS lockd-parts)
+add_dependencies(test-client-tls_plugin short-plugin)
+set_tests_properties(unit.client-tls_plugin PROPERTIES ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:short-plugin>")
+
 target_link_options(test-client-look PRIVATE -Wl,--wrap=lockd__request_tick,--wrap=lockd__leader_tick)
 
 # Runs the tests above again over TLS.

@@ -119,6 +119,7 @@ void fake_reply_status(struct fake *fake, const struct fake_request *request, en
 	reply.status = status;
 	if (status == LOCKD_OK && request->message->body_case == CLIENT__REQUEST__BODY_ACQUIRE)
 		reply.token = request->message->sequence; /* every grant has one */
+	reply.listed = status == LOCKD_OK && request->message->body_case == CLIENT__REQUEST__BODY_ATTEND;
 	fake_reply(fake, request, &reply);
 }
 
@@ -140,6 +141,10 @@ static uint32_t leader_of(const struct fake_manner *manner, uint32_t group) {
 	return group > 1 ? manner->leaders[group - 2] : manner->leader;
 }
 
+static uint64_t term_of(const struct fake_manner *manner) {
+	return manner->term ? manner->term : 1;
+}
+
 static void say_hello_reply(struct fake *fake, struct connection *connection, uint64_t id) {
 	const struct fake_manner *manner = &fake->manner;
 	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
@@ -158,6 +163,7 @@ static void say_hello_reply(struct fake *fake, struct connection *connection, ui
 	reply.passes = manner->passes;
 	reply.group = 1;
 	reply.leader = manner->leader;
+	reply.term = manner->too_old ? 0 : term_of(manner);
 	reply.drift_ppm = manner->drift_ppm;
 	reply.ttl_ms_min = manner->ttl_ms_min;
 	reply.disk_full = manner->disk_full;
@@ -179,6 +185,7 @@ static void say_hello_reply(struct fake *fake, struct connection *connection, ui
 		client__group__init(&groups[i]);
 		groups[i].group = i + 2;
 		groups[i].leader = manner->leaders[i];
+		groups[i].term = reply.term;
 		group_pointers[reply.n_groups++] = &groups[i];
 	}
 	if (!manner->mute)
@@ -207,7 +214,7 @@ static void answer(struct fake *fake, struct connection *connection, uint64_t id
 	case CLIENT__REQUEST__BODY_STATUS:
 		node.node = connection->toward ? connection->toward : fake->manner.node;
 		node.leader = leader_of(&fake->manner, request->group);
-		node.term = fake->manner.term;
+		node.term = term_of(&fake->manner);
 		reply.node = &node;
 		break;
 	default: break;

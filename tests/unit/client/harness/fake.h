@@ -24,7 +24,7 @@ struct fake_manner {
 	struct {
 		uint32_t slot, group, stay;
 	} moved; /* stay 0: none has */
-	uint64_t term;
+	uint64_t term;         /* 0: 1 */
 	uint32_t hello_status; /* enum lockd_status */
 	uint32_t protocol;     /* 0: 1 */
 	uint8_t cluster;       /* fills the incarnation; 0: none yet */
@@ -36,6 +36,7 @@ struct fake_manner {
 	bool takes_open, takes_keep_alive, takes_status, takes_close, takes_cancel;
 	bool drops_keep_alive; /* neither answered nor handed over */
 	bool disk_full;        /* says so in HELLO_REPLY */
+	bool too_old;          /* sends no term in HELLO_REPLY */
 	bool silent;           /* answers nothing at all, HELLO apart */
 	bool mute;             /* not even HELLO */
 	bool closes;           /* whatever comes */

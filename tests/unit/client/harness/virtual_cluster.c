@@ -12,6 +12,7 @@
 #include <string.h>
 
 enum { STEP_US = 5000, BYTES_MAX = 4096, RETRANSMIT_US = 200000, RETRANSMIT_US_MAX = 12800000 };
+enum { TOKEN = 1, GRANTS_MAX = 64 };
 
 struct lockd__socket {
 	LIST_ENTRY(lockd__socket) link;
@@ -29,6 +30,12 @@ static const char *const addresses[VIRTUAL_NODES] = {"node1:7600", "node2:7600",
 struct virtual_cluster virtual_cluster;
 static LIST_HEAD(, lockd__socket) sockets;
 static const struct lockd__condition *signalled; /* most recently */
+static struct grant {
+	uint32_t group;
+	uint64_t opened, sequence;
+	char name[16];
+} grants[GRANTS_MAX];
+static size_t n_grants;
 static int64_t now_us;
 static unsigned short random_state[3];
 
@@ -116,6 +123,36 @@ static uint32_t group_of(const Client__Request *request) {
 	return request->session ? request->session->group : request->group ? request->group : 1;
 }
 
+/* A grant stays listed after its release, which the client ignores. */
+static void note_grant(const Client__Request *request, ProtobufCBinaryData name) {
+	struct grant grant = {request->session->group, request->session->opened, request->sequence, ""};
+	size_t i = 0;
+
+	assert(name.len < sizeof grant.name);
+	memcpy(grant.name, name.data, name.len);
+	while (i < n_grants && strcmp(grants[i].name, grant.name) != 0)
+		i++;
+	assert(i < GRANTS_MAX);
+	grants[i] = grant;
+	n_grants += i == n_grants;
+}
+
+static void list_grants(const Client__SessionId *session, Client__Reply *reply) {
+	static Client__Held held[GRANTS_MAX], *rows[GRANTS_MAX];
+
+	reply->listed = true;
+	reply->held = rows;
+	for (size_t i = 0; i < n_grants; i++) {
+		if (grants[i].group != session->group || grants[i].opened != session->opened)
+			continue;
+		client__held__init(&held[i]);
+		held[i].name = (ProtobufCBinaryData){.len = strlen(grants[i].name), .data = (uint8_t *)grants[i].name};
+		held[i].sequence = grants[i].sequence;
+		held[i].token = TOKEN;
+		rows[reply->n_held++] = &held[i];
+	}
+}
+
 static void answer_request(struct lockd__socket *sock, const struct frame *frame) {
 	Client__Request *request = client__request__unpack(NULL, frame->body_bytes, frame->body);
 	Client__Reply reply = CLIENT__REPLY__INIT;
@@ -157,8 +194,12 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 						      request->body_case == CLIENT__REQUEST__BODY_ORDER ||
 						      request->body_case == CLIENT__REQUEST__BODY_CHANGE_MEMBERS)) {
 		reply.status = virtual_cluster.answer_command();
+	} else if (request->body_case == CLIENT__REQUEST__BODY_ATTEND) {
+		list_grants(request->session, &reply);
 	} else {
-		reply.token = 1;
+		reply.token = TOKEN;
+		if (request->body_case == CLIENT__REQUEST__BODY_ACQUIRE)
+			note_grant(request, request->acquire->name);
 	}
 	if (replies)
 		send_frame(sock, FRAME_REPLY, frame->id, &reply.base);
@@ -266,7 +307,8 @@ static void step(struct lockd_client *client) {
 static struct lockd_client *begin(const char *endpoints, unsigned seed) {
 	struct lockd_client *client;
 
-	virtual_cluster = (struct virtual_cluster){.n_groups = 1, .leaders = {1}};
+	virtual_cluster = (struct virtual_cluster){.n_groups = 1, .leaders = {1}, .term = 1};
+	n_grants = 0;
 	now_us = 1000000000;
 	memcpy(random_state, (unsigned short[]){1, (unsigned short)seed, (unsigned short)(seed * 251)},
 	       sizeof random_state);

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 #include <lockd/admin.h>
+#include <lockd/groups.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -626,6 +627,7 @@ static void test_look__nodes_says_all_that_a_node_knows(void **test) {
 	Client__Candidate candidate = CLIENT__CANDIDATE__INIT, *candidates[] = {&candidate};
 	Client__GroupStatus group = CLIENT__GROUP_STATUS__INIT, *groups[] = {&group};
 	struct lockd_group seen = {.size = sizeof seen}, older = {.size = offsetof(struct lockd_group, role)};
+	struct lockd_quorum quorum = {.size = sizeof quorum};
 	Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	uint8_t uuid[] = {0xab, 0x01};
@@ -720,6 +722,9 @@ static void test_look__nodes_says_all_that_a_node_knows(void **test) {
 	assert_int_equal(older.leader, 3);
 	assert_null(older.role); /* behind the end of what an older program knows */
 	assert_int_equal(lockd_node_group(call.nodes, 0, 1, &seen), LOCKD_NOT_FOUND);
+	/* This leader has sent no assessment of its group. */
+	assert_int_equal(lockd_group_quorum(call.nodes, 1, &quorum), LOCKD_TOO_OLD);
+	assert_false(lockd_group_can_stop(call.nodes, 1, 3, UINT32_MAX));
 	assert_int_equal(lockd_node_group(call.nodes, 1, 0, &seen), LOCKD_MISUSE);
 	assert_int_equal(lockd_node_group(call.nodes, 0, 0, &(struct lockd_group){0}), LOCKD_MISUSE);
 	lockd_node_list_free(call.nodes);

@@ -41,7 +41,6 @@ static int connect_only(void **test) {
 
 	(void)test;
 	n_received = n_checked = 0;
-	manner.ttl_ms_min = 3000;
 	manner.groups = 2;
 	manner.leaders[0] = 1;
 	node = fake_new(&manner);
@@ -294,21 +293,6 @@ static void test_watch__requests_again_what_it_cannot_defer(void **test) {
 	fake_request_free(&request);
 }
 
-static void test_watch__requests_no_markers_from_an_older_node(void **test) {
-	struct lockd_watcher *watcher;
-	struct fake_request request;
-
-	(void)test;
-	node = fake_new(&fake_leader);
-	client = fake_client(fake_address(node));
-	assert_int_equal(lockd_watch(client, "", "10", on_event, NULL, &watcher), LOCKD_OK);
-	request = fake_take_kind(node, CLIENT__REQUEST__BODY_WATCH);
-	assert_false(request.message->watch->moves);
-	lockd_close(client);
-	fake_request_free(&request);
-	fake_free(node);
-}
-
 static void test_watch__ignores_the_events_of_a_stopped_watch(void **test) {
 	struct lockd_watcher *stopped;
 	struct fake_request requests[2];
@@ -410,7 +394,6 @@ int main(void) {
 						end),
 		cmocka_unit_test_setup_teardown(test_watch__that_has_started_retries_at_the_limit, connect_only, end),
 		cmocka_unit_test_setup_teardown(test_watch__returns_the_limit, connect_only, end),
-		cmocka_unit_test(test_watch__requests_no_markers_from_an_older_node),
 		cmocka_unit_test_setup_teardown(test_watch__waits_for_all_groups, connect_only, end),
 		cmocka_unit_test_setup_teardown(test_watch__reports_a_gap_after_waiting_in_vain, connect_only, end),
 		cmocka_unit_test_setup_teardown(test_watch__reports_a_gap_if_it_cannot_wait, connect_only, end),

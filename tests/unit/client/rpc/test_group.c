@@ -638,26 +638,57 @@ static void *set_rule(void *arg) {
 	return NULL;
 }
 
-/* These nodes do not report that they propagate the change. */
-static void test_group__by_group_a_rule_is_set(void **test) {
-	struct fake_request request;
+static void *remove_rule(void *arg) {
+	struct call *call = arg;
+
+	call->status = lockd_remove_rule(call->client, "", "user:ann", FAKE_PATIENCE_MS);
+	return NULL;
+}
+
+/* Below state machine version 9, group 1 does not propagate the change. */
+static void test_group__a_rule_change_is_incomplete_unless_it_is_propagated(void **test) {
+	static const struct {
+		void *(*change)(void *);
+		bool resent, propagated;
+		enum lockd_status reply, result;
+	} rows[] = {
+		{set_rule, false, true, LOCKD_OK, LOCKD_OK},
+		{set_rule, false, false, LOCKD_OK, LOCKD_INCOMPLETE},
+		{set_rule, false, false, LOCKD_DENIED, LOCKD_DENIED},
+		{remove_rule, false, true, LOCKD_NOT_FOUND, LOCKD_NOT_FOUND},
+		{remove_rule, false, false, LOCKD_NOT_FOUND, LOCKD_INCOMPLETE},
+		{remove_rule, true, true, LOCKD_NOT_FOUND, LOCKD_OK},
+		{remove_rule, true, false, LOCKD_NOT_FOUND, LOCKD_INCOMPLETE},
+	};
 	struct scene scene;
-	struct call call;
-	pthread_t thread;
 
 	(void)test;
 	begin(&scene);
-	call = (struct call){.client = scene.client};
-	assert_int_equal(pthread_create(&thread, NULL, set_rule, &call), 0);
-	for (unsigned i = 0; i < 2; i++) {
-		request = fake_take_kind(scene.nodes[i], CLIENT__REQUEST__BODY_SET_RULE);
-		assert_int_equal(request.message->group, i == 0 ? 0 : 2);
-		assert_false(fake_has(scene.nodes[1 - i], 20));
-		fake_reply_status(scene.nodes[i], &request, LOCKD_OK);
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		Client__Reply reply = CLIENT__REPLY__INIT;
+		struct call call = {.client = scene.client};
+		struct fake_request request;
+		pthread_t thread;
+		char error[512];
+
+		assert_int_equal(pthread_create(&thread, NULL, rows[i].change, &call), 0);
+		request = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_SET_RULE);
+		if (rows[i].resent) {
+			fake_request_free(&request);
+			fake_cut(scene.nodes[0]);
+			request = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_SET_RULE);
+		}
+		assert_int_equal(request.message->group, 0);
+		reply.status = rows[i].reply;
+		reply.propagated = rows[i].propagated;
+		fake_reply(scene.nodes[0], &request, &reply);
 		fake_request_free(&request);
+		pthread_join(thread, NULL);
+		assert_int_equal(call.status, rows[i].result);
+		lockd_last_error(scene.client, error, sizeof error);
+		assert_true(call.status != LOCKD_INCOMPLETE || strstr(error, "upgrade all nodes"));
 	}
-	pthread_join(thread, NULL);
-	assert_int_equal(call.status, LOCKD_OK);
+	assert_false(fake_has(scene.nodes[1], 0));
 	end(&scene);
 }
 
@@ -676,7 +707,7 @@ int main(void) {
 		cmocka_unit_test(test_group__by_group_a_watch_goes_on),
 		cmocka_unit_test(test_group__resent_switchover_reports_an_absent_target),
 		cmocka_unit_test(test_group__of_a_session_gets_its_orders),
-		cmocka_unit_test(test_group__by_group_a_rule_is_set),
+		cmocka_unit_test(test_group__a_rule_change_is_incomplete_unless_it_is_propagated),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,6 +22,7 @@ struct scene {
 	struct lockd_client *client;
 	struct lockd_session *session;
 	bool subscribed;
+	uint64_t granted;          /* the sequence of the last acquire that succeeded; 0: none */
 	struct lockd_hold *hold;   /* of the last acquire */
 	struct fake_result result; /* of the last acquire, or of the call on `thread` */
 	pthread_t thread;
@@ -35,11 +36,21 @@ static void on_acquired(void *user, enum lockd_status status, struct lockd_hold 
 }
 
 static void answer(struct scene *scene, struct fake_request *request, enum lockd_status status) {
+	Client__Held held = CLIENT__HELD__INIT, *rows[] = {&held};
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
 	reply.status = status;
-	if (status == LOCKD_OK && request->message->body_case == CLIENT__REQUEST__BODY_TAKE)
+	if (status == LOCKD_OK && request->message->body_case == CLIENT__REQUEST__BODY_TAKE) {
 		reply.token = TOKEN;
+		scene->granted = request->message->sequence;
+	} else if (request->message->body_case == CLIENT__REQUEST__BODY_ATTEND) {
+		held.name = (ProtobufCBinaryData){.len = sizeof "lock" - 1, .data = (uint8_t *)"lock"};
+		held.sequence = scene->granted;
+		held.token = TOKEN;
+		reply.listed = true;
+		reply.held = rows;
+		reply.n_held = scene->granted > 0;
+	}
 	fake_reply(scene->fake, request, &reply);
 	fake_request_free(request);
 }

@@ -13,15 +13,18 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { TOKEN = 5000 };
+enum { TOKEN = 5000, GRANTS_MAX = 8 };
 
 struct scene {
 	struct fake *fake;
 	struct lockd_client *client;
 	struct lockd_session *session;
-	struct fake_request attend; /* the session's recall subscription, once it has acquired a lock */
-	struct lockd_hold *hold;    /* the hold from the last lockd_acquire_with_async() */
-	enum lockd_status status;   /* the status of that call; MISUSE: still pending */
+	struct fake_request attend;      /* the session's recall subscription, once it has acquired a lock */
+	struct lockd_hold *hold;         /* the hold from the last lockd_acquire_with_async() */
+	enum lockd_status status;        /* the status of that call; MISUSE: still pending */
+	Client__Held grants[GRANTS_MAX]; /* for the reply to the subscription */
+	uint8_t names[GRANTS_MAX][8];
+	size_t n_grants;
 };
 
 static void begin(struct scene *scene) {
@@ -56,6 +59,18 @@ static struct lockd_with with(const char *const *name, unsigned flags) {
 	return (struct lockd_with){.size = sizeof(struct lockd_with), .names = name, .n_names = 1, .flags = flags};
 }
 
+static void answer_subscription(struct scene *scene) {
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	Client__Held *rows[GRANTS_MAX];
+
+	for (size_t i = 0; i < scene->n_grants; i++)
+		rows[i] = &scene->grants[i];
+	reply.listed = true;
+	reply.held = rows;
+	reply.n_held = scene->n_grants;
+	fake_reply(scene->fake, &scene->attend, &reply);
+}
+
 /* Returns the next request, which must be of this kind. The recall subscription can arrive at any time, and is
  * skipped. */
 static struct fake_request take(struct scene *scene, Client__Request__BodyCase kind) {
@@ -63,7 +78,7 @@ static struct fake_request take(struct scene *scene, Client__Request__BodyCase k
 
 	if (request.message->body_case == CLIENT__REQUEST__BODY_ATTEND && kind != CLIENT__REQUEST__BODY_ATTEND) {
 		scene->attend = request;
-		fake_reply_status(scene->fake, &request, LOCKD_OK);
+		answer_subscription(scene);
 		request = fake_take(scene->fake);
 	}
 	assert_int_equal(request.message->body_case, kind);
@@ -87,6 +102,11 @@ static void grant(struct scene *scene, uint32_t tokens, bool recalled) {
 	reply.held = &all;
 	reply.n_held = 1;
 	fake_reply(scene->fake, &asked, &reply);
+	assert_true(scene->n_grants < GRANTS_MAX);
+	assert_true(held.name.len <= sizeof *scene->names);
+	held.name.data = memcpy(scene->names[scene->n_grants], held.name.data, held.name.len);
+	held.terms = NULL;
+	scene->grants[scene->n_grants++] = held;
 	fake_request_free(&asked);
 }
 
@@ -110,7 +130,7 @@ static void acquire(struct scene *scene, const char *name, unsigned flags, uint3
 static void await_subscription(struct scene *scene) {
 	if (!scene->attend.message) {
 		scene->attend = take(scene, CLIENT__REQUEST__BODY_ATTEND);
-		fake_reply_status(scene->fake, &scene->attend, LOCKD_OK);
+		answer_subscription(scene);
 	}
 }
 
@@ -171,8 +191,7 @@ static void test_lock_options__that_is_kept_needs_no_message(void **test) {
 	assert_int_equal(lockd_acquire_with_async(scene.session, &asked, done, &scene, NULL), LOCKD_OK);
 	await(&scene, LOCKD_OK);
 	assert_int_equal(lockd_hold_token(scene.hold, NULL), TOKEN + 101);
-	if (!scene.attend.message)
-		expect(&scene, CLIENT__REQUEST__BODY_ATTEND);
+	await_subscription(&scene);
 	assert_false(fake_has(scene.fake, 20));
 	/* A cached lock that cannot satisfy a request is released before that request is sent. */
 	assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);

@@ -540,6 +540,7 @@ static void move_while_asked_for(struct pair *pair) {
 	node.client_address = (ProtobufCBinaryData){.len = strlen(fake_address(pair->second)),
 						    .data = (uint8_t *)fake_address(pair->second)};
 	news.node = news.leader = 1;
+	news.term = 1;
 	news.protocol = PROTOCOL_VERSION_MAX;
 	news.nodes = nodes;
 	news.n_nodes = 1;

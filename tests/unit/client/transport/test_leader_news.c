@@ -58,13 +58,6 @@ static void test_leader_news__of_an_earlier_term_is_ignored(void **unused) {
 	assert_int_equal(count_redirects(), 0);
 }
 
-static void test_leader_news__without_a_term_is_followed(void **unused) {
-	(void)unused;
-	elect(2, TERM + 1);
-	virtual_send_news(3, 2, 0);
-	assert_int_equal(count_redirects(), 0);
-}
-
 /* A restore from a backup can lower the term. */
 static void test_leader_news__of_an_earlier_term_is_followed_without_a_leader(void **unused) {
 	(void)unused;
@@ -81,7 +74,6 @@ static void test_leader_news__of_an_earlier_term_is_followed_without_a_leader(vo
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_leader_news__of_an_earlier_term_is_ignored, start, halt),
-		cmocka_unit_test_setup_teardown(test_leader_news__without_a_term_is_followed, start, halt),
 		cmocka_unit_test_setup_teardown(test_leader_news__of_an_earlier_term_is_followed_without_a_leader,
 						start, halt),
 	};

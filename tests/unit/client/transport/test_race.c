@@ -91,7 +91,7 @@ static void test_race__leaves_a_link_that_delivers_input_but_no_replies(void **u
 		virtual_cluster.greets_only[1] = true;
 		for (int i = 0; i < 20; i++) {
 			if (!is_proxied())
-				virtual_send_news(1, 1, 0);
+				virtual_send_news(1, 1, virtual_cluster.term);
 			expect_no_stop(300);
 		}
 		assert_true(is_proxied());
@@ -382,7 +382,7 @@ static void test_race__leaves_a_lossy_link_despite_requests_that_take_effect_onc
 				lockd_lease_acquire_async(client, &request, TIMEOUT_MS, ignore_lease, NULL, NULL),
 				LOCKD_OK);
 			if (!is_proxied())
-				virtual_send_news(1, 1, 0);
+				virtual_send_news(1, 1, virtual_cluster.term);
 			expect_no_stop(300);
 		}
 		lockd_close(client);
