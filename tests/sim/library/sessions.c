@@ -147,13 +147,6 @@ static void adopt(struct program_session *session, struct lockd_hold *hold) {
 	checker_granted(claim, true);
 }
 
-/* Before state machine version 10, the successor lists the sessions. */
-static uint64_t listing_statuses(const struct program_session *session) {
-	if (session->program->library->sim->plan.versions_behind == 0)
-		return 0;
-	return checker_rule_statuses(session->program, STATE_MAY_SEE, MODEL_ALL_NAMES, session->begun);
-}
-
 static void inherit(struct program_session *session, struct handover *handover) {
 	struct program *program = session->program;
 	enum lockd_status status = LOCKD_DEADLINE;
@@ -171,8 +164,7 @@ static void inherit(struct program_session *session, struct handover *handover) 
 		status = lockd_session_inherit(program->process.client, &options, handover->predecessor->id, SECRET,
 					       timeout_ms, &handle);
 		checker_status(program, "inherit", status,
-			       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(NOT_HOLDER) | rule_statuses(session) |
-				       listing_statuses(session));
+			       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(NOT_HOLDER) | rule_statuses(session));
 		program->library->sim->totals.library_inherits_timed_out += status == LOCKD_DEADLINE;
 		if (status != LOCKD_OK)
 			process_sleep(program_draw(program, 1, 50000));
