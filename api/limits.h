@@ -125,9 +125,6 @@ enum {
 
 	/* Log. One entry packs the commands of a turn. */
 	LIMIT_ENTRY_BYTES_MAX = 256 << 10,
-	/* The leader's limit before state machine version 9. Older nodes decode an entry in an arena of fixed size, which
-	 * a longer entry of multi-lock requests can exhaust. */
-	LIMIT_ENTRY_BYTES_MAX_LEGACY = 96 << 10,
 	LIMIT_COMMANDS_PER_ENTRY_MAX = 1 << 12,
 	/* What one append message carries; entries are never split, so a single large one goes alone. */
 	LIMIT_APPEND_ENTRIES_MAX = 256,

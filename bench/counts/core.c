@@ -79,6 +79,8 @@ static void core_greet(struct core *core, node_connection handle) {
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	n = client__hello__get_packed_size(&hello);
 	(void)client__hello__pack(&hello, trio_begin_frame(core->trio, n));
 	trio_end_frame(core->trio, handle, FRAME_HELLO, 0, n);

@@ -132,8 +132,7 @@ In these cases _aim_ stays set, and the move continues when the quorum returns:
 	*lockd_grow*() or *lockd_set_copies*() was called during a membership change.
 
 *NOT_READY*
-	Too few members respond. *lockd_grow*() needs all members, and *lockd_set_copies*() needs a majority of each
-	group's new voters.
+	Too few members respond: *lockd_set_copies*() needs a majority of each group's new voters.
 	Also returned if an affected group has lost its quorum, is being recovered or, for a move, is in its waiting
 	period. See *lockd_recover_group*(3).
 

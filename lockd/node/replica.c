@@ -51,7 +51,6 @@ struct replica *replica_free(struct replica *replica) {
 	leases_clear(&replica->leases);
 	seats_clear(&replica->seats);
 	watches_clear(&replica->watches);
-	spans_clear(&replica->spans);
 	attentions_clear(&replica->attentions);
 	group_sync_deinit(&replica->sync);
 	snapshot_deinit(&replica->snapshot);
@@ -211,7 +210,6 @@ static void replica_resign(struct replica *replica) {
 	watches_resign(replica);
 	attentions_resign(replica);
 	group_sync_resign(replica);
-	spans_clear(&replica->spans);
 	leases_clear(&replica->leases);
 	snapshots_resign(replica);
 }
@@ -397,9 +395,10 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 		attend_end_session(replica, outcome->session);
 		break;
 	case STATE_CHANGED: watches_push(replica, outcome); break;
+	case STATE_BOUNDED:
+	case STATE_RESTS:
 	case STATE_MARKED: break;
 	case STATE_RAISED:
-		seats_upgrade(replica);
 		bystanders_note_news(replica, entry->index);
 		TURN_TRACE(&replica->node->turn, replica->group, "event=machine-version version=%u",
 			   state_get_version(replica->state).current);
@@ -411,8 +410,6 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 	case STATE_JUDGED: audit_judge(replica, outcome); break;
 	case STATE_WANTED:
 	case STATE_TAKEN: attend_tell(replica, outcome); break;
-	case STATE_BOUNDED: span_begin_hold(replica, outcome); break;
-	case STATE_RESTS: span_begin_rest(replica, outcome); break;
 	case STATE_CROWDED: replica_settle(replica, outcome->name); break;
 	case STATE_DETACHED:
 		lease_detach(replica, outcome->session);
@@ -463,14 +460,14 @@ static int replica_apply_commands(struct replica *replica, const struct node_ent
 	return 0;
 }
 
-/* A leader's first own entry is applied: it knows all that was ever committed. */
+/* The leader has applied an entry of its own, so it knows all that was ever committed, and the group has at least the
+ * minimum version. */
 static void replica_take_over(struct replica *replica) {
 	struct state_text name;
 	const void *at = NULL;
 
 	leases_take_over(replica);
 	seats_take_over(replica);
-	spans_take_over(replica);
 	replica->ready = true;
 	while (state_next_crowded(replica->state, &at, &name))
 		replica_settle(replica, name);
@@ -491,7 +488,8 @@ static int replica_apply_entry(struct replica *replica, const struct node_entry 
 	audit_note(replica);
 	pendings_pass(replica, entry);
 	checkpoint_count(&replica->checkpoint, entry->n);
-	if (replica->leading && !replica->ready && entry->term == replica->leading_term)
+	if (replica->leading && !replica->ready && entry->term == replica->leading_term &&
+	    upgrade_reach_minimum(replica))
 		replica_take_over(replica);
 	return 0;
 }
@@ -603,7 +601,6 @@ void replica_flush(struct replica *replica) {
 		/* The waits of an expired session end with it, not by time-outs of their own. */
 		leases_mark(replica);
 		seats_expire(replica);
-		spans_advance(replica);
 	}
 	if (replica->ready && state_count_timers(replica->state) > 0) {
 		lock_timers_advance(replica);
@@ -648,8 +645,6 @@ void replica_get_deadline(const struct replica *replica, raft_usec *deadline) {
 	if (leases_due(replica, &due) && due < *deadline)
 		*deadline = due;
 	if (replica->ready && seats_due(replica, &due) && due < *deadline)
-		*deadline = due;
-	if (replica->ready && spans_due(replica, &due) && due < *deadline)
 		*deadline = due;
 	if (replica->ready && state_count_timers(replica->state) > 0) {
 		lock_timers_get_deadline(replica, deadline);

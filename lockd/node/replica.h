@@ -44,7 +44,6 @@
 #include "lockd/node/write/expiry_log.h"
 #include "lockd/node/write/group_clock.h"
 #include "lockd/node/write/group_sync.h"
-#include "lockd/node/write/legacy_timers.h"
 #include "lockd/node/write/lock_timers.h"
 #include "lockd/node/serve/prefix_watch.h"
 #include "lockd/node/base/tally.h"
@@ -85,7 +84,7 @@ struct replica {
 
 	bool leading; /* and `leading_term` is the term: requests are admitted */
 	raft_term leading_term;
-	bool ready;            /* leading, and its own no-op is applied: timers run, the state may be read */
+	bool ready;            /* leading, and its own no-op and the minimum version are applied: it serves */
 	uint32_t known_leader; /* last one traced, with its term */
 	raft_term known_term;
 	uint32_t told_leader; /* of a further group: the last one that clients were told */
@@ -110,7 +109,6 @@ struct replica {
 	struct leases leases;
 	struct seats seats;
 	struct watches watches;
-	struct spans spans;
 	struct lock_timers lock_timers;
 	struct group_clock clock;
 	struct group_sync sync;

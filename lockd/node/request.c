@@ -138,6 +138,9 @@ static void request_fill(const Client__Request *from, struct request_command *re
 	}
 	ret->command.sequence = from->sequence;
 	ret->command.floor = from->floor;
+	ret->command.park = from->park;
+	ret->command.window_start = from->window_start;
+	ret->command.acknowledged = from->acknowledged;
 	request_fill_body(from, ret);
 }
 
@@ -149,20 +152,17 @@ static bool request_ends_session(const Client__Request *body) {
 static state_session_id request_parent(const struct request *request) {
 	state_session_id parent = request->body->parent;
 
-	if (parent == 0 || state_get_version(request->replica->state).current < STATE_MACHINE_VERSION_SYNC)
+	if (parent == 0)
 		return 0;
 	return access_owns(request->replica->node->replicas[0], request->client->connection, parent) ? parent : 0;
 }
 
-/* Sets the fields that the leader controls. A follower of an earlier version must not find them in the log. */
+/* Sets the fields that the leader controls. */
 static void request_complete(const struct request *request, Command__Command *command) {
 	switch (request->body->body_case) {
 	case CLIENT__REQUEST__BODY_OPEN: command->open->parent = request_parent(request); break;
 	case CLIENT__REQUEST__BODY_INHERIT: command->inherit->open->parent = request_parent(request); break;
-	case CLIENT__REQUEST__BODY_TAKE:
-		command->take->staged = request->body->staged &&
-					state_get_version(request->replica->state).current >= STATE_MACHINE_VERSION_CLOCK;
-		break;
+	case CLIENT__REQUEST__BODY_TAKE: command->take->staged = request->body->staged; break;
 	case CLIENT__REQUEST__BODY_ORDER:
 		/* A lock name would route the operation to the group of that lock. */
 		if (request_ends_session(request->body))
@@ -173,20 +173,7 @@ static void request_complete(const struct request *request, Command__Command *co
 	}
 }
 
-/* Only a client whose requests were parked sets `window_start`. They came with a slot from a group that was upgraded
- * first, so this group is about to follow. */
-static int request_fill_parking(const struct request *request, Command__Command *command) {
-	const Client__Request *body = request->body;
-
-	if (state_get_version(request->replica->state).current < STATE_MACHINE_VERSION_PARKING)
-		return body->window_start > 0 && request->replica->leading ? LOCKD_BUSY : LOCKD_OK;
-	command->park = body->park;
-	command->window_start = body->window_start;
-	command->acknowledged = body->acknowledged;
-	return LOCKD_OK;
-}
-
-/* What has no session says itself whose it is. Before every member knows that, and from anybody, it comes bare. */
+/* What has no session says itself whose it is. From anybody, it comes bare. */
 static void request_sign(const struct request *request, struct request_command *ret) {
 	struct node_bytes principal = client_principal(request->client);
 	Command__Command *command = &ret->command;
@@ -201,9 +188,7 @@ static void request_sign(const struct request *request, struct request_command *
 	case CLIENT__REQUEST__BODY_SET_RULE: as->body_case = COMMAND__AS__BODY_SET_RULE; break;
 	default: return;
 	}
-	if (as->body_case != COMMAND__AS__BODY_SET_RULE &&
-	    (principal.n == 0 ||
-	     state_get_version(request->replica->state).current < STATE_MACHINE_VERSION_RULES))
+	if (as->body_case != COMMAND__AS__BODY_SET_RULE && principal.n == 0)
 		return;
 	as->principal = (ProtobufCBinaryData){.len = principal.n, .data = (uint8_t *)principal.bytes};
 	as->open = command->open;
@@ -250,9 +235,7 @@ static void request_propose(const struct request *request) {
 	request_complete(request, &command.command);
 	request_sign(request, &command);
 	if (request->replica->leading)
-		status = destination_check(request->replica, request->client, request->body, &command.command.stay);
-	if (status == LOCKD_OK && (request->body->park || request->body->window_start || request->body->acknowledged))
-		status = request_fill_parking(request, &command.command);
+		status = destination_check(request->replica, request->body, &command.command.stay);
 	bytes = pending_pack(&command.command, batch);
 	if (bytes == 0) {
 		request_reply(request, LOCKD_INVALID,
@@ -286,7 +269,6 @@ static void request_propose(const struct request *request) {
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
 	    named_lease_restarts_timer(request->replica, request->body, &asker))
 		kind = PENDING_LEASE;
-	asker.park_ignored = request->body->park && !command.command.park;
 	note = kind == PENDING_LEASE ? request_lease_note(request) : queue_only_find_name(request->replica, request->body);
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && kind == PENDING_REQUEST &&
 	    request->body->lease->rest_ms > 0) {
@@ -454,9 +436,11 @@ static void request_transfer_leader(const struct request *request) {
 /* ---- Frames -------------------------------------------------------------------------------------------------------
  */
 
-/* The state machine version that the request needs. The switch has no default, so the compiler reports a new request. */
-static uint32_t request_version(const Client__Request *body) {
-	switch (body->body_case) {
+/* Whether the request needs a later state machine version than the group has. A body may hold fields that this release
+ * does not know, and to leave them out would do something else than was asked for. The switch has no default, so the
+ * compiler reports a new request. */
+static bool request_is_ahead(const struct request *request) {
+	switch (request->body->body_case) {
 	case CLIENT__REQUEST__BODY__NOT_SET:
 	case CLIENT__REQUEST__BODY_OPEN:
 	case CLIENT__REQUEST__BODY_KEEP_ALIVE:
@@ -472,7 +456,7 @@ static uint32_t request_version(const Client__Request *body) {
 	case CLIENT__REQUEST__BODY_UNOBSERVE:
 	case CLIENT__REQUEST__BODY_CHANGE_MEMBERS:
 	case CLIENT__REQUEST__BODY_TRANSFER_LEADER:
-	case CLIENT__REQUEST__BODY_BACKUP: return 1;
+	case CLIENT__REQUEST__BODY_BACKUP: return false;
 	case CLIENT__REQUEST__BODY_TAKE:
 	case CLIENT__REQUEST__BODY_GIVE:
 	case CLIENT__REQUEST__BODY_DOWNGRADE:
@@ -481,37 +465,21 @@ static uint32_t request_version(const Client__Request *body) {
 	case CLIENT__REQUEST__BODY_DETACH:
 	case CLIENT__REQUEST__BODY_ATTEND:
 	case CLIENT__REQUEST__BODY_WATCH:
-	case CLIENT__REQUEST__BODY_HISTORY: return STATE_MACHINE_VERSION_TERMS;
+	case CLIENT__REQUEST__BODY_HISTORY:
 	case CLIENT__REQUEST__BODY_ENTRUST:
-		return body->entrust->confirm ? STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER : STATE_MACHINE_VERSION_TERMS;
 	case CLIENT__REQUEST__BODY_INHERIT:
-		return body->inherit->scope ? STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER : STATE_MACHINE_VERSION_TERMS;
 	case CLIENT__REQUEST__BODY_ORDER:
-		return body->order->kind == COMMAND__ORDER__KIND__SWITCHOVER ? STATE_MACHINE_VERSION_SWITCHOVER
-									     : STATE_MACHINE_VERSION_TERMS;
 	case CLIENT__REQUEST__BODY_SET_RULE:
 	case CLIENT__REQUEST__BODY_RULES:
-	case CLIENT__REQUEST__BODY_ACCESS: return STATE_MACHINE_VERSION_RULES;
+	case CLIENT__REQUEST__BODY_ACCESS:
 	case CLIENT__REQUEST__BODY_ARRANGE:
-		return request_sets_copies(body) ? STATE_MACHINE_VERSION_COPIES : STATE_MACHINE_VERSION_MOVES;
-	case CLIENT__REQUEST__BODY_GROUPS: return STATE_MACHINE_VERSION_MOVES;
-	case CLIENT__REQUEST__BODY_RECOVER: return STATE_MACHINE_VERSION_RECOVERY;
-	case CLIENT__REQUEST__BODY_LEASE: return named_lease_version(body->lease);
-	case CLIENT__REQUEST__BODY_SET_VALUE: return STATE_MACHINE_VERSION_UPDATES;
+	case CLIENT__REQUEST__BODY_GROUPS:
+	case CLIENT__REQUEST__BODY_RECOVER:
+	case CLIENT__REQUEST__BODY_LEASE:
+	case CLIENT__REQUEST__BODY_SET_VALUE: return field_is_unknown(&request->body->take->base);
 	case INT_MAX: break; /* protobuf-c adds this value to every enumeration */
 	}
-	return UINT32_MAX;
-}
-
-/* What came with a later machine version must wait until every member knows it. A message may hold more than this version knows,
- * and to leave that out would do something else than was asked for. */
-static bool request_is_ahead(const struct request *request) {
-	const uint32_t version = request_version(request->body);
-
-	if (version == 1)
-		return false;
-	return state_get_version(request->replica->state).current < version ||
-	       field_is_unknown(&request->body->take->base);
+	return true;
 }
 
 /* A node that was removed, or is not yet a member, speaks for no cluster. Its status is its own. */
@@ -565,7 +533,7 @@ static void request_dispatch(const struct request *request) {
 	case CLIENT__REQUEST__BODY_LEASE:
 	case CLIENT__REQUEST__BODY_ORDER: request_propose(request); break;
 	case CLIENT__REQUEST__BODY_SET_RULE:
-		/* An older client writes the rule to every group, and to group 1 last. That write decides. */
+		/* The library of 0.9.0 may write the rule to every group, and to group 1 last. That write decides. */
 		if (group_sync_follows(request->replica))
 			request_reply(request, LOCKD_OK, NULL);
 		else
@@ -701,7 +669,7 @@ static void request_handle(struct node *node, struct client *client, const struc
 		return;
 	}
 	if (!field_find_fault(request.body, &node->config.timing, &fault))
-		status = destination_find(node, client, request.body, &request.replica, &fault);
+		status = destination_find(node, request.body, &request.replica, &fault);
 	if (status != LOCKD_OK) {
 		client_reply_status(node, client->connection, event->id, status, fault.text);
 		return;

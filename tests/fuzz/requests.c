@@ -125,6 +125,8 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	if (room < 4096)
 		return 0;
 	hello.protocol_min = hello.protocol_max = 1;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	seal(&stream, FRAME_HELLO, 0, client__hello__pack(&hello, out + FRAME_HEADER_BYTES));
 	for (uint8_t i = 1; i <= 2; i++)
 		seal(&stream, FRAME_REQUEST, i, make_open(out + stream.n + FRAME_HEADER_BYTES, i));

@@ -98,7 +98,7 @@ struct plan {
 
 	/* Upgrades: how many of a founder's starts run a program that knows only an earlier state machine version. */
 	uint32_t old_boots[SIM_NODES_MAX];
-	uint32_t versions_behind;
+	uint32_t versions_behind; /* 1: the other starts know the version after UPGRADE_VERSION_MIN */
 	uint32_t state_hash_interval;
 
 	/* Administration. */
@@ -113,7 +113,6 @@ struct plan {
 	bool copies; /* are set, and changed now and then; readers look at further groups */
 	sim_usec move_every;
 	uint32_t crash_on_move_ppm; /* of the steps of moves that are proposed: their leader dies */
-	uint32_t older_clients;     /* the last so many know of one group only */
 	uint32_t value_bytes;       /* of grants, at least: a few large ones fill several parcels */
 	uint32_t recover_ppm;       /* of the steps of moves that are proposed: a copy of some disk is recovered */
 	bool outage;                /* one group loses its quorum during a move (outage.h) */

@@ -53,7 +53,6 @@ void sim_free(struct sim *sim) {
 	for (uint32_t client = 0; client < SIM_PARTS_MAX; client++)
 		free(sim->clients[client].frames);
 	library_free(sim->library);
-	checker_move_deinit(&sim->checker_move);
 	checker_promise_deinit(&sim->checker_promise);
 	model_move_deinit(&sim->moves);
 	old_copy_deinit(&sim->old_copy);

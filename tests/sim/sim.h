@@ -83,7 +83,6 @@ struct sim {
 	uint32_t at_once;                 /* events since virtual time moved last */
 	uint64_t acknowledged;            /* highest log index that any client has been told of */
 	struct checker_lease checker_lease;
-	struct checker_move checker_move;
 	struct checker_promise checker_promise;
 	struct checker_raft checker_raft;
 	struct checker_session checker_session;

@@ -2,7 +2,6 @@
 #include "tests/sim/switches.h"
 
 #include "api/limits.h"
-#include "lockd/state/state.h"
 #include "tests/sim/plan.h"
 
 enum { MS = 1000, SECOND = 1000 * MS };
@@ -73,7 +72,7 @@ const struct plan_switch switches[] = {
 	FEATURE(leader_lease, 75, 1, 1, NULL),
 	FEATURE(backup_every, 25, 200 * MS, 2 * SECOND, NULL),
 	FEATURE(rules_every, 25, 200 * MS, 3 * SECOND, NULL),
-	FEATURE(versions_behind, 25, 1, STATE_MACHINE_VERSION_MAX - 1, NULL),
+	FEATURE(versions_behind, 25, 1, 1, NULL),
 	FEATURE(readers, 50, 1, SIM_READERS_MAX, NULL),
 	FEATURE(programs, 35, 2, 3, NULL),
 	FEATURE(leases, 60, 1, 1, "programs"),
@@ -85,7 +84,6 @@ const struct plan_switch switches[] = {
 	FEATURE(bursts, 15, 1, 1, "programs"),
 	FEATURE(busy_workers, 15, 1, 1, "programs"),
 	FEATURE(clients, 20, 2, SIM_CLIENTS_MAX, NULL),
-	FEATURE(older_clients, 25, 1, 2, "clients"),
 	FEATURE(gives_up, 25, 1, 1, "clients"),
 	FEATURE(terms, 60, 1, 1, "clients"),
 	FEATURE(switchovers, 50, 1, 1, "terms"),

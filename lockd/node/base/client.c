@@ -117,18 +117,16 @@ static struct client *client_address(struct node *node, node_connection connecti
 
 	if (!client || client->closing)
 		return NULL;
-	if (client->edition != node->map.edition && client->follows)
+	if (client->edition != node->map.edition)
 		hello_again(node, client);
 	return client;
 }
 
 /* A program that is older than a refusal could only guess whether its request was done. INVALID says that it was not.
- * INCOMPLETE is no refusal, and an older program correctly treats its outcome as unknown. */
+ * INCOMPLETE and MOVED are no refusals: their outcome is unknown. */
 static uint32_t client_known_status(const struct client *client, uint32_t status) {
-	if (status == LOCKD_INCOMPLETE)
+	if (status == LOCKD_INCOMPLETE || status == LOCKD_MOVED)
 		return status;
-	if (status == LOCKD_MOVED)
-		return client->follows ? LOCKD_MOVED : LOCKD_BUSY;
 	return status > LOCKD_TOO_OLD && status > client->status_max ? LOCKD_INVALID : status;
 }
 

@@ -32,7 +32,6 @@ struct client {
 	bool proxied; /* it comes through another node */
 	bool greeted;
 	bool has_read_rules;                 /* of other principals; audited once, because gateways poll the rules */
-	bool follows;                        /* it knows of groups, and of slots that move */
 	uint32_t edition;                    /* of the map, that it was told */
 	uint32_t protocol;                   /* spoken since it was greeted */
 	uint32_t status_max;                 /* the highest that it knows */
@@ -69,10 +68,8 @@ struct asker {
 	size_t bytes;
 	struct usage *usage; /* a reference, valid until the request is settled */
 	bool reserved;       /* it also counts as USAGE_RELEASES */
-	bool park_ignored; /* the request asked to be parked before the group supported it */
 	/* Of a Lease command. */
 	bool promises_nothing; /* it is deferred or an ABANDON, so the reply must not report a lease */
-	bool clears_marks;     /* applying it resets the session's LATE marks */
 	bool once;             /* it takes effect at most once */
 	bool releases;         /* it is a release or withdrawal */
 	bool may_claim;        /* it is an acquire whose repetition would claim a grant in the same entry */

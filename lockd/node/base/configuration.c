@@ -61,8 +61,8 @@ uint32_t configuration_count(const struct raft_configuration *configuration, uin
  */
 
 /* What came with a later machine version than this node knows is not understood here, and no damage. */
-static int configuration_check_roles(const struct node *node, uint32_t roles) {
-	bool lost = (roles & RAFT_ROLE_LOST) && node->config.machine_version_max >= STATE_MACHINE_VERSION_REPLACEMENT;
+static int configuration_check_roles(uint32_t roles) {
+	bool lost = (roles & RAFT_ROLE_LOST) != 0;
 
 	if (roles == 0 || (lost && roles != CONFIGURATION_ROLES_LOST))
 		return -EBADMSG;
@@ -98,7 +98,7 @@ static int configuration_decode(struct node *node, const void *bytes, size_t n, 
 
 		if (!configuration_member_is_valid(&configuration, from))
 			return -EBADMSG;
-		r = configuration_check_roles(node, from->roles);
+		r = configuration_check_roles(from->roles);
 		if (r < 0)
 			return r;
 		member->node = from->node;

@@ -32,12 +32,6 @@ uint32_t slot_map_find_in(const struct replica *replica, uint32_t slot) {
 	return slot_map_or_initial(&replica->node->map, slot, state_get_place(replica->state, slot)->group);
 }
 
-bool map_has_arrived(const struct node *node, uint32_t slot) {
-	const struct replica *replica = node_find_replica(node, map_find(node, slot));
-
-	return replica && state_get_place(replica->state, slot)->stay == node->map.slots[slot].stay;
-}
-
 uint32_t node_group_of(const struct node *node, const void *name, size_t n) {
 	return map_find(node, slot_of_name(name, n));
 }

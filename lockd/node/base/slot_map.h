@@ -28,8 +28,6 @@ void map_learn(struct replica *replica);
 uint32_t map_find(const struct node *node, uint32_t slot);
 /* Like map_find(), but uses only the state of this replica. */
 uint32_t slot_map_find_in(const struct replica *replica, uint32_t slot);
-/* Whether this node's replica of the owning group has imported the slot. */
-bool map_has_arrived(const struct node *node, uint32_t slot);
 
 /* Adds the changes after `edition` to the reply. The arrays are valid for this event loop iteration. */
 void map_fill(struct node *node, uint32_t edition, Client__HelloReply *reply);

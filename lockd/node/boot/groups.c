@@ -49,11 +49,6 @@ int groups_check(struct node *node) {
 		return -EBADMSG;
 	}
 	/* The entry that added a group may be in the part of the log that is not applied yet. */
-	if (last > groups && node->config.machine_version_max < STATE_MACHINE_VERSION_MOVES) {
-		(void)snprintf(node->error, sizeof node->error,
-			       "the data directory contains group %u, which this version does not support", last);
-		return -ENOTSUP;
-	}
 	for (uint32_t group = 1;
 	     group <= groups || group <= last || state_get_added(node->replicas[0]->state, group).n > 0; group++)
 		(void)groups_make(node, group);

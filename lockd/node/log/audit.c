@@ -27,8 +27,7 @@ void audit_note(struct replica *replica) {
 	struct audit *audit = &replica->audit;
 	struct audit_mark mark = {.index = state_applied(replica->state)};
 
-	if (mark.index % replica->node->config.state_hash_interval != 0 ||
-	    state_get_version(replica->state).current < STATE_MACHINE_VERSION_VERDICT)
+	if (mark.index % replica->node->config.state_hash_interval != 0)
 		return;
 	mark.hash = state_get_hash(replica->state);
 	if (audit->n == AUDIT_MARKS_MAX)

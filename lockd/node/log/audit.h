@@ -9,7 +9,7 @@
  * majority, nobody knows who is right: that is told, and nothing is done.
  *
  * The memory is short and ends with the process or with a snapshot: who does not remember says nothing and is not
- * judged. Nothing of this happens before machine version STATE_MACHINE_VERSION_VERDICT. */
+ * judged. */
 #ifndef LOCKD_NODE_AUDIT_H
 #define LOCKD_NODE_AUDIT_H
 

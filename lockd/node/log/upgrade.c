@@ -52,7 +52,7 @@ void upgrade_hear(struct replica *replica, uint32_t node, const struct node_uuid
 	word = upgrade_find(&replica->upgrade, member);
 	if (!word)
 		word = upgrade_place(replica, members);
-	*word = (struct upgrade_word){.node = node, .store = member->store, .version = version > 0 ? version : 1};
+	*word = (struct upgrade_word){.node = node, .store = member->store, .version = version};
 }
 
 /* A member that is silent may be about to come back with an older program than it had. */
@@ -97,6 +97,14 @@ static void upgrade_propose(struct replica *replica, uint32_t version) {
 	replica->upgrade.proposed = version;
 }
 
+bool upgrade_reach_minimum(struct replica *replica) {
+	if (state_get_version(replica->state).current >= UPGRADE_VERSION_MIN)
+		return true;
+	if (replica->upgrade.proposed == 0)
+		upgrade_propose(replica, UPGRADE_VERSION_MIN);
+	return false;
+}
+
 void upgrade_advance(struct replica *replica) {
 	uint32_t current = state_get_version(replica->state).current, common;
 
@@ -104,11 +112,6 @@ void upgrade_advance(struct replica *replica) {
 	if (!replica->ready || current == replica->node->config.machine_version_max)
 		return;
 	common = upgrade_find_common(replica);
-	/* A new group must not wait for a member that has failed, because listings and watches need every group. All
-	 * members support the version of group 1. */
-	if (common == 0 && current < STATE_MACHINE_VERSION_MOVES &&
-	    replica->node->clocks.mono - replica->upgrade.began > replica->node->config.timing.election_max)
-		common = state_get_version(replica->node->replicas[0]->state).current;
 	if (common > current && common > replica->upgrade.proposed)
 		upgrade_propose(replica, common);
 }

@@ -129,8 +129,7 @@ void replacement_advance(struct replica *replica) {
 		return;
 	}
 	replacement_tell(replica);
-	if (membership_is_busy(replica) || replica->group != NODE_GROUP_MEMBERS ||
-	    state_get_version(replica->state).current < STATE_MACHINE_VERSION_REPLACEMENT)
+	if (membership_is_busy(replica) || replica->group != NODE_GROUP_MEMBERS)
 		return;
 	for (uint16_t i = 0; i < members->n; i++) {
 		if (replacement_is_due(replica, members, &members->members[i])) {

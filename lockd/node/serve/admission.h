@@ -23,7 +23,7 @@ int admission_check_command(const struct replica *replica, const struct client *
 int admission_check_read(const struct replica *replica, const struct client *client, const Client__Request *request,
 			 size_t bytes, const char **ret_text);
 /* The status that makes a client repeat the request although the node is not overloaded. BUSY shrinks the client's
- * window, and libraries up to 0.6.0 do not widen it again for lease requests. */
+ * window, which MOVED does not. */
 int admission_retry_status(const Client__Request *request);
 
 #endif

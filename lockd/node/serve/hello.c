@@ -122,7 +122,7 @@ static void hello_take_news(struct node *node) {
 }
 
 static void hello_send(struct node *node, struct client *client, uint64_t id, Client__HelloReply *reply) {
-	map_fill(node, client->follows ? client->edition : node->map.edition, reply);
+	map_fill(node, client->edition, reply);
 	client_greet(node, client, id, reply);
 }
 
@@ -187,7 +187,6 @@ static void hello_answer(struct node *node, struct client *client, uint64_t id, 
 	char text[HELLO_TEXT_BYTES_MAX];
 
 	client->status_max = hello->status_max;
-	client->follows = hello->follows;
 	hello_take_news(node);
 	hello_fill(node, &reply);
 	reply.protocol = hello_choose_protocol(hello);
@@ -197,6 +196,11 @@ static void hello_answer(struct node *node, struct client *client, uint64_t id, 
 			       hello->protocol_min, hello->protocol_max, PROTOCOL_VERSION_MIN, PROTOCOL_VERSION_MAX);
 		reply.status = LOCKD_PROTOCOL;
 		reply.text = hello_text(text);
+	} else if (!hello->follows) {
+		/* Such a client would list or back up only group 1, and report success. */
+		reply.status = LOCKD_PROTOCOL;
+		reply.text =
+			hello_text("the client is too old for this node: upgrade lockctl or liblockd to 0.9.0 or later");
 	} else if (hello_names_another_cluster(node, hello)) {
 		reply.status = LOCKD_WRONG_CLUSTER;
 		reply.text = hello_text(

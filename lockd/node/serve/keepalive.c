@@ -150,7 +150,7 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 	reply.ttl_ms = session.ttl_ms;
 	reply.revision = id;
 	reply.client_hash = session.client_hash;
-	reply.parking = state_get_version(replica->state).current >= STATE_MACHINE_VERSION_PARKING;
+	reply.parking = true;
 	/* Every library computes its lease from this field, and takes 0 for the full TTL. */
 	if (!session.renewable || max_ms != KEEPALIVE_RENEWED) {
 		uint32_t left_ms = lease_left_ms(replica, id);
@@ -255,8 +255,7 @@ void keepalive_lease(struct replica *replica, const struct pending *pending, con
 	if (!lease->barred) {
 		lease_observe(lease, lease_observation_of(replica, &pending->asker, pending->arrived));
 		lease->observed.by_name = true;
-		if (pending->asker.clears_marks)
-			lease_clear_marks(replica, lease);
+		lease_clear_marks(replica, lease);
 		keepalive_hear(replica, lease, pending->arrived, &renewals);
 		keepalive_flush(replica, &renewals);
 		lease_follow_ttl(replica, lease, &session);

@@ -12,22 +12,6 @@
 
 #include <lockd/status.h>
 
-uint32_t named_lease_version(const Command__Lease *lease) {
-	if (lease->of > 0)
-		return STATE_MACHINE_VERSION_LEASE_MODES;
-	return lease->action == COMMAND__LEASE__ACTION__ABANDON || lease->ttl_version > 0 || lease->set_value
-		       ? STATE_MACHINE_VERSION_UPDATES
-		       : STATE_MACHINE_VERSION_NAMED_LEASES;
-}
-
-static bool supports_updates(const struct replica *replica) {
-	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_UPDATES;
-}
-
-static bool supports_modes(const struct replica *replica) {
-	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_LEASE_MODES;
-}
-
 static bool is_by_token(const Command__Lease *lease) {
 	return lease->nonce.len == 0 &&
 	       (lease->action == COMMAND__LEASE__ACTION__RENEW || lease->action == COMMAND__LEASE__ACTION__RELEASE);
@@ -88,7 +72,7 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 	lease->holder = (ProtobufCBinaryData){0};
 	if (was_executed(replica, request))
 		reduce_to_renewal(replica, lease);
-	if (is_by_token(lease) && supports_modes(replica))
+	if (is_by_token(lease))
 		lease->holder = request->lease_holder;
 	/* With a session, the command would bypass the permission check of admission. */
 	command->session = NULL;
@@ -102,8 +86,6 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 	if (lease->ttl_ms == 0)
 		lease->ttl_ms = default_ms;
 	lease->queue_ttl_ms = lease->ttl_ms < default_ms ? lease->ttl_ms : default_ms;
-	if (!supports_updates(replica))
-		return;
 	lease->call = request->call;
 	immediate_ms = is_once(request) && default_ms < LIMIT_LEASE_ONE_COMMIT_TTL_MS ? LIMIT_LEASE_ONE_COMMIT_TTL_MS
 										      : default_ms;
@@ -141,7 +123,7 @@ static struct lease *find_renewable(const struct replica *replica, state_session
 bool named_lease_queue_keep_alive(struct replica *replica, const struct asker *asker, const Command__Lease *lease) {
 	state_session_id id = is_plain_renewal(lease) ? state_find_lease(replica->state, lease) : 0;
 
-	if (!supports_updates(replica) || !find_renewable(replica, id) || !access_owns(replica, asker->connection, id))
+	if (!find_renewable(replica, id) || !access_owns(replica, asker->connection, id))
 		return false;
 	query_push_lease_keep_alive(replica, asker, id);
 	return true;
@@ -189,17 +171,13 @@ static bool answers_once(const struct replica *replica, const Client__Request *r
 	       (session.ttl_version != request->lease_version || timer->commands > 0);
 }
 
-/* Returns OK unless a renewal or release conflicts with the mode of the lease, or cannot name a shared lease yet. */
+/* Returns OK unless a renewal or release conflicts with the mode of the lease. */
 static int check_mode(const struct replica *replica, const Client__Request *request, const char **ret_text) {
 	const Command__Lease *lease = request->lease;
 	struct state_session session;
 
 	if (!is_by_token(lease))
 		return LOCKD_OK;
-	/* A slot may have brought the lease from a group that was upgraded first. Without its nonce, the command would
-	 * report a shared lease as lost. */
-	if (lease->holder.len == 0 && request->lease_holder.len > 0)
-		return state_lease_token_is_shared(replica->state, lease) ? admission_retry_status(request) : LOCKD_OK;
 	if (lease->holder.len == 0 && state_lease_token_is_shared(replica->state, lease)) {
 		*ret_text =
 			"the shared holders of this lock have the same token; also give the request ID of the acquire";
@@ -276,7 +254,6 @@ bool named_lease_restarts_timer(struct replica *replica, const Client__Request *
 		return false;
 	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;
 	asker->may_claim = !asker->promises_nothing && !asker->once && lease->action == COMMAND__LEASE__ACTION__ACQUIRE;
-	asker->clears_marks = supports_updates(replica);
 	if (is_plain_renewal(lease) && session > 0 && access_owns(replica, asker->connection, session))
 		lease_hear_renewal(replica, session);
 	return true;

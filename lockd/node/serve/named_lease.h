@@ -10,9 +10,6 @@
 struct query;
 struct replica;
 
-/* The state machine version that the request needs. */
-uint32_t named_lease_version(const Command__Lease *lease);
-
 /* Sets the fields of a Lease command that the leader controls. */
 void named_lease_complete(const struct replica *replica, const Client__Request *request, Command__Command *command);
 

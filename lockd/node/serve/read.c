@@ -84,19 +84,14 @@ static uint32_t read_age_ms(const struct replica *replica) {
 	return age < UINT32_MAX ? (uint32_t)age : UINT32_MAX - 1;
 }
 
-/* An answer from several groups is as old as the oldest. */
-static void read_add_age(const struct replica *replica, Client__Reply *reply) {
-	if (reply->read_level != CLIENT__READ_LEVEL__LINEARIZABLE && read_age_ms(replica) > reply->age_ms)
-		reply->age_ms = read_age_ms(replica);
-}
-
 Client__Reply read_begin_reply(const struct replica *replica, Client__ReadLevel level) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
 	reply.revision = replica_revision(replica);
 	reply.read_level = level;
 	reply.node_id = replica->node->id;
-	read_add_age(replica, &reply);
+	if (level != CLIENT__READ_LEVEL__LINEARIZABLE)
+		reply.age_ms = read_age_ms(replica);
 	return reply;
 }
 
@@ -180,59 +175,22 @@ static bool read_first_lock(const struct state *state, struct state_text reader,
 	       state_next_seen_lock(state, reader, list->resting, list->prefix.data, list->prefix.len, ret);
 }
 
-/* The locks of one group, or of all on this node, in order of name. */
-struct read_walk {
-	const Client__List *list;
-	struct state_text reader;
-	struct replica *const *replicas;
-	size_t n;
-	struct read_head {
-		bool found;
-		struct state_lock lock;
-	} heads[LIMIT_GROUPS_MAX];
-};
-
-/* The group that has the next one; NULL: there is none. */
-static struct replica *read_walk_on(struct read_walk *walk, struct state_lock *ret) {
-	for (;;) {
-		struct read_head *least = NULL;
-		struct replica *replica;
-
-		for (struct read_head *head = walk->heads; head < walk->heads + walk->n; head++)
-			if (head->found && (!least || read_is_before(read_text(head->lock.name), read_text(least->lock.name))))
-				least = head;
-		if (!least || !read_has_prefix(&least->lock, walk->list))
-			return NULL;
-		replica = walk->replicas[least - walk->heads];
-		*ret = least->lock;
-		least->found = state_next_seen_lock(replica->state, walk->reader, walk->list->resting, ret->name.bytes,
-						    ret->name.n, &least->lock);
-		/* Programs that know nothing of rests see no lock that has no holder. A group that lags has what has left it. */
-		if ((ret->holder > 0 || (walk->list->resting && ret->rest.rest_ms > 0)) &&
-		    (walk->n == 1 || node_group_of(replica->node, ret->name.bytes, ret->name.n) == replica->group))
-			return replica;
-	}
-}
-
-/* The answer has the revision of the first of the groups. */
-static void read_list(struct replica *const *replicas, size_t n, const struct query *query, const Client__List *list) {
-	Client__Reply reply = read_begin_reply(replicas[0], query->level);
-	struct node *node = replicas[0]->node;
+static void read_list(struct replica *replica, const struct query *query, const Client__List *list) {
+	const struct state_text reader = access_principal(replica, query->asker.connection);
+	Client__Reply reply = read_begin_reply(replica, query->level);
+	struct node *node = replica->node;
 	size_t max = read_limit(list->limit), bytes = 0;
 	struct read_lock *rows = turn_scratch(&node->turn, max * (sizeof *rows + sizeof *reply.locks));
-	struct read_walk walk = {
-		.list = list, .reader = access_principal(replicas[0], query->asker.connection), .replicas = replicas, .n = n};
-	struct replica *replica;
 	struct state_lock lock;
 
-	for (size_t i = 0; i < n; i++) {
-		walk.heads[i].found = read_first_lock(replicas[i]->state, walk.reader, list, &walk.heads[i].lock);
-		read_add_age(replicas[i], &reply);
-	}
 	reply.locks = (Client__Lock **)(rows + max);
-	while ((replica = read_walk_on(&walk, &lock))) {
+	for (bool found = read_first_lock(replica->state, reader, list, &lock); found && read_has_prefix(&lock, list);
+	     found = state_next_seen_lock(replica->state, reader, list->resting, lock.name.bytes, lock.name.n, &lock)) {
 		struct read_lock *row = &rows[reply.n_locks];
 
+		/* A lock without a holder is listed only on request. */
+		if (lock.holder == 0 && !(list->resting && lock.rest.rest_ms > 0))
+			continue;
 		if (reply.n_locks == max || bytes > READ_PAGE_BYTES_MAX) {
 			reply.more = true;
 			break;
@@ -347,15 +305,12 @@ static void read_fill_waits_for(struct replica *replica, state_session_id id, st
 			holder->waits_for[holder->n_waits_for++] = read_text(seat.name);
 }
 
-/* The answer has the revision of the group that was asked. */
-static void read_show(const struct replica *asked, struct replica *replica, const struct query *query,
-		      const Client__Show *show) {
-	Client__Reply reply = read_begin_reply(asked, query->level);
+static void read_show(struct replica *replica, const struct query *query, const Client__Show *show) {
+	Client__Reply reply = read_begin_reply(replica, query->level);
 	Client__Lock *locks[1];
 	struct read_lock row;
 	struct state_lock lock;
 
-	read_add_age(replica, &reply);
 	if (!state_get_lock(replica->state, show->name.data, show->name.len, &lock) ||
 	    (lock.holder == 0 && (!show->resting || lock.rest.rest_ms == 0))) {
 		reply.status = LOCKD_NOT_FOUND;
@@ -435,57 +390,11 @@ static void read_sessions(struct replica *replica, const struct query *query, co
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
 }
 
-/* An older library asks the first group for the locks of all. Its read goes from group to group for their proofs, and is
- * answered behind the last one, unless a slot that it is about is between two of them. */
-static void read_everywhere(struct replica *replica, struct client *client, const struct query *query,
-			    const Client__Request *request) {
-	struct node *node = replica->node;
-	struct replica *next = node_find_replica(node, replica->group + 1);
-	bool shows = request->body_case == CLIENT__REQUEST__BODY_SHOW;
-	uint32_t first = shows ? slot_of_name(request->show->name.data, request->show->name.len) : 0;
-
-	/* One lock needs no group but its own, and others may be down. A session read is proved even in the first
-	 * group: the client's revision says nothing of what it has seen in others. */
-	if (shows && node->replicas[0]->following.copies > 0) {
-		next = node_find_replica(node, map_find(node, first));
-		if (next == replica && query->level != CLIENT__READ_LEVEL__SESSION)
-			next = NULL;
-	}
-	if (next && (query->level != CLIENT__READ_LEVEL__STALE || replica->following.copies > 0)) {
-		struct asker asker = asker_admit(node, client, query->asker.id, query->n);
-		Client__Request proved = *request;
-
-		if (query->level != CLIENT__READ_LEVEL__STALE)
-			proved.read_level = CLIENT__READ_LEVEL__LINEARIZABLE;
-		query_push_read(next, &asker, &proved, (struct node_bytes){.bytes = query->body, .n = query->n});
-		node->stirred = true; /* the next iteration begins the proof */
-		return;
-	}
-	for (uint32_t slot = first; slot < (shows ? first + 1 : LIMIT_SLOTS); slot++) {
-		if (!map_has_arrived(node, slot)) {
-			client_reply_status(node, client->connection, query->asker.id, LOCKD_BUSY, NULL);
-			return;
-		}
-	}
-	for (size_t i = 0; i < node->n_replicas && !shows; i++)
-		if (read_lacks_rules(node->replicas[i], query))
-			return;
-	if (shows)
-		read_show(node->replicas[0], node_find_replica(node, map_find(node, first)), query, request->show);
-	else
-		read_list(node->replicas, node->n_replicas, query, request->list);
-}
-
 static void read_answer(struct replica *replica, const struct query *query, const Client__Request *request) {
 	struct client *client = client_find(replica->node, query->asker.connection);
 	uint32_t stay;
-	int status;
+	int status = destination_check(replica, request, &stay);
 
-	if (destination_is_everywhere(replica->node, client, request)) {
-		read_everywhere(replica, client, query, request);
-		return;
-	}
-	status = destination_check(replica, client, request, &stay);
 	if (status != LOCKD_OK) {
 		client_reply_status(replica->node, client->connection, query->asker.id, status, NULL);
 		return;
@@ -495,9 +404,9 @@ static void read_answer(struct replica *replica, const struct query *query, cons
 		if (request->list->waits)
 			read_waits(replica, query, request->list);
 		else
-			read_list(&replica, 1, query, request->list);
+			read_list(replica, query, request->list);
 		break;
-	case CLIENT__REQUEST__BODY_SHOW: read_show(replica, replica, query, request->show); break;
+	case CLIENT__REQUEST__BODY_SHOW: read_show(replica, query, request->show); break;
 	case CLIENT__REQUEST__BODY_SESSIONS: read_sessions(replica, query, request->sessions); break;
 	case CLIENT__REQUEST__BODY_OBSERVE: watch_observe(replica, &query->asker, request->observe); break;
 	case CLIENT__REQUEST__BODY_ATTEND: attend_begin(replica, &query->asker, request); break;

@@ -3,7 +3,6 @@
 
 #include "lockd/node/boot/groups.h"
 #include "lockd/node/replica.h"
-#include "lockd/node/serve/access.h"
 
 #include "api/slot.h"
 
@@ -46,12 +45,12 @@ static bool routing_is_first(const Client__Request *request) {
 	       request->body_case == CLIENT__REQUEST__BODY_GROUPS;
 }
 
-int destination_find(const struct node *node, const struct client *client, const Client__Request *request,
-		     struct replica **ret, struct field_fault *ret_fault) {
+int destination_find(const struct node *node, const Client__Request *request, struct replica **ret,
+		     struct field_fault *ret_fault) {
 	uint32_t group = routing_group(request);
 	struct replica *replica = group > NODE_GROUP_MEMBERS ? node_find_replica(node, group) : node->replicas[0];
 
-	if (!replica && client->follows && group <= LIMIT_GROUPS_MAX)
+	if (!replica && group <= LIMIT_GROUPS_MAX)
 		return ROUTING_FAULT(ret_fault, LOCKD_NOT_LEADER, "group %u is not known to this node", group);
 	/* A session of another group is treated like any unknown session. */
 	if (!replica && node->n_replicas == 1 && (request->group <= NODE_GROUP_MEMBERS || node_is_blank(node)))
@@ -62,18 +61,8 @@ int destination_find(const struct node *node, const struct client *client, const
 	if (replica->group != NODE_GROUP_MEMBERS && routing_is_first(request))
 		return ROUTING_FAULT(ret_fault, LOCKD_INVALID,
 				     "group: only group 1 accepts this request, but it was sent to group %u", group);
-	/* This client would back up only group 1, and a restore from its file would lose the other groups. */
-	if (request->body_case == CLIENT__REQUEST__BODY_BACKUP && node->n_replicas > 1 && !client->follows)
-		return ROUTING_FAULT(ret_fault, LOCKD_INVALID,
-				     "backup: this client is too old to back up a cluster of %zu groups; upgrade it",
-				     node->n_replicas);
 	*ret = replica;
 	return LOCKD_OK;
-}
-
-bool destination_is_everywhere(const struct node *node, const struct client *client, const Client__Request *request) {
-	return node->n_replicas > 1 && !client->follows && request->group == 0 &&
-	       (request->body_case == CLIENT__REQUEST__BODY_LIST || request->body_case == CLIENT__REQUEST__BODY_SHOW);
 }
 
 /* A new group must not allow everything while it waits for its access rules. It is empty, so listing it is safe. */
@@ -83,44 +72,21 @@ static bool routing_needs_rules(const Client__Request *request) {
 	       request->body_case != CLIENT__REQUEST__BODY_WATCH;
 }
 
-/* Requests a move of the lock's slot to group 1. A client without permissions on the lock can cause a move only if it
- * has a session. Requests of a session can be denied only through the log, because a duplicate may have been applied
- * already or may be applied under later rules. */
-static int routing_request_move(struct replica *replica, const struct client *client, const Client__Request *request,
-				const ProtobufCBinaryData *name) {
-	struct state_session session;
-	struct state_access access;
-
-	state_get_access(replica->state, access_principal(replica, client->connection),
-			 (struct state_text){.bytes = name->data, .n = (uint32_t)name->len}, &access);
-	if (access.rights == 0 && !request->session)
-		return LOCKD_DENIED;
-	if (access.rights > 0 || (state_get_session(replica->state, request->session->opened, &session) &&
-				  access_owns(replica, client->connection, session.id)))
-		controller_draw(replica, slot_of_name(name->data, name->len));
-	return LOCKD_MOVED;
-}
-
 /* If a request spans several slots, the state machine refuses those that have moved and stores that result. */
-static int routing_check_multi_slot(struct replica *replica, const struct client *client,
-				    const Client__Request *request) {
+static int routing_check_multi_slot(const struct replica *replica, const Client__Request *request) {
 	const ProtobufCBinaryData *name;
 
 	for (size_t i = 0; (name = routing_name(request, i)); i++) {
 		uint32_t slot = slot_of_name(name->data, name->len);
 
-		if (slot_map_find_in(replica, slot) == replica->group)
-			continue;
-		if (!client->follows && replica->group == NODE_GROUP_MEMBERS)
-			return routing_request_move(replica, client, request, name);
-		if (state_get_place(replica->state, slot)->stay == 0)
+		if (slot_map_find_in(replica, slot) != replica->group &&
+		    state_get_place(replica->state, slot)->stay == 0)
 			return LOCKD_MOVED;
 	}
 	return LOCKD_OK;
 }
 
-int destination_check(struct replica *replica, const struct client *client, const Client__Request *request,
-		      uint32_t *ret_stay) {
+int destination_check(const struct replica *replica, const Client__Request *request, uint32_t *ret_stay) {
 	const Command__Guest *guest = request->body_case == CLIENT__REQUEST__BODY_OPEN ? request->open->guest : NULL;
 	const ProtobufCBinaryData *name, *further;
 	uint32_t slot, stay;
@@ -136,15 +102,9 @@ int destination_check(struct replica *replica, const struct client *client, cons
 	slot = guest ? guest->slot : slot_of_name(name->data, name->len);
 	for (size_t i = 1; (further = routing_name(request, i)); i++)
 		if (slot_of_name(further->data, further->len) != slot)
-			return routing_check_multi_slot(replica, client, request);
-	if (slot_map_find_in(replica, slot) != replica->group)
-		return name && !client->follows && replica->group == NODE_GROUP_MEMBERS
-			       ? routing_request_move(replica, client, request, name)
-			       : LOCKD_MOVED;
-	/* Results for a client without multi-group support stay in group 1, so its duplicates are detected in every
-	 * slot generation. */
+			return routing_check_multi_slot(replica, request);
 	stay = state_get_place(replica->state, slot)->stay;
-	if ((client->follows || guest) && request->stay != stay)
+	if (slot_map_find_in(replica, slot) != replica->group || request->stay != stay)
 		return LOCKD_MOVED;
 	*ret_stay = stay;
 	return LOCKD_OK;

@@ -73,13 +73,6 @@ static int controller_grow(struct replica *replica, uint32_t groups, Command__Mo
 	if (!members_are_settled(replica) || membership_is_busy(replica) || raft_configuration_is_joint(&members->core))
 		return CONTROLLER_FAULT(ret_fault, LOCKD_UNSETTLED,
 					"groups cannot be added during a membership change; retry later");
-	/* Under a leader of an earlier release, a new group serves only after all its members have reported their
-	 * versions. */
-	for (uint16_t i = 0; i < members->core.n && groups > node->n_replicas; i++)
-		if (!membership_hears(replica, members->core.members[i].node))
-			return CONTROLLER_FAULT(ret_fault, LOCKD_NOT_READY,
-						"node %u does not respond: start it, or remove it",
-						members->core.members[i].node);
 
 	(void)raft_members(replica->raft, &members->follows);
 	members->copies = 0; /* a new group starts on all voters; its leader then applies the replication factor */
@@ -131,25 +124,10 @@ static bool controller_sees_leader(const struct node *node, uint32_t group) {
 	return replica && bystander_find_leader(replica) > 0;
 }
 
-/* Whether the group can log the steps of a move. */
+/* Whether the group can log the steps of a move. A leader of 0.9.0 serves a group before it has raised its version. */
 static bool controller_counts_on(const struct node *node, uint32_t group) {
 	return controller_sees_leader(node, group) &&
-	       state_get_version(node_find_replica(node, group)->state).current >= STATE_MACHINE_VERSION_MOVES;
-}
-
-void controller_draw(struct replica *replica, uint32_t slot) {
-	struct controller *controller = &replica->node->controller;
-	Command__Move move = COMMAND__MOVE__INIT;
-	uint32_t first = NODE_GROUP_MEMBERS;
-
-	if (!replica->ready || !controller_counts_on(replica->node, first) ||
-	    controller->draw > replica->pendings.applied || state_get_place(replica->state, slot)->aim == first)
-		return;
-	move.step = COMMAND__MOVE__STEP__AIM;
-	move.n_slots = move.n_groups = 1;
-	move.slots = &slot;
-	move.groups = &first;
-	controller->draw = migration_propose(replica, &move);
+	       state_get_version(node_find_replica(node, group)->state).current >= UPGRADE_VERSION_MIN;
 }
 
 static bool controller_is_settled(const struct replica *replica) {
@@ -171,8 +149,8 @@ static bool controller_is_available(const struct replica *replica, uint32_t grou
 	       !generation_blocks_moves(node_find_replica(replica->node, group));
 }
 
-/* Chooses the pending slot with the fewest locks, because its pause is the shortest and affects the fewest clients. Ties
- * go to a move to group 1, for which a client may be waiting. Returns false if no move can begin. */
+/* Chooses the pending slot with the fewest locks, because its pause is the shortest and affects the fewest clients.
+ * Returns false if no move can begin. */
 static bool controller_choose_slot(struct replica *replica, uint64_t available, Command__Move *ret) {
 	uint64_t least = UINT64_MAX;
 	const uint32_t *locks = NULL;
@@ -191,10 +169,10 @@ static bool controller_choose_slot(struct replica *replica, uint64_t available, 
 			continue;
 		if (!locks)
 			locks = slot_stats_count_locks(replica->node);
-		rank = (uint64_t)locks[slot] << 1 | (to != NODE_GROUP_MEMBERS);
+		rank = locks[slot];
 		/* Retries come last, so that an unresponsive target cannot keep the source from its other moves. */
 		if (state_get_place(replica->state, slot)->hindrance == STATE_MOVE_BLOCKED_BY_QUORUM)
-			rank |= UINT64_C(1) << 33;
+			rank |= UINT64_C(1) << 32;
 		if (rank >= least)
 			continue;
 		least = rank;
@@ -280,7 +258,7 @@ void controller_advance(struct replica *replica) {
 	controller_transfer_if_removed(replica);
 	if (controller_find_complete(replica, &move)) {
 		move.step = COMMAND__MOVE__STEP__END;
-	} else if ((plan->to == 0 || migration_is_concurrent(replica)) && controller_choose(replica, &move)) {
+	} else if (controller_choose(replica, &move)) {
 		move.step = COMMAND__MOVE__STEP__BEGIN;
 		move.number = plan->number + 1;
 	} else {

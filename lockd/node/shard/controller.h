@@ -13,15 +13,12 @@ struct controller {
 	bool scanned;          /* no pending move can begin among the `available` groups; cleared by every step */
 	uint64_t available;    /* one bit per group, as of the last scan */
 	bool growing;          /* a GROW is proposed but not applied, so membership must not change */
-	uint64_t draw;         /* ticket of the last AIM for a client without multi-group support */
 	raft_usec transfer_at; /* mono; when a controller that is being removed transfers leadership; 0: not set */
 };
 
 /* Builds the command for an Arrange request, valid for this event loop iteration. Errors are described in *ret_fault. */
 int controller_arrange(struct replica *replica, const Client__Arrange *arrange, Command__Move *ret,
 		       struct field_fault *ret_fault);
-/* Requests a move of the slot to group 1 for a client without multi-group support, which retries until it is there. */
-void controller_draw(struct replica *replica, uint32_t slot);
 /* Replies to a Groups request. */
 void controller_tell(struct replica *replica, const struct query *query);
 

@@ -166,8 +166,7 @@ static void recovery_abandon_move(struct replica *replica) {
 	struct state_move open;
 
 	if (!state_find_move(replica->node->replicas[0]->state, replica->group, &open) ||
-	    !recovery_is_fencing(replica->node, open.from == replica->group ? open.to : open.from) ||
-	    state_get_version(state).current < STATE_MACHINE_VERSION_RECOVERY)
+	    !recovery_is_fencing(replica->node, open.from == replica->group ? open.to : open.from))
 		return;
 	step.step = COMMAND__RECOVER__STEP__ABANDON;
 	step.move = open.number;

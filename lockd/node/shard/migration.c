@@ -11,10 +11,6 @@ enum { MIGRATION_PREPARE_ELECTIONS = 2 };
 /* It waits this much longer for a target that has a leader, which may have slow disks or need a snapshot. */
 enum { MIGRATION_SLOW_TARGET_US = 10 * 1000 * 1000 };
 
-bool migration_is_concurrent(const struct replica *replica) {
-	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_CONCURRENT_MOVES;
-}
-
 void mover_notice(struct replica *replica) {
 	replica->mover.steps = state_get_moves(replica->state)->steps;
 	map_learn(replica);
@@ -82,10 +78,7 @@ static void migration_announce(struct replica *replica) {
 /* An export cannot be undone, so the source keeps serving the slot until the target has committed PREPARE. If this
  * node is a standby in the target, it must also catch up first. */
 static bool migration_target_is_ready(const struct replica *source, const struct replica *target, uint32_t number) {
-	/* The controller has seen a later version, so this node's replica of the target is stale. */
-	if (state_get_version(target->state).current < STATE_MACHINE_VERSION_MOVES)
-		return false;
-	if (migration_is_concurrent(target) && state_get_moves(target->state)->prepared < number)
+	if (state_get_moves(target->state)->prepared < number)
 		return false;
 	if (target->leading)
 		return true;
@@ -104,13 +97,13 @@ static bool migration_wait_is_over(struct replica *replica, const struct replica
 	}
 	if (bystander_find_leader(target) > 0 && node->clocks.mono < mover->decline_at + MIGRATION_SLOW_TARGET_US)
 		return false;
-	return node->clocks.mono >= mover->decline_at && migration_is_concurrent(node->replicas[0]);
+	return node->clocks.mono >= mover->decline_at;
 }
 
 static void migration_prepare(struct replica *replica, const struct state_move *plan) {
 	Command__Move move = COMMAND__MOVE__INIT;
 
-	if (!migration_is_concurrent(replica) || state_get_moves(replica->state)->prepared >= plan->number)
+	if (state_get_moves(replica->state)->prepared >= plan->number)
 		return;
 	move.step = COMMAND__MOVE__STEP__PREPARE;
 	move.number = plan->number;

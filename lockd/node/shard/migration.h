@@ -21,9 +21,6 @@ struct mover {
 	raft_usec decline_at; /* mono; when it stops waiting */
 };
 
-/* Whether the group's state machine version supports concurrent moves and PREPARE. */
-bool migration_is_concurrent(const struct replica *replica);
-
 /* Updates the slot map and the set of groups after a step was applied or the state was replaced, and makes all local
  * leaders check for work. */
 void mover_notice(struct replica *replica);

@@ -50,6 +50,7 @@ static const struct state *sync_source(const struct replica *replica) {
 	return replica->node->replicas[0]->state;
 }
 
+/* A group whose leader runs 0.9.0 can be below the minimum version. */
 static bool sync_is_supported(const struct state *state) {
 	return state_get_version(state).current >= STATE_MACHINE_VERSION_SYNC;
 }
@@ -116,7 +117,7 @@ static void sync_terminations(struct replica *replica) {
 	const struct state *source = sync_source(replica);
 	const struct state_termination *next;
 
-	while ((next = state_next_termination(source, replica->sync.checked)) && sync_is_supported(replica->state)) {
+	while ((next = state_next_termination(source, replica->sync.checked))) {
 		Record__Termination termination = RECORD__TERMINATION__INIT;
 		Command__Command command = COMMAND__COMMAND__INIT;
 		bool acknowledges = next->number == state_get_group(source)->terminations &&
@@ -180,12 +181,9 @@ static bool sync_try_reply(struct replica *replica, const struct sync_reply *wai
 		if (has->rules_version >= waiting->goal.rules_version &&
 		    has->terminations >= waiting->goal.terminations)
 			continue;
-		if (!sync_is_supported(other->state))
-			reply.propagated = false;
-		else if (group_sync_is_available(other) && node->clocks.mono < waiting->deadline)
+		if (group_sync_is_available(other) && node->clocks.mono < waiting->deadline)
 			return false;
-		else
-			missing[n_missing++] = other->group;
+		missing[n_missing++] = other->group;
 	}
 	for (uint32_t i = 0; i < n_missing; i++)
 		TURN_TRACE(&node->turn, missing[i], "event=sync-deferred revision=%llu reason=\"%s\"",
@@ -213,7 +211,7 @@ static bool sync_has_orphans(const struct node *node, state_session_id session) 
 
 int group_sync_status(const struct replica *replica, const struct state_outcome *outcome) {
 	if (outcome->status == LOCKD_SESSION_EXPIRED && replica->group == NODE_GROUP_MEMBERS &&
-	    sync_is_supported(replica->state) && sync_has_orphans(replica->node, outcome->session))
+	    sync_has_orphans(replica->node, outcome->session))
 		return LOCKD_OK;
 	return outcome->status;
 }
@@ -223,7 +221,7 @@ void group_sync_reply(struct replica *replica, const struct asker *asker, const 
 	struct sync_reply *waiting;
 
 	if (!client || replica->group != NODE_GROUP_MEMBERS || replica->node->n_replicas == 1 ||
-	    !sync_is_supported(replica->state) || outcome->status == LOCKD_LIMIT) {
+	    outcome->status == LOCKD_LIMIT) {
 		client_reply_outcome(replica->node, asker, outcome);
 		return;
 	}

@@ -7,21 +7,20 @@
 /* The next batch follows when this one is applied, so client requests are served in between. */
 enum { LOCK_TIMERS_PER_BATCH = 256 };
 
-uint64_t lock_timers_propose_cooldown(struct replica *replica, struct state_text name, state_revision began,
-				      uint32_t sixteenths) {
+static uint64_t lock_timers_propose_cooldown(struct replica *replica, struct state_text name, state_revision began) {
 	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Rested rested = COMMAND__RESTED__INIT;
 
 	rested.term = replica->status.term;
 	rested.name = read_text(name);
 	rested.began = began;
-	rested.sixteenths = sixteenths;
+	rested.sixteenths = STATE_REST_PARTS;
 	command.body_case = COMMAND__COMMAND__BODY_RESTED;
 	command.rested = &rested;
 	return pending_push_own(replica, &command);
 }
 
-uint64_t lock_timers_propose_overdue(struct replica *replica, state_session_id session, uint64_t sequence) {
+static uint64_t lock_timers_propose_overdue(struct replica *replica, state_session_id session, uint64_t sequence) {
 	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Overdue overdue = COMMAND__OVERDUE__INIT;
 
@@ -46,7 +45,7 @@ void lock_timers_advance(struct replica *replica) {
 		if (next.session > 0)
 			timers->ticket = lock_timers_propose_overdue(replica, next.session, next.sequence);
 		else
-			timers->ticket = lock_timers_propose_cooldown(replica, next.name, next.began, STATE_REST_PARTS);
+			timers->ticket = lock_timers_propose_cooldown(replica, next.name, next.began);
 	}
 }
 

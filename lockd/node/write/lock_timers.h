@@ -17,9 +17,4 @@ struct lock_timers {
 void lock_timers_advance(struct replica *replica);
 void lock_timers_get_deadline(const struct replica *replica, raft_usec *deadline);
 
-/* Both return the ticket of the command. */
-uint64_t lock_timers_propose_cooldown(struct replica *replica, struct state_text name, state_revision began,
-				      uint32_t sixteenths);
-uint64_t lock_timers_propose_overdue(struct replica *replica, state_session_id session, uint64_t sequence);
-
 #endif

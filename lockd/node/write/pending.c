@@ -141,15 +141,13 @@ static bool pending_follows_release(const struct replica *replica, const struct 
 }
 
 /* As many as fit into one entry; what was chosen before and not proposed stays. */
-static void pendings_choose(struct replica *replica, uint32_t version) {
+static void pendings_choose(struct replica *replica) {
 	struct pendings *pendings = &replica->pendings;
-	size_t bytes_max =
-		version >= STATE_MACHINE_VERSION_DENSE_ENTRIES ? LIMIT_ENTRY_BYTES_MAX : LIMIT_ENTRY_BYTES_MAX_LEGACY;
 	uint32_t n_max = PENDING_AHEAD_MAX - pendings->n_proposed;
 	struct pending *pending;
 
 	while (pendings->n_chosen < n_max && (pending = backlog_next(&pendings->backlog)) &&
-	       (pendings->n_chosen == 0 || pendings->chosen_bytes + pending->n <= bytes_max)) {
+	       (pendings->n_chosen == 0 || pendings->chosen_bytes + pending->n <= LIMIT_ENTRY_BYTES_MAX)) {
 		pending = backlog_take(&pendings->backlog);
 		if (pending_is_withdrawn(replica, pending) || pending_follows_release(replica, pending)) {
 			pending_settle_asker(replica, pending);
@@ -261,14 +259,14 @@ void pendings_propose(struct replica *replica) {
 	pendings->patient_to = 0;
 	if (pendings_must_wait(replica))
 		return;
-	pendings_choose(replica, state_get_version(replica->state).current);
+	pendings_choose(replica);
 	if (pendings->n_chosen == 0)
 		return;
 	pendings->patient_to = pendings_patient_to(replica);
 	if (pendings->patient_to == 0)
 		pendings_propose_chosen(replica);
 	while (pendings_burst_continues(pendings)) {
-		pendings_choose(replica, state_get_version(replica->state).current);
+		pendings_choose(replica);
 		pendings_propose_chosen(replica);
 	}
 }

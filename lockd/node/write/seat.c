@@ -115,21 +115,6 @@ void seats_resign(struct replica *replica) {
 /* ---- Who asks -----------------------------------------------------------------------------------------------------
  */
 
-/* LEADER_CHANGED makes the client send the request again. The waiter keeps its position. */
-static void seat_retry_parking(struct replica *replica, struct seat *seat) {
-	if (!seat->park_ignored || !seat->client || state_get_version(replica->state).current < STATE_MACHINE_VERSION_PARKING)
-		return;
-	client_reply_status(replica->node, seat->client->connection, seat->id, LOCKD_LEADER_CHANGED, NULL);
-	seat_leave_client(seat);
-}
-
-void seats_upgrade(struct replica *replica) {
-	struct seat *seat;
-
-	RB_FOREACH (seat, seats_by_key, &replica->seats.by_key)
-		seat_retry_parking(replica, seat);
-}
-
 void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome,
 	       int retry_status) {
 	struct client *client = client_find(replica->node, asker->connection);
@@ -149,9 +134,7 @@ void seat_wait(struct replica *replica, const struct asker *asker, const struct 
 	seat->id = asker->id;
 	LIST_INSERT_HEAD(&client->seats, seat, of_client);
 	seats->asked++;
-	seat->park_ignored = asker->park_ignored;
 	seat->may_claim = asker->may_claim;
-	seat_retry_parking(replica, seat);
 	if (outcome->parked) {
 		Client__Reply reply = CLIENT__REPLY__INIT;
 

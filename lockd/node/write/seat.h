@@ -29,7 +29,6 @@ struct seat {
 	struct client *client; /* the requester; NULL: nobody asks at the moment */
 	LIST_ENTRY(seat) of_client;
 	uint64_t id; /* of the requester's frame */
-	bool park_ignored; /* as in struct asker */
 	bool may_claim;    /* likewise */
 };
 
@@ -53,8 +52,6 @@ void seats_clear(struct seats *seats);
  * `retry_status` if it has to ask again. */
 void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome,
 	       int retry_status);
-/* The state machine version was raised. Requests that could not be parked before are retried by their clients. */
-void seats_upgrade(struct replica *replica);
 /* It has come with its slot, and begins its wait again. */
 void seat_arrive(struct replica *replica, const struct state_outcome *outcome);
 /* Makes the requester of a lease by name repeat its acquire. Returns false if there is none, or that could not claim. */

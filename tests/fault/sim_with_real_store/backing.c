@@ -455,8 +455,11 @@ static bool is_state_of_cluster(const struct sim *sim, const struct state *state
 
 /* An older checkpoint is one that the cluster has had: whoever applied as much came to the same state. */
 static bool is_of_cluster(struct sim *sim, uint32_t node, const struct medium *image) {
-	const struct node_config config = {
-		.node = node, .store = sim_host(sim, node)->store, .timing = sim->plan.timing, .version = "simulated"};
+	const struct node_config config = {.node = node,
+					   .store = sim_host(sim, node)->store,
+					   .timing = sim->plan.timing,
+					   .version = "simulated",
+					   .machine_version_max = host_latest_version(sim)};
 	uint32_t before = sim->group;
 	struct store_error error;
 	struct node *twin;

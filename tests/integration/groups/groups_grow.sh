@@ -2,12 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck disable=SC2086 # $lockctl holds a command with options.
 # groups_grow.sh BUILD: checks the life cycle of a cluster that starts with one group. It gains groups while locks are
-# held, serves clients of the first release, is balanced and restarted, gains a node, and is recovered from that node
-# alone.
-. "$(dirname "$0")/../../released/release.bash"
+# held, is balanced and restarted, gains a node, and is recovered from that node alone.
+. "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 4
-use_release 0.1.0
-unpack old
 lockctl="$bin/cli/lockctl --timeout 40s"
 endpoints_are 1 2 3
 peers_are 1 2 3
@@ -63,24 +60,9 @@ expect_exit 75 $lockctl cluster move pair/a --to 3
 expect_text "$folder/err" 'slot [0-9]+ not moved: .* multi-lock request'
 kill $pair
 wait $pair
-expect_exit 0 $lockctl cluster move pair/a legacy --to 3 --force
+expect_exit 0 $lockctl cluster move pair/a --to 3 --force
 
-# A client of the first release can read all groups. A slot in which it takes a lock moves to group 1, and stays there
-# while the lock is held.
-LD_LIBRARY_PATH=$old/client-lib "$old/cli/lockctl" --timeout 40s lock legacy --ttl 2m >/dev/null &
-legacy=$!
-await_json .token show legacy
-await_json '.place.group == 1' cluster groups legacy
-lockctl="old_lockctl --timeout 40s" expect_json '[.locks[].name][:2] == ["job", "legacy"]' ls
-lockctl="old_lockctl --timeout 40s" expect_json ".token == \"$token\"" show job
-expect_exit 75 $lockctl cluster move legacy --to 3
-expect_text "$folder/err" 'slot [0-9]+ not moved: a client without multi-group support'
-expect_json '[.hindered[].hindrance] == ["program"]' cluster groups
-expect_exit 75 old_lockctl --timeout 40s lock job --try -- true
-kill $legacy
-wait $legacy
-expect_exit 0 $lockctl cluster move legacy job --to 3
-
+expect_exit 0 $lockctl cluster move job --to 3
 "$bin/tests/integration/move_lock_modes" || fail "a hold has not come through a move"
 
 expect_json '.hindered == [] and ([.groups[].slots] | max - min <= 1)' cluster balance

@@ -2,12 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck disable=SC2086 # $lockctl holds a command with options.
 # groups_replication_factor.sh BUILD: checks groups that are replicated on three of five voters. The standby replicas do
-# not receive a group's log entries but still serve clients, including those of the first release. The test then changes
-# the membership, makes one group lose its majority, and recovers the cluster from a standby replica.
-. "$(dirname "$0")/../../released/release.bash"
+# not receive a group's log entries but still serve clients. The test then changes the membership,
+# makes one group lose its majority, and recovers the cluster from a standby replica.
+. "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 5
-use_release 0.1.0
-unpack old
 lockctl="$bin/cli/lockctl --timeout 40s"
 # Keep the logs short, so that a replica needs a snapshot to catch up.
 start() { node_start "$1" --groups 2 --checkpoint-log-entries 16 --trailing-log-bytes 1; }
@@ -42,8 +40,8 @@ await_json '.place.locks == 1 and .place.load > 0' cluster groups job
 # A standby replica catches up for a stale read only once its state is older than an election timeout.
 await_json "$held" show job --read stale --node 5
 expect_text "$folder/node5.log" event=snapshot-installed
-lockctl="old_lockctl --timeout 40s" await_json "$held" show job --read stale --node 1
-lockctl="old_lockctl --timeout 40s" expect_json '[.locks[].name] == ["job"]' ls
+await_json "$held" show job --read stale --node 1
+expect_json '[.locks[].name] == ["job"]' ls
 expect_json '.groups == 3' backup "$folder/backup" --node 1
 
 # Groups are reassigned when the voters change, and a learner replicates all groups.
@@ -60,7 +58,7 @@ expect_json "$held" show job
 for i in 4 5; do node_kill $i; done
 await_json '[.groups[].leader > 0] == [true, true, false]' cluster groups
 expect_exit 0 $lockctl lock '{job}busy' -- true
-lockctl="old_lockctl --timeout 40s" expect_json "$held" show job
+expect_json "$held" show job
 impatient="$bin/cli/lockctl --timeout 1s"
 status_warns() { $lockctl status 2>&1 | grep 'group 3 has no leader'; }
 eventually status_warns || fail "status is silent: $($lockctl status 2>&1)"

@@ -86,6 +86,7 @@ static bool speak(struct caller *caller) {
 	if (tls_is_ready(caller->tls) && !caller->greets) {
 		hello.protocol_min = 1;
 		hello.protocol_max = 1;
+		hello.follows = true;
 		n = client__hello__pack(&hello, frame + FRAME_HEADER_BYTES);
 		frame_seal(FRAME_CLIENT, FRAME_HELLO, 0, n, frame);
 		n = frame_bytes(FRAME_CLIENT, n);

@@ -28,6 +28,7 @@ static size_t make_hello(uint8_t *out) {
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
+	hello.follows = true;
 	return make_frame(FRAME_HELLO, 0, client__hello__pack(&hello, out + FRAME_HEADER_BYTES), out);
 }
 

@@ -361,36 +361,16 @@ static void check_read(struct sim *sim, const char *principal, const struct clie
 			  reply);
 }
 
-/* An older client is answered from all groups, and their revisions cannot be compared. */
-static void check_read_of_all(struct sim *sim, const struct client_request *request, const Client__Reply *reply) {
-	uint64_t tokens[SIM_LOCKS_MAX] = {0};
-
-	sim->totals.reads_of_all++;
-	for (size_t i = 0; i < reply->n_locks; i++) {
-		const Client__Lock *read = reply->locks[i];
-		tokens[model_lock_of(read->name.data, read->name.len)] = read->holder ? read->token : 0;
-	}
-	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
-		bool hidden = tokens[l] == 0 && sim->plan.rules_every;
-		if ((request->kind == CLIENT_LIST || l == request->lock) && !hidden)
-			checker_move_read(sim, l, request->begun, tokens[l]);
-	}
-}
-
 /* ---- Frames --------------------------------------------------------------------------------------------------------
  */
 
-static void check_unexpected(const struct sim *sim, const struct client_request *request, uint32_t status) {
+static void check_unexpected(const struct client_request *request, uint32_t status) {
 	switch (status) {
 	case LOCKD_BUSY:
 	case LOCKD_NOT_LEADER:
 	case LOCKD_LEADER_CHANGED:
 	case LOCKD_DISK_FULL:
 	case LOCKD_QUEUED: return;
-	case LOCKD_TOO_OLD:
-		if (sim->plan.terms)
-			return;
-		/* fall through */
 	default:
 		verdict_fail(VERDICT_SAFETY, "P8 unexpected-status",
 			     "kind %u, session %" PRIx64 ", sequence %" PRIu64 ": %s", request->kind, request->session,
@@ -403,7 +383,7 @@ static void check_reply(struct sim *sim, const struct client *client, const char
 	const struct client_request *request = &frame->request;
 
 	sim->totals.busy += reply->status == LOCKD_BUSY;
-	if (reply->status == LOCKD_MOVED && sim->plan.moves && client->follows)
+	if (reply->status == LOCKD_MOVED && sim->plan.moves)
 		return;
 	if (client_request_has_bad_target(request, reply->status))
 		return;
@@ -422,13 +402,11 @@ static void check_reply(struct sim *sim, const struct client *client, const char
 	else if (is_refusal(sim, reply->status))
 		return;
 	else if (!is_of_model(reply->status))
-		check_unexpected(sim, request, reply->status);
+		check_unexpected(request, reply->status);
 	else if (request->kind == CLIENT_OPEN || (request->kind == CLIENT_INHERIT && reply->status == LOCKD_OK))
 		check_open(sim, client, frame, reply);
 	else if (request->kind == CLIENT_KEEP_ALIVE)
 		check_keep_alive(sim, client, principal, frame, reply);
-	else if ((request->kind == CLIENT_SHOW || request->kind == CLIENT_LIST) && client_move_is_older(sim, client))
-		check_read_of_all(sim, request, reply);
 	else if (request->kind == CLIENT_SHOW || request->kind == CLIENT_LIST)
 		check_read(sim, principal, frame, reply);
 	else if (request->sequence)

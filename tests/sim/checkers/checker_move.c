@@ -4,42 +4,10 @@
 #include "lockd/state/shard/move.h"
 #include "tests/sim/reference_model/model_lock.h"
 #include "tests/sim/sim.h"
-#include "tests/sim/util/memory.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-void checker_move_deinit(struct checker_move *checker) {
-	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++)
-		free(checker->locks[l].spells);
-}
-
-void checker_move_note(struct sim *sim) {
-	for (uint32_t l = 0; l < SIM_LOCKS_MAX && sim->plan.moves; l++) {
-		const struct model_lock *lock = &sim->model.locks[l];
-		struct checker_move_past *past = &sim->checker_move.locks[l];
-
-		if (lock->place.group != sim->group || lock->token == past->token)
-			continue;
-		past->spells = memory_fit(past->spells, &past->size, past->n + 1, sizeof(*past->spells));
-		past->spells[past->n].token = past->token;
-		past->spells[past->n++].until = sim->now;
-		past->token = lock->token;
-	}
-}
-
-void checker_move_read(const struct sim *sim, uint32_t lock, sim_usec begun, uint64_t token) {
-	const struct checker_move_past *past = &sim->checker_move.locks[lock];
-	bool was = token == past->token;
-
-	for (size_t i = past->n; i > 0 && past->spells[i - 1].until >= begun; i--)
-		was = was || past->spells[i - 1].token == token;
-	if (!was)
-		verdict_fail(VERDICT_SAFETY, "P6 read-of-no-group",
-			     "lock-%u is read with token %" PRIu64 ", which it has not had since %.6f", lock, token,
-			     (double)begun / 1e6);
-}
 
 static void compare_controller(const struct model_moves *moves, uint32_t node, const struct state *state) {
 	bool same = state_get_moves(state)->number == moves->number;

@@ -56,9 +56,8 @@ void checker_promise_note(struct sim *sim) {
 	}
 }
 
-static void check_timer_runs(const struct sim *sim, uint32_t node, const struct model_session *session, bool runs) {
-	bool needed = session->barred_since > 0 ? sim->model.version >= STATE_MACHINE_VERSION_CLOCK
-						: session->awaits_lookup && !session->was_barred;
+static void check_timer_runs(uint32_t node, const struct model_session *session, bool runs) {
+	bool needed = session->barred_since > 0 || (session->awaits_lookup && !session->was_barred);
 
 	if (needed && !runs)
 		verdict_fail(VERDICT_SAFETY, "P5 timer-missing", "session %" PRIx64 " is %s, and has no timer on n%u",
@@ -76,7 +75,7 @@ static void check_replica(struct sim *sim, uint32_t node, const struct model_ses
 	if (!model->live || model->detached ||
 	    !state_get_session(node_state(host->node, sim->group), model->id, &session))
 		return;
-	check_timer_runs(sim, node, model, state_timer_is_running(session.timer));
+	check_timer_runs(node, model, state_timer_is_running(session.timer));
 	uint64_t left_us = (uint64_t)session.ttl_ms * 1000 / QUARTERS * (QUARTERS - session.quarters);
 	if (state_timer_is_running(session.timer)) {
 		uint64_t clock_us = node_timers_group_clock(host->node, sim->group, host_clocks(host, sim->now).mono);

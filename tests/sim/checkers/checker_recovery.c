@@ -3,6 +3,7 @@
 
 #include "api/bytes.h"
 #include "api/record.pb-c.h"
+#include "lockd/node/log/upgrade.h"
 #include "lockd/state/shard/move.h"
 #include "tests/sim/environment/single_node.h"
 #include "tests/sim/reference_model/model_rule.h"
@@ -69,7 +70,8 @@ static int load_checkpoint(struct state *state, const struct disk_checkpoint *ch
 
 /* Returns the state at the end of the log of the disk's current group, including entries that are not committed. */
 static struct state *replay(const struct disk *disk) {
-	struct state *state = state_new(&(struct state_config){.group = disk->group, .epoch = disk->epoch});
+	struct state *state = state_new(&(struct state_config){
+		.group = disk->group, .epoch = disk->epoch, .machine_version_max = UPGRADE_VERSION_MIN + 1});
 	int r = disk->checkpoint.header.bytes ? load_checkpoint(state, &disk->checkpoint) : 0;
 	const struct state_outcome *outcomes;
 	size_t n;
@@ -263,8 +265,11 @@ static void check_predecessor(const struct recovery *recovery, const struct node
 
 static void recover(struct recovery *recovery, uint32_t id, const struct disk *input) {
 	struct sim *sim = recovery->sim;
-	const struct node_config config = {
-		.node = id, .store = sim_host(sim, id)->store, .timing = sim->plan.timing, .version = "recovered"};
+	const struct node_config config = {.node = id,
+					   .store = sim_host(sim, id)->store,
+					   .timing = sim->plan.timing,
+					   .version = "recovered",
+					   .machine_version_max = host_latest_version(sim)};
 	const struct node_recovery change = {
 		.incarnation = {.bytes = "recovered"},
 		.epoch = sim->epoch + 1,

@@ -262,6 +262,6 @@ void checker_session_opened(struct sim *sim, raft_term term, uint64_t id) {
 void checker_session_arrived(struct sim *sim, struct model_session *guest) {
 	begin_anew(sim, 0, guest);
 	guest->silent_marks = guest->marks;
-	guest->awaits_lookup = sim->model.version >= STATE_MACHINE_VERSION_CLOCK;
+	guest->awaits_lookup = true;
 	guest->timer_until = 0;
 }

@@ -344,12 +344,12 @@ static void refused(struct sim *sim) {
 	admin->wish = ADMIN_NOTHING;
 }
 
-/* The node may have become a voter meanwhile, and earlier releases have no spares. */
+/* The node may have become a voter meanwhile. */
 static bool may_refuse_spare(const struct sim *sim, uint32_t status) {
 	const struct admin *admin = &sim->admin;
 
 	return admin->wish == ADMIN_CHANGE && admin->changes[0].kind == CLIENT__MEMBER_CHANGE__KIND__SPARE &&
-	       (status == LOCKD_INVALID || (status == LOCKD_TOO_OLD && sim->plan.versions_behind > 0));
+	       status == LOCKD_INVALID;
 }
 
 void admin_answered(struct sim *sim, const Client__Reply *reply) {

@@ -204,7 +204,9 @@ static void check_content(struct sim *sim, const struct archive_info *info) {
 /* Rows that do not have the hash of the header are refused. */
 static void check_rows(struct sim *sim, const struct archive_info *info) {
 	const struct archivist *archivist = &sim->archivist;
-	struct node_config config = {.node = archivist->caller.node, .timing = sim->plan.timing};
+	struct node_config config = {.node = archivist->caller.node,
+				     .timing = sim->plan.timing,
+				     .machine_version_max = host_latest_version(sim)};
 	struct node_hard hard = {.group = info->group, .term = info->term};
 	struct raft_clocks clocks = {0};
 	const uint8_t *at = archivist->run;

@@ -13,8 +13,8 @@ void caller_send_hello(struct sim *sim, node_connection connection, uint64_t fra
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
-	hello.follows = plan_groups(&sim->plan) > 1;
-	hello.status_max = hello.follows ? LOCKD_MOVED : LOCKD_LOCKED_OUT;
+	hello.follows = true;
+	hello.status_max = LOCKD_MOVED;
 	network_client_to_node(sim, connection, FRAME_HELLO, frame, packed, client__hello__pack(&hello, packed));
 }
 

@@ -149,8 +149,7 @@ static void open_session(struct sim *sim, struct client *client) {
 		return;
 	for (size_t i = 0; i < sizeof(client->nonce); i++)
 		client->nonce[i] = (uint8_t)prng_next(&client->prng);
-	if (client->follows)
-		slot_mark_nonce(client->nonce);
+	slot_mark_nonce(client->nonce);
 	client->opening = true;
 	client->ttl_ms = sim->plan.ttl_ms + (uint32_t)prng_range(&client->prng, 0, sim->plan.ttl_spread_ms);
 	/* From careful to hardly in time, so that marks of silence and their renewals are common. */
@@ -377,7 +376,7 @@ static void rewind_observation(const struct sim *sim, struct client *client) {
 /* The first half of the clients observes one lock each, through every change of leader. */
 static void observe(struct sim *sim, struct client *client) {
 	struct client_observation *observation = &client->observation;
-	if (client->id * 2 > sim->plan.clients + 1 || client_move_is_astray(client) || client_move_is_older(sim, client))
+	if (client->id * 2 > sim->plan.clients + 1 || client_move_is_astray(client))
 		return;
 	if (observation->active && observation->connection == client->connection)
 		return;
@@ -610,20 +609,6 @@ static void refused(struct sim *sim, struct client *client, struct client_reques
 	}
 }
 
-/* The cluster does not know yet what it asks for. Of what was sent more than once, a leader that does may have heard: then
- * this session is left alone, like one whose program has stopped already. */
-static void too_early(struct sim *sim, struct client *client, struct client_request *request) {
-	if ((request->sequence && request->sends > 1) || request->kind == CLIENT_DETACH) {
-		client_crash(sim, client->id);
-		return;
-	}
-	if (request->sequence)
-		checker_lock_abandoned(sim, request->session, request->sequence);
-	if (request->kind == CLIENT_INHERIT)
-		forget_session(client);
-	request->kind = 0;
-}
-
 static bool is_final(uint32_t status) {
 	switch (status) {
 	case LOCKD_OK:
@@ -692,8 +677,6 @@ static void answered(struct sim *sim, struct client *client, const struct client
 		closed(sim, client, request);
 	} else if (is_final(reply->status) || (reply->status == LOCKD_MOVED && client_move_is_refused(request))) {
 		finish(sim, client, request, frame, reply);
-	} else if (reply->status == LOCKD_TOO_OLD) {
-		too_early(sim, client, request);
 	} else if (reply->status != LOCKD_QUEUED) {
 		refused(sim, client, request, reply->status);
 	}
@@ -730,7 +713,7 @@ static void received(struct sim *sim, uint32_t id, node_connection connection, u
 			client_terms_event(client, event);
 		else
 			checker_lock_event(sim, id, frame_id, event);
-	} else if ((frame || (client->follows && sim->plan.moves)) && type == FRAME_HELLO_REPLY) {
+	} else if ((frame || sim->plan.moves) && type == FRAME_HELLO_REPLY) {
 		const Client__HelloReply *reply = client__hello_reply__unpack(&arena->allocator, n, body);
 		assert(reply);
 		greeted(sim, client, reply);
@@ -740,8 +723,7 @@ static void received(struct sim *sim, uint32_t id, node_connection connection, u
 		TRACE("c%u < n%u %s id=%" PRIu64 " %s seq=%" PRIu64 " token=%" PRIu64 " revision=%" PRIx64, id,
 		      client->node, client_kind_name(frame->request.kind), frame_id,
 		      lockd_status_name((int)reply->status), frame->request.sequence, reply->token, reply->revision);
-		if (frame->request.sequence || !client_move_is_older(sim, client))
-			checker_lock_told(sim, reply);
+		checker_lock_told(sim, reply);
 		answered(sim, client, frame, reply);
 	}
 }

@@ -126,7 +126,6 @@ struct client {
 	uint32_t group; /* whose locks it takes */
 	/* Slots that move (client_move.h). */
 	uint32_t program; /* the client that it is, or was split from */
-	bool follows;
 	bool knows_groups;                        /* it has heard that there are several */
 	struct model_place places[SIM_LOCKS_MAX]; /* as it has heard; a guest knows of its slot only */
 	struct model_guest guest;

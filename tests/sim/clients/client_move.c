@@ -14,14 +14,9 @@ void client_move_init(struct sim *sim, uint32_t id) {
 	const struct plan *plan = &sim->plan;
 
 	client->program = id;
-	client->follows = plan_groups(plan) > 1 && id + plan->older_clients <= plan->clients;
-	client->group = client->follows ? 1 + (id - 1) % plan_founded_groups(plan) : SIM_GROUP;
+	client->group = 1 + (id - 1) % plan_founded_groups(plan);
 	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
-		client->places[lock].group = client->follows ? groups_of_lock(sim, lock) : SIM_GROUP;
-}
-
-bool client_move_is_older(const struct sim *sim, const struct client *client) {
-	return sim->plan.moves && !client->follows;
+		client->places[lock].group = groups_of_lock(sim, lock);
 }
 
 static bool lies_in(uint32_t slot, uint32_t lock, const struct client_terms *terms) {
@@ -150,8 +145,8 @@ static void split(struct sim *sim, struct client *client, uint32_t lock, struct 
 }
 
 void client_move_hear(struct sim *sim, struct client *client, const Client__HelloReply *reply) {
-	client->knows_groups = client->knows_groups || (client->follows && reply->n_groups > 0);
-	for (size_t i = 0; i < reply->n_slots && client->follows; i++) {
+	client->knows_groups = client->knows_groups || reply->n_groups > 0;
+	for (size_t i = 0; i < reply->n_slots; i++) {
 		struct model_place place = {reply->slot_groups[i], reply->slot_stays[i]};
 
 		for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {

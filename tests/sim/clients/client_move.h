@@ -14,8 +14,6 @@ static inline bool client_is_guest(const struct client *client) {
 
 /* Sets the client's group and the placement of the locks at bootstrap. */
 void client_move_init(struct sim *sim, uint32_t id);
-/* Whether the client lacks multi-group support in a run in which slots move. */
-bool client_move_is_older(const struct sim *sim, const struct client *client);
 
 /* Updates the client's slot map. For a slot that has moved, splits off a migrated session or follows the slot. */
 void client_move_hear(struct sim *sim, struct client *client, const Client__HelloReply *reply);

@@ -328,8 +328,8 @@ void client_wire_hello(struct sim *sim, struct client *client, uint32_t toward) 
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
-	hello.follows = client->follows;
-	hello.status_max = client->follows ? LOCKD_MOVED : LOCKD_LOCKED_OUT;
+	hello.follows = true;
+	hello.status_max = LOCKD_MOVED;
 	hello.toward = toward;
 	size_t n = client__hello__pack(&hello, packed);
 	uint64_t id = remember(sim, client, &(struct client_request){.kind = CLIENT_HELLO});

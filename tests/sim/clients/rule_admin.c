@@ -81,11 +81,6 @@ static void tick(struct sim *sim, void *item) {
 	struct ruler *ruler = &sim->ruler;
 
 	(void)item;
-	/* Before STATE_MACHINE_VERSION_SYNC, an added group has its own copy of the rules, which must be cleared
-	 * too. */
-	while (sim->healed && sim->model.version < STATE_MACHINE_VERSION_SYNC && model_rules(&sim->model)->n == 0 &&
-	       sim->group < plan_groups(&sim->plan))
-		(void)groups_turn_to(sim, sim->group + 1);
 	bool due = sim->healed ? model_rules(&sim->model)->n > 0 : sim->now >= ruler->next;
 	if (due && sim->checker_raft.members.n > 0 && caller_is_ready(sim, &ruler->caller, CALLER_PATIENCE_US)) {
 		if (sim->healed)
@@ -94,7 +89,6 @@ static void tick(struct sim *sim, void *item) {
 			draw(sim);
 		ruler->next = sim->now + prng_exponential(&ruler->caller.prng, sim->plan.rules_every);
 	}
-	(void)groups_turn_to(sim, SIM_GROUP);
 	queue_push(&sim->queue, sim->now + TICK_US, tick, NULL);
 }
 

@@ -91,6 +91,8 @@ void host_wake(struct sim *sim, uint32_t id);
 struct raft_clocks host_clocks(const struct host *host, sim_usec at);
 /* Whether its latest start ran an earlier release. */
 bool host_is_old(struct sim *sim, uint32_t id);
+/* The state machine version that the nodes know once all are upgraded. */
+uint32_t host_latest_version(const struct sim *sim);
 bool host_leads(const struct host *host);
 raft_term host_term(const struct host *host);
 

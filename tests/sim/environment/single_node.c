@@ -99,8 +99,7 @@ int single_node_move(struct single_node *single, const char *principal, uint32_t
 		case NO_REPLY: break;
 		case LOCKD_NOT_READY: end_waiting_period(single); /* fall through */
 		case LOCKD_NOT_LEADER:
-		case LOCKD_BUSY:
-		case LOCKD_TOO_OLD: send_frame(single, FRAME_REQUEST, &request.base); break;
+		case LOCKD_BUSY: send_frame(single, FRAME_REQUEST, &request.base); break;
 		case LOCKD_OK:
 			if (state_get_place(node_state(single->node, SIM_GROUP), slot)->aim == 0)
 				return LOCKD_OK;

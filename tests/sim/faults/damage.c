@@ -69,16 +69,6 @@ bool damage_leaves_quorums(struct sim *sim, uint32_t nodes) {
 	return left;
 }
 
-bool damage_is_mended(struct sim *sim) {
-	for (uint32_t node = 1; node <= sim->plan.nodes; node++) {
-		const struct host *host = sim_host(sim, node);
-		if (host->up && checker_raft_member(sim, node) &&
-		    state_get_version(node_state(host->node, SIM_GROUP)).current >= STATE_MACHINE_VERSION_REPLACEMENT)
-			return true;
-	}
-	return false;
-}
-
 bool damage_is_open(struct sim *sim) {
 	const struct raft_configuration *members = &sim->checker_raft.members;
 
@@ -146,8 +136,7 @@ static void strike_at(struct sim *sim, uint32_t node) {
 /* Two disks in doubt are one too many, and a change that counts on a node must not lose it on the way. */
 static bool is_good_time(struct sim *sim) {
 	return sim->nemesis.begun && !nemesis_is_resting(sim) && sim->checker_raft.members.n > 0 &&
-	       sim->old_copy.stage < OLD_COPY_RETURNED && !sim->admin.lost && admin_is_idle(&sim->admin) &&
-	       damage_is_mended(sim);
+	       sim->old_copy.stage < OLD_COPY_RETURNED && !sim->admin.lost && admin_is_idle(&sim->admin);
 }
 
 /* ---- False calls ---------------------------------------------------------------------------------------------------

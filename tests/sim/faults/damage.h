@@ -25,8 +25,6 @@ struct damage {
 };
 
 void damage_start(struct sim *sim, struct prng prng);
-/* The cluster has a machine version that takes a node back. */
-bool damage_is_mended(struct sim *sim);
 /* A member of what is committed has lost its store. */
 bool damage_is_open(struct sim *sim);
 /* Whether every group keeps a majority of intact voters without this set of nodes. */

@@ -25,8 +25,6 @@ static uint32_t find_blocked(const struct sim *sim, uint32_t failed) {
 	const struct model_move *open = model_move_of_group(&sim->moves, failed);
 	uint32_t blocked = 1U << failed;
 
-	if (sim->model.version < STATE_MACHINE_VERSION_CONCURRENT_MOVES)
-		return ~0U;
 	/* A source that has not exported the slot must free itself. */
 	if (open && (open->from == failed || open->stage >= MODEL_DEPARTED))
 		blocked |= 1U << open->from | 1U << open->to;

@@ -118,7 +118,6 @@ struct model_session {
 struct model_terms {
 	uint32_t permits, of, delay_ms, hold_ms;
 	bool keep, used, recalled, seized, staged, overdue;
-	bool timed; /* requested under a version with the group clock */
 };
 
 struct model_grant {
@@ -174,7 +173,6 @@ struct model {
 	uint32_t copies;     /* as that says */
 	uint32_t epoch;
 	uint32_t version; /* of the state machine; 0 until the first raise */
-	uint64_t raised;  /* the revision of that raise */
 	struct model_session **sessions; /* in order of id */
 	size_t n_sessions, sessions_size;
 	struct model_lock *locks; /* SIM_LOCKS_MAX of them */

@@ -71,7 +71,6 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 	new->to_evicted = seat->session->evicted;
 	new->terms.permits = want->permits;
 	new->terms.of = want->of;
-	new->terms.timed = model->version >= STATE_MACHINE_VERSION_CLOCK && seat->enqueued > model->raised;
 	if (want->of == UINT32_MAX && lock->n_grants > 0)
 		new->token = lock->grants[0].token;
 	else
@@ -216,7 +215,7 @@ static void let_in(struct sim *sim, uint32_t at) {
 	while (lock->n_queue > 0 && fits(lock, lock->queue[0].wants[lock->queue[0].at].permits,
 					 lock->queue[0].wants[lock->queue[0].at].of)) {
 		struct model_seat seat = lock->queue[0];
-		if (model->version >= STATE_MACHINE_VERSION_TURNS && !model_may_lock(model, &seat)) {
+		if (!model_may_lock(model, &seat)) {
 			sim->totals.turned_away++;
 			fail(sim, at, 0, LOCKD_DENIED);
 			continue;
@@ -253,9 +252,8 @@ void model_settle_disturbed(struct sim *sim) {
 static void rest(struct sim *sim, uint32_t at, uint32_t rest_ms) {
 	struct model_lock *lock = &sim->model.locks[at];
 	sim_usec until = sim->now + (sim_usec)rest_ms * 1000 * 1000000 / (1000000 + sim->plan.drift_ppm_real);
-	bool extends = lock->rest_began && sim->model.version >= STATE_MACHINE_VERSION_CLOCK;
-	if (!extends && lock->rest_began && (uint64_t)lock->rest_ms * (16 - lock->sixteenths) / 16 >= rest_ms)
-		return;
+	bool extends = lock->rest_began != 0;
+
 	lock->rest_began = sim->model.revision;
 	if (!extends || until > lock->rest_until)
 		lock->rest_until = until;
@@ -569,7 +567,7 @@ void model_leave_locks(struct sim *sim, struct model_session *session) {
 }
 
 void model_release_revoked(struct sim *sim, const struct model_session *session, bool lost) {
-	while (session->detached && sim->model.version >= STATE_MACHINE_VERSION_CLOCK) {
+	while (session->detached) {
 		const struct model_grant *first = NULL;
 		uint32_t at = 0;
 		for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
@@ -618,8 +616,7 @@ bool model_end_wait(struct sim *sim, struct model_session *session, uint64_t seq
 
 /* Returns whether the revoked grant has ended because its session is detached. */
 static bool release_if_reserved(struct sim *sim, uint32_t at, const struct model_grant *held) {
-	if (sim->model.version < STATE_MACHINE_VERSION_CLOCK || !held->session->detached ||
-	    !(held->terms.seized || held->terms.overdue))
+	if (!held->session->detached || !(held->terms.seized || held->terms.overdue))
 		return false;
 	let_go(sim, at, held->session, held->sequence, held->terms.delay_ms);
 	model_settle_disturbed(sim);
@@ -642,10 +639,8 @@ void model_overdue(struct sim *sim, const Command__Overdue *overdue) {
 		if (!held)
 			continue;
 		((struct model_grant *)held)->terms.recalled = true;
-		((struct model_grant *)held)->terms.overdue = sim->model.version >= STATE_MACHINE_VERSION_CLOCK;
-		/* A command from before the upgrade may follow the version raise. */
-		if (held->terms.timed)
-			check_max_hold(sim, l, held);
+		((struct model_grant *)held)->terms.overdue = true;
+		check_max_hold(sim, l, held);
 		library_note_overdue(sim, l, held);
 		const struct model_want want = {.lock = l};
 		if (model_hold_ms(&sim->model, session->principal, &want, 1) > 0) {

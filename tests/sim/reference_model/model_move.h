@@ -39,8 +39,6 @@ void model_move_deinit(struct model_moves *moves);
 const struct model_move *model_move_of_group(const struct model_moves *moves, uint32_t group);
 uint32_t model_move_count_open(const struct model_moves *moves);
 
-/* Call when a node has started. Its checkpoint can have an earlier state machine version than it had before. */
-void model_move_boot(struct sim *sim, uint32_t node);
 void model_move_apply(struct sim *sim, const Command__Move *move);
 /* Whether the command is for another slot generation or another group. Such a command has no effect. */
 bool model_move_has_left(const struct sim *sim, const Command__Command *command);

@@ -108,18 +108,18 @@ bool model_may_rule(const struct model_rules *rules, const char *principal, cons
 int model_judge_open(const struct model *model, const char *principal, const Command__Open *open) {
 	const struct model_rules *rules = model_rules(model);
 	uint32_t most = sum(rules, principal, "", 0).sessions, n = 0;
-	bool may = rules->n == 0, counts_all = model->version < STATE_MACHINE_VERSION_SYNC;
+	bool may = rules->n == 0;
 
 	for (size_t i = 0; i < rules->n; i++)
 		may = may ||
 		      ((rules->rules[i].rights & STATE_MAY_LOCK) && is_meant(rules->rules[i].principal, principal));
 	for (size_t i = 0; i < model->n_sessions; i++)
 		n += model->sessions[i]->live && strcmp(model->sessions[i]->principal, principal) == 0 &&
-		     (counts_all || model_is_lease(model->sessions[i]) ||
+		     (model_is_lease(model->sessions[i]) ||
 		      (!model->sessions[i]->guest.is && !model->sessions[i]->parent));
 	if (!may)
 		return LOCKD_DENIED;
-	if (!counts_all && (open->guest || open->parent))
+	if (open->guest || open->parent)
 		return LOCKD_OK;
 	return most > 0 && n >= most ? LOCKD_LIMIT : LOCKD_OK;
 }
@@ -292,7 +292,7 @@ void model_set_rule(struct sim *sim, const char *principal, const Command__SetRu
 		sim->totals.rules_refused++;
 		return;
 	}
-	if (sim->group == SIM_GROUP && model->version >= STATE_MACHINE_VERSION_SYNC)
+	if (sim->group == SIM_GROUP)
 		next.version = next.version ? next.version + 1 : 2;
 	next.revision = model->revision;
 	model_use_rules(sim, UINT64_MAX, UINT64_MAX);

@@ -112,7 +112,6 @@
 	X(moves, "slots moved")                                                                                        \
 	X(moves_back, "of them to where they had been")                                                                \
 	X(moves_in_parcels, "of them in several parcels")                                                              \
-	X(declined_by_program, "moves declined for an older library")                                                  \
 	X(declined_by_request, "moves declined for a request of several slots")                                        \
 	X(moved_grants, "grants moved")                                                                                \
 	X(moved_shared, "of them shared")                                                                              \
@@ -128,7 +127,6 @@
 	X(guests_expired, "guests expired")                                                                            \
 	X(split_expired, "sessions expired after a split")                                                             \
 	X(moved_when_applied, "requests that their slot had left in the log")                                          \
-	X(reads_of_all, "reads of older libraries checked")                                                            \
 	X(late_copies, "late copies for a slot that had come back")                                                    \
 	X(snapshots_with_parcels, "snapshots installed with parcels in them")                                          \
 	X(deaths_at_aim, "leaders killed at AIM")                                                                      \

@@ -125,52 +125,6 @@ static size_t count_events(Client__Event__Kind kind) {
 	return n;
 }
 
-static void test_message_limits__entries_fit_older_followers(void **unused) {
-	Command__Part parts[LIMIT_NAMES_MAX], *list[LIMIT_NAMES_MAX];
-	Command__Take take = COMMAND__TAKE__INIT;
-	const struct cluster_disk *disk;
-	uint8_t names[LIMIT_NAMES_MAX];
-	size_t commands = 0;
-	struct arena arena;
-
-	(void)unused;
-	cluster_deinit(&cluster);
-	cluster_init(&cluster, 1);
-	cluster_node(&cluster, 1)->machine_version_max = STATE_MACHINE_VERSION_DENSE_ENTRIES - 1;
-	cluster_restart(&cluster, 1);
-	cluster_found(&cluster);
-	cluster_advance(&cluster, (raft_usec)10000 * CLUSTER_MS);
-	cluster_hello(&cluster, 1, CLIENT);
-	session = cluster_open(&cluster, 1, CLIENT, "nonce", 60000);
-	for (size_t i = 0; i < LIMIT_NAMES_MAX; i++) {
-		names[i] = (uint8_t)('0' + i);
-		list[i] = &parts[i];
-		command__part__init(list[i]);
-		parts[i].name = (ProtobufCBinaryData){.len = 1, .data = &names[i]};
-	}
-	take.parts = list;
-	take.n_parts = LIMIT_NAMES_MAX;
-	for (int i = 0; i < 2000; i++)
-		send_command(CLIENT__REQUEST__BODY_TAKE, &take);
-	cluster_settle(&cluster);
-
-	arena_init(&arena);
-	disk = &cluster_node(&cluster, 1)->disk;
-	for (const struct node_entry *entry = disk->entries; entry < disk->entries + disk->n_entries; entry++) {
-		const Command__Batch *batch;
-
-		if (entry->type != RAFT_ENTRY_COMMANDS)
-			continue;
-		/* The arena of a node without version 9. */
-		assert_int_equal(arena_reset(&arena, entry->n + (128 << 10)), 0);
-		batch = batch_unpack(&arena.allocator, entry->data, entry->n);
-		assert_non_null(batch);
-		commands += batch->n_commands;
-	}
-	assert_true(commands >= 2000);
-	arena_deinit(&arena);
-}
-
 /* Ending a session does not use the name, so the command must not carry it into the log. */
 static void test_message_limits__drops_a_long_unused_field(void **unused) {
 	Command__Order order = COMMAND__ORDER__INIT;
@@ -331,7 +285,6 @@ static void test_message_limits__long_observer_replay_is_complete(void **unused)
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_message_limits__entries_fit_older_followers, begin, end),
 		cmocka_unit_test_setup_teardown(test_message_limits__rejects_the_last_sequence, begin, end),
 		cmocka_unit_test_setup_teardown(test_message_limits__rejects_an_address_that_cannot_be_dialled, begin,
 						end),

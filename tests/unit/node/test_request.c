@@ -49,6 +49,8 @@ static struct cluster_frame *greet(struct cluster *cluster, node_connection conn
 
 	hello.protocol_min = min;
 	hello.protocol_max = max;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	hello.incarnation = cluster_bytes(incarnation);
 	cluster_send(cluster, 1, connection, FRAME_HELLO, 0, body, client__hello__pack(&hello, body));
 	cluster_settle(cluster);

@@ -190,8 +190,7 @@ void program_init(struct program *program, struct world *world, uint32_t id) {
 	client->next_sequence = 1;
 	client->script = &program->script;
 	memset(client->nonce, (int)id, sizeof(client->nonce));
-	if (client->follows)
-		slot_mark_nonce(client->nonce);
+	slot_mark_nonce(client->nonce);
 }
 
 /* ---- Asking --------------------------------------------------------------------------------------------------------
@@ -235,6 +234,8 @@ int program_hello(struct program *program, uint32_t node, const struct node_uuid
 	client->node = node;
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
+	hello.follows = true;
+	hello.status_max = LOCKD_MOVED;
 	hello.incarnation = (ProtobufCBinaryData){sizeof(incarnation->bytes), (uint8_t *)incarnation->bytes};
 	network_client_to_node(world->sim, client->connection, FRAME_HELLO, ++client->next_frame, packed,
 			       client__hello__pack(&hello, packed));

@@ -86,11 +86,9 @@ static void test_configuration__refuses_what_no_leader_makes(void **unused) {
 
 /* No damage, so the folder that holds it is kept for the program that knows it. */
 static void test_configuration__tells_a_later_version_from_damage(void **unused) {
-	const struct node_config older = {.node = 1, .machine_version_max = STATE_MACHINE_VERSION_REPLACEMENT - 1};
 	struct raft_configuration core;
 	struct sample sample;
 	uint8_t bytes[4096];
-	struct node *node;
 	size_t n;
 
 	(void)unused;
@@ -101,9 +99,6 @@ static void test_configuration__tells_a_later_version_from_damage(void **unused)
 	sample.members[1].roles = RAFT_ROLE_VOTER | RAFT_ROLE_VOTER_OUTGOING | RAFT_ROLE_LOST;
 	n = command__configuration__pack(&sample.configuration, bytes);
 	assert_int_equal(configuration_unpack(sample.node, bytes, n, &core), 0);
-	assert_int_equal(node_new(&older, &node), 0);
-	assert_int_equal(configuration_unpack(node, bytes, n, &core), -ENOTSUP);
-	(void)node_free(node);
 	node_free(sample.node);
 }
 

@@ -47,6 +47,8 @@ static node_connection connect_toward(const char *principal, uint32_t toward) {
 	uint8_t body[64];
 
 	hello.protocol_min = hello.protocol_max = 1;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	hello.toward = toward;
 	cluster_post(&cluster, leader->id,
 		     &(struct node_event){.kind = NODE_CLIENT_MET, .connection = ++last, .visitor = &visitor});

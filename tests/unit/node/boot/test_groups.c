@@ -429,7 +429,7 @@ static void test_groups__serve_sessions_and_locks_of_their_own(void **unused) {
 	request.sequence = 2;
 	acquire.name = cluster_bytes(name_in(&cluster, 3));
 	reply = ask(&cluster, leader, &request);
-	assert_int_equal(reply->status, LOCKD_BUSY); /* replaces MOVED, which this client lacks */
+	assert_int_equal(reply->status, LOCKD_MOVED);
 	client__reply__free_unpacked(reply, NULL);
 	assert_int_equal(state_get_counts(node_state(cluster_node(&cluster, 3)->node, 2)).locks, 1);
 	cluster_deinit(&cluster);
@@ -440,15 +440,19 @@ static void test_groups__that_do_not_exist_are_refused(void **unused) {
 	Client__ChangeMembers change = CLIENT__CHANGE_MEMBERS__INIT;
 	Client__MemberChange one = CLIENT__MEMBER_CHANGE__INIT, *list[] = {&one};
 	Client__Sessions sessions = CLIENT__SESSIONS__INIT;
-	Client__Backup backup = CLIENT__BACKUP__INIT;
 	struct cluster cluster;
+	Client__Reply *reply;
 
 	(void)unused;
 	begin(&cluster, 1, 1);
 	request.body_case = CLIENT__REQUEST__BODY_SESSIONS;
 	request.sessions = &sessions;
 	request.group = GROUPS + 1;
-	assert_invalid(&cluster, 1, &request, "group: 4 does not exist; expected 1 to 3");
+	reply = ask(&cluster, 1, &request);
+	assert_int_equal(reply->status, LOCKD_NOT_LEADER); /* this node may not have learned of the group yet */
+	client__reply__free_unpacked(reply, NULL);
+	request.group = LIMIT_GROUPS_MAX + 1;
+	assert_invalid(&cluster, 1, &request, "group: 65 does not exist; expected 1 to 3");
 	one.node = 2;
 	change.n_changes = 1;
 	change.changes = list;
@@ -456,12 +460,6 @@ static void test_groups__that_do_not_exist_are_refused(void **unused) {
 	request.change_members = &change;
 	request.group = 2;
 	assert_invalid(&cluster, 1, &request, "group: only group 1 accepts this request, but it was sent to group 2");
-	request.group = 0;
-	request.body_case = CLIENT__REQUEST__BODY_BACKUP;
-	request.backup = &backup;
-	assert_invalid(&cluster, 1, &request,
-		       "backup: this client is too old to back up a cluster of 3 groups; "
-		       "upgrade it");
 	cluster_deinit(&cluster);
 }
 

@@ -925,6 +925,8 @@ void cluster_hello(struct cluster *cluster, uint32_t node, node_connection conne
 
 	hello.protocol_min = 1;
 	hello.protocol_max = 1;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	cluster_send(cluster, node, connection, FRAME_HELLO, 0, body, client__hello__pack(&hello, body));
 	cluster_settle(cluster);
 	assert_non_null(cluster_take(cluster, connection, FRAME_HELLO_REPLY, 0));

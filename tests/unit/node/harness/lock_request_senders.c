@@ -7,13 +7,6 @@ uint64_t lock_request_setup(struct cluster *cluster, size_t nodes) {
 	cluster_init(cluster, nodes);
 	cluster_found(cluster);
 	leader = cluster_leader(cluster);
-	for (int i = 0; i < 100; i++) {
-		const struct state *state = node_state(cluster_node(cluster, leader)->node, CLUSTER_GROUP);
-
-		if (state_get_version(state).current >= STATE_MACHINE_VERSION_TERMS)
-			break;
-		cluster_advance(cluster, 100 * CLUSTER_MS);
-	}
 	cluster_hello(cluster, leader, 5);
 	return cluster_open(cluster, leader, 5, "nonce", 60000);
 }

@@ -12,8 +12,8 @@ struct cluster cluster;
 Client__Reply *reply;
 static node_connection connection;
 
-void two_groups_begin(uint32_t version) {
-	cluster_init_with(&cluster, 3, &(struct node_config){.machine_version_max = version});
+void two_groups_begin(void) {
+	cluster_init(&cluster, 3);
 	cluster.groups = 2;
 	cluster_found(&cluster);
 	cluster_advance(&cluster, 3 * SECOND);
@@ -25,8 +25,7 @@ void two_groups_end(void) {
 	cluster_deinit(&cluster);
 }
 
-void two_groups_upgrade(void) {
-	cluster.config.machine_version_max = 0;
+void two_groups_restart(void) {
 	for (uint32_t node = 1; node <= 3; node++) {
 		cluster_restart(&cluster, node);
 		cluster_advance(&cluster, 3 * SECOND);

@@ -17,11 +17,10 @@ extern struct cluster cluster;
 /* The last reply, or NULL if none arrived. */
 extern Client__Reply *reply;
 
-/* `version` is the highest state machine version that the nodes support, or 0 for the latest. */
-void two_groups_begin(uint32_t version);
+void two_groups_begin(void);
 void two_groups_end(void);
-/* Restarts the nodes one at a time with the current version. */
-void two_groups_upgrade(void);
+/* Restarts the nodes one at a time. */
+void two_groups_restart(void);
 
 /* Both functions wait for a leader if the group has none. */
 uint32_t leader_of(uint32_t group);

@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/node/harness/cluster.h"
+#include "tests/unit/node/harness/old_log.h"
 
+#include "api/checksum.h"
+#include "api/peer.pb-c.h"
 #include "api/record.pb-c.h"
+#include "lockd/node/log/upgrade.h"
 
 #include <errno.h>
 #include <string.h>
 
-enum { SECOND = 1000 * CLUSTER_MS, OLD = 1, NEW = 2, SWAPPING = STATE_MACHINE_VERSION_REPLACEMENT };
+enum { SECOND = 1000 * CLUSTER_MS, OLD = UPGRADE_VERSION_MIN, NEW = OLD + 1 };
 
 static uint32_t version_of(struct cluster *cluster, uint32_t node) {
 	return state_get_version(node_state(cluster_node(cluster, node)->node, CLUSTER_GROUP)).current;
 }
 
-/* `old` of the nodes, from the last one down, know version 1 only. */
+/* `old` of the nodes, from the last one down, know only the old version. */
 static uint32_t begin(struct cluster *cluster, size_t founders, size_t n, size_t old) {
 	struct node_config config = {.machine_version_max = NEW};
 
@@ -46,60 +50,19 @@ static void test_upgrade__waits_for_the_last_member(void **unused) {
 	cluster_advance(&cluster, 3 * SECOND);
 	for (uint32_t id = 1; id <= 3; id++) {
 		assert_int_equal(version_of(&cluster, id), NEW);
-		assert_non_null(strstr(cluster_node(&cluster, id)->traces, "event=machine-version version=2"));
+		assert_non_null(strstr(cluster_node(&cluster, id)->traces, "event=machine-version version=15"));
 	}
 	cluster_deinit(&cluster);
 }
 
-static void test_upgrade__parks_a_request_that_already_waits(void **unused) {
-	Client__Request request = CLIENT__REQUEST__INIT;
-	Client__SessionId session = CLIENT__SESSION_ID__INIT;
-	Client__Acquire acquire = CLIENT__ACQUIRE__INIT;
-	struct cluster cluster;
-	Client__Reply *reply;
-	uint32_t leader;
-
-	(void)unused;
-	cluster_init(&cluster, 3);
-	cluster_node(&cluster, 2)->machine_version_max = STATE_MACHINE_VERSION_PARKING - 1;
-	cluster_restart(&cluster, 2);
-	cluster_found(&cluster);
-	leader = cluster_await_leader(&cluster, 2);
-	cluster_advance(&cluster, SECOND);
-	cluster_hello(&cluster, leader, 5);
-	session.opened = cluster_open(&cluster, leader, 5, "waiter", 60000);
-	session.epoch = cluster.epoch;
-	session.group = CLUSTER_GROUP;
-	assert_int_not_equal(cluster_acquire(&cluster, leader, 5, session.opened, 1, "lock"), 0);
-	acquire.name = cluster_bytes("lock");
-	acquire.wait_ms = STATE_WAIT_FOREVER;
-	request.session = &session;
-	request.sequence = 2;
-	request.park = true;
-	request.body_case = CLIENT__REQUEST__BODY_ACQUIRE;
-	request.acquire = &acquire;
-	cluster_request(&cluster, leader, 5, 7, &request);
-	cluster_advance(&cluster, SECOND);
-	assert_int_equal(cluster_take_status(&cluster, 5, 7), -1);
-
-	cluster_node(&cluster, 2)->machine_version_max = STATE_MACHINE_VERSION_PARKING;
-	cluster_restart(&cluster, 2);
-	cluster_advance(&cluster, 3 * SECOND);
-	assert_int_equal(cluster_take_status(&cluster, 5, 7), LOCKD_LEADER_CHANGED);
-	cluster_request(&cluster, leader, 5, 8, &request);
-	cluster_settle(&cluster);
-	reply = cluster_take_reply(&cluster, 5, 8);
-	assert_non_null(reply);
-	assert_int_equal(reply->status, LOCKD_QUEUED);
-	assert_true(reply->parking);
-	client__reply__free_unpacked(reply, NULL);
-	cluster_deinit(&cluster);
-}
-
+/* The request has a field of the next release. */
 static int list_rules(struct cluster *cluster, uint32_t leader, node_connection connection) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__Rules rules = CLIENT__RULES__INIT;
+	ProtobufCMessageUnknownField field = {.tag = 99, .len = 1, .data = (uint8_t[]){1}};
 
+	rules.base.n_unknown_fields = 1;
+	rules.base.unknown_fields = &field;
 	request.body_case = CLIENT__REQUEST__BODY_RULES;
 	request.rules = &rules;
 	cluster_hello(cluster, leader, connection);
@@ -114,11 +77,11 @@ static void test_upgrade__is_busy_until_the_members_can_have_answered(void **unu
 	uint32_t leader;
 
 	(void)unused;
-	cluster_init_with(&cluster, 3, &(struct node_config){.machine_version_max = STATE_MACHINE_VERSION_RULES - 1});
+	cluster_init_with(&cluster, 3, &(struct node_config){.machine_version_max = OLD});
 	cluster_found(&cluster);
 	cluster_node(&cluster, 3)->cut = true;
 	for (uint32_t id = 1; id <= 2; id++) {
-		cluster_node(&cluster, id)->machine_version_max = STATE_MACHINE_VERSION_RULES;
+		cluster_node(&cluster, id)->machine_version_max = NEW;
 		cluster_restart(&cluster, id);
 	}
 	leader = cluster_await_leader(&cluster, 3);
@@ -171,12 +134,12 @@ static void test_upgrade__is_busy_until_the_leader_has_applied_its_log(void **un
 	}
 	cluster_node(&cluster, leader)->hold_saves = false;
 	cluster_advance(&cluster, 3 * SECOND);
-	assert_int_equal(version_of(&cluster, leader), OLD);
+	assert_int_equal(version_of(&cluster, leader), 1);
 	assert_int_equal(list_rules(&cluster, leader, 5), LOCKD_BUSY);
 
 	cluster_node(&cluster, 3 - leader)->hold_saves = false;
 	cluster_advance(&cluster, SECOND);
-	assert_int_equal(list_rules(&cluster, leader, 6), LOCKD_OK);
+	assert_int_equal(list_rules(&cluster, leader, 6), LOCKD_TOO_OLD);
 	cluster_deinit(&cluster);
 }
 
@@ -188,7 +151,7 @@ static void test_upgrade__waits_for_a_member_that_is_silent(void **unused) {
 	leader = begin(&cluster, 3, 3, 1);
 	other = leader == 1 ? 2 : 1;
 	cluster_advance(&cluster, SECOND);
-	/* It said that it knows version 2; it may come back as an older program. */
+	/* It said that it knows the new version; it may come back as an older program. */
 	cluster_node(&cluster, other)->cut = true;
 	cluster_advance(&cluster, 2 * SECOND);
 	leader = cluster_leader(&cluster);
@@ -308,9 +271,8 @@ static void test_upgrade__stops_a_node_that_joins_too_old(void **unused) {
 	late->calling = late->may_fail = true;
 	change(&cluster, leader, 1, &learner, 1);
 	cluster_advance(&cluster, SECOND);
-	assert_non_null(
-		strstr(late->fatal, "raises the state machine version to 2, but this node supports only versions up to "
-				    "1: upgrade this node"));
+	assert_non_null(strstr(late->fatal, "raises the state machine version to 15, but this node supports only "
+					    "versions up to 14: upgrade this node"));
 	/* With the right program it goes on from where it stopped. */
 	upgrade(&cluster, 4);
 	cluster_advance(&cluster, 2 * SECOND);
@@ -318,34 +280,45 @@ static void test_upgrade__stops_a_node_that_joins_too_old(void **unused) {
 	cluster_deinit(&cluster);
 }
 
-/* The entry that raises the version comes in the same message as the configuration that it allows. */
+/* A node reads a configuration when it receives it, before it applies the entry that raises the version. */
 static void test_upgrade__stops_a_node_that_a_later_configuration_reaches(void **unused) {
-	const struct cluster_change learner = {CLIENT__MEMBER_CHANGE__KIND__LEARNER, 4, -1};
-	const struct node_config config = {.machine_version_max = SWAPPING};
+	Command__Configuration *members;
 	struct cluster cluster;
-	struct cluster_node *late = &cluster.nodes[3];
-	uint32_t leader;
+	struct cluster_node *late;
+	Peer__Message append = PEER__MESSAGE__INIT;
+	Peer__Entry entry = PEER__ENTRY__INIT, *entries = &entry;
+	uint8_t data[1024], body[2048];
+	struct node_event event = {.kind = NODE_PEER_FRAME, .type = FRAME_PEER_MESSAGE, .body = body};
+	struct raft_status status;
 
 	(void)unused;
-	cluster_init_spare(&cluster, 3, 4, &config);
-	late->machine_version_max = NEW;
-	cluster_restart(&cluster, 4);
-	cluster_found(&cluster);
-	cluster_advance(&cluster, SECOND);
-	leader = cluster_leader(&cluster);
-	cluster_damage(&cluster, leader % 3 + 1);
-	cluster_advance(&cluster, 3 * SECOND);
-	assert_non_null(strstr(cluster_node(&cluster, leader)->traces, "event=replaced"));
-	late->calling = late->may_fail = true;
-	cluster_advance(&cluster, SECOND);
-	change(&cluster, leader, 1, &learner, 1);
-	cluster_advance(&cluster, SECOND);
+	event.peer = begin(&cluster, 3, 3, 3);
+	late = cluster_node(&cluster, event.peer % 3 + 1);
+	memset(event.store.bytes, (int)event.peer, sizeof event.store.bytes);
+	raft_get_status(node_raft(late->node, CLUSTER_GROUP), &status);
+	members = command__configuration__unpack(NULL, late->disk.entries[0].n, late->disk.entries[0].data);
+	members->members[0]->roles = 16;
+	entry.term = status.term;
+	entry.type = RAFT_ENTRY_CONFIGURATION;
+	entry.data = (ProtobufCBinaryData){.len = command__configuration__pack(members, data), .data = data};
+	entry.checksum = checksum_entry(CLUSTER_GROUP, status.last + 1, entry.term, entry.type, data, entry.data.len);
+	command__configuration__free_unpacked(members, NULL);
+	append.group = CLUSTER_GROUP;
+	append.type = RAFT_APPEND;
+	append.from = event.peer;
+	append.to = late->id;
+	append.term = append.index_term = status.term;
+	append.index = status.last;
+	append.wait_us = 200000;
+	append.machine_version = NEW;
+	append.entries = &entries;
+	append.n_entries = 1;
+	event.body_bytes = peer__message__pack(&append, body);
+	late->may_fail = true;
+	cluster_post(&cluster, late->id, &event);
+	cluster_settle(&cluster);
 	assert_non_null(strstr(late->fatal, "is a membership entry in an unknown format (this node supports state "
-					    "machine versions up to 2): upgrade this node"));
-	late->machine_version_max = SWAPPING;
-	cluster_restart(&cluster, 4);
-	cluster_advance(&cluster, 2 * SECOND);
-	assert_int_equal(version_of(&cluster, 4), SWAPPING);
+					    "machine versions up to 14): upgrade this node"));
 	cluster_deinit(&cluster);
 }
 
@@ -371,7 +344,7 @@ static void test_upgrade__does_not_open_a_later_checkpoint(void **unused) {
 	assert_int_equal(node_new(&config, &node), 0);
 	assert_int_equal(node_restore_identity(node, &disk->incarnation, disk->epoch), 0);
 	assert_int_equal(node_restore_header(node, CLUSTER_GROUP, disk->header, disk->header_bytes), -ENOTSUP);
-	assert_non_null(strstr(node_error(node), "machine version 2, but this node supports only versions up to 1: "
+	assert_non_null(strstr(node_error(node), "machine version 15, but this node supports only versions up to 14: "
 						 "upgrade this node"));
 	(void)node_free(node);
 
@@ -388,6 +361,7 @@ static void test_upgrade__shows_in_the_status(void **unused) {
 
 	(void)unused;
 	leader = begin(&cluster, 3, 3, 1);
+	cluster_advance(&cluster, SECOND);
 	cluster_hello(&cluster, 1, 5);
 	reply = cluster_status(&cluster, 1, 5);
 	assert_int_equal(reply->node->machine_version, OLD);
@@ -428,11 +402,71 @@ static void test_upgrade__a_new_group_needs_only_a_majority(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+/* Returns the index of the last entry that raises the version. */
+static raft_index find_raise(const struct cluster_disk *disk) {
+	raft_index index = 0;
+
+	for (const struct node_entry *entry = disk->entries; entry < disk->entries + disk->n_entries; entry++) {
+		Command__Batch *batch;
+
+		if (entry->type != RAFT_ENTRY_COMMANDS)
+			continue;
+		batch = command__batch__unpack(NULL, entry->n, entry->data);
+		for (size_t i = 0; i < batch->n_commands; i++)
+			if (batch->commands[i]->body_case == COMMAND__COMMAND__BODY_VERSION)
+				index = entry->index;
+		command__batch__free_unpacked(batch, NULL);
+	}
+	return index;
+}
+
+/* The dead member has kept the group at an old version. The request arrives as soon as the leader is elected. */
+static void test_upgrade__raises_an_old_group_before_it_serves(void **unused) {
+	(void)unused;
+	for (uint32_t old = 1; old < UPGRADE_VERSION_MIN; old++) {
+		struct cluster cluster;
+		uint32_t leader;
+		uint64_t holder, token;
+		struct state_lock lock;
+		const struct state *state;
+
+		cluster_init(&cluster, 3);
+		cluster_found(&cluster);
+		leader = cluster_leader(&cluster);
+		cluster_hello(&cluster, leader, 5);
+		holder = cluster_open(&cluster, leader, 5, "holder", 60000);
+		token = cluster_acquire(&cluster, leader, 5, holder, 1, "old");
+		old_log_rewrite(&cluster, old);
+		for (uint32_t id = 1; id <= 2; id++) {
+			cluster_restart(&cluster, id);
+			cluster_node(&cluster, id)->hold_saves = true;
+		}
+		for (uint32_t ms = 0; (leader = cluster_leader(&cluster)) == 0; ms++) {
+			assert_in_range(ms, 0, 10000);
+			cluster_advance(&cluster, CLUSTER_MS);
+			complete_saves(&cluster, 1 + ms % 2);
+		}
+		cluster_hello(&cluster, leader, 6);
+		cluster_send_acquire(&cluster, leader, 6, 7, holder, 2, "new", 0);
+		cluster_node(&cluster, 1)->hold_saves = cluster_node(&cluster, 2)->hold_saves = false;
+		cluster_advance(&cluster, 100 * CLUSTER_MS);
+
+		assert_int_equal(cluster_take_status(&cluster, 6, 7), LOCKD_OK);
+		assert_int_equal(version_of(&cluster, leader), UPGRADE_VERSION_MIN);
+		state = node_state(cluster_node(&cluster, leader)->node, CLUSTER_GROUP);
+		assert_true(state_get_lock(state, "old", 3, &lock));
+		assert_int_equal(lock.token, token);
+		assert_true(state_get_lock(state, "new", 3, &lock));
+		assert_true(lock.granted >> 16 > find_raise(&cluster_node(&cluster, leader)->disk));
+		cluster_deinit(&cluster);
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_upgrade__raises_an_old_group_before_it_serves),
 		cmocka_unit_test(test_upgrade__waits_for_the_last_member),
 		cmocka_unit_test(test_upgrade__a_new_group_needs_only_a_majority),
-		cmocka_unit_test(test_upgrade__parks_a_request_that_already_waits),
 		cmocka_unit_test(test_upgrade__is_busy_until_the_members_can_have_answered),
 		cmocka_unit_test(test_upgrade__is_busy_until_the_leader_has_applied_its_log),
 		cmocka_unit_test(test_upgrade__waits_for_a_member_that_is_silent),

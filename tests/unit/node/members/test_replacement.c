@@ -6,8 +6,8 @@
 
 enum { SECOND = 1000 * CLUSTER_MS, ELECTION_MAX = 800 * CLUSTER_MS };
 
-static uint32_t begin(struct cluster *cluster, size_t founders, size_t n, uint32_t version) {
-	const struct node_config config = {.machine_version_max = version};
+static uint32_t begin(struct cluster *cluster, size_t founders, size_t n) {
+	const struct node_config config = {0};
 
 	cluster_init_spare(cluster, founders, n, &config);
 	cluster_found(cluster);
@@ -18,7 +18,7 @@ static uint32_t begin(struct cluster *cluster, size_t founders, size_t n, uint32
 }
 
 static uint32_t begin_three(struct cluster *cluster) {
-	return begin(cluster, 3, 3, 0);
+	return begin(cluster, 3, 3);
 }
 
 static void change(struct cluster *cluster, uint32_t leader, uint64_t id, Client__MemberChange__Kind kind,
@@ -210,7 +210,7 @@ static void test_replacement__half_of_two_is_no_majority(void **unused) {
 	uint32_t leader, lost;
 
 	(void)unused;
-	leader = begin(&cluster, 2, 2, 0);
+	leader = begin(&cluster, 2, 2);
 	lost = leader % 2 + 1;
 	cluster_damage(&cluster, lost);
 	cluster_advance(&cluster, 5 * SECOND);
@@ -235,31 +235,6 @@ static void test_replacement__takes_no_store_of_another_member(void **unused) {
 	cluster_advance(&cluster, 3 * SECOND);
 	now = store_of(&cluster, leader, lost);
 	assert_memory_equal(&old, &now, sizeof old);
-	cluster_deinit(&cluster);
-}
-
-/* An older program does not know the mark: nothing of it before all have told that they do. */
-static void test_replacement__waits_for_the_machine_version(void **unused) {
-	struct cluster cluster;
-	uint32_t leader, lost;
-
-	(void)unused;
-	leader = begin(&cluster, 3, 3, 2);
-	lost = leader % 3 + 1;
-	cluster_damage(&cluster, lost);
-	cluster_advance(&cluster, 5 * SECOND);
-	assert_false(has_present_store(&cluster, leader, lost));
-	/* The way that is left. */
-	change(&cluster, leader, 1, CLIENT__MEMBER_CHANGE__KIND__VOTER, lost);
-	cluster_advance(&cluster, SECOND);
-	assert_int_equal(cluster_take_status(&cluster, leader, 1), LOCKD_NOT_READY);
-	change(&cluster, leader, 2, CLIENT__MEMBER_CHANGE__KIND__ABSENT, lost);
-	cluster_advance(&cluster, SECOND);
-	assert_int_equal(cluster_take_status(&cluster, leader, 2), LOCKD_OK);
-	change(&cluster, leader, 3, CLIENT__MEMBER_CHANGE__KIND__VOTER, lost);
-	cluster_advance(&cluster, 2 * SECOND);
-	assert_int_equal(cluster_take_status(&cluster, leader, 3), LOCKD_OK);
-	assert_true(has_present_store(&cluster, leader, lost));
 	cluster_deinit(&cluster);
 }
 
@@ -355,7 +330,7 @@ static void test_replacement__two_are_done_one_after_the_other(void **unused) {
 	uint32_t leader, first, second;
 
 	(void)unused;
-	leader = begin(&cluster, 5, 5, 0);
+	leader = begin(&cluster, 5, 5);
 	first = leader % 5 + 1;
 	second = first % 5 + 1;
 	cluster_damage(&cluster, first);
@@ -373,7 +348,7 @@ static void test_replacement__gives_a_learner_its_new_store(void **unused) {
 	uint32_t leader;
 
 	(void)unused;
-	leader = begin(&cluster, 3, 4, 0);
+	leader = begin(&cluster, 3, 4);
 	cluster_node(&cluster, 4)->calling = true;
 	cluster_advance(&cluster, SECOND);
 	change(&cluster, leader, 1, CLIENT__MEMBER_CHANGE__KIND__LEARNER, 4);
@@ -395,7 +370,7 @@ static void test_replacement__survives_the_leader_that_began_it(void **unused) {
 	uint32_t leader, lost, next;
 
 	(void)unused;
-	leader = begin(&cluster, 5, 5, 0);
+	leader = begin(&cluster, 5, 5);
 	lost = leader % 5 + 1;
 	cluster_damage(&cluster, lost);
 	cluster_advance(&cluster, ELECTION_MAX - 100 * CLUSTER_MS);
@@ -554,7 +529,6 @@ int main(void) {
 		cmocka_unit_test(test_replacement__needs_a_majority_without_the_lost_one),
 		cmocka_unit_test(test_replacement__half_of_two_is_no_majority),
 		cmocka_unit_test(test_replacement__takes_no_store_of_another_member),
-		cmocka_unit_test(test_replacement__waits_for_the_machine_version),
 		cmocka_unit_test(test_replacement__remembers_eight_stores),
 		cmocka_unit_test(test_replacement__gives_a_voter_its_new_store),
 		cmocka_unit_test(test_replacement__follows_a_chain_of_losses),

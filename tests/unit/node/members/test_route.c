@@ -227,6 +227,8 @@ static uint32_t proxy_target(node_connection connection, bool proxied) {
 	uint8_t body[64];
 
 	hello.protocol_min = hello.protocol_max = 1;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	hello.toward = second;
 	cluster_post(&cluster, first,
 		     &(struct node_event){.kind = NODE_CLIENT_MET, .connection = connection, .visitor = &visitor});

@@ -30,6 +30,7 @@ static void hello(struct cluster *cluster, node_connection connection, uint32_t 
 	uint8_t packed[32];
 
 	message.protocol_min = message.protocol_max = 1;
+	message.follows = true;
 	message.status_max = status_max;
 	cluster_send(cluster, LEADER, connection, FRAME_HELLO, 0, packed, client__hello__pack(&message, packed));
 	cluster_settle(cluster);
@@ -74,9 +75,6 @@ static void begin(struct scene *scene, uint32_t rights, const char *prefix) {
 	cluster_init(cluster, 1);
 	cluster_node(cluster, LEADER)->full = true; /* without a checkpoint, only the log has the rules */
 	cluster_found(cluster);
-	while (state_get_version(node_state(cluster_node(cluster, LEADER)->node, CLUSTER_GROUP)).current <
-	       STATE_MACHINE_VERSION_RULES)
-		cluster_advance(cluster, 100 * CLUSTER_MS);
 	meet(cluster, ROOT, &root);
 	meet(cluster, HOLDER, &holder);
 	meet(cluster, PROBE, &probe);
@@ -695,7 +693,8 @@ static void test_access__only_the_first_admin_changes_a_cluster_without_rules(vo
 			field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF ? fill(&scene, field->id, 1, &body) : NOTHING;
 
 		if (need != NOTHING && need != SEE && need != SEE_ALL && need != BE_SOMEBODY)
-			assert_int_equal(ask(&scene, PROBE, &body.request), LOCKD_BUSY);
+			assert_int_equal(ask(&scene, PROBE, &body.request),
+					 field->id == CLIENT__REQUEST__BODY_LEASE ? LOCKD_MOVED : LOCKD_BUSY);
 	}
 	assert_int_equal(set_rule(&scene, ROOT, "user:root", STATE_MAY_ALL, ""), LOCKD_OK);
 	assert_int_equal(set_rule(&scene, HOLDER, "anybody", STATE_MAY_ALL, ""), LOCKD_BUSY);

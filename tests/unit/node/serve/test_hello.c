@@ -50,6 +50,8 @@ static void test_hello__is_repeated_to_greeted_clients_only(void **unused) {
 	(void)unused;
 	cluster_init(&cluster, 1);
 	hello.protocol_min = hello.protocol_max = 9;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	cluster_send(&cluster, 1, 5, FRAME_HELLO, 7, body, client__hello__pack(&hello, body));
 	cluster_settle(&cluster);
 	assert_non_null(cluster_take(&cluster, 5, FRAME_HELLO_REPLY, 7));
@@ -57,6 +59,31 @@ static void test_hello__is_repeated_to_greeted_clients_only(void **unused) {
 	cluster_found(&cluster);
 	assert_int_equal(told_leader(&cluster, 6), 1);
 	assert_no_news(&cluster, 5);
+	cluster_deinit(&cluster);
+}
+
+static void test_hello__refuses_a_client_without_multi_group_support(void **unused) {
+	static const char text[] = "the client is too old for this node: upgrade lockctl or liblockd to 0.9.0 or later";
+	Client__Hello hello = CLIENT__HELLO__INIT;
+	const struct cluster_frame *frame;
+	Client__HelloReply *reply;
+	struct cluster cluster;
+	uint8_t body[64];
+
+	(void)unused;
+	cluster_init(&cluster, 1);
+	cluster_found(&cluster);
+	hello.protocol_min = hello.protocol_max = 1;
+	cluster_send(&cluster, 1, 5, FRAME_HELLO, 7, body, client__hello__pack(&hello, body));
+	cluster_settle(&cluster);
+	frame = cluster_take(&cluster, 5, FRAME_HELLO_REPLY, 7);
+	assert_non_null(frame);
+	assert_true(frame->close);
+	reply = client__hello_reply__unpack(NULL, frame->n, frame->body);
+	assert_int_equal(reply->status, LOCKD_PROTOCOL);
+	assert_int_equal(reply->text.len, sizeof text - 1);
+	assert_memory_equal(reply->text.data, text, sizeof text - 1);
+	client__hello_reply__free_unpacked(reply, NULL);
 	cluster_deinit(&cluster);
 }
 
@@ -200,6 +227,8 @@ static void say_hello_toward(struct cluster *cluster, node_connection connection
 	uint8_t body[64];
 
 	hello.protocol_min = hello.protocol_max = 1;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	hello.toward = toward;
 	cluster_send(cluster, 1, connection, FRAME_HELLO, 7, body, client__hello__pack(&hello, body));
 	cluster_settle(cluster);
@@ -242,6 +271,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_hello__is_not_repeated_without_news),
 		cmocka_unit_test(test_hello__is_repeated_to_greeted_clients_only),
+		cmocka_unit_test(test_hello__refuses_a_client_without_multi_group_support),
 		cmocka_unit_test(test_hello__is_repeated_when_the_leader_changes),
 		cmocka_unit_test(test_hello__says_that_the_disk_is_full),
 		cmocka_unit_test(test_hello__is_repeated_when_the_cluster_is_founded),

@@ -12,7 +12,7 @@ enum {
 	TTL_MS = 10000,
 	SESSION_TTL_MS = 600000,
 	HANDLE = 77,
-	RETRY = LOCKD_BUSY, /* MOVED, for a client that knows only one group */
+	RETRY = LOCKD_MOVED,
 };
 
 static struct cluster cluster;

@@ -3,7 +3,6 @@
 #include "tests/unit/node/harness/two_group_cluster.h"
 
 #include "api/command.pb-c.h"
-#include "lockd/state/machine.h"
 
 enum { TTL_MS = 8000, SHORT_TTL_MS = 4000 };
 
@@ -64,7 +63,7 @@ static void expire_and_acquire_again(uint64_t token) {
 
 static int start(void **unused) {
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	return 0;
 }
 
@@ -72,30 +71,6 @@ static int halt(void **unused) {
 	(void)unused;
 	two_groups_end();
 	return 0;
-}
-
-static void test_lease_modes__need_an_upgraded_cluster(void **unused) {
-	(void)unused;
-	two_groups_begin(STATE_MACHINE_VERSION_UPDATES);
-	assert_int_equal(try_lock(1, 1, STATE_OF_MANY), LOCKD_TOO_OLD);
-	assert_int_equal(try_lock(1, 1, 2), LOCKD_TOO_OLD);
-	/* The nonce beside the token of an exclusive lease must not reach the log. */
-	assert_int_equal(try_lock(1, 0, 0), LOCKD_OK);
-	assert_int_equal(give_up(1, reply->held[0]->token), LOCKD_OK);
-	two_groups_upgrade();
-	share(2);
-}
-
-/* A slot move from a group that was upgraded first has the same result as this change of the version. */
-static void test_lease_modes__group_that_lags_does_not_report_a_loss(void **unused) {
-	uint64_t token = share(1);
-	struct state *state = (struct state *)state_of(1);
-
-	(void)unused;
-	state->version = STATE_MACHINE_VERSION_UPDATES;
-	assert_int_equal(renew(1, token, false), LOCKD_BUSY);
-	state->version = STATE_MACHINE_VERSION_MAX;
-	assert_int_equal(renew(1, token, false), LOCKD_OK);
 }
 
 static void test_lease_modes__reject_invalid_fields(void **unused) {
@@ -162,8 +137,6 @@ static void test_lease_modes__delayed_call_cannot_abandon_a_lease_that_was_kept_
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_teardown(test_lease_modes__need_an_upgraded_cluster, halt),
-		cmocka_unit_test_setup_teardown(test_lease_modes__group_that_lags_does_not_report_a_loss, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_fields, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_needs_the_same_mode, start, halt),
 		cmocka_unit_test_setup_teardown(test_lease_modes__token_and_nonce_must_both_match, start, halt),

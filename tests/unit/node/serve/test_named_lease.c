@@ -12,7 +12,7 @@ enum {
 	LONG_TTL_MS = 60000,
 	CLAIM_MS = LIMIT_LEASE_CLAIM_MS,
 	QUEUE_DELAY_MS = PENDING_PATIENCE_US / CLUSTER_MS,
-	RETRY = LOCKD_BUSY, /* MOVED, for a client that knows only one group */
+	RETRY = LOCKD_MOVED,
 };
 
 struct result {
@@ -741,7 +741,7 @@ static void test_named_lease__copy_of_a_pending_acquire_has_no_effect(void **unu
 	copy = send_acquire_once(2, TTL_MS);
 	hold_commits(false);
 	assert_int_equal(take(first).status, LOCKD_HELD);
-	assert_int_equal(take(copy).status, LOCKD_BUSY);
+	assert_int_equal(take(copy).status, RETRY);
 	assert_false(is_held());
 }
 

@@ -13,8 +13,8 @@ enum { TTL_MS = 10000, CONNECTION = 100000, CONNECTIONS = 4 };
 static struct test_session holder;
 static const char *revoked, *kept; /* the holder's locks, in one slot */
 
-static void begin(uint32_t version) {
-	two_groups_begin(version);
+static void begin(void) {
+	two_groups_begin();
 	revoked = name_in(1, 0);
 	kept = name_in(1, 1);
 	assert_int_equal(open_session(1, TTL_MS, 0, &holder), LOCKD_OK);
@@ -99,7 +99,7 @@ static void test_promised_time__a_refused_keep_alive_stays_refused(void **unused
 	uint32_t leader;
 
 	(void)unused;
-	begin(0);
+	begin();
 	assert_int_equal(open_session(1, TTL_MS, 0, &other), LOCKD_OK);
 	revoke();
 	cluster_advance(&cluster, 7 * SECOND);
@@ -126,7 +126,7 @@ static void test_promised_time__a_lookup_before_the_end_of_a_revocation_renews_n
 	raft_usec sent;
 
 	(void)unused;
-	begin(0);
+	begin();
 	revoke();
 	cluster_advance(&cluster, 6 * SECOND);
 	move(kept);
@@ -142,11 +142,11 @@ static void test_promised_time__a_lookup_before_the_end_of_a_revocation_renews_n
 }
 
 /* The first lookup renews the session, and the second one sees that, but the RENEWED is not in the log yet. */
-static void look_up_twice(uint32_t version, bool early) {
+static void look_up_twice(bool early) {
 	uint32_t leader, promised_ms;
 	raft_usec sent;
 
-	begin(version);
+	begin();
 	cluster_advance(&cluster, (raft_usec)(TTL_MS * 3 / 4 + 50) * CLUSTER_MS);
 	move(kept);
 	leader = connect_to_leader(2);
@@ -163,10 +163,8 @@ static void look_up_twice(uint32_t version, bool early) {
 
 static void test_promised_time__a_lookup_relies_on_no_uncommitted_renewal(void **unused) {
 	(void)unused;
-	for (int early = 0; early <= 1; early++) {
-		look_up_twice(0, early);
-		look_up_twice(STATE_MACHINE_VERSION_CLOCK - 1, early);
-	}
+	for (int early = 0; early <= 1; early++)
+		look_up_twice(early);
 }
 
 /* After a reboot, a node's group clock lags behind those of the others by the time since the last Tick. */
@@ -178,7 +176,7 @@ static void test_promised_time__a_lookup_relies_on_no_lagging_group_clock(void *
 		uint32_t promised_ms;
 		raft_usec sent;
 
-		begin(0);
+		begin();
 		revoke();
 		move(kept);
 		transfer.node = 1 + 2 + 3 - leader_of(1) - leader_of(2);
@@ -209,7 +207,7 @@ static void test_promised_time__a_waiting_lookup_gains_no_time(void **unused) {
 	raft_usec sent;
 
 	(void)unused;
-	begin(0);
+	begin();
 	revoke();
 	cluster_advance(&cluster, 8 * SECOND);
 	move(kept);
@@ -245,7 +243,7 @@ static void test_promised_time__a_revoked_session_is_not_renewed(void **unused) 
 	raft_usec opened;
 
 	(void)unused;
-	begin(0);
+	begin();
 	opened = cluster.now;
 	revoke();
 	cluster_advance(&cluster, 6 * SECOND);
@@ -261,7 +259,7 @@ static void test_promised_time__a_revocation_does_not_count_from_a_tick_in_fligh
 	uint32_t leader;
 
 	(void)unused;
-	begin(0);
+	begin();
 	/* With a running timer, the next Tick is due one second after the last one if the log has grown. */
 	assert_int_equal(open_session(1, 10 * TTL_MS, 0, &other), LOCKD_OK);
 	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__EVICT, "", other.id), LOCKD_OK);
@@ -282,7 +280,7 @@ static void test_promised_time__a_revocation_does_not_count_from_a_tick_in_fligh
 
 static void test_promised_time__an_ended_revocation_does_not_limit_a_later_renewal(void **unused) {
 	(void)unused;
-	begin(0);
+	begin();
 	revoke();
 	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__BREAK, revoked, 0), LOCKD_OK);
 	cluster_advance(&cluster, 6 * SECOND);
@@ -309,7 +307,7 @@ static void test_promised_time__a_new_leader_applies_its_log_before_it_renews(vo
 	uint32_t leader;
 
 	(void)unused;
-	begin(0);
+	begin();
 	leader = leader_of(1);
 	cluster_advance(&cluster, (raft_usec)(TTL_MS / 4 - 10) * CLUSTER_MS);
 	hold_follower_saves(leader, true);
@@ -335,12 +333,13 @@ static void send_lease(Command__Lease lease, bool is_keep_alive) {
 	lease.base.descriptor = &command__lease__descriptor;
 	lease.name = cluster_bytes(kept);
 	request.lease_keep_alive = is_keep_alive;
+	request.stay = state_get_place(state_of(group_of(kept)), slot_of_name(kept, strlen(kept)))->stay;
 	assert_int_equal(send_request(group_of(kept), &request), LOCKD_OK);
 	assert_int_equal(reply->ttl_ms, TTL_MS);
 }
 
 static void begin_named_lease(void) {
-	two_groups_begin(0);
+	two_groups_begin();
 	kept = name_in(1, 0);
 	send_lease((Command__Lease){.action = COMMAND__LEASE__ACTION__ACQUIRE,
 				    .nonce = cluster_bytes("0123456789abcdef"),

@@ -32,6 +32,8 @@ static bool proxies(uint32_t node, uint32_t target) {
 	uint8_t body[64];
 
 	hello.protocol_min = hello.protocol_max = 1;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	hello.toward = target;
 	cluster_send(&cluster, node, connection, FRAME_HELLO, HELLO_ID, body, client__hello__pack(&hello, body));
 	cluster_settle(&cluster);

@@ -18,7 +18,7 @@ static int send_lease(uint32_t group, Command__Lease *lease, bool keep_alive) {
 /* The lease in group 1 makes that group record the TTL, which the other group requires. */
 static int acquire_in_each_group(void **unused) {
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	for (uint32_t group = 1; group <= GROUPS; group++) {
 		Command__Lease lease = COMMAND__LEASE__INIT;
 		uint8_t nonce[LIMIT_NONCE_BYTES] = {(uint8_t)group};

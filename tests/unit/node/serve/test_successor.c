@@ -10,7 +10,7 @@ static struct test_session predecessor;
 
 static int start(void **unused) {
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	assert_int_equal(open_session(1, TTL_MS, 0, &predecessor), LOCKD_OK);
 	assert_int_equal(acquire(&predecessor, name_in(1, 0), NULL, (Command__Take){0}), LOCKD_OK);
 	enable_handover(&predecessor, LINGER_MS);

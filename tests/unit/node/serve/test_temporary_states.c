@@ -294,23 +294,15 @@ static void test_temporary_states__a_leader_that_resigns_redirects_its_backlog_i
 
 static void test_temporary_states__a_new_leader_calls_no_node_absent(void **unused) {
 	const struct cluster_change add = {CLIENT__MEMBER_CHANGE__KIND__LEARNER, 4, -1};
-	Client__Request request = CLIENT__REQUEST__INIT;
-	Client__Arrange grow = CLIENT__ARRANGE__INIT;
 	uint32_t leader = begin_takeover();
 
 	(void)unused;
-	grow.kind = CLIENT__ARRANGE__KIND__GROW;
-	grow.group = 2;
-	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
-	request.arrange = &grow;
 	finish_takeover();
-	assert_int_equal(status_on(send_request(leader, &request)), LOCKD_BUSY);
 	cluster_send_change(&cluster, leader, connect_to(leader), REQUEST, &add, 1);
 	assert_int_equal(status_on(last_connection), NO_REPLY);
 
 	cluster_advance(&cluster, SECOND);
 	assert_int_equal(status_on(last_connection), LOCKD_NOT_READY);
-	assert_int_equal(status_on(send_request(leader, &request)), LOCKD_NOT_READY);
 }
 
 /* ---- Starting and catching up ----------------------------------------------------------------------------------- */

@@ -40,7 +40,7 @@ static void expect_counted_holders(uint64_t expected) {
 
 static int start(void **unused) {
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	return 0;
 }
 

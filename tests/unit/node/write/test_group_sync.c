@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/node/harness/old_log.h"
 #include "tests/unit/node/harness/two_group_cluster.h"
 
 #include <stdio.h>
@@ -30,7 +31,7 @@ static bool is_logged(const char *text) {
 
 static void test_group_sync__only_the_first_group_changes_rules(void **unused) {
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	assert_int_equal(set_rule(2, "", all), LOCKD_OK);
 	expect_same_rules(0);
 	assert_int_equal(set_rule(1, "", all), LOCKD_OK);
@@ -46,7 +47,7 @@ static void test_group_sync__the_reply_waits_for_an_election(void **unused) {
 	int status;
 
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	assert_int_not_equal(leader_of(1), leader_of(2));
 	cluster_node(&cluster, leader_of(2))->cut = true;
 	assert_int_equal(set_rule(1, "", all), -1);
@@ -64,7 +65,7 @@ static void test_group_sync__an_outdated_copy_denies_nothing(void **unused) {
 	struct cluster_node *node;
 
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ADMINISTER}), LOCKD_OK);
 	node = cluster_node(&cluster, leader_of(2));
 	node->hold_saves = true;
@@ -112,7 +113,7 @@ static void test_group_sync__the_reply_names_a_group_that_lacks_the_change(void 
 		struct test_session session;
 		uint32_t first, second;
 
-		two_groups_begin(0);
+		two_groups_begin();
 		assert_int_equal(set_rule(1, "", all), LOCKD_OK);
 		assert_int_equal(open_session(1, TTL_MS, 0, &session), LOCKD_OK);
 		first = leader_of(1);
@@ -135,24 +136,44 @@ static void test_group_sync__the_reply_names_a_group_that_lacks_the_change(void 
 	}
 }
 
+static void begin_without_sync(void) {
+	two_groups_begin();
+	old_log_rewrite(&cluster, STATE_MACHINE_VERSION_SYNC - 1);
+}
+
+static void log_rule(uint32_t group, const char *prefix, Record__Rule rule) {
+	Command__Command command = COMMAND__COMMAND__INIT;
+	Command__SetRule change = COMMAND__SET_RULE__INIT;
+	Command__As as = COMMAND__AS__INIT;
+
+	rule.base.descriptor = &record__rule__descriptor;
+	rule.prefix = cluster_bytes(prefix);
+	rule.principal = cluster_bytes("anybody");
+	change.rule = &rule;
+	as.body_case = COMMAND__AS__BODY_SET_RULE;
+	as.set_rule = &change;
+	command.body_case = COMMAND__COMMAND__BODY_AS;
+	command.as = &as;
+	old_log_append(&cluster, group, &command);
+}
+
 static void test_group_sync__the_upgrade_reconciles_and_logs_differences(void **unused) {
 	(void)unused;
-	two_groups_begin(STATE_MACHINE_VERSION_COPIES);
-	assert_int_equal(set_rule(1, "", all), LOCKD_OK);
-	assert_false(reply->propagated);
-	assert_int_equal(set_rule(2, "", all), LOCKD_OK);
-	assert_int_equal(set_rule(1, "pay/", see), LOCKD_OK);
-	assert_int_equal(set_rule(2, "pay/", all), LOCKD_OK);
-	two_groups_upgrade();
+	begin_without_sync();
+	log_rule(1, "", all);
+	log_rule(2, "", all);
+	log_rule(1, "pay/", see);
+	log_rule(2, "pay/", all);
+	two_groups_restart();
 	expect_same_rules(2);
 	assert_true(is_logged("did=removed prefix=\"pay/\" principal=\"anybody\" rights=see,lock,break,admin"));
 	assert_true(is_logged("did=added prefix=\"pay/\" principal=\"anybody\" rights=see"));
 	assert_false(is_logged("did=added prefix=\"\""));
 	two_groups_end();
 
-	two_groups_begin(STATE_MACHINE_VERSION_COPIES);
-	assert_int_equal(set_rule(2, "", all), LOCKD_OK);
-	two_groups_upgrade();
+	begin_without_sync();
+	log_rule(2, "", all);
+	two_groups_restart();
 	expect_same_rules(0);
 	two_groups_end();
 }
@@ -161,13 +182,13 @@ static void test_group_sync__copies_more_rules_than_fit_into_an_entry(void **unu
 	char prefix[LIMIT_NAME_BYTES_MAX + 1];
 
 	(void)unused;
-	two_groups_begin(STATE_MACHINE_VERSION_COPIES);
-	assert_int_equal(set_rule(1, "", all), LOCKD_OK);
+	begin_without_sync();
+	log_rule(1, "", all);
 	for (int i = 1; i < LIMIT_RULES_MAX; i++) {
 		(void)snprintf(prefix, sizeof prefix, "%0*d", LIMIT_NAME_BYTES_MAX, i);
-		assert_int_equal(set_rule(1, prefix, see), LOCKD_OK);
+		log_rule(1, prefix, see);
 	}
-	two_groups_upgrade();
+	two_groups_restart();
 	expect_same_rules(LIMIT_RULES_MAX);
 	two_groups_end();
 }
@@ -176,7 +197,7 @@ static void test_group_sync__copies_more_rules_than_fit_into_an_entry(void **unu
 static void begin_with_subsessions(struct test_session *root, struct test_session *unrelated) {
 	struct test_session part;
 
-	two_groups_begin(0);
+	two_groups_begin();
 	assert_int_equal(open_session(1, TTL_MS, 0, root), LOCKD_OK);
 	assert_int_equal(open_session(2, TTL_MS, root->id, &part), LOCKD_OK);
 	assert_int_equal(open_session(2, TTL_MS, 0, unrelated), LOCKD_OK);
@@ -233,7 +254,7 @@ static void test_group_sync__old_terminations_are_forgotten(void **unused) {
 	begin_with_subsessions(&root, &unrelated);
 	for (uint64_t id = 1; id <= LIMIT_TERMINATIONS_KEPT + 1; id++)
 		assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", id), LOCKD_SESSION_EXPIRED);
-	two_groups_upgrade();
+	two_groups_restart();
 	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
 	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
 	two_groups_end();
@@ -267,7 +288,7 @@ static void test_group_sync__only_a_migrated_session_with_locks_is_reserved(void
 	const char *name;
 
 	(void)unused;
-	two_groups_begin(0);
+	two_groups_begin();
 	name = name_in(1, 0);
 	assert_int_equal(open_session(1, 10000, 0, &former_holder), LOCKD_OK);
 	enable_handover(&former_holder, TTL_MS);
@@ -285,61 +306,6 @@ static void test_group_sync__only_a_migrated_session_with_locks_is_reserved(void
 	two_groups_end();
 }
 
-static uint32_t version_on(uint32_t node, uint32_t group) {
-	return state_get_version(node_state(cluster_node(&cluster, node)->node, group)).current;
-}
-
-static int entrust_with_confirmation(struct test_session *session) {
-	static uint8_t digest[32];
-	Command__Entrust body = COMMAND__ENTRUST__INIT;
-
-	body.digest = (ProtobufCBinaryData){sizeof digest, digest};
-	body.linger_ms = LIMIT_TTL_MS_MIN;
-	body.confirm = true;
-	return send_in_session(session,
-			       &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST, .entrust = &body});
-}
-
-/* A client that found a feature in group 1 must not be told that the cluster lacks it. */
-static void test_group_sync__a_group_that_upgrades_later_is_busy(void **unused) {
-	struct test_session root, part;
-	uint32_t first, second;
-
-	(void)unused;
-	two_groups_begin(STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER - 1);
-	assert_int_equal(open_session(1, TTL_MS, 0, &root), LOCKD_OK);
-	assert_int_equal(open_session(2, TTL_MS, root.id, &part), LOCKD_OK);
-	assert_int_equal(entrust_with_confirmation(&part), LOCKD_TOO_OLD);
-
-	cluster.config.machine_version_max = 0;
-	/* Node 3 restarts last and is still old, so it leads no group. */
-	cluster_node(&cluster, 3)->machine_version_max = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER - 1;
-	for (uint32_t node = 1; node <= 3; node++) {
-		cluster_restart(&cluster, node);
-		cluster_advance(&cluster, 10 * SECOND);
-	}
-	first = leader_of(1);
-	second = leader_of(2);
-	assert_true(first != second && first != 3 && second != 3);
-
-	/* Group 1 raises its version while the leader of group 2 is paused. Slow disks then delay group 2. */
-	cluster_node(&cluster, second)->paused = true;
-	cluster_node(&cluster, 3)->machine_version_max = 0;
-	cluster_restart(&cluster, 3);
-	for (int i = 0; i < 100 && version_on(first, 1) < STATE_MACHINE_VERSION_MAX; i++)
-		cluster_advance(&cluster, CLUSTER_MS);
-	cluster_node(&cluster, first)->hold_saves = cluster_node(&cluster, 3)->hold_saves = true;
-	cluster_node(&cluster, second)->paused = false;
-	cluster_advance(&cluster, 60 * CLUSTER_MS);
-	assert_true(version_on(second, 2) < version_on(second, 1));
-	assert_int_equal(entrust_with_confirmation(&part), LOCKD_BUSY);
-
-	cluster_node(&cluster, first)->hold_saves = cluster_node(&cluster, 3)->hold_saves = false;
-	cluster_advance(&cluster, 3 * SECOND);
-	assert_int_equal(entrust_with_confirmation(&part), LOCKD_OK);
-	two_groups_end();
-}
-
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_group_sync__only_the_first_group_changes_rules),
@@ -354,7 +320,6 @@ int main(void) {
 		cmocka_unit_test(test_group_sync__old_terminations_are_forgotten),
 		cmocka_unit_test(test_group_sync__a_session_counts_once_towards_the_limit),
 		cmocka_unit_test(test_group_sync__only_a_migrated_session_with_locks_is_reserved),
-		cmocka_unit_test(test_group_sync__a_group_that_upgrades_later_is_busy),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Every kind of timer lasts at least as long as requested, and leader changes, moves and restarts add little. */
+#include "tests/unit/node/harness/old_log.h"
 #include "tests/unit/node/harness/two_group_cluster.h"
 
 #include "api/slot.h"
@@ -14,16 +15,16 @@ enum timer_kind { COOLDOWN, MAX_HOLD, WAIT, REVOKED_LEASE, HANDOVER, TIMER_KINDS
 static const char *name;
 static struct test_session holder, other;
 
-static void begin(uint32_t version, uint32_t ttl_ms) {
-	two_groups_begin(version);
+static void begin(uint32_t ttl_ms) {
+	two_groups_begin();
 	name = name_in(1, 0);
 	assert_int_equal(open_session(1, ttl_ms, 0, &holder), LOCKD_OK);
 	assert_int_equal(open_session(1, LONG_MS, 0, &other), LOCKD_OK);
 }
 
 /* Returns the time at which the timer should end. */
-static raft_usec begin_timer(uint32_t version, enum timer_kind kind) {
-	begin(version, kind == REVOKED_LEASE ? TIMER_MS : LONG_MS);
+static raft_usec begin_timer(enum timer_kind kind) {
+	begin(kind == REVOKED_LEASE ? TIMER_MS : LONG_MS);
 	assert_int_equal(acquire(&holder, name, NULL, (Command__Take){.hold_ms = kind == MAX_HOLD ? TIMER_MS : 0}),
 			 LOCKD_OK);
 	switch (kind) {
@@ -72,7 +73,7 @@ static uint64_t count_timers(const struct state *state) {
 /* Disturbs each kind of timer six times. */
 static void run_all(void (*disturb)(void), raft_usec slack) {
 	for (enum timer_kind kind = 0; kind < TIMER_KINDS; kind++) {
-		raft_usec due = begin_timer(0, kind);
+		raft_usec due = begin_timer(kind);
 
 		for (int i = 0; i < 6; i++) {
 			cluster_advance(&cluster, 3 * SECOND);
@@ -130,7 +131,7 @@ static void test_timers__only_a_lookup_renews_a_migrated_session(void **unused) 
 	for (int looks_up = 0; looks_up <= 1; looks_up++) {
 		raft_usec due;
 
-		begin(0, TIMER_MS);
+		begin(TIMER_MS);
 		assert_int_equal(acquire(&holder, name, NULL, (Command__Take){0}), LOCKD_OK);
 		due = cluster.now + TIMER_MS * CLUSTER_MS;
 		for (int i = 0; i < 6; i++) {
@@ -170,7 +171,7 @@ static void restart_all(void) {
 static void test_timers__count_the_downtime_of_all_processes(void **unused) {
 	(void)unused;
 	for (enum timer_kind kind = 0; kind < TIMER_KINDS; kind++) {
-		raft_usec due = begin_timer(0, kind);
+		raft_usec due = begin_timer(kind);
 
 		cluster_advance(&cluster, SECOND);
 		restart_all();
@@ -180,7 +181,7 @@ static void test_timers__count_the_downtime_of_all_processes(void **unused) {
 }
 
 static void test_timers__lose_ten_seconds_at_most_when_all_machines_reboot(void **unused) {
-	raft_usec due = begin_timer(0, COOLDOWN);
+	raft_usec due = begin_timer(COOLDOWN);
 
 	(void)unused;
 	cluster_advance(&cluster, 49 * SECOND);
@@ -190,24 +191,14 @@ static void test_timers__lose_ten_seconds_at_most_when_all_machines_reboot(void 
 	two_groups_end();
 }
 
-static void test_timers__run_before_the_upgrade(void **unused) {
-	raft_usec due = begin_timer(STATE_MACHINE_VERSION_COPIES, COOLDOWN);
-
-	(void)unused;
-	cluster_advance(&cluster, 21 * SECOND);
-	reboot_leader();
-	expect_end(COOLDOWN, due, 6 * SECOND);
-	two_groups_end();
-	expect_end(MAX_HOLD, begin_timer(STATE_MACHINE_VERSION_COPIES, MAX_HOLD), 20 * CLUSTER_MS);
-	two_groups_end();
-}
-
 static void test_timers__survive_the_upgrade(void **unused) {
 	(void)unused;
 	for (enum timer_kind kind = 0; kind < TIMER_KINDS; kind++) {
-		raft_usec due = begin_timer(STATE_MACHINE_VERSION_COPIES, kind);
+		raft_usec due = begin_timer(kind);
 
-		two_groups_upgrade();
+		cluster_advance(&cluster, SECOND); /* a waiter is not logged at once */
+		old_log_rewrite(&cluster, STATE_MACHINE_VERSION_CLOCK - 1);
+		two_groups_restart();
 		expect_end(kind, due, 10 * SECOND);
 		two_groups_end();
 	}
@@ -217,7 +208,7 @@ static void test_timers__end_with_their_grant(void **unused) {
 	raft_index applied;
 
 	(void)unused;
-	(void)begin_timer(0, MAX_HOLD);
+	(void)begin_timer(MAX_HOLD);
 	assert_int_equal(state_count_timers(state_of(1)), 1);
 	assert_int_equal(release(&holder, 1, 0), LOCKD_OK);
 	assert_int_equal(state_count_timers(state_of(1)), 0);
@@ -246,7 +237,7 @@ static void test_timers__the_later_end_of_two_cooldowns_applies(void **unused) {
 
 	(void)unused;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		begin(0, LONG_MS);
+		begin(LONG_MS);
 		take_shared(&holder);
 		take_shared(&other);
 		assert_int_equal(release(&holder, 1, 8000), LOCKD_OK);
@@ -259,7 +250,7 @@ static void test_timers__the_later_end_of_two_cooldowns_applies(void **unused) {
 
 static void test_timers__max_hold_starts_with_the_last_name(void **unused) {
 	(void)unused;
-	begin(0, LONG_MS);
+	begin(LONG_MS);
 	assert_int_equal(acquire(&other, name_in(1, 1), NULL, (Command__Take){0}), LOCKD_OK);
 	assert_int_equal(acquire(&holder, name, name_in(1, 1), (Command__Take){.wait_ms = LONG_MS, .hold_ms = 3000}),
 			 -1);
@@ -269,10 +260,10 @@ static void test_timers__max_hold_starts_with_the_last_name(void **unused) {
 	two_groups_end();
 }
 
-static void acquire_plainly_under_a_rule(uint32_t version) {
+static void acquire_plainly_under_a_rule(void) {
 	Client__Acquire plain = CLIENT__ACQUIRE__INIT;
 
-	begin(version, LONG_MS);
+	begin(LONG_MS);
 	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ALL, .hold_ms = 3000}), LOCKD_OK);
 	plain.name = cluster_bytes(name);
 	assert_int_equal(send_in_session(&holder, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ACQUIRE,
@@ -282,13 +273,14 @@ static void acquire_plainly_under_a_rule(uint32_t version) {
 
 static void test_timers__max_hold_of_a_rule_limits_a_plain_acquire(void **unused) {
 	(void)unused;
-	acquire_plainly_under_a_rule(0);
+	acquire_plainly_under_a_rule();
 	expect_end(MAX_HOLD, cluster.now + 3 * SECOND, 30 * CLUSTER_MS);
 	two_groups_end();
 
 	/* The logs of earlier versions must replay as they did. */
-	acquire_plainly_under_a_rule(STATE_MACHINE_VERSION_RULE_TIMER - 1);
-	cluster_advance(&cluster, 6 * SECOND);
+	acquire_plainly_under_a_rule();
+	old_log_rewrite(&cluster, STATE_MACHINE_VERSION_RULE_TIMER - 1);
+	two_groups_restart();
 	assert_true(is_running(MAX_HOLD));
 	two_groups_end();
 }
@@ -297,7 +289,7 @@ static void test_timers__max_hold_of_a_rule_starts_with_the_last_stage(void **un
 	Command__Use use = COMMAND__USE__INIT;
 
 	(void)unused;
-	begin(0, LONG_MS);
+	begin(LONG_MS);
 	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ALL, .hold_ms = 3000}), LOCKD_OK);
 	assert_int_equal(acquire(&holder, name, NULL, (Command__Take){.staged = true}), LOCKD_OK);
 	assert_true(reply->held[0]->terms->staged);
@@ -316,7 +308,7 @@ static void test_timers__a_revoked_lock_is_not_reserved_for_a_successor(void **u
 	for (int i = 0; i < 4; i++) {
 		uint32_t after_ms = i % 2 ? 5000 : 1000;
 
-		begin(0, 3000);
+		begin(3000);
 		enable_handover(&holder, LONG_MS);
 		assert_int_equal(acquire(&holder, name, NULL,
 					 (Command__Take){.hold_ms = i < 2 ? after_ms : 0, .delay_ms = LONG_MS}),
@@ -340,7 +332,7 @@ static void test_timers__a_handover_does_not_restart_the_max_hold_of_a_rule(void
 	Command__Open open = COMMAND__OPEN__INIT;
 
 	(void)unused;
-	begin(0, LONG_MS);
+	begin(LONG_MS);
 	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ALL, .hold_ms = 6000}), LOCKD_OK);
 	assert_int_equal(acquire(&holder, name, NULL, (Command__Take){0}), LOCKD_OK);
 	enable_handover(&holder, LONG_MS);
@@ -366,7 +358,6 @@ int main(void) {
 		cmocka_unit_test(test_timers__count_the_downtime_of_all_processes),
 		cmocka_unit_test(test_timers__lose_ten_seconds_at_most_when_all_machines_reboot),
 		cmocka_unit_test(test_timers__max_hold_of_a_rule_limits_a_plain_acquire),
-		cmocka_unit_test(test_timers__run_before_the_upgrade),
 		cmocka_unit_test(test_timers__survive_the_upgrade),
 		cmocka_unit_test(test_timers__end_with_their_grant),
 		cmocka_unit_test(test_timers__the_later_end_of_two_cooldowns_applies),

@@ -4,8 +4,6 @@
 #include "tests/unit/state/harness/command_generator.h"
 #include "tests/unit/state/harness/replica.h"
 
-#include "api/arena.h"
-#include "lockd/node/write/pending.h"
 #include "lockd/state/apply/batch.h"
 
 #include <stdlib.h>
@@ -16,72 +14,64 @@
 
 /* Every command needs a row with its densest valid form: the shortest texts, the smallest numbers and the longest lists.
  * command_generator.h describes the syntax. */
-static const struct form {
-	uint32_t version; /* the state machine version that introduced the form */
-	const char *text;
-} forms[] = {
-	{1, OPEN},
-	{1, REQUEST "close{}"},
-	{1, REQUEST "acquire{name=1 value=1}"},
-	{1, REQUEST "acquire{name=512 value=4096 wait_ms=1}"},
-	{1, REQUEST "cancel{target=1}"},
-	{1, REQUEST "release{name=1 token=1}"},
-	{1, "expire{term=1 opened*1024=S}"},
-	{1, "timer{term=1 opened=S sequence=1}"},
-	{1, "late{term=1 opened*1024=S quarters*1024=1}"},
-	{1, "renewed{term=1 opened*1024=S}"},
-	{1, "version{term=1 version=2}"},
-	{2, "verdict{term=1 index=1 hash=16}"},
-	{4, "settle{term=1 names*64=1}"},
-	{4, "rested{term=1 name=1 began=1 sixteenths=1}"},
-	{4, "overdue{term=1 opened=S sequence=1}"},
-	{4, "linger{term=1 opened*1024=S quarters*1024=1}"},
-	{4, REQUEST "take{parts*64{name=1}}"},
-	{4, REQUEST "take{parts*64{name=1} wait_ms=1}"},
-	{4, REQUEST "take{parts{name=1} keep=1}"},
-	{4, REQUEST "take{parts*64{name=64 permits=4294967294 of=4294967294} value=4096 wait_ms=1}"},
-	{4, REQUEST "give{target=1}"},
-	{4, REQUEST "downgrade{target=1}"},
-	{4, REQUEST "draw{target=1}"},
-	{4, REQUEST "use{target=1}"},
-	{4, REQUEST "entrust{}"},
-	{4, REQUEST "detach{}"},
-	{4, "inherit{" OPEN " from=S secret=1}"},
-	{4, "order{name=1 token=1}"},
-	{5, "as{principal=1 " OPEN "}"},
-	{5, "as{principal=1 inherit{" OPEN " from=S secret=1}}"},
-	{5, "as{principal=1 order{name=1 token=1}}"},
-	{5, "as{principal=1 set_rule{rule{principal=1 rights=15}}}"},
-	{5, "as{principal=1 claim{opened=S}}"},
-	{7, "open{nonce=16 ttl_ms=3000 guest{}} stay=1"},
-	{7, "move{slots*1024=0 groups*1024=1}"},
-	{7, "move{step=1 from=1 to=64 founding=8192}"},
-	{7, "move{step=4 parcel{move=1 to=1 of=1}}"},
-	{9, "tick{term=1}"},
-	{9, "sync_rules{version=1 last=1 rules*64{principal=1 rights=15}}"},
-	{9, "sync_rules{version=1 rules*64{prefix=512 principal=256}}"},
-	{9, "terminate{number=1 session=S}"},
-	{9, "recover{record{group=2 generation=1 phase=1}}"},
-	{10, "lease{name=1 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 wait=1}"},
-	{10, "lease{action=2 name=1 token=1}"},
-	{10, "as{principal=256 lease{name=512 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 value=4096 label=256}}"},
-	{11, "lease{action=1 name=1 token=1 ttl_version=1 set_value=1}"},
-	{11, "lease{action=4 name=1 nonce=16 call=1 queue_ttl_ms=3000}"},
-	{11, REQUEST "set_value{name=1 token=1}"},
-	{11, REQUEST "set_value{name=512 target=1 value=4096}"},
-	{13, "order{kind=6 name=1 value=1}"},
-	{13, "as{principal=256 order{kind=6 name=512 token=1 value=4096}}"},
+static const char *const forms[] = {
+	OPEN,
+	REQUEST "close{}",
+	REQUEST "acquire{name=1 value=1}",
+	REQUEST "acquire{name=512 value=4096 wait_ms=1}",
+	REQUEST "cancel{target=1}",
+	REQUEST "release{name=1 token=1}",
+	"expire{term=1 opened*1024=S}",
+	"timer{term=1 opened=S sequence=1}",
+	"late{term=1 opened*1024=S quarters*1024=1}",
+	"renewed{term=1 opened*1024=S}",
+	"version{term=1 version=2}",
+	"verdict{term=1 index=1 hash=16}",
+	"settle{term=1 names*64=1}",
+	"rested{term=1 name=1 began=1 sixteenths=1}",
+	"overdue{term=1 opened=S sequence=1}",
+	"linger{term=1 opened*1024=S quarters*1024=1}",
+	REQUEST "take{parts*64{name=1}}",
+	REQUEST "take{parts*64{name=1} wait_ms=1}",
+	REQUEST "take{parts{name=1} keep=1}",
+	REQUEST "take{parts*64{name=64 permits=4294967294 of=4294967294} value=4096 wait_ms=1}",
+	REQUEST "give{target=1}",
+	REQUEST "downgrade{target=1}",
+	REQUEST "draw{target=1}",
+	REQUEST "use{target=1}",
+	REQUEST "entrust{}",
+	REQUEST "detach{}",
+	"inherit{" OPEN " from=S secret=1}",
+	"order{name=1 token=1}",
+	"as{principal=1 " OPEN "}",
+	"as{principal=1 inherit{" OPEN " from=S secret=1}}",
+	"as{principal=1 order{name=1 token=1}}",
+	"as{principal=1 set_rule{rule{principal=1 rights=15}}}",
+	"as{principal=1 claim{opened=S}}",
+	"open{nonce=16 ttl_ms=3000 guest{}} stay=1",
+	"move{slots*1024=0 groups*1024=1}",
+	"move{step=1 from=1 to=64 founding=8192}",
+	"move{step=4 parcel{move=1 to=1 of=1}}",
+	"tick{term=1}",
+	"sync_rules{version=1 last=1 rules*64{principal=1 rights=15}}",
+	"sync_rules{version=1 rules*64{prefix=512 principal=256}}",
+	"terminate{number=1 session=S}",
+	"recover{record{group=2 generation=1 phase=1}}",
+	"lease{name=1 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 wait=1}",
+	"lease{action=2 name=1 token=1}",
+	"as{principal=256 lease{name=512 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 value=4096 label=256}}",
+	"lease{action=1 name=1 token=1 ttl_version=1 set_value=1}",
+	"lease{action=4 name=1 nonce=16 call=1 queue_ttl_ms=3000}",
+	REQUEST "set_value{name=1 token=1}",
+	REQUEST "set_value{name=512 target=1 value=4096}",
+	"order{kind=6 name=1 value=1}",
+	"as{principal=256 order{kind=6 name=512 token=1 value=4096}}",
 };
 
 enum {
 	FORMS = sizeof forms / sizeof *forms,
 	MIXED = FORMS, /* in place of a form's index: a random form for each command */
 	SESSIONS = 80,
-};
-
-struct entry_limits {
-	uint32_t version;
-	size_t bytes, commands;
 };
 
 static unsigned long seeds = 3;
@@ -96,26 +86,24 @@ static void open_sessions(struct replica *replica) {
 }
 
 /* Fills `entry` up to the limits and returns its length. Seed 0 gives the longest lists and seed 1 the shortest. */
-static size_t fill_entry(size_t form, uint64_t seed, const struct entry_limits *limits) {
+static size_t fill_entry(size_t form, uint64_t seed) {
 	struct form_context context = {.random = seed};
 	size_t n = 0, bytes = 0;
 
 	context.list_percent = seed < 2 ? 100 * (seed == 0) : form_random(&context, 101);
-	for (size_t i = 0; i < limits->commands && n + bytes <= limits->bytes; i++) {
-		const struct form *chosen = &forms[form == MIXED ? form_random(&context, FORMS) : form];
+	for (size_t i = 0; i < LIMIT_COMMANDS_PER_ENTRY_MAX && n + bytes <= LIMIT_ENTRY_BYTES_MAX; i++) {
+		const char *chosen = forms[form == MIXED ? form_random(&context, FORMS) : form];
 		Command__Batch batch = COMMAND__BATCH__INIT;
 		Command__Command *command;
 
-		if (chosen->version > limits->version)
-			continue;
 		context.session = sessions[i % SESSIONS];
 		context.sequence = 2 + i / SESSIONS;
-		command = form_generate(chosen->text, &context);
+		command = form_generate(chosen, &context);
 		batch.commands = &command;
 		batch.n_commands = 1;
 		bytes = command__batch__get_packed_size(&batch);
-		assert_true(bytes <= limits->bytes);
-		if (n + bytes <= limits->bytes)
+		assert_true(bytes <= LIMIT_ENTRY_BYTES_MAX);
+		if (n + bytes <= LIMIT_ENTRY_BYTES_MAX)
 			n += command__batch__pack(&batch, entry + n);
 		command__command__free_unpacked(command, NULL);
 	}
@@ -123,14 +111,14 @@ static size_t fill_entry(size_t form, uint64_t seed, const struct entry_limits *
 }
 
 static const char *form_text(size_t form) {
-	return form == MIXED ? "all forms mixed" : forms[form].text;
+	return form == MIXED ? "all forms mixed" : forms[form];
 }
 
 static bool is_covered(const ProtobufCMessageDescriptor *schema, uint32_t id) {
 	bool covered = false;
 
 	for (size_t i = 0; i < FORMS && !covered; i++) {
-		Command__Command *command = form_generate(forms[i].text, &(struct form_context){0});
+		Command__Command *command = form_generate(forms[i], &(struct form_context){0});
 
 		if (schema == &command__command__descriptor)
 			covered = command->body_case == id;
@@ -155,13 +143,11 @@ static void test_max_size_entries__cover_the_schema(void **unused) {
 }
 
 static void apply_and_restore(size_t form, unsigned long seed) {
-	static const struct entry_limits limits = {STATE_MACHINE_VERSION_MAX, LIMIT_ENTRY_BYTES_MAX,
-						   LIMIT_COMMANDS_PER_ENTRY_MAX};
 	struct replica replica, restored;
 	size_t n;
 
 	open_sessions(&replica);
-	n = fill_entry(form, seed, &limits);
+	n = fill_entry(form, seed);
 	if (state_apply(replica.state, ++replica.index, replica.term, entry, n, &replica.outcomes, &replica.n) != 0)
 		fail_msg("seed %lu: the entry does not apply: %s", seed, form_text(form));
 	for (size_t i = 0; i < replica.n; i++)
@@ -179,35 +165,10 @@ static void test_max_size_entries__apply_and_restore(void **unused) {
 			apply_and_restore(form, seed);
 }
 
-/* A node without version 9 adds 128 KiB to the entry's length to size its arena. Structs only grow between releases, so
- * the current decoder needs at least as much memory as that node. */
-static void test_max_size_entries__fit_the_arena_of_older_nodes(void **unused) {
-	static const struct entry_limits limits = {STATE_MACHINE_VERSION_DENSE_ENTRIES - 1,
-						   LIMIT_ENTRY_BYTES_MAX_LEGACY, PENDING_AHEAD_MAX};
-	struct replica replica;
-	struct arena arena;
-
-	(void)unused;
-	open_sessions(&replica);
-	arena_init(&arena);
-	for (unsigned long seed = 0; seed < seeds; seed++) {
-		for (size_t form = 0; form <= MIXED; form++) {
-			size_t n = fill_entry(form, seed, &limits);
-
-			assert_int_equal(arena_reset(&arena, n + (128 << 10)), 0);
-			if (!batch_unpack(&arena.allocator, entry, n))
-				fail_msg("seed %lu: an older node cannot decode: %s", seed, form_text(form));
-		}
-	}
-	arena_deinit(&arena);
-	replica_deinit(&replica);
-}
-
 int main(int argc, char **argv) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_max_size_entries__cover_the_schema),
 		cmocka_unit_test(test_max_size_entries__apply_and_restore),
-		cmocka_unit_test(test_max_size_entries__fit_the_arena_of_older_nodes),
 	};
 
 	if (argc > 1)
