@@ -44,17 +44,21 @@ static void collect(void *arg, const struct tls_file_status *file) {
 	case TLS_OWNER_OTHER_USER:
 		if (file->state > collection->others.state)
 			collection->others.state = file->state;
-		if (file->warning <= collection->now && file->end < collection->others.end)
+		if (file->warning <= collection->now && file->end < collection->others.end) {
+			collection->others.warning = file->warning;
 			collection->others.end = file->end;
+		}
 		break;
 	}
 }
 
 void file_warnings_append(json_t *warnings, const char *reader) {
-	struct collection collection = {
-		.warnings = warnings,
-		.now = time(NULL),
-		.others = {.kind = TLS_FILE_CERTIFICATE, .state = TLS_FILE_LOADED, .end = INT64_MAX}};
+	struct collection collection = {.warnings = warnings,
+					.now = time(NULL),
+					.others = {.kind = TLS_FILE_CERTIFICATE,
+						   .state = TLS_FILE_LOADED,
+						   .end = INT64_MAX,
+						   .warning = INT64_MAX}};
 
 	tls_status_visit(reader, collect, &collection);
 	warn(&collection, "the certificate of a user of this gateway, whom its log names,", &collection.others);
