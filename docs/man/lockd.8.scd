@@ -221,9 +221,6 @@ _lagging_
 _disconnected_
 	It follows the leader, but cannot exchange messages with another voter. Only one of the two counts.
 
-_ineligible_
-	It runs an older release, and reports that it cannot lead.
-
 # FAILOVER TIMES
 
 For a new cluster in one data centre, *promise-ms = 100* in *lockd.conf*(5) halves the pause after a crash of the
