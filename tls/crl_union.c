@@ -112,7 +112,7 @@ static bool add_crl(struct merge *merge, X509_CRL *crl) {
 }
 
 /* An unreadable CRL does not hide those after it. */
-static bool add_text(struct merge *merge, const struct tls_buffer *text) {
+static bool add_text(struct merge *merge, const struct buffer *text) {
 	char no_passphrase[] = ""; /* prevents a prompt on the terminal */
 	bool ok = true;
 	BIO *input;
@@ -197,7 +197,7 @@ static bool drop_redundant(struct merge *merge) {
 
 /* Appends the remaining lists that fit within `bytes_max` to the result, and returns their number. */
 static unsigned include(struct merge *merge, size_t bytes_max, unsigned n_max) {
-	struct tls_buffer *pem = &merge->result.pem;
+	struct buffer *pem = &merge->result.pem;
 	unsigned n = 0;
 
 	for (size_t i = 0; i < merge->n_lists && n < n_max; i++) {
@@ -247,7 +247,7 @@ static bool enforce(const struct merge *merge) {
 	return true;
 }
 
-int tls_identity_enforce(struct tls_identity *identity, const struct tls_buffer *inputs, size_t n_inputs,
+int tls_identity_enforce(struct tls_identity *identity, const struct buffer *inputs, size_t n_inputs,
 			 struct tls_crl_union *ret) {
 	struct merge merge = {.identity = identity};
 	bool ok = true;

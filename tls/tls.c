@@ -36,8 +36,8 @@ struct tls {
 
 	const uint8_t *received; /* input that OpenSSL has not read yet */
 	size_t received_n;
-	struct tls_buffer owed;
-	struct tls_buffer *out; /* OpenSSL's output buffer: `owed`, or the buffer of tls_send() */
+	struct buffer owed;
+	struct buffer *out; /* OpenSSL's output buffer: `owed`, or the buffer of tls_send() */
 
 	char principal[TLS_PRINCIPAL_BYTES_MAX];
 	int64_t peer_end, peer_warning;
@@ -51,30 +51,6 @@ bool tls_is_hello(const uint8_t *bytes) {
 }
 
 /* ---- Buffers ---- */
-
-static int reserve(struct tls_buffer *buffer, size_t more) {
-	size_t max = buffer->max ? buffer->max : 1024;
-	uint8_t *bytes;
-
-	while (max < buffer->n + more)
-		max *= 2;
-	if (max == buffer->max)
-		return 0;
-	bytes = realloc(buffer->bytes, max);
-	if (!bytes)
-		return -1;
-	buffer->bytes = bytes;
-	buffer->max = max;
-	return 0;
-}
-
-static int append(struct tls_buffer *buffer, const void *bytes, size_t n) {
-	if (reserve(buffer, n) < 0)
-		return -1;
-	memcpy(buffer->bytes + buffer->n, bytes, n);
-	buffer->n += n;
-	return 0;
-}
 
 static int bio_read(BIO *bio, char *out, int n) {
 	struct tls *tls = BIO_get_data(bio);
@@ -97,7 +73,7 @@ static int bio_write(BIO *bio, const char *in, int n) {
 	BIO_clear_retry_flags(bio);
 	if (tls->out == &tls->owed && tls->owed.n + (size_t)n > OWED_BYTES_MAX)
 		return -1;
-	return append(tls->out, in, (size_t)n) < 0 ? -1 : n;
+	return buffer_append(tls->out, in, (size_t)n) ? n : -1;
 }
 
 static long bio_control(BIO *bio, int command, long number, void *pointer) {
@@ -407,12 +383,12 @@ static int shake_hands(struct tls *tls) {
 	return 0;
 }
 
-static int take_plain(struct tls *tls, struct tls_buffer *plain) {
+static int take_plain(struct tls *tls, struct buffer *plain) {
 	size_t taken;
 	int result;
 
 	do {
-		if (reserve(plain, PLAIN_BYTES_MIN) < 0) {
+		if (!buffer_reserve(plain, PLAIN_BYTES_MIN)) {
 			tls->over = true;
 			snprintf(tls->reason, sizeof tls->reason, "out of memory");
 			return -1;
@@ -433,7 +409,7 @@ static int lock_out(struct tls *tls) {
 	return -1;
 }
 
-int tls_receive(struct tls *tls, const void *bytes, size_t n, struct tls_buffer *plain) {
+int tls_receive(struct tls *tls, const void *bytes, size_t n, struct buffer *plain) {
 	int r = 0;
 
 	if (tls->over)
@@ -451,7 +427,7 @@ int tls_receive(struct tls *tls, const void *bytes, size_t n, struct tls_buffer 
 	return r;
 }
 
-int tls_send(struct tls *tls, const void *plain, size_t n, struct tls_buffer *out) {
+int tls_send(struct tls *tls, const void *plain, size_t n, struct buffer *out) {
 	size_t written;
 	int r = 0;
 
@@ -461,9 +437,9 @@ int tls_send(struct tls *tls, const void *plain, size_t n, struct tls_buffer *ou
 	if (!exit_guard_enter())
 		return lock_out(tls);
 	if (tls->owed.n > 0) {
-		r = append(out, tls->owed.bytes, tls->owed.n);
+		r = buffer_append(out, tls->owed.bytes, tls->owed.n) ? 0 : -1;
 		free(tls->owed.bytes);
-		tls->owed = (struct tls_buffer){0};
+		tls->owed = (struct buffer){0};
 	}
 	if (r == 0 && n > 0 && !tls->over) {
 		tls->out = out;

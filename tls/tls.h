@@ -21,6 +21,8 @@
 #ifndef TLS_TLS_H
 #define TLS_TLS_H
 
+#include "api/buffer.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -47,12 +49,6 @@ enum tls_failure {
 	TLS_FAILURE_OTHER = 0,
 	TLS_FAILURE_REJECTED = 1,  /* TLS_REASON_REJECTED, unless a wrong clock explains it */
 	TLS_FAILURE_UNTRUSTED = 2, /* TLS_REASON_UNTRUSTED */
-};
-
-/* Grows with realloc(). The owner frees `bytes`. */
-struct tls_buffer {
-	uint8_t *bytes;
-	size_t n, max;
 };
 
 /* ---- Identities ---- */
@@ -129,7 +125,7 @@ enum {
 /* CRLs that each have an entry that the others lack. The same CRLs always give the same bytes. Where a limit applies,
  * the CRLs that were issued last are preferred. */
 struct tls_crl_union {
-	struct tls_buffer pem; /* the owner frees pem.bytes */
+	struct buffer pem; /* the owner frees pem.bytes */
 	size_t sent_bytes;     /* a prefix of `pem` with whole CRLs, at most TLS_UNION_SENT_BYTES_MAX */
 	unsigned n_unsent;     /* the CRLs after that prefix */
 	unsigned n_excess;     /* the CRLs that were left out because of the other two limits */
@@ -139,7 +135,7 @@ struct tls_crl_union {
 /* Forms the union of the node identity's CRL file and the CRLs in the PEM texts `inputs`, and makes the identity enforce
  * it. Call this at most once, before the identity is used. Returns 0, or -ENOMEM, after which the identity must not be
  * used. */
-int tls_identity_enforce(struct tls_identity *identity, const struct tls_buffer *inputs, size_t n_inputs,
+int tls_identity_enforce(struct tls_identity *identity, const struct buffer *inputs, size_t n_inputs,
 			 struct tls_crl_union *ret);
 
 /* ---- Clients of another TLS library ---- */
@@ -167,7 +163,7 @@ enum tls_verifier_result tls_verifier_new(const char *ca_text, const char *crl_t
 void tls_verifier_free(struct tls_verifier *verifier);
 /* Verifies `n` DER certificates, the client's own first, as a node's handshake does. The client need not have a
  * principal. Stores it even after a refusal, or "" if the certificate has none or lacks clientAuth. */
-struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct tls_buffer *chain, size_t n,
+struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct buffer *chain, size_t n,
 			      int64_t now, char ret_principal[TLS_PRINCIPAL_BYTES_MAX]);
 
 /* ---- Connections ---- */
@@ -195,10 +191,10 @@ void tls_free(struct tls *tls);
  * In that case tls_reason() returns the cause, and tls_send() still returns the final alert for the peer. The dialling
  * end becomes ready before the peer has verified its certificate, so a rejection arrives later, instead of the first
  * reply. */
-int tls_receive(struct tls *tls, const void *bytes, size_t n, struct tls_buffer *plain);
+int tls_receive(struct tls *tls, const void *bytes, size_t n, struct buffer *plain);
 /* Appends any pending TLS messages to `out`, followed by the `n` bytes of `plain` in encrypted form. `n` must be 0
  * until the connection is ready. Returns 0 or -1, like tls_receive(). */
-int tls_send(struct tls *tls, const void *plain, size_t n, struct tls_buffer *out);
+int tls_send(struct tls *tls, const void *plain, size_t n, struct buffer *out);
 /* Returns the size of the pending TLS messages that tls_send() has not returned yet. */
 size_t tls_owed_bytes(const struct tls *tls);
 

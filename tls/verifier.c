@@ -132,7 +132,7 @@ static int verify(const struct tls_verifier *verifier, STACK_OF(X509) * sent, in
 	return error;
 }
 
-struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct tls_buffer *chain, size_t n,
+struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct buffer *chain, size_t n,
 			      int64_t now, char ret_principal[TLS_PRINCIPAL_BYTES_MAX]) {
 	struct trust_chain verified = {0};
 	int error = X509_V_ERR_UNSPECIFIED;

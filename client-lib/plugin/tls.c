@@ -45,7 +45,7 @@ static void free_tls(void *tls) {
 }
 
 static int receive(void *tls, const void *bytes, size_t n, struct lockd__plugin_buffer *plain) {
-	struct tls_buffer buffer = {.bytes = plain->bytes, .n = plain->n, .max = plain->max};
+	struct buffer buffer = {.bytes = plain->bytes, .n = plain->n, .max = plain->max};
 	int r = tls_receive(tls, bytes, n, &buffer);
 
 	*plain = (struct lockd__plugin_buffer){.bytes = buffer.bytes, .n = buffer.n, .max = buffer.max};
@@ -53,7 +53,7 @@ static int receive(void *tls, const void *bytes, size_t n, struct lockd__plugin_
 }
 
 static int send_plain(void *tls, const void *plain, size_t n, struct lockd__plugin_buffer *out) {
-	struct tls_buffer buffer = {.bytes = out->bytes, .n = out->n, .max = out->max};
+	struct buffer buffer = {.bytes = out->bytes, .n = out->n, .max = out->max};
 	int r = tls_send(tls, plain, n, &buffer);
 
 	*out = (struct lockd__plugin_buffer){.bytes = buffer.bytes, .n = buffer.n, .max = buffer.max};

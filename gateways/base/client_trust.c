@@ -46,13 +46,13 @@ bool client_trust_read(const char *ca_path, const char *crl_path, struct tls_ver
 
 struct identity client_trust_verify(const struct tls_verifier *verifier, const gnutls_datum_t *chain, unsigned n,
 				    int64_t now) {
-	struct tls_buffer certificates[CHAIN_MAX];
+	struct buffer certificates[CHAIN_MAX];
 	struct identity identity = {0};
 	struct tls_verdict verdict;
 
 	n = n < CHAIN_MAX ? n : CHAIN_MAX;
 	for (unsigned i = 0; i < n; i++)
-		certificates[i] = (struct tls_buffer){.bytes = chain[i].data, .n = chain[i].size};
+		certificates[i] = (struct buffer){.bytes = chain[i].data, .n = chain[i].size};
 	verdict = tls_verify(verifier, certificates, n, now, identity.name);
 	identity.refusal = verdict.refusal;
 	identity.is_revoked = verdict.is_revoked;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/batch.h"
+#include "api/buffer.h"
 #include "common/system/clock.h"
 #include "gateways/base/request_metrics.h"
 #include "gateways/http/base/limits.h"
@@ -32,10 +33,9 @@ struct batch {
 	struct request *request; /* counted reference */
 	int64_t began_us, written_ms;
 	int64_t probe_end_ms; /* 0 unless this is a probe */
-	bool out_of_memory;
 
-	char *output;
-	size_t n_output, n_taken, capacity;
+	struct buffer output; /* `failed` ends the response */
+	size_t n_taken;
 
 	struct lines pending;
 	struct lines unsent; /* their answers are in `output` */
@@ -47,21 +47,8 @@ struct batch {
 static int append(const char *text, size_t n, void *user) {
 	struct batch *batch = user;
 
-	assert(batch->n_taken <= batch->n_output && batch->n_output <= batch->capacity);
-	if (n > batch->capacity - batch->n_output) {
-		const size_t capacity = MAX(2 * (batch->n_output + n), BLOCK_BYTES);
-		char *output = realloc(batch->output, capacity);
-
-		if (!output) {
-			batch->out_of_memory = true;
-			return -1;
-		}
-		batch->output = output;
-		batch->capacity = capacity;
-	}
-	memcpy(batch->output + batch->n_output, text, n);
-	batch->n_output += n;
-	return 0;
+	assert(batch->n_taken <= batch->output.n);
+	return buffer_append(&batch->output, text, n) ? 0 : -1;
 }
 
 static void append_text(struct batch *batch, const char *text) {
@@ -76,10 +63,10 @@ static void append_answer(struct batch *batch, struct line *line) {
 	(void)snprintf(start, sizeof start, "{\"index\":%td,\"status\":%s,\"body\":", line - batch->lines, code);
 	/* Each line gets one answer, and none of it has been taken. */
 	assert(line->offset == 0 && batch->n_taken == 0);
-	line->offset = batch->n_output;
+	line->offset = batch->output.n;
 	append_text(batch, start);
 	if (!request->document || json_dump_callback(request->document, append, batch, JSON_COMPACT) < 0)
-		batch->out_of_memory = true;
+		batch->output.failed = true;
 	append_text(batch, "}\n");
 	request_metrics_add(request->route ? request->route->path : "other", request->caller_left ? "499" : code,
 			    batch->began_us);
@@ -127,26 +114,26 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 	size_t n;
 
 	(void)position;
-	while (batch->n_taken == batch->n_output && !batch->out_of_memory) {
+	while (batch->n_taken == batch->output.n && !batch->output.failed) {
 		end_lines(&batch->unsent, batch->n_taken);
-		batch->n_taken = batch->n_output = 0;
+		batch->n_taken = batch->output.n = 0;
 		if (TAILQ_EMPTY(&batch->pending) && clock_ms() >= batch->probe_end_ms)
 			return MHD_CONTENT_READER_END_OF_STREAM;
 		/* After a regular end, a proxy that buffers would pass the probe. */
 		if (batch->probe_end_ms && request->web->stopping)
 			return MHD_CONTENT_READER_END_WITH_ERROR;
 		resume_lines(batch);
-		if (batch->n_output == 0 && clock_ms() - batch->written_ms >= HEARTBEAT_MS)
+		if (batch->output.n == 0 && clock_ms() - batch->written_ms >= HEARTBEAT_MS)
 			append_text(batch, " ");
-		if (batch->n_output == 0 &&
+		if (batch->output.n == 0 &&
 		    suspension_begin(request->web->suspensions, &request->suspension, request->connection,
 				     batch->written_ms + HEARTBEAT_MS, false))
 			return 0;
 	}
-	if (batch->out_of_memory)
+	if (batch->output.failed)
 		return MHD_CONTENT_READER_END_WITH_ERROR;
-	n = MIN(max, batch->n_output - batch->n_taken);
-	memcpy(buffer, batch->output + batch->n_taken, n);
+	n = MIN(max, batch->output.n - batch->n_taken);
+	memcpy(buffer, batch->output.bytes + batch->n_taken, n);
 	batch->n_taken += n;
 	batch->written_ms = clock_ms();
 	return (ssize_t)n;
@@ -160,7 +147,7 @@ static void batch_free(void *user) {
 	if (batch->probe_end_ms)
 		limit_release(&gateway_limits[USAGE_REQUESTS], batch->request->user);
 	request_unref(batch->request);
-	free(batch->output);
+	buffer_deinit(&batch->output);
 	free(batch);
 }
 
@@ -282,7 +269,7 @@ void batch_start(struct request *request, const struct route *(*find_action)(con
 		assert(line < batch->lines + MIN(n_lines, WEB_BATCH_LINES_MAX));
 		line->request = request_new_in_batch(request);
 		if (!line->request) {
-			batch->out_of_memory = true;
+			batch->output.failed = true;
 			break;
 		}
 		limit_add(&gateway_limits[USAGE_BATCHED], request->user);

@@ -91,7 +91,7 @@ static void receive(struct connection *connection) {
 	struct buffer *input = &connection->input;
 	ssize_t n = STREAM_FAILED;
 
-	buffer_drop(input, connection->consumed);
+	buffer_consume(input, connection->consumed, REDIS_BYTES_KEPT);
 	connection->consumed = 0;
 	if (buffer_reserve(input, READ_BYTES))
 		n = stream_read(&connection->origin.stream, input->bytes + input->n, input->max - input->n);
@@ -119,11 +119,11 @@ static void transmit(struct connection *connection) {
 	while (n > 0 && output->n > 0) {
 		n = stream_write(&connection->origin.stream, output->bytes, output->n);
 		if (n > 0)
-			buffer_drop(output, (size_t)n);
+			buffer_consume(output, (size_t)n, REDIS_BYTES_KEPT);
 	}
 	if (n == STREAM_FAILED) {
 		connection->reset = true;
-		buffer_clear(output);
+		buffer_clear(output, REDIS_BYTES_KEPT);
 	}
 }
 

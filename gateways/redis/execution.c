@@ -50,7 +50,7 @@ static void end_call(struct execution *execution) {
 static void fill_key(const struct execution *execution, const struct lockd_view *view, struct key *key) {
 	const struct lockd_person *holder = view && view->n_holders > 0 ? view->holders[0] : NULL;
 
-	buffer_clear(&key->value);
+	buffer_clear(&key->value, REDIS_BYTES_KEPT);
 	key->state = !view ? KEY_FREE : holder && holder->ttl_version > 0 ? KEY_LEASE : KEY_FOREIGN;
 	key->cached = holder && view->kept && view->waiting == 0;
 	key->left_ms = view ? view->rest_left_ms : 0;
@@ -351,7 +351,7 @@ static void finish(struct execution *execution, const struct request *request) {
 	if (execution->failure)
 		describe_failure(execution);
 	if (transaction->refusal) {
-		buffer_clear(&execution->reply.buffer);
+		buffer_clear(&execution->reply.buffer, REDIS_BYTES_KEPT);
 		reply_error(&execution->reply, "%s", transaction->error);
 	}
 	if (transaction->refusal && execution->user)
@@ -373,7 +373,7 @@ static enum key_change run_command(struct execution *execution, const struct req
 				  .reply = &execution->reply,
 				  .authorized = execution->user != NULL};
 
-	buffer_clear(&execution->reply.buffer);
+	buffer_clear(&execution->reply.buffer, REDIS_BYTES_KEPT);
 	transaction_rewind(&execution->transaction);
 	execution->transaction.quick_only = !execution->has_slow_turn;
 	command_run(&call);

@@ -93,7 +93,7 @@ bool prediction_apply_lease(const struct prediction *prediction, const struct re
 	if (!lease || now_ms >= lease->noted_ms + PREDICTION_MS || lease->acquires != *acquires_of(key) ||
 	    !names_value(request, lease->value))
 		return false;
-	buffer_clear(&key->value);
+	buffer_clear(&key->value, REDIS_BYTES_KEPT);
 	buffer_append(&key->value, lease->value.bytes, lease->value.n);
 	key->state = KEY_LEASE;
 	key->token = lease->token;

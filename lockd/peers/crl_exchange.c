@@ -27,11 +27,11 @@ void crl_exchange_deinit(struct crl_exchange *exchange) {
 	pthread_mutex_destroy(&exchange->lock);
 }
 
-void crl_exchange_offer(struct crl_exchange *exchange, const struct tls_buffer *pem) {
-	struct tls_buffer copy = {0};
+void crl_exchange_offer(struct crl_exchange *exchange, const struct buffer *pem) {
+	struct buffer copy = {0};
 
 	if (pem && pem->n > 0)
-		copy = (struct tls_buffer){.bytes = memcpy(fatal_alloc(pem->n), pem->bytes, pem->n), .n = pem->n};
+		copy = (struct buffer){.bytes = memcpy(fatal_alloc(pem->n), pem->bytes, pem->n), .n = pem->n};
 	pthread_mutex_lock(&exchange->lock);
 	free(exchange->next.pem.bytes);
 	exchange->next = (struct crl_offer){.version = exchange->next.version + 1, .enabled = pem != NULL, .pem = copy};
@@ -54,7 +54,7 @@ void crl_exchange_adopt_offer(struct crl_exchange *exchange) {
 	if (exchange->next.version != exchange->current.version) {
 		free(exchange->current.pem.bytes);
 		exchange->current = exchange->next;
-		exchange->next.pem = (struct tls_buffer){0};
+		exchange->next.pem = (struct buffer){0};
 	}
 	pthread_mutex_unlock(&exchange->lock);
 }
@@ -82,7 +82,7 @@ static void deliver(struct crl_exchange *exchange, uint32_t peer, ProtobufCBinar
 	struct crl_delivery *delivery = fatal_alloc(sizeof *delivery + crls.len), **at = &exchange->deliveries;
 
 	delivery->peer = peer;
-	delivery->pem = (struct tls_buffer){.bytes = memcpy(delivery->bytes, crls.data, crls.len), .n = crls.len};
+	delivery->pem = (struct buffer){.bytes = memcpy(delivery->bytes, crls.data, crls.len), .n = crls.len};
 	pthread_mutex_lock(&exchange->lock);
 	while (*at && (*at)->peer != peer)
 		at = &(*at)->next;

@@ -27,13 +27,13 @@ struct crl_link {
 struct crl_offer {
 	uint64_t version;
 	bool enabled;
-	struct tls_buffer pem;
+	struct buffer pem;
 };
 
 struct crl_delivery {
 	struct crl_delivery *next;
 	uint32_t peer;
-	struct tls_buffer pem; /* points to `bytes` */
+	struct buffer pem; /* points to `bytes` */
 	uint8_t bytes[];
 };
 
@@ -52,7 +52,7 @@ void crl_exchange_deinit(struct crl_exchange *exchange);
 
 /* Replaces the CRLs to send with a copy of `pem`, from the next crl_exchange_adopt_offer() on. With NULL, the node
  * neither sends nor accepts any. */
-void crl_exchange_offer(struct crl_exchange *exchange, const struct tls_buffer *pem);
+void crl_exchange_offer(struct crl_exchange *exchange, const struct buffer *pem);
 /* Returns NULL if nothing has arrived. The caller frees the result. */
 struct crl_delivery *crl_exchange_take(struct crl_exchange *exchange);
 

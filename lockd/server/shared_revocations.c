@@ -31,7 +31,7 @@ void shared_revocations_deinit(struct shared_revocations *shared) {
 	crl_exchange_deinit(&shared->exchange);
 }
 
-static bool is_same_text(const struct tls_buffer *a, const struct tls_buffer *b) {
+static bool is_same_text(const struct buffer *a, const struct buffer *b) {
 	return a->n == b->n && (a->n == 0 || memcmp(a->bytes, b->bytes, a->n) == 0);
 }
 
@@ -49,7 +49,7 @@ static void warn_of_limits(const struct tls_crl_union *before, const struct tls_
 /* `delivery` may be NULL. */
 static void merge(struct shared_revocations *shared, struct tls_identity *identity,
 		  const struct crl_delivery *delivery) {
-	const struct tls_buffer inputs[] = {shared->lists.pem, delivery ? delivery->pem : (struct tls_buffer){0}};
+	const struct buffer inputs[] = {shared->lists.pem, delivery ? delivery->pem : (struct buffer){0}};
 	uint64_t trusted_cas = tls_identity_validity(identity).trusted_cas;
 	struct tls_crl_union lists;
 	bool changed;
@@ -116,7 +116,7 @@ static bool learn(struct shared_revocations *shared, struct security *security, 
 
 bool shared_revocations_update(struct shared_revocations *shared, struct security *security) {
 	struct crl_delivery *delivery;
-	struct tls_buffer sent;
+	struct buffer sent;
 	bool learned = false;
 
 	while ((delivery = crl_exchange_take(&shared->exchange))) {
@@ -126,7 +126,7 @@ bool shared_revocations_update(struct shared_revocations *shared, struct securit
 	if (!shared->offer_due)
 		return learned;
 	shared->offer_due = false;
-	sent = (struct tls_buffer){.bytes = shared->lists.pem.bytes, .n = shared->lists.sent_bytes};
+	sent = (struct buffer){.bytes = shared->lists.pem.bytes, .n = shared->lists.sent_bytes};
 	crl_exchange_offer(&shared->exchange, shared->enabled ? &sent : NULL);
 	return true;
 }

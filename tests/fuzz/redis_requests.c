@@ -114,7 +114,7 @@ static void run_request(struct gateway *gateway, struct client *client, const st
 	size_t n_replies;
 
 	do {
-		buffer_clear(&reply.buffer);
+		buffer_clear(&reply.buffer, REDIS_BYTES_KEPT);
 		transaction_rewind(&transaction);
 		command_run(&call);
 		change = transaction_finish(&transaction);

@@ -56,7 +56,7 @@ static bool is_harmless(const Client__Request *request) {
 	}
 }
 
-static void check_frames(const struct tls_buffer *out) {
+static void check_frames(const struct buffer *out) {
 	struct frame frame;
 
 	for (size_t at = 0, n; at < out->n; at += n) {
@@ -98,8 +98,8 @@ void target_run(const uint8_t *bytes, size_t n) {
 			buffer_append(&filter.from_node, filter.to_node.bytes, filter.to_node.n));
 		REQUIRE(!filter_take_node(&filter));
 		REQUIRE(filter.from_node.n == 0);
-		buffer_consume(&filter.to_node, filter.to_node.n);
-		buffer_consume(&filter.to_client, filter.to_client.n);
+		buffer_consume(&filter.to_node, filter.to_node.n, FILTER_BYTES_KEPT);
+		buffer_consume(&filter.to_client, filter.to_client.n, FILTER_BYTES_KEPT);
 	}
 	filter_deinit(&filter);
 	arena_deinit(&arena);

@@ -32,7 +32,7 @@ check raft       'raft/'                                                      "$
 # The shared code includes no program's files. Only the views call the library.
 check common     'api/|common/|raft/raft\.h|lockd/(lockd|admin|groups)\.h'     'nng|sqlite3|systemd|protobuf-c|openssl'
 check common/discovery 'api/settings\.h|common/(discovery/|system/clock\.h)|lockd/lockd\.h' 'jansson'
-check tls        'api/(replaced_ca|text)\.h|tls/'                                          'nng|sqlite3|protobuf-c|sys/socket'
+check tls        'api/(buffer|replaced_ca|text)\.h|tls/'                                   'nng|sqlite3|protobuf-c|sys/socket'
 check lockd/state 'api/|lockd/state/|lockd/status\.h'                         "$io"
 check lockd/node 'api/|common/system/latency\.h|raft/|lockd/state/|lockd/node/|lockd/status\.h'        "$io"
 common='common/(discovery|log|net|system|text)/'
@@ -44,7 +44,7 @@ check lockd/offline "api/|$common|raft/raft\.h|lockd/(state|node|store|io|peers|
 check lockd/server  "api/|$common|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h"  'sqlite3'
 check client-lib 'api/|common/(discovery/|net/tcp_options\.h)|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
 check cli        'api/(duration|limits|replaced_ca|settings)\.h|common/|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
-gateway='api/(limits|log_quote|permits|settings|share|text)\.h|common/|gateways/base/'
+gateway='api/(buffer|limits|log_quote|permits|settings|share|text)\.h|common/|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
 check gateways/base "$gateway|tls/(tls|expiry_warning)\.h" 'nng|sqlite3|protobuf-c|lua|openssl'
 tunnel='api/(arena|client\.pb-c|command\.pb-c|frame|websocket)\.h|tls/tls\.h'

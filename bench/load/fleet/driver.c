@@ -105,7 +105,7 @@ static void send_records(struct lockd__socket *sock) {
 	ssize_t n = output->n > 0 ? send(sock->fd, output->bytes, output->n, MSG_NOSIGNAL) : 0;
 
 	if (n > 0)
-		buffer_consume(output, (size_t)n);
+		buffer_consume(output, (size_t)n, SIZE_MAX);
 	if (sock->blocked != (output->n > 0)) {
 		sock->blocked = !sock->blocked;
 		register_events(sock, EPOLL_CTL_MOD);
@@ -113,7 +113,7 @@ static void send_records(struct lockd__socket *sock) {
 }
 
 static void write_output(struct lockd__socket *sock) {
-	const struct lockd__buffer *output = &sock->connection->output;
+	const struct buffer *output = &sock->connection->output;
 
 	if (sock->tls.ready && output->n > 0) {
 		tls_client_send(&sock->tls, output->bytes, output->n);

@@ -329,6 +329,6 @@ bool tls_client_receive(struct tls_client *tls, const uint8_t *bytes, size_t n, 
 			return false;
 		at += RECORD_HEADER_BYTES + body_bytes;
 	}
-	buffer_consume(input, at);
+	buffer_consume(input, at, SIZE_MAX);
 	return true;
 }

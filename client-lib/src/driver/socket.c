@@ -78,7 +78,7 @@ static bool has_own_output(const struct lockd__socket *sock) {
 
 /* Frames are encrypted only when earlier records have been sent, so the backlog stays where the core can see it. */
 static void write_tls(struct lockd__socket *sock) {
-	const struct lockd__buffer *output = &sock->connection->output;
+	const struct buffer *output = &sock->connection->output;
 	struct lockd__plugin_buffer *encrypted = &sock->encrypted;
 
 	for (;;) {
@@ -99,7 +99,7 @@ static void write_tls(struct lockd__socket *sock) {
 }
 
 static void write_output(struct lockd__socket *sock) {
-	const struct lockd__buffer *output = &sock->connection->output;
+	const struct buffer *output = &sock->connection->output;
 
 	if (sock->fd < 0 || sock->error || awaits_proxy(sock))
 		return;

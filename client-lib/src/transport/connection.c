@@ -9,7 +9,6 @@
 #include "api/wire.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,31 +21,15 @@ enum { RENEWAL_FACTOR = 4 };
 
 /* ---- Sending ---------------------------------------------------------------------------------------------------- */
 
-static int reserve(struct lockd__buffer *output, size_t n) {
-	size_t bytes_max = output->bytes_max ? output->bytes_max : 4096;
-	uint8_t *bytes;
-
-	while (bytes_max - output->n < n)
-		bytes_max *= 2;
-	if (bytes_max == output->bytes_max)
-		return 0;
-	bytes = realloc(output->bytes, bytes_max);
-	if (!bytes)
-		return -ENOMEM;
-	output->bytes = bytes;
-	output->bytes_max = bytes_max;
-	return 0;
-}
-
 /* Behind what the output holds, leaving room for the frame around it. false: out of memory. */
-static bool pack_body(struct lockd__buffer *output, const ProtobufCMessage *message, size_t *ret_n) {
-	size_t room = output->bytes_max - output->n, around = frame_bytes(FRAME_CLIENT, 0), n;
+static bool pack_body(struct buffer *output, const ProtobufCMessage *message, size_t *ret_n) {
+	size_t room = output->max - output->n, around = frame_bytes(FRAME_CLIENT, 0), n;
 
 	if (room > around &&
 	    wire_pack_within(message, output->bytes + output->n + FRAME_HEADER_BYTES, room - around, ret_n))
 		return true;
 	n = wire_size(message);
-	if (reserve(output, frame_bytes(FRAME_CLIENT, n)) < 0)
+	if (!buffer_reserve(output, frame_bytes(FRAME_CLIENT, n)))
 		return false;
 	*ret_n = wire_pack(message, output->bytes + output->n + FRAME_HEADER_BYTES);
 	return true;
@@ -54,7 +37,7 @@ static bool pack_body(struct lockd__buffer *output, const ProtobufCMessage *mess
 
 void lockd__connection_send(struct lockd__connection *connection, uint8_t type, uint64_t id,
 			    const ProtobufCMessage *message) {
-	struct lockd__buffer *output = &connection->output;
+	struct buffer *output = &connection->output;
 	size_t body_bytes;
 
 	assert(!connection->dead);
@@ -74,16 +57,10 @@ bool lockd__connection_has_room(const struct lockd__connection *connection) {
 	return connection->output.n < LIMIT_OUTPUT_BYTES_HIGH;
 }
 
-static void consume(struct lockd__buffer *buffer, size_t n) {
-	buffer->n -= n;
-	if (n > 0 && buffer->n > 0)
-		memmove(buffer->bytes, buffer->bytes + n, buffer->n);
-}
-
 void lockd__connection_written(struct lockd__connection *connection, size_t n) {
 	bool was_full = !lockd__connection_has_room(connection);
 
-	consume(&connection->output, n);
+	buffer_consume(&connection->output, n, SIZE_MAX);
 	if (was_full && lockd__connection_has_room(connection))
 		lockd__client_kick(connection->client);
 }
@@ -112,7 +89,7 @@ static size_t take_frames(struct lockd__connection *connection, const uint8_t *i
 }
 
 void lockd__connection_received(struct lockd__connection *connection, const uint8_t *bytes, size_t n) {
-	struct lockd__buffer *input = &connection->input;
+	struct buffer *input = &connection->input;
 	size_t taken = 0;
 
 	connection->heard_us = lockd__clock_us();
@@ -122,13 +99,11 @@ void lockd__connection_received(struct lockd__connection *connection, const uint
 		taken = take_frames(connection, bytes, n);
 	if (taken == n || connection->dead)
 		return;
-	if (reserve(input, n - taken) < 0) {
+	if (!buffer_append(input, bytes + taken, n - taken)) {
 		lockd__connection_fail(connection, "out of memory for a reply");
 		return;
 	}
-	memcpy(input->bytes + input->n, bytes + taken, n - taken);
-	input->n += n - taken;
-	consume(input, take_frames(connection, input->bytes, input->n));
+	buffer_consume(input, take_frames(connection, input->bytes, input->n), SIZE_MAX);
 }
 
 /* ---- Life ------------------------------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #ifndef CLIENT_CONNECTION_H
 #define CLIENT_CONNECTION_H
 
+#include "api/buffer.h"
 #include "api/limits.h"
 
 #include <bsd/sys/queue.h>
@@ -16,11 +17,6 @@ struct lockd_client;
 struct lockd__endpoint;
 
 enum { LOCKD__ADDRESS_BYTES_MAX = LIMIT_HOST_BYTES_MAX + sizeof "[]:65535" };
-
-struct lockd__buffer {
-	uint8_t *bytes;
-	size_t n, bytes_max;
-};
 
 /* In this order. A driver may skip any phase but the last. */
 enum lockd__phase { LOCKD__CREATED, LOCKD__RESOLVING, LOCKD__CONNECTING, LOCKD__HANDSHAKING, LOCKD__CONNECTED };
@@ -66,8 +62,8 @@ struct lockd__connection {
 	bool read_timed_out; /* the next tick checks whether the connection still works */
 	bool draining;           /* the node may not have read the last requests of a closing client (session/drain.h) */
 	uint64_t drain_frame_id; /* the status request that follows them; 0: not sent */
-	struct lockd__buffer input;  /* an incomplete frame */
-	struct lockd__buffer output; /* frames that the driver has not written */
+	struct buffer input;  /* an incomplete frame */
+	struct buffer output; /* frames that the driver has not written */
 };
 
 TAILQ_HEAD(lockd__connections, lockd__connection);

@@ -8,50 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-	KEPT_BYTES_MAX = 4096,
-	FIRST_OPTION_TAG = 110, /* the fields of a request from this number on are no bodies */
-};
+enum { FIRST_OPTION_TAG = 110 }; /* the fields of a request from this number on are no bodies */
 
 static const char no_memory[] = "lockd-web is out of memory";
 static const char denial[] = "a tunnel does not allow administration; connect to the nodes with a certificate";
-
-/* ---- Buffers ----------------------------------------------------------------------------------------------------- */
-
-/* Returns room for `n` bytes after the contents, or NULL. */
-static uint8_t *reserve(struct tls_buffer *buffer, size_t n) {
-	const size_t max = (buffer->n + n) * 3 / 2 + 64;
-	uint8_t *bytes;
-
-	if (buffer->n + n < buffer->max)
-		return buffer->bytes + buffer->n;
-	bytes = realloc(buffer->bytes, max);
-	if (!bytes)
-		return NULL;
-	*buffer = (struct tls_buffer){bytes, buffer->n, max};
-	return bytes + buffer->n;
-}
-
-bool buffer_append(struct tls_buffer *buffer, const void *bytes, size_t n) {
-	uint8_t *room = reserve(buffer, n);
-
-	if (!room)
-		return false;
-	memcpy(room, bytes, n);
-	buffer->n += n;
-	return true;
-}
-
-void buffer_consume(struct tls_buffer *buffer, size_t n) {
-	assert(n <= buffer->n);
-	buffer->n -= n;
-	if (n > 0)
-		memmove(buffer->bytes, buffer->bytes + n, buffer->n);
-	if (buffer->n == 0 && buffer->max > KEPT_BYTES_MAX) {
-		free(buffer->bytes);
-		*buffer = (struct tls_buffer){0};
-	}
-}
 
 void filter_deinit(struct filter *filter) {
 	free(filter->token.bytes);
@@ -62,11 +22,12 @@ void filter_deinit(struct filter *filter) {
 }
 
 bool filter_send(struct filter *filter, enum websocket_opcode opcode, const void *bytes, size_t n) {
-	uint8_t *room = reserve(&filter->to_client, n + WEBSOCKET_HEADER_BYTES_MAX);
+	struct buffer *out = &filter->to_client;
 
-	if (room)
-		filter->to_client.n += websocket_write(opcode, bytes, n, NULL, room);
-	return room != NULL;
+	if (!buffer_reserve(out, n + WEBSOCKET_HEADER_BYTES_MAX))
+		return false;
+	out->n += websocket_write(opcode, bytes, n, NULL, out->bytes + out->n);
+	return true;
 }
 
 /* ---- The allow-list ---------------------------------------------------------------------------------------------- */
@@ -166,9 +127,9 @@ static const char *take_request(struct filter *filter, struct arena *arena, cons
 		return deny(filter, frame->id);
 	name_workload(filter, request);
 	n = client__request__get_packed_size(request);
-	room = reserve(&filter->to_node, frame_bytes(FRAME_CLIENT, n));
-	if (!room)
+	if (!buffer_reserve(&filter->to_node, frame_bytes(FRAME_CLIENT, n)))
 		return no_memory;
+	room = filter->to_node.bytes + filter->to_node.n;
 	frame_seal(FRAME_CLIENT, FRAME_REQUEST, frame->id, client__request__pack(request, room + FRAME_HEADER_BYTES),
 		   room);
 	filter->to_node.n += frame_bytes(FRAME_CLIENT, n);
@@ -178,7 +139,7 @@ static const char *take_request(struct filter *filter, struct arena *arena, cons
 }
 
 static const char *take_frames(struct filter *filter, struct arena *arena, const struct websocket_piece *piece) {
-	struct tls_buffer *in = &filter->from_client;
+	struct buffer *in = &filter->from_client;
 	const char *fault = NULL;
 	struct frame frame;
 	size_t at = 0, n;
@@ -196,12 +157,12 @@ static const char *take_frames(struct filter *filter, struct arena *arena, const
 		if (fault)
 			return fault;
 	}
-	buffer_consume(in, at);
+	buffer_consume(in, at, FILTER_BYTES_KEPT);
 	return r == FRAME_INCOMPLETE ? NULL : frame_error_text(r);
 }
 
 static const char *take_token(struct filter *filter, const struct websocket_piece *piece) {
-	struct tls_buffer *token = &filter->token;
+	struct buffer *token = &filter->token;
 	const char *verdict;
 
 	if (token->n + piece->n > LIMIT_BEARER_TOKEN_BYTES_MAX)
@@ -212,7 +173,7 @@ static const char *take_token(struct filter *filter, const struct websocket_piec
 		return NULL;
 	verdict = filter->hooks->take_token(filter, (const char *)token->bytes);
 	verdict = verdict ? verdict : WEBSOCKET_TOKEN_ACCEPTED;
-	buffer_consume(token, token->n);
+	buffer_consume(token, token->n, FILTER_BYTES_KEPT);
 	return filter_send(filter, WEBSOCKET_TEXT, verdict, strlen(verdict)) ? NULL : no_memory;
 }
 
@@ -247,7 +208,7 @@ static bool is_denial(const struct frame *frame) {
 
 /* Only whole frames pass, so that deny() can put a reply between them. */
 const char *filter_take_node(struct filter *filter) {
-	struct tls_buffer *in = &filter->from_node;
+	struct buffer *in = &filter->from_node;
 	int r = FRAME_INCOMPLETE;
 	struct frame frame;
 	size_t at = 0, n;
@@ -259,6 +220,6 @@ const char *filter_take_node(struct filter *filter) {
 			filter->hooks->on_denied(filter, lockd_status_text(LOCKD_DENIED));
 	if (at > 0 && !filter_send(filter, WEBSOCKET_BINARY, in->bytes, at))
 		return no_memory;
-	buffer_consume(in, at);
+	buffer_consume(in, at, FILTER_BYTES_KEPT);
 	return r == 0 || r == FRAME_INCOMPLETE ? NULL : frame_error_text(r);
 }

@@ -5,10 +5,12 @@
 #define GATEWAYS_HTTP_TUNNEL_FILTER_H
 
 #include "api/arena.h"
+#include "api/buffer.h"
 #include "api/command.pb-c.h"
 #include "api/limits.h"
 #include "api/websocket.h"
-#include "tls/tls.h"
+
+enum { FILTER_BYTES_KEPT = 4096 }; /* of each empty buffer */
 
 struct filter;
 
@@ -24,9 +26,9 @@ struct filter {
 	const struct filter_hooks *hooks;
 	char host[LIMIT_HOST_BYTES_MAX]; /* replaces the one that the client claims */
 	struct websocket_reader reader;
-	struct tls_buffer token, from_client; /* an incomplete message and frame */
-	struct tls_buffer from_node;          /* the caller appends to it */
-	struct tls_buffer to_client, to_node; /* the caller consumes them */
+	struct buffer token, from_client; /* an incomplete message and frame */
+	struct buffer from_node;          /* the caller appends to it */
+	struct buffer to_client, to_node; /* the caller consumes them */
 };
 
 void filter_deinit(struct filter *filter);
@@ -37,10 +39,5 @@ const char *filter_take_node(struct filter *filter);
 
 /* Queues a message for the client. Returns false if out of memory. */
 bool filter_send(struct filter *filter, enum websocket_opcode opcode, const void *bytes, size_t n);
-
-/* Returns false if out of memory. */
-bool buffer_append(struct tls_buffer *buffer, const void *bytes, size_t n);
-/* Removes the first `n` bytes. An empty buffer keeps little memory. */
-void buffer_consume(struct tls_buffer *buffer, size_t n);
 
 #endif

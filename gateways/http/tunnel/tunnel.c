@@ -126,7 +126,7 @@ static void dial(struct tunnel *tunnel) {
 }
 
 static void write_client(struct tunnel *tunnel) {
-	struct tls_buffer *out = &tunnel->filter.to_client;
+	struct buffer *out = &tunnel->filter.to_client;
 	size_t sent = 0;
 	ssize_t r = 1;
 
@@ -142,21 +142,21 @@ static void write_client(struct tunnel *tunnel) {
 	}
 	if (r <= 0 && !tunnel->is_sending)
 		end(tunnel, "the client has left");
-	buffer_consume(out, sent);
+	buffer_consume(out, sent, FILTER_BYTES_KEPT);
 }
 
 static void write_node(struct tunnel *tunnel) {
-	struct tls_buffer *plain = &tunnel->filter.to_node, *out = &tunnel->encrypted;
+	struct buffer *plain = &tunnel->filter.to_node, *out = &tunnel->encrypted;
 	const size_t n = tls_is_ready(tunnel->tls) ? plain->n : 0;
 	ssize_t sent;
 
 	if (tls_send(tunnel->tls, plain->bytes, n, out) < 0)
 		end(tunnel, *tls_reason(tunnel->tls) ? tls_reason(tunnel->tls) : "lockd-web is out of memory");
-	buffer_consume(plain, n);
+	buffer_consume(plain, n, FILTER_BYTES_KEPT);
 	sent = out->n > 0 ? send(tunnel->node.fd, out->bytes, out->n, MSG_NOSIGNAL) : 0;
 	if (sent < 0 && errno != EAGAIN)
 		end(tunnel, "the node closed the connection");
-	buffer_consume(out, (size_t)MAX(sent, 0));
+	buffer_consume(out, (size_t)MAX(sent, 0), FILTER_BYTES_KEPT);
 }
 
 static bool has_room_for_replies(const struct tunnel *tunnel) {

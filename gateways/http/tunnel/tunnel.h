@@ -9,6 +9,7 @@
 #include "gateways/http/cache/member_table.h"
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/tunnel/filter.h"
+#include "tls/tls.h"
 
 struct tunnel_socket {
 	struct tunnel *tunnel;
@@ -36,7 +37,7 @@ struct tunnel {
 	int64_t dialled_ms;
 	bool is_connected;
 	struct tls *tls;
-	struct tls_buffer encrypted; /* for the node */
+	struct buffer encrypted; /* for the node */
 };
 
 /* Returns NULL if out of memory. Call it on the event thread, after the connection has been suspended. */

@@ -7,7 +7,7 @@
 #ifndef GATEWAYS_REDIS_COMMANDS_SANDBOX_H
 #define GATEWAYS_REDIS_COMMANDS_SANDBOX_H
 
-#include "gateways/redis/protocol/buffer.h"
+#include "gateways/redis/protocol/slice.h"
 
 #include <lauxlib.h>
 #include <lua.h>

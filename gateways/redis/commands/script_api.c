@@ -85,7 +85,7 @@ static bool run_command(lua_State *lua) {
 		push_tagged(lua, "err", error, strlen(error));
 		return true;
 	}
-	buffer_clear(&run->nested.buffer);
+	buffer_clear(&run->nested.buffer, REDIS_BYTES_KEPT);
 	call.request = &request;
 	call.reply = &run->nested;
 	call.caller = CALLER_SCRIPT;
@@ -96,7 +96,7 @@ static bool run_command(lua_State *lua) {
 		transaction_refuse_no_memory(call.transaction);
 	if (transaction_is_void(call.transaction))
 		(void)luaL_error(lua, "the run is void"); /* the client never sees this text */
-	push_reply(lua, run->nested.buffer.bytes);
+	push_reply(lua, buffer_slice(&run->nested.buffer).bytes);
 	return *run->nested.buffer.bytes == '-';
 }
 

@@ -139,7 +139,7 @@ bool transaction_set(struct transaction *transaction, struct key *key, struct sl
 	if (!percent_encode(value, encoded, sizeof encoded))
 		transaction_refuse(transaction, "REFUSED the value is too long: a lock's value has at most 4096 bytes, "
 						"including 3 for each binary byte; keep data in Redis");
-	buffer_clear(&key->new_value);
+	buffer_clear(&key->new_value, REDIS_BYTES_KEPT);
 	buffer_append(&key->new_value, value.bytes, value.n);
 	if (key->new_value.failed)
 		transaction_refuse_no_memory(transaction);

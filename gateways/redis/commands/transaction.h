@@ -8,8 +8,8 @@
 #define GATEWAYS_REDIS_COMMANDS_TRANSACTION_H
 
 #include "api/limits.h"
-#include "gateways/redis/protocol/buffer.h"
 #include "gateways/redis/protocol/limits.h"
+#include "gateways/redis/protocol/slice.h"
 
 enum key_state {
 	KEY_UNREAD,

@@ -4,7 +4,7 @@
 #ifndef GATEWAYS_REDIS_PROTOCOL_PERCENT_H
 #define GATEWAYS_REDIS_PROTOCOL_PERCENT_H
 
-#include "gateways/redis/protocol/buffer.h"
+#include "gateways/redis/protocol/slice.h"
 
 /* Writes a string of fewer than `max` bytes to `text`. Returns false if it does not fit. */
 bool percent_encode(struct slice bytes, char *text, size_t max);

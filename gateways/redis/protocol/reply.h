@@ -3,7 +3,7 @@
 #ifndef GATEWAYS_REDIS_PROTOCOL_REPLY_H
 #define GATEWAYS_REDIS_PROTOCOL_REPLY_H
 
-#include "gateways/redis/protocol/buffer.h"
+#include "gateways/redis/protocol/slice.h"
 
 struct reply {
 	struct buffer buffer;

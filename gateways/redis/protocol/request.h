@@ -4,8 +4,8 @@
 #ifndef GATEWAYS_REDIS_PROTOCOL_REQUEST_H
 #define GATEWAYS_REDIS_PROTOCOL_REQUEST_H
 
-#include "gateways/redis/protocol/buffer.h"
 #include "gateways/redis/protocol/limits.h"
+#include "gateways/redis/protocol/slice.h"
 
 struct request {
 	size_t n; /* 0: an empty request, which gets no reply */

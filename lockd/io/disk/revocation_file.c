@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int read_all(int fd, struct tls_buffer *ret) {
-	struct tls_buffer pem = {0};
+static int read_all(int fd, struct buffer *ret) {
+	struct buffer pem = {0};
 	struct stat file;
 	ssize_t n;
 
@@ -34,7 +34,7 @@ static int read_all(int fd, struct tls_buffer *ret) {
 	return 0;
 }
 
-int revocation_file_read(const char *directory, struct tls_buffer *ret) {
+int revocation_file_read(const char *directory, struct buffer *ret) {
 	char path[PATH_MAX];
 	int fd, r;
 
@@ -43,7 +43,7 @@ int revocation_file_read(const char *directory, struct tls_buffer *ret) {
 	if (fd < 0 && errno != ENOENT)
 		return -errno;
 	if (fd < 0) {
-		*ret = (struct tls_buffer){0};
+		*ret = (struct buffer){0};
 		return 0;
 	}
 	r = read_all(fd, ret);
@@ -51,7 +51,7 @@ int revocation_file_read(const char *directory, struct tls_buffer *ret) {
 	return r;
 }
 
-static int write_all(int fd, const struct tls_buffer *pem) {
+static int write_all(int fd, const struct buffer *pem) {
 	for (size_t at = 0; at < pem->n;) {
 		ssize_t n = write(fd, pem->bytes + at, pem->n - at);
 
@@ -62,7 +62,7 @@ static int write_all(int fd, const struct tls_buffer *pem) {
 	return fsync(fd) < 0 ? -errno : 0;
 }
 
-static int replace(int directory, const struct tls_buffer *pem) {
+static int replace(int directory, const struct buffer *pem) {
 	int fd = openat(directory, FOLDER_REVOCATIONS_NEW, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	int r;
 
@@ -77,7 +77,7 @@ static int replace(int directory, const struct tls_buffer *pem) {
 	return r;
 }
 
-int revocation_file_write(const char *directory, const struct tls_buffer *pem) {
+int revocation_file_write(const char *directory, const struct buffer *pem) {
 	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
 
 	if (fd < 0)

@@ -7,9 +7,9 @@
 #include "tls/tls.h"
 
 /* Reads at most TLS_UNION_BYTES_MAX. A missing file is empty. The caller frees ret->bytes. */
-int revocation_file_read(const char *directory, struct tls_buffer *ret);
+int revocation_file_read(const char *directory, struct buffer *ret);
 /* Replaces the file atomically and durably, or removes it if `pem` is empty. The caller must have locked the
  * directory. */
-int revocation_file_write(const char *directory, const struct tls_buffer *pem);
+int revocation_file_write(const char *directory, const struct buffer *pem);
 
 #endif

@@ -45,9 +45,8 @@ struct connection {
 	pthread_mutex_t lock; /* protects all below */
 	size_t frame_bytes_max, output_bytes_high, inbox_bytes_high;
 	size_t inbox_bytes; /* of batches that the loop has not taken */
-	uint8_t *input;     /* touched by the receive callback, or while no receive is posted */
-	size_t input_n, input_max;
-	struct tls_buffer filling, sending;
+	struct buffer input; /* touched by the receive callback, or while no receive is posted */
+	struct buffer filling, sending;
 	size_t sent; /* of `sending` */
 	bool recv_posted, send_posted;
 	bool inbox_overfull; /* reading waits for connection_resume() */
@@ -63,7 +62,7 @@ struct connection {
 
 	enum wire wire;
 	struct tls *tls;       /* used under the lock, but during a handshake by its thread alone */
-	struct tls_buffer raw; /* as it arrived; touched like `input` */
+	struct buffer raw; /* as it arrived; touched like `input` */
 	struct handshake handshake;
 	bool shaking;       /* the handshake's thread has it, and no receive is posted */
 	bool ready;         /* the handshake is done */
@@ -115,26 +114,16 @@ static bool may_read(const struct connection *c) {
 	return c->refused || (!c->finishing && !c->held && !c->inbox_overfull && c->inbox_bytes <= c->inbox_bytes_high && output_bytes(c) <= c->output_bytes_high);
 }
 
-static int resize_input(struct connection *c, size_t max) {
-	uint8_t *input = realloc(c->input, max);
-
-	if (!input)
-		return -ENOMEM;
-	c->input = input;
-	c->input_max = max;
-	return 0;
-}
-
 /* Room for the rest of the frame that has begun, if its length is known, and for some more anyway. */
 static int make_input_room(struct connection *c) {
 	size_t need = INPUT_BYTES_MIN;
 
-	if (c->input_n >= 4)
-		need = 4 + (size_t)bytes_get_u32(c->input);
-	if (need < c->input_n + INPUT_BYTES_MIN / 2)
-		need = c->input_n + INPUT_BYTES_MIN / 2;
-	if (need > c->input_max || (c->input_n == 0 && c->input_max > INPUT_BYTES_KEPT))
-		return resize_input(c, need);
+	if (c->input.n >= 4)
+		need = 4 + (size_t)bytes_get_u32(c->input.bytes);
+	if (need < c->input.n + INPUT_BYTES_MIN / 2)
+		need = c->input.n + INPUT_BYTES_MIN / 2;
+	if (need > c->input.max || (c->input.n == 0 && c->input.max > INPUT_BYTES_KEPT))
+		return buffer_resize(&c->input, need) ? 0 : -ENOMEM;
 	return 0;
 }
 
@@ -145,16 +134,11 @@ static int make_raw_room(struct connection *c) {
 	if (c->raw.n == max && max < INPUT_BYTES_KEPT)
 		max *= 2;
 	c->raw.n = 0;
-	if (c->input_n == 0 && c->input_max > INPUT_BYTES_KEPT) {
-		free(c->input);
-		c->input = NULL;
-		c->input_max = 0;
-	}
+	if (c->input.n == 0)
+		buffer_clear(&c->input, INPUT_BYTES_KEPT);
 	if (max == c->raw.max)
 		return 0;
-	free(c->raw.bytes);
-	c->raw = (struct tls_buffer){.bytes = malloc(max), .max = max};
-	return c->raw.bytes ? 0 : -ENOMEM;
+	return buffer_resize(&c->raw, max) ? 0 : -ENOMEM;
 }
 
 static void post_recv(struct connection *c) {
@@ -169,7 +153,7 @@ static void post_recv(struct connection *c) {
 	if (c->wire == WIRE_TLS)
 		iov = (nng_iov){.iov_buf = c->raw.bytes, .iov_len = c->raw.max};
 	else
-		iov = (nng_iov){.iov_buf = c->input + c->input_n, .iov_len = c->input_max - c->input_n};
+		iov = (nng_iov){.iov_buf = c->input.bytes + c->input.n, .iov_len = c->input.max - c->input.n};
 	nng_aio_set_iov(c->recv_aio, 1, &iov);
 	c->recv_posted = true;
 	nng_stream_recv(c->stream, c->recv_aio);
@@ -223,7 +207,7 @@ static void take_frames(struct connection *c) {
 	int r;
 
 	do {
-		r = take_batch(c, c->input + at, c->input_n - at, &taken);
+		r = take_batch(c, c->input.bytes + at, c->input.n - at, &taken);
 		at += taken;
 	} while (r == 0 && !c->dead);
 
@@ -231,24 +215,12 @@ static void take_frames(struct connection *c) {
 		c->malformed = true;
 		die(c, frame_error_text(r));
 	}
-	memmove(c->input, c->input + at, c->input_n - at);
-	c->input_n -= at;
+	buffer_consume(&c->input, at, SIZE_MAX);
 }
 
 /* ---- TLS ---- */
 
 static void post_send(struct connection *c);
-
-/* tls_receive() from `raw` to `input`. */
-static int decrypt(struct connection *c) {
-	struct tls_buffer input = {.bytes = c->input, .n = c->input_n, .max = c->input_max};
-	int r = tls_receive(c->tls, c->raw.bytes, c->raw.n, &input);
-
-	c->input = input.bytes;
-	c->input_n = input.n;
-	c->input_max = input.max;
-	return r;
-}
 
 /* One side refuses the other, or makes no sense. Should we close at once behind our last words, the kernel would tell the
  * other end that the connection is broken, and it might never read them. A stranger has a deadline anyway. */
@@ -264,7 +236,7 @@ static void part_with(struct connection *c) {
 }
 
 static void take_encrypted(struct connection *c) {
-	if (decrypt(c) < 0)
+	if (tls_receive(c->tls, c->raw.bytes, c->raw.n, &c->input) < 0)
 		part_with(c);
 	else
 		take_frames(c);
@@ -277,14 +249,13 @@ static void begin_handshake(struct connection *c) {
 
 /* The first bytes tell whether it speaks TLS. It cannot if this node does not. */
 static void tell_wire(struct connection *c) {
-	if (c->input_n < TLS_HELLO_BYTES)
+	if (c->input.n < TLS_HELLO_BYTES)
 		return;
-	c->wire = tls_is_hello(c->input) && security_get_mode(c->security) != SECURITY_OFF ? WIRE_TLS : WIRE_PLAIN;
+	c->wire = tls_is_hello(c->input.bytes) && security_get_mode(c->security) != SECURITY_OFF ? WIRE_TLS : WIRE_PLAIN;
 	if (c->wire == WIRE_PLAIN)
 		return;
-	c->raw = (struct tls_buffer){.bytes = c->input, .n = c->input_n, .max = c->input_max};
-	c->input = NULL;
-	c->input_n = c->input_max = 0;
+	c->raw = c->input;
+	c->input = (struct buffer){0};
 }
 
 static void take_received(struct connection *c, size_t n) {
@@ -292,7 +263,7 @@ static void take_received(struct connection *c, size_t n) {
 	if (c->wire == WIRE_TLS)
 		c->raw.n = n;
 	else
-		c->input_n += n;
+		c->input.n += n;
 	if (c->wire == WIRE_UNKNOWN)
 		tell_wire(c);
 
@@ -337,30 +308,6 @@ static void on_recv(void *arg) {
 /* ---- Writing ------------------------------------------------------------------------------------------------------
  */
 
-static void output_reset(struct tls_buffer *output) {
-	output->n = 0;
-	if (output->max > OUTPUT_BYTES_KEPT) {
-		free(output->bytes);
-		*output = (struct tls_buffer){0};
-	}
-}
-
-static int output_reserve(struct tls_buffer *output, size_t more) {
-	size_t max = output->max ? output->max : 1024;
-	uint8_t *bytes;
-
-	while (max < output->n + more)
-		max *= 2;
-	if (max == output->max)
-		return 0;
-	bytes = realloc(output->bytes, max);
-	if (!bytes)
-		return -ENOMEM;
-	output->bytes = bytes;
-	output->max = max;
-	return 0;
-}
-
 static void set_output(const struct connection *c, nng_aio *aio) {
 	nng_iov iov = {.iov_buf = c->sending.bytes + c->sent, .iov_len = c->sending.n - c->sent};
 
@@ -376,22 +323,22 @@ static void count_sent(struct connection *c, nng_aio *aio) {
 static void encrypt(struct connection *c) {
 	size_t n = c->ready && !c->dead ? c->filling.n : 0;
 
-	output_reset(&c->sending);
+	buffer_clear(&c->sending, OUTPUT_BYTES_KEPT);
 	c->sent = 0;
 	if (tls_send(c->tls, c->filling.bytes, n, &c->sending) < 0 && !c->refused)
 		die(c, tls_reason(c->tls));
 	if (n > 0)
-		output_reset(&c->filling);
+		buffer_clear(&c->filling, OUTPUT_BYTES_KEPT);
 }
 
 static void take_filled(struct connection *c) {
-	struct tls_buffer filled = c->filling;
+	struct buffer filled = c->filling;
 
 	if (c->wire == WIRE_TLS) {
 		encrypt(c);
 		return;
 	}
-	output_reset(&c->sending);
+	buffer_clear(&c->sending, OUTPUT_BYTES_KEPT);
 	c->filling = c->sending;
 	c->sending = filled;
 	c->sent = 0;
@@ -458,7 +405,7 @@ void connection_send(struct connection *c, uint8_t type, uint64_t id, const void
 
 	pthread_mutex_lock(&c->lock);
 	if (!c->dead && !c->finishing) {
-		if (output_reserve(&c->filling, bytes) < 0) {
+		if (!buffer_reserve(&c->filling, bytes)) {
 			die(c, "out of memory");
 		} else {
 			uint8_t *out = c->filling.bytes + c->filling.n;
@@ -532,7 +479,7 @@ static void go_on(struct handshake *handshake) {
 	if (!c->tls && !abandoned)
 		c->tls = c->address ? security_dial(c->security, c->address) : security_accept(c->security, callers);
 	if (c->tls)
-		r = decrypt(c);
+		r = tls_receive(c->tls, c->raw.bytes, c->raw.n, &c->input);
 
 	pthread_mutex_lock(&c->lock);
 	c->shaking = false;
@@ -655,7 +602,7 @@ struct connection *connection_free(struct connection *c) {
 	nng_aio_reap(c->send_aio);
 	nng_aio_reap(c->try_aio);
 	pthread_mutex_destroy(&c->lock);
-	free(c->input);
+	free(c->input.bytes);
 	free(c->filling.bytes);
 	free(c->sending.bytes);
 	free(c->raw.bytes);

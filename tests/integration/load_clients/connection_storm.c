@@ -25,7 +25,7 @@ enum { EVENTS_MAX = 256, BEGINNINGS_MAX = 32, BYTES_MAX = 16 << 10, PAUSE_MS_MAX
 struct caller {
 	int fd; /* -1: disconnected until the time `again` */
 	struct tls *tls;
-	struct tls_buffer plain;
+	struct buffer plain;
 	bool greets, in;
 	double again;
 	unsigned pause_ms;
@@ -72,13 +72,13 @@ static void dial(struct caller *caller) {
 }
 
 /* Every message fits into an empty socket buffer, so one send() is enough. */
-static bool send_all(const struct caller *caller, const struct tls_buffer *out) {
+static bool send_all(const struct caller *caller, const struct buffer *out) {
 	return out->n == 0 || send(caller->fd, out->bytes, out->n, MSG_NOSIGNAL) == (ssize_t)out->n;
 }
 
 static bool speak(struct caller *caller) {
 	Client__Hello hello = CLIENT__HELLO__INIT;
-	struct tls_buffer out = {0};
+	struct buffer out = {0};
 	uint8_t frame[64];
 	size_t n = 0;
 	bool sent;

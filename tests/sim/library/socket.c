@@ -162,7 +162,7 @@ static void delay_copy(const struct lockd__socket *socket, const struct frame *f
 }
 
 static void write_output(struct lockd__socket *socket) {
-	const struct lockd__buffer *output = &socket->connection->output;
+	const struct buffer *output = &socket->connection->output;
 	struct frame frame;
 
 	for (size_t at = 0, n; at < output->n && !socket->drops_output && !socket->process->crashed; at += n) {

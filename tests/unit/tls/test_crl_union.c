@@ -16,8 +16,8 @@ enum { USERS = 6, LISTS = 6, SEEDS = 24, ORDERS = 4, FILE_BYTES_MAX = 4096 };
 static const struct certificate *ca, *node, *users[USERS];
 static struct tls_identity *base; /* has no CRL file */
 
-static struct tls_buffer read_file(const char *path) {
-	struct tls_buffer text = {.bytes = malloc(FILE_BYTES_MAX)};
+static struct buffer read_file(const char *path) {
+	struct buffer text = {.bytes = malloc(FILE_BYTES_MAX)};
 	FILE *file = fopen(path, "re");
 
 	assert_non_null(file);
@@ -27,7 +27,7 @@ static struct tls_buffer read_file(const char *path) {
 }
 
 /* Bit i of `set` stands for users[i]. */
-static struct tls_buffer make_list(unsigned set, long issued) {
+static struct buffer make_list(unsigned set, long issued) {
 	const struct certificate *revoked[USERS];
 	size_t n = 0;
 
@@ -38,8 +38,8 @@ static struct tls_buffer make_list(unsigned set, long issued) {
 }
 
 /* Adds `text` to the union, and returns the validity of a copy of `identity` that enforces it. */
-static struct tls_validity add(const struct tls_identity *identity, struct tls_crl_union *all, struct tls_buffer text) {
-	const struct tls_buffer inputs[] = {all->pem, text};
+static struct tls_validity add(const struct tls_identity *identity, struct tls_crl_union *all, struct buffer text) {
+	const struct buffer inputs[] = {all->pem, text};
 	struct tls_identity *copy = tls_identity_copy(identity);
 	struct tls_validity validity;
 
@@ -55,13 +55,13 @@ static unsigned draw(uint64_t *seed, unsigned bound) {
 	return (unsigned)(*seed >> 33) % bound;
 }
 
-static struct tls_crl_union add_shuffled(struct tls_buffer *lists, uint64_t *seed, unsigned set) {
+static struct tls_crl_union add_shuffled(struct buffer *lists, uint64_t *seed, unsigned set) {
 	struct tls_crl_union all = {0};
 	struct tls_validity validity;
 
 	for (unsigned i = 0; i < LISTS; i++) {
 		unsigned other = i + draw(seed, LISTS - i);
-		struct tls_buffer list = lists[other];
+		struct buffer list = lists[other];
 
 		lists[other] = lists[i];
 		lists[i] = list;
@@ -75,7 +75,7 @@ static struct tls_crl_union add_shuffled(struct tls_buffer *lists, uint64_t *see
 static void test_crl_union__converges_after_any_order_of_arrival(void **state) {
 	(void)state;
 	for (uint64_t first = 1; first <= SEEDS; first++) {
-		struct tls_buffer lists[LISTS];
+		struct buffer lists[LISTS];
 		struct tls_crl_union expected;
 		uint64_t seed = first;
 		unsigned all = 0, set = 0;
@@ -111,14 +111,14 @@ static void test_crl_union__drops_lists_that_others_cover_together(void **state)
 
 	(void)state;
 	for (int day = 0; day < 4; day++) {
-		struct tls_buffer list = make_list(7U << day, (day - 4L) * DAY);
+		struct buffer list = make_list(7U << day, (day - 4L) * DAY);
 
 		assert_int_equal(add(base, &all, list).missing_revocations, 3 + day);
 		needed_bytes += day == 0 || day == 3 ? list.n : 0;
 		free(list.bytes);
 	}
 	assert_int_equal(all.pem.n, needed_bytes);
-	assert_int_equal(add(base, &all, (struct tls_buffer){0}).missing_revocations, USERS);
+	assert_int_equal(add(base, &all, (struct buffer){0}).missing_revocations, USERS);
 	free(all.pem.bytes);
 }
 
@@ -126,7 +126,7 @@ static void test_crl_union__skips_foreign_and_corrupt_lists(void **state) {
 	const struct certificate *foreign = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
 	const char *corrupt = certificates_write("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n");
 	const char *ignored = certificates_join(certificates_revoke(foreign, users[0], DAY), corrupt);
-	struct tls_buffer text = read_file(certificates_join(ignored, certificates_revoke(ca, node, DAY)));
+	struct buffer text = read_file(certificates_join(ignored, certificates_revoke(ca, node, DAY)));
 	struct tls_crl_union all = {0};
 	struct tls_validity validity = add(base, &all, text);
 
@@ -140,7 +140,7 @@ static void test_crl_union__skips_foreign_and_corrupt_lists(void **state) {
 
 static void test_crl_union__replaces_a_subset_and_counts_what_the_file_lacks(void **state) {
 	struct tls_identity *identity = identity_of(TLS_NODE, node, ca, certificates_revoke(ca, users[0], DAY));
-	struct tls_buffer older = make_list(7, -9L * DAY);
+	struct buffer older = make_list(7, -9L * DAY);
 	struct tls_crl_union all = {0};
 
 	(void)state;
@@ -153,11 +153,11 @@ static void test_crl_union__replaces_a_subset_and_counts_what_the_file_lacks(voi
 
 static void test_crl_union__enforces_a_list_that_is_too_large_to_send(void **state) {
 	enum { ENTRIES = 40000 };
-	struct tls_buffer small = make_list(1, -DAY);
+	struct buffer small = make_list(1, -DAY);
 	X509_CRL *crl = X509_CRL_new();
 	BIO *pem = BIO_new(BIO_s_mem());
 	ASN1_INTEGER *serial = ASN1_INTEGER_new();
-	struct tls_buffer large = {0};
+	struct buffer large = {0};
 	struct tls_crl_union all = {0};
 
 	(void)state;

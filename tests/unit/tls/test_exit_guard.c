@@ -27,7 +27,7 @@ int __lsan_is_turned_off(void) {
 #endif
 
 static void carry(struct tls *from, struct tls *to, const void *plain, size_t n) {
-	struct tls_buffer wire = {0}, arrived = {0};
+	struct buffer wire = {0}, arrived = {0};
 
 	if (tls_send(from, plain, n, &wire) == 0)
 		(void)tls_receive(to, wire.bytes, wire.n, &arrived);

@@ -37,13 +37,13 @@ time_t shifted_time(time_t *ret) {
 
 struct pair {
 	struct tls *caller, *called;
-	struct tls_buffer to_caller, to_called; /* received plaintext */
+	struct buffer to_caller, to_called; /* received plaintext */
 	size_t proof; /* size of the caller's second flight, which has its certificate unless it resumed */
 };
 
 /* Delivers the pending output of `from` to `to`, in pieces of at most `part` bytes. */
-static size_t carry(struct tls *from, struct tls *to, struct tls_buffer *plain, size_t part) {
-	struct tls_buffer wire = {0};
+static size_t carry(struct tls *from, struct tls *to, struct buffer *plain, size_t part) {
+	struct buffer wire = {0};
 
 	(void)tls_send(from, NULL, 0, &wire);
 	for (size_t at = 0; at < wire.n; at += part)
@@ -534,7 +534,7 @@ static void test_tls__lives_on_without_its_identity(void **state) {
 	struct tls_identity *caller = identity_of(TLS_USER, user, authority, NULL);
 	struct tls_identity *called = identity_of(TLS_NODE, node, authority, NULL);
 	struct pair pair = meet(caller, called, "n1:1", TLS_ANY_CALLER);
-	struct tls_buffer wire = {0};
+	struct buffer wire = {0};
 
 	(void)state;
 	tls_identity_free(called);
@@ -556,7 +556,7 @@ static void test_tls__carries_any_size_in_any_parts(void **state) {
 	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
 		struct pair pair = {.caller = tls_dial(user_identity, "n1:1"),
 				    .called = tls_accept(node_identity, TLS_ANY_CALLER)};
-		struct tls_buffer wire = {0};
+		struct buffer wire = {0};
 
 		shake_hands(&pair, parts[i % 3]);
 		assert_true(tls_is_ready(pair.called));
@@ -575,7 +575,7 @@ static void test_tls__carries_any_size_in_any_parts(void **state) {
 
 static void test_tls__notices_a_changed_byte(void **state) {
 	struct pair pair = meet(user_identity, node_identity, "n1:1", TLS_ANY_CALLER);
-	struct tls_buffer wire = {0};
+	struct buffer wire = {0};
 
 	(void)state;
 	assert_int_equal(tls_send(pair.caller, "release", 7, &wire), 0);
@@ -618,7 +618,7 @@ static SSL *stranger(const struct certificate *own) {
 }
 
 static int talk(SSL *ssl, struct tls *called) {
-	struct tls_buffer wire = {0}, plain = {0};
+	struct buffer wire = {0}, plain = {0};
 	char bytes[4096];
 	int n, r = 0;
 
@@ -666,7 +666,7 @@ static void test_tls__speaks_nothing_older(void **state) {
 /* Every key update request needs a reply. A peer that never reads the replies must not exhaust our memory. */
 static void test_tls__ends_one_who_asks_and_never_reads(void **state) {
 	struct tls *called = tls_accept(node_identity, TLS_ANY_CALLER);
-	struct tls_buffer plain = {0};
+	struct buffer plain = {0};
 	SSL *ssl = stranger(user);
 	char bytes[4096];
 	int r = 0, n;
@@ -692,7 +692,7 @@ static void test_tls__ends_one_who_asks_and_never_reads(void **state) {
 
 static void test_tls__is_told_by_three_bytes(void **state) {
 	struct tls *caller = tls_dial(user_identity, "n1:1");
-	struct tls_buffer wire = {0};
+	struct buffer wire = {0};
 
 	(void)state;
 	assert_int_equal(tls_send(caller, NULL, 0, &wire), 0);

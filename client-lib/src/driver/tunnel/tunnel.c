@@ -320,7 +320,7 @@ static void send_message(const struct lockd__tunnel *tunnel, struct sink *sink, 
 int lockd__tunnel_send(struct lockd__tunnel *tunnel, const struct lockd__plugin *plugin, void *tls,
 		       struct lockd__plugin_buffer *out) {
 	const struct lockd__token_version *newest = &tunnel->gateways->token.newest;
-	const struct lockd__buffer *output = &tunnel->connection->output;
+	const struct buffer *output = &tunnel->connection->output;
 	struct sink sink = {plugin, tls, out, 0};
 
 	send_plain(&sink, NULL, 0); /* the messages of TLS itself */

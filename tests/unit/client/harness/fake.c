@@ -35,7 +35,7 @@ struct connection {
 	size_t in_bytes;
 	uint32_t toward; /* whom it plays on this connection; 0: itself */
 	struct tls *tls; /* NULL: plain */
-	struct tls_buffer plain, out;
+	struct buffer plain, out;
 };
 
 struct fake {
@@ -300,7 +300,7 @@ static void drop(struct fake *fake, struct connection *connection) {
 
 /* How many plain bytes came; 0: a part of a handshake; -1: the client is gone, or has no business here. */
 static ssize_t receive(struct connection *connection, uint8_t *bytes, size_t n) {
-	struct tls_buffer *plain = &connection->plain;
+	struct buffer *plain = &connection->plain;
 	ssize_t r = recv(connection->fd, bytes, n, MSG_DONTWAIT);
 
 	if (r <= 0)

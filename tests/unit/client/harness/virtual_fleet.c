@@ -96,7 +96,7 @@ static size_t parse(const uint8_t *bytes, size_t n, struct frame *ret) {
 }
 
 static void begin_work(struct lockd__socket *sock) {
-	const struct lockd__buffer *output = &sock->connection->output;
+	const struct buffer *output = &sock->connection->output;
 	int64_t *busy_us = &busy_until_us[sock->node];
 	struct frame frame;
 

@@ -96,7 +96,7 @@ static bool read_keys(struct transaction *transaction, enum lock lock) {
 		key->left_ms = is_free || lock == EXPIRING ? 0 : 5500;
 		key->revoked = lock == REVOKED;
 		key->predicted = lock == PREDICTED_FREE || lock == PREDICTED_HELD;
-		buffer_clear(&key->value);
+		buffer_clear(&key->value, REDIS_BYTES_KEPT);
 		buffer_append(&key->value, "v", !is_free);
 	}
 	return found;
@@ -108,14 +108,14 @@ static enum key_change execute(struct fixture *fixture, const struct call *call,
 
 	do {
 		transaction->quick_only = !transaction->deferred;
-		buffer_clear(&call->reply->buffer);
+		buffer_clear(&call->reply->buffer, REDIS_BYTES_KEPT);
 		transaction_rewind(transaction);
 		command_run(call);
 		change = transaction_finish(transaction);
 		fixture->n_deferrals += transaction->deferred;
 	} while (!transaction->refusal && (transaction->deferred || read_keys(transaction, lock)));
 	if (transaction_is_void(transaction))
-		buffer_clear(&call->reply->buffer);
+		buffer_clear(&call->reply->buffer, REDIS_BYTES_KEPT);
 	if (transaction->refusal)
 		reply_error(call->reply, "%s", transaction->error);
 	else if (transaction->incomplete)
