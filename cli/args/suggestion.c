@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/suggestion.h"
 #include "cli/args/option_table.h"
+#include "common/text/typo.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -79,22 +80,6 @@ const char *suggestion_for_option(const struct verb *verb, const char *option) {
 	return NULL;
 }
 
-/* Whether a and b differ by one substituted, missing or extra letter, or by two transposed adjacent letters. */
-static bool is_slip(const char *a, const char *b) {
-	size_t n_a, n_b;
-
-	while (*a && *a == *b) {
-		a++;
-		b++;
-	}
-	n_a = strlen(a);
-	n_b = strlen(b);
-	if (n_a == n_b)
-		return n_a > 0 &&
-		       (!strcmp(a + 1, b + 1) || (n_a > 1 && a[0] == b[1] && a[1] == b[0] && !strcmp(a + 2, b + 2)));
-	return n_a + 1 == n_b ? !strcmp(a, b + 1) : n_a == n_b + 1 && !strcmp(a + 1, b);
-}
-
 void suggestion_for(const char *word, const char *next, char *text, size_t n) {
 	*text = '\0';
 	for (size_t i = 0; i < sizeof etcdctl_verbs / sizeof *etcdctl_verbs; i++)
@@ -109,7 +94,7 @@ void suggestion_for(const char *word, const char *next, char *text, size_t n) {
 			return;
 		}
 	for (size_t i = 0; i < n_verbs; i++)
-		if (is_slip(word, verbs[i].name)) {
+		if (strcmp(word, verbs[i].name) != 0 && typo_is_within(word, verbs[i].name, 1)) {
 			(void)snprintf(text, n, ", perhaps you mean '%s'", verbs[i].name);
 			return;
 		}

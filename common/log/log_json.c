@@ -53,8 +53,8 @@ static char *write_pair(char *out, char separator, const struct pair *pair) {
 
 		at += pair->quoted && is_escape(at);
 		byte = (unsigned char)*at;
-		n = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
-		if (n > (size_t)(end - at) || !text_is_valid(at, n)) {
+		n = text_decode(at, (size_t)(end - at), &(uint32_t){0});
+		if (n == 0) {
 			out += snprintf(out, sizeof "\\ufffd", "\\u%04x", byte < 0x80 ? byte : 0xfffd);
 			at++;
 			continue;

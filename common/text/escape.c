@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/text/escape.h"
+#include "api/text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -49,37 +50,11 @@ bool visible_is(uint32_t character, uint32_t before) {
 	return !is_hidden(character);
 }
 
-/* Returns the length of the first character in bytes, or 0 if it is not valid UTF-8. */
-static size_t decode(const char *text, uint32_t *ret) {
-	static const struct {
-		uint8_t mask, lead;
-		uint32_t least;
-	} forms[] = {{0x80, 0x00, 0}, {0xe0, 0xc0, 0x80}, {0xf0, 0xe0, 0x800}, {0xf8, 0xf0, 0x10000}};
-	const uint8_t *bytes = (const uint8_t *)text;
-	size_t more = 0;
-	uint32_t code;
-
-	while (more < 4 && (*bytes & forms[more].mask) != forms[more].lead)
-		more++;
-	if (more == 4)
-		return 0;
-	code = *bytes & (uint8_t)~forms[more].mask;
-	for (size_t i = 1; i <= more; i++) {
-		if ((bytes[i] & 0xc0) != 0x80)
-			return 0;
-		code = code << 6 | (bytes[i] & 0x3f);
-	}
-	if (code < forms[more].least || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
-		return 0;
-	*ret = code;
-	return more + 1;
-}
-
 /* Returns the length of the first character and stores the character in *before. Returns 0 if it is invalid or
  * invisible. */
 static size_t next_visible(const char *text, uint32_t *before) {
 	uint32_t character = 0;
-	size_t n = decode(text, &character);
+	size_t n = text_decode(text, strnlen(text, 4), &character);
 
 	if (n == 0 || !visible_is(character, *before))
 		return 0;

@@ -8,10 +8,7 @@ static const char digits[] = "0123456789ABCDEF";
 
 /* Returns the length of the character at `at` if it needs no escape, and otherwise 0. */
 static size_t plain_length(const char *at, size_t left) {
-	unsigned char first = (unsigned char)*at;
-	size_t n = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-
-	return first != '%' && n <= left && text_is_valid(at, n) ? n : 0;
+	return *at == '%' ? 0 : text_decode(at, left, &(uint32_t){0});
 }
 
 bool percent_encode(struct slice bytes, char *text, size_t max) {

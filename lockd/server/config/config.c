@@ -8,6 +8,7 @@
 #include "config_credentials.h"
 #include "common/net/address.h"
 #include "common/net/ipv6_hint.h"
+#include "common/text/typo.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -204,45 +205,12 @@ static int fail_address(struct parse *parse, const struct key *key, const char *
 /* ---- Nearest key --------------------------------------------------------------------------------------------------
  */
 
-static unsigned smallest(unsigned a, unsigned b, unsigned c) {
-	return a < b ? (a < c ? a : c) : (b < c ? b : c);
-}
-
-/* Edits that turn one word into the other (Levenshtein). */
-static unsigned distance(const char *a, const char *b) {
-	unsigned row[64], n = (unsigned)strlen(b);
-
-	if (strlen(a) >= 64 || n >= 63)
-		return 64;
-	for (unsigned j = 0; j <= n; j++)
-		row[j] = j;
-	for (unsigned i = 1; a[i - 1]; i++) {
-		unsigned diagonal = row[0];
-
-		row[0] = i;
-		for (unsigned j = 1; j <= n; j++) {
-			unsigned above = row[j];
-
-			row[j] = smallest(above + 1, row[j - 1] + 1, diagonal + (a[i - 1] != b[j - 1]));
-			diagonal = above;
-		}
-	}
-	return row[n];
-}
-
 const char *config_nearest(const char *name) {
-	const char *best = NULL;
-	unsigned best_distance = 4;
-
-	for (int i = 0; i < N_KEYS; i++) {
-		unsigned d = distance(name, keys[i].name);
-
-		if (d < best_distance) {
-			best = keys[i].name;
-			best_distance = d;
-		}
-	}
-	return best;
+	for (unsigned edits = 0; edits <= 3; edits++)
+		for (int i = 0; i < N_KEYS; i++)
+			if (typo_is_within(name, keys[i].name, edits))
+				return keys[i].name;
+	return NULL;
 }
 
 /* ---- Values -------------------------------------------------------------------------------------------------------

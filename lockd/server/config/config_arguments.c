@@ -3,6 +3,8 @@
  * recover, reset, restore and check with their own options. */
 #include "config_parse.h"
 
+#include "common/text/correction.h"
+
 #include <string.h>
 #include <unistd.h>
 
@@ -16,35 +18,16 @@ struct edit {
 
 enum { SUGGESTION_BYTES = 400 };
 
-/* Returns false if the word has a control character, which a log line cannot contain. */
-static bool print_shell_word(FILE *out, const char *word) {
-	static const char plain[] = "+,-./:=@_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-	const char *quote = *word && !word[strspn(word, plain)] ? "" : "'";
-
-	(void)fprintf(out, " %s", quote);
-	for (const char *c = word; *c; c++) {
-		if ((unsigned char)*c < ' ')
-			return false;
-		(void)(*c == '\'' ? fputs("'\\''", out) : fputc(*c, out));
-	}
-	(void)fputs(quote, out);
-	return true;
-}
-
 /* Writes "; did you mean: lockd ...", or an empty string if the command cannot be shown whole. Returns `ret`. */
 static const char *suggest(int argc, char *const argv[], struct edit edit, char ret[SUGGESTION_BYTES]) {
-	FILE *out = fmemopen(ret, SUGGESTION_BYTES, "w");
-	bool whole = out && fputs("; did you mean: lockd", out) >= 0;
+	struct correction correction = {.argc = argc, .argv = argv};
 
-	for (int i = 1; whole && i < argc; i++) {
-		if (i == edit.at)
-			whole = print_shell_word(out, edit.inserted);
-		if (i < edit.removed || i >= edit.removed + edit.n_removed)
-			whole = whole && print_shell_word(out, argv[i]);
-	}
-	whole = whole && ftell(out) < SUGGESTION_BYTES - 1;
-	if (!out || fclose(out) != 0 || !whole)
+	if (edit.inserted)
+		correction_insert(&correction, edit.at, edit.inserted);
+	correction_remove(&correction, edit.removed, edit.removed + edit.n_removed - 1);
+	if (!correction_format(&correction, "; did you mean: lockd", ret, SUGGESTION_BYTES))
 		*ret = '\0';
+	correction_deinit(&correction);
 	return ret;
 }
 

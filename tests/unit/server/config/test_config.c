@@ -58,6 +58,8 @@ static void assert_flag_error(const char *flag, const char *value, const char *e
 static void test_config__rejects_unknown_keys_with_the_nearest_one(void **state) {
 	(void)state;
 	assert_flag_error("--hartbeat-ms", "50", "unknown flag --hartbeat-ms; did you mean --heartbeat-ms?");
+	assert_flag_error("--haertbaet-sm", "50", "unknown flag --haertbaet-sm; did you mean --heartbeat-ms?");
+	assert_flag_error("--heartbeat-ms-max", "50", "unknown flag --heartbeat-ms-max");
 	assert_flag_error("--colour", "blue", "unknown flag --colour");
 	assert_file_error("node = 1\nlisten-clients = 1.2.3.4:5\n",
 			  FILE_NAME ":2: unknown key listen-clients; did you mean listen-client?");
