@@ -4,7 +4,7 @@ file(GLOB sources CONFIGURE_DEPENDS base/*.c)
 add_library(gateway-base STATIC ${sources})
 target_compile_definitions(gateway-base PUBLIC _GNU_SOURCE)
 target_link_libraries(gateway-base PUBLIC common common-discovery version lockd-client PkgConfig::GNUTLS Threads::Threads
-  PRIVATE tls PkgConfig::MICROHTTPD PkgConfig::CJOSE PkgConfig::JANSSON)
+  PRIVATE common-metrics tls PkgConfig::CJOSE PkgConfig::JANSSON)
 
 # add_gateway(NAME LIBRARY): the program NAME, from main.c and the object library that has the other sources.
 function(add_gateway name library)

@@ -3,11 +3,9 @@
 #ifndef GATEWAYS_BASE_METRICS_SERVER_H
 #define GATEWAYS_BASE_METRICS_SERVER_H
 
-struct MHD_Daemon;
+#include "common/metrics/page_server.h"
 
 /* Returns 0, or an exit status after printing an error. *ret is NULL if `address` is NULL. */
-int metrics_server_start(const char *address, struct MHD_Daemon **ret);
-/* NULL is ignored. */
-void metrics_server_stop(struct MHD_Daemon *daemon);
+int metrics_server_start(const char *address, struct page_server **ret);
 
 #endif

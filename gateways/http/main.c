@@ -88,7 +88,7 @@ static bool start_components(struct web *web) {
 
 /* On shutdown, pending requests get a response. Sessions are left to expire, because clients rely on their leases. */
 static int serve(struct web *web, const sigset_t *awaited) {
-	struct MHD_Daemon *metrics = NULL;
+	struct page_server *metrics = NULL;
 	struct server *server;
 	int r = EXIT_OTHER;
 
@@ -103,7 +103,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 		handle_signals(web, server, awaited);
 		server_stop(server);
 	}
-	metrics_server_stop(metrics);
+	page_server_stop(metrics);
 	tunnels_stop(web->tunnels);
 	election_feeds_free(web->feeds);
 	http_sessions_stop(web->sessions);

@@ -30,7 +30,7 @@ struct server {
 	struct connections connections;
 	struct credentials *credentials; /* NULL: no TLS */
 	struct file_watch credentials_watch;
-	struct MHD_Daemon *metrics;
+	struct page_server *metrics;
 	int epoll_fd, listen_fd, signal_fd;
 	struct watcher listener, signals;
 	bool stopping;
@@ -214,7 +214,7 @@ int server_run(const struct options *options, const sigset_t *signals) {
 		gateway_log(LOG_LEVEL_INFO, "listening on %s", address);
 		serve(&server);
 	}
-	metrics_server_stop(server.metrics);
+	page_server_stop(server.metrics);
 	server.gateway.probe.user = NULL; /* closing the users' handles can still deliver the result of a probe */
 	scripts_free(server.gateway.scripts);
 	users_close(server.gateway.users);

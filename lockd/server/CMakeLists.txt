@@ -3,7 +3,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/server/config/[^/]*$")
 add_library(server STATIC ${sources})
-target_link_libraries(server PUBLIC config peers PRIVATE PkgConfig::MICROHTTPD)
+target_link_libraries(server PUBLIC config peers PRIVATE common-metrics)
 target_compile_definitions(server PRIVATE _GNU_SOURCE)
 
 # The configuration is a library of its own so that its tests need nothing else.

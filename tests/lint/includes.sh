@@ -41,7 +41,7 @@ check lockd/store   'api/|raft/raft\.h|lockd/(state|node|store)/|lockd/status\.h
 check lockd/io      "api/|$common|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io)/|lockd/status\.h"               'sqlite3'
 check lockd/peers   "api/|$common|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers)/|lockd/status\.h"         'sqlite3'
 check lockd/offline "api/|$common|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h" 'nng'
-check lockd/server  "api/|$common|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h"  'sqlite3'
+check lockd/server  "api/|$common|common/metrics/|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h"  'sqlite3'
 check client-lib 'api/|common/(discovery/|net/tcp_options\.h)|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
 check cli        'api/(duration|limits|replaced_ca|settings)\.h|common/|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 gateway='api/(buffer|limits|log_quote|permits|settings|share|text)\.h|common/|gateways/base/'

@@ -1,21 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a node tells over HTTP: GET /metrics, /healthz, /readyz. libmicrohttpd answers on a thread of its own from the
- * latest survey that the loop has left here, so neither waits for the other longer than a copy of that takes.
- *
- * Strangers are bounded: WEB_CONNECTIONS_MAX connections, the oldest of which gives way to the newest, WEB_MEMORY_BYTES
- * each, one request, and WEB_IDLE_S of silence. There is no authentication. */
+/* What a node tells over HTTP: GET /metrics, /healthz, /readyz. The page server answers on its own thread from the
+ * latest survey that the loop has left here, so neither waits for the other longer than a copy takes. */
 #ifndef LOCKD_SERVER_WEB_H
 #define LOCKD_SERVER_WEB_H
 
+#include "common/metrics/page_server.h"
 #include "common/net/address.h"
 #include "lockd/server/monitoring/survey.h"
 #include "lockd/store/store.h"
-
-enum {
-	WEB_CONNECTIONS_MAX = 64,
-	WEB_MEMORY_BYTES = 16 << 10, /* for the head of a request and of its answer; a longer one is answered 431 */
-	WEB_IDLE_S = 5,
-};
 
 struct web;
 

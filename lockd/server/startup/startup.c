@@ -25,7 +25,7 @@
 
 enum {
 	/* For peers, databases, snapshots, nng and metrics clients. */
-	DESCRIPTORS_RESERVED = 256 + 2 * WEB_CONNECTIONS_MAX,
+	DESCRIPTORS_RESERVED = 256 + PAGE_SERVER_DESCRIPTORS_MAX,
 };
 
 int loop_fail(struct loop_error *error, const char *format, ...) {

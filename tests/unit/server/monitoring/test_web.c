@@ -49,7 +49,7 @@ static struct web *web_of(const char *address) {
 /* A connection to it on which nothing has been said. */
 static int visit(const struct web *web) {
 	struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	struct timeval patience = {.tv_sec = 2 * WEB_IDLE_S};
+	struct timeval patience = {.tv_sec = 2 * PAGE_SERVER_IDLE_S};
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 	to.sin_port = htons((uint16_t)strtoul(strrchr(web_address(web), ':') + 1, NULL, 10));
@@ -186,22 +186,22 @@ static void test_web__serves_the_metrics(void **state) {
  * silent for too long. */
 static void test_web__lets_the_oldest_silent_connection_give_way(void **state) {
 	struct web *web = web_of("127.0.0.1:0");
-	int silent[2 * WEB_CONNECTIONS_MAX];
+	int silent[2 * PAGE_SERVER_CONNECTIONS_MAX];
 	char answer[ANSWER_BYTES_MAX];
 	raft_usec began = clock_mono();
 
 	(void)state;
-	for (int i = 0; i < 2 * WEB_CONNECTIONS_MAX; i++)
+	for (int i = 0; i < 2 * PAGE_SERVER_CONNECTIONS_MAX; i++)
 		silent[i] = visit(web);
 	ask(web, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n", answer);
 	expect(answer, "HTTP/1.1 200 ", "\r\n\r\nok\n");
 	assert_true(hear(silent[0], answer));
 	assert_string_equal(answer, "");
-	assert_true(clock_mono() - began < (WEB_IDLE_S - 1) * 1000 * 1000ull);
-	say(silent[2 * WEB_CONNECTIONS_MAX - 1], "GET /healthz HTTP/1.0\r\n\r\n", 25);
-	assert_true(hear(silent[2 * WEB_CONNECTIONS_MAX - 1], answer));
+	assert_true(clock_mono() - began < (PAGE_SERVER_IDLE_S - 1) * 1000 * 1000ull);
+	say(silent[2 * PAGE_SERVER_CONNECTIONS_MAX - 1], "GET /healthz HTTP/1.0\r\n\r\n", 25);
+	assert_true(hear(silent[2 * PAGE_SERVER_CONNECTIONS_MAX - 1], answer));
 	expect(answer, "HTTP/1.", "\r\n\r\nok\n");
-	for (int i = 1; i < 2 * WEB_CONNECTIONS_MAX - 1; i++)
+	for (int i = 1; i < 2 * PAGE_SERVER_CONNECTIONS_MAX - 1; i++)
 		close(silent[i]);
 	web_close(web);
 }
