@@ -125,11 +125,11 @@ enum {
 /* CRLs that each have an entry that the others lack. The same CRLs always give the same bytes. Where a limit applies,
  * the CRLs that were issued last are preferred. */
 struct tls_crl_union {
-	struct buffer pem; /* the owner frees pem.bytes */
-	size_t sent_bytes;     /* a prefix of `pem` with whole CRLs, at most TLS_UNION_SENT_BYTES_MAX */
-	unsigned n_unsent;     /* the CRLs after that prefix */
-	unsigned n_excess;     /* the CRLs that were left out because of the other two limits */
-	unsigned n_ignored;    /* the CRLs of the input that are unreadable, or not signed by a CA of the identity */
+	struct buffer pem;  /* the owner frees pem.bytes */
+	size_t sent_bytes;  /* a prefix of `pem` with whole CRLs, at most TLS_UNION_SENT_BYTES_MAX */
+	unsigned n_unsent;  /* the CRLs after that prefix */
+	unsigned n_excess;  /* the CRLs that were left out because of the other two limits */
+	unsigned n_ignored; /* the CRLs of the input that are unreadable, or not signed by a CA of the identity */
 };
 
 /* Forms the union of the node identity's CRL file and the CRLs in the PEM texts `inputs`, and makes the identity enforce
@@ -156,15 +156,16 @@ struct tls_verdict {
 	int64_t end; /* of a valid chain: the earliest expiry of its certificates */
 };
 
-/* Takes PEM texts; `crl_text` may be NULL. Unlike a node's files, they may contain a trusted certificate that is not a
- * CA's, and CRLs of other CAs. */
-enum tls_verifier_result tls_verifier_new(const char *ca_text, const char *crl_text, struct tls_verifier **ret);
+/* Takes PEM texts that are followed by a NUL; `crl_text` may be NULL. Unlike a node's files, they may contain a trusted
+ * certificate that is not a CA's, and CRLs of other CAs. */
+enum tls_verifier_result tls_verifier_new(const struct buffer *ca_text, const struct buffer *crl_text,
+					  struct tls_verifier **ret);
 /* Accepts NULL. */
 void tls_verifier_free(struct tls_verifier *verifier);
 /* Verifies `n` DER certificates, the client's own first, as a node's handshake does. The client need not have a
  * principal. Stores it even after a refusal, or "" if the certificate has none or lacks clientAuth. */
-struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct buffer *chain, size_t n,
-			      int64_t now, char ret_principal[TLS_PRINCIPAL_BYTES_MAX]);
+struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct buffer *chain, size_t n, int64_t now,
+			      char ret_principal[TLS_PRINCIPAL_BYTES_MAX]);
 
 /* ---- Connections ---- */
 

@@ -3,80 +3,43 @@
 #include "certificate.h"
 #include "error_text.h"
 #include "exit_guard.h"
+#include "pem.h"
 #include "tls.h"
 #include "trust.h"
 
 #include <openssl/ssl.h>
 #include <stdlib.h>
-#include <string.h>
 
 struct tls_verifier {
 	SSL_CTX *context; /* has the CAs, and the security level that a node's handshakes have on this host */
 	struct trust trust;
 };
 
-/* Returns the base64 of the next PEM block whose label begins with `label`, or NULL. OpenSSL's reader would reject or
- * skip a block that is indented, or that follows another without a newline. */
-static const char *find_block(const char *text, const char *label) {
-	while ((text = strstr(text, "-----BEGIN "))) {
-		text += strlen("-----BEGIN ");
-		text += strncmp(text, "X509 ", strlen("X509 ")) == 0 ? strlen("X509 ") : 0;
-		if (strncmp(text, label, strlen(label)) == 0)
-			return text + strlen(label);
-	}
-	return NULL;
-}
-
-/* Returns NULL if the block is invalid. */
-static void *decode_block(const char *base64, const ASN1_ITEM *type) {
-	const int n_text = (int)strcspn(base64, "-");
-	unsigned char *der = malloc((size_t)n_text + 1);
-	EVP_ENCODE_CTX *decoder = EVP_ENCODE_CTX_new();
-	void *object = NULL;
-	int n, n_last;
-
-	if (der && decoder) {
-		EVP_DecodeInit(decoder);
-		if (EVP_DecodeUpdate(decoder, der, &n, (const unsigned char *)base64, n_text) >= 0 &&
-		    EVP_DecodeFinal(decoder, der + n, &n_last) == 1)
-			object = ASN1_item_d2i(NULL, &(const unsigned char *){der}, n + n_last, type);
-	}
-	EVP_ENCODE_CTX_free(decoder);
-	free(der);
-	return object;
-}
-
-static bool add_cas(struct tls_verifier *verifier, const char *text, STACK_OF(X509) * cas) {
-	while ((text = find_block(text, "CERTIFICATE-----"))) {
-		X509 *ca = decode_block(text, ASN1_ITEM_rptr(X509));
-
-		if (!ca || sk_X509_push(cas, ca) <= 0) {
-			X509_free(ca);
-			return false;
-		}
-	}
-	return sk_X509_num(cas) > 0 && trust_fill_store(SSL_CTX_get_cert_store(verifier->context), cas);
+static bool add_cas(struct tls_verifier *verifier, const struct buffer *text, STACK_OF(X509) * cas) {
+	return pem_read_certificates((const char *)text->bytes, text->n, cas) &&
+	       trust_fill_store(SSL_CTX_get_cert_store(verifier->context), cas);
 }
 
 /* The signer may be a CA that only the clients send. A CRL can only deny access, so it also applies by name. */
-static enum tls_verifier_result add_crls(struct tls_verifier *verifier, const char *text, const STACK_OF(X509) * cas) {
-	bool added = false, has_signer = false;
+static enum tls_verifier_result add_crls(struct tls_verifier *verifier, const struct buffer *text,
+					 const STACK_OF(X509) * cas) {
+	STACK_OF(X509_CRL) *crls = sk_X509_CRL_new_null();
+	bool added = crls && pem_read_crls((const char *)text->bytes, text->n, crls), has_signer = false;
 
-	while ((text = find_block(text, "CRL-----"))) {
-		X509_CRL *crl = decode_block(text, ASN1_ITEM_rptr(X509_CRL));
-		const X509 *signer = crl ? trust_find_signer(crl, cas) : NULL;
+	for (int i = 0; added && i < sk_X509_CRL_num(crls); i++) {
+		X509_CRL *crl = sk_X509_CRL_value(crls, i);
+		const X509 *signer = trust_find_signer(crl, cas);
 
-		added = crl && trust_add_crl(&verifier->trust, crl, NULL) &&
+		added = trust_add_crl(&verifier->trust, crl, NULL) &&
 			(!signer || trust_add_crl(&verifier->trust, crl, signer));
 		has_signer = has_signer || signer;
-		X509_CRL_free(crl);
-		if (!added)
-			break;
 	}
+	sk_X509_CRL_pop_free(crls, X509_CRL_free);
 	return !added ? TLS_VERIFIER_BAD_CRLS : has_signer ? TLS_VERIFIER_OK : TLS_VERIFIER_FOREIGN_CRLS;
 }
 
-enum tls_verifier_result tls_verifier_new(const char *ca_text, const char *crl_text, struct tls_verifier **ret) {
+enum tls_verifier_result tls_verifier_new(const struct buffer *ca_text, const struct buffer *crl_text,
+					  struct tls_verifier **ret) {
 	struct tls_verifier *verifier = calloc(1, sizeof *verifier);
 	enum tls_verifier_result r = TLS_VERIFIER_NO_MEMORY;
 
@@ -132,8 +95,8 @@ static int verify(const struct tls_verifier *verifier, STACK_OF(X509) * sent, in
 	return error;
 }
 
-struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct buffer *chain, size_t n,
-			      int64_t now, char ret_principal[TLS_PRINCIPAL_BYTES_MAX]) {
+struct tls_verdict tls_verify(const struct tls_verifier *verifier, const struct buffer *chain, size_t n, int64_t now,
+			      char ret_principal[TLS_PRINCIPAL_BYTES_MAX]) {
 	struct trust_chain verified = {0};
 	int error = X509_V_ERR_UNSPECIFIED;
 

@@ -3,6 +3,7 @@
 #include "common/report.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
+#include "gateways/base/tls_files.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -27,16 +28,18 @@ static bool load_file(const char *path, gnutls_datum_t *ret) {
 bool client_trust_read(const char *ca_path, const char *crl_path, struct tls_verifier **ret) {
 	gnutls_datum_t cas = {0}, crls = {0};
 	const bool loaded = load_file(ca_path, &cas) && (!crl_path || load_file(crl_path, &crls));
-	const int r = loaded ? tls_verifier_new((char *)cas.data, (char *)crls.data, ret) : TLS_VERIFIER_OK;
+	const struct buffer ca_text = {.bytes = cas.data, .n = cas.size},
+			    crl_text = {.bytes = crls.data, .n = crls.size};
+	const int r = loaded ? tls_verifier_new(&ca_text, crl_path ? &crl_text : NULL, ret) : TLS_VERIFIER_OK;
 
 	gnutls_free(cas.data);
 	gnutls_free(crls.data);
 	if (r == TLS_VERIFIER_NO_MEMORY)
 		report("cannot load %s: out of memory", ca_path);
 	else if (r == TLS_VERIFIER_BAD_CAS)
-		report("cannot load %s: expected CA certificates in PEM format", ca_path);
+		report("cannot load %s: expected CA certificates " TLS_PEM_FORMAT, ca_path);
 	else if (r == TLS_VERIFIER_BAD_CRLS)
-		report("cannot load %s: expected certificate revocation lists in PEM format", crl_path);
+		report("cannot load %s: expected certificate revocation lists " TLS_PEM_FORMAT, crl_path);
 	else if (r == TLS_VERIFIER_FOREIGN_CRLS)
 		gateway_log(LOG_LEVEL_WARNING,
 			    "no revocation list in %s was issued by a CA in --%s-ca; check that it is the right file",

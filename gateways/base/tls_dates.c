@@ -1,80 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/tls_dates.h"
 #include "tls/expiry_warning.h"
+#include "tls/summary.h"
 
-#include <gnutls/x509.h>
+#include <gnutls/gnutls.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-
-static bool have_same_key(gnutls_x509_crt_t a, gnutls_x509_crt_t b) {
-	unsigned char id_a[32], id_b[32];
-	size_t n_a = sizeof id_a, n_b = sizeof id_b;
-
-	return gnutls_x509_crt_get_key_id(a, GNUTLS_KEYID_USE_SHA256, id_a, &n_a) == 0 &&
-	       gnutls_x509_crt_get_key_id(b, GNUTLS_KEYID_USE_SHA256, id_b, &n_b) == 0 && !memcmp(id_a, id_b, n_a);
-}
+#include <time.h>
 
 /* A file may contain a CA together with its renewals, which have the same key. */
-static bool is_renewed(const gnutls_x509_crt_t *all, unsigned n, gnutls_x509_crt_t certificate) {
-	const time_t end = gnutls_x509_crt_get_expiration_time(certificate);
-
-	for (unsigned i = 0; i < n; i++)
-		if (gnutls_x509_crt_get_expiration_time(all[i]) > end && have_same_key(all[i], certificate))
+static bool is_renewed(const struct tls_summaries *all, const struct tls_summary *certificate) {
+	for (size_t i = 0; i < all->n; i++)
+		if (all->at[i].end > certificate->end && !memcmp(all->at[i].key, certificate->key, TLS_DIGEST_BYTES))
 			return true;
 	return false;
 }
 
-static uint64_t read_key_id(gnutls_x509_crt_t certificate,
-			    int (*get)(gnutls_x509_crt_t, void *, size_t *, unsigned *)) {
-	uint64_t id[8] = {0};
-
-	return get(certificate, id, &(size_t){sizeof id}, NULL) < 0 ? 0 : id[0];
-}
-
 static bool read_certificates(const gnutls_datum_t *text, bool (*is_issuer)(uint64_t), struct tls_dates *dates) {
-	gnutls_x509_crt_t *all;
+	const struct tls_summaries all = tls_summarize_pem((const char *)text->data, text->size);
 	int64_t last_end = 0;
-	unsigned n;
 
-	if (gnutls_x509_crt_list_import2(&all, &n, text, GNUTLS_X509_FMT_PEM, 0) < 0)
-		return false;
-	for (unsigned i = 0; i < n; i++)
-		last_end = MAX(last_end, gnutls_x509_crt_get_expiration_time(all[i]));
-	for (unsigned i = 0; i < n; i++) {
-		const int64_t begin = gnutls_x509_crt_get_activation_time(all[i]);
-		const int64_t end = gnutls_x509_crt_get_expiration_time(all[i]);
+	for (size_t i = 0; i < all.n; i++)
+		last_end = MAX(last_end, all.at[i].end);
+	for (size_t i = 0; i < all.n; i++) {
+		const struct tls_summary *each = &all.at[i];
 
-		dates->begin = MAX(dates->begin, begin);
-		dates->issuer = read_key_id(all[i], gnutls_x509_crt_get_authority_key_id);
-		if (is_issuer && end < last_end && !tls_reports_unused_ca(begin, end, time(NULL)) &&
-		    !is_issuer(read_key_id(all[i], gnutls_x509_crt_get_subject_key_id)))
+		dates->begin = MAX(dates->begin, each->begin);
+		dates->issuer = each->issuer_id;
+		if (is_issuer && each->end < last_end && !tls_reports_unused_ca(each->begin, each->end, time(NULL)) &&
+		    !is_issuer(each->key_id))
 			continue;
-		if (end < 0 || is_renewed(all, n, all[i]))
+		if (is_renewed(&all, each))
 			continue;
-		dates->end = MIN(dates->end, end);
-		dates->warning = MIN(dates->warning, tls_warning_time(begin, end));
+		dates->end = MIN(dates->end, each->end);
+		dates->warning = MIN(dates->warning, tls_warning_time(each->begin, each->end));
 	}
-	for (unsigned i = 0; i < n; i++)
-		gnutls_x509_crt_deinit(all[i]);
-	gnutls_free(all);
-	return n > 0;
+	free(all.at);
+	return all.n > 0;
 }
 
 static bool read_crls(const gnutls_datum_t *text, struct tls_dates *dates) {
-	gnutls_x509_crl_t *all;
-	unsigned n;
-
-	if (gnutls_x509_crl_list_import2(&all, &n, text, GNUTLS_X509_FMT_PEM, 0) < 0)
-		return false;
-	for (unsigned i = 0; i < n; i++) {
-		const int64_t end = gnutls_x509_crl_get_next_update(all[i]);
-
-		if (end >= 0)
-			dates->warning = dates->end = MIN(dates->end, end);
-		gnutls_x509_crl_deinit(all[i]);
-	}
-	gnutls_free(all);
-	return n > 0;
+	dates->warning = dates->end = tls_next_crl_update((const char *)text->data, text->size);
+	return dates->end >= 0;
 }
 
 bool tls_dates_read(const char *path, enum tls_file_kind kind, bool (*is_issuer)(uint64_t), struct tls_dates *ret) {

@@ -6,23 +6,33 @@
 #include "gateways/base/program.h"
 #include "gateways/base/tls_status.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <gnutls/x509.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-/* Returns NULL after printing an error. */
-static char *read_text(const char *path) {
+/* Returns NULL after printing an error. Unless `ret_first` is NULL, the file must contain certificates. */
+static char *read_text(const char *path, struct tls_summary *ret_first) {
+	struct tls_summaries all;
 	size_t n;
 	char *text = text_file_read(path, &n);
 
-	if (text)
-		text[n] = '\0';
-	else
+	if (!text) {
 		report("cannot read %s: %s", path, strerror(errno));
-	return text;
+		return NULL;
+	}
+	text[n] = '\0';
+	if (!ret_first)
+		return text;
+	all = tls_summarize_pem(text, n);
+	if (all.is_complete)
+		*ret_first = all.at[0];
+	free(all.at);
+	if (all.is_complete)
+		return text;
+	report("cannot load %s: expected a certificate " TLS_PEM_FORMAT, path);
+	free(text);
+	return NULL;
 }
 
 static gnutls_datum_t datum_of(char *text) {
@@ -36,8 +46,8 @@ static bool make_credentials(const struct options *options, struct credentials *
 	if (r >= 0)
 		r = gnutls_certificate_set_x509_key_mem(files->parsed, &cert, &key, GNUTLS_X509_FMT_PEM);
 	if (r < 0)
-		report("cannot use %s and %s: expected a certificate and its key in PEM format; check that the key "
-		       "matches the certificate: %s",
+		report("cannot use %s and %s: expected a certificate and its key in PEM format, as UTF-8 text; check "
+		       "that the key matches the certificate: %s",
 		       options->server_cert, options->server_key, gnutls_strerror(r));
 	return r >= 0;
 }
@@ -56,12 +66,12 @@ static int read_files(const struct options *options, struct credentials *ret) {
 	}
 	if (!options->server_cert)
 		return 0;
-	ret->cert = read_text(options->server_cert);
-	ret->key = ret->cert ? read_text(options->server_key) : NULL;
+	ret->cert = read_text(options->server_cert, &ret->own);
+	ret->key = ret->cert ? read_text(options->server_key, NULL) : NULL;
 	if (!ret->key || !make_credentials(options, ret))
 		return EXIT_USAGE;
 	if (options->server_ca)
-		ret->ca = read_text(options->server_ca);
+		ret->ca = read_text(options->server_ca, NULL);
 	return !options->server_ca || ret->ca ? 0 : EXIT_USAGE;
 }
 
@@ -76,91 +86,34 @@ void credentials_unref(struct credentials *credentials) {
 	free(credentials);
 }
 
-/* Returns NULL unless the text begins with a certificate. */
-static gnutls_x509_crt_t parse_first(char *pem) {
-	const gnutls_datum_t text = datum_of(pem);
-	gnutls_x509_crt_t certificate;
-
-	if (gnutls_x509_crt_init(&certificate) < 0)
-		return NULL;
-	if (gnutls_x509_crt_import(certificate, &text, GNUTLS_X509_FMT_PEM) == 0)
-		return certificate;
-	gnutls_x509_crt_deinit(certificate);
-	return NULL;
-}
-
-static bool is_current(gnutls_x509_crt_t certificate) {
+static bool is_current(const struct tls_summary *certificate) {
 	const time_t now = time(NULL);
 
-	return gnutls_x509_crt_get_activation_time(certificate) <= now &&
-	       now <= gnutls_x509_crt_get_expiration_time(certificate);
-}
-
-/* Returns whether `other` is valid for any host name or address of `named`, or `named` has none. */
-static bool covers_a_name(gnutls_x509_crt_t other, gnutls_x509_crt_t named) {
-	bool has_names = false;
-
-	for (unsigned i = 0;; i++) {
-		char name[256] = "", address[INET6_ADDRSTRLEN];
-		size_t n = sizeof name - 1;
-		int type = gnutls_x509_crt_get_subject_alt_name(named, i, name, &n, NULL);
-
-		if (type < 0)
-			return !has_names;
-		if (type == GNUTLS_SAN_IPADDRESS &&
-		    inet_ntop(n == 4 ? AF_INET : AF_INET6, name, address, sizeof address))
-			memcpy(name, address, strlen(address) + 1);
-		else if (type != GNUTLS_SAN_DNSNAME)
-			continue;
-		has_names = true;
-		if (gnutls_x509_crt_check_hostname(other, name))
-			return true;
-	}
+	return certificate->begin <= now && now <= certificate->end;
 }
 
 /* Returns false after printing an error if clients that accept the `old` certificate would reject the `new` one. */
 static bool may_replace(const struct credentials *old, const struct credentials *new, const char *path) {
-	gnutls_x509_crt_t before = parse_first(old->cert), after = parse_first(new->cert);
 	const char *fault = NULL;
 
-	if (!after)
-		fault = "expected a certificate in PEM format";
-	else if (before && is_current(before) && !is_current(after))
+	if (is_current(&old->own) && !is_current(&new->own))
 		fault = "the certificate has expired or is not valid yet; check its dates and the clock";
-	else if (before && !covers_a_name(after, before) && !covers_a_name(before, after))
+	else if (!tls_hosts_overlap(old->cert, new->cert))
 		fault = "the new certificate shares no host name with the current one; restart the gateway to change "
 			"the host names";
 	if (fault)
 		report("cannot use %s: %s", path, fault);
-	gnutls_x509_crt_deinit(before);
-	gnutls_x509_crt_deinit(after);
 	return !fault;
 }
 
-/* A certificate without extended key usages is valid for any purpose. */
-static bool is_for_servers(gnutls_x509_crt_t certificate) {
-	for (unsigned i = 0;; i++) {
-		char purpose[128];
-		size_t n = sizeof purpose;
-
-		if (gnutls_x509_crt_get_key_purpose_oid(certificate, i, purpose, &n, NULL) < 0)
-			return i == 0;
-		if (!strcmp(purpose, GNUTLS_KP_TLS_WWW_SERVER) || !strcmp(purpose, GNUTLS_KP_ANY))
-			return true;
-	}
-}
-
-static enum tls_file_state check_purpose(char *text, const char *path) {
-	gnutls_x509_crt_t certificate = parse_first(text);
-	const bool is_refused = certificate && !is_for_servers(certificate);
-
-	if (is_refused)
-		gateway_log(LOG_LEVEL_WARNING,
-			    "%s is not a server certificate, so clients will refuse it; issue one with the extended "
-			    "key usage serverAuth",
-			    path);
-	gnutls_x509_crt_deinit(certificate);
-	return is_refused ? TLS_FILE_REFUSED : TLS_FILE_LOADED;
+static enum tls_file_state check_purpose(const struct tls_summary *certificate, const char *path) {
+	if (certificate->is_for_servers)
+		return TLS_FILE_LOADED;
+	gateway_log(LOG_LEVEL_WARNING,
+		    "%s is not a server certificate, so clients will refuse it; issue one with the extended key usage "
+		    "serverAuth",
+		    path);
+	return TLS_FILE_REFUSED;
 }
 
 /* The handshake names the CAs, so that a browser offers only their certificates. */
@@ -169,7 +122,7 @@ static bool add_client_cas(const struct credentials *credentials, const char *pa
 
 	if (gnutls_certificate_set_x509_trust_mem(credentials->parsed, &text, GNUTLS_X509_FMT_PEM) >= 0)
 		return true;
-	report("cannot load %s: expected CA certificates in PEM format", path);
+	report("cannot load %s: expected CA certificates " TLS_PEM_FORMAT, path);
 	return false;
 }
 
@@ -189,40 +142,16 @@ int credentials_load(const struct options *options, const struct credentials *cu
 	     (credentials->ca && !add_client_cas(credentials, options->server_ca))))
 		r = EXIT_USAGE;
 	*ret = r == 0 && credentials->cert ? credentials : NULL;
-	tls_status_note(&file, *ret ? check_purpose(credentials->cert, file.path) : TLS_FILE_REJECTED);
+	tls_status_note(&file, *ret ? check_purpose(&credentials->own, file.path) : TLS_FILE_REJECTED);
 	if (!*ret)
 		credentials_unref(credentials);
 	return r;
 }
 
-int certificate_read(const char *path, struct certificate *ret) {
-	char *text = read_text(path);
-	gnutls_datum_t wrapped, bare;
-	int r;
+int certificate_read(const char *path, struct tls_summary *ret) {
+	char *text = read_text(path, ret);
+	const int r = text ? 0 : EXIT_USAGE;
 
-	if (!text)
-		return EXIT_USAGE;
-	wrapped = (gnutls_datum_t){.data = (unsigned char *)text, .size = (unsigned)strlen(text)};
-	r = gnutls_pem_base64_decode2("CERTIFICATE", &wrapped, &bare);
 	free(text);
-	if (r < 0) {
-		report("cannot load %s: expected a certificate in PEM format", path);
-		return EXIT_USAGE;
-	}
-	*ret = certificate_of(&bare);
-	gnutls_free(bare.data);
-	return 0;
-}
-
-struct certificate certificate_of(const gnutls_datum_t *der) {
-	struct certificate certificate = {0};
-	gnutls_x509_crt_t parsed = NULL;
-	size_t n = DIGEST_BYTES;
-
-	certificate.is_parsed = gnutls_fingerprint(GNUTLS_DIG_SHA256, der, certificate.digest, &n) == 0 &&
-				gnutls_x509_crt_init(&parsed) == 0 &&
-				gnutls_x509_crt_import(parsed, der, GNUTLS_X509_FMT_DER) == 0 &&
-				gnutls_x509_crt_get_key_id(parsed, GNUTLS_KEYID_USE_SHA256, certificate.key, &n) == 0;
-	gnutls_x509_crt_deinit(parsed);
-	return certificate;
+	return r;
 }

@@ -3,11 +3,15 @@
 #ifndef GATEWAYS_BASE_TLS_FILES_H
 #define GATEWAYS_BASE_TLS_FILES_H
 
+#include "tls/summary.h"
+
 #include <gnutls/gnutls.h>
 #include <stdbool.h>
 #include <stddef.h>
 
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
+/* Ends a message that begins like "expected a certificate ". */
+#define TLS_PEM_FORMAT "in PEM format: UTF-8 text with complete, unindented blocks that each begin on a new line"
 
 /* The paths and their number, for struct file_watch. */
 #define TLS_SERVER_FILES(options)                                                                                      \
@@ -17,7 +21,8 @@ struct options;
 
 /* The server's certificate. A connection keeps a reference, so a reload does not affect it. */
 struct credentials {
-	char *cert, *key, *ca; /* PEM text; `ca` is NULL without its option */
+	char *cert, *key, *ca;  /* PEM text; `ca` is NULL without its option */
+	struct tls_summary own; /* the first certificate in `cert` */
 	gnutls_certificate_credentials_t parsed;
 	unsigned refs;
 };
@@ -28,16 +33,7 @@ int credentials_load(const struct options *options, const struct credentials *cu
 /* NULL is ignored. */
 void credentials_unref(struct credentials *credentials);
 
-enum { DIGEST_BYTES = 32 };
-
-/* The SHA-256 digests of a certificate and of its public key. */
-struct certificate {
-	unsigned char digest[DIGEST_BYTES], key[DIGEST_BYTES];
-	bool is_parsed;
-};
-
 /* Reads the first certificate of a PEM file. Returns 0, or an exit status after printing an error. */
-int certificate_read(const char *path, struct certificate *ret);
-struct certificate certificate_of(const gnutls_datum_t *der);
+int certificate_read(const char *path, struct tls_summary *ret);
 
 #endif

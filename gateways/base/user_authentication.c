@@ -16,10 +16,10 @@ enum { CACHE_SETS = 2048, CACHE_WAYS = 8, REFUSED_S = 1, VERIFIED_S_MAX = 3600 }
 /* Protected by the mutex of the process's only user table. */
 static struct verification {
 	enum identity_kind kind;
-	unsigned char digest[DIGEST_BYTES];
+	unsigned char digest[TLS_DIGEST_BYTES];
 	int64_t made; /* the entry applies from then to identity.until */
 	struct identity identity;
-	struct certificate certificate;
+	struct tls_summary certificate;
 } cache[CACHE_SETS * CACHE_WAYS];
 
 void users_forget_verifications(enum identity_kind kind) {
@@ -33,7 +33,7 @@ static const struct verification *verify(const struct users *users, enum identit
 					 const gnutls_datum_t *parts, unsigned n) {
 	static const struct verification failure = {.identity.refusal = IDENTITY_NO_MEMORY};
 	const int64_t now = time(NULL);
-	unsigned char digest[DIGEST_BYTES];
+	unsigned char digest[TLS_DIGEST_BYTES];
 	struct verification *set, *entry;
 	gnutls_hash_hd_t hash;
 
@@ -59,7 +59,7 @@ static const struct verification *verify(const struct users *users, enum identit
 		entry->identity = jwt_verify(users->issuers.at, users->issuers.n, (const char *)parts->data, now);
 	} else {
 		entry->identity = client_trust_verify(users->trust, parts, n, now);
-		entry->certificate = certificate_of(parts);
+		entry->certificate = tls_summarize_der(parts->data, parts->size);
 		if (!identity_hash(&entry->identity, "", ""))
 			entry->identity.refusal = IDENTITY_NO_MEMORY;
 	}
@@ -77,16 +77,16 @@ bool user_credentials_have(const struct user_credentials *credentials, const cha
 }
 
 /* If several users have the certificate's key, only their listed certificates tell them apart. */
-static struct user_record *find_listed(const struct users *users, const struct certificate *certificate) {
+static struct user_record *find_listed(const struct users *users, const struct tls_summary *certificate) {
 	struct user_record *record, *found = NULL;
 	unsigned n = 0;
 
 	TAILQ_FOREACH (record, &users->active, next) {
-		const struct certificate *listed = &record->credentials.certificate;
+		const struct tls_summary *listed = &record->credentials.certificate;
 
-		if (!certificate->is_parsed || memcmp(listed->key, certificate->key, DIGEST_BYTES) != 0)
+		if (!certificate->is_parsed || memcmp(listed->key, certificate->key, TLS_DIGEST_BYTES) != 0)
 			continue;
-		if (!memcmp(listed->digest, certificate->digest, DIGEST_BYTES))
+		if (!memcmp(listed->digest, certificate->digest, TLS_DIGEST_BYTES))
 			return record;
 		found = n++ == 0 ? record : NULL;
 	}

@@ -90,7 +90,7 @@ void users_poll_certificates(struct users *users) {
 		file_watch_report(users_reload_cas(users), "CA and revocation lists");
 	TAILQ_FOREACH (record, &users->active, next) {
 		struct user_credentials *credentials = &record->credentials;
-		struct certificate certificate;
+		struct tls_summary certificate;
 
 		if (!file_watch_poll(&credentials->certificate_watch, (const char *[]){record->entry.cert}, 1))
 			continue;

@@ -16,7 +16,7 @@
 /* A reload can replace a user's credentials without closing the user's client handle. */
 struct user_credentials {
 	char *tokens[USER_FILE_TOKENS_MAX];
-	struct certificate certificate;
+	struct tls_summary certificate;
 	struct file_watch certificate_watch;
 };
 

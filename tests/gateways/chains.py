@@ -6,7 +6,6 @@ import signal
 import socket
 import ssl
 import tempfile
-import textwrap
 from pathlib import Path
 
 from fixture import BUILD, FOLDER, PORTS, SELECTED, start_redis, start_web
@@ -221,13 +220,13 @@ def test_table():
 
 
 def test_files_that_only_gateways_load():
-    """The files contain a client's own certificate, CRLs of other CAs, and blocks without line ends or with indents."""
+    """The files contain a client's own certificate and CRLs of other CAs, and are saved as on Windows."""
     pinned, sent, unlisted_root = client(root, self_signed=True), sub_ca(), Authority(FOLDER)
     anchor, successor = sub_ca(parent=unlisted_root), Authority(FOLDER, subject=root.subject)
     stolen, before_new_key = client(sent), client(root)
-    cas = [blocks(path)[0].strip() for path in (root.certificate, successor.certificate, anchor.certificate, pinned[0])]
+    cas = [blocks(path)[0] for path in (root.certificate, successor.certificate, anchor.certificate, pinned[0])]
     lists = sent.revoke(stolen[0]) + unlisted_root.revoke(anchor.certificate) + successor.revoke(before_new_key[0])
-    with gateways("".join(cas), textwrap.indent(lists, "  ")) as both:
+    with gateways(*(text.replace("\n", "\r\n").encode("utf-8-sig") for text in ("".join(cas), lists))) as both:
         for files in pinned, client(sent), client(successor):
             expect(*both, files, ACCEPTED)
         for files in stolen, client(anchor), before_new_key:

@@ -21,7 +21,15 @@
 #define OLD "old-0123456789abcdef"
 #define NEW "new-0123456789abcdef"
 #define BOB "bob-0123456789abcdef"
-#define PEM "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+/* A self-signed certificate that is valid from 2000 to 2200. */
+#define PEM                                                                                                            \
+	"-----BEGIN CERTIFICATE-----\n"                                                                                \
+	"MIHEMHgCAQEwBQYDK2VwMA4xDDAKBgNVBAMMA2JvYjAgFw0wMDAxMDEwMDAwMDBa\n"                                           \
+	"GA8yMjAwMDEwMTAwMDAwMFowDjEMMAoGA1UEAwwDYm9iMCowBQYDK2VwAyEAG2Jt\n"                                           \
+	"wm/0pWYsL9mipHnX3zbqZ2nKQ6dzroaObJfMQi4wBQYDK2VwA0EAI4iWOROiiB0o\n"                                           \
+	"dI2jNynmo5bfVu7+nBf5u8fIXVwijDQXrSPifAxLlAopWg0whrIs4vaS+MH5Q+lm\n"                                           \
+	"7OUrvhPUCg==\n"                                                                                               \
+	"-----END CERTIFICATE-----\n"
 
 enum { QUIET_POLLS = 4, RELOAD_POLLS = 2 * QUIET_POLLS };
 
