@@ -24,20 +24,12 @@ void settings_init(struct settings *settings, char *text, size_t n) {
 	*settings->end = '\0';
 }
 
-/* Detects UTF-16 by its byte order mark or, without one, by the zero byte next to the first character. */
-static bool is_utf16(const char *text, size_t n) {
-	return n >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
-			  (text[0] == '\0') != (text[1] == '\0'));
-}
-
 /* Reports errors that concern the whole file, and skips a UTF-8 byte order mark. */
 static int check_encoding(struct settings *settings) {
 	char *text = settings->at, *end = settings->end;
 	size_t n = (size_t)(end - text);
 	char *cr = memchr(text, '\r', n);
 
-	if (is_utf16(text, n))
-		return fail(settings, 0, "the file is saved as UTF-16 (\"Unicode\"): save it as UTF-8", "");
 	if (cr && !memchr(text, '\n', n) && cr + 1 < end)
 		return fail(settings, 0, "the file has CR line endings: save it with LF or CRLF line endings", "");
 	if (n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0)
@@ -144,7 +136,8 @@ int settings_next(struct settings *settings, struct settings_pair *ret) {
 		int r;
 
 		if (strlen(line) != n)
-			return fail(settings, settings->line, "the line contains a NUL byte", "");
+			return fail(settings, settings->line, "the line contains a NUL byte: save the file as UTF-8",
+				    "");
 		r = take_line(settings, line, ret);
 		if (r != 0)
 			return r;

@@ -43,10 +43,18 @@ static json_t *copy_number(const json_t *jwk, const char *member) {
 
 /* With the exponent 1, a signature equals the padded digest, which needs no private key. */
 static bool has_valid_exponent(const json_t *jwk) {
-	const char *text = json_string_value(json_object_get(jwk, "e")), *digits = text + strspn(text, "A");
-	const size_t spare_bits = 6 * strlen(text) % 8;
+	const char *text = json_string_value(json_object_get(jwk, "e"));
+	uint8_t *bytes;
+	size_t n, i = 0;
+	bool is_valid;
 
-	return *digits && (digits[1] || strcspn(BASE64URL, digits) >> spare_bits > 1);
+	if (!cjose_base64url_decode(text, strlen(text), &bytes, &n, NULL))
+		return false;
+	while (i < n && bytes[i] == 0)
+		i++;
+	is_valid = i + 1 < n || (i < n && bytes[i] > 1);
+	free(bytes);
+	return is_valid;
 }
 
 /* Returns NULL, or why the key is unusable. SPIFFE bundles have the use jwt-svid. */
@@ -92,14 +100,10 @@ static void add_key(struct jwt_keys *keys, json_t *jwk, size_t number, const cha
 			    id ? log_clean(id, strlen(id), name, sizeof name) : "", fault);
 }
 
-/* Keys are ASCII, so dropping the byte order mark and the zero bytes also converts UTF-16, as PowerShell writes it. */
-static json_t *parse_key_set(char *text, size_t n) {
-	size_t kept = 0;
+static json_t *parse_key_set(const char *text, size_t n) {
+	const size_t mark = n >= 3 && !memcmp(text, "\xef\xbb\xbf", 3) ? 3 : 0;
 
-	for (size_t i = 0; i < n; i++)
-		if (text[i] && (i >= 3 || !(text[i] & 0x80)))
-			text[kept++] = text[i];
-	return json_loadb(text, kept, JSON_REJECT_DUPLICATES, NULL);
+	return json_loadb(text + mark, n - mark, JSON_REJECT_DUPLICATES, NULL);
 }
 
 /* An empty set is deliberate: it removes the last key. A set of unusable keys is a mistake. */
@@ -111,7 +115,8 @@ struct jwt_keys *jwt_keys_read(const char *path) {
 	const char *fault = text ? NULL : strerror(errno);
 
 	if (!fault && (!json_is_array(list) || json_array_size(list) > JWT_KEYS_MAX))
-		fault = "expected a JSON Web Key Set with at most 64 keys; save the document at the issuer's jwks_uri";
+		fault = "expected a JSON Web Key Set in UTF-8 with at most 64 keys; save the document at the issuer's "
+			"jwks_uri";
 	for (size_t i = 0; text && !fault && i < json_array_size(list); i++)
 		add_key(keys, json_array_get(list, i), i + 1, path);
 	if (!fault && json_array_size(list) == 0)

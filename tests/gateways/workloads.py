@@ -203,7 +203,7 @@ def test_signing_keys_and_patterns_change():
         await_metric(web, "config_reload_failed", 1)
         renew(old)
         expect_refusal(web, new, "no key")
-        replace("jwks", key_set(key).encode("utf-16"))
+        replace("jwks", key_set(key).encode("utf-8-sig"))
         read_to_end(stream)
         await_metric(web, "config_reload_failed", 0)
         expect_refusal(web, old, "no key")
@@ -319,6 +319,8 @@ def test_invalid_settings():
                         ("at most 64", [ec.jwk] * 65), ("expected a JSON Web Key Set", None)):
         replace("jwks", json.dumps({"keys": keys}).encode("utf-8-sig"))
         check_config(cause, *JWT)
+    replace("jwks", key_set(ec).encode("utf-16"))
+    check_config("jwks: expected a JSON Web Key Set in UTF-8", *JWT)
     for cause, *lines in (("users:7: the pattern equals that of line 4", "subject = app Ann Admin"),
                           ("equals that of line 5", "certificate = operator spiffe://corp/ns/pay/*"),
                           ("users:7: no issuer has the NAME", "jwt = app ci repo:*"),

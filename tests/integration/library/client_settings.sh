@@ -47,7 +47,7 @@ reports "; ignored $file: the file cannot be read; .*"
 LOCKD_ENDPOINTS='' refuses "cannot read $file"
 rmdir "$file"
 echo 'tls-ca = ca.crt' | iconv -t UTF-16 >"$file"
-reports "refused; ignored $file: .*UTF-16.*save it as UTF-8"
+reports "refused; ignored $file.*save the file as UTF-8"
 
 # With explicit endpoints, such a file does not keep a program from a node without TLS, and is then not mentioned.
 "$build/lockd/lockd" 2>node.log &

@@ -69,7 +69,7 @@ for file in {lockd-certs,older}/hosts/n1/{web,redis}/users; do
 		"visitor = app $token,user = app next-0123456789abcdef,subject = app pay:*,subject = app ci," ] || fail "$(cat "$file")"
 done
 iconv -f UTF-8 -t UTF-16 older/workloads >lockd-certs/workloads
-refuses 'workloads.*UTF-16' user app
+refuses 'workloads.*save the file as UTF-8' user app
 for line in 'subject = app pay:*' 'subjcet = app a' 'subject = app' "user = app $token"; do
 	printf '%s\n' 'subject = app pay:*' "$line" >lockd-certs/workloads
 	refuses 'workloads:2: ' user app

@@ -40,11 +40,11 @@ static void test_settings__names_what_is_wrong(void **state) {
 	assert_string_equal(READ("a =\xc2\xa0"
 				 "1\n"),
 			    "1! the line contains a no-break space (U+00A0): replace it with an ordinary space");
-	assert_string_equal(READ("a = 1\nb\0 = 2\n"), "1:a=1;2! the line contains a NUL byte");
+	assert_string_equal(READ("a = 1\nb\0 = 2\n"), "1:a=1;2! the line contains a NUL byte: save the file as UTF-8");
 }
 
-static void test_settings__knows_files_in_utf16(void **state) {
-	static const char utf16[] = "0! the file is saved as UTF-16 (\"Unicode\"): save it as UTF-8";
+static void test_settings__refuses_utf16(void **state) {
+	static const char utf16[] = "1! the line contains a NUL byte: save the file as UTF-8";
 
 	(void)state;
 	assert_string_equal(READ("\xff\xfe"
@@ -100,7 +100,7 @@ static void test_settings__wraps_only_where_it_may(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_settings__names_what_is_wrong),
-		cmocka_unit_test(test_settings__knows_files_in_utf16),
+		cmocka_unit_test(test_settings__refuses_utf16),
 		cmocka_unit_test(test_settings__knows_carriage_returns_alone),
 		cmocka_unit_test(test_settings__takes_line_ends_and_marks_of_windows),
 		cmocka_unit_test(test_settings__ends_values_before_comments),

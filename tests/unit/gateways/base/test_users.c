@@ -142,7 +142,6 @@ static void test_users__reject_incomplete_and_invalid_files(void **state) {
 		{"user = ann " OLD "\nuser = ann " NEW, "newline"},
 		{"user = ann " NEW "\nuser = bob\n", "users:2: expected"},
 		{"user = ann " NEW "\ruser = bob " BOB "\r", "CR line endings"},
-		{"\xff\xfeu", "UTF-16"},
 	};
 
 	(void)state;

@@ -253,7 +253,7 @@ static void test_config__rejects_what_is_no_pair(void **state) {
 
 	write_file("node = 1\nno\0de = 2\n", 19);
 	assert_int_equal(PARSE("--config", FILE_NAME), -1);
-	assert_string_equal(error.text, FILE_NAME ":2: the line contains a NUL byte");
+	assert_string_equal(error.text, FILE_NAME ":2: the line contains a NUL byte: save the file as UTF-8");
 }
 
 static void test_config__rejects_what_only_a_shell_understands(void **state) {
