@@ -363,8 +363,6 @@ void node_get_identity(const struct node *node, struct node_uuid *ret_incarnatio
 const struct raft *node_raft(const struct node *node, uint32_t group);
 struct state;
 const struct state *node_state(const struct node *node, uint32_t group);
-/* The group that has the lock of this name, as far as this node knows. */
-uint32_t node_group_of(const struct node *node, const void *name, size_t n);
 /* What raft_get_status() and state_get_counts() do not say. */
 enum {
 	NODE_VERBS_MAX = 64,    /* numbers of the fields of Request.body (api/proto/client.proto) */

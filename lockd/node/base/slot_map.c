@@ -3,7 +3,6 @@
 
 #include "lockd/node/replica.h"
 
-#include "api/slot.h"
 
 void map_learn(struct replica *replica) {
 	struct map *map = &replica->node->map;
@@ -30,10 +29,6 @@ uint32_t map_find(const struct node *node, uint32_t slot) {
 
 uint32_t slot_map_find_in(const struct replica *replica, uint32_t slot) {
 	return slot_map_or_initial(&replica->node->map, slot, state_get_place(replica->state, slot)->group);
-}
-
-uint32_t node_group_of(const struct node *node, const void *name, size_t n) {
-	return map_find(node, slot_of_name(name, n));
 }
 
 void map_fill(struct node *node, uint32_t edition, Client__HelloReply *reply) {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sends Raft messages and pings through a third node, on the routes that members/route.h chooses.
  *
- * They travel in a peer message of group 0, which an older release ignores. A relay forwards a message only over a
- * direct link, so no message can loop. It adds the identity that the origin presented in its handshake, and the target
- * checks that identity as it would check a handshake. To Raft, a relayed message is merely a delayed one. */
+ * They travel in a peer message of group 0. A relay forwards a message only over a direct link, so no message can loop.
+ * It adds the identity that the origin presented in its handshake, and the target checks that identity as it would
+ * check a handshake. To Raft, a relayed message is merely a delayed one. */
 #ifndef LOCKD_NODE_LOG_RELAY_H
 #define LOCKD_NODE_LOG_RELAY_H
 

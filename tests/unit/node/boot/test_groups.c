@@ -382,7 +382,7 @@ static const char *name_in(struct cluster *cluster, uint32_t group) {
 	static char name[2];
 
 	for (name[0] = 'a'; name[0] <= 'z'; name[0]++) {
-		if (node_group_of(cluster_node(cluster, 1)->node, name, 1) == group)
+		if (cluster_group_of(cluster_node(cluster, 1)->node, name) == group)
 			return name;
 	}
 	fail_msg("no name lies in group %u", group);

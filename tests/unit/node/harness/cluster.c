@@ -4,6 +4,8 @@
 #include "api/bytes.h"
 #include "api/command.pb-c.h"
 #include "api/record.pb-c.h"
+#include "api/slot.h"
+#include "lockd/node/base/slot_map.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,6 +47,10 @@ static void *grow(void *items, size_t n, size_t item) {
 
 struct cluster_node *cluster_node(struct cluster *cluster, uint32_t id) {
 	return &cluster->nodes[id - 1];
+}
+
+uint32_t cluster_group_of(const struct node *node, const char *name) {
+	return map_find(node, slot_of_name(name, strlen(name)));
 }
 
 static struct cluster_disk *disk_of(struct cluster_node *at, uint32_t group) {

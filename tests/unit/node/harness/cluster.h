@@ -163,6 +163,9 @@ uint32_t cluster_leader_of(struct cluster *cluster, uint32_t group);
 /* Advances until a node other than `not` leads. */
 uint32_t cluster_await_leader(struct cluster *cluster, uint32_t not_node);
 
+/* The group that has the lock, as far as the node knows. */
+uint32_t cluster_group_of(const struct node *node, const char *name);
+
 struct cluster_node *cluster_node(struct cluster *cluster, uint32_t id);
 void cluster_stop(struct cluster *cluster, uint32_t node);
 void cluster_restart(struct cluster *cluster, uint32_t node);

@@ -58,7 +58,7 @@ const char *name_in(uint32_t group, int lock) {
 }
 
 uint32_t group_of(const char *name) {
-	return node_group_of(cluster_node(&cluster, leader_of(1))->node, name, strlen(name));
+	return cluster_group_of(cluster_node(&cluster, leader_of(1))->node, name);
 }
 
 int poll_reply(void) {

@@ -34,7 +34,7 @@ static struct node *leader_node(void) {
 }
 
 static uint32_t lock_group(void) {
-	return node_group_of(leader_node(), "lock", 4);
+	return cluster_group_of(leader_node(), "lock");
 }
 
 static void start_groups(size_t nodes, uint32_t groups) {

@@ -117,7 +117,7 @@ static void test_prefix_watch__reports_an_export_as_a_gap_without_markers(void *
 	arrange.n_slots = 2;
 	cluster_request(&cluster, 1, 5, 902, &request);
 	cluster_advance(&cluster, 2000 * CLUSTER_MS);
-	assert_int_equal(node_group_of(cluster_node(&cluster, 1)->node, "b", 1), 2);
+	assert_int_equal(cluster_group_of(cluster_node(&cluster, 1)->node, "b"), 2);
 
 	(void)expect(&cluster, 6, CLIENT__EVENT__KIND__GRANTED, "a", true);
 	(void)expect(&cluster, 6, CLIENT__EVENT__KIND__RELEASED, "a", true);
