@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/binary"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -15,10 +14,12 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-	"unicode/utf16"
 )
 
-const fileBytesMax = 4 << 20
+const (
+	fileBytesMax  = 4 << 20
+	tokenBytesMax = 16 << 10
+)
 
 // credentials are what an attempt presents and trusts. They do not change once requests can see them.
 type credentials struct {
@@ -101,33 +102,20 @@ func readText(path string) ([]byte, error) {
 	if len(text) > fileBytesMax {
 		return nil, errors.New("the file exceeds 4 MiB; check the path")
 	}
-	if text = bytes.TrimSpace(bytes.ReplaceAll(toUTF8(text), []byte("\ufeff"), nil)); len(text) == 0 {
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, errors.New("the file contains a NUL byte; expected UTF-8 text")
+	}
+	if text = bytes.Trim(bytes.ReplaceAll(text, []byte("\ufeff"), nil), " \t\r\n"); len(text) == 0 {
 		return nil, errors.New("the file is empty; check the program that writes it")
 	}
 	return text, nil
 }
 
-// toUTF8 converts text that begins with a byte order mark of UTF-16.
-func toUTF8(text []byte) []byte {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(text) >= 2 && order.Uint16(text) == 0xfeff {
-			units := make([]uint16, len(text)/2)
-			for i := range units {
-				units[i] = order.Uint16(text[2*i:])
-			}
-			return []byte(string(utf16.Decode(units)))
-		}
-	}
-	return text
-}
-
 func parseToken(texts [][]byte, into *credentials) error {
 	token := string(texts[0])
-	if hasControl(token) {
-		return errors.New("the file has several lines or a control character; store only the token")
-	}
-	if isJWT(into.bearerToken) && strings.HasPrefix(token, "eyJ") && !isJWT(token) {
-		return errors.New("the JWT is incomplete; replace the file atomically")
+	if len(token) > tokenBytesMax || strings.IndexFunc(token, func(r rune) bool { return r < '!' || r > '~' }) >= 0 {
+		return errors.New("expected UTF-8 text with one token of at most 16 KiB, " +
+			"in printable ASCII and without the word Bearer")
 	}
 	into.bearerToken, into.tokenNumber = token, into.tokenNumber+1
 	return nil
@@ -136,8 +124,6 @@ func parseToken(texts [][]byte, into *credentials) error {
 func hasControl(token string) bool {
 	return strings.IndexFunc(token, func(r rune) bool { return r < ' ' || r == 0x7f }) >= 0
 }
-
-func isJWT(token string) bool { return strings.Count(strings.TrimSuffix(token, "."), ".") == 2 }
 
 var errNotPEM = errors.New("the certificates are incomplete or in another format; supply them as PEM")
 

@@ -345,8 +345,8 @@ def broken_files(run: Run) -> None:
     gateway = CompanyGateway(run)
     pair, other = issue(gateway.authority), issue(gateway.authority)
     windows_ca = gateway.ca.replace("\n", "\r\n")
-    by_token = Volume(run, ca=windows_ca.encode("utf-8-sig"), token=f"{FIRST_TOKEN}\r\n".encode("utf-16"))
-    by_certificate = Volume(run, ca=f"\ufeff{windows_ca}".encode("utf-16-be"), **pair)
+    by_token = Volume(run, ca=windows_ca.encode("utf-8-sig"), token=f"{FIRST_TOKEN}\r\n".encode("utf-8-sig"))
+    by_certificate = Volume(run, ca=f"\r\n{windows_ca}\r\n".encode(), **pair)
     holders = {volume: run.lock(urls=gateway.urls, suffix=f"/{i}", files=volume.paths, log=True)
                for i, volume in enumerate([by_token, by_certificate])}
     everyone = holders[by_token] + holders[by_certificate]

@@ -17,6 +17,7 @@ package_begin() {
 	(umask 077 && echo "visitor = certified fedcba9876543210 user.crt user.key" >certified)
 	web_start --https-cert node.crt --https-key node.key --https-ca ca.crt --tls-ca ca.crt --visitors certified
 	export TEST_HTTPS_GATEWAY=$url TEST_CERTIFICATES=$folder TEST_LOCKCTL=$lockctl
+	export TEST_TOKEN_FILES=$2/tests/conformance/token_files.txt
 
 	mkdir -p lockd/sdk project
 	cp -R "$2/sdk/$3" lockd/sdk/

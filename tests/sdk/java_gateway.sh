@@ -35,5 +35,5 @@ for type in rsa:2048 P-256 P-384 P-521 ed25519; do
 	cat $type.key $type.crt >$type.pem
 done
 expect_exit 0 openssl pkey -in user.key -traditional -out user.sec1
-run_suite CredentialTests "$url"
+run_suite CredentialTests "$url" "$root/tests/conformance/token_files.txt"
 echo ok

@@ -110,20 +110,17 @@ function checkFile(stats) {
 
 /** @param {Buffer} bytes */
 function decode(bytes) {
-  if (bytes[0] === 0xfe && bytes[1] === 0xff) bytes.subarray(0, bytes.length & ~1).swap16();
-  const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8').replaceAll('\ufeff', '').trim();
+  if (bytes.includes(0)) throw new Error('the file contains a NUL byte; expected UTF-8 text');
+  const text = bytes.toString().replaceAll('\ufeff', '').replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, '');
   if (!text) throw new Error('the file is empty; check the program that writes it');
   return text;
 }
 
-const isJwt = (token = '') => /^[^.]+\.[^.]+\.[^.]+$/.test(token);
-
 /** @type {Parser} */
 function parseToken([bearerToken], previous) {
-  if (/\p{Cc}/u.test(bearerToken))
-    throw new Error('the file has several lines or a control character; store only the token');
-  if (isJwt(previous.bearerToken) && bearerToken.startsWith('eyJ') && !isJwt(bearerToken))
-    throw new Error('the JWT is incomplete; replace the file atomically');
+  if (!/^[!-~]{1,16384}$/.test(bearerToken))
+    throw new Error('expected UTF-8 text with one token of at most 16 KiB, ' +
+      'in printable ASCII and without the word Bearer');
   return {...previous, bearerToken, tokenNumber: (previous.tokenNumber ?? 0) + 1};
 }
 

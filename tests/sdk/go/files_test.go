@@ -13,7 +13,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -44,8 +46,6 @@ func TestUnusableFilesFailAtOnce(t *testing.T) {
 		"missing.*check the path": {BearerTokenFile: directory + "/missing"},
 		"is a directory":          {BearerTokenFile: directory},
 		"exceeds 4 MiB":           {BearerTokenFile: write(t, t.TempDir()+"/token", strings.Repeat("a", 5<<20))},
-		"is empty":                {BearerTokenFile: write(t, t.TempDir()+"/token", "\n")},
-		"several lines":           {BearerTokenFile: key},
 		"as PEM":                  {CAFile: key},
 		"does not match":          {CertFile: cert, KeyFile: directory + "/node.key"},
 		"set both":                {CertFile: cert},
@@ -110,18 +110,37 @@ func TestSlowReadFailsNoCall(t *testing.T) {
 	expectError(t, client.WithLock(background, "slow", long, func(context.Context, *lockd.Lease) error { return nil }), nil)
 }
 
-func TestTruncatedJWTIsNotUsed(t *testing.T) {
+func TestTableOfTokenFiles(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
 		fmt.Fprintf(w, `{"error":{"status":"MISUSE","message":%q}}`, r.Header.Get("Authorization"))
 	}))
 	defer server.Close()
-	path := write(t, t.TempDir()+"/token", "eyJa.b.c")
-	client := newClient(t, lockd.Config{Gateways: []string{server.URL}, BearerTokenFile: path})
-	write(t, path, "eyJa.b")
-	_, err := client.Leader(background, "a")
-	expectEqual(t, expectResponse(t, err, 401).Message, "Bearer eyJa.b.c")
+	table, err := os.ReadFile(setting(t, "TEST_TOKEN_FILES"))
+	expectError(t, err, nil)
+	for _, row := range strings.Split(strings.TrimSpace(string(table)), "\n") {
+		if strings.HasPrefix(row, "#") {
+			continue
+		}
+		columns := strings.Split(strings.ReplaceAll(row, "*", strings.Repeat("x", 16384)), "|")
+		t.Run(columns[0], func(t *testing.T) {
+			contents, err := url.PathUnescape(columns[1])
+			expectError(t, err, nil)
+			expected, err := url.PathUnescape(columns[3])
+			expectError(t, err, nil)
+			path := write(t, t.TempDir()+"/token", contents)
+			config := lockd.Config{Gateways: []string{server.URL}, BearerTokenFile: path}
+			if columns[2] == "token" {
+				_, err = newClient(t, config).Leader(background, "a")
+				expectEqual(t, expectResponse(t, err, 401).Message, "Bearer "+expected)
+				return
+			}
+			_, err = lockd.New(config)
+			expectMatch(t, fmt.Sprint(err), regexp.QuoteMeta(path)+".*"+expected)
+			expectEqual(t, strings.Contains(err.Error(), "secret"), false)
+		})
+	}
 }
 
 func TestOnlyHoldersUseThePreviousToken(t *testing.T) {

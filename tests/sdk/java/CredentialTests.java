@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.charset.Charset;
+import java.net.InetSocketAddress;
+import java.net.URLDecoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -13,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 import lockd.Lease;
 import lockd.LockLostException;
 import lockd.LockOptions;
@@ -25,12 +29,14 @@ final class CredentialTests {
     private static final LockOptions DEFAULTS = LockOptions.defaults();
     private static final String TOKEN = System.getenv("LOCKD_BEARER_TOKEN");
     private static String url;
+    private static Path tokenFiles;
 
     private CredentialTests() {
     }
 
     public static void main(String[] arguments) throws Exception {
         url = arguments[0];
+        tokenFiles = Path.of(arguments[1]);
         Suite.run(CredentialTests.class);
     }
 
@@ -63,15 +69,48 @@ final class CredentialTests {
     }
 
     static void testWindowsEncodings() throws Exception {
-        for (Charset charset : List.of(UTF_8, UTF_16LE)) {
-            String bundle = "\ufeff" + read("user.sec1") + read("user.crt") + read("ca.crt");
-            Files.writeString(Path.of("bundle"), bundle.replace("\n", "\r\n"), charset);
-            Path token = Files.writeString(Path.of("token"), "\ufeff" + TOKEN + "\r\n", charset);
-            try (LockdClient first = withPair("bundle", "bundle");
-                    LockdClient second = builder().bearerTokenFile(token).build()) {
-                assertIsAlice(first);
-                assertIsAlice(second);
+        String bundle = "\ufeff" + read("user.sec1") + read("user.crt") + read("ca.crt");
+        write("bundle", bundle.replace("\n", "\r\n"));
+        try (LockdClient first = withPair("bundle", "bundle");
+                LockdClient second = builder().bearerTokenFile(write("token", "\ufeff" + TOKEN + "\r\n")).build()) {
+            assertIsAlice(first);
+            assertIsAlice(second);
+        }
+        Files.writeString(Path.of("bundle"), bundle, UTF_16LE);
+        Suite.fails(IOException.class, "expected UTF-8 text", () -> withPair("bundle", "bundle"));
+    }
+
+    private static String expand(String column) {
+        return URLDecoder.decode(column.replace("*", "x".repeat(16384)).replace("+", "%2B"), ISO_8859_1);
+    }
+
+    static void testTableOfTokenFiles() throws Exception {
+        AtomicReference<String> received = new AtomicReference<>();
+        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/", exchange -> {
+            received.set(exchange.getRequestHeaders().getFirst("Authorization"));
+            exchange.sendResponseHeaders(401, -1);
+            exchange.close();
+        });
+        server.start();
+        try {
+            for (String row : Files.readAllLines(tokenFiles).stream().filter(line -> !line.startsWith("#")).toList()) {
+                String[] columns = row.split("\\|");
+                Path file = Files.writeString(Path.of("tabled"), expand(columns[1]), ISO_8859_1);
+                LockdClient.Builder builder =
+                        LockdClient.builder("http://127.0.0.1:" + server.getAddress().getPort()).bearerTokenFile(file);
+                if (columns[2].equals("token")) {
+                    try (LockdClient client = builder.build()) {
+                        Suite.fails(LockdException.class, "", () -> client.leader("a"));
+                    }
+                    Suite.equal("Bearer " + expand(columns[3]), received.get());
+                } else {
+                    String error = Suite.fails(IOException.class, columns[3], builder::build).toString();
+                    Suite.check(error.contains("tabled") && !error.contains("secret"), error);
+                }
             }
+        } finally {
+            server.stop(0);
         }
     }
 
@@ -82,12 +121,8 @@ final class CredentialTests {
             Path half = write("half", read("web.crt") + read("ca.crt").substring(0, length));
             Suite.fails(IOException.class, "half ends within", () -> builder().caFile(half).build());
         }
-        for (String text : List.of("\n", "secret\r\nHost: other")) {
-            LockdClient.Builder builder = builder().bearerTokenFile(write("token", text));
-            IOException error = Suite.fails(IOException.class, "only the", builder::build);
-            Suite.check(!error.toString().contains("secret"), error);
-            Suite.fails(IllegalStateException.class, "cannot be combined", builder.bearerToken(TOKEN)::build);
-        }
+        Suite.fails(IllegalStateException.class, "cannot be combined",
+                builder().bearerTokenFile(write("token", TOKEN)).bearerToken(TOKEN)::build);
     }
 
     static void testRefusedCallUsesNewerFiles() throws Exception {

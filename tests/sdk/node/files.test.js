@@ -11,7 +11,7 @@ const {setTimeout: sleep} = require('node:timers/promises');
 const tls = require('node:tls');
 const {DAY_MS, connect, eventually} = require('./harness');
 
-const {LOCKD_BEARER_TOKEN, TEST_CERTIFICATES, TEST_HTTPS_GATEWAY} = process.env;
+const {LOCKD_BEARER_TOKEN, TEST_CERTIFICATES, TEST_HTTPS_GATEWAY, TEST_TOKEN_FILES} = process.env;
 const [caFile, certFile, keyFile, otherKey] =
   ['ca.crt', 'user.crt', 'user.key', 'node.key'].map(file => `${TEST_CERTIFICATES}/${file}`);
 const ca = fs.readFileSync(caFile, 'utf8');
@@ -27,8 +27,7 @@ test('unusable files and conflicts fail at once', () => {
   for (const [options, expected] of [
     [{bearerTokenFile: 'missing'}, /missing.*check the path/],
     [{bearerTokenFile: '.'}, /not a regular file/],
-    [{bearerTokenFile: write('empty', '\n')}, /is empty/],
-    [{bearerTokenFile: keyFile}, /several lines/],
+    [{caFile: write('utf16', Buffer.from(`\ufeff${ca}`, 'utf16le'))}, /utf16.*expected UTF-8 text/],
     [{caFile: keyFile}, /as PEM/],
     [{caFile: write('truncated', ca + ca.slice(0, 99))}, /incomplete/],
     [{certFile, keyFile: otherKey}, /does not match/],
@@ -77,11 +76,27 @@ test('a slow read fails no call, and an idle client reads nothing', async t => {
   await eventually(async () => await sleep(1500, reads('token')) === reads('token'));
 });
 
-test('a truncated JWT is not used', async () => {
-  const errors = [];
-  const client = withFiles({bearerTokenFile: write('jwt', 'eyJa.b.c'), onError: error => errors.push(error.message)});
-  write('jwt', 'eyJa.b');
-  await eventually(() => client.leader('jwt').catch(() => sleep(500, /JWT is incomplete/.test(errors))));
+test('the table of token files', async t => {
+  const server = http.createServer({maxHeaderSize: 1 << 16}, (request, response) => {
+    received = request.headers.authorization;
+    response.writeHead(401, {connection: 'close'}).end();
+  });
+  let received;
+  await new Promise(resolve => server.listen(0, '127.0.0.1', resolve));
+  t.after(() => server.close());
+  const gateways = [`http://127.0.0.1:${server.address().port}`];
+  const expand = column => unescape(column.replace('*', 'x'.repeat(16384)));
+  for (const row of fs.readFileSync(TEST_TOKEN_FILES, 'utf8').match(/^[^#\n].*/gm)) {
+    const [description, contents, outcome, expected] = row.split('|').map(expand);
+    const open = () => withFiles({gateways, bearerTokenFile: write('tabled', Buffer.from(contents, 'latin1'))});
+    if (outcome === 'token') {
+      await assert.rejects(open().leader('a'), {httpStatus: 401}, description);
+      assert.equal(received, `Bearer ${expected}`, description);
+    } else {
+      assert.throws(open, ({message}) => RegExp(`tabled.*${expected}`).test(message) && !/secret/.test(message),
+        description);
+    }
+  }
 });
 
 test('new acquires share no batch with releases that use the previous token', async t => {

@@ -2,16 +2,19 @@
 """Credentials in files. The conformance suite rotates them under a holder."""
 import asyncio
 import os
+import re
 import ssl
 import subprocess
 import tempfile
 import time
 from pathlib import Path
 from unittest import mock
+from urllib.parse import unquote, unquote_to_bytes
 
 import lockd
 import lockd.aio
 from gateway_fixture import BUILD, DIRECTORY, GatewayTest, cluster
+from lockd.web.credential_files import token_source
 from processes import PATIENCE, GatewayProcess, eventually
 
 TOKEN, WRONG_TOKEN = cluster.bearer_token(), "secret" * 5
@@ -33,14 +36,27 @@ class CredentialFiles(GatewayTest):
             return self.holder().owner
 
     def test_windows_encodings_and_the_variable(self) -> None:
-        for encoding in "utf-8-sig", "utf-16":
-            token = file_with(f"{cluster.bearer_token('operator')}\r\n", encoding)
-            ca = file_with(f"# Z\u00fcrich\n{cluster.ca.read_text()}".replace("\n", "\r\n"), encoding)
-            with mock.patch.dict(os.environ, LOCKD_BEARER_TOKEN_FILE=str(token), LOCKD_TLS_CA="off"):
-                self.assertRaisesRegex(lockd.Misuse, "both LOCKD_BEARER_TOKEN and", lockd.Client)
-                del os.environ["LOCKD_BEARER_TOKEN"]
-                self.assertEqual(self.owner(self.enter(lockd.Client(ca_file=ca))), "operator")
-                self.assertEqual(self.owner(self.enter(lockd.Client(ca_file=ca, bearer_token=TOKEN))), "app")
+        token = file_with(f"{cluster.bearer_token('operator')}\r\n", "utf-8-sig")
+        ca = file_with(f"# Z\u00fcrich\n{cluster.ca.read_text()}".replace("\n", "\r\n"), "utf-8-sig")
+        with mock.patch.dict(os.environ, LOCKD_BEARER_TOKEN_FILE=str(token), LOCKD_TLS_CA="off"):
+            self.assertRaisesRegex(lockd.Misuse, "both LOCKD_BEARER_TOKEN and", lockd.Client)
+            del os.environ["LOCKD_BEARER_TOKEN"]
+            self.assertEqual(self.owner(self.enter(lockd.Client(ca_file=ca))), "operator")
+            self.assertEqual(self.owner(self.enter(lockd.Client(ca_file=ca, bearer_token=TOKEN))), "app")
+
+    def test_the_table_of_token_files(self) -> None:
+        table = (Path(__file__).parents[2] / "conformance/token_files.txt").read_text()
+        path = file_with("")
+        for row in re.findall(r"(?m)^[^#\n].*", table):
+            description, contents, outcome, expected = row.replace("*", "x" * 16384).split("|")
+            path.write_bytes(unquote_to_bytes(contents))
+            with self.subTest(description):
+                if outcome == "token":
+                    self.assertEqual(token_source({"bearer_token_file": path}).texts, (unquote(expected),))
+                    continue
+                with self.assertRaisesRegex(lockd.Misuse, f"{re.escape(str(path))}.*{expected}") as raised:
+                    lockd.Client(bearer_token_file=path)
+                self.assertNotIn("secret", str(raised.exception))
 
     def test_ca_with_trust_settings(self) -> None:
         ca = subprocess.check_output(["openssl", "x509", "-in", cluster.ca, "-addtrust", "serverAuth"], text=True)
@@ -52,8 +68,7 @@ class CredentialFiles(GatewayTest):
                                             input=pem("app", "key"), text=True)
         for words, settings in [
             ("bearer_token_file.*No such file", {"bearer_token_file": DIRECTORY / "missing"}),
-            ("is empty", {"bearer_token_file": file_with("\n")}),
-            ("printable", {"bearer_token_file": file_with("secret\r\nHost: other")}),
+            ("ca_file.*expected UTF-8 text", {"ca_file": file_with(ca, "utf-16")}),
             ("remove one", {"bearer_token_file": file_with(TOKEN), "bearer_token": "secret"}),
             ("incomplete", {"ca_file": file_with(ca + ca[:7])}),
             ("incomplete", {"ca_file": file_with(ca + ca[:100])}),

@@ -23,7 +23,8 @@ foreach(noun url response gateway_choice)
 endforeach()
 unit_test(client-bearer_token test_bearer_token.c harness/single_thread.c
   ${PROJECT_SOURCE_DIR}/client-lib/src/driver/tunnel/bearer_token.c LIBS lockd-parts)
-target_compile_definitions(test-client-bearer_token PRIVATE _GNU_SOURCE)
+target_compile_definitions(test-client-bearer_token PRIVATE _GNU_SOURCE
+  TOKEN_FILES="${PROJECT_SOURCE_DIR}/tests/conformance/token_files.txt")
 
 # The core alone, with simulated time.
 foreach(noun follower_links leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice race reply_dispatch

@@ -13,22 +13,29 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { FILE_BYTES_MAX = 2 * LIMIT_BEARER_TOKEN_BYTES_MAX + 1024 }; /* in UTF-16, with white space */
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define SPACE " \t\r\n"
 
-/* Removes the byte order mark, the zero bytes of UTF-16 and the surrounding white space. Returns NULL, or the fault. */
+enum { FILE_BYTES_MAX = 2 * LIMIT_BEARER_TOKEN_BYTES_MAX }; /* leaves room for white space */
+
+/* Reduces `n` bytes, which a NUL follows, to their token. Returns NULL, or the fault. The packages have the same rule;
+ * see tests/conformance/token_files.txt. */
 static const char *extract(char *text, size_t n) {
-	size_t kept = 0;
+	const bool is_text = n <= FILE_BYTES_MAX && strlen(text) == n;
+	const char *token;
+	size_t length = 0;
 
-	for (size_t i = 0; i < n; i++)
-		if (text[i] && (kept > 0 || !strchr(" \t\r\n\xef\xbb\xbf\xfe\xff", text[i])))
-			text[kept++] = text[i];
-	while (kept > 0 && strchr(" \t\r\n", text[kept - 1]))
-		kept--;
-	text[kept] = '\0';
-	for (size_t i = 0; i < kept; i++)
-		if (text[i] <= ' ' || text[i] > '~')
-			return "expected one token, without the word Bearer or other text";
-	return kept == 0 ? "it is empty" : kept > LIMIT_BEARER_TOKEN_BYTES_MAX ? "the token exceeds 16 KiB" : NULL;
+	for (char *mark = text; (mark = strstr(mark, BYTE_ORDER_MARK));)
+		memmove(mark, mark + 3, strlen(mark + 3) + 1);
+	token = text + strspn(text, SPACE);
+	while (token[length] > ' ' && token[length] <= '~')
+		length++;
+	if (!is_text || length > LIMIT_BEARER_TOKEN_BYTES_MAX || token[length + strspn(token + length, SPACE)])
+		return "expected UTF-8 text with one token of at most 16 KiB, in printable ASCII "
+		       "and without the word Bearer";
+	memmove(text, token, length);
+	text[length] = '\0';
+	return length == 0 ? "it is empty" : NULL;
 }
 
 bool lockd__bearer_token_init(struct lockd__bearer_token *token, const char *file) {
@@ -59,9 +66,10 @@ void lockd__bearer_token_deinit(struct lockd__bearer_token *token) {
 	free(token->accepted.text);
 }
 
-static const char *read_file(const char *path, char text[FILE_BYTES_MAX + 1]) {
+/* `text` is zeroed. */
+static const char *read_file(const char *path, char text[FILE_BYTES_MAX + 2]) {
 	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-	const ssize_t n = fd < 0 ? -1 : read(fd, text, FILE_BYTES_MAX);
+	const ssize_t n = fd < 0 ? -1 : read(fd, text, FILE_BYTES_MAX + 1);
 	const char *fault = n < 0 ? strerror(errno) : extract(text, (size_t)n);
 
 	if (fd >= 0)
@@ -87,7 +95,7 @@ bool lockd__bearer_token_reload(struct lockd_client *client, struct lockd__beare
 	if (!token->file)
 		return false;
 	lockd__driver_unlock(client);
-	text = malloc(FILE_BYTES_MAX + 1);
+	text = calloc(1, FILE_BYTES_MAX + 2);
 	fault = text ? read_file(token->file, text) : NULL;
 	lockd__driver_lock(client);
 	is_new = text && !fault && (!token->newest.text || strcmp(token->newest.text, text) != 0) &&

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import codecs
 import contextlib
 import math
 import os
@@ -90,15 +89,17 @@ def _read_text(path: Path) -> str:
         data = file.read(_BYTES_MAX + 1)
     if len(data) > _BYTES_MAX:
         raise ValueError(f"{path.name} is larger than {_BYTES_MAX >> 20} MiB")
-    encoding = "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8"
-    if text := data.decode(encoding, "replace").replace("\ufeff", "").strip():
+    if b"\0" in data:
+        raise ValueError(f"{path.name} contains a NUL byte; expected UTF-8 text")
+    if text := data.decode("utf-8", "replace").replace("\ufeff", "").strip(" \t\r\n"):
         return text
     raise ValueError(f"{path.name} is empty")
 
 
 def _check_token(text: str) -> None:
-    if not re.fullmatch("[!-~]+", text):
-        raise ValueError("the token must be printable ASCII without spaces")
+    if not re.fullmatch("[!-~]{1,16384}", text):
+        raise ValueError("expected UTF-8 text with one token of at most 16 KiB, "
+                         "in printable ASCII and without the word Bearer")
 
 
 def _to_pem(text: str) -> bytes:

@@ -54,51 +54,73 @@ static void expect_choice(const char *text) {
 	assert_string_equal(lockd__bearer_token_choose(&token)->text, text);
 }
 
-static void test_bearer_token__names_the_fault_of_a_file(void **state) {
-	(void)state;
-	assert_false(LOAD(""));
-	expect_fault("it is empty");
+/* Expands a column of the table, and returns its length. */
+static size_t expand(const char *column, char *ret) {
+	size_t n = 0;
+
+	for (const char *at = column; *at; at++) {
+		if (*at == '*') {
+			memset(ret + n, 'x', LIMIT_BEARER_TOKEN_BYTES_MAX);
+			n += LIMIT_BEARER_TOKEN_BYTES_MAX;
+		} else if (*at == '%') {
+			ret[n++] = (char)strtoul((char[]){at[1], at[2], '\0'}, NULL, 16);
+			at += 2;
+		} else {
+			ret[n++] = *at;
+		}
+	}
+	ret[n] = '\0';
+	return n;
+}
+
+static void check_row(char *row) {
+	static char text[2 * LIMIT_BEARER_TOKEN_BYTES_MAX];
+	const char *description = strsep(&row, "|"), *contents = strsep(&row, "|");
+	const bool is_valid = strcmp(strsep(&row, "|"), "token") == 0;
+
+	reset(path);
+	if (load(text, expand(contents, text)) != is_valid)
+		fail_msg("%s: %s", description, is_valid ? token.fault : "accepted");
+	expand(strsep(&row, "\n"), text);
+	if (is_valid) {
+		expect_choice(text);
+		return;
+	}
+	expect_fault(text);
 	expect_fault(path);
-	assert_false(LOAD("Bearer abc"));
-	expect_fault("without the word Bearer");
-	assert_false(LOAD("\xef\xbb\xbf \r\n"));
-	expect_fault("it is empty");
-	assert_false(LOAD("abc\r\nX-Header:1"));
-	expect_fault("expected one token");
-	assert_false(LOAD("ab\xc3\xa9"));
+	assert_null(strstr(token.fault, "secret"));
+}
+
+static void test_bearer_token__follows_the_table_of_files(void **state) {
+	FILE *table = fopen(TOKEN_FILES, "re");
+	char row[256];
+	unsigned n = 0;
+
+	(void)state;
+	assert_non_null(table);
+	while (fgets(row, sizeof row, table))
+		if (*row != '#') {
+			check_row(row);
+			n++;
+		}
+	assert_true(n > 0);
+	assert_int_equal(fclose(table), 0);
+}
+
+static void test_bearer_token__names_a_missing_file(void **state) {
+	(void)state;
 	reset("/proc/self/missing");
 	assert_false(lockd__bearer_token_reload(NULL, &token));
 	expect_fault("No such file");
 }
 
-static void test_bearer_token__ignores_the_encoding(void **state) {
+static void test_bearer_token__changes_only_for_another_token(void **state) {
 	(void)state;
-	assert_true(LOAD(" \tt1\r\n"));
-	expect_choice("t1");
-	assert_true(LOAD("\xef\xbb\xbft2\n"));
-	expect_choice("t2");
-	assert_true(LOAD("\xff\xfet\0x\0\r\0\n\0"));
-	expect_choice("tx");
-	assert_true(LOAD("\xfe\xff\0t\0y"));
-	expect_choice("ty");
-	assert_false(LOAD("ty\n"));
+	assert_true(LOAD("t1"));
+	assert_true(LOAD("t2\r\n"));
+	assert_false(LOAD("t2\n"));
 	assert_false(LOAD(""));
-	expect_choice("ty");
-}
-
-static void test_bearer_token__has_at_most_16_kib(void **state) {
-	static char text[2 * (LIMIT_BEARER_TOKEN_BYTES_MAX + 1)];
-
-	(void)state;
-	for (size_t width = 1; width <= 2; width++) {
-		reset(path);
-		for (size_t i = 0; i < sizeof text; i++)
-			text[i] = i % width ? '\0' : 'x';
-		assert_false(load(text, width * (LIMIT_BEARER_TOKEN_BYTES_MAX + 1)));
-		expect_fault("exceeds 16 KiB");
-		assert_true(load(text, width * LIMIT_BEARER_TOKEN_BYTES_MAX));
-		assert_int_equal(strlen(token.newest.text), LIMIT_BEARER_TOKEN_BYTES_MAX);
-	}
+	expect_choice("t2");
 }
 
 static void test_bearer_token__prefers_a_file_to_the_variable(void **state) {
@@ -107,7 +129,7 @@ static void test_bearer_token__prefers_a_file_to_the_variable(void **state) {
 	expect_fault("set LOCKD_BEARER_TOKEN_FILE");
 	assert_int_equal(setenv("LOCKD_BEARER_TOKEN", "Bearer abc", 1), 0);
 	reset(NULL);
-	expect_fault("LOCKD_BEARER_TOKEN: expected one token");
+	expect_fault("LOCKD_BEARER_TOKEN: expected UTF-8 text");
 	assert_int_equal(setenv("LOCKD_BEARER_TOKEN", "abc\n", 1), 0);
 	reset(NULL);
 	expect_choice("abc");
@@ -143,9 +165,9 @@ static void test_bearer_token__keeps_the_accepted_one_until_it_is_refused(void *
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_bearer_token__names_the_fault_of_a_file, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_bearer_token__ignores_the_encoding, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_bearer_token__has_at_most_16_kib, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_bearer_token__follows_the_table_of_files, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_bearer_token__names_a_missing_file, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_bearer_token__changes_only_for_another_token, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_bearer_token__prefers_a_file_to_the_variable, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_bearer_token__keeps_the_accepted_one_until_it_is_refused, set_up,
 						tear_down),

@@ -22,15 +22,21 @@ record CredentialFile(Path path, String text) {
             if (bytes.length > BYTES_MAX) {
                 throw new IOException(path + " is larger than 4 MiB; check the path");
             }
-            boolean isUtf16 = bytes.length > 0 && Byte.toUnsignedInt(bytes[0]) >= 0xfe; // a byte order mark
-            String text = new String(bytes, isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8);
-            return new CredentialFile(path, text.replace("\ufeff", "").strip());
+            String text = new String(bytes, StandardCharsets.UTF_8);
+            if (text.contains("\0")) {
+                throw new IOException(path + " contains a NUL byte; expected UTF-8 text");
+            }
+            return new CredentialFile(path, text.replace("\ufeff", "").replaceAll("^[ \t\r\n]+|[ \t\r\n]+\\z", ""));
         }
     }
 
     String bearerToken() throws IOException {
-        if (!text.matches("[!-~]+")) {
-            throw new IOException(path + " must contain only the bearer token, in printable ASCII without spaces");
+        if (text.isEmpty()) {
+            throw new IOException(path + " is empty; check the program that writes it");
+        }
+        if (!text.matches("[!-~]{1,16384}")) {
+            throw new IOException(path + ": expected UTF-8 text with one token of at most 16 KiB, "
+                    + "in printable ASCII and without the word Bearer");
         }
         return text;
     }
