@@ -19,6 +19,7 @@ static const struct {
 	{"unlock", GIVEN_BACK},
 	{"release", GIVEN_BACK},
 	{"rm", GIVEN_BACK},
+	{"break", ", perhaps you mean 'revoke'"},
 	{"list", ", perhaps you mean 'ls'"},
 	{"locks", ", perhaps you mean 'ls'"},
 	{"get", ", perhaps you mean 'show'"},
