@@ -25,15 +25,15 @@ static size_t read_file(const char *path, char text[TEXT_BYTES]) {
 }
 
 /* In `layout`, B is the block; C has CRLF line ends, I is indented, U is in UTF-16, G lacks the last newline, H is its
- * first half, and D has a damaged byte. Other characters stand for themselves. */
+ * first half, L ends within its label, and D has a damaged byte. Other characters stand for themselves. */
 static struct buffer compose(const char *layout, const char *block) {
 	const size_t n = strlen(block);
 	struct buffer text = {0};
 
 	for (const char *kind = layout; *kind; kind++) {
-		const size_t length = *kind == 'G' ? n - 1 : *kind == 'H' ? n / 2 : n;
+		const size_t length = *kind == 'G' ? n - 1 : *kind == 'H' ? n / 2 : *kind == 'L' ? 14 : n;
 
-		if (!strchr("BCIUGHD", *kind)) {
+		if (!strchr("BCIUGHLD", *kind)) {
 			buffer_append(&text, kind, 1);
 			continue;
 		}
@@ -74,8 +74,8 @@ static void check_layout(const char *layout, bool is_valid) {
 }
 
 static void test_pem__refuses_a_file_with_a_skipped_or_damaged_block(void **state) {
-	static const char *const layouts[] = {"",   "text\n", "I",  "BI",  "IB", "GB", "BGB",  "U",
-					      "BU", "UB",     "BH", "BHB", "BD", "DB", "B---", "B\xff\xfeU"};
+	static const char *const layouts[] = {"",   "text\n", "I",   "BI", "IB", "GB", "BGB",  "U",         "BU",
+					      "UB", "BH",     "BHB", "BL", "BD", "DB", "B---", "B\xff\xfeU"};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof layouts / sizeof *layouts; i++)
