@@ -135,7 +135,6 @@ part_clusters() {
 	step tests/integration/groups/groups_move.sh "$release" 6
 	step tests/integration/topology_matrix.sh build/release
 	step tests/integration/server/soak_options.sh "$release" 3 2 10
-	for version in 0.1.0-2 0.2.0; do step run_test tests/released/from_history.sh build/release $version; done
 }
 
 part_gitea() {

@@ -195,7 +195,6 @@ integration_test(network/broken_site_link search WAITS NAME integration.site_lin
 foreach(kind raft snapshot client)
   integration_test(network/forgotten_connection full WAITS TIMED NAME integration.forgotten_${kind} ARGS ${kind})
 endforeach()
-integration_test(network/forgotten_connection full WAITS TIMED NAME integration.forgotten_raft_0.8.0 ARGS raft 0.8.0)
 integration_test(network/lost_site full WAITS)
 integration_test(network/load_balancer full WAITS TIMED)
 integration_test(network/many_clients full)

@@ -48,7 +48,7 @@ for program in lockd/lockd cli/lockctl; do
 	chmod +x "$emulated/$program"
 done
 flags=(--groups 3 --checkpoint-log-entries 16 --trailing-log-entries 4)
-use_release 0.4.0 # selects the kinds of state
+use_release "$latest_release" # selects the kinds of state
 
 # exchange WRITER READER: two nodes of one build create the state, and the other build receives it.
 exchange() {

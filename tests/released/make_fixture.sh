@@ -10,8 +10,8 @@
 #   revoked-user         the files of a user before its revocation
 #   node-files           the files `revocations`, `superseded` and `successors` of other data directories
 #
-# Later releases must be compatible with an archive, so it is never replaced. Those of 0.1.0-2 and 0.2.0 have no
-# programs, and that of 0.3.0 has no gateways. The directory 0.1.0 describes the first archive.
+# Later releases must be compatible with an archive, so it is never replaced. Earlier archives lack some of these
+# members. The directory 0.1.0 describes the first archive.
 . "$(dirname "$0")/state.bash"
 . "$(dirname "$0")/../integration/harness/superseded.bash"
 use_release "${2:?usage: make_fixture.sh BUILD VERSION}"
@@ -22,7 +22,7 @@ cluster_begin "$(realpath "$1")" 2
 cd "$folder" || exit 1
 source=$folder/source old=$folder/old
 
-clients=(examples/successor tests/released/{calls,work}
+clients=(examples/successor tests/released/calls
 	tests/integration/{lock_modes,run_under_lock,release_nowait,gateway_calls})
 programs=(lockd/lockd cli/lockctl libexec/lockd/lockctl-cert web/lockd-web gateways/redis/lockd-redis)
 build_release "$source" "-Os -ffile-prefix-map=$source/=" "${programs[@]}" "${clients[@]}"

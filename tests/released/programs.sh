@@ -1,16 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# programs.sh BUILD VERSION [OLD_BUILD]: programs that were compiled with the release work with the present nodes, using
-# either their own library or the present one. The present programs work with the nodes of the release.
+# programs.sh BUILD: programs that were compiled with the latest release work with the present nodes, using either their
+# own library or the present one. The present programs work with the nodes of the release.
 . "$(dirname "$0")/state.bash"
 . "$(dirname "$0")/../web/web.bash"
 cluster_begin "$1" 3
-use_release "$2"
-use_programs "${3:-}"
+use_programs
 present=$bin earlier=$old
-
-# The releases differ in the client programs that they have.
-has_program() { [ -e "$earlier/$1" ]; }
 
 # program BUILD NAME: prints the path of a client program.
 program() { find -L "$1"/{,examples/,tests/integration/,tests/released/}"$2" -maxdepth 0 -type f -print -quit 2>/dev/null; }
@@ -30,8 +26,8 @@ new_cluster() {
 	cluster_wait_leader >/dev/null || fail "no leader"
 }
 
-# The flags of the first release, the JSON fields that scripts read, and every call of its library.
-check_first_release() {
+# The common flags, the JSON fields that scripts read, and the basic calls of the library.
+check_basics() {
 	new_cluster '1 2 3'
 	expect_exit 0 old_lockctl lock job --ttl 10s --wait $patience --label job -- \
 		sh -c '[ "$LOCKD_TOKEN" -gt 0 ] && [ "$LOCKD_LOCK" = job ]'
@@ -39,11 +35,7 @@ check_first_release() {
 	expect_exit 0 old_lockctl status
 	expect_exit 0 old_lockctl cluster members
 	eventually reports_three_nodes || fail "status --json: $(old_lockctl status --json)"
-	[ ! -e "$library/calls-static" ] || expect_exit 0 client "$library/calls-static"
-	# The program of 0.1.0 expects age 0 from a session read. Its library always reported that; a later one does so only
-	# for a leader with a valid lease. On a busy machine, only a cluster of one node guarantees such a response.
-	[ "$clients" = "$library" ] || new_cluster 1
-	! has_program calls || expect_exit 0 client "$(program "$clients" calls)"
+	expect_exit 0 client "$(program "$clients" calls)"
 }
 reports_three_nodes() {
 	old_lockctl status --json |
@@ -68,9 +60,8 @@ check_groups() {
 		freeze $!
 		expect_exit 0 old_lockctl session end "$(holder_of "ended$g/{g$g}")" --now
 		expect_exit 0 old_lockctl lock "ended$g/{g$g}" --try -- true
-		# With 0.1.0-2 on either side, sub-sessions have no parent. The holder closes the others when it notices.
-		thaw $!
 		expect_exit 0 old_lockctl lock "ended$g/{g1}" "ended$g/{g2}" "ended$g/{g3}" --wait $patience -- true
+		thaw $!
 	done
 	hold_with_client 'evicted/{g3}' 'evicted/{g2}' --ttl 3s
 	expect_exit 0 old_lockctl session end "$(holder_of 'evicted/{g2}')"
@@ -109,7 +100,7 @@ check_library() {
 	eventually old_lockctl lock job --once-per 1h --try -- true || fail "no lock"
 	in_cooldown job || fail "the cooldown does not start"
 	for name in lock_modes run_under_lock release_nowait gateway_calls; do # Some of them freeze the node.
-		! has_program $name || expect_exit 0 client "$(program "$clients" $name)" "${node_pid[1]}"
+		expect_exit 0 client "$(program "$clients" $name)" "${node_pid[1]}"
 	done
 }
 
@@ -122,7 +113,7 @@ check_leases() {
 # A lock passes from one gateway to the other.
 # shellcheck disable=SC2154 # web_start sets $url.
 check_gateways() {
-	LD_LIBRARY_PATH=$library/client-lib bin=$clients web_start --act
+	LD_LIBRARY_PATH=$library/client-lib bin=$clients web_start --allow-writes
 	free_ports 1
 	LD_LIBRARY_PATH=$library/client-lib "$clients/gateways/redis/lockd-redis" --listen "127.0.0.1:${ports[-1]}" \
 		--timeout 20s 2>>"$folder/redis.log" &
@@ -146,13 +137,12 @@ check() {
 	servers=$1 clients=$2 library=$3
 	echo "nodes: $servers, clients: $clients, library: $library"
 	client ldd "$clients/cli/lockctl" | grep -qF "$library/client-lib/liblockd.so.0" || fail "another library is loaded"
-	check_first_release
-	release_has groups || return 0
+	check_basics
 	check_groups
-	! has_program successor || check_handover
+	check_handover
 	check_library
-	! release_has lease_updates || check_leases
-	! has_program gateways/redis/lockd-redis || check_gateways
+	check_leases
+	check_gateways
 }
 
 check "$present" "$earlier" "$earlier"
@@ -162,6 +152,5 @@ if grep -q '^LOCKD_SANITIZE:STRING=.' "$present/CMakeCache.txt"; then
 	echo "skipped: old programs with a library that is built with a sanitizer"
 else
 	check "$present" "$earlier" "$present"
-	[ -z "${3:-}" ] || check "$earlier" "$earlier" "$present" # only in the long search
 fi
 echo ok

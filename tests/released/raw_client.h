@@ -63,6 +63,7 @@ static inline void greet(int fd) {
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
+	hello.follows = true;
 	n = client__hello__pack(&hello, message.bytes + FRAME_HEADER_BYTES);
 	frame_seal(FRAME_CLIENT, FRAME_HELLO, 0, n, message.bytes);
 	message.n = frame_bytes(FRAME_CLIENT, n);

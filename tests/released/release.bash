@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by the tests of compatibility with an earlier release. Each release has an archive VERSION.tar.xz, which
-# make_fixture.sh describes. $old is a directory with the release's programs.
+# Sourced by the tests of compatibility. Each release has an archive VERSION.tar.xz, which make_fixture.sh describes.
+# The data of every release is tested, but only the programs of the latest one. $old is a directory with its programs.
 . "$(dirname "${BASH_SOURCE[0]}")/../integration/harness/test.bash"
 released=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 
@@ -26,10 +26,10 @@ declare -A releases=(
 	[0.8.1]='51dbab5 14'
 	[0.9.0]='40b5f75 14'
 )
-# The state machine version of the first of these releases that has a feature.
-declare -A features=([groups]=8 [rule_sync]=10 [group_clock]=10 [leases]=10 [lease_updates]=11 [shared_leases]=12
-	[setup]=12 [switchover]=13 [rule_timers]=14 [setup_history]=14 [revocations]=14 [successors]=14 [swap_back]=14
-	[struct_checks]=14)
+latest_release=$(printf '%s\n' "${!releases[@]}" | sort -V | tail -n 1)
+# The state machine version of the first of these releases whose archive has a kind of data.
+declare -A features=([rule_sync]=10 [group_clock]=10 [leases]=10 [lease_updates]=11 [shared_leases]=12 [switchover]=13
+	[rule_timers]=14 [setup_history]=14 [revocations]=14 [successors]=14)
 
 skip() { echo "skipped: $*"; exit 77; }
 
@@ -42,26 +42,33 @@ use_release() {
 
 release_has() { [ "$machine_version" -ge "${features[$1]}" ]; }
 
-# unpack MEMBER…: extracts these members of the release's archive into $folder, and sets $old.
+# unpack MEMBER…: extracts these members of the release's archive into $folder.
 unpack() {
 	local members=("$@")
 	[ "$release" != 0.1.0 ] || members=("${@/#/./}")
 	tar -C "$folder" -xJf "$released/$release.tar.xz" "${members[@]}" || fail "cannot unpack $* of $release"
+}
+
+# use_programs: sets $old to the programs of the latest release.
+use_programs() {
+	use_release "$latest_release"
 	old=$folder/old
-	[ -e "$old" ] || return 0
+	unpack old
 	[ "$(uname -m)" = x86_64 ] || skip "the old programs are for x86-64"
 	! LD_LIBRARY_PATH=$old/client-lib ldd "$old/lockd/lockd" "$old/cli/lockctl" | grep 'not found' ||
 		skip "a library of Debian 12 is missing"
 }
 
-# use_programs [OLD_BUILD]: sets $old to a build of the release, or else to the programs of its archive.
-use_programs() { if [ -n "${1:-}" ]; then old=$1; else unpack old; fi; }
-
-# build_release DIRECTORY CFLAGS TARGET…: extracts the release from Git history, and builds it in DIRECTORY/build.
-build_release() {
+# extract_source DIRECTORY PATH…: extracts the release, or these paths of it, from Git history.
+extract_source() {
 	git -C "$released" cat-file -e "$commit^{commit}" 2>/dev/null || skip "the Git history lacks $commit"
 	mkdir -p "$1"
-	git -C "$released/../.." archive "$commit" | tar -x -C "$1"
+	git -C "$released/../.." archive "$commit" "${@:2}" | tar -x -C "$1"
+}
+
+# build_release DIRECTORY CFLAGS TARGET…: builds the release in DIRECTORY/build.
+build_release() {
+	extract_source "$1"
 	{
 		cmake -S "$1" -B "$1/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS_DEBUG="$2" \
 			-DCMAKE_BUILD_RPATH_USE_ORIGIN=ON && cmake --build "$1/build" -j "$(nproc)" --target "${@:3}"

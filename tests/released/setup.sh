@@ -1,13 +1,31 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# setup.sh BUILD VERSION: the present lockctl continues a directory that `lockctl setup` of the release wrote. The nodes
-# of both releases accept its files, admit its users, and refuse the revoked one.
+# setup.sh BUILD [VERSION]: the present programs accept the files that `lockctl setup` of the release wrote, and lockctl
+# continues its directory. The nodes admit its users, and refuse the revoked one. The default is every release.
 . "$(dirname "$0")/release.bash"
+if [ $# -eq 1 ]; then
+	for version in $(printf '%s\n' "${!releases[@]}" | sort -V | sed -n '/^0\.4\.0$/,$p'); do
+		echo "$version"
+		"$0" "$1" "$version" || exit
+	done
+	exit 0
+fi
 cluster_begin "$(realpath "$1")" 1
 use_release "$2"
-unpack old lockd-certs revoked-user
+unpack lockd-certs revoked-user
 cd "$folder" || exit 1
 host=$folder/lockd-certs/hosts/127.0.0.1 users=lockd-certs/users
+
+# expect_accepted PROGRAM KIND: the gateway accepts its options, with the files that they name.
+expect_accepted() {
+	local options
+	read -ra options < <(. "$host/$2/options" && echo "${OPTIONS//\/etc\/lockd/$host}")
+	expect_exit 0 "$bin/$1" --check-config "${options[@]}"
+}
+expect_gateways() {
+	expect_accepted web/lockd-web web
+	expect_accepted gateways/redis/lockd-redis redis
+}
 
 # lock_as DIRECTORY OPTION…
 lock_as() { lockctl lock job --tls-ca "$1/ca.crt" --tls-cert "$1/user.crt" --tls-key "$1/user.key" "${@:2}" -- true; }
@@ -25,6 +43,7 @@ expect_admitted() {
 }
 is_refused() { ! lock_as revoked-user --try --timeout 1s 2>err && grep -q 'certificate.*revoked' err; }
 
+expect_gateways
 expect_admitted "$bin" admin app
 if release_has revocations; then # The node's own CRL predates the revocation.
 	unpack node-files
@@ -53,9 +72,14 @@ if release_has setup_history; then
 else
 	[ ! -e "$host/host" ] || fail "root has got an identity without being asked"
 fi
-for build in "$bin" "$old"; do expect_admitted "$build" app added; done
+expect_gateways
+expect_admitted "$bin" app added
+[ "$release" = "$latest_release" ] || exit 0
 
-# The release's lockctl goes on working in a directory with the new features, and its changes can be merged.
+# The programs of the latest release go on working in the directory, and the changes of its lockctl can be merged.
+use_programs
+expect_admitted "$old" app added
+bin=$old LD_LIBRARY_PATH=$old/client-lib expect_gateways
 expect_exit 0 lockctl setup hosts --with root-access
 cp -a lockd-certs colleague
 expect_exit 0 old_lockctl setup user late --dir colleague

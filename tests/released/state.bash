@@ -6,13 +6,12 @@
 # Creates the state with the release's lockctl, and describes it in the files `facts` and `lease-facts`.
 populate() {
 	place_tags
-	! release_has switchover || begin_switchover 'switchover/{g2}'
+	begin_switchover 'switchover/{g2}'
 	populate_locks
-	release_has rule_sync || diverge_rules
-	! release_has leases || populate_leases
-	! release_has shared_leases || populate_shared_leases
+	populate_leases
+	populate_shared_leases
 	lock_facts old_lockctl >"$folder/facts"
-	! release_has leases || lease_facts old_lockctl >"$folder/lease-facts"
+	lease_facts old_lockctl >"$folder/lease-facts"
 }
 
 expect_populated() {
@@ -47,7 +46,7 @@ populate_locks() {
 		hold "held/{g$g}" --ttl 1h
 		hold "held/{g$g}" --ttl 1h --wait 1h
 		eventually has_waiter "held/{g$g}" || fail "held/{g$g} has no waiter"
-		hold "shared/{g$g}" --ttl 1h --shared --delay 1h
+		hold "shared/{g$g}" --ttl 1h --shared --lock-delay 1h
 		hold "permits/{g$g}" --ttl 1h --permits 2/3 --max-hold 1h
 		expect_exit 0 old_lockctl lock "cooldown/{g$g}" --once-per 1h -- true
 	done
@@ -99,28 +98,10 @@ begin_switchover() {
 
 # ---- Access rules that differ between groups -------------------------------------------------------------------------
 
-# set_group_rule GROUP PREFIX RIGHTS: see group_rule_tool.c. Only the leader of the group accepts the request.
-set_group_rule() {
-	local port
-	for port in "${client_port[@]}"; do "$bin/tests/released/group-rule" "$port" "$@" && return; done
-}
-
-# Leaves the old cluster with a rule that group 3 has in another form, one that only group 2 has, and one that only
-# group 1 has.
-diverge_rules() {
-	local see=1 see_and_lock=3
-	expect_exit 0 old_lockctl rule set anybody all
-	expect_exit 0 old_lockctl rule set anybody see changed/
-	eventually set_group_rule 3 changed/ $see_and_lock || fail "group 3 rejects the rule"
-	eventually set_group_rule 2 extra/ $see || fail "group 2 rejects the rule"
-	eventually set_group_rule 1 missing/ $see || fail "group 1 rejects the rule"
-	expect_exit 0 old_lockctl lock 'changed/{g3}' -- true
-	expect_exit 77 old_lockctl lock 'extra/{g2}' -- true
-	expect_exit 0 old_lockctl lock 'missing/{g2}' -- true
-}
-
 is_reconciled() { grep -h event=rule-reconciled "$folder"/node*.log | grep "group=$1\$" | grep -q "prefix=\"$2\""; }
 
+# The data of 0.1.0-2 has a rule that group 3 has in another form, one that only group 2 has, and one that only group 1
+# has.
 expect_reconciled_rules() {
 	local rule g
 	for rule in 3:changed/ 2:extra/ 2:missing/ 3:missing/; do
@@ -136,17 +117,15 @@ expect_reconciled_rules() {
 
 # ---- Leases by name --------------------------------------------------------------------------------------------------
 
-# Creates in each group of the old cluster a renewed lease with options, and a revoked one. One more lease has moved.
-# If the release can, it changes the TTL and the value of each renewed lease.
+# Creates in each group of the old cluster a lease with a changed TTL and value, and a revoked one. One more has moved.
 populate_leases() {
-	local g request_id=() update=()
-	! release_has lease_updates || request_id=(--request-id first) update=(--ttl 2h --value updated)
+	local g
 	for g in 1 2 3; do
-		expect_exit 0 old_lockctl lease acquire "lease/{g$g}" "value $g" --ttl 1h --delay 1h "${request_id[@]}"
-		expect_exit 0 old_lockctl lease renew "lease/{g$g}" "$(<"$folder/out")" "${update[@]}"
+		expect_exit 0 old_lockctl lease acquire "lease/{g$g}" "value $g" --ttl 1h --lock-delay 1h --request-id first
+		expect_exit 0 old_lockctl lease renew "lease/{g$g}" "$(<"$folder/out")" --ttl 2h --value updated
 		expect_exit 75 old_lockctl lease acquire "lease/{g$g}" --ttl 2h --try
 		expect_exit 0 old_lockctl lease acquire "revoked/{g$g}" --ttl 1h
-		expect_exit 0 old_lockctl break "revoked/{g$g}"
+		expect_exit 0 old_lockctl revoke "revoked/{g$g}"
 	done
 	expect_exit 0 old_lockctl lease acquire moved-lease --ttl 1h
 	for g in 2 3; do expect_exit 0 old_lockctl cluster move moved-lease --to $g; done

@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# upgrade.sh BUILD VERSION [OLD_BUILD]: a rolling upgrade of three nodes keeps all state, while clients of both releases
-# compete for a lock: no request fails, no lock is lost, and no fencing token decreases. The mixed cluster serves under
-# a leader of each release, and one node is downgraded again.
+# upgrade.sh BUILD: a rolling upgrade of three nodes from the latest release keeps all state, while clients, packages
+# and gateways of both versions compete for a lock: no request fails, no lock is lost, and no fencing token decreases.
+# The mixed cluster serves under a leader of each version, and one node is downgraded again.
 . "$(dirname "$0")/state.bash"
+. "$(dirname "$0")/../web/web.bash"
 cluster_begin "$1" 3
-use_release "$2"
-use_programs "${3:-}"
-flags=(--checkpoint-log-entries 64 --trailing-log-entries 16) # a restarted node needs snapshots
-! release_has groups || flags+=(--groups 3)
-timer_s=30 # longer than the upgrade
-workers=() holders=() timers=()
+use_programs
+extract_source "$folder/source" sdk/python
+flags=(--groups 3 --checkpoint-log-entries 64 --trailing-log-entries 16) # a restarted node needs snapshots
+workers=() holders=()
 
 # work COMMAND…: runs a client until the file `working` is removed.
 work() {
@@ -30,40 +29,38 @@ take_leases() {
 	done
 }
 
-# Each timer has a waiter, which records when it is granted the lock.
-start_timers() {
-	local g kind
-	timers_began=$(now_ms)
-	for g in 1 2 3; do
-		hold "max-hold/{g$g}" --max-hold ${timer_s}s -- sleep 3600
-		hold "ruled/{g$g}" -- sleep 3600
-		expect_exit 0 old_lockctl lock "short-cooldown/{g$g}" --once-per ${timer_s}s -- true
-		for kind in max-hold ruled short-cooldown; do
-			{ old_lockctl lock "$kind/{g$g}" -- true && now_ms >"$folder/granted-$kind-$g"; } &
-			timers+=("$kind-$g")
-		done
-	done
+# take_over_http SOURCE GATEWAY_BUILD: the same with the Python package of SOURCE. It also sets a cooldown.
+# shellcheck disable=SC2154 # web_start sets $url.
+take_over_http() {
+	LD_LIBRARY_PATH=$2/client-lib bin=$2 web_start --allow-writes --timeout 20s
+	mv "$folder/web.log" "$folder/web${#workers[@]}.log"
+	work env "PYTHONPATH=$1/sdk/python" python3 -B -c 'import lockd, os, sys, time
+url, folder = sys.argv[1:]
+with lockd.Client(url) as client:
+    while os.path.exists(f"{folder}/working"):
+        with client.lock("contended/{g1}", ttl=60) as guard, open(f"{folder}/turns", "a") as turns:
+            print(guard.token, url, file=turns)
+        with client.lock(f"once/{guard.token}", once_per=3600):
+            time.sleep(0.1)
+        try:
+            with client.lock(f"once/{guard.token}", once_per=3600):
+                sys.exit("the job ran twice")
+        except lockd.Skipped:
+            pass' "$url" "$folder"
 }
 
 all_caught_up() { lockctl cluster members --json | jq -e '[.members[] | select(.caught_up and .fit)] | length == 3'; }
 
 # lead NODE: under this leader, the cluster has its state and grants a lock, and every node applies the grant.
 lead() {
-	local revision i g
+	local g
 	eventually lockctl cluster transfer "$1" || fail "node $1 does not become the leader"
 	expect_exit 0 lockctl lock halfway --wait $patience -- true
-	if ! release_has groups; then
-		revision=$(lockctl ls --json | jq -r .answer.revision)
-		for i in 1 2 3; do expect_exit 0 lockctl ls --read session --at-least "$revision" --node $i; done
-		return
-	fi
 	for g in 1 3; do
 		expect_exit 0 lockctl cluster move migrating --to $g
-		! release_has leases || expect_exit 0 lockctl cluster move moved-lease --to $g
+		expect_exit 0 lockctl cluster move moved-lease --to $g
 	done
 	expect_populated
-	# The clients of earlier releases never pause, so the nodes are rarely at the same index.
-	! release_has leases || eventually states_agree 3 || fail "the states differ: $(lockctl status --json)"
 }
 
 # replace NODE START_FUNCTION: stops the node, and starts the other release on the same data directory.
@@ -74,22 +71,12 @@ replace() {
 	lead "$1"
 }
 
-# expect_feature FEATURE ARGUMENT…: the mixed cluster refuses the command exactly if the release lacks the feature.
-expect_feature() {
-	if release_has "$1"; then
-		expect_exit 0 lockctl "${@:2}"
-	else
-		expect_exit 70 lockctl "${@:2}"
-		expect_text "$folder/err" upgrade
-	fi
-}
-
 expect_mixed_leases() {
 	local id mode
 	id=$(now_ms)
-	expect_feature lease_updates lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --ttl 2h
+	expect_exit 0 lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --ttl 2h
 	for mode in shared permits=1/2; do
-		expect_feature shared_leases lease acquire "early/$mode" "--$mode" --request-id early
+		expect_exit 0 lockctl lease acquire "early/$mode" "--$mode" --request-id early
 	done
 	expect_exit 0 lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --request-id first
 	expect_exit 0 lockctl lease acquire withdrawn --ttl 1h --request-id "$id" --try
@@ -99,68 +86,44 @@ expect_mixed_leases() {
 # The target already holds the lock, so a recall shows that a node has mistaken the operation.
 expect_mixed_switchover() {
 	expect_exit 0 lockctl lease acquire service a --ttl 1h --request-id service
-	expect_feature switchover recall service --to a
+	expect_exit 0 lockctl recall service --to a
 	[ "$(lockctl why service --json | jq .recalled)" = false ] || fail "the holder was recalled"
 }
 
 for i in 1 2 3; do old_node_start $i "${flags[@]}"; done
 cluster_wait_leader >/dev/null || fail "no leader"
-if release_has groups; then
-	hold migrating
-	holders+=($!)
-	eventually old_lockctl cluster move migrating --to 3 || fail "the slot does not move"
-	expect_exit 0 old_lockctl rule set anybody all
-	expect_exit 0 old_lockctl rule set anybody all ruled/ --max-hold ${timer_s}s
-	populate
-	hold 'renewed/{g2}' 'renewed/{g3}' -- sleep 3600
-	holders+=($!)
-	release_has group_clock || start_timers
-fi
+hold migrating
+holders+=($!)
+eventually old_lockctl cluster move migrating --to 3 || fail "the slot does not move"
+expect_exit 0 old_lockctl rule set anybody all
+populate
+hold 'renewed/{g2}' 'renewed/{g3}' -- sleep 3600
+holders+=($!)
 touch "$folder/working"
-if release_has leases; then
-	work take_leases old_lockctl
-	work take_leases lockctl
-else
-	work "$bin/tests/released/work" "$folder/working" present
-	for program in "$old"/work*; do
-		work env "LD_LIBRARY_PATH=$old/client-lib" "$program" "$folder/working" "${program##*/}"
-	done
-fi
+work take_leases old_lockctl
+work take_leases lockctl
+take_over_http "$folder/source" "$old"
+take_over_http "$folder/source" "$bin"
+take_over_http "$released/../.." "$old"
 
 for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
 	replace "${step% *}" "${step#* }"
-	! release_has leases || expect_mixed_leases
-	! release_has leases || expect_mixed_switchover
+	expect_mixed_leases
+	expect_mixed_switchover
 done
 lead 3
 replace 3 node_start
 
-! compgen -G "$folder/granted-*" || fail "a timer expired before the upgrade ended"
 rm "$folder/working"
 for pid in "${workers[@]}"; do wait "$pid" || fail "a request failed during the upgrade: $(cat "$folder/work")"; done
-for timer in "${timers[@]}"; do
-	within $((timer_s + patience)) test -s "$folder/granted-$timer" || fail "the timer $timer does not expire"
-	elapsed=$(($(<"$folder/granted-$timer") - timers_began))
-	[ $elapsed -ge $((timer_s * 1000)) ] || fail "the timer $timer expired after $elapsed ms"
-done
 for pid in "${holders[@]}"; do kill -0 "$pid" || fail "a holder lost its session: $(cat "$folder/holders")"; done
+sort -cnu "$folder/turns" || fail "the fencing tokens do not increase"
+[ "$(cut -d ' ' -f 2 "$folder/turns" | sort -u | wc -l)" -eq ${#workers[@]} ] || fail "one client never got the lock"
+eventually states_agree 3 || fail "the states differ: $(lockctl status --json)"
 
-if release_has groups; then
-	release_has rule_sync || expect_reconciled_rules
-	expect_populated
-	# A session that was opened before the upgrade can be ended in all of its groups.
-	expect_exit 0 lockctl session end "$(lease_field 'multi/{g2}' .holder.id)" --now
-	expect_exit 0 lockctl lock 'multi/{g2}' 'multi/{g3}' --wait $patience -- true
-else
-	expect_exit 0 "$bin/tests/released/calls"
-fi
-if release_has leases; then
-	update_leases
-	sort -cnu "$folder/turns" || fail "the fencing tokens do not increase"
-	[ "$(cut -d ' ' -f 2 "$folder/turns" | sort -u | wc -l)" -eq 2 ] || fail "one release never got the lease"
-fi
-for id in a b; do
-	eventually lockctl lease acquire several --shared --request-id $id --try || fail "the upgrade does not end"
-done
-! release_has leases || eventually lockctl recall service --to a || fail "no switchover after the upgrade"
+expect_populated
+# A session that was opened before the upgrade can be ended in all of its groups.
+expect_exit 0 lockctl session end "$(lease_field 'multi/{g2}' .holder.id)" --now
+expect_exit 0 lockctl lock 'multi/{g2}' 'multi/{g3}' --wait $patience -- true
+update_leases
 echo ok

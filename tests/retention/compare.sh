@@ -12,7 +12,7 @@ unshare --net true 2>/dev/null || skip "namespaces need root"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-use_release "$(printf '%s\n' "${!releases[@]}" | sort -V | tail -n 1)"
+use_release "$latest_release"
 build_release "$build/$release" -O2 all
 cmake --install "$build/$release/build" --prefix "$work/previous" >/dev/null &&
 	cmake --install "$build" --prefix "$work/current" >/dev/null || fail "cannot install"

@@ -225,7 +225,7 @@ has_members 1,2,3,4,5
 
 section "Upgrade and monitor"
 invocation=$(here 3 systemctl show --property InvocationID lockd)
-printf 'block OPERATIONS/%s\n' Upgrade.{1,3} Downgrade.{1,2} >>"$work/ran" # packaging/upgrade.sh runs these.
+printf 'block OPERATIONS/%s\n' Upgrade.{1,3} Downgrade.1 >>"$work/ran" # packaging/upgrade.sh runs these.
 block 3 "OPERATIONS/Upgrade.2"
 [ "$(here 3 systemctl show --property InvocationID lockd)" != "$invocation" ] || fail "node 3 was not restarted"
 on 3 systemctl reload lockd

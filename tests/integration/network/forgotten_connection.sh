@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# forgotten_connection.sh BUILD KIND [VERSION]: a firewall forgets one connection, and the nodes replace it.
-#   raft       each of Raft's connections in turn; with VERSION, node 3 runs that release
+# forgotten_connection.sh BUILD KIND: a firewall forgets one connection, and the nodes replace it.
+#   raft       each of Raft's connections in turn
 #   snapshot   the connection of a snapshot, on a link that is slow but must stay in use
 #   client     a client's connection, and then the idle one that a node has opened to proxy it
 # shellcheck source=tests/integration/harness/sites.bash
@@ -15,20 +15,13 @@ has_one_connection() { [ "$(local_ports "$1" "$2" "${peer_port[$2]}" | wc -l)" -
 is_healthy() { "$lockctl" health --timeout 2s; }
 
 begin() {
-	for i in 1 2; do site_node_start $i "$@"; done
-	bin=${old:-$bin} site_node_start 3 "$@"
+	for i in 1 2 3; do site_node_start $i "$@"; done
 	eventually "$lockctl" cluster transfer 1 || fail "node 1 does not become the leader"
 	eventually is_healthy || fail "the cluster is not healthy"
 }
 
 test_raft() {
-	local pair from to port began limit_ms=3500
-	if [ -n "${1:-}" ]; then
-		. "$(dirname "$0")/../../released/release.bash"
-		use_release "$1"
-		unpack old
-		limit_ms=6500
-	fi
+	local pair from to port began
 	begin
 	for pair in '3 2' '2 3' '3 1' '1 3'; do
 		read -r from to <<<"$pair"
@@ -36,10 +29,10 @@ test_raft() {
 		port=$(local_ports "$from" "$to" "${peer_port[to]}") began=$(now_ms)
 		forget_ports "$from" "$port"
 		eventually is_replaced "$from" "$to" "$port" || fail "node $from keeps its connection to node $to"
-		expect_fast "the replacement from node $from to node $to" $(($(now_ms) - began)) $limit_ms
+		expect_fast "the replacement from node $from to node $to" $(($(now_ms) - began)) 3500
 		eventually is_healthy || fail "the cluster does not recover: $("$lockctl" health)"
 	done
-	[ -n "${1:-}" ] || expect_text "$folder/node3.log" 'peer receives nothing from this node, reconnecting: peer=2'
+	expect_text "$folder/node3.log" 'peer receives nothing from this node, reconnecting: peer=2'
 }
 
 test_snapshot() {
@@ -104,5 +97,5 @@ test_client() {
 	expect_exit 1 "$lockctl" show proxied
 }
 
-"test_$2" "${@:3}"
+"test_$2"
 echo ok

@@ -182,9 +182,7 @@ on 1 grep -e --tunnels "$etc/default/lockd-web"
 runs new
 
 echo "Downgrading"
-follow 4 OPERATIONS/Downgrade.1
-install_loop
-change_to old OPERATIONS/Downgrade.2
+change_to old OPERATIONS/Downgrade.1
 
 echo "Upgrading again"
 change_to new OPERATIONS/Upgrade.1

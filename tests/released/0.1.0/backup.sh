@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Checks that a backup of the first release can be restored: all locks are free, and fencing tokens are greater than
-# those of the old cluster. The first release accepts a current backup of one group, but refuses to create or restore a
-# backup of a cluster with several groups.
+# those of the old cluster.
 . "$(dirname "$0")/fixture.bash"
 cluster_begin "$1" 1
-unpack old backup three/facts three/last-token
+unpack backup three/facts three/last-token
 expect_exit 0 "$lockctl" backup --verify "$folder/backup"
 expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1" --node 1 \
 	--listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${client_port[1]}" --yes
@@ -23,16 +22,4 @@ while read -r name before; do
 	[ "$after" -gt "$before" ] || fail "$name: token $after after $before"
 done <"$folder/locks"
 [ "$(wc -l <"$folder/locks")" -eq 5 ] || fail "not the locks that there were: $(cat "$folder/locks")"
-
-expect_exit 0 "$lockctl" backup "$folder/one"
-expect_exit 0 old_lockctl backup --verify "$folder/one"
-node_kill 1
-rm -r "$folder/node1"
-node_start 1 --groups 2
-cluster_wait_leader >/dev/null || fail "no leader"
-expect_exit 0 "$lockctl" backup "$folder/two"
-expect_exit 65 old_lockctl backup --verify "$folder/two"
-expect_exit 65 "$old/lockd/lockd" restore "$folder/two" --data "$folder/part" --yes
-expect_text "$folder/err" 'a layout that this version does not know'
-if old_lockctl backup "$folder/half"; then fail "the first release has copied one group of two"; fi
 echo ok
