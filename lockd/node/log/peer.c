@@ -254,7 +254,7 @@ void peer_recv(struct node *node, const struct node_event *from) {
 		return;
 	replica = node_find_replica(node, in->group);
 	if (!replica || replica_is_blank(replica) || peer_is_refused(replica, in) ||
-	    peer_may_not_count(replica, from, in))
+	    peer_may_not_count(replica, from, in) || !health_admit_version(node, from->peer, in->machine_version))
 		return;
 
 	fault = peer_find_fault(node, from->peer, in);

@@ -11,6 +11,7 @@ enum {
 	/* One save can take several syncs, and a disk that needs 600 ms for each is slow but usable. */
 	HEALTH_TIME_LIMIT_US_MIN = 4000 * 1000,
 	HEALTH_PROBE_INTERVAL_US = 2000 * 1000,
+	HEALTH_TOO_OLD_LOG_INTERVAL_US = 60 * 1000 * 1000,
 	HEALTH_SILENCE_US_MIN = 4 * HEALTH_REPORT_INTERVAL_US,
 };
 
@@ -164,12 +165,25 @@ void health_note_peer_down(struct node *node, uint32_t id) {
 		*peer = (struct health_peer){.node = id, .down_at = node->clocks.mono, .contact_at = peer->contact_at};
 }
 
-/* The link works, although no report has arrived on it yet. */
+/* The link works, although no report has arrived on it yet. The peer may also have been upgraded. */
 void health_note_handshake(struct node *node, uint32_t id) {
 	struct health_peer *peer = (struct health_peer *)health_find_peer(node, id);
 
 	if (peer)
-		peer->contact_at = 0;
+		peer->contact_at = peer->too_old_at = 0;
+}
+
+bool health_admit_version(struct node *node, uint32_t from, uint32_t version) {
+	struct health_peer *peer = version < UPGRADE_VERSION_MIN ? get_peer(node, from) : NULL;
+
+	if (peer && (peer->too_old_at == 0 || node->clocks.mono - peer->too_old_at >= HEALTH_TOO_OLD_LOG_INTERVAL_US)) {
+		*peer = (struct health_peer){.node = from, .too_old_at = node->clocks.mono};
+		TURN_TRACE(&node->turn, NODE_GROUP_MEMBERS,
+			   "event=peer-too-old peer=%u version=%u minimum=%d reason=\"%s\"", from, version,
+			   UPGRADE_VERSION_MIN,
+			   "this node ignores the peer; upgrade lockd on the peer, and restart it");
+	}
+	return version >= UPGRADE_VERSION_MIN;
 }
 
 static void take_report(struct node *node, struct health_peer *peer, const Peer__Health *report) {
@@ -199,9 +213,9 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 }
 
 bool health_recv(struct node *node, uint32_t from, const Peer__Message *in) {
-	struct health_peer *peer = node->config.health_reports ? get_peer(node, from) : NULL;
+	struct health_peer *peer = node->config.health_reports && in->health ? get_peer(node, from) : NULL;
 
-	if (peer && in->health)
+	if (peer && peer->too_old_at == 0)
 		take_report(node, peer, in->health);
 	return in->health != NULL;
 }

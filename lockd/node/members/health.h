@@ -20,6 +20,7 @@ enum { HEALTH_REPORT_INTERVAL_US = 250 * 1000 };
 struct health_peer {
 	uint32_t node;        /* 0: unused */
 	raft_usec down_at;    /* its connection closed; 0: never */
+	raft_usec too_old_at; /* its release is too old, and the log last said so then; 0: it is not known to be */
 	raft_usec disk_clock; /* the value of `clock` when this node's disk last completed a write */
 
 	raft_usec contact_at;  /* its latest report, even on a closed connection; 0: none since a handshake */
@@ -70,6 +71,9 @@ void health_note_saved(struct node *node, raft_usec since);
 void health_note_probed(struct node *node);
 void health_note_peer_down(struct node *node, uint32_t id);
 void health_note_handshake(struct node *node, uint32_t id);
+/* Takes the state machine version from a Raft message. Returns false if it is too old: the message must be ignored,
+ * and so are the peer's reports, which carry no version. */
+bool health_admit_version(struct node *node, uint32_t from, uint32_t version);
 /* Takes any message from a peer. Returns true if it was a health report, which belongs to no group. */
 bool health_recv(struct node *node, uint32_t from, const Peer__Message *in);
 

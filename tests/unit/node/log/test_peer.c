@@ -2,7 +2,10 @@
 /* Whose messages count. */
 #include "tests/unit/node/harness/cluster.h"
 
+#include "lockd/node/replica.h"
+
 #include <raft/raft.h>
+#include <string.h>
 
 /* All come with other stores than the configuration names, as if they had been installed anew: nothing that they grant
  * or acknowledge is counted, so whoever led falls silent and nobody is elected. */
@@ -41,6 +44,41 @@ static void test_peer__a_leader_with_another_store_is_followed(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_peer__a_node_that_is_too_old_is_ignored(void **unused) {
+	enum { SECOND = 1000 * CLUSTER_MS };
+	struct cluster_node *leader, *old;
+	struct cluster cluster;
+	struct quorum quorum;
+	const char *line;
+
+	(void)unused;
+	cluster_init_with(&cluster, 3, &(struct node_config){.health_reports = true});
+	cluster_found(&cluster);
+	cluster_advance(&cluster, 3 * SECOND);
+	leader = cluster_node(&cluster, cluster_leader(&cluster));
+	old = cluster_node(&cluster, leader->id % 3 + 1);
+	old->node->config.machine_version_max = UPGRADE_VERSION_MIN - 1;
+	leader->traces[0] = '\0';
+	cluster_advance(&cluster, 10 * SECOND);
+
+	assert_true(node_get_quorum(leader->node, CLUSTER_GROUP, &quorum));
+	assert_int_equal(quorum.members[old->id - 1].condition, QUORUM_UNREACHABLE);
+	assert_false(quorum_can_stop(&quorum, old->id % 3 + 1, UINT32_MAX));
+	assert_false(health_hears(leader->node, health_find_peer(leader->node, old->id)));
+	line = strstr(leader->traces, "event=peer-too-old");
+	assert_non_null(line);
+	assert_non_null(strstr(line, "upgrade lockd on the peer"));
+	assert_null(strstr(line + 1, "event=peer-too-old"));
+
+	cluster_stop(&cluster, old->id);
+	cluster_post(&cluster, leader->id, &(struct node_event){.kind = NODE_PEER_DOWN, .peer = old->id});
+	cluster_restart(&cluster, old->id);
+	cluster_advance(&cluster, 5 * SECOND);
+	assert_true(node_get_quorum(leader->node, CLUSTER_GROUP, &quorum));
+	assert_true(quorum_can_stop(&quorum, old->id % 3 + 1, UINT32_MAX));
+	cluster_deinit(&cluster);
+}
+
 /* Beside a silent leader the other follower needs its vote. With space again it gives it. */
 static void test_peer__a_node_with_a_full_disk_votes_for_nobody(void **unused) {
 	struct cluster cluster;
@@ -65,6 +103,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_peer__answers_of_another_store_are_not_counted),
 		cmocka_unit_test(test_peer__a_leader_with_another_store_is_followed),
+		cmocka_unit_test(test_peer__a_node_that_is_too_old_is_ignored),
 		cmocka_unit_test(test_peer__a_node_with_a_full_disk_votes_for_nobody),
 	};
 
