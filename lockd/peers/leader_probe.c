@@ -70,7 +70,7 @@ static void send_hello(const struct question *question) {
 	Client__Hello hello = CLIENT__HELLO__INIT;
 	uint8_t body[32];
 
-	hello.protocol_min = PROTOCOL_VERSION_MIN;
+	hello.protocol_min = 1; /* the cluster that is being replaced can run any release */
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
 	hello.toward = question->toward;
 	hello.follows = true;
