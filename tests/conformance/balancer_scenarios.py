@@ -47,12 +47,17 @@ def faulty_intermediary(run):
     verify("the holder", calls, lambda call: look(run, call.name).get("token"), tokens.get)
     for candidate in candidates:
         candidate.expect_valid()
+    proxy.repeated_releases.clear()
     send(candidates + observers, "cancel")
     complete(observers, "cancelled")
     expect(candidates, "signal cancelled")
     finish(candidates)
     for language, candidate in zip(run.languages, candidates):
-        candidate.expect("done ok" if language == "python-http" else "done cancelled")  # it returns the code's result
+        result = candidate.expect("done")
+        # The blocking lead() returns the code's result, unless the release reports a loss.
+        may_succeed = language == "python-http"
+        may_cancel = not may_succeed or candidate.name in proxy.repeated_releases
+        assert (result == "ok" and may_succeed) or (result == "cancelled" and may_cancel), f"{candidate.id}: {result}"
     running.finish()
     for call, result in running.await_event(calls, "done").items():
         is_false_loss = call.name in proxy.repeated_releases and result.startswith("lost") and "in time" not in result
