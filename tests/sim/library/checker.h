@@ -12,7 +12,7 @@
 #define STATUS(name) (UINT64_C(1) << (LOCKD_##name < 64 ? LOCKD_##name : LOCKD_##name - 32))
 #define STATUS_NO_REPLY (STATUS(DEADLINE) | STATUS(UNREACHABLE) | STATUS(DISK_FULL))
 
-/* The call must have returned OK or one of `others`. CLOSED and TOO_OLD are allowed where the state explains them. */
+/* The call must have returned OK or one of `others`. CLOSED is allowed while the program exits. */
 void checker_status(const struct program *program, const char *call, enum lockd_status status, uint64_t others);
 /* The same for a call in a session, which may also have expired. */
 void checker_session_status(struct program_session *session, const char *call, enum lockd_status status,

@@ -133,8 +133,7 @@ static void note_released(const struct lease_call *call) {
 	struct named_lease *lease = call->lease;
 
 	if (call->status == LOCKD_OK && lease->valid_until > sim_of(call)->now && !lease->unanswered &&
-	    lease->n_acquiring == 0 && lease->left_at <= call->begun && !is_revoked(library_of(call), lease, false) &&
-	    !sim_of(call)->plan.versions_behind)
+	    lease->n_acquiring == 0 && lease->left_at <= call->begun && !is_revoked(library_of(call), lease, false))
 		lease->removed = true;
 }
 

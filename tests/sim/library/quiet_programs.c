@@ -49,7 +49,7 @@ void quiet_holder_run(void *argument) {
 
 	program->n_calling++;
 	while (program_is_working(program)) {
-		/* An access rule or an older cluster can refuse the lock. The session is checked anyway. */
+		/* An access rule can refuse the lock. The session is checked anyway. */
 		if (!hold && ensure_session(program, ttl_ms) &&
 		    try_lock(program, RETENTION_SPARE_MS, &hold) != LOCKD_OK)
 			process_sleep(PAUSE_US_MAX);

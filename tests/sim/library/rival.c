@@ -73,7 +73,7 @@ static bool try_some(struct program_session *session, uint32_t locks) {
 	    !memcmp(n_grants, library->n_grants, sizeof n_grants))
 		verdict_fail(VERDICT_SAFETY, "P16 refused-yet-free",
 			     "nobody holds locks %x, but a try-lock returns HELD", locks);
-	return status == LOCKD_OK || status == LOCKD_TOO_OLD || status == LOCKD_DENIED || status == LOCKD_LIMIT;
+	return status == LOCKD_OK || status == LOCKD_DENIED || status == LOCKD_LIMIT;
 }
 
 static bool have_programs_cached(const struct library *library) {

@@ -99,7 +99,6 @@ struct model_session {
 	sim_usec renewal_sent; /* of the latest acknowledged keep-alive */
 	uint64_t expired_by;   /* the revision of its EXPIRE */
 	sim_usec ended_at;
-	bool was_anonymous;
 	bool detached, evicted, ended_by_order;
 	bool was_barred; /* its keep-alives were to be refused once */
 	sim_usec barred_since; /* they have been refused since then; 0: they are not */
