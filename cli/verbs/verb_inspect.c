@@ -182,10 +182,6 @@ static bool check_token(const struct lockd_view *view, uint64_t token) {
 		report("check: %s: token is not current; the current token is %" PRIu64, view->name, view->token);
 	else if (known == view->grants)
 		report("check: %s: token is not current; none of the %zu holders has this token", view->name, known);
-	else if (known == 0)
-		report("check: %s: cannot check a semaphore, because the node is too old to report its tokens; "
-		       "upgrade the nodes",
-		       view->name);
 	else
 		report("check: %s: cannot check the token, because the node reports only %zu of the %" PRIu32
 		       " holders",

@@ -356,7 +356,7 @@ int verb_lease_renew(const struct arguments *arguments) {
 
 	if (r)
 		return r;
-	/* An update without a change is a plain renewal, which older clusters support too. */
+	/* An update without a change is a plain renewal. */
 	status = lockd_lease_update_async(client, &change, arguments->timeout_ms, on_done, &call);
 	while (status == LOCKD_OK && !call.answered) {
 		(void)poll(&ready, 1, -1);

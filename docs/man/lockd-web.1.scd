@@ -310,8 +310,7 @@ jwt = deploy github repo:acme/*
 
 The rest of the line is one name, or a non-empty prefix followed by an asterisk. The longest match wins, and
 equal patterns are an error. If the winning pattern's user is missing, the client is refused. A new pattern can move running workloads to
-another user, who cannot renew their leases. Upgrade all gateways before you add overlapping patterns or _issuer_ and
-_jwt_ lines, because older gateways reject such a file.
+another user, who cannot renew their leases.
 
 _certificate_
 	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA

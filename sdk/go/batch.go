@@ -116,7 +116,7 @@ func (b *batch) receive(answers answerStream) error {
 		if isSuccess(answer.Status) {
 			a.end(answer.Body.response, nil)
 		} else {
-			a.end(response{}, a.request.failure(answer.Status, answer.Body.Error))
+			a.end(response{}, responseError(answer.Status, answer.Body.Error))
 		}
 		if unanswered == len(b.attempts) {
 			b.batcher.commitsQuickly.Store(at-acknowledged < int64(commitWait))
@@ -158,10 +158,10 @@ func (b *batcher) open(ctx context.Context, path string, body []byte, lines []*a
 	}
 	reply, err := b.client.roundTrip(ctx, route, path, "application/jsonl", body)
 	if err == nil && reply.StatusCode != http.StatusOK {
-		err = request{}.readFailure(reply)
+		err = readFailure(reply)
 	}
 	if reply != nil && reply.StatusCode == http.StatusNotFound && lines != nil {
-		return answerStream{}, request{}.failure(reply.StatusCode, nil) // the probe found the route; it may return
+		return answerStream{}, responseError(reply.StatusCode, nil) // the probe found the route; it may return
 	} else if e := (*Error)(nil); errors.As(err, &e) && isClientError(e) {
 		return answerStream{}, errRefused // also after status 401, because each line can then use its own token
 	} else if err != nil {

@@ -287,9 +287,9 @@ func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {
 	}
 	coversPeriod := cooldown == restOfPeriod && l.periodEnd > 0
 	if cooldown > 0 {
-		release.fields["rest_ms"] = milliseconds(cooldown)
+		release.fields["cooldown_ms"] = milliseconds(cooldown)
 	} else if coversPeriod {
-		release.fields["rest_ms"], release.limit = cooldownUntil(l.periodEnd), longer(l.ttl, l.periodEnd-now())
+		release.fields["cooldown_ms"], release.limit = cooldownUntil(l.periodEnd), longer(l.ttl, l.periodEnd-now())
 	}
 	release.then = func(err error) {
 		// A late copy of the acquire would take the lock again. An earlier withdrawal would skip the cooldown.

@@ -113,7 +113,7 @@ func (o Options) fields(name, id string) fields {
 		}
 	}
 	if o.FailInCooldown {
-		body["unless_resting"] = true
+		body["unless_cooldown"] = true
 	}
 	if o.Shared {
 		body["shared"] = true

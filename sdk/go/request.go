@@ -156,41 +156,29 @@ func (c *Client) open(ctx context.Context, t *route, r request) (io.ReadCloser, 
 		return nil, err
 	}
 	if !isSuccess(reply.StatusCode) {
-		return nil, r.readFailure(reply)
+		return nil, readFailure(reply)
 	}
 	return reply.Body, nil
 }
 
 func isSuccess(status int) bool { return status == http.StatusOK || status == http.StatusAccepted }
 
-func (r request) readFailure(reply *http.Response) error {
+func readFailure(reply *http.Response) error {
 	defer reply.Body.Close()
 	var document struct{ Error *Error }
 	if decode(reply.Body, &document) != nil {
 		document.Error = nil
 	}
-	return r.failure(reply.StatusCode, document.Error)
+	return responseError(reply.StatusCode, document.Error)
 }
 
-// failure completes the error from the body of a response, which may be nil.
-func (r request) failure(status int, e *Error) error {
+// responseError completes the error from the body of a response, which may be nil.
+func responseError(status int, e *Error) error {
 	if e == nil || e.Status == "" {
 		e = &Error{Message: "the response does not come from lockd-web; check the URL and any proxy"}
 	}
 	e.HTTPStatus = status
-	if r.isUnknownTo(e) {
-		e.Status = "TOO_OLD"
-		e.Message = "this lockd-web does not support shared locks and semaphores; upgrade it"
-	}
 	return e
-}
-
-// isUnknownTo recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores.
-func (r request) isUnknownTo(e *Error) bool {
-	hasMode := r.fields["shared"] != nil || r.fields["of"] != nil ||
-		r.fields["token"] != nil && r.fields["request_id"] != nil
-	return hasMode && e.HTTPStatus == http.StatusBadRequest &&
-		(strings.HasPrefix(e.Message, "unknown field") || strings.HasPrefix(e.Message, "token and request_id cannot"))
 }
 
 var (
@@ -218,9 +206,6 @@ func (r request) ends(err error) bool {
 	}
 	if (e.HTTPStatus == http.StatusUnauthorized || e.HTTPStatus == http.StatusForbidden) && e.Status == "MISUSE" {
 		return false // this gateway is read-only, or does not know the user yet
-	}
-	if e.HTTPStatus == http.StatusBadRequest && e.Status == "TOO_OLD" {
-		return false // another gateway may be newer
 	}
 	if r.isFinal != nil {
 		return r.isFinal(e)

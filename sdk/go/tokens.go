@@ -33,7 +33,7 @@ func (r *reloader) sendWithFallback(t *route, latest *credentials, attempt sendF
 		if reply, err = attempt(used.bearerToken); err != nil || reply.StatusCode != http.StatusUnauthorized {
 			return reply, err
 		}
-		if err = (request{}).readFailure(reply); r.noteRefusal(used) {
+		if err = readFailure(reply); r.noteRefusal(used) {
 			r.client.warn(fmt.Errorf("lockd: %s refuses the new token: %w; the previous token stays in use", t, err))
 		}
 	}

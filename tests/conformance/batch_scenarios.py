@@ -131,17 +131,6 @@ def buffering_proxy(run):
     assert proxy.probes > 0 and proxy.batches == 0
 
 
-@scenario("intermediaries", OVER_HTTP)
-def released_gateway(run):
-    if not (program := run.cluster.released_gateway_program("0.4.0")):
-        print("skipped: released_gateway, because this system cannot run lockd-web 0.4.0")
-        return
-    with run.cluster.second_gateway(program) as old:
-        release(hold(run, [old.url], 100, waiters=10))
-        with run.cluster.load_balancer("haproxy.cfg") as mixed:
-            release(hold(run, [mixed.url], 100, waiters=10))
-
-
 @scenario("intermediaries", WITH_BATCHES)
 def batches_in_failover(run):
     """All languages open TLS connections at once."""

@@ -58,26 +58,3 @@ def long_names_in_list(run: Run) -> None:
         assert max(sizes) <= 128 << 10, f"{driver.id}: {sizes}"
     send(drivers, "finish")
     complete(drivers, "ok")
-
-
-@scenario("lists", OVER_HTTP)
-def gateway_without_lists(run: Run) -> None:
-    """The refusal of lockd-web 0.8.1 is not logged, and is no reason to try the second URL, which is down."""
-    if not (program := run.cluster.released_gateway_program("0.8.1")):
-        print("skipped: gateway_without_lists, because this system cannot run lockd-web 0.8.1")
-        return
-    old = run.enter_context(run.cluster.second_gateway(program))
-    first = run.enter_context(Proxy(old.port, {"list": Exchange.relay}))
-    second = start_proxy(run, **dict.fromkeys(["acquire", "list", "renew", "release"], lambda x: x.reply(502, "")))
-    holders = hold_names(run, 3, urls=[first.url, second.url], log=True)
-    for holder in holders:
-        eventually(lambda: len({x.name for x in sent_for(holder, first, "renew") if x.status == 200}) == 3,
-                   f"{holder.id} does not renew singly")
-        assert {x.status for x in sent_for(holder, first, "list")} == {400}, holder.id
-        # On a busy machine, a request that is overdue at the first URL also goes to the second.
-        earliest = min(x.time for x in sent_for(holder, first, "renew"))
-        assert sent_for(holder, second, "list") or all(x.time > earliest for x in sent_for(holder, second, "renew")), \
-            f"{holder.id} leaves the older gateway"
-        assert "leases" not in holder.errors.read_text(), f"{holder.id} logs the refusal"
-    finish(holders)
-    expect(holders, "done ok")

@@ -98,11 +98,10 @@ class ClusterWithGateways(SecuredCluster):
         finally:
             server.kill()
 
-    def second_gateway(self, program=None):
-        """Returns the context of another gateway for plain HTTP. `program` is that of an earlier release."""
+    def second_gateway(self):
+        """Returns the context of another gateway for plain HTTP."""
         port = self._spare_ports[0]
-        options = [option for option in self._gateway_command[1:] if not program or option != "--no-anonymous"]
-        command = [program or self._gateway_command[0], *options, f"--listen=127.0.0.1:{port}"]
+        command = [*self._gateway_command, f"--listen=127.0.0.1:{port}"]
         return self._running(command, port, "second")
 
     def draining_gateway(self, seconds, spare=0):
@@ -114,16 +113,8 @@ class ClusterWithGateways(SecuredCluster):
     def gateway_with_users(self, file, *options):
         """Returns the context of another gateway, which has its own user file."""
         port = self._spare_ports[0]
-        command = [word for word in self._gateway_command if not str(word).startswith(("--visitors", "--users"))]
+        command = [word for word in self._gateway_command if not str(word).startswith("--users")]
         return self._running([*command, f"--users={file}", *options, f"--listen=127.0.0.1:{port}"], port, "company")
-
-    def released_gateway_program(self, version):
-        """Returns this release of lockd-web, or None if this system cannot run it."""
-        archive, directory = ROOT / f"tests/released/{version}.tar.xz", self._directory / version
-        program = directory / "old/web/lockd-web"
-        directory.mkdir(exist_ok=True)
-        subprocess.run(["tar", "-C", directory, "-xJf", archive, "old/web", "old/client-lib"], check=True)
-        return program if subprocess.run(["env", program, "--version"], capture_output=True).returncode == 0 else None
 
     def load_balancer(self, example, edit=lambda text: text):
         """Returns the context of nginx or HAProxy with its example file, for the first gateway and second_gateway()."""

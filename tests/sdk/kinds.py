@@ -104,30 +104,17 @@ def period_in_outage(run: Run) -> None:
     healed.set()
     for job in jobs:
         release = eventually(lambda: next((x for x in proxy.received(job.name, "release") if x.status == 200), None))
-        assert 0 < release.fields["rest_ms"] < PERIOD_MS - 2500, f"{job.id} sends {release.fields}"
-
-
-def refuse_as_older_gateway(exchange: Exchange) -> None:
-    """Answers like the lockd-web of 0.3.0."""
-    unknown = {"acquire": {"shared", "permits", "of"}, "renew": {"request_id"}, "release": set()}[exchange.action]
-    if field := next((key for key in exchange.fields if key in unknown), None):
-        message = f"unknown field {field} for /v1/lease/{exchange.action}; valid fields: name"
-    elif exchange.fields.keys() >= {"token", "request_id"}:
-        field, message = "token", "token and request_id cannot be combined; send one of them"
-    else:
-        return exchange.relay()
-    exchange.reply(400, {"error": {"status": "MISUSE", "field": field, "message": message}})
+        assert 0 < release.fields["cooldown_ms"] < PERIOD_MS - 2500, f"{job.id} sends {release.fields}"
 
 
 @scenario("package_kinds", OVER_HTTP)
-def older_servers(run: Run) -> None:
-    """The call fails at once and holds nothing if the gateway or the cluster lacks the mode, or ignores it."""
+def mode_not_granted(run: Run) -> None:
+    """The call fails at once and holds nothing if the cluster lacks the mode, or the grant has another one."""
     def ignore_mode(exchange: Exchange) -> None:
         fields = {key: value for key, value in exchange.fields.items() if key not in ("shared", "permits", "of")}
         exchange.reply(*exchange.post("acquire", fields))
 
-    rules = {"upgrade it": refuse_as_older_gateway, "upgrade lockd-web": ignore_mode,
-             "injected failure": lambda x: x.fail(503, "TOO_OLD")}
+    rules = {"upgrade lockd-web": ignore_mode, "injected failure": lambda x: x.fail(503, "TOO_OLD")}
     for number, (text, rule) in enumerate(rules.items()):
         proxy = start_proxy(run, acquire=rule)
         drivers = [driver for mode in MODES for driver in run.lock(
@@ -135,27 +122,6 @@ def older_servers(run: Run) -> None:
         for driver, message in zip(drivers, complete(drivers, "error")):
             assert text in message, f"{driver.id}: {message}"
             eventually(lambda: not run.cluster.is_held(driver.name), f"{driver.id} holds its lock")
-
-
-@scenario("package_kinds", OVER_HTTP)
-def gateways_of_two_releases(run: Run) -> None:
-    """Each request of a shared lease meets an older gateway first, and moves on to the next one."""
-    def alternate(exchange: Exchange) -> None:
-        seen = sum(len(proxy.received(exchange.name, exchange.action)) for proxy in proxies)
-        refuse_as_older_gateway(exchange) if seen == 1 else exchange.relay()
-
-    proxies = [start_proxy(run, acquire=alternate, renew=alternate, release=alternate) for _ in range(2)]
-    holders = run.lock(urls=[proxy.url for proxy in proxies], mode="shared")
-    expect(holders, "started")
-    for holder in holders:
-        eventually(lambda: any(x.status == 200 for proxy in proxies for x in proxy.received(holder.name, "renew")),
-                   f"{holder.id} does not renew")
-    finish(holders)
-    complete(holders, "ok")
-    for holder in holders:
-        eventually(lambda: any(x.status == 200 and "token" in x.fields
-                               for proxy in proxies for x in proxy.received(holder.name, "release")),
-                   f"{holder.id} has not released its lock")
 
 
 if __name__ == "__main__":

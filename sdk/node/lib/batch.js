@@ -65,7 +65,7 @@ class Batch {
       if (statusCode !== 200) {
         const body = await readJson(response).catch(() => null);
         const lacksRoute = statusCode === 404 && lines.length > 0; // the route existed at the probe, and may return
-        const error = failureOf({}, statusCode, lacksRoute ? null : body);
+        const error = failureOf(statusCode, lacksRoute ? null : body);
         this.end(isClientError(error) && !lacksRoute ? 'refused' : isThrottled(error) ? 'throttled' : 'failed', error);
         return;
       }

@@ -10,11 +10,10 @@ const MAX_BACKOFF_MS = 1000;
 const isClientError = ({httpStatus = 500}) => httpStatus < 500 && httpStatus !== 408 && httpStatus !== 429;
 
 /**
- * Whether the gateway itself has refused the request, because it is read-only, too old or does not know the user yet.
+ * Whether the gateway itself has refused the request, because it is read-only or does not know the user yet.
  * @param {LockdError} error
  */
-const isGatewayRefusal = ({httpStatus, status}) =>
-  (httpStatus === 401 || httpStatus === 403) && status === 'MISUSE' || httpStatus === 400 && status === 'TOO_OLD';
+const isGatewayRefusal = ({httpStatus, status}) => (httpStatus === 401 || httpStatus === 403) && status === 'MISUSE';
 
 /** @param {any} error */
 const isCertificateError = error => /alert .*(certificate|unknown ca)/.test(error.message) ||

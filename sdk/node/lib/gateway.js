@@ -113,31 +113,18 @@ function endsWithin({validUntil, hedgeDelayMs = 0}, count) {
   return validUntil !== undefined && validUntil() < now() + count * hedgeDelayMs;
 }
 
-/**
- * Recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores.
- * @param {Request['fields']} fields
- * @param {string} message of a response with the status 400
- */
-const lacksModes = ({shared, of, token, request_id: id}, message) =>
-  Boolean(shared || of || token && id) && /^(unknown field|token and request_id cannot)/.test(message);
-
 /** @param {number | undefined} httpStatus */
 const isSuccess = httpStatus => httpStatus === 200 || httpStatus === 202;
 
 /**
- * @param {Request['fields']} fields
  * @param {number | undefined} httpStatus
  * @param {any} body
  */
-function failureOf(fields, httpStatus, body) {
+function failureOf(httpStatus, body) {
   const error = body?.error;
   if (typeof error?.status !== 'string') {
     const text = `the response does not come from lockd-web; check the URL and any proxy (HTTP status ${httpStatus})`;
     return new LockdError('REFUSED', text, {httpStatus});
-  }
-  if (httpStatus === 400 && lacksModes(fields, error.message)) {
-    error.status = 'TOO_OLD';
-    error.message = 'this lockd-web does not support shared locks and semaphores; upgrade it';
   }
   return new LockdError('REFUSED', `${error.message} (${error.status})`,
     {httpStatus, status: error.status, field: error.field ?? undefined});
@@ -150,7 +137,7 @@ function failureOf(fields, httpStatus, body) {
  * @param {any} body
  */
 function interpret(request, httpStatus, body) {
-  if (!isSuccess(httpStatus)) throw failureOf(request.fields, httpStatus, body);
+  if (!isSuccess(httpStatus)) throw failureOf(httpStatus, body);
   if (!body || request.isAnswer?.(body) === false) throw malformed();
   return body;
 }
@@ -237,7 +224,7 @@ class Gateway {
     if (!this.reloader.usesFiles) return attempt();
     return this.reloader.send(message, async () => {
       const response = await attempt();
-      if (response.statusCode === 401) throw failureOf({}, 401, await readJson(response));
+      if (response.statusCode === 401) throw failureOf(401, await readJson(response));
       return response;
     }, scope);
   }
@@ -295,7 +282,7 @@ class Gateway {
     const response = await this.exchange(message, address, scope);
     if (response.headers['content-type']?.startsWith('text/event-stream')) this.reloader.noteAccepted(message);
     if (isSuccess(response.statusCode)) return response;
-    throw failureOf(request.fields, response.statusCode, await readJson(response));
+    throw failureOf(response.statusCode, await readJson(response));
   }
 
   /**

@@ -221,7 +221,7 @@ class Lease {
     renewal.abort();
 
     const cooldownMs = this.#cooldownMs(requestedMs);
-    const fields = {...identity, ...cooldownMs > 0 && {rest_ms: {toJSON: () => this.#cooldownMs(requestedMs)}}};
+    const fields = {...identity, ...cooldownMs > 0 && {cooldown_ms: {toJSON: () => this.#cooldownMs(requestedMs)}}};
     /** @type {{error: unknown, repeated: boolean} | undefined} */
     let result;
     const sending = cleanUp(waiter.cluster, fields, Math.max(ttlMs, cooldownMs), (error, repeated) => {

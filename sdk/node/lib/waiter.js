@@ -200,7 +200,7 @@ class Waiter {
     const fields = {
       name: this.name, request_id: this.id, ttl_ms: whole(ttlMs), value: value || undefined,
       label: label || DEFAULT_LABEL,
-      delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs), unless_resting: oncePerMs ? true : failInCooldown,
+      delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs), unless_cooldown: oncePerMs ? true : failInCooldown,
       ...this.mode === 'shared' && {shared: true}, ...this.mode === 'semaphore' && {permits, of},
     };
     /** @type {import('./gateway').Request} */

@@ -250,12 +250,6 @@ def _load(kind: type[ctypes.CDLL]) -> Any:
         if path != bundled and not re.search(r"/|\.so\b", str(error).replace(path, "")):
             return None
         raise ImportError(f"cannot load the lockd C library: {error}; {remedy}") from error
-    # An older library ignores struct members that it does not know. musl has no symbol versions.
-    find_version = getattr(loaded, "dlvsym", None)
-    if find_version is not None:
-        find_version.restype = c_void_p
-        if not find_version(c_void_p(loaded._handle), b"lockd_open_with", b"LOCKD_0.17"):
-            raise ImportError("the lockd C library is too old; upgrade liblockd0 to the version of this package")
     lease_call = c_int, LeaseFunction, c_void_p  # timeout_ms, done, user
     functions: dict[str, tuple[Any, ...]] = {  # return type, then argument types
         "lockd_status_name": (c_char_p, c_int),

@@ -15,7 +15,6 @@ from lockd.core.subscription import Subscription, on_refused
 from lockd.library import (
     NewsFunction,
     NewsRecord,
-    RefusedFunction,
     StartFunction,
     WatchOptions,
     atomic,
@@ -113,9 +112,6 @@ class PrefixSubscription(Subscription[News]):
 
     def send(self) -> int:
         status: int = atomic.lockd_watch_with(self.engine.handle, self._options, self.handle)
-        if status != 0 and self._options.on_refused:  # liblockd 0.6.1 and earlier reject this member
-            self._options.on_refused = RefusedFunction(0)
-            return self.send()
         return status
 
     def received(self, event: News) -> None:

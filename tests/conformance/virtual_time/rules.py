@@ -200,11 +200,11 @@ def unanswered_list(simulate):
 def refused_lists(simulate):
     """Each refusal is followed by a minute of single renewals. An outage is not."""
     def respond(request):
-        if (status := next(statuses, None)) == "older gateway":
+        if (status := next(statuses, None)) == "gateway":
             return [(request.time + 1, NO_LISTS[0]), (request.time + 1, json.dumps(NO_LISTS[1]))]
         return request.reject(status) if status else request.serve()
 
-    outages, refusals = [401, None, 404, None, 408, None, 429, None, 502, None], ["older gateway", 400, 403, 413, 500]
+    outages, refusals = [401, None, 404, None, 408, None, 429, None, 502, None], ["gateway", 400, 403, 413, 500]
     statuses = iter(outages + refusals)
     run = simulate(together(3, 340_000), for_lists(respond), end=341_000)
     assert_results(run, ok=3)

@@ -86,7 +86,7 @@ class Request:
 class Simulation:
     """One complete run. `respond` maps each Request to its response, and `jobs` has the fields of each job.
 
-    Without `has_lists`, the gateway is an older one. It refuses each list at once, and `refusals` has their times.
+    Without `has_lists`, the gateway refuses each list at once, and `refusals` has their times.
     """
 
     def __init__(self, command, jobs, respond=Request.serve, end=None, has_lists=True):

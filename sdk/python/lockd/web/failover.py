@@ -316,7 +316,7 @@ class Call:
         # A gateway can refuse the user by mistake, which must not end the renewals.
         is_final = failure.is_verdict and (not self._is_persistent or failure.status in ("NOT_HOLDER", "RECALLED"))
         if refuses_lists := self._entries > 1 and failure.refuses_lists:
-            is_final = bool(failure.status)  # an older gateway has not failed
+            is_final = bool(failure.status)  # a gateway that refuses a list has not failed
         if is_final or (self._needs_upgrade and (failure.http_status, failure.status) == (503, "TOO_OLD")):
             self._finish(target, failure)
             return

@@ -47,8 +47,6 @@ def of_response(http_status: int, document: Document | None) -> Failure:
     if status == "MISUSE" and http_status in (401, 403):  # this gateway is read-only, or does not know the user yet
         status, is_verdict = "DENIED", False
         message += "; check LOCKD_BEARER_TOKEN, bearer_token or the credential files" if http_status == 401 else ""
-    elif http_status == 400 and message.startswith(("unknown field", "token and request_id cannot")):
-        status, is_verdict, message = "TOO_OLD", False, f"this lockd-web is too old ({message}); upgrade it"
     elif status == "MISUSE" and error.get("field") == "ttl_ms":
         status, message = "INVALID", f"the TTL is out of range; in milliseconds, {message}"
     failure = Failure(message, status, http_status)

@@ -46,7 +46,7 @@ class WebLockRequest:
             raise errors.Misuse(options.subject.after("acquiring"), reason=NAMES_RULE)
         wait, (ttl, label), (permits, size) = options.check_wait(wait), options.session_key, options.permits or (0, 0)
         terms = Terms(wait, check_timeout(timeout), options.margin, ttl_ms=to_ms(ttl or 0, "ttl"), label=label,
-                      value=options.value, delay_ms=options.lock_delay_ms, unless_resting=options.period_ms > 0,
+                      value=options.value, delay_ms=options.lock_delay_ms, unless_cooldown=options.period_ms > 0,
                       shared=bool(options.shared), permits=permits, of=size)
         terms.is_campaign, self._timeout = is_campaign, terms.timeout
         self._new_attempt = partial(WebLock, engine, renewals, options, terms)

@@ -42,7 +42,7 @@ class WebLeaseAcquire(WebOperation, LeaseAcquire):
         request = self._request
         self._terms = Terms(options.wait, options.timeout, None, ttl_ms=request.ttl_ms, label=options.label,
                             value=options.value, delay_ms=request.delay_ms, shared=bool(options.shared),
-                            unless_resting=bool(options.unless_cooldown), permits=request.permits, of=request.of)
+                            unless_cooldown=bool(options.unless_cooldown), permits=request.permits, of=request.of)
         self.state = WebLeaseState(engine, name, 0, options.request_id)
         self.deadline_error, self.patience = self._terms.deadline_error, None
         self.semaphore = None  # the gateway compares the sizes

@@ -127,7 +127,7 @@ public final class LockOptions {
      * @return the changed options
      */
     public LockOptions failOnCooldown(boolean fail) {
-        return with("unless_resting", fail);
+        return with("unless_cooldown", fail);
     }
 
     /**
@@ -244,7 +244,7 @@ public final class LockOptions {
                 .allMatch(field -> Objects.equals(fields.get(field), other.fields.get(field)));
     }
 
-    /** Returns a copy of the fields. An exclusive lock has none for its mode, which older gateways would refuse. */
+    /** Returns a copy of the fields. An exclusive lock has none for its mode. */
     Map<String, Object> requestFields() {
         Map<String, Object> copy = new HashMap<>(fields);
         if (isExclusive()) {

@@ -273,7 +273,7 @@ final class RenewedLease extends Lease {
                 Map<String, Object> fields = identity();
                 LongSupplier cooldown = cooldownMs == REST_OF_PERIOD ? this::restOfPeriodMs : () -> cooldownMs;
                 if (cooldown.getAsLong() != 0) {
-                    fields.put("rest_ms", cooldown);
+                    fields.put("cooldown_ms", cooldown);
                 }
                 release = releases.start(fields, Math.max(ttlMs, cooldown.getAsLong()),
                         mayArrive ? Map.of("name", name(), "request_id", requestId) : null);

@@ -82,10 +82,6 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
             }
         }
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
-            if (request.isUnknownTo(code, Json.text(error, "message"))) {
-                return new Reply(sentMs, code, Map.of(), new LockdException("TOO_OLD", target + ": this lockd-web does "
-                        + "not support shared locks and semaphores; upgrade it", null), Fault.MISCONFIGURED);
-            }
             // The gateway is read-only, or does not know the user yet.
             boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
             boolean isOutage = !isClientError(code) && !s.equals("TOO_OLD");

@@ -82,15 +82,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
             return reply.code() == Reply.CONFLICT || reply.code() == Reply.BAD_REQUEST && isList();
         }
         return reply.code() != 0 && !reply.misconfigured() && Reply.isClientError(reply.code())
-                || (kind == Kind.CHANGE || hasMode()) && !reply.misconfigured()
-                        && reply.error().status().equals("TOO_OLD");
-    }
-
-    /** Recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores. */
-    boolean isUnknownTo(int code, String message) {
-        boolean ofSharedHolder = fields.containsKey("token") && fields.containsKey("request_id") && !isList();
-        return code == Reply.BAD_REQUEST && (hasMode() || ofSharedHolder)
-                && (message.startsWith("unknown field") || message.startsWith("token and request_id cannot"));
+                || (kind == Kind.CHANGE || hasMode()) && reply.error().status().equals("TOO_OLD");
     }
 
     private boolean hasMode() {
