@@ -146,11 +146,9 @@ static void prepare_getopt(struct option *longs, char *shorts) {
 				*shorts++ = ':';
 		}
 	}
-	for (int i = 0; i < N_OPTION_ABBREVIATIONS; i++) {
-		longs[N_OPTIONS + i] = longs[option_abbreviations[i].id];
-		longs[N_OPTIONS + i].name = option_abbreviations[i].text;
-	}
-	longs[N_OPTIONS + N_OPTION_ABBREVIATIONS] = (struct option){0};
+	longs[N_OPTIONS] = longs[OPTION_DELAY];
+	longs[N_OPTIONS].name = OPTION_DELAY_OLDER_NAME;
+	longs[N_OPTIONS + 1] = (struct option){0};
 	*shorts = '\0';
 }
 
@@ -226,7 +224,7 @@ static int take_option(struct parse *parse, enum option_id id) {
 
 /* Splits argv into words, options and the command. */
 static int split(int argc, char **argv, struct parse *parse) {
-	struct option longs[N_OPTIONS + N_OPTION_ABBREVIATIONS + 1];
+	struct option longs[N_OPTIONS + 2];
 	char shorts[2 + 2 * N_OPTIONS + 1];
 	int code, r;
 

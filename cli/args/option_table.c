@@ -116,19 +116,11 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_VERSION] = {"version", 'V', NULL, "print the version"},
 };
 
-const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS] = {
-	{"f", OPTION_FORCE},         {"fo", OPTION_FORCE},          {"for", OPTION_FORCE},
-	{"k", OPTION_KILL_AFTER},    {"ki", OPTION_KILL_AFTER},     {"kil", OPTION_KILL_AFTER},
-	{"kill", OPTION_KILL_AFTER}, {"kill-", OPTION_KILL_AFTER},  {"li", OPTION_LIMIT},
-	{"si", OPTION_SINCE},        {"cl", OPTION_CLIENT_ADDRESS}, {"delay", OPTION_DELAY},
-	{"w", OPTION_WAIT},
-};
-
 int option_find(const char *text) {
 	size_t n = strcspn(text, "=");
 
 	for (int id = 0; id < N_OPTIONS; id++)
 		if (strlen(option_rows[id].name) == n && strncmp(option_rows[id].name, text, n) == 0)
 			return id;
-	return n == strlen("delay") && strncmp(text, "delay", n) == 0 ? OPTION_DELAY : -1;
+	return n == strlen(OPTION_DELAY_OLDER_NAME) && strncmp(text, OPTION_DELAY_OLDER_NAME, n) == 0 ? OPTION_DELAY : -1;
 }

@@ -98,16 +98,8 @@ struct option_override {
 
 extern const struct option_row option_rows[N_OPTIONS];
 
-/* The older name of an option, or an abbreviation that was unique in an earlier release and keeps its meaning although
- * a later option shares it. */
-struct option_abbreviation {
-	const char *text;
-	enum option_id id;
-};
-
-enum { N_OPTION_ABBREVIATIONS = 13 };
-
-extern const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS];
+/* The older name of --lock-delay, which installed unit files can contain. */
+#define OPTION_DELAY_OLDER_NAME "delay"
 
 /* Whether the value can be any text, even the name of another option. */
 static inline bool option_takes_free_text(int id) {

@@ -451,7 +451,6 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "revoke",
-		.older_name = "break",
 		.operands = {"NAME"},
 		.operands_min = 1,
 		.options = {OPTIONS_COMMON, [OPTION_NOW] = true},
@@ -1177,10 +1176,6 @@ const struct verb *verb_find(const char *const *words, size_t n, size_t *ret_n) 
 		const char *name = verbs[i].name, *second = strchr(name, ' ');
 		size_t first = second ? (size_t)(second - name) : strlen(name);
 
-		if (n > 0 && verbs[i].older_name && !strcmp(words[0], verbs[i].older_name)) {
-			*ret_n = 1;
-			return &verbs[i];
-		}
 		if (n == 0 || strlen(words[0]) != first || strncmp(words[0], name, first))
 			continue;
 		if (second && (n < 2 || strcmp(words[1], second + 1)))

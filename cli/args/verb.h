@@ -19,7 +19,6 @@ enum { OPERANDS_MAX = 3 };
 struct verb {
 	const char *heading;                  /* starts a section of `lockctl --help`; NULL continues the section */
 	const char *name;                     /* one word, or two ("session ls") */
-	const char *older_name;               /* one word that is also accepted, or NULL */
 	const char *operands[OPERANDS_MAX];   /* names for messages and the synopsis */
 	size_t operands_min;                  /* those behind are optional */
 	bool operand_repeats;                 /* the only one, +ID or -ID, may be given again and again */

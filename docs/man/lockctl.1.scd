@@ -381,7 +381,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
 
-	It needs the permission "revoke". The older name of both the subcommand and the permission is *break*.
+	It needs the permission "revoke".
 
 	For a shared lock, *revoke* and *recall* affect all holders. For a semaphore, they affect only the first holder
 	that *show* lists. To remove another holder, use *session end*.

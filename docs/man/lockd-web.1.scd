@@ -161,8 +161,7 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 |  /v1/end-session
 :  ends another client's session
 
-The request fields *cooldown_ms*, *unless_cooldown* and *unless_deadlock* have the older names *rest_ms*,
-*unless_resting* and *unless_circle*.
+The request fields *cooldown_ms* and *unless_cooldown* have the older names *rest_ms* and *unless_resting*.
 
 With *waits=true*, _/v1/lock_ adds the fields *waits*, *possible_deadlock* and *waits_incomplete*. The gateway
 attributes leases and sessions to one process only if they have the same user, client address and *label*, and the label

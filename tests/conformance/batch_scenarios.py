@@ -72,7 +72,7 @@ def concurrent_requests(run):
     for language in run.languages:
         proxy = start_proxy(run, acquire=slow_if_single, renew=slow_if_single)
         (driver,) = hold(run, [proxy.url], 100, waiters=20, ttl_ms=TTL_MS, languages=[language])
-        run.cluster.lockctl("break", "--now", f"{driver.name}/99")
+        run.cluster.lockctl("revoke", "--now", f"{driver.name}/99")
         eventually(lambda: any(x.status == 409 for x in proxy.received(f"{driver.name}/99", "renew")))
         eventually(lambda: all(len(proxy.received(f"{driver.name}/{i}", "renew")) > 2 for i in range(99)),
                    f"{driver.id} stops renewing another lock")

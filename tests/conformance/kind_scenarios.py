@@ -184,7 +184,7 @@ def several_names(run: Run) -> None:
             holder.expect_valid()
         await_held_suffixes(run, *SUFFIXES)
         for name in blocked:
-            run.cluster.lockctl("break", "--now", name)
+            run.cluster.lockctl("revoke", "--now", name)
         expect(holders, "signal revoked", "signal lost")
         for holder in holders:
             holder.expect_valid("no")
@@ -239,7 +239,7 @@ def once_per_period(run: Run) -> None:
     granted = time.monotonic()
     with faults(run, 1000):
         for job in revoked:
-            run.cluster.lockctl("break", "--now", job.name)
+            run.cluster.lockctl("revoke", "--now", job.name)
         shortest_run_ms = (time.monotonic() - granted) * 1000
         finish(jobs + overdue)
         expect(jobs + overdue, "done ok")

@@ -225,7 +225,7 @@ def revocation(run):
     """The signal fires before the next holder starts, and the form reports the loss."""
     holders, waiters = run.pairs(run.lock, LONG_TTL_MS)
     for holder in holders:
-        run.cluster.lockctl("break", holder.name)
+        run.cluster.lockctl("revoke", holder.name)
     expect(holders, "signal revoked", "signal recalled")
     expect(waiters, "started")
     events = [(identifier, event.split()[0]) for identifier, event in run.transcript.lines()]
@@ -244,7 +244,7 @@ def immediate_revocation(run):
     leaders = run.lead()
     expect(leaders, "started")
     for leader in leaders:
-        run.cluster.lockctl("break", "--now", leader.name)
+        run.cluster.lockctl("revoke", "--now", leader.name)
     expect(leaders, "signal revoked", "signal lost")
     for leader in leaders:
         leader.expect_valid("no")
@@ -261,7 +261,7 @@ def revocation_before_renewal(run):
     holders = run.lock(LONG_TTL_MS)
     expect(holders, "started")
     for language, holder in zip(run.languages, holders):
-        run.cluster.lockctl("break", "--now", holder.name)
+        run.cluster.lockctl("revoke", "--now", holder.name)
         if language not in OVER_HTTP:
             holder.expect("signal revoked")
         began = time.monotonic()

@@ -151,7 +151,7 @@ def disturb(run: Run, running: Calls, tokens: dict[Call, str], ending: str) -> N
         running.signal_all(signal.SIGCONT)
     for call, token in tokens.items():
         if ending == "revocation":
-            run.cluster.http("break", {"name": call.name, "token": token, "now": True})
+            run.cluster.http("revoke", {"name": call.name, "token": token, "now": True})
         elif ending == "recall" and not call.max_hold_ms:
             run.cluster.http("recall", {"name": call.name, "token": token})
     signals = running.await_event(holders, "signal")

@@ -82,7 +82,7 @@ expect_exit 0 "$lockd" probe --endpoints "$endpoints" --seconds 2 --prefix probe
 jq -se '.[0].ready and (.[1].grants_s | length > 0 and . == sort)' "$folder/out" >/dev/null || fail "probe: $(cat "$folder/out")"
 expect_exit 0 "$lockd" holder --endpoints "$endpoints" --prefix holder </dev/null
 expect_text "$folder/out" '"lost": false'
-expect_exit 0 "$lockd" holder --endpoints "$endpoints" --prefix holder < <(eventually "$bin/cli/lockctl" break holder --now)
+expect_exit 0 "$lockd" holder --endpoints "$endpoints" --prefix holder < <(eventually "$bin/cli/lockctl" revoke holder --now)
 expect_text "$folder/out" '"lost": true'
 run flood --sessions 8 --metrics "$metrics"
 expect_line '.done > 0 and .done == .ok + .held and .other == 0 and .busy >= 0 and .try_us.p50 > 0 and .polite_us.p50 > 0 and .quiet_us.p50 > 0'

@@ -46,7 +46,7 @@ class Locks(Cluster):
             await client.session()
             async with client.watch(self.name), client.observe(self.name):
                 await asyncio.gather(*(work() for _ in range(100)))
-                await (await session.acquire_with(self.name, keep=True)).release()
+                await (await session.acquire_with(self.name, cache=True)).release()
         self.assertEqual(tokens, sorted(set(tokens)))
 
     @with_session
@@ -85,7 +85,7 @@ class Locks(Cluster):
                 self.assertFalse(await lock.wait_lost(0.01))
                 lockctl("recall", self.name)
                 self.assertEqual([await lock.wait_recalled(), await recalls.get()], [lockd.Recall.WANTED] * 2)
-                lockctl("break", "--now", self.name)
+                lockctl("revoke", "--now", self.name)
                 self.assertTrue(await lock.wait_lost())
 
     @with_session

@@ -78,7 +78,7 @@ class Lock(Cluster):
 
     @with_client
     async def test_interrupted_block_raises_the_reason(self, client):
-        for command, error in (("recall",), lockd.Recalled), (("break", "--now"), lockd.LockLost):
+        for command, error in (("recall",), lockd.Recalled), (("revoke", "--now"), lockd.LockLost):
             with self.assertRaises(error):
                 async with client.lock(self.name):
                     lockctl(*command, self.name)
@@ -98,7 +98,7 @@ class Lock(Cluster):
         with self.assertRaises(lockd.LockLost):
             async with client.lock(self.name, max_hold=0.05):
                 await until_cancelled()
-                lockctl("break", "--now", self.name)
+                lockctl("revoke", "--now", self.name)
                 await until_cancelled()
 
     @with_client
@@ -118,7 +118,7 @@ class Lock(Cluster):
     async def test_cancellation_is_repeated_after_the_loss(self, client):
         with self.assertRaises(lockd.LockLost):
             async with client.lock(self.name):
-                lockctl("break", "--now", self.name)
+                lockctl("revoke", "--now", self.name)
                 for _ in range(3):
                     with self.assertRaises(asyncio.CancelledError):
                         await asyncio.sleep(PATIENCE)
@@ -191,7 +191,7 @@ class HeldLocks(HeldLockTests, Cluster):
 class Lead(Cluster):
     @with_client
     async def test_campaigns_again_until_the_work_ends_on_its_own(self, client):
-        commands = [("recall",), ("break", "--now")]
+        commands = [("recall",), ("revoke", "--now")]
 
         async def work(_guard):
             if commands:

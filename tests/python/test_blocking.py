@@ -108,16 +108,16 @@ class Holds(Cluster):
                 pass
 
     def test_a_lock_rests_after_its_release(self):
-        self.session.acquire_with(self.name).release(rest=3600)
+        self.session.acquire_with(self.name).release(cooldown=3600)
         with self.assertRaises(lockd.Resting):
-            self.other.acquire_with(self.name, unless_resting=True)
+            self.other.acquire_with(self.name, unless_cooldown=True)
 
     def test_a_kept_lock_is_taken_again_until_somebody_asks(self):
-        with self.session.acquire_with(self.name, keep=True) as first:
+        with self.session.acquire_with(self.name, cache=True) as first:
             pass
         self.assertEqual(self.client.holder(self.name).session, self.session.id)
         recalled = threading.Event()
-        with self.session.acquire_with(self.name, keep=True, on_recall=lambda recall: recalled.set()) as again:
+        with self.session.acquire_with(self.name, cache=True, on_recall=lambda recall: recalled.set()) as again:
             self.assertGreater(again.token, first.token)
             self.assertIsNone(again.recall)
             thread = threading.Thread(target=lambda: self.other.acquire(self.name).release())
@@ -129,19 +129,19 @@ class Holds(Cluster):
 
     def test_a_cached_lock_needs_no_node(self):
         self.name += "{pinned}"
-        self.session.acquire_with(self.name, keep=True).release()
-        with frozen_node(), self.session.acquire_with(self.name, keep=True, timeout=PATIENCE):
+        self.session.acquire_with(self.name, cache=True).release()
+        with frozen_node(), self.session.acquire_with(self.name, cache=True, timeout=PATIENCE):
             pass
 
     def test_a_cache_miss_does_not_fail_a_try(self):
         for _ in range(20):
-            self.session.acquire_with(self.name, keep=True, wait=0).release()
+            self.session.acquire_with(self.name, cache=True, wait=0).release()
             self.other.acquire(self.name).release()
 
     def test_interrupted_wait_leaves_the_queue(self):
         for keep in (False, True):
             with self.other.acquire(self.name):
-                self.interrupt(lambda keep=keep: self.session.acquire_with(self.name, keep=keep))
+                self.interrupt(lambda keep=keep: self.session.acquire_with(self.name, cache=keep))
                 self.assertEqual(self.waiting(), 0)
             self.assertIsNone(self.client.holder(self.name))
 
@@ -152,7 +152,7 @@ class Holds(Cluster):
             thread.start()
             eventually(lambda: self.waiting() == 1)
             with self.assertRaises(lockd.Deadlock):
-                self.other.acquire_with(self.name + "/a", unless_circle=True)
+                self.other.acquire_with(self.name + "/a", unless_deadlock=True)
         thread.join()
 
 
@@ -205,7 +205,7 @@ class Recalls(Cluster):
             lockctl("recall", name)
             self.assertEqual(lock.wait_recalled(), lockd.Recall.WANTED)
             self.assertFalse(lock.wait_lost(0.01))
-            lockctl("break", "--now", name)
+            lockctl("revoke", "--now", name)
             self.assertTrue(lock.wait_lost())
             eventually(lambda: len(recalls) == 2)
             self.assertEqual(recalls, [lockd.Recall.WANTED, lockd.Recall.TAKEN])
@@ -242,7 +242,7 @@ class Timeouts(Cluster):
             for call in (
                 lambda: session.acquire(self.name + "/late", timeout=0.05),
                 lambda: session.campaign(self.name + "/late", "", timeout=0.05),
-                lambda: session.acquire_with(self.name + "/late", keep=True, timeout=0.05),
+                lambda: session.acquire_with(self.name + "/late", cache=True, timeout=0.05),
                 lambda: lock.release(timeout=0.05),
                 lambda: hold.share(0.05),
                 lambda: hold.release(timeout=0.05),
@@ -278,7 +278,7 @@ class Timeouts(Cluster):
 
     def test_repeated_release_reports_a_late_failure_once(self):
         hold = self.session.acquire_with(self.name)
-        lockctl("break", "--now", self.name)
+        lockctl("revoke", "--now", self.name)
         with frozen_node():
             self.assertRaises(lockd.Deadline, hold.release, timeout=0.02)
         self.assert_released()
@@ -455,11 +455,11 @@ class BadInput(Cluster):
             ("timeout must be", lambda: self.session.acquire("a", timeout=-1)),
             ("ttl must be", lambda: self.client.session(0)),
             ("TTL|ttl", lambda: self.client.session(1)),
-            ("rest must be", lambda: self.session.acquire_with("a").release(rest=None)),
+            ("cooldown must be", lambda: self.session.acquire_with("a").release(cooldown=None)),
             ("permits must be", lambda: self.session.acquire_with("a", permits=(3, 2))),
             ("1 to 64 distinct names", lambda: self.session.acquire_with()),
             ("1 to 64 distinct names", lambda: self.session.acquire_with("a", "a")),
-            ("single exclusive lock", lambda: self.session.acquire_with("a", keep=True, shared=True)),
+            ("single exclusive lock", lambda: self.session.acquire_with("a", cache=True, shared=True)),
             ("resume must come", lambda: self.client.watch(resume="yesterday")),
             ("after must be", lambda: self.client.observe("a", after=-1)),
         ):

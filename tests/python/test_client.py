@@ -193,11 +193,11 @@ class DroppedClients(Cluster):
         self.await_close()
 
     def test_keeps_a_lock_until_it_is_lost(self):
-        for end in ("break", "--now"), ("session", "end", "--now"):
+        for end in ("revoke", "--now"), ("session", "end", "--now"):
             with self.expect_warnings(1):
                 lockd.Client().session(LONG_TTL).acquire(self.name)
             self.assertRaises(lockd.WaitExpired, self.session.acquire, self.name, wait=0.3)
-            lockctl(*end, self.name if "break" in end else self.client.holder(self.name).session)
+            lockctl(*end, self.name if "revoke" in end else self.client.holder(self.name).session)
             self.await_close()
 
     def test_asyncio_client_is_closed_with_or_without_its_loop(self):

@@ -27,7 +27,7 @@ class DirectCalls(Cluster):
     def acquires(self):
         yield lambda: self.session.acquire(self.name)
         yield lambda: self.session.acquire_with(self.name)
-        yield lambda: self.session.acquire_with(self.name, keep=True)
+        yield lambda: self.session.acquire_with(self.name, cache=True)
 
     def delay_jobs(self, inspect) -> list[object]:
         """The returned list receives the result of `inspect` at the end of the delay, before any later job runs."""
@@ -117,7 +117,7 @@ class DirectCalls(Cluster):
 
     def test_block_does_not_repeat_the_error_of_an_explicit_release(self) -> None:
         with self.session.acquire(self.name) as lock:
-            lockctl("break", "--now", self.name)
+            lockctl("revoke", "--now", self.name)
             self.assertRaises(lockd.NotHolder, lock.release)
 
     def test_acquire_does_not_overtake_a_release_that_has_timed_out(self) -> None:
@@ -139,7 +139,7 @@ class DirectCalls(Cluster):
         def work(session: lockd.Session, name: str, keep: bool) -> None:
             try:
                 while True:
-                    with session.acquire_with(name, keep=keep):
+                    with session.acquire_with(name, cache=keep):
                         working.add(name)
             except lockd.Closed:
                 closed.add(name)

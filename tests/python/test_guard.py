@@ -38,7 +38,7 @@ class Lock(Cluster):
             1 / 0
         self.assert_released()
         with self.assertRaises(ZeroDivisionError), self.client.lock(self.name):
-            lockctl("break", "--now", self.name)
+            lockctl("revoke", "--now", self.name)
             1 / 0
 
     def test_guard_serves_one_block(self):
@@ -81,12 +81,12 @@ class Lock(Cluster):
         with self.assertRaisesRegex(lockd.LockLost, "revoked"), self.client.lock(self.name) as guard:
             lockctl("recall", self.name)
             guard.wait_stop()
-            lockctl("break", "--now", self.name)
+            lockctl("revoke", "--now", self.name)
             self.assertEqual((guard.wait_ending(), guard.valid, guard.stop_reason), (True, False, StopReason.RECALLED))
 
     def test_loss_is_reported_even_if_the_block_never_looks(self):
         with self.assertRaisesRegex(lockd.LockLost, "revoked.*ended the grant early"), self.client.lock(self.name):
-            lockctl("break", "--now", self.name)
+            lockctl("revoke", "--now", self.name)
         with self.assertRaisesRegex(lockd.LockLost, "ended the grant early"), self.client.lock(self.name):
             lockctl("session", "end", "--now", self.client.holder(self.name).session)
 
@@ -100,7 +100,7 @@ class Lock(Cluster):
     def test_election_logs_why_a_leadership_was_lost(self):
         def work(guard):
             if not log.output:
-                lockctl("break", "--now", self.name)
+                lockctl("revoke", "--now", self.name)
                 guard.wait_stop()
 
         with self.assertLogs("lockd") as log:
@@ -217,7 +217,7 @@ class Lead(Cluster):
             tokens.append(guard.token)
             if len(tokens) == 3:
                 return "result"
-            lockctl(*[("recall",), ("break", "--now")][len(tokens) - 1], self.name)
+            lockctl(*[("recall",), ("revoke", "--now")][len(tokens) - 1], self.name)
             guard.wait_stop()
             guard.set_value("draining")  # raises NotHolder after the revocation
 

@@ -48,9 +48,9 @@ class Exceptions(Cluster):
 
     def test_acquire_with(self) -> None:
         def program() -> None:
-            with self.victim.acquire_with(self.name, keep=True):
+            with self.victim.acquire_with(self.name, cache=True):
                 pass
-            with self.victim.acquire_with(self.name, keep=True) as hold:
+            with self.victim.acquire_with(self.name, cache=True) as hold:
                 hold.release()
 
         self.sweep(program, ("call", "line"))
@@ -134,7 +134,7 @@ class Exceptions(Cluster):
             with contextlib.suppress(Interrupt):
                 # Python discards an exception that is raised in a finalizer, so the loop cannot rely on Interrupt.
                 while remaining:
-                    with self.victim.acquire_with(self.name, keep=number % 2 == 0):
+                    with self.victim.acquire_with(self.name, cache=number % 2 == 0):
                         pass
             signal.setitimer(signal.ITIMER_REAL, 0)
             self.assert_released(number)

@@ -113,7 +113,7 @@ class Blocking(Cluster):
         lockctl("recall", self.name)
         lease.renew()
         self.assertTrue(lease.recalled)
-        lockctl("break", self.name)
+        lockctl("revoke", self.name)
         self.assertRaises(lockd.Recalled, lease.renew, ttl=2 * HOUR)
         self.assertEqual(lease.remaining, 0)
         self.assertRaisesRegex(ValueError, "under 31 days", lease.release, cooldown=31 * 24 * HOUR)

@@ -61,15 +61,12 @@ class Kinds(Cluster):
         self.assert_cooldown()
         self.assertRaisesRegex(lockd.Misuse, "inside it", guard.decline_cooldown)
 
-    def test_standard_and_older_names(self) -> None:
-        for cooldown, unless in ("cooldown", "unless_cooldown"), ("rest", "unless_resting"):
-            name = f"{self.name}/{cooldown}"
-            hold = self.session.acquire_with(name, lock_delay=1, max_hold=0.01)
-            self.assertIs(hold.wait_recalled(PATIENCE), lockd.Recall.WANTED)
-            self.assertRaises(lockd.Deadlock, self.session.acquire_with, name, unless_deadlock=True)
-            self.assertRaisesRegex(TypeError, "older name", hold.release, cooldown=1, rest=2)
-            hold.release(**{cooldown: HOUR})
-            self.assertRaises(lockd.InCooldown, self.session.acquire_with, name, **{unless: True})
+    def test_options_of_a_hold(self) -> None:
+        hold = self.session.acquire_with(self.name, lock_delay=1, max_hold=0.01)
+        self.assertIs(hold.wait_recalled(PATIENCE), lockd.Recall.WANTED)
+        self.assertRaises(lockd.Deadlock, self.session.acquire_with, self.name, unless_deadlock=True)
+        hold.release(cooldown=HOUR)
+        self.assertRaises(lockd.InCooldown, self.session.acquire_with, self.name, unless_cooldown=True)
         self.assertIs(lockd.InCooldown, lockd.Resting)
         self.assertRaises(lockd.Misuse, self.session.acquire_with, self.name, cache=True, shared=True)
 
@@ -101,7 +98,7 @@ class Kinds(Cluster):
 
     def test_job_that_has_lost_one_name_starts_no_cooldown(self) -> None:
         with self.assertRaises(lockd.LockLost), self.client.lock([self.name, self.name + "/2"], once_per=HOUR) as guard:
-            lockctl("break", "--now", self.name + "/2")
+            lockctl("revoke", "--now", self.name + "/2")
             guard.wait_stop()
         self.assert_released()
 

@@ -41,7 +41,7 @@ class Exit(Cluster):
         self.run_program("\n".join([WORK_AT_EXIT, before, "import lockd", ACQUIRE_FOR_LIFE, after]))
         self.assertIsNone(self.client.holder(self.name))
         self.assertIsNotNone(self.client.holder(self.name + "/worked"))
-        lockctl("break", "--now", self.name + "/worked")
+        lockctl("revoke", "--now", self.name + "/worked")
 
     def test_keeps_the_locks_until_children_have_ended(self) -> None:
         start = "import multiprocessing; multiprocessing.get_context('fork').Process(target=work).start()"

@@ -55,7 +55,7 @@ class ReleaseNowait(Cluster):
             self.assertRaises(lockd.Deadline, default.release, timeout=0.1)
             self.assertRaises(lockd.Deadline, cooling.release, 600, timeout=0.1)
         cooling.release(timeout=None)
-        self.assertRaises(lockd.Resting, self.session.acquire_with, self.name, unless_resting=True)
+        self.assertRaises(lockd.Resting, self.session.acquire_with, self.name, unless_cooldown=True)
 
     def test_lock_in_another_session_waits_for_the_release(self) -> None:
         def second() -> None:
@@ -80,12 +80,12 @@ class ReleaseNowait(Cluster):
 
     def test_lock_reports_a_known_loss(self) -> None:
         with self.assertRaises(lockd.LockLost), self.client.lock(self.name, release_nowait=True) as guard:
-            lockctl("break", "--now", self.name)
+            lockctl("revoke", "--now", self.name)
             guard.wait_ending()
 
     def test_hold_does_not_report_a_revocation(self) -> None:
         with self.session.acquire_with(self.name, release_nowait=True) as hold:
-            lockctl("break", "--now", self.name)
+            lockctl("revoke", "--now", self.name)
             hold.wait_lost()
 
     def test_closing_waits(self) -> None:

@@ -44,7 +44,7 @@ class Relock(Cluster):
             if os.fork() == 0:
                 with lockd.Client() as client, client.session({LONG_TTL}) as own:
                     for _ in range(400):
-                        own.acquire_with(name, keep=True).release()
+                        own.acquire_with(name, cache=True).release()
                 os._exit(0)
             assert os.wait()[1] == 0
         """)

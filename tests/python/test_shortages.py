@@ -50,7 +50,7 @@ class Threads(Cluster):
         self.block_a_callback()
         lease.renew(timeout=PATIENCE)
         lease.release(timeout=PATIENCE)
-        lockctl("break", "--now", self.name)
+        lockctl("revoke", "--now", self.name)
         self.assertEqual(recalls.get(timeout=PATIENCE), lockd.Recall.TAKEN)
 
     def test_callbacks_share_a_thread_that_ends_with_the_client(self):
@@ -69,7 +69,7 @@ class Threads(Cluster):
         lock = self.session.acquire(self.name, on_recall=lambda recall: (calls.append(recall), may_return.wait()))
         lockctl("recall", self.name)
         eventually(lambda: calls)
-        lockctl("break", "--now", self.name)
+        lockctl("revoke", "--now", self.name)
         lock.wait_lost()
         self.client.holder(self.name)
         self.assertEqual(calls, [lockd.Recall.WANTED])
@@ -208,11 +208,11 @@ class LossReports(Cluster):
 
     def test_each_lost_leadership_but_no_recall(self):
         with self.assertLogs("lockd") as log:
-            self.lead("break --now", "recall", "break --now")
+            self.lead("revoke --now", "recall", "revoke --now")
         self.assert_losses(log, 2, "ended the grant early")
 
     def test_each_lost_leadership_but_no_recall_with_asyncio(self):
-        left = ["break --now", "recall", "break --now"]
+        left = ["revoke --now", "recall", "revoke --now"]
 
         async def work(_guard):
             if left:
@@ -232,7 +232,7 @@ class LossReports(Cluster):
 
         def revoke_first(request):
             patch.stop()
-            lockctl("break", "--now", self.name)
+            lockctl("revoke", "--now", self.name)
             eventually(request.attempt.claim.is_lost)
             return await_renewal(request)
 
@@ -252,16 +252,16 @@ class LossReports(Cluster):
 
     def test_handler_that_raises(self):
         with mock.patch.object(logging.getLogger("lockd"), "handle", side_effect=[MemoryError, SystemExit]):
-            self.assertRaises(SystemExit, self.lead, "break --now", "break --now")
+            self.assertRaises(SystemExit, self.lead, "revoke --now", "revoke --now")
         self.assert_released()
 
     def test_handler_that_blocks_delays_no_other_lock(self):
         def handle(_record):
-            lockctl("break", "--now", other.name)
+            lockctl("revoke", "--now", other.name)
             reasons.append(other.wait_stop(PATIENCE))
 
         reasons = []
         with self.assertRaises(lockd.LockLost), self.client.lock(self.name + "/other") as other:
             with mock.patch.object(logging.getLogger("lockd"), "handle", handle):
-                self.lead("break --now")
+                self.lead("revoke --now")
         self.assertEqual(reasons, [lockd.StopReason.REVOKED])

@@ -13,7 +13,7 @@ CHECK_AND_SET = f"if not redis.call('get', KEYS[1]) then return redis.call('set'
 CACHING_HOLDER = """
 import sys, lockd
 with lockd.Client() as client, client.session(600) as session:
-    hold = session.acquire_with(sys.argv[1], keep=True)
+    hold = session.acquire_with(sys.argv[1], cache=True)
     if sys.argv[2] == "idle":
         hold.release()
     print("ready", flush=True)
@@ -99,14 +99,14 @@ def test_cooldown():
 
 def test_revocation():
     assert redis("SET", "revoked", "v", *LOCK) == "OK"
-    cluster.lockctl("break", "redis/0/revoked")
+    cluster.lockctl("revoke", "redis/0/revoked")
     refused(redis("EVAL", EXTEND, 1, "revoked", "v", HOUR_MS), "was revoked")
     assert redis("LOCKD.TOKEN", "revoked", "v") is None
     assert redis("SET", "revoked", "other", *LOCK) is None
     assert redis("EVAL", RELEASE, 1, "revoked", "v") == 1
 
     assert redis("SET", "revoked", "v", *LOCK) == "OK"
-    cluster.lockctl("break", "redis/0/revoked", "--now")
+    cluster.lockctl("revoke", "redis/0/revoked", "--now")
     assert redis("EVAL", EXTEND, 1, "revoked", "v", HOUR_MS) == 0
 
 

@@ -36,7 +36,7 @@ def earlier_lock_ends(run: Run) -> None:
         return [run.cluster.show(driver.name)["token"] for driver in drivers]
 
     tokens = await_new_tokens([None] * len(drivers))
-    for order in ["recall"], ["break"], ["break", "--now"]:
+    for order in ["recall"], ["revoke"], ["revoke", "--now"]:
         for driver in drivers:
             run.cluster.lockctl(*order, driver.name)
         tokens = await_new_tokens(tokens)

@@ -114,7 +114,7 @@ def test_paths_and_fields() -> None:
         fields, required = fields_of(found), required_of(found)
         message = ask(path, 400, no_such_field=1)["error"]["message"]
         told = re.sub(".* valid fields: ", "", message)
-        standard = set(fields) - {"rest_ms", "unless_resting", "unless_circle"}
+        standard = set(fields) - {"rest_ms", "unless_resting"}
         assert set(told.split(", ")) == (standard or {"none"}), f"{path}: {message}"
         for name in required:
             others = {other: example(fields[other]) for other in required if other != name}

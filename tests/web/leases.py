@@ -78,8 +78,8 @@ def test_standard_and_older_field_names() -> None:
     assert error_of(one.post(ACQUIRE, 409, name="aliases", unless_cooldown=True))[0] == "RESTING"
     own = {"session": one.post("open", ttl_ms=LONG_TTL_MS)["session"], "name": "aliases/own"}
     one.post("acquire", **own)
-    for field in "unless_deadlock", "unless_circle":
-        assert error_of(one.post("acquire", 409, **own, **{field: True}))[0] == "DEADLOCK"
+    assert error_of(one.post("acquire", 409, **own, unless_deadlock=True))[0] == "DEADLOCK"
+    assert "unless_deadlock" in one.post("acquire", 400, **own, unless_circle=True)["error"]["message"]
 
 
 def test_refusal_names_both_sizes() -> None:

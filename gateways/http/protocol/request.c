@@ -330,7 +330,6 @@ static const struct {
 } field_aliases[] = {
 	{"rest_ms", "cooldown_ms"},
 	{"unless_resting", "unless_cooldown"},
-	{"unless_circle", "unless_deadlock"},
 };
 
 static const struct field *find_field(const struct route *route, const char *name) {

@@ -37,7 +37,7 @@ from lockd.core.lock_options import LockOptions, to_names
 from lockd.core.named_lease import LeaseAcquire, LeaseBase, LeaseOptions, LeaseState
 from lockd.core.read import Holder, LocksRead, Read, Row, SessionInfo, SessionsRead
 from lockd.core.subscription import Item, Subscription, until_next_check
-from lockd.library import check_timeout, either_to_ms, to_ms
+from lockd.library import check_timeout, to_cooldown_ms, to_ms
 from lockd.observation import Event
 from lockd.watch import News, PrefixSubscription
 
@@ -316,11 +316,6 @@ class Session(_Scope, SessionBase):
         max_hold: float = 0,
         on_recall: Callable[[Recall], object] | None = None,
         release_nowait: bool = False,
-        keep: bool = False,
-        unless_resting: bool = False,
-        unless_circle: bool = False,
-        delay: float = 0,
-        longest: float = 0,
     ) -> Pending[Hold]:
         """Acquire one or more locks with options. If the call fails, none of them is held."""
         claim = HoldClaim(
@@ -331,11 +326,11 @@ class Session(_Scope, SessionBase):
             timeout=timeout,
             shared=shared,
             permits=permits,
-            cache=cache or keep,
-            unless_cooldown=unless_cooldown or unless_resting,
-            unless_deadlock=unless_deadlock or unless_circle,
-            lock_delay_ms=either_to_ms(lock_delay, "lock_delay", delay, "delay"),
-            max_hold_ms=either_to_ms(max_hold, "max_hold", longest, "longest"),
+            cache=cache,
+            unless_cooldown=unless_cooldown,
+            unless_deadlock=unless_deadlock,
+            lock_delay_ms=to_cooldown_ms(lock_delay, "lock_delay"),
+            max_hold_ms=to_cooldown_ms(max_hold, "max_hold"),
             on_recall=on_recall,
             release_nowait=release_nowait,
         )
@@ -454,9 +449,9 @@ class Hold(_Held, HoldBase):
         operation = self._claim.new_downgrade()
         await run(operation, partial(self._claim.downgrade, operation, to_ms(timeout, "timeout")), with_grace(timeout))
 
-    async def release(self, cooldown: float = 0, *, timeout: float | None = 10.0, rest: float = 0) -> None:
-        """Release the locks, and keep them unavailable for `cooldown` seconds. `rest` is its older name."""
-        await self._release(either_to_ms(cooldown, "cooldown", rest, "rest"), timeout)
+    async def release(self, cooldown: float = 0, *, timeout: float | None = 10.0) -> None:
+        """Release the locks, and keep them unavailable for `cooldown` seconds."""
+        await self._release(to_cooldown_ms(cooldown, "cooldown"), timeout)
 
 
 _Stream = TypeVar("_Stream", bound="Stream[Any]")

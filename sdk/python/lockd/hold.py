@@ -17,7 +17,7 @@ from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.internal_threads import is_internal
 from lockd.core.session_state import DEFAULT_TIMEOUT
 from lockd.core.signal_safe_context import DirectScope
-from lockd.library import check_timeout, either_to_ms, to_ms
+from lockd.library import check_timeout, to_cooldown_ms, to_ms
 
 if TYPE_CHECKING:
     from lockd.session import Session
@@ -133,8 +133,8 @@ class Hold(_Held, HoldBase):
         job = partial(self._claim.downgrade, operation, to_ms(timeout, "timeout"))
         operation.run(job, with_grace(timeout))
 
-    def release(self, cooldown: float = 0, *, timeout: float | None = 10.0, rest: float = 0) -> None:
-        """Release the locks, and keep them unavailable for `cooldown` seconds. `rest` is its older name.
+    def release(self, cooldown: float = 0, *, timeout: float | None = 10.0) -> None:
+        """Release the locks, and keep them unavailable for `cooldown` seconds.
 
         Raises NotHolder or SessionExpired if the locks had already been lost. Raises Deadline after `timeout` seconds,
         and the release continues in the background. Repeat the call to wait for its result; that ignores `cooldown`.
@@ -142,4 +142,4 @@ class Hold(_Held, HoldBase):
 
         With `release_nowait` and no cooldown, the call returns at once and never raises NotHolder.
         """
-        self._release(either_to_ms(cooldown, "cooldown", rest, "rest"), timeout)
+        self._release(to_cooldown_ms(cooldown, "cooldown"), timeout)

@@ -404,15 +404,6 @@ def to_cooldown_ms(seconds: float, what: str) -> int:
     return math.ceil(seconds * 1000)
 
 
-def either_to_ms(seconds: float, name: str, older_seconds: float, older_name: str) -> int:
-    """Like to_cooldown_ms(), for an argument that has two names."""
-    if older_seconds == 0:
-        return to_cooldown_ms(seconds, name)
-    if seconds not in (0, older_seconds):
-        raise TypeError(f"{older_name} is the older name of {name}; pass only one of them")
-    return to_cooldown_ms(older_seconds, older_name)
-
-
 def check_timeout(timeout: float | None) -> float | None:
     """Check the timeout of a wait that does not involve the C library."""
     check_seconds(timeout, "timeout")

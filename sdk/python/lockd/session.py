@@ -17,7 +17,7 @@ from lockd.core.signal_safe_context import Scope
 from lockd.errors import Error
 from lockd.hold import Hold
 from lockd.hold import Lock as Lock
-from lockd.library import either_to_ms, to_ms
+from lockd.library import to_cooldown_ms, to_ms
 
 if TYPE_CHECKING:
     from lockd.client import Client
@@ -95,11 +95,6 @@ class Session(Scope, SessionBase):
         max_hold: float = 0,
         on_recall: Callable[[Recall], object] | None = None,
         release_nowait: bool = False,
-        keep: bool = False,
-        unless_resting: bool = False,
-        unless_circle: bool = False,
-        delay: float = 0,
-        longest: float = 0,
     ) -> Hold:
         """Acquire one or more locks with options. If the call fails, none of them is held.
 
@@ -115,10 +110,6 @@ class Session(Scope, SessionBase):
             max_hold: Seconds after which the locks are recalled. 0 means never.
             release_nowait: Do not wait for the cluster to confirm a release without a cooldown. Other sessions can
                 find the locks held a moment longer, and the release does not raise NotHolder.
-            keep, unless_resting, unless_circle, delay, longest: The older names of `cache`, `unless_cooldown`,
-                `unless_deadlock`, `lock_delay` and `max_hold`.
-
-        Raises TooOld if a cluster member does not support these options.
         """
         claim = HoldClaim(
             self._lease,
@@ -128,11 +119,11 @@ class Session(Scope, SessionBase):
             timeout=timeout,
             shared=shared,
             permits=permits,
-            cache=cache or keep,
-            unless_cooldown=unless_cooldown or unless_resting,
-            unless_deadlock=unless_deadlock or unless_circle,
-            lock_delay_ms=either_to_ms(lock_delay, "lock_delay", delay, "delay"),
-            max_hold_ms=either_to_ms(max_hold, "max_hold", longest, "longest"),
+            cache=cache,
+            unless_cooldown=unless_cooldown,
+            unless_deadlock=unless_deadlock,
+            lock_delay_ms=to_cooldown_ms(lock_delay, "lock_delay"),
+            max_hold_ms=to_cooldown_ms(max_hold, "max_hold"),
             on_recall=on_recall,
             release_nowait=release_nowait,
         )

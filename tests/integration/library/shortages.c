@@ -233,7 +233,7 @@ static void revoke_lock(void) {
 	int status;
 
 	if (pid == 0 && lockctl && freopen("/dev/null", "w", stdout))
-		_exit(execl(lockctl, lockctl, "break", "--now", "--timeout=60s", name, NULL));
+		_exit(execl(lockctl, lockctl, "revoke", "--now", "--timeout=60s", name, NULL));
 	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
 }
 

@@ -31,7 +31,7 @@ def stop(*candidates):
 
 def test_recalled_leader_queues_again():
     first, second = start_pair("turns", "--ttl=10m")
-    for order, (successor, runs) in ("recall", (second, 1)), ("break", (first, 2)), ("recall", (second, 2)):
+    for order, (successor, runs) in ("recall", (second, 1)), ("revoke", (first, 2)), ("recall", (second, 2)):
         cluster.lockctl(order, "turns")
         assert successor.await_lines("tokens", runs)[-1] == cluster.show("turns")["token"]
         await_waiters("turns", 1)
@@ -74,7 +74,7 @@ def test_each_loss_is_reported_once():
         if is_recalled_first:
             cluster.lockctl("recall", "losses")
             candidate.await_lines("signals", term)
-        cluster.lockctl("break", "--now", "losses")
+        cluster.lockctl("revoke", "--now", "losses")
         eventually(lambda: candidate.errors().count(report) >= term, candidate.errors)
         candidate.await_lines("signals", term)
         candidate.touch("go")

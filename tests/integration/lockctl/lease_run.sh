@@ -61,21 +61,21 @@ expect_exit 79 "$lockctl" lease run job "$token" -- touch "$folder/ran"
 
 acquire revoked 10m
 start revoked '' --stop-timeout 200ms
-expect_exit 0 "$lockctl" break revoked
+expect_exit 0 "$lockctl" revoke revoked
 expect_stopped revoked 'revoked the lock: stopping sh'
 expect_exit 79 "$lockctl" lease run revoked "$token" -- touch "$folder/ran"
 [ ! -e "$folder/ran" ] || fail "a refused command has run"
 
 acquire broken 10m
 start broken exit
-expect_exit 0 "$lockctl" break broken --now
+expect_exit 0 "$lockctl" revoke broken --now
 expect_stopped broken 'the lease is lost: stopping sh'
 
 # A step fails if the lease ends just before the step does.
 acquire late-break 10m
-expect_exit 79 "$lockctl" lease run late-break "$token" --timeout 1m -- "$lockctl" break late-break --now
+expect_exit 79 "$lockctl" lease run late-break "$token" --timeout 1m -- "$lockctl" revoke late-break --now
 acquire late-revoke 10m
-expect_exit 79 "$lockctl" lease run late-revoke "$token" --timeout 1m -- "$lockctl" break late-revoke
+expect_exit 79 "$lockctl" lease run late-revoke "$token" --timeout 1m -- "$lockctl" revoke late-revoke
 acquire late-release 10m
 expect_exit 79 "$lockctl" lease run late-release "$token" --timeout 1m -- "$lockctl" lease release late-release "$token"
 

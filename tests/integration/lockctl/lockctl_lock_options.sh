@@ -69,7 +69,7 @@ for i in 0 1; do
 	eventually grep -q '^pair ' "$folder/pair$i" || fail "holder $i has no permit"
 done
 freeze "${holders[@]}"
-expect_exit 0 "$lockctl" break pair
+expect_exit 0 "$lockctl" revoke pair
 expect_exit 0 "$lockctl" why pair
 expect_text "$folder/out" 'renewal blocked'
 [ "$(grep -c 'renewal blocked' "$folder/out")" -eq 1 ] || fail "both holders are marked: $(cat "$folder/out")"
@@ -107,8 +107,8 @@ expect_text "$folder/err" 'nightly: not held'
 expect_exit 0 "$lockctl" wake nightly
 expect_exit 1 "$lockctl" wake nightly
 expect_exit 0 "$lockctl" lock nightly --try -- true
-# A holder that releases after `break` starts the cooldown. After `break --now`, it can no longer do so.
-for how in "75 break" "0 break --now"; do
+# A holder that releases after `revoke` starts the cooldown. After `revoke --now`, it can no longer do so.
+for how in "75 revoke" "0 revoke --now"; do
 	read -r expected verb <<<"$how"
 	"$lockctl" lock "revoked$expected" --once-per 1h -- sh -c "touch $folder/job$expected; exec sleep 600" 2>/dev/null &
 	eventually test -e "$folder/job$expected" || fail "the job has not started"
@@ -138,7 +138,7 @@ eventually sh -c "'$lockctl' why service | grep -q '1. in the queue: .* 10.0.0.2
 kill $leader $standby
 
 # Recall, revocation, max-hold and session termination.
-for how in recall break "break --now"; do
+for how in recall revoke "revoke --now"; do
 	"$lockctl" lock deploy -- sleep 600 2>"$folder/deploy" &
 	eventually is_held deploy || fail "deploy is not held"
 	# shellcheck disable=SC2086 # The variable holds several arguments.

@@ -252,8 +252,8 @@ def test_planned_stop_outlasts_the_ttl():
     holders[2].send(signal.SIGTERM)
     for holder in holders:
         holder.await_lines("events")
-    cluster.lockctl("break", "slow-broken")
-    cluster.lockctl("break", "slow-revoked", "--now")
+    cluster.lockctl("revoke", "slow-broken")
+    cluster.lockctl("revoke", "slow-revoked", "--now")
     time.sleep(11)  # longer than the TTL
     for holder in holders[3:]:
         holder.expect_exit(79)

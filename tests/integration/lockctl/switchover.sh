@@ -134,7 +134,7 @@ for disturbance in 'transfer 1' 'transfer 2' 'move dead --to 2'; do
 	expect_exit 75 ctl recall dead --to b --wait 500ms
 	expect_text "$folder/err" 'renew its lease'
 done
-expect_exit 0 ctl break dead --now
+expect_exit 0 ctl revoke dead --now
 end_switchover b 1 "the switchover to 'b' failed"
 await_started dead a
 

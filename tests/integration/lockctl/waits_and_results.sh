@@ -53,9 +53,9 @@ expect_reason 'wait ended, and .* for another (19h|20h)' "lease acquire 'night l
 expect_exit 0 "$lockctl" wake 'night ly'
 [ ! -s "$folder/err" ] || fail "wake writes to a pipe: $(cat "$folder/err")"
 
-expect_exit 0 "$lockctl" break deploy
+expect_exit 0 "$lockctl" revoke deploy
 expect_text "$folder/err" 'revoked, but still held until .* expires in about 1[0-5]m.*--now'
-[ ! -s "$folder/out" ] || fail "break writes to standard output"
+[ ! -s "$folder/out" ] || fail "revoke writes to standard output"
 expect_exit 0 "$lockctl" lease release deploy "$token"
 for waiter in "${waiters[@]}"; do wait "$waiter" || fail "a waiter has failed"; done
 [ ! -s "$folder/piped" ] && [ ! -s "$folder/quiet" ] || fail "unwanted output: $(cat "$folder/piped" "$folder/quiet")"
@@ -118,6 +118,6 @@ on_terminal health 'health --wait 2m'
 expect_shown outage 'lock: deploy: waiting for the cluster to respond'
 expect_shown health 'health: waiting up to 2m.* for a healthy cluster'
 node_start 1
-eventually "$lockctl" break deploy --now || fail "the cluster does not return"
+eventually "$lockctl" revoke deploy --now || fail "the cluster does not return"
 for waiter in "${waiters[@]}"; do wait "$waiter" || fail "a waiter has failed after the outage"; done
 echo ok

@@ -85,6 +85,6 @@ eventually has_no_waiter repeated || fail "the request stays in the queue"
 
 # Repeating the acquire of a revoked lease does not release the lock under its holder.
 expect_exit 0 lockctl lease acquire revoked --ttl 1h --request-id job
-expect_exit 0 lockctl break revoked
+expect_exit 0 lockctl revoke revoked
 expect_exit 79 lockctl lease acquire revoked --ttl 1h --request-id job
 expect_exit 75 is_free revoked

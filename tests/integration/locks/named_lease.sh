@@ -80,7 +80,7 @@ acquire job --ttl 10m
 expect_exit 0 "$lockctl" recall job
 expect_exit 0 "$lockctl" lease renew job "$token"
 expect_text "$folder/err" "has been recalled"
-expect_exit 0 "$lockctl" break job --now
+expect_exit 0 "$lockctl" revoke job --now
 expect_exit 79 "$lockctl" lease renew job "$token"
 acquire job --ttl 10m
 expect_exit 0 "$lockctl" lease release job "$token" --cooldown 1h
@@ -139,7 +139,7 @@ expect_exit 0 "$lockctl" lock pool --permits 1/3 --try -- true
 expect_exit 75 "$lockctl" lease acquire pool --permits 2/3 --try
 expect_exit 0 "$lockctl" lease release pool "$token"
 expect_exit 0 "$lockctl" lock pool --permits 2/3 --try -- true
-expect_exit 0 "$lockctl" break pool --now
+expect_exit 0 "$lockctl" revoke pool --now
 
 # A token that cannot be printed leaves no lease behind.
 "$lockctl" lease acquire unseen --ttl 1h >/dev/full 2>"$folder/err" && fail "a full output counts as success"

@@ -61,7 +61,7 @@ stop() {
 ./lead 2>first &
 first=$!
 eventually has_terms first 1 || fail "the example of lockd(3) does not lead"
-expect_exit 0 "$lockctl" break --now service/api
+expect_exit 0 "$lockctl" revoke --now service/api
 eventually has_terms first 2 || fail "the example of lockd(3) does not campaign again"
 stop $first
 expect_exit 0 "$lockctl" lock service/api --wait 0s -- true
@@ -72,7 +72,7 @@ eventually has_terms first 1 || fail "the first candidate does not lead"
 "$bin/examples/election" service two >second &
 second=$!
 eventually has_waiter service || fail "the second candidate does not wait"
-expect_exit 0 "$lockctl" break --now service
+expect_exit 0 "$lockctl" revoke --now service
 eventually grep -q '^not leading' first || fail "the revoked leader still leads"
 eventually has_terms second 1 || fail "the second candidate does not take over"
 eventually has_waiter service || fail "the revoked leader does not campaign again"
@@ -89,8 +89,8 @@ first=$!
 second=$!
 eventually has_terms first 1 || fail "successor does not lead"
 eventually "$lockctl" show looped || fail "loop does not get its lock"
-expect_exit 0 "$lockctl" break --now upgraded
-expect_exit 0 "$lockctl" break --now looped
+expect_exit 0 "$lockctl" revoke --now upgraded
+expect_exit 0 "$lockctl" revoke --now looped
 eventually has_ended $first || fail "successor continues without its lock"
 eventually has_ended $second || fail "loop continues without its lock"
 expect_text first '^not leading'
@@ -118,7 +118,7 @@ expect_text <(./timed) '^job released 1 1$'
 ./timed waits >holder 2>&1 &
 eventually grep -q working holder || fail "the wrapper does not get its lock"
 expect_text <(./timed) '^job taken 1 0$'
-expect_exit 0 "$lockctl" break --now timed
+expect_exit 0 "$lockctl" revoke --now timed
 eventually grep -qx 'job lost 1 1' holder || fail "the wrapper records no loss"
 node_kill 1
 expect_text <(./timed) '^job unavailable 1 0$'

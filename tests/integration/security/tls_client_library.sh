@@ -33,7 +33,7 @@ elif [ -n "$(LD_PRELOAD='libjemalloc.so.2 libtcmalloc_minimal.so.4' env true 2>&
 else
 	expect_exit 0 env LD_PRELOAD=libjemalloc.so.2 "$programs/tls_plugin_allocator"
 	expect_exit 0 env LD_PRELOAD=libtcmalloc_minimal.so.4 "$lockctl" lock tcmalloc -- true
-	expect_exit 0 "$lockctl" break other-openssl --now
+	expect_exit 0 "$lockctl" revoke other-openssl --now
 	expect_exit 0 env LD_PRELOAD=libjemalloc.so.2 "$programs/tls_plugin_isolation"
 fi
 # Connections that end during exit() cannot return their memory to OpenSSL.

@@ -75,7 +75,7 @@ refused() {
 	! "$@" "$lockctl" --timeout 1s ls >out 2>err || fail "$words: got in: $(cat out)"
 	expect_text err "$words"
 	! grep -q kept out err || fail "learns a name: $(cat out err)"
-	! "$@" "$lockctl" --timeout 1s break kept >out 2>err || fail "$words: could break a lock"
+	! "$@" "$lockctl" --timeout 1s revoke kept >out 2>err || fail "$words: could revoke a lock"
 }
 refused 'this node requires TLS' env
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 9 -subj /CN=alice -addext extendedKeyUsage=clientAuth \

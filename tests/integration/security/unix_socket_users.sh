@@ -24,7 +24,7 @@ eventually as 1 "$lockctl" lock ready -- true || fail "the socket does not serve
 
 as 1 "$lockctl" lock deploy -- sleep 600 2>"$folder/deploy" &
 eventually as 1 "$lockctl" show deploy || fail "deploy is not held"
-eventually as 54321 "$lockctl" break deploy --now || fail "deploy is not broken"
+eventually as 54321 "$lockctl" revoke deploy --now || fail "deploy is not broken"
 expect_text "$folder/node1.log" 'event=audit who="user:54321" from=pid:[0-9]+ did=break lock="deploy" token=[0-9]+ revision=[0-9]+( group=[0-9]+)?$'
 wait $!
 

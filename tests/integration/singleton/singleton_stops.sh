@@ -193,7 +193,7 @@ check_killed() {
 prepare_revoked() { cleanup_worker revoked 30s; }
 check_revoked() {
 	start_cleanup_worker revoked
-	there lockctl break --now services/revoked >/dev/null
+	there lockctl revoke --now services/revoked >/dev/null
 	cleanup_begins revoked && cleanup_ends revoked
 }
 
