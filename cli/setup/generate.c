@@ -202,8 +202,7 @@ static int generate_user_file(struct generator *generator) {
 		(void)snprintf(key, sizeof key, "user-%s.key", user->name);
 		if ((r = put_copy(generator, who, "user.crt", cert)) || (r = put_copy(generator, who, "user.key", key)))
 			return r;
-		/* The gateways of 0.4.0 do not know the key `user`. */
-		(void)fprintf(generator->out, "visitor = %s %s %s %s\n", user->name, user->token, cert, key);
+		(void)fprintf(generator->out, "user = %s %s %s %s\n", user->name, user->token, cert, key);
 		if (user->next_token)
 			(void)fprintf(generator->out, "user = %s %s %s %s\n", user->name, user->next_token, cert, key);
 	}

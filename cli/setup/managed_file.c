@@ -97,6 +97,55 @@ struct versions {
 	char wanted[HASH_TEXT_BYTES], present[HASH_TEXT_BYTES], recorded[HASH_TEXT_BYTES];
 };
 
+/* Hashes the contents as releases up to 0.9.0 spelled them: with the option --visitors, and with the key `visitor` in
+ * the first line of each user. */
+static int hash_older_spelling(const struct contents *contents, char ret[HASH_TEXT_BYTES]) {
+	static const char key[] = "user = ", option[] = "  --users ";
+	char *text = NULL;
+	size_t n_text = 0;
+	FILE *out = open_memstream(&text, &n_text);
+	const char *previous = "";
+
+	if (!out)
+		return report_resource_error("compare the files", ENOMEM);
+	for (const char *line = contents->bytes, *end = line + contents->n, *next; line < end; line = next) {
+		const char *rest = line;
+
+		next = memchr(line, '\n', (size_t)(end - line));
+		next = next ? next + 1 : end;
+		if (strncmp(line, option, strlen(option)) == 0) {
+			(void)fputs("  --visitors ", out);
+			rest += strlen(option);
+		} else if (strncmp(line, key, strlen(key)) == 0 &&
+			   strncmp(line, previous, strlen(key) + strcspn(line + strlen(key), " ") + 1) != 0) {
+			(void)fputs("visitor = ", out);
+			rest += strlen(key);
+		}
+		(void)fwrite(rest, 1, (size_t)(next - rest), out);
+		previous = line;
+	}
+	if (fclose(out) == 0)
+		contents_hash(text, n_text, ret);
+	else
+		*ret = '\0';
+	free(text);
+	return *ret ? 0 : report_resource_error("compare the files", ENOMEM);
+}
+
+/* The older spelling of the wanted contents is no edit, and the change of spelling is no update for an edited file. */
+static int allow_older_spelling(const struct contents *wanted, struct versions *versions) {
+	char older[HASH_TEXT_BYTES];
+	int r = hash_older_spelling(wanted, older);
+
+	if (r || !*versions->present || strcmp(versions->present, versions->wanted) == 0)
+		return r;
+	if (strcmp(versions->present, older) == 0)
+		memcpy(versions->recorded, older, sizeof older);
+	else if (strcmp(versions->recorded, older) == 0)
+		memcpy(versions->recorded, versions->wanted, sizeof older);
+	return 0;
+}
+
 static int read_versions(const struct managed_file *file, struct versions *ret) {
 	char path[PATH_BYTES_MAX];
 	struct contents contents;
@@ -115,7 +164,7 @@ static int read_versions(const struct managed_file *file, struct versions *ret) 
 	if (contents.bytes)
 		(void)snprintf(ret->recorded, sizeof ret->recorded, "%s", contents.bytes);
 	free(contents.bytes);
-	return 0;
+	return file->contents.bytes ? allow_older_spelling(&file->contents, ret) : 0;
 }
 
 static int write_record(const struct managed_file *file, struct versions *versions) {

@@ -61,13 +61,12 @@ void template_node(FILE *out, const struct host_list *list, const struct setup_h
 		(void)fprintf(out, "\nlisten-metrics = %s:%d\n", any, PORT_NODE_METRICS);
 }
 
-/* systemd and the shell both join lines that end with a backslash. The gateways of 0.4.0 know --users only as
- * --visitors. */
+/* systemd and the shell both join lines that end with a backslash. */
 static void begin_options(FILE *out, const struct host_list *list, const char *gateway, const char *tls, int port) {
 	const struct {
 		const char *prefix, *option, *file;
 	} files[] = {
-		{"", "visitors", "users"},      {tls, "-cert", "gateway.crt"}, {tls, "-key", "gateway.key"},
+		{"", "users", "users"},         {tls, "-cert", "gateway.crt"}, {tls, "-key", "gateway.key"},
 		{"tls", "-ca", "ca.crt"},       {"tls", "-crl", "ca.crl"},     {"tls", "-cert", "gateway-client.crt"},
 		{"tls", "-key", "gateway.key"},
 	};
@@ -100,7 +99,7 @@ void template_web(FILE *out, const struct host_list *list, const struct hosts *n
 	(void)fputs("\"\n", out);
 	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
 		n_gateways += host->active && host->has_gateway;
-	/* Older gateways ignore the variable, but would refuse the option. The unit allows 30 s for the stop. */
+	/* The unit allows 30 s for the stop. */
 	if (n_gateways > 1)
 		(void)fputs("LOCKD_WEB_DRAIN=20s\n", out);
 }

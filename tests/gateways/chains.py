@@ -193,7 +193,7 @@ def ask_gateways(web, redis, files):
 @contextlib.contextmanager
 def gateways(cas, lists):
     def options(kind, prefix):
-        return [*(each for each in cluster.gateway_options(kind) if not each.startswith("--visitors")),
+        return [*(each for each in cluster.gateway_options(kind) if not each.startswith("--users")),
                 "--users=users", f"--{prefix}-ca=cas", f"--{prefix}-crl=crls"]
 
     replace("cas", cas)

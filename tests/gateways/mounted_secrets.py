@@ -47,7 +47,7 @@ def mount_certificate(user: str, source: Path) -> None:
 @contextlib.contextmanager
 def start_gateways() -> Iterator[tuple[Instance, GatewayProcess]]:
     def options(kind: str) -> list[str]:
-        return ["--users=tokens/users" if option.startswith("--visitors") else option
+        return ["--users=tokens/users" if option.startswith("--users") else option
                 for option in cluster.gateway_options(kind, serves_tls=False)]
 
     mount_users(app=OLD, operator=OPERATOR)

@@ -59,7 +59,7 @@ def expect_largest(gateway: GatewayProcess, limit: str) -> None:
 
 
 def remove_app(gateway: GatewayProcess, kind: str) -> None:
-    path = Path(dict(option.partition("=")[::2] for option in options(kind))["--visitors"])
+    path = Path(dict(option.partition("=")[::2] for option in options(kind))["--users"])
     text = path.read_text().rpartition("\n")[0] + "\n"
     path.write_text("".join(line for line in text.splitlines(True) if cluster.bearer_token("app") not in line))
     gateway.process.send_signal(signal.SIGHUP)

@@ -44,7 +44,7 @@ class Gateway(Instance):
 
     def __init__(self, cluster, *options, https=True, tunnels=True, files=None):
         own = [each for each in cluster.gateway_options("web", https)
-               if not each.startswith(("--visitors", "--users", "--no-anonymous", "--tunnels", "--drain"))]
+               if not each.startswith(("--users", "--no-anonymous", "--tunnels", "--drain"))]
         self._options = [*own, METRICS, f"--endpoints={cluster.endpoints}", "--users=users", "--jwt-keys=jwks",
                          f"--jwt-issuer={ISSUER}", *["--tunnels"] * tunnels, *options]
         super().__init__(BUILD, FOLDER / f"web{next(_numbers)}.log", *self._options, files=files)

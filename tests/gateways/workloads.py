@@ -40,7 +40,7 @@ def write_users(*lines, tokens=(OLD,)):
 
 def options(kind):
     prefix = "https" if kind == "web" else "server"
-    return [*(each for each in cluster.gateway_options(kind) if not each.startswith(("--visitors", "--no-anonymous"))),
+    return [*(each for each in cluster.gateway_options(kind) if not each.startswith(("--users", "--no-anonymous"))),
             "--users=users", f"--{prefix}-ca=bundle", f"--{prefix}-crl=crl"]
 
 

@@ -72,7 +72,7 @@ class LockdWeb(Lockd):
 
     def _gateway_options(self, kind: str) -> list[str]:
         if not self.secured:
-            return ["--act"]
+            return ["--allow-writes"]
         files = self.folder / f"certs/hosts/127.0.0.1/{kind}"
         options = re.sub(r"\\\n|--(listen|announce) \S+", "", (files / "options").read_text().split('"')[1])
         return [option.replace(f"/etc/lockd/{kind}", str(files)) for option in options.split()]

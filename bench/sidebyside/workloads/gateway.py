@@ -34,7 +34,7 @@ def run_gateway(stage: Stage, build: Path | None = None, *, https: bool = False)
         return
     log = stage.service.folder / "web.log"
     log.unlink(missing_ok=True)
-    command = [str((build or Lockd.build) / "web/lockd-web"), "--act", "--listen", "127.0.0.1:0"]
+    command = [str((build or Lockd.build) / "web/lockd-web"), "--allow-writes", "--listen", "127.0.0.1:0"]
     command += ["--endpoints", stage.service.endpoints()]
     ca = None
     if https:

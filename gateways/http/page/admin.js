@@ -52,7 +52,7 @@ export async function revoke(lock, holder, now) {
 	if (!(await confirm(title, [`This revokes ${lock.name} from ${from}${one ? ` (session ${holder.session})` : ""}.${others}`, effect], [now ? "Revoke now" : "Revoke"]))) return null;
 	const subject = one ? `The permits of ${from}` : "The lock";
 	const result = now ? `${subject} ${one ? "were" : "was"} revoked.` : `${subject} will be free when the holder releases the lock or its lease expires.`;
-	return perform("break", { name: lock.name, token: holder.token, now }, result + others);
+	return perform("revoke", { name: lock.name, token: holder.token, now }, result + others);
 }
 
 /** @param {string} name @returns {Promise<string>} */

@@ -36,7 +36,7 @@ expect_text $hosts/n1/web/options '--host locks.example'
 expect_text $hosts/n1/web/options '^LOCKD_WEB_DRAIN=20s$'
 expect_exit 0 "$lockctl" setup hosts alone --dir single
 ! grep DRAIN single/hosts/alone/web/options || fail "an only gateway drains"
-! grep -r visitor\ = $hosts || fail "the gateways have the administrator"
+! grep -r '^user = ' $hosts || fail "the gateways have the administrator"
 
 for name in '' ../x 'a b' '$(x)'; do refuses 'invalid name|is empty' user "$name"; done
 expect_exit 0 "$lockctl" setup user app
@@ -66,7 +66,7 @@ expect_text lockd-certs/history ' cluster workloads '
 expect_exit 0 "$lockctl" setup merge lockd-certs --dir older
 for file in {lockd-certs,older}/hosts/n1/{web,redis}/users; do
 	[ "$(sed '/^#/d; s/ user-.*//' "$file" | tr '\n' ,)" = \
-		"visitor = app $token,user = app next-0123456789abcdef,subject = app pay:*,subject = app ci," ] || fail "$(cat "$file")"
+		"user = app $token,user = app next-0123456789abcdef,subject = app pay:*,subject = app ci," ] || fail "$(cat "$file")"
 done
 iconv -f UTF-8 -t UTF-16 older/workloads >lockd-certs/workloads
 refuses 'workloads.*save the file as UTF-8' user app
@@ -83,7 +83,7 @@ refuses 'workloads differ' merge older
 refuses 'workloads differ' merge lockd-certs --dir older
 rm older/workloads
 expect_exit 0 "$lockctl" setup merge lockd-certs --dir older
-! grep -E '^(subject|user) ' {lockd-certs,older}/hosts/n1/web/users || fail "a removed line remains"
+! grep -E '^subject |next-0123' {lockd-certs,older}/hosts/n1/web/users || fail "a removed line remains"
 
 # The company's CA and the issuers' keys reach the gateways, and other copies of the directory.
 company=single/ca.crt web=$hosts/n1/web
@@ -142,6 +142,27 @@ expect_exit 0 "$lockctl" setup hosts --dir edited
 expect_exit 0 "$lockctl" setup hosts --with metrics --dir edited
 [ ! -s err ] && grep -q listen-metrics edited/hosts/n1/web/options || fail "the options still count as edited"
 
+# as_of_0_9 FILE: gives a file in the directory `released` the spelling and the record that releases up to 0.9.0 wrote.
+as_of_0_9() {
+	local record
+	record=$(grep -rlF "$(sha256sum <"$1" | cut -c1-64)" released) || fail "$1 has no record"
+	sed -i -e 's/^  --users /  --visitors /' -e '0,/^user = app /s//visitor = app /' "$1"
+	for record in $record; do sha256sum <"$1" | head -c 64 >"$record"; done
+}
+
+# The older spelling is replaced, but is no reason to merge an edited file.
+expect_exit 0 "$lockctl" setup hosts n1 --dir released
+expect_exit 0 "$lockctl" setup user app --dir released
+for file in web/options web/users redis/options; do as_of_0_9 released/hosts/n1/$file; done
+echo '# edited' >>released/hosts/n1/web/users
+cp $company released/company.crt
+sed -i 's|^OPTIONS="|&--https-ca /etc/lockd/web/company.crt |' released/hosts/n1/web/options
+expect_exit 0 "$lockctl" setup hosts --dir released
+[ -z "$(find released -name '*.new')" ] || fail "the spelling counts as an edit or an update: $(cat err)"
+! grep -e --visitors released/hosts/n1/*/options || fail "the options keep the older spelling"
+expect_exit 70 "$lockctl" setup user second --dir released
+expect_text err 'web/users was edited and lacks an update'
+
 # A new host changes no key and no edited file. It does not take the ID of a node from `cert nodes`.
 echo 'peer = 4 other:7601 other:7600' >other.conf
 expect_exit 0 "$lockctl" cert nodes other.conf
@@ -154,7 +175,7 @@ expect_text err 'hosts/n1/node/lockd.conf was edited'
 for file in $hosts/{n1/node/lockd.conf.new,10.0.0.2/node/lockd.conf,n1/web/options} $users/{admin/lockctl.conf,app/client.env}; do
 	expect_text "$file" 'n5:760'
 done
-expect_text $hosts/n5/redis/users "^visitor = app $token "
+expect_text $hosts/n5/redis/users "^user = app $token "
 expect_exit 0 "$lockctl" setup hosts --also second.example
 expect_text err 'was edited'
 expect_text out 'node:1 .*n1,locks.example,second.example'

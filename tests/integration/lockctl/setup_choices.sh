@@ -172,7 +172,7 @@ mkdir $users/notes && cp -a $users/ci $users/ci.old
 ctl cert revoke user:ci
 ctl cert renew node:1
 cmp lockd-certs/ca.crl $hosts/n3/node/ca.crl || fail "the revocation has not reached the hosts"
-[ "$(awk '/^visitor/ {print $3}' $hosts/n3/web/users)" = report ] || fail "$(cat $hosts/n3/web/users)"
+[ "$(awk '/^user/ {print $3}' $hosts/n3/web/users)" = report ] || fail "$(cat $hosts/n3/web/users)"
 
 echo "An edited CRL"
 echo '# a comment' >>$hosts/n3/node/ca.crl

@@ -13,7 +13,7 @@ fork() { echo "$1" && rm -rf b && cp -a a b; }
 sums() { find "$1" -type f -exec sha256sum {} + | sort; }
 # admits COPY CERTIFICATE: the trust files of node 1 in that copy accept the certificate.
 admits() { openssl verify -CAfile "$1/hosts/n1/node/ca.crt" -crl_check -CRLfile "$1/hosts/n1/node/ca.crl" "$2" >verified 2>&1; }
-users_of() { awk '/^visitor/ {print $3}' "$1/hosts/n1/web/users" | xargs; }
+users_of() { awk '/^user/ {print $3}' "$1/hosts/n1/web/users" | xargs; }
 
 # After a merge in each direction, both copies give the hosts the same files, except for the CRLs' signatures.
 converge() {

@@ -78,7 +78,7 @@ class Observer:
         users = {holder[5:]: holder for holder in directory.gateway_users()}
         expect(f"the keys in {place}", {path.name for path in place.glob("*.key")},
                {"gateway.key", *(f"user-{name}.key" for name in users)})
-        tokens = dict(re.findall(r"^visitor = (\S+) (\S+)", (place / "users").read_text(), re.MULTILINE))
+        tokens = dict(re.findall(r"^user = (\S+) (\S+)", (place / "users").read_text(), re.MULTILINE))
         expect(f"the users in {place}/users", set(tokens), set(users))
         for name, holder in users.items():
             self.identify(f"the token of {name} in {place}", directory.token(holder), tokens[name])
