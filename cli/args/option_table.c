@@ -122,5 +122,6 @@ int option_find(const char *text) {
 	for (int id = 0; id < N_OPTIONS; id++)
 		if (strlen(option_rows[id].name) == n && strncmp(option_rows[id].name, text, n) == 0)
 			return id;
-	return n == strlen(OPTION_DELAY_OLDER_NAME) && strncmp(text, OPTION_DELAY_OLDER_NAME, n) == 0 ? OPTION_DELAY : -1;
+	return n == strlen(OPTION_DELAY_OLDER_NAME) && strncmp(text, OPTION_DELAY_OLDER_NAME, n) == 0 ? OPTION_DELAY
+												      : -1;
 }

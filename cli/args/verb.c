@@ -536,7 +536,7 @@ const struct verb verbs[] = {
 		.summary = "list the members and the nodes waiting to join",
 		.description = "Shows the leader's view of each member: role, priority, addresses, replication\n"
 			       "lag in log entries, heartbeat round-trip time, time since the last response, and\n"
-			       "eligibility to lead (FIT). The role is leader, voter or learner; joining or\n"
+			       "eligibility to lead. The role is leader, voter or learner; joining or\n"
 			       "leaving during a membership change; or returning during a repair. A second table\n"
 			       "lists nodes that have connected but are not members.\n"
 			       "\n"
@@ -802,8 +802,8 @@ const struct verb verbs[] = {
 		.sheet = &group_sheet,
 		.summary = "set the replication factor of the Raft groups",
 		.description = "COPIES is the number of voters per group: 3 to 9, or 'all' (the initial\n"
-			       "setting). Group 1 always uses all nodes. Fewer copies mean less work per node\n"
-			       "but less fault tolerance: a group with 3 copies is unavailable when 2 of its\n"
+			       "setting). Group 1 always uses all nodes. Fewer voters mean less work per node\n"
+			       "but less fault tolerance: a group with 3 voters is unavailable when 2 of its\n"
 			       "nodes fail, however large the cluster is.\n"
 			       "\n"
 			       "Examples:\n"
@@ -848,15 +848,14 @@ const struct verb verbs[] = {
 	{
 		.heading = "Access control",
 		.name = "rule set",
-		.operands = {"PRINCIPAL", "RIGHTS", "PREFIX"},
+		.operands = {"PRINCIPAL", "PERMISSIONS", "PREFIX"},
 		.operands_min = 2,
 		.options = {OPTIONS_CHANGING, [OPTION_LIMIT] = true, [OPTION_MAX_HOLD] = true},
 		.summary = "create or replace an access rule",
 		.description = "PRINCIPAL is a client identity such as user:NAME, taken from its certificate or\n"
 			       "its Unix socket connection. A trailing * matches any suffix, and 'anybody'\n"
-			       "matches every client. RIGHTS is 'all', 'none', or a comma-separated list of the\n"
-			       "permissions see, lock, revoke and admin. The output shows revoke as break,\n"
-			       "which is its older name and is also accepted.\n"
+			       "matches every client. PERMISSIONS is 'all', 'none', or a comma-separated list of\n"
+			       "see, lock, revoke and admin.\n"
 			       "\n"
 			       "The rule covers lock names that begin with PREFIX (default: all names). For\n"
 			       "each name, only the rules with the longest matching prefix apply, and their\n"
@@ -901,7 +900,7 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "rule test",
-		.operands = {"PRINCIPAL", "RIGHTS", "NAME"},
+		.operands = {"PRINCIPAL", "PERMISSIONS", "NAME"},
 		.operands_min = 3,
 		.options = {OPTIONS_COMMON},
 		.summary = "check a principal's permissions on a lock",

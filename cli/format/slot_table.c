@@ -14,8 +14,8 @@ static const struct column group_columns[] = {
 	{"LOCKS", "locks", COLUMN_COUNT, 0},
 	{"LOAD", "load", COLUMN_COUNT, 0},
 	/* The table shows this only while slots move. */
-	{"COMING", "coming", COLUMN_COUNT, 0},
-	{"GOING", "going", COLUMN_COUNT, 0},
+	{"INCOMING", "coming", COLUMN_COUNT, 0},
+	{"OUTGOING", "going", COLUMN_COUNT, 0},
 	/* Too long for a line, so shown only on request. */
 	{"RANGES", "ranges", COLUMN_TEXT, 0},
 	/* The table shows this only if the groups differ. */

@@ -41,6 +41,11 @@ void table_deinit(struct table *table);
  * that table_deinit() broke off for a whole one. Call this before the first line. */
 void table_stream(struct table *table);
 
+/* Whether --json or --output is given. Programs compare such values, so they keep their older names. */
+static inline bool table_is_for_programs(const struct table *table) {
+	return table->json || table->output;
+}
+
 /* Lines are filled from left to right. Empty or missing text shows as "-" and is null in JSON. */
 void table_begin_line(struct table *table);
 void table_put_text(struct table *table, const char *text);

@@ -9,6 +9,7 @@
 #include "common/system/clock.h"
 #include "common/text/duration.h"
 #include "common/views/cluster_summary.h"
+#include "common/views/event_name.h"
 #include "common/views/holder_process.h"
 
 #include <inttypes.h>
@@ -467,17 +468,13 @@ static int draw_people(int y, const struct lockd_view *view, int64_t age_ms) {
 	return y;
 }
 
-static const char *name_event(int kind, attr_t *ret_how) {
-	*ret_how = COLOR_PAIR(WARNING);
+static attr_t color_of_event(int kind) {
 	switch (kind) {
-	case LOCKD_NEWS_GRANTED: *ret_how = COLOR_PAIR(GOOD); return "granted";
-	case LOCKD_NEWS_RELEASED: *ret_how = A_NORMAL; return "released";
-	case LOCKD_NEWS_LOST: *ret_how = COLOR_PAIR(BAD); return "lost";
-	case LOCKD_NEWS_BROKEN: *ret_how = COLOR_PAIR(BAD); return "broken";
-	case LOCKD_NEWS_RECALLED: return "recalled";
-	case LOCKD_NEWS_RESTING: return "resting";
-	case LOCKD_NEWS_WOKEN: return "woken";
-	default: return "gap";
+	case LOCKD_NEWS_GRANTED: return COLOR_PAIR(GOOD);
+	case LOCKD_NEWS_RELEASED: return A_NORMAL;
+	case LOCKD_NEWS_LOST:
+	case LOCKD_NEWS_BROKEN: return COLOR_PAIR(BAD);
+	default: return COLOR_PAIR(WARNING);
 	}
 }
 
@@ -488,14 +485,12 @@ static void draw_history(int y, const struct lockd_history *history, int64_t age
 		  history->incomplete ? "HISTORY (older events may be missing)" : "HISTORY");
 	for (size_t i = 0; i < history->n && y < LINES - 1; i++) {
 		const struct lockd_news *news = history->news[i];
-		attr_t how;
-		const char *event = name_event(news->kind, &how);
 
 		*text = '>';
 		duration_format(news->age_ms + (uint64_t)age_ms, text + 1, sizeof text - 1);
 		put_right(y, 1, 8, A_NORMAL, news->age_is_minimum ? text : text + 1);
 		(void)put(y, 10, 5, A_NORMAL, "ago");
-		(void)put(y, 15, 9, how, event);
+		(void)put(y, 15, COLS - 15, color_of_event(news->kind), event_kind_term(news->kind));
 		if (*news->owner) {
 			(void)snprintf(text, sizeof text, "%s, token %" PRIu64, holder_process(HOLDER_OF(news)).text,
 				       news->token);

@@ -209,12 +209,12 @@ static void warn_of_loss(const char *principal, const char *prefix, unsigned bef
 		return;
 	(void)fputs(*principal == '-' || *prefix == '-' ? "-- " : "", stream);
 	shell_word_print(stream, principal);
-	(void)fprintf(stream, " %s ", before == RULE_RIGHTS_ALL ? "all" : rule_rights_text(before, text));
+	(void)fprintf(stream, " %s ", before == RULE_RIGHTS_ALL ? "all" : rule_rights_text(before, false, text));
 	shell_word_print(stream, prefix);
 	if (fclose(stream) == 0)
 		report("rule set: warning: the administrator %s has lost the permissions %s under %s, because only the "
 		       "longest matching prefix applies; to restore them, run: lockctl rule set %s",
-		       principal, rule_rights_text(lost, text), prefix, command);
+		       principal, rule_rights_text(lost, false, text), prefix, command);
 	free(command);
 }
 

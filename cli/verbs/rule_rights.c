@@ -6,13 +6,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#define OLDER_NAME_OF_REVOKE "break"
+
 static const struct {
 	const char *name;
 	unsigned rights;
 } rights[] = {
-	{"see", LOCKD_MAY_SEE},          {"lock", LOCKD_MAY_LOCK}, {"break", LOCKD_MAY_REVOKE},
-	{"admin", LOCKD_MAY_ADMINISTER}, {"all", RULE_RIGHTS_ALL}, {"none", 0},
+	{"see", LOCKD_MAY_SEE},
+	{"lock", LOCKD_MAY_LOCK},
 	{"revoke", LOCKD_MAY_REVOKE},
+	{"admin", LOCKD_MAY_ADMINISTER},
+	{"all", RULE_RIGHTS_ALL},
+	{"none", 0},
+	{OLDER_NAME_OF_REVOKE, LOCKD_MAY_REVOKE},
 };
 
 /* The first entries are the names in the output. */
@@ -35,7 +41,7 @@ bool rule_rights_parse(const struct arguments *arguments, const char *text, unsi
 
 		if (!find_right(at, n, ret)) {
 			report("%s: '%.*s': unknown permission; expected all, none, or a comma-separated list of see, "
-			       "lock, revoke (or break) and admin",
+			       "lock, revoke and admin",
 			       arguments->verb->name, (int)n, at);
 			return false;
 		}
@@ -45,13 +51,16 @@ bool rule_rights_parse(const struct arguments *arguments, const char *text, unsi
 	}
 }
 
-const char *rule_rights_text(unsigned held, char ret[RULE_RIGHTS_TEXT_BYTES]) {
+const char *rule_rights_text(unsigned held, bool for_programs, char ret[RULE_RIGHTS_TEXT_BYTES]) {
 	size_t at = 0;
 
 	(void)snprintf(ret, RULE_RIGHTS_TEXT_BYTES, "none");
-	for (size_t i = 0; i < RIGHTS_SINGLE; i++)
+	for (size_t i = 0; i < RIGHTS_SINGLE; i++) {
+		const bool is_older = for_programs && rights[i].rights == LOCKD_MAY_REVOKE;
+
 		if (held & rights[i].rights)
 			at += (size_t)snprintf(ret + at, RULE_RIGHTS_TEXT_BYTES - at, "%s%s", at > 0 ? "," : "",
-					       rights[i].name);
+					       is_older ? OLDER_NAME_OF_REVOKE : rights[i].name);
+	}
 	return ret;
 }

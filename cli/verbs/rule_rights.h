@@ -12,7 +12,7 @@ enum {
 
 /* Returns false after printing an error. */
 bool rule_rights_parse(const struct arguments *arguments, const char *text, unsigned *ret);
-/* Returns `ret`. */
-const char *rule_rights_text(unsigned held, char ret[RULE_RIGHTS_TEXT_BYTES]);
+/* Returns `ret`. For programs, `revoke` has its older name. */
+const char *rule_rights_text(unsigned held, bool for_programs, char ret[RULE_RIGHTS_TEXT_BYTES]);
 
 #endif

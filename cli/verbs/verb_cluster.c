@@ -28,13 +28,13 @@ static const struct column member_columns[] = {
 	{"LAG", "lag", COLUMN_COUNT, 0},
 	{"RTT", "rtt_us", COLUMN_LATENCY, 2},
 	{"CONTACT", "contact_ms", COLUMN_DURATION, 0},
-	{"FIT", "fit", COLUMN_BOOL, 0},
+	{"ELIGIBLE", "fit", COLUMN_BOOL, 0},
 	MACHINE_COLUMNS,
 	{"SPARE", "spare", COLUMN_BOOL, 0},
 	/* For people only where they ask for them: too much for a line. */
 	{"CAUGHT UP", "caught_up", COLUMN_BOOL, 0},
 	{"SNAPSHOT", "snapshot", COLUMN_BOOL, 0},
-	{"STORE", "store", COLUMN_TEXT, 0},
+	{"DIRECTORY ID", "store", COLUMN_TEXT, 0},
 };
 
 const struct sheet member_sheet = {"members", member_columns, sizeof member_columns / sizeof *member_columns};
@@ -43,7 +43,7 @@ static const struct column candidate_columns[] = {
 	{"WAITING TO BE ADDED", "node", COLUMN_COUNT, 0},
 	{"PEER ADDRESS", "peer_address", COLUMN_TEXT, 0},
 	{"CLIENT ADDRESS", "client_address", COLUMN_TEXT, 0},
-	{"CALLED", "age_ms", COLUMN_DURATION, 0},
+	{"CONTACT", "age_ms", COLUMN_DURATION, 0},
 };
 
 static const struct sheet candidate_sheet = {"candidates", candidate_columns,

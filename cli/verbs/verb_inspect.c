@@ -226,7 +226,7 @@ static int print_history(const struct lockd_history *history, const struct argum
 
 		table_begin_line(&table);
 		table_put_elapsed(&table, news->age_ms, news->age_is_minimum);
-		table_put_text(&table, event_kind_name(news->kind));
+		table_put_text(&table, (table_is_for_programs(&table) ? event_kind_name : event_kind_term)(news->kind));
 		table_put_number(&table, news->token);
 		table_put_holder(&table, HOLDER_OF(news));
 		table_put_text(&table, news->session);

@@ -34,14 +34,14 @@ static const struct column lock_columns[] = {
 const struct sheet lock_sheet = {"locks", lock_columns, sizeof lock_columns / sizeof *lock_columns};
 
 /* How it is held, if not by one session alone; otherwise empty. */
-static const char *describe_hold(const struct lockd_view *lock, char text[40]) {
+static const char *describe_hold(const struct lockd_view *lock, bool for_programs, char text[40]) {
 	*text = '\0';
 	if (lock->shared)
 		(void)snprintf(text, 40, "shared by %" PRIu32, lock->grants);
 	else if (lock->of > 0)
 		(void)snprintf(text, 40, "%" PRIu64 " of %" PRIu32 " permits", lock->taken, lock->of);
 	else if (lock->kept)
-		return "kept";
+		return for_programs ? "kept" : "cached";
 	return text;
 }
 
@@ -68,7 +68,7 @@ static bool put_locks(struct table *table, const struct lockd_views *page) {
 
 	for (size_t i = 0; i < page->n; i++) {
 		char text[40];
-		const char *how = describe_hold(page->views[i], text);
+		const char *how = describe_hold(page->views[i], table_is_for_programs(table), text);
 
 		if (page->views[i]->n_holders == 0)
 			continue;
@@ -123,7 +123,7 @@ static int print_lock_document(const struct lockd_view *lock, const struct lockd
 
 	(void)json_object_update_new(document, json_pack("{s:o, s:o, s:o, s:o}", "granted_revision",
 							 document_id(lock->revision), "how",
-							 document_text(describe_hold(lock, how)), "holder",
+							 document_text(describe_hold(lock, true, how)), "holder",
 							 lock_json_participant(lock->holders[0], UNKNOWN_LEASE_ZERO),
 							 "answer", answer_document(answer)));
 	return document_print(document, DOCUMENT_INDENTED);
@@ -175,7 +175,7 @@ static int print_lock(const struct lockd_view *lock) {
 	print_field("Name:", lock->name);
 	print_field("Value:", lock->value);
 	printf("%-10s%" PRIu64 "\n", "Token:", lock->token);
-	print_field("Mode:", describe_hold(lock, text));
+	print_field("Mode:", describe_hold(lock, false, text));
 	print_field("Holder:", holder_process(holder).text);
 	print_field("Known as:", holder->principal);
 	print_field("Session:", holder->session);

@@ -124,7 +124,7 @@ int verb_rule_remove(const struct arguments *arguments) {
 
 static const struct column columns[] = {
 	{"PREFIX", "prefix", COLUMN_TEXT, 0},        {"PRINCIPAL", "principal", COLUMN_TEXT, 0},
-	{"RIGHTS", "rights", COLUMN_TEXT, 0},        {"SESSIONS", "sessions", COLUMN_COUNT, 1},
+	{"PERMISSIONS", "rights", COLUMN_TEXT, 0},   {"SESSIONS", "sessions", COLUMN_COUNT, 1},
 	{"LOCKS", "locks", COLUMN_COUNT, 1},         {"WAITERS", "waiters", COLUMN_COUNT, 1},
 	{"HOLD", "max_hold_ms", COLUMN_DURATION, 1},
 };
@@ -150,7 +150,7 @@ static int print_rules(const struct lockd_rules *rules, const char *output, bool
 		table_begin_line(&table);
 		table_put_text(&table, rule->prefix);
 		table_put_text(&table, rule->principal);
-		table_put_text(&table, rule_rights_text(rule->rights, text));
+		table_put_text(&table, rule_rights_text(rule->rights, table_is_for_programs(&table), text));
 		put_limit(&table, rule->sessions);
 		put_limit(&table, rule->locks);
 		put_limit(&table, rule->waiters);

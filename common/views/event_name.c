@@ -16,3 +16,12 @@ const char *event_kind_name(int kind) {
 	default: return "other"; /* an event type added by a newer server */
 	}
 }
+
+const char *event_kind_term(int kind) {
+	switch (kind) {
+	case LOCKD_NEWS_BROKEN: return "revoked";
+	case LOCKD_NEWS_RESTING: return "cooldown";
+	case LOCKD_NEWS_WOKEN: return "cooldown-end";
+	default: return event_kind_name(kind);
+	}
+}

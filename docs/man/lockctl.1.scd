@@ -69,7 +69,7 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 
 	A _HOW_ column appears if any listed lock is not a plain exclusive lock, or if there are more than 4096 locks.
 	It reads "shared by 3" for a shared lock (the first holder is shown), "2 of 5 permits" for a semaphore, and
-	"kept" for a lock that its client caches between uses.
+	"cached" for a lock that its client caches between uses ("kept" with *--json* or *--output*).
 
 	A long list is printed as it is read, and *--timeout* applies to each page. If the cluster fails partway
 	through, the exit status is 69 and JSON output is left unterminated.
@@ -205,11 +205,13 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	CURSOR gap
 	```
 
-	For the values of _EVENT_, see the *history* subcommand. A "gap" line means that events before this cursor were
-	missed. To continue after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or
-	SIGQUIT, or until it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl*
-	reports the cursor to resume from and exits with status 70. A rejected certificate ends *watch* and *top* with
-	status 69.
+	The events are those of *history*. These lines are meant for programs, and have "broken" for "revoked",
+	"resting" for "cooldown", and "woken" for "cooldown-end".
+
+	A "gap" line means that events before this cursor were missed. To continue after a line, pass its cursor to
+	*--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until it has printed *--count* lines. If
+	the reader falls more than 1024 events behind, *lockctl* reports the cursor to resume from and exits with status
+	70. A rejected certificate ends *watch* and *top* with status 69.
 
 	Without *--resume*, the watch starts once it is registered with every Raft group. If that takes 2 seconds or
 	more, *lockctl* first prints a "gap" line, to warn that events since you ran the command may be missing. A line
@@ -217,10 +219,12 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
-	(the session expired), "broken" (*revoke --now* or *session end --now*), "recalled", "resting" (a cooldown or
-	lock-delay began) and "woken" (it ended). A plain *revoke* appears as "recalled", followed by "released" or
-	"lost". The history comes from the Raft leader's memory, which holds the latest 65536 changes of all locks in
-	the group. If older events may be missing, *lockctl* says so, and the JSON field "incomplete" is true.
+	(the session expired), "revoked" (*revoke --now* or *session end --now*), "recalled", "cooldown" (a cooldown or
+	lock-delay began) and "cooldown-end". A plain *revoke* appears as "recalled", followed by "released" or "lost".
+	With *--json* or *--output*, three events have the names that *watch* prints.
+
+	The history comes from the Raft leader's memory, which holds the latest 65536 changes of all locks in the group.
+	If older events may be missing, *lockctl* says so, and the JSON field "incomplete" is true.
 
 	A node does not know the time of an event from before it restarted or regained contact with the cluster. A slot
 	move also restarts the times of holders and waiters. All subcommands then show a minimum, such as ">2m05s" or
@@ -422,7 +426,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *cluster members*
 	Shows the leader's view of each member: role, priority, addresses, replication lag in log entries, heartbeat
-	round-trip time, time since the last response, and eligibility to lead (_FIT_).
+	round-trip time, time since the last response, and eligibility to lead.
 
 	The role is "leader", "voter" or "learner". During a membership change it can be "joining" or "leaving". The
 	role "returning" marks a node that is being repaired after corruption. _MACHINE_ and _KNOWN_ are reported by
@@ -505,7 +509,7 @@ detection apply per Raft group.
 
 *cluster groups* [_NAME_]
 	Shows each group's leader and number of slots. _LOCKS_ counts its current grants and cooldowns. _LOAD_ counts
-	recent grants; the weight of a grant halves every ten seconds. While moves are pending, _COMING_ and _GOING_
+	recent grants; the weight of a grant halves every ten seconds. While moves are pending, _INCOMING_ and _OUTGOING_
 	count the incoming and outgoing slots. To list the slots, use *--output* _group,ranges_. Slots whose move is
 	blocked or was refused are reported on standard error with the reason.
 
@@ -573,13 +577,13 @@ reason and the remedy. *lockd_get_layout*(3) lists the possible reasons.
 An access rule gives a *principal*, which is a client identity, permissions on the lock names that begin with a prefix.
 _ACCESS.md_ explains how rules combine, and how to set the first ones.
 
-*rule set* _PRINCIPAL_ _RIGHTS_ [_PREFIX_]
+*rule set* _PRINCIPAL_ _PERMISSIONS_ [_PREFIX_]
 	Creates a rule, or replaces the rule with the same principal and prefix. Without _PREFIX_, the rule covers all
 	names.
 
-	A trailing _\*_ in _PRINCIPAL_ matches any suffix, and "anybody" matches every client. _RIGHTS_ is "all",
-	"none", or a comma-separated list of "see", "lock", "revoke" (shown as "break") and "admin". *rule ls*
-	warns about rules that have no effect.
+	A trailing _\*_ in _PRINCIPAL_ matches any suffix, and "anybody" matches every client. _PERMISSIONS_ is "all",
+	"none", or a comma-separated list of "see", "lock", "revoke" and "admin". *rule ls* warns about rules that have
+	no effect. With *--json* or *--output*, it prints "revoke" as "break", which is also accepted.
 
 	The exit status is 64 if _PREFIX_ is empty or has an asterisk, or if the rule would restrict nothing. It is 69
 	if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out.
@@ -592,7 +596,7 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 	Lists the rules that apply to you or that you may change. A limit that is not set appears as "-" in the table
 	and as 0 in JSON.
 
-*rule test* _PRINCIPAL_ _RIGHTS_ _NAME_
+*rule test* _PRINCIPAL_ _PERMISSIONS_ _NAME_
 	Reports whether the principal has these permissions on the lock, and shows the deciding rules. To test your own
 	identity, give "me" as the principal. Exits with status 1 if access is denied.
 

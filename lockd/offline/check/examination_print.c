@@ -100,7 +100,7 @@ static void print_superblock(const struct examination *examination, FILE *out) {
 	print_slots(examination, out);
 	if (examination->newest_slot >= 0) {
 		content = &view->slots[examination->newest_slot].content;
-		row_uuid(out, "store", &content->uuid);
+		row_uuid(out, "directory ID", &content->uuid);
 		row_uuid(out, "cluster", &content->incarnation);
 		row(out, "epoch", "%u", content->epoch);
 		row(out, "starts", "%llu, the last one %s", number(content->boot_count),
@@ -135,7 +135,7 @@ static void print_log(const struct examination *examination, FILE *out) {
 	print_database("raft.db", &examination->log, out);
 	if (!examination->log.open)
 		return;
-	row_uuid(out, "store", &examination->log_identity.uuid);
+	row_uuid(out, "directory ID", &examination->log_identity.uuid);
 	row(out, "starts", "%llu", number(examination->log_identity.boot_count));
 	for (size_t i = 0; i < examination->n_log_groups; i++) {
 		const struct logdb_group *group = &examination->log_groups[i];
@@ -256,7 +256,7 @@ static void print_advice(const struct examination *examination, FILE *out) {
 
 void examination_print(const struct examination *examination, FILE *out) {
 	fprintf(out, "%s: %s\n\n", examination->folder,
-		examination->n_damages > 0                    ? "DAMAGED"
+		examination->n_damages > 0                    ? "CORRUPT"
 		: examination->verdict == EXAMINATION_REFUSED ? "REFUSED"
 							      : "sound");
 	print_superblock(examination, out);
@@ -267,7 +267,7 @@ void examination_print(const struct examination *examination, FILE *out) {
 	print_past(examination, out);
 	print_content(examination, out);
 	print_findings(examination, false, "notes", out);
-	print_findings(examination, true, "damage", out);
+	print_findings(examination, true, "corruption", out);
 	fprintf(out, "\n");
 	print_advice(examination, out);
 }

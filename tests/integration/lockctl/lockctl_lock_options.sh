@@ -158,6 +158,8 @@ kill -9 $!
 # History, token checks and watches.
 expect_exit 0 "$lockctl" history deploy --json
 [ "$(jq -r '[.history[].event] | .[0:3] | join(" ")' "$folder/out")" = "released granted broken" ] || fail "$(cat "$folder/out")"
+expect_exit 0 "$lockctl" history deploy --output event && expect_text "$folder/out" '^broken'
+expect_exit 0 "$lockctl" history deploy && expect_text "$folder/out" ' revoked '
 expect_exit 0 "$lockctl" lock checked -- sh -c "$lockctl check checked \$LOCKD_TOKEN"
 expect_exit 1 "$lockctl" lock checked -- "$lockctl" check checked 1
 "$lockctl" watch seen/ >"$folder/seen" &

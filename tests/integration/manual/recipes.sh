@@ -75,7 +75,7 @@ fi
 follow nightly
 says 1 '^made on '
 says 1 ' granted '
-says 1 ' woken '
+says 1 ' cooldown-end '
 says 2 '^(vacuuming|the table is free)$'
 
 # The line of the crontab, on two hosts: the job survives an outage, and the second host repeats it after a stop.

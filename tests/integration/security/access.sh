@@ -43,6 +43,9 @@ expect_exit 0 ann rule set user:50001 all pay/
 expect_exit 0 ann rule ls --json
 [ "$(jq -r '[.rules[] | "\(.prefix // "")|\(.principal)|\(.rights)"] | join(" ")' "$folder/out")" = \
 	"|anybody|see,lock |user:50001|see,lock,break,admin pay/|user:50001|see,lock,break,admin" ] || fail "$(cat "$folder/out")"
+expect_exit 0 ann rule ls --output rights && expect_text "$folder/out" '^see,lock,break,admin'
+expect_exit 0 ann rule ls && expect_text "$folder/out" '^pay/ +user:50001 +see,lock,revoke,admin '
+expect_exit 0 ann rule set user:50001 see,lock,revoke,admin pay/
 
 # No command shows bob the locks under pay/.
 as 50001 "$lockctl" lock pay/june -- sleep 600 2>"$folder/june" &
@@ -162,7 +165,7 @@ expect_exit 0 ann rule remove user:50002 secret/
 # The printed command gives a prefix back to the administrator.
 for prefix in jobs/ "it's \$HOME/" -x/; do
 	expect_exit 0 ann rule set -- user:50002 see,lock "$prefix"
-	expect_text "$folder/err" 'the administrator user:50001 has lost the permissions see,lock,break under'
+	expect_text "$folder/err" 'the administrator user:50001 has lost the permissions see,lock,revoke under'
 	[ "$(wc -l <"$folder/err")" = 1 ] || fail "$(cat "$folder/err")"
 	eval "ann $(sed 's/.*run: lockctl //' "$folder/err")" || fail "the printed command fails"
 	expect_exit 0 ann rule test -- me all "${prefix}name"

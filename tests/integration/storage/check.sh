@@ -100,7 +100,7 @@ flip superblock 4396
 rm "$folder/copy/state.db"
 echo mine >"$folder/copy/notes"
 check 65 "$folder/copy"
-for line in DAMAGED 'superblock +.*neither copy of its header' 'raft.db-wal +.*no valid checksum' 'state.db +.*state.db' 'notes is not a lockd file'; do
+for line in CORRUPT 'superblock +.*neither copy of its header' 'raft.db-wal +.*no valid checksum' 'state.db +.*state.db' 'notes is not a lockd file'; do
 	expect_text "$folder/text" "$line"
 done
 

@@ -113,15 +113,15 @@ static void test_verb_cluster__asks_for_what_the_line_says(void **state) {
 static void test_verb_cluster__members_and_candidates_have_a_row(void **state) {
 	(void)state;
 	expect("cluster members", 0,
-	       "NODE ROLE    PRIORITY PEER ADDRESS  CLIENT ADDRESS  LAG     RTT CONTACT FIT\n"
+	       "NODE ROLE    PRIORITY PEER ADDRESS  CLIENT ADDRESS  LAG     RTT CONTACT ELIGIBLE\n"
 	       "   1 leader         9 10.0.0.1:7601 10.0.0.1:7600     0       -       - yes\n"
 	       "   2 joining        0 10.0.0.2:7601 10.0.0.2:7600     1  0.85ms    12ms yes\n"
 	       "   3 leaving        0 10.0.0.3:7601 10.0.0.3:7600  1000 12.35ms   700ms no\n"
 	       "   4 learner        0 10.0.0.4:7601 10.0.0.4:7600     -       -       - -\n"
 	       "   6 learner        0 10.0.0.6:7601 10.0.0.6:7600     0  0.90ms    7.0s no\n"
 	       "\n"
-	       "WAITING TO BE ADDED PEER ADDRESS  CLIENT ADDRESS CALLED\n"
-	       "                  5 10.0.0.5:7601 10.0.0.5:7600   400ms\n",
+	       "WAITING TO BE ADDED PEER ADDRESS  CLIENT ADDRESS CONTACT\n"
+	       "                  5 10.0.0.5:7601 10.0.0.5:7600    400ms\n",
 	       "lockctl: cluster members: a membership change is in progress\n");
 }
 
@@ -133,10 +133,10 @@ static void test_verb_cluster__members_show_versions_until_all_are_upgraded(void
 	setenv("FAKE_UPGRADE", "1", 1);
 	process_run(&process, "cluster members");
 	assert_int_equal(process.status, 0);
-	assert_non_null(strstr(process.out, " CONTACT FIT MACHINE KNOWN\n"));
-	assert_non_null(strstr(process.out, "       - yes       1     2\n"));
-	assert_non_null(strstr(process.out, "    12ms yes       1     1\n"));
-	assert_non_null(strstr(process.out, "   700ms no        -     -\n"));
+	assert_non_null(strstr(process.out, " CONTACT ELIGIBLE MACHINE KNOWN\n"));
+	assert_non_null(strstr(process.out, "       - yes            1     2\n"));
+	assert_non_null(strstr(process.out, "    12ms yes            1     1\n"));
+	assert_non_null(strstr(process.out, "   700ms no             -     -\n"));
 	process_free(&process);
 	process_run(&process, "cluster members --json");
 	document = json_loads(process.out, 0, NULL);
@@ -163,7 +163,7 @@ static void test_verb_cluster__without_a_leader_a_follower_is_asked(void **state
 	(void)state;
 	setenv("FAKE_LEADERLESS", "1", 1);
 	expect("cluster members", EXIT_UNREACHABLE,
-	       "NODE ROLE    PRIORITY PEER ADDRESS  CLIENT ADDRESS LAG RTT CONTACT FIT\n"
+	       "NODE ROLE    PRIORITY PEER ADDRESS  CLIENT ADDRESS LAG RTT CONTACT ELIGIBLE\n"
 	       "   1 leader         9 10.0.0.1:7601 10.0.0.1:7600    -   -       - -\n"
 	       "   2 voter          0 10.0.0.2:7601 10.0.0.2:7600    -   -       - yes\n"
 	       "   3 leaving        0 10.0.0.3:7601 10.0.0.3:7600    -   -       - -\n"

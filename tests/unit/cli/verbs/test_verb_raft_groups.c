@@ -94,7 +94,7 @@ static void test_verb_raft_groups__slots_that_stayed_are_named(void **state) {
 static void test_verb_raft_groups__waits_as_long_as_slots_move(void **state) {
 	(void)state;
 	setenv("FAKE_UNSETTLED", "8", 1);
-	expect("cluster balance --timeout 300ms", EXIT_UNREACHABLE, "COMING GOING",
+	expect("cluster balance --timeout 300ms", EXIT_UNREACHABLE, "INCOMING OUTGOING",
 	       "timed out without progress (pending moves: 1)");
 	setenv("FAKE_IN_TRANSIT", "", 1);
 	expect("cluster balance --timeout 300ms", EXIT_UNREACHABLE, "GROUP", "(pending moves: 1)");
