@@ -383,6 +383,9 @@ _from_ is the address of the connection, which can be a proxy's. The last three 
 The gateway checks all its TLS files at startup, on SIGHUP, and within two seconds of a change. This includes the users'
 certificates and keys, and the files that the environment or _lockctl.conf_ names.
 
+PEM files are UTF-8 text, and may have a byte order mark, CRLF line ends and comments. A certificate or CRL that is
+damaged, indented or does not begin on a new line makes an HTTPS file or a user's certificate file invalid.
+
 [[ *Finding*
 :< *At startup*
 :< *--check-config*
