@@ -172,6 +172,8 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	expires soon, or a member that is recorded at a loopback address while other members are not. Other hosts cannot
 	connect to such an address; correct it with *cluster address*. Peer and client addresses are checked separately.
 
+	*health* also names a member whose release is too old, and warns of one that is unsupported.
+
 	With *--can-stop*, the exit status is 0 if every Raft group keeps a quorum without that node, even in a degraded
 	cluster, and 1 if not. It is 69 as above, and 64 if the node is not a member. The check takes up to 3 s in a
 	healthy cluster, because the remaining voters must confirm that their disks and connections work. It reserves
@@ -442,7 +444,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Adds a node. First start the node with an empty data directory. Its configuration needs a _peer_ line for the
 	node itself and for at least one running member; see *lockd.conf*(5). Wait until *cluster members* lists it. The
 	node joins as a learner, and becomes a voter when it has caught up, unless *--learner* is given. If the node is
-	already a member, its settings are updated from the options.
+	already a member, its settings are updated from the options. A node whose release is too old is refused.
 
 	If another voter does not respond, *lockctl* adds the voter but prints a warning, because the larger cluster may
 	need a larger majority. Use *cluster replace* for a voter that is lost.
@@ -459,8 +461,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *cluster spare* _ID_
 	Makes a learner a spare, or adds a node as one. A spare replaces a failed voter automatically; see "Spares" in
-	_OPERATIONS.md_. The command is refused for a voter, with a reduced replication factor, and until the leader
-	knows that every member supports spares.
+	_OPERATIONS.md_. The command is refused for a voter, and with a reduced replication factor.
 
 *cluster replace* _OLD_ _NEW_
 	Removes _OLD_ and adds _NEW_ in a single change. _NEW_ is added even if _OLD_ is not a member. _NEW_ gets the
@@ -517,8 +518,8 @@ detection apply per Raft group.
 
 *cluster grow* _GROUPS_
 	Increases the number of groups to _GROUPS_, at most 64. New groups inherit the cluster's members and access
-	rules, and start with no slots. Groups cannot be removed. Status 75 means that a member is not responding or
-	that a membership change is in progress.
+	rules, and start with no slots. Groups cannot be removed. Status 75 means that a membership change is in
+	progress.
 
 *cluster move* [_NAME_...]
 	Moves the slots of the named locks, and any given by *--slots*, to the group given by *--to*. All locks in a
