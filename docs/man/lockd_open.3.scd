@@ -153,6 +153,9 @@ can neither renew nor release its locks. If a gateway refuses a new token, the c
 the previous one. It also warns when its token ends a tunnel. *lockd_is_rejected*() reports a refused tunnel at once if
 none has worked yet. Otherwise it does so after a minute, so that waits and watches outlast a late token.
 
+The token file is UTF-8 text with one token of at most 16 KiB, in printable ASCII without spaces. A byte order mark,
+and spaces and line ends around the token, are ignored.
+
 _tls_ca_ and _tls_crl_ verify the server. Without _tls_ca_, or if it is _off_, the client trusts the system's CAs, or
 those of *SSL_CERT_FILE* and *SSL_CERT_DIR*. It uses the HTTP proxy in *HTTPS_PROXY*, with an optional user and
 password, unless *NO_PROXY* lists the host's domain, address or network. The lower-case variables take precedence.
