@@ -23,7 +23,7 @@ UPGRADE = ("Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 
            "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==", "Sec-WebSocket-Protocol: lockd.v1")
 BEARER = f"Authorization: Bearer {KEY.token(JOB)}"
 BINARY, PING, HELLO, REQUEST = 2, 9, 1, 3
-VERSION_1 = b"\x08\x01\x10\x01"  # the body of a Hello
+VERSION_1 = b"\x08\x01\x10\x01\x30\x01"  # the body of a Hello, with `follows`
 SANITIZED = re.search(r"^LOCKD_SANITIZE:STRING=.", (BUILD / "CMakeCache.txt").read_text(), re.M)
 
 
