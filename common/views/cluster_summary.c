@@ -165,10 +165,19 @@ static bool is_up(const struct lockd_node_list *list, const struct lockd_node_in
 	return node && is_initialised(node) && (!led || node->leader == source->node);
 }
 
+/* After a refused handshake a node has no ID, so its row is found by its address. */
+static bool has_refusal(const struct lockd_node_list *list, const struct lockd_peer_info *member, const char *words) {
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
+		if (node->status != LOCKD_OK && strstr(node->reason, words) &&
+		    (node->node == member->node || strcmp(node->endpoint, member->client_address) == 0))
+			return true;
+	return false;
+}
+
 static void check_quorum(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 struct cluster_summary *summary) {
 	char missing[128] = "", overload[OVERLOAD_BYTES];
-	uint32_t starting = 0;
+	uint32_t starting = 0, too_old = 0;
 	size_t used = 0;
 
 	for (const struct lockd_peer_info *member = source->peers; member < source->peers + source->n_peers; member++) {
@@ -177,6 +186,8 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 		summary->voters++;
 		if (is_starting(list, member->node))
 			starting = member->node;
+		if (has_refusal(list, member, "too old"))
+			too_old = member->node;
 		if (is_up(list, source, member, summary))
 			summary->voters_up++;
 		else if (used < sizeof missing)
@@ -199,6 +210,11 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			    " does not answer this client, but node %" PRIu32
 			    " follows it; check that node and the network to it",
 			    summary->groups[0].silent_leader, source->node);
+	else if (summary->voters_up <= summary->voters / 2 && too_old)
+		add_problem(summary, PROBLEM_NO_LEADER, 0,
+			    "no quorum that this client can use, because node %" PRIu32
+			    " is too old for it; finish the upgrade",
+			    too_old);
 	else if (summary->voters_up <= summary->voters / 2)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
 			    "no quorum: %" PRIu32 " of %" PRIu32 " voters %s up; start or reconnect node%s %s (if "
@@ -339,15 +355,6 @@ static void check_clusters(const struct lockd_node_list *list, const struct lock
 			    source->endpoint, node->endpoint);
 		return;
 	}
-}
-
-/* After a refused handshake a node has no ID, so its row is found by its address. */
-static bool has_refusal(const struct lockd_node_list *list, const struct lockd_peer_info *member, const char *words) {
-	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
-		if (node->status != LOCKD_OK && strstr(node->reason, words) &&
-		    (node->node == member->node || strcmp(node->endpoint, member->client_address) == 0))
-			return true;
-	return false;
 }
 
 /* Whether the node reports a release before 0.`minor`. */

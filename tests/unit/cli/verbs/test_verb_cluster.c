@@ -215,6 +215,18 @@ static void test_verb_cluster__health_names_a_member_of_an_old_release(void **st
 			fail_msg("%s=%s: %s", cases[i].variable, cases[i].value, process.out);
 		process_free(&process);
 	}
+
+	/* The old nodes may still serve, so a forced recovery is no remedy. */
+	setenv("FAKE_REASON", "the node is too old", 1);
+	setenv("FAKE_LEADERLESS", "1", 1);
+	setenv("FAKE_OVERLOADED", "1", 1);
+	process_run(&process, "health");
+	unsetenv("FAKE_REASON");
+	unsetenv("FAKE_LEADERLESS");
+	unsetenv("FAKE_OVERLOADED");
+	assert_non_null(strstr(process.out, "because node 3 is too old for it; finish the upgrade"));
+	assert_null(strstr(process.out, "FORCED RECOVERY"));
+	process_free(&process);
 }
 
 static void test_verb_cluster__warns_of_a_loopback_address_among_remote_ones(void **state) {
