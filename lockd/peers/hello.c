@@ -296,9 +296,10 @@ static bool stays_apart(const struct hello *own, const struct hello *theirs) {
 /* 0, or what is wrong before anybody's membership counts. */
 static int judge_basics(const struct hello *own, const struct hello *theirs, char text[160]) {
 	if (theirs->protocol_min > PROTOCOL_VERSION_MAX) {
-		snprintf(text, 160, "node %u supports protocol versions %u to %u, but node %u supports %u to %u", theirs->node,
-			 theirs->protocol_min, theirs->protocol_max, own->node, PROTOCOL_VERSION_MIN,
-			 PROTOCOL_VERSION_MAX);
+		snprintf(text, 160,
+			 "node %u supports protocol versions %u to %u, but node %u supports %u to %u: upgrade node %u",
+			 theirs->node, theirs->protocol_min, theirs->protocol_max, own->node, PROTOCOL_VERSION_MIN,
+			 PROTOCOL_VERSION_MAX, own->node);
 		return LOCKD_PROTOCOL;
 	}
 	if (theirs->node == own->node)

@@ -53,7 +53,8 @@ static void assert_welcome(bool listed) {
 static void test_hello__refuses_another_protocol(void **state) {
 	(void)state;
 	theirs.protocol_min = theirs.protocol_max = 3;
-	assert_refused(true, LOCKD_PROTOCOL, "node 2 supports protocol versions 3 to 3, but node 1 supports 1 to 2");
+	assert_refused(true, LOCKD_PROTOCOL,
+		       "node 2 supports protocol versions 3 to 3, but node 1 supports 1 to 2: upgrade node 1");
 }
 
 static void test_hello__accepts_the_previous_and_the_next_release(void **state) {
