@@ -4,7 +4,7 @@ import threading
 import time
 
 from batch_proxy import BatchProxy
-from driver import OVER_HTTP, WITH_BATCHES
+from driver import WITH_BATCHES
 from processes import PATIENCE, TIMING, eventually, frozen, killed
 from proxy import LeaseList
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, outlast_ttl, scenario, send

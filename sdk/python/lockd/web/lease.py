@@ -200,7 +200,8 @@ class RemoteLease:
         """`cooldown_ms` is called for each attempt."""
 
         async def send() -> Failure | None:
-            call = Call(self.engine, RELEASE, lambda: self.identity(cooldown_ms=cooldown_ms()), HEDGE_MIN, report=report)
+            call = Call(self.engine, RELEASE, lambda: self.identity(cooldown_ms=cooldown_ms()), HEDGE_MIN,
+                        report=report)
             result = None
             try:
                 await call.run()
