@@ -9,18 +9,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's --wrap needs these names. */
-__typeof__(state_apply) __real_state_apply, __wrap_state_apply;
+/* The linker's --wrap needs these symbols. */
+__typeof__(state_apply) apply __asm__("__real_state_apply"), apply_and_record __asm__("__wrap_state_apply");
 
-int __wrap_state_apply(struct state *state, uint64_t index, uint64_t term, const void *bytes, size_t n,
-		       const struct state_outcome **ret_outcomes, size_t *ret_n) {
+int apply_and_record(struct state *state, uint64_t index, uint64_t term, const void *bytes, size_t n,
+		     const struct state_outcome **ret_outcomes, size_t *ret_n) {
 	static struct {
 		FILE *file;
 		uint64_t index, hash;
 	} logs[LIMIT_GROUPS_MAX + 1];
 	uint32_t group = state->config.group;
 	bool continues = index > logs[group].index && state_get_hash(state).low == logs[group].hash;
-	int r = __real_state_apply(state, index, term, bytes, n, ret_outcomes, ret_n);
+	int r = apply(state, index, term, bytes, n, ret_outcomes, ret_n);
 
 	if (r < 0 || !continues)
 		return r;
@@ -38,11 +38,10 @@ int __wrap_state_apply(struct state *state, uint64_t index, uint64_t term, const
 	}
 	logs[group].index = index;
 	logs[group].hash = state_get_hash(state).low;
-	(void)fprintf(logs[group].file, "%" PRIu64 " %" PRIu64 " %016" PRIx64 " %zu ", index, term,
-		      logs[group].hash, n);
+	(void)fprintf(logs[group].file, "%" PRIu64 " %" PRIu64 " %016" PRIx64 " %zu ", index, term, logs[group].hash,
+		      n);
 	for (size_t i = 0; i < n; i++)
 		(void)fprintf(logs[group].file, "%02x", ((const uint8_t *)bytes)[i]);
 	(void)fputc('\n', logs[group].file);
 	return r;
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */

@@ -19,6 +19,7 @@ host=$folder/lockd-certs/hosts/127.0.0.1 users=lockd-certs/users
 # expect_accepted PROGRAM KIND: the gateway accepts its options, with the files that they name.
 expect_accepted() {
 	local options
+	# shellcheck source=/dev/null
 	read -ra options < <(. "$host/$2/options" && echo "${OPTIONS//\/etc\/lockd/$host}")
 	expect_exit 0 "$bin/$1" --check-config "${options[@]}"
 }
