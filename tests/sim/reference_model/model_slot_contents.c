@@ -47,10 +47,19 @@ static bool would_tear(const struct model *model, const struct model_lock *lock,
 	return false;
 }
 
+/* The sessions of checkers/majority.c are not marked, like those that an old log can contain. */
+static bool follows_moves(const struct model_session *session) {
+	return slot_nonce_is_marked(session->nonce) || model_is_lease(session);
+}
+
 bool model_slot_contents_is_bound(struct sim *sim, const struct model_move *move) {
 	const struct model *model = &sim->model;
 	uint32_t locks = model_locks_in(move->slot);
 
+	for (size_t i = 0; i < model->n_sessions; i++) {
+		if (!follows_moves(model->sessions[i]) && model_holds_or_waits(model, locks, model->sessions[i]))
+			return true;
+	}
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
 		for (size_t i = 0; (locks >> l & 1) && i < model->locks[l].n_grants; i++) {
 			const struct model_session *holder = model->locks[l].grants[i].session;
@@ -72,7 +81,7 @@ static void load_session(struct sim *sim, struct model_move *move, struct model_
 	struct model_session guest = *session;
 	uint32_t slot = move->slot, results = 0;
 
-	if (!session->live || (guest.guest.is && guest.guest.slot != slot))
+	if (!session->live || !follows_moves(session) || (guest.guest.is && guest.guest.slot != slot))
 		return;
 	guest.results = memory_new(guest.results_size * sizeof(*guest.results));
 	for (uint64_t i = model_first_stored(session); i < session->results_size; i++) {
