@@ -16,7 +16,7 @@ import sys
 import threading
 import time
 
-HELLO = struct.pack("<IBQ", 13, 1, 0) + b"\x08\x01\x10\x01"
+HELLO = struct.pack("<IBQ", 15, 1, 0) + b"\x08\x01\x10\x01\x30\x01"
 FILES = os.environ["XDG_CONFIG_HOME"] + "/lockd"
 CONTEXT = ssl.create_default_context(cafile=f"{FILES}/ca.crt")
 CONTEXT.load_cert_chain(f"{FILES}/user.crt", f"{FILES}/user.key")

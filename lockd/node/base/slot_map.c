@@ -3,7 +3,6 @@
 
 #include "lockd/node/replica.h"
 
-
 void map_learn(struct replica *replica) {
 	struct map *map = &replica->node->map;
 	uint32_t edition = map->edition + 1;

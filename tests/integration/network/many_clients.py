@@ -11,7 +11,7 @@ import sys
 
 BURST = 1000
 PATIENCE_S = 60
-HELLO = struct.pack("<IBQ", 13, 1, 0) + b"\x08\x01\x10\x01"
+HELLO = struct.pack("<IBQ", 15, 1, 0) + b"\x08\x01\x10\x01\x30\x01"
 
 
 def client_hello():

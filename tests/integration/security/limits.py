@@ -82,7 +82,7 @@ class Connection:
         self.input = self.socket.makefile("rb")
         self.last_id = 0
         connections.callback(self.close)
-        self.send([pack({1: 1, 2: 1})], HELLO)
+        self.send([pack({1: 1, 2: 1, 4: 28, 6: 1})], HELLO)
         assert status(self.receive()[2]) == OK
 
     def close(self):
