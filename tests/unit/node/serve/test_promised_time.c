@@ -61,7 +61,10 @@ static void post_operation(node_connection connection, Command__Order__Kind kind
 	order.kind = kind;
 	order.name = cluster_bytes(revoked);
 	order.token = lock_of(revoked).token;
-	post(2, connection, (Client__Request){.body_case = CLIENT__REQUEST__BODY_ORDER, .order = &order});
+	post(2, connection,
+	     (Client__Request){.stay = state_get_place(state_of(2), slot_of_name(revoked, strlen(revoked)))->stay,
+			       .body_case = CLIENT__REQUEST__BODY_ORDER,
+			       .order = &order});
 }
 
 /* Returns 0 if the lookup has no reply or has failed. */
@@ -161,10 +164,71 @@ static void look_up_twice(bool early) {
 	two_groups_end();
 }
 
+static void hold_follower_saves(uint32_t leader, bool hold) {
+	for (uint32_t node = 1; node <= 3; node++)
+		cluster_node(&cluster, node)->hold_saves = hold && node != leader;
+}
+
+static void complete_oldest_save(uint32_t node, uint32_t group) {
+	const struct node_save *save = &cluster_node(&cluster, node)->saves[0].save;
+	struct node_event saved = {.kind = NODE_SAVED, .group = group, .seq = save->seq};
+
+	assert_int_equal(save->group, group);
+	cluster_write_save(&cluster, node);
+	cluster_post(&cluster, node, &saved);
+	cluster_settle(&cluster);
+}
+
+/* With distant followers, several entries are in flight: the lookup, then a Tick that spares it another one. The RENEWED
+ * of a keep-alive follows both. */
+static void look_up_during_a_keep_alive(bool early) {
+	Client__KeepAlive renewal = CLIENT__KEEP_ALIVE__INIT;
+	struct test_session other;
+	uint32_t leader, promised_ms;
+	uint64_t session;
+	raft_usec sent;
+
+	begin();
+	move(kept);
+	leader = connect_to_leader(2);
+	post_lookup(CONNECTION);
+	assert_int_equal(open_session(2, 10 * TTL_MS, 0, &other), LOCKD_OK);
+	for (raft_usec until = cluster.now + TTL_MS * CLUSTER_MS * 4 / 5; cluster.now < until;)
+		cluster_delay_heartbeats(&cluster, leader, 1, 20 * CLUSTER_MS);
+	session = lock_of(kept).holder;
+	sent = cluster.now;
+
+	/* This grant's timer causes the Tick. */
+	hold_follower_saves(leader, true);
+	assert_int_equal(acquire(&other, name_in(2, 0), NULL, (Command__Take){.hold_ms = TTL_MS}), -1);
+	post_operation(CONNECTION + 1, COMMAND__ORDER__KIND__SEIZE);
+	post_lookup(CONNECTION + 2);
+	cluster_settle(&cluster);
+	cluster_node(&cluster, leader)->hold_saves = true;
+	complete_oldest_save(leader % 3 + 1, 2);
+
+	renewal.epoch = cluster.epoch;
+	renewal.group = 2;
+	renewal.n_sessions = 1;
+	renewal.sessions = &session;
+	post(2, CONNECTION + 3,
+	     (Client__Request){.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE, .keep_alive = &renewal});
+	cluster_settle(&cluster);
+	hold_follower_saves(leader, false);
+	stop_leader(leader, early);
+
+	assert_int_equal(cluster_take_status(&cluster, CONNECTION + 1, 1), LOCKD_OK);
+	promised_ms = take_promised_ms(CONNECTION + 2);
+	assert_in_range(promised_ms, early ? 0 : TTL_MS / 2, ms_until_free(sent));
+	two_groups_end();
+}
+
 static void test_promised_time__a_lookup_relies_on_no_uncommitted_renewal(void **unused) {
 	(void)unused;
-	for (int early = 0; early <= 1; early++)
+	for (int early = 0; early <= 1; early++) {
 		look_up_twice(early);
+		look_up_during_a_keep_alive(early);
+	}
 }
 
 /* After a reboot, a node's group clock lags behind those of the others by the time since the last Tick. */
@@ -232,11 +296,6 @@ static void test_promised_time__a_waiting_lookup_gains_no_time(void **unused) {
 static void expect_ttl_under_next_leader(raft_usec renewed) {
 	stop_leader(leader_of(group_of(kept)), false);
 	assert_in_range(ms_until_free(renewed), TTL_MS, 2 * TTL_MS);
-}
-
-static void hold_follower_saves(uint32_t leader, bool hold) {
-	for (uint32_t node = 1; node <= 3; node++)
-		cluster_node(&cluster, node)->hold_saves = hold && node != leader;
 }
 
 static void test_promised_time__a_revoked_session_is_not_renewed(void **unused) {
