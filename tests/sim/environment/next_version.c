@@ -3,8 +3,10 @@
  * before that version exists. It behaves like the latest one. Link with --wrap=state_new. */
 #include "lockd/state/machine.h"
 
+/* NOLINTBEGIN(*-reserved-identifier): the linker defines these names */
 struct state *__real_state_new(const struct state_config *config);
 struct state *__wrap_state_new(const struct state_config *config);
+/* NOLINTEND(*-reserved-identifier) */
 
 struct state *__wrap_state_new(const struct state_config *config) {
 	struct state_config latest = *config;
