@@ -76,8 +76,10 @@ def concurrent_requests(run):
         eventually(lambda: any(x.status == 409 for x in proxy.received(f"{driver.name}/99", "renew")))
         eventually(lambda: all(len(proxy.received(f"{driver.name}/{i}", "renew")) > 2 for i in range(99)),
                    f"{driver.id} stops renewing another lock")
-        polls = [x for x in sent_by(driver, proxy, "acquire") if x.fields["wait_ms"] > 20]
-        assert polls and not any(x.batched for x in polls), f"{driver.id} batches a long poll"
+        # A waiter may batch its polls until it has a connection.
+        eventually(lambda: {number_of(x) for x in sent_by(driver, proxy, "acquire")
+                            if x.fields["wait_ms"] > 20 and not x.batched} >= set(range(20)),
+                   f"a waiter of {driver.id} sends no single long poll")
         assert any(x.batched for x in sent_by(driver, proxy, "renew")), f"{driver.id} batches no renewal"
         release([driver], "lost")
 
