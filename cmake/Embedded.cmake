@@ -64,7 +64,7 @@ endif()
 
 # The library loads the plug-in when a connection first needs TLS.
 file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client-lib/plugin/*.c ${PROJECT_SOURCE_DIR}/tls/*.c)
-add_library(lockd-tls SHARED ${sources} ${PROJECT_SOURCE_DIR}/api/text.c)
+add_library(lockd-tls SHARED ${sources} ${PROJECT_SOURCE_DIR}/api/buffer.c ${PROJECT_SOURCE_DIR}/api/text.c)
 set_target_properties(lockd-tls PROPERTIES
   C_STANDARD 11 C_EXTENSIONS ON C_VISIBILITY_PRESET hidden VERSION ${PROJECT_VERSION} SOVERSION 0 UNITY_BUILD OFF)
 target_compile_definitions(lockd-tls PRIVATE _GNU_SOURCE)
