@@ -37,7 +37,7 @@ install(FILES completion/lockctl.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/
 file(GLOB cert_sources CONFIGURE_DEPENDS cert/*.c setup/*.c)
 add_executable(lockctl-cert ${cert_sources})
 target_compile_definitions(lockctl-cert PRIVATE _GNU_SOURCE)
-target_link_libraries(lockctl-cert PRIVATE cli lockd-client PkgConfig::OPENSSL)
+target_link_libraries(lockctl-cert PRIVATE cli lockd-client tls)
 file(RELATIVE_PATH libexec_to_lib ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd ${CMAKE_INSTALL_FULL_LIBDIR})
 set_target_properties(lockctl-cert PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${bin_to_libexec} INSTALL_RPATH "$ORIGIN/${libexec_to_lib}")

@@ -7,6 +7,7 @@
 #include "certificate.h"
 #include "exit_guard.h"
 #include "expiry_warning.h"
+#include "pem.h"
 #include "system_roots.h"
 
 #include <errno.h>
@@ -67,36 +68,24 @@ static int open_file(const struct reading *reading, const char *path, BIO **ret)
 	return 0;
 }
 
-/* Called after the last PEM object was read. Fails unless reading reached the end of the file and found at least
- * one. */
-static int check_end(const struct reading *reading, const char *path, const char *what, int n) {
-	bool ended = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-
-	if (!ended)
-		return fail(reading, "%s: %s number %d cannot be read: %s", path, what, n + 1, openssl_reason());
+/* `n` objects were read. */
+static int check_pem(const struct reading *reading, const char *path, const char *what, bool is_complete, int n) {
 	ERR_clear_error();
 	if (n == 0)
-		return fail(reading, "%s: contains no %s in PEM format", path, what);
-	return 0;
+		return fail(reading, "%s: contains no %s " TLS_PEM_FORMAT, path, what);
+	return is_complete ? 0 : fail(reading, "%s: a %s cannot be read; expected each " TLS_PEM_FORMAT, path, what);
 }
 
 static int read_certificates(const struct reading *reading, const char *path, STACK_OF(X509) * all) {
-	X509 *certificate;
-	BIO *file;
-	int r = open_file(reading, path, &file);
+	size_t n;
+	char *text = pem_read_file(path, &n);
+	bool is_complete;
 
-	if (r < 0)
-		return r;
-	while (r == 0 && (certificate = PEM_read_bio_X509(file, NULL, NULL, NULL))) {
-		if (sk_X509_push(all, certificate) == 0) {
-			X509_free(certificate);
-			r = fail(reading, "%s: out of memory", path);
-		}
-	}
-	if (r == 0)
-		r = check_end(reading, path, "certificate", sk_X509_num(all));
-	BIO_free(file);
-	return r;
+	if (!text)
+		return fail(reading, "%s: %s", path, strerror(errno));
+	is_complete = pem_read_certificates(text, n, all);
+	free(text);
+	return check_pem(reading, path, "certificate", is_complete, sk_X509_num(all));
 }
 
 static int trust(const struct reading *reading, const STACK_OF(X509) * authorities) {
@@ -135,23 +124,25 @@ static int add_list(const struct reading *reading, X509_CRL *list, struct tls_id
 
 static int read_lists(const struct reading *reading, struct tls_identity *identity) {
 	const char *path = reading->files->crl;
-	X509_CRL *list;
-	BIO *file;
-	int n = 0, r;
+	STACK_OF(X509_CRL) * all;
+	bool is_complete;
+	char *text;
+	size_t n;
+	int r;
 
 	if (!path)
 		return 0;
-	r = open_file(reading, path, &file);
-	if (r < 0)
-		return r;
-	while (r == 0 && (list = PEM_read_bio_X509_CRL(file, NULL, NULL, NULL))) {
-		r = add_list(reading, list, identity);
-		X509_CRL_free(list);
-		n++;
-	}
-	if (r == 0)
-		r = check_end(reading, path, "certificate revocation list", n);
-	BIO_free(file);
+	text = pem_read_file(path, &n);
+	if (!text)
+		return fail(reading, "%s: %s", path, strerror(errno));
+	all = sk_X509_CRL_new_null();
+	is_complete = all && pem_read_crls(text, n, all);
+	free(text);
+	r = all ? check_pem(reading, path, "certificate revocation list", is_complete, sk_X509_CRL_num(all))
+		: fail(reading, "%s: out of memory", path);
+	for (int i = 0; r == 0 && i < sk_X509_CRL_num(all); i++)
+		r = add_list(reading, sk_X509_CRL_value(all, i), identity);
+	sk_X509_CRL_pop_free(all, X509_CRL_free);
 	return r;
 }
 

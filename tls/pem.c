@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "pem.h"
 
+#include <errno.h>
 #include <openssl/pem.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static char no_passphrase[] = ""; /* keeps OpenSSL from prompting on the terminal */
@@ -45,4 +48,25 @@ bool pem_read_crls(const char *text, size_t n, STACK_OF(X509_CRL) * all) {
 	X509_CRL_free(each);
 	BIO_free(input);
 	return is_all_read(text, n, "CRL-----", sk_X509_CRL_num(all));
+}
+
+/* The text ends behind the first NUL byte, which makes it invalid. */
+char *pem_read_file(const char *path, size_t *ret_n) {
+	FILE *file = fopen(path, "re");
+	char *text = NULL;
+	size_t size = 0;
+	ssize_t n;
+	int error;
+
+	if (!file)
+		return NULL;
+	n = getdelim(&text, &size, '\0', file);
+	error = ferror(file) || (n < 0 && !feof(file)) ? errno : 0;
+	(void)fclose(file);
+	*ret_n = n > 0 ? (size_t)n : 0;
+	if (n > 0 && !error)
+		return text;
+	free(text);
+	errno = error;
+	return error ? NULL : strdup("");
 }

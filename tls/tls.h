@@ -27,6 +27,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Ends a message that begins like "expected a certificate ". */
+#define TLS_PEM_FORMAT "in PEM format: UTF-8 text with complete, unindented blocks that each begin on a new line"
+
 enum {
 	TLS_HELLO_BYTES = 3,           /* enough to distinguish TLS from plaintext */
 	TLS_PRINCIPAL_BYTES_MAX = 256, /* including the NUL; a client with a longer principal is refused */

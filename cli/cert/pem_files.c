@@ -3,12 +3,15 @@
 
 #include "cli/base/report.h"
 #include "cli/cert/certificate.h"
+#include "tls/pem.h"
+#include "tls/tls.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -212,27 +215,23 @@ int files_read_certificate(const char *path, X509 **ret) {
 }
 
 int files_read_certificates(const char *path, STACK_OF(X509) * *ret) {
-	FILE *stream = fopen(path, "re");
+	size_t n;
+	char *text = pem_read_file(path, &n);
 	STACK_OF(X509) * all;
-	X509 *cert;
+	bool is_complete;
 
-	if (!stream)
+	if (!text)
 		return files_fail(path);
 	all = sk_X509_new_null();
+	is_complete = all && pem_read_certificates(text, n, all);
+	free(text);
 	ERR_clear_error();
-	while ((cert = PEM_read_X509(stream, NULL, NULL, NULL)))
-		if (!all || sk_X509_push(all, cert) == 0)
-			certificate_fail("cannot read the certificates");
-	(void)fclose(stream);
-	if (sk_X509_num(all) > 0 && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE) {
-		ERR_clear_error();
+	if (is_complete) {
 		*ret = all;
 		return 0;
 	}
-	if (sk_X509_num(all) > 0)
-		report("cert: %s: certificate number %d cannot be read", path, sk_X509_num(all) + 1);
-	else
-		report("cert: %s: contains no certificate in PEM format", path);
+	report("cert: %s: %s " TLS_PEM_FORMAT, path,
+	       sk_X509_num(all) > 0 ? "a certificate cannot be read; expected each" : "contains no certificate");
 	sk_X509_pop_free(all, X509_free);
 	return EXIT_OTHER;
 }
@@ -243,21 +242,20 @@ int files_read_list(const char *path, X509_CRL **ret) {
 }
 
 int files_read_lists(const char *path, STACK_OF(X509_CRL) * *ret) {
-	FILE *stream = fopen(path, "re");
-	X509_CRL *list;
+	size_t n;
+	char *text = pem_read_file(path, &n);
+	bool is_complete;
 
 	*ret = NULL;
-	if (!stream)
+	if (!text)
 		return errno == ENOENT ? 0 : files_fail(path);
 	*ret = sk_X509_CRL_new_null();
+	is_complete = *ret && pem_read_crls(text, n, *ret);
+	free(text);
 	ERR_clear_error();
-	while ((list = PEM_read_X509_CRL(stream, NULL, NULL, NULL)))
-		if (!*ret || sk_X509_CRL_push(*ret, list) == 0)
-			certificate_fail("cannot read the revocation lists");
-	(void)fclose(stream);
-	if (sk_X509_CRL_num(*ret) > 0 && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE)
+	if (is_complete)
 		return 0;
-	report("cert: %s: contains no complete revocation list in PEM format; replace the file", path);
+	report("cert: %s: expected certificate revocation lists " TLS_PEM_FORMAT "; replace the file", path);
 	sk_X509_CRL_pop_free(*ret, X509_CRL_free);
 	*ret = NULL;
 	return EXIT_OTHER;

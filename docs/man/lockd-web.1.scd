@@ -384,7 +384,7 @@ The gateway checks all its TLS files at startup, on SIGHUP, and within two secon
 certificates and keys, and the files that the environment or _lockctl.conf_ names.
 
 PEM files are UTF-8 text, and may have a byte order mark, CRLF line ends and comments. A certificate or CRL that is
-damaged, indented or does not begin on a new line makes an HTTPS file or a user's certificate file invalid.
+damaged, indented or does not begin on a new line makes its file invalid.
 
 [[ *Finding*
 :< *At startup*

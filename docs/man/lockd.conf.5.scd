@@ -134,7 +134,8 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 *tls-crl* (default $CREDENTIALS_DIRECTORY/lockd.ca.crl or none)
 	A PEM file with certificate revocation lists (CRLs), each signed by a CA in *tls-ca* or *tls-cert*. Every
 	certificate in a peer's chain is checked. An expired CRL is still enforced. If a CA has no CRL, none of its
-	certificates is considered revoked. The node also enforces the CRLs of *share-revocations*.
+	certificates is considered revoked. The node also enforces the CRLs of *share-revocations*. As in the other PEM
+	files, a block that is damaged, indented or not in UTF-8 is an error.
 
 *node-principal* (default none)
 	A principal that the certificates of nodes may have, such as _spiffe://corp/lockd_, or a prefix followed by

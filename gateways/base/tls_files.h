@@ -4,14 +4,13 @@
 #define GATEWAYS_BASE_TLS_FILES_H
 
 #include "tls/summary.h"
+#include "tls/tls.h"
 
 #include <gnutls/gnutls.h>
 #include <stdbool.h>
 #include <stddef.h>
 
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
-/* Ends a message that begins like "expected a certificate ". */
-#define TLS_PEM_FORMAT "in PEM format: UTF-8 text with complete, unindented blocks that each begin on a new line"
 
 /* The paths and their number, for struct file_watch. */
 #define TLS_SERVER_FILES(options)                                                                                      \

@@ -43,7 +43,7 @@ check lockd/peers   "api/|$common|tls/tls\.h|raft/raft\.h|lockd/(state|node|stor
 check lockd/offline "api/|$common|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h" 'nng'
 check lockd/server  "api/|$common|common/metrics/|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h"  'sqlite3'
 check client-lib 'api/|common/(discovery/|net/tcp_options\.h)|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
-check cli        'api/(duration|limits|replaced_ca|settings)\.h|common/|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
+check cli        'api/(duration|limits|replaced_ca|settings)\.h|common/|cli/|tls/(pem|tls)\.h|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 gateway='api/(buffer|limits|log_quote|permits|settings|share|text)\.h|common/|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
 check gateways/base "$gateway|tls/(tls|expiry_warning|summary)\.h" 'nng|sqlite3|protobuf-c|lua|openssl'

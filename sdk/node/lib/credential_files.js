@@ -152,6 +152,7 @@ function parsePair([cert, key], previous) {
 function parseCertificates(text) {
   const blocks = text.match(/-----BEGIN(?![A-Z0-9 ]*(KEY|PARAMETERS|CRL)-)[^]*?(?=-----BEGIN|$)/g) ?? [''];
   try {
+    if (/.-----BEGIN/.test(text)) throw new Error('a block does not begin a line');
     return blocks.map(block => new X509Certificate(block));
   } catch (cause) {
     throw new Error('the certificates are incomplete or in another format; supply them as PEM', {cause});

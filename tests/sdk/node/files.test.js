@@ -30,6 +30,7 @@ test('unusable files and conflicts fail at once', () => {
     [{caFile: write('utf16', Buffer.from(`\ufeff${ca}`, 'utf16le'))}, /utf16.*expected UTF-8 text/],
     [{caFile: keyFile}, /as PEM/],
     [{caFile: write('truncated', ca + ca.slice(0, 99))}, /incomplete/],
+    [{caFile: write('joined', ca.trim() + ca)}, /incomplete/],
     [{certFile, keyFile: otherKey}, /does not match/],
     [{certFile, keyFile: caFile}, /the key is/],
     [{certFile}, /set both/],

@@ -72,6 +72,7 @@ class CredentialFiles(GatewayTest):
             ("remove one", {"bearer_token_file": file_with(TOKEN), "bearer_token": "secret"}),
             ("incomplete", {"ca_file": file_with(ca + ca[:7])}),
             ("incomplete", {"ca_file": file_with(ca + ca[:100])}),
+            ("does not begin a line", {"ca_file": file_with(ca + "  " + ca)}),
             ("combined", {"ca_file": cluster.ca, "ssl_context": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}),
             ("add cert_file", {"key_file": certificate}),
             ("its unencrypted key", {"cert_file": certificate}),

@@ -35,12 +35,40 @@ static void test_credential_files__names_the_file_that_is_wrong(void **state) {
 	expect(TLS_NODE, (struct tls_files){.key = "/nowhere/key"}, "/nowhere/key", "No such file");
 	expect(TLS_NODE, (struct tls_files){.crl = "/nowhere/crl"}, "/nowhere/crl", "No such file");
 	expect(TLS_NODE, (struct tls_files){.ca = empty}, empty, "contains no certificate");
-	expect(TLS_NODE, (struct tls_files){.ca = "/tmp"}, "/tmp", "contains no certificate");
+	expect(TLS_NODE, (struct tls_files){.ca = "/tmp"}, "/tmp", "Is a directory");
 	expect(TLS_NODE, (struct tls_files){.certificate = empty}, empty, "contains no certificate");
 	expect(TLS_NODE, (struct tls_files){.key = empty}, empty, "contains no private key");
 	expect(TLS_NODE, (struct tls_files){.crl = empty}, empty, "contains no certificate revocation list");
 	empty = certificates_write("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
-	expect(TLS_NODE, (struct tls_files){.ca = empty}, empty, "number 1 cannot be read");
+	expect(TLS_NODE, (struct tls_files){.ca = empty}, empty, "contains no certificate");
+}
+
+/* Returns a file with the contents of `path`, and then a copy in which each line has a prefix and each byte a suffix. */
+static const char *append_altered_copy(const char *path, const char *line_prefix, size_t nul_bytes) {
+	const char *result = certificates_join(path, certificates_write(""));
+	FILE *in = fopen(path, "re"), *out = fopen(result, "ae");
+
+	for (int c, previous = '\n'; (c = getc(in)) != EOF; previous = c) {
+		assert_true(fprintf(out, "%s%c", previous == '\n' ? line_prefix : "", c) > 0);
+		assert_int_equal(fwrite("", 1, nul_bytes, out), nul_bytes);
+	}
+	assert_int_equal(fclose(in) | fclose(out), 0);
+	return result;
+}
+
+/* OpenSSL takes such a block for a comment. A skipped CRL would admit a revoked user. */
+static void test_credential_files__skips_no_block_that_is_indented_or_in_utf16(void **state) {
+	const char *list = certificates_revoke(authority, user, DAY);
+
+	(void)state;
+	for (size_t is_utf16 = 0; is_utf16 <= 1; is_utf16++) {
+		const char *crl = append_altered_copy(list, is_utf16 ? "" : "  ", is_utf16);
+		const char *ca = append_altered_copy(authority->file, is_utf16 ? "" : "  ", is_utf16);
+
+		expect(TLS_NODE, (struct tls_files){.crl = crl}, crl, "a certificate revocation list cannot be read");
+		expect(TLS_USER, (struct tls_files){.crl = crl}, crl, "a certificate revocation list cannot be read");
+		expect(TLS_NODE, (struct tls_files){.ca = ca}, ca, "a certificate cannot be read");
+	}
 }
 
 static void test_credential_files__tells_files_that_do_not_fit_together(void **state) {
@@ -122,6 +150,7 @@ static void test_credential_files__ends_with_the_first_ca_of_its_chain(void **st
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_credential_files__names_the_file_that_is_wrong),
+		cmocka_unit_test(test_credential_files__skips_no_block_that_is_indented_or_in_utf16),
 		cmocka_unit_test(test_credential_files__tells_files_that_do_not_fit_together),
 		cmocka_unit_test(test_credential_files__wants_a_node_to_have_a_nodes_certificate),
 		cmocka_unit_test(test_credential_files__asks_nobody_for_a_passphrase),

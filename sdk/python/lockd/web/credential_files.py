@@ -103,10 +103,11 @@ def _check_token(text: str) -> None:
 
 
 def _to_pem(text: str) -> bytes:
-    """OpenSSL takes a truncated BEGIN line for a comment."""
+    """OpenSSL takes a truncated or indented BEGIN line for a comment."""
     last_line = text.splitlines()[-1]
-    if "-----BEGIN".startswith(last_line) or text.count("-----BEGIN") != text.count("-----END"):
-        raise ValueError("a PEM block is incomplete")
+    blocks = len(re.findall("^-----BEGIN", text, re.MULTILINE))
+    if "-----BEGIN".startswith(last_line) or not blocks == text.count("-----BEGIN") == text.count("-----END"):
+        raise ValueError("a PEM block is incomplete or does not begin a line")
     return text.encode("ascii", "replace") + b"\n"
 
 
