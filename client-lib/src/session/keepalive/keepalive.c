@@ -171,7 +171,12 @@ void lockd__keepalive_released(struct lockd_session *session) {
 /* If a session has nothing but one acquire, either an operator has ended it or that request's lock is being revoked. */
 static void end_sole_wait(struct lockd_session *session) {
 	struct lockd__request *request = TAILQ_FIRST(&session->requests);
+	const struct lockd_hold *hold;
 
+	/* A hold that has lost one lock keeps its others, and one of those can block the renewal. */
+	TAILQ_FOREACH (hold, &session->holds, link)
+		if (hold->taken && hold->n > 1 && lockd__hold_count_unreleased(hold) > 0)
+			return;
 	if (request && request->kind == LOCKD__ACQUIRE && !TAILQ_NEXT(request, member) && session->grants.n == 0 &&
 	    !lockd__holds_any(session))
 		lockd__request_reject_grant(session->client, request);

@@ -739,6 +739,25 @@ static void test_hold__cache_is_not_used_while_renewal_is_blocked(void **unused)
 	assert_int_equal(try_lock("lock", NULL, LOCKD_CACHE, &hold), LOCKD_CANCELLED);
 }
 
+static void test_hold__refused_renewal_spares_a_wait_beside_a_partly_revoked_hold(void **unused) {
+	const struct lockd_with with = {
+		.size = sizeof with, .names = (const char *[]){"lock"}, .n_names = 1, .wait_ms = LOCKD_FOREVER};
+	struct lockd_hold *both = acquire("a", "b", 0);
+	enum lockd_status status = LOCKD_QUEUED;
+
+	(void)unused;
+	assert_int_equal(lockd_hold_signal(both), 0);
+	revoke_now("a");
+	assert_int_equal(lockd_hold_signal(both), LOCKD_SIGNAL_REVOKED);
+	assert_int_equal(rival_try_lock("lock"), LOCKD_OK);
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	virtual_cluster.renewal = LOCKD_RECALLED;
+	virtual_run(client, TTL_MS / 4);
+	assert_int_equal(status, LOCKD_QUEUED);
+	assert_int_equal(lockd_session_close(session, TIMEOUT_MS), LOCKD_OK); /* while `status` exists */
+	virtual_run(client, TIMEOUT_MS);
+}
+
 /* A refusal may also concern another lock of the session, whose release ends it. */
 static void test_hold__refused_renewal_ends_the_wait_of_a_session_without_locks(void **unused) {
 	const struct lockd_with with = {
@@ -794,6 +813,7 @@ int main(void) {
 		TEST(test_hold__plain_locks_cost_one_subscription_and_none_while_idle),
 		TEST(test_hold__ending_grant_is_released_unused),
 		TEST(test_hold__cache_is_not_used_while_renewal_is_blocked),
+		TEST(test_hold__refused_renewal_spares_a_wait_beside_a_partly_revoked_hold),
 		TEST(test_hold__refused_renewal_ends_the_wait_of_a_session_without_locks),
 	};
 
