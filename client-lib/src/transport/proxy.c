@@ -148,6 +148,12 @@ void lockd__proxy_note_tried(const struct lockd_client *client, struct lockd__en
 	race->tried |= bit;
 }
 
+void lockd__proxy_note_untried(const struct lockd_client *client, struct lockd__endpoint *target,
+			       const struct lockd__endpoint *way) {
+	target->race.tried_in_round &= ~bit_of(client, way);
+	target->race.tried &= ~bit_of(client, way);
+}
+
 bool lockd__proxy_has_untried_follower(const struct lockd_client *client, const struct lockd__endpoint *target) {
 	return find_best(client, target, FOLLOWER, target->race.tried);
 }

@@ -23,6 +23,8 @@ const struct lockd__endpoint *lockd__proxy_next(const struct lockd_client *clien
 						const struct lockd__endpoint *target);
 void lockd__proxy_note_tried(const struct lockd_client *client, struct lockd__endpoint *target,
 			     const struct lockd__endpoint *way);
+void lockd__proxy_note_untried(const struct lockd_client *client, struct lockd__endpoint *target,
+			       const struct lockd__endpoint *way);
 
 /* Whether a connected node names the target's node as a leader, and has not been asked for it in this race. */
 bool lockd__proxy_has_untried_follower(const struct lockd_client *client, const struct lockd__endpoint *target);

@@ -218,8 +218,11 @@ void lockd__race_hand_over(struct lockd_client *client, const struct lockd__endp
 	assert(from != to);
 	if (!to || to->greeted)
 		return;
-	if (to->race.began_us == 0)
+	if (to->race.began_us == 0) {
 		to->race = from->race;
+		lockd__proxy_note_untried(client, to,
+					  from); /* it was tried as the node's own address, not as a proxy */
+	}
 	TAILQ_FOREACH (racer, &client->connections, link)
 		if (racer->endpoint == from && racer->purpose == LOCKD__RACER && racer->toward == to->node &&
 		    find_racers(client, to).n < RACERS_MAX)
