@@ -44,8 +44,8 @@ static void reload(struct web *web, struct server *server) {
 /* Returns whether the gateway must stop. The first SIGTERM begins the drain, if there is one. */
 static bool must_stop(struct web *web, int number) {
 	if (number == SIGTERM && !web->drain.began_ms && web_options_of(web->options)->drain_ms > 0) {
-		gateway_log(LOG_LEVEL_INFO, "moving the clients to other gateways; a second SIGTERM stops at once");
 		drain_begin(web);
+		gateway_log(LOG_LEVEL_INFO, "moving the clients to other gateways; a second SIGTERM stops at once");
 		number = 0;
 	}
 	return number == SIGTERM || number == SIGINT || (web->drain.began_ms && drain_is_over(web));

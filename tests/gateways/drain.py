@@ -17,7 +17,8 @@ def acquire(web, name):
 
 def begin_drain(web):
     web.process.terminate()
-    web.await_log("moving the clients")
+    # Without a pause, the next connection is often opened in the millisecond in which the drain begins.
+    eventually(lambda: "moving the clients" in web.log.read_text(), interval=0)
 
 
 def test_each_connection_fails_once_at_its_own_time():

@@ -24,7 +24,7 @@ enum {
 struct connection {
 	TAILQ_ENTRY(connection) next;
 	int fd;
-	struct connection_origin origin;
+	uint64_t number;
 	struct user *idle_user; /* counted reference; NULL: the connection is not in the idle list */
 	bool replaced;
 	struct credentials *credentials; /* counted reference; NULL: the daemon's */
@@ -35,9 +35,9 @@ struct connections {
 	struct limit *limit; /* counts all connections, and the idle ones of each user; changed under the mutex */
 	struct workers *drainers;
 	atomic_uint n_lingering;
+	_Atomic uint64_t n_opened;
 
-	pthread_mutex_t mutex; /* protects the members below and all connections */
-	uint32_t n_opened;
+	pthread_mutex_t mutex;           /* protects the members below and all connections */
 	TAILQ_HEAD(, connection) idle;   /* least recently used first */
 	struct credentials *credentials; /* counted reference; NULL before the first reload */
 };
@@ -122,7 +122,7 @@ static struct connection *add(struct connections *connections, int fd) {
 		limit_note_reached(limit, oldest->idle_user, NULL);
 		close_idle(connections, oldest);
 	}
-	*connection = (struct connection){.fd = fd, .origin = {++connections->n_opened, clock_ms()}};
+	*connection = (struct connection){.fd = fd, .number = ++connections->n_opened};
 	set_idle(connections, connection, &limit_no_user);
 	connections->limit->used++;
 	return connection;
@@ -157,10 +157,14 @@ static struct connection *connection_of(struct MHD_Connection *handle) {
 	return MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-const struct connection_origin *connections_origin(struct MHD_Connection *handle) {
+uint64_t connections_number(struct MHD_Connection *handle) {
 	const struct connection *connection = connection_of(handle);
 
-	return connection ? &connection->origin : NULL;
+	return connection ? connection->number : 0;
+}
+
+uint64_t connections_last_number(const struct connections *connections) {
+	return connections->n_opened;
 }
 
 void connections_set_idle(struct connections *connections, struct MHD_Connection *handle, struct user *user) {

@@ -13,11 +13,6 @@ struct connections;
 struct credentials;
 struct user;
 
-struct connection_origin {
-	uint32_t number; /* consecutive */
-	int64_t opened_ms;
-};
-
 /* Logs a warning if the limit on open files allows fewer than WEB_CONNECTIONS_MAX connections.
  * Returns NULL if out of memory. */
 struct connections *connections_new(bool has_tunnels);
@@ -33,8 +28,9 @@ void connections_set_credentials(struct connections *connections, struct credent
 /* The callback for MHD_OPTION_NOTIFY_CONNECTION, with the struct connections as `user`. */
 void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 			enum MHD_ConnectionNotificationCode code);
-/* Returns NULL if the connection could not be recorded for lack of memory. */
-const struct connection_origin *connections_origin(struct MHD_Connection *handle);
+/* Connections are numbered consecutively from 1. Returns 0 if this one could not be recorded for lack of memory. */
+uint64_t connections_number(struct MHD_Connection *handle);
+uint64_t connections_last_number(const struct connections *connections);
 /* Marks the connection as idle and last used by `user` or, with NULL, as busy. A busy connection is never replaced. */
 void connections_set_idle(struct connections *connections, struct MHD_Connection *handle, struct user *user);
 /* Closes the idle connections of removed users. Call it periodically. */

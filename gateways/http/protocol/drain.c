@@ -10,6 +10,7 @@
 enum { TURN_MS = 4000 };
 
 void drain_begin(struct web *web) {
+	web->drain.last_connection = connections_last_number(web->connections);
 	web->drain.began_ms = clock_ms();
 }
 
@@ -26,13 +27,13 @@ static int64_t ms_since_turn(const struct request *request) {
 	struct drain *drain = &request->web->drain;
 	const int64_t now_ms = clock_ms(), began_ms = drain->began_ms;
 	const uint64_t span_ms = (uint64_t)web_options_of(request->web->options)->drain_ms * 3 / 4;
-	const struct connection_origin *origin = began_ms ? connections_origin(request->connection) : NULL;
+	const uint64_t number = began_ms ? connections_number(request->connection) : 0;
 	uint32_t fraction;
 
 	drain->used_ms = now_ms;
-	if (!origin || origin->opened_ms > began_ms)
+	if (number == 0 || number > drain->last_connection)
 		return -1;
-	fraction = origin->number * UINT32_C(0x9e3779b9); /* multiples of the golden ratio are evenly spaced */
+	fraction = (uint32_t)number * UINT32_C(0x9e3779b9); /* multiples of the golden ratio are evenly spaced */
 	return now_ms - began_ms - (int64_t)(fraction * span_ms >> 32);
 }
 

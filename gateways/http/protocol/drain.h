@@ -15,8 +15,9 @@ struct web;
 
 /* Starts zeroed. */
 struct drain {
-	_Atomic int64_t began_ms; /* 0: no drain */
-	_Atomic int64_t used_ms;  /* of the latest call for a request or a stream */
+	_Atomic int64_t began_ms;         /* 0: no drain */
+	_Atomic uint64_t last_connection; /* the number of the last one with a turn; set before began_ms */
+	_Atomic int64_t used_ms;          /* of the latest call for a request or a stream */
 };
 
 void drain_begin(struct web *web);

@@ -197,7 +197,7 @@ void get_tunnel(struct request *request) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL,
 			       "the request is no WebSocket upgrade to " WEBSOCKET_PROTOCOL
 			       "; every proxy must pass the headers Upgrade and Connection");
-	else if (!connections_origin(request->connection) || /* it then lacks the transport too */
+	else if (!connections_number(request->connection) || /* it then lacks the transport too */
 		 !(tunnel = tunnel_new(request, user_bearer_token(request), header(request, "Sec-WebSocket-Key"))))
 		request_fail(request, LOCKD_NO_MEMORY, NULL);
 	if (!tunnel) {
