@@ -98,7 +98,7 @@ runs() {
 	done
 	kill -0 "$holder" || fail "the holder has lost its lock"
 	on 4 lockctl lease renew leased "$lease_token"
-	on 4 lockctl rule ls
+	on 4 lockctl rule ls --json
 	cmp -s "$out" "$work/rules" || fail "the access rules have changed"
 	on 4 lockctl lock counter --quiet -- printenv LOCKD_TOKEN
 	next=$(<"$out")
@@ -155,7 +155,7 @@ holder=$!
 eventually test -e "$work/shared/held" || fail "no holder"
 on 4 lockctl lease acquire leased --ttl 1h
 lease_token=$(<"$out") token=0
-on 4 lockctl rule ls
+on 4 lockctl rule ls --json
 printed user:app
 cp "$out" "$work/rules"
 runs old
