@@ -3,7 +3,7 @@
 #   cmake [-DHEADER=FILE] -P cmake/BuildVersion.cmake
 # The release is set by project() in CMakeLists.txt. The commit comes from Git or, in an exported tree, from
 # cmake/commit.txt, which `git archive` fills in. If neither has it, the version is the release alone.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH source)
 
 file(STRINGS ${source}/CMakeLists.txt project REGEX "^project\\(lockd ")

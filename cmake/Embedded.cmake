@@ -19,7 +19,7 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/api/*.c ${PROJ
 add_library(lockd ${sources} ${generated})
 add_library(lockd::lockd ALIAS lockd)
 set_target_properties(lockd PROPERTIES
-  C_STANDARD 11 C_EXTENSIONS ON C_VISIBILITY_PRESET hidden POSITION_INDEPENDENT_CODE ON LINKER_LANGUAGE C
+  C_STANDARD 23 C_EXTENSIONS ON C_VISIBILITY_PRESET hidden POSITION_INDEPENDENT_CODE ON LINKER_LANGUAGE C
   VERSION ${PROJECT_VERSION} SOVERSION 0 UNITY_BUILD OFF)
 # The same options as in lockd's own builds. Assertions stay on, and warnings are hidden from the embedding project.
 target_compile_definitions(lockd PRIVATE _GNU_SOURCE)
@@ -66,7 +66,7 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client-lib/plugin/*.c ${PROJECT_SOURCE_DIR}/tls/*.c)
 add_library(lockd-tls SHARED ${sources} ${PROJECT_SOURCE_DIR}/api/buffer.c ${PROJECT_SOURCE_DIR}/api/text.c)
 set_target_properties(lockd-tls PROPERTIES
-  C_STANDARD 11 C_EXTENSIONS ON C_VISIBILITY_PRESET hidden VERSION ${PROJECT_VERSION} SOVERSION 0 UNITY_BUILD OFF)
+  C_STANDARD 23 C_EXTENSIONS ON C_VISIBILITY_PRESET hidden VERSION ${PROJECT_VERSION} SOVERSION 0 UNITY_BUILD OFF)
 target_compile_definitions(lockd-tls PRIVATE _GNU_SOURCE)
 target_compile_options(lockd-tls PRIVATE -fno-strict-aliasing -UNDEBUG -w)
 target_include_directories(lockd-tls PRIVATE

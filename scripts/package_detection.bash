@@ -5,6 +5,7 @@
 probe_of() {
 	case $1 in
 	ninja-build) echo program ninja ;;
+	binutils) echo program objcopy ;;
 	protobuf-compiler) echo program protoc ;;
 	protobuf-c-compiler) echo program protoc-gen-c ;;
 	procps) echo program pgrep ;;
@@ -18,7 +19,6 @@ probe_of() {
 	systemd-container) echo program systemd-nspawn ;;
 	openssh-client) echo program scp ;;
 	openssh-server) echo program sshd ;;
-	nodejs) echo program node ;;
 	supervisor) echo program supervisord ;;
 	cron) echo program crontab ;;
 	postgresql) echo program psql ;;
@@ -28,7 +28,6 @@ probe_of() {
 	golang-go) echo program go ;;
 	golang-*-dev) echo optional "$1" ;; # Only Debian has these sources in /usr/share/gocode.
 	go-staticcheck) echo program 'staticcheck|go-staticcheck' ;;
-	node-typescript) echo program tsc ;;
 	default-jdk-headless) echo program javac ;;
 	maven) echo program mvn ;;
 	libmaven-*-java | libsurefire-java) echo optional "$1" ;; # Only Debian has an offline repository for Maven.
@@ -62,7 +61,7 @@ probe_of() {
 	libcmocka-dev) echo module cmocka ;;
 	libhiredis-dev) echo module hiredis ;;
 	libsystemd-dev | ccache) echo optional "$1" ;;
-	libclang-rt-dev) echo runtime libclang_rt.fuzzer ;;
+	libclang-rt-22-dev) echo runtime libclang_rt.fuzzer ;;
 	lib*-dev) echo module "${1%-dev}" ;;
 	bash-completion) echo module bash-completion ;;
 	libinih1) echo library libinih.so.1 ;;
@@ -96,7 +95,7 @@ is_present() {
 	header) "${CC:-cc}" -E -x c - <<<"#include <$2>" ;;
 	module) has_module "$2" ;;
 	library) [[ $("${CC:-cc}" -print-file-name="$2") == /* ]] ;;
-	runtime) compgen -G "$(clang -print-resource-dir)/lib/*/$2*" ;;
+	runtime) compgen -G "$(clang-22 -print-resource-dir)/lib/*/$2*" ;;
 	php-extension) php --ri "$2" ;;
 	php-library) php -r "require '$2/autoload.php';" ;;
 	python) python3 -c "import $2" || /usr/bin/python3 -c "import $2" ;;

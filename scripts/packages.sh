@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs what building, running and testing lockd needs on Debian. On other systems, lists what is missing.
+# The compiler, CMake and Node.js must be present, because Debian's are too old; see scripts/toolchain.sh.
 # Each set includes the previous ones:
 #   scripts/packages.sh build    for building and the demo
 #   scripts/packages.sh quick    for scripts/test.sh
@@ -12,7 +13,7 @@
 set -euo pipefail
 
 packages=(
-	cmake ninja-build gcc g++ libc6-dev pkg-config
+	ninja-build make binutils libc6-dev pkg-config
 	libnng-dev libsqlite3-dev libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libxxhash-dev libbsd-dev libmd-dev uthash-dev
 	libsmartcols-dev libncurses-dev libjansson-dev libcjose-dev libmicrohttpd-dev liblua5.1-0-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
 )
@@ -20,14 +21,14 @@ site=(mkdocs-material python3-markdown-it python3-pygments python3-yaml mandoc g
 case ${1:-} in
 '' | all | variants | search)
 	packages+=("${site[@]}" golang-etcd-server-dev)
-	packages+=(git patch man-db iproute2 nftables strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
+	packages+=(git patch man-db iproute2 nftables strace e2fsprogs valgrind sqlite3 openssl clang-format-22 clang-tidy-22)
 	packages+=(openssh-client openssh-server)
-	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
-	packages+=(golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)
+	packages+=(systemd-container mypy shellcheck flake8)
+	packages+=(golang-github-go-co-op-gocron-dev go-staticcheck)
 	packages+=(golang-github-prometheus-client-golang-dev)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
-	packages+=(clang libclang-rt-dev spin)
+	packages+=(clang-22 libclang-rt-22-dev spin)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron supervisor iputils-arping)
 	packages+=(checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
@@ -57,7 +58,20 @@ fi
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"
 install_packages "${packages[@]}"
-if [[ " ${packages[*]} " == *" npm "* ]]; then
+
+# require_version NAME MINIMUM COMMAND...: the first version number that the command prints must reach the minimum.
+require_version() {
+	local found
+	found=$("${@:3}" 2>/dev/null | grep -m 1 -oE '[0-9]+(\.[0-9]+)+') || true
+	printf '%s\n' "$2" "${found:-0}" | sort -C -V || {
+		echo "$0: lockd needs $1 $2 or later, but PATH has ${found:-none}; scripts/toolchain.sh can install it" >&2
+		exit 77
+	}
+}
+[ -n "${CC:-}" ] || require_version GCC 16 cc -dumpfullversion # CMake checks another compiler.
+require_version CMake 4.4 cmake --version
+if [[ ${1:-all} =~ ^(all|variants|search)$ ]]; then
+	require_version Node.js 26 node --version
 	for directory in "${npm_directories[@]}"; do
 		"$(dirname "$0")/../$directory/install.sh" || {
 			echo "$0: npm cannot install the packages of $directory; it needs a reachable registry" >&2
@@ -74,18 +88,4 @@ if [[ ${1:-all} =~ ^(all|variants|search)$ && ! -e $fast_jq/bin/jq && $(jq --ver
 		rm -rf "$fast_jq"
 		echo "$0: cannot install jq from conda-forge; the tests will use the system's slower jq" >&2
 	}
-fi
-
-# Debian's nodejs contains the type declarations of Node.js, which tests/sdk/node_types.sh needs. If Node.js comes from
-# elsewhere, the two packages conflict, so Debian's is only unpacked.
-unpacked=$(dirname "$0")/../build/debian-nodejs
-if [[ " ${packages[*]} " == *" node-typescript "* ]] && command -v apt-get >/dev/null &&
-	[ ! -d /usr/share/nodejs/@types/node ] && [ ! -d "$unpacked/usr/share/nodejs/@types/node" ]; then
-	mkdir -p "$unpacked"
-	cd "$unpacked"
-	apt_get update
-	version=$(apt-cache madison nodejs | awk '$3 ~ /dfsg/ && !found++ {print $3}')
-	apt-get -qq download "nodejs=$version"
-	dpkg-deb --extract nodejs_*.deb .
-	rm nodejs_*.deb
 fi

@@ -17,7 +17,7 @@ printf 'extern int a;\n' >cli/a.h
 printf 'extern int __reserved;\n' >cli/old.c
 printf '#!/bin/sh\necho $1\n' >cli/old.sh
 printf '# Title\nRun `lockctl ls`.\n```sh\nlockctl status\n```\n' >docs/A.md
-printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(a C)' 'include_directories(.)' \
+printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(a C)' 'include_directories(.)' \
 	'add_library(a cli/a.c cli/b.c cli/old.c)' >CMakeLists.txt
 expect_exit 0 cmake -B build/dev -G Ninja -DCMAKE_EXPORT_COMPILE_COMMANDS=ON
 expect_exit 0 cmake --build build/dev

@@ -20,7 +20,7 @@ done
 
 install -D -t "$lib/cmake/lockd" "$build/client-lib/lockd-config.cmake"
 cat >"$folder/CMakeLists.txt" <<'END'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer NONE)
 find_package(lockd REQUIRED)
 foreach(property IMPORTED_LOCATION INTERFACE_INCLUDE_DIRECTORIES)

@@ -18,7 +18,7 @@ san=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$build/CMakeCache.txt" || true)
 project() {
 	mkdir "$folder/$1"
 	cat >"$folder/$1/CMakeLists.txt" <<-END
-		cmake_minimum_required(VERSION 3.25)
+		cmake_minimum_required(VERSION 4.4)
 		project(theirs LANGUAGES C)
 		enable_testing()
 		$2

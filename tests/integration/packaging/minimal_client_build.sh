@@ -28,7 +28,7 @@ inside "apt-get install -q -y --no-install-recommends $packages"
 mkdir "$root/lockd" "$root/project"
 tar -c -C "$source" --exclude=./build --exclude=./.git --exclude=./bench/out . | tar -x --no-same-owner -C "$root/lockd"
 cat >"$root/project/CMakeLists.txt" <<'END'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(lock LANGUAGES C)
 include(FetchContent)
 FetchContent_Declare(lockd GIT_REPOSITORY file:///lockd GIT_TAG main)

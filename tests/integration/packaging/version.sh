@@ -26,7 +26,7 @@ mkdir -p "$tree" "$folder/exported"
 cp -R "$source/cmake" "$source/.gitattributes" "$tree"
 echo '$Format:%H$' >"$tree/cmake/commit.txt"
 cat >"$tree/CMakeLists.txt" <<'END'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(lockd VERSION 1.2.3 LANGUAGES C)
 include(cmake/Version.cmake)
 add_executable(program main.c)
