@@ -5,8 +5,6 @@
 
 #include "api/command.pb-c.h"
 
-#include <stdbool.h>
-
 /* Every other kind names a lock. */
 static inline bool admin_operation_ends_session(Command__Order__Kind kind) {
 	return kind == COMMAND__ORDER__KIND__EVICT || kind == COMMAND__ORDER__KIND__END;

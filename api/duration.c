@@ -2,7 +2,6 @@
 #include "duration.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 enum { FRACTION_DIGITS_MAX = 3, SECOND_MS = 1000 };

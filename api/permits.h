@@ -5,7 +5,6 @@
 
 #include "api/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Shared mode admits any number of holders, so it contradicts a limit. Each holder counts towards LIMIT_LOCKS_MAX, so a

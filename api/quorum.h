@@ -4,7 +4,6 @@
 #ifndef API_QUORUM_H
 #define API_QUORUM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { QUORUM_MEMBERS_MAX = 16 };

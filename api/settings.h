@@ -7,7 +7,6 @@
 #ifndef API_SETTINGS_H
 #define API_SETTINGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct settings {

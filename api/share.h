@@ -7,7 +7,6 @@
 #ifndef API_SHARE_H
 #define API_SHARE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The limit and its reserve together. */

@@ -6,7 +6,6 @@
 #ifndef API_WEBSOCKET_H
 #define API_WEBSOCKET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,8 +12,8 @@
  * must use the same one as glibc and the program. These definitions therefore forward the compiler's calls to the
  * system's. Where there is none, glibc cannot cancel a thread, and the shared C++ runtime cannot load. */
 static _Unwind_Personality_Fn personality;
-static __typeof__(_Unwind_Resume) *resume;
-static __typeof__(_Unwind_Backtrace) *walk_stack;
+static typeof(_Unwind_Resume) *resume;
+static typeof(_Unwind_Backtrace) *walk_stack;
 
 static void *find(void *library, const char *name) {
 	void *function = dlsym(RTLD_DEFAULT, name);
@@ -26,8 +26,8 @@ __attribute__((constructor(101))) static void find_unwinder(void) {
 	void *library = dlopen("libgcc_s.so.1", RTLD_LAZY);
 
 	personality = (_Unwind_Personality_Fn)find(library, "__gcc_personality_v0");
-	resume = (__typeof__(resume))find(library, "_Unwind_Resume");
-	walk_stack = (__typeof__(walk_stack))find(library, "_Unwind_Backtrace");
+	resume = (typeof(resume))find(library, "_Unwind_Resume");
+	walk_stack = (typeof(walk_stack))find(library, "_Unwind_Backtrace");
 	(void)dlerror();
 }
 
@@ -50,7 +50,7 @@ void _Unwind_Resume(struct _Unwind_Exception *exception) {
 /* NOLINTEND(*-reserved-identifier) */
 
 #else
-static __typeof__(_Unwind_Backtrace) *walk_stack = _Unwind_Backtrace;
+static typeof(_Unwind_Backtrace) *walk_stack = _Unwind_Backtrace;
 #endif
 
 static _Unwind_Reason_Code stop_walking(struct _Unwind_Context *context, void *user) {

@@ -13,7 +13,7 @@
 
 enum { PROBE_IDLE_S = 2, PROBE_INTERVAL_S = 1 };
 
-_Static_assert((PROBE_IDLE_S + 3 * PROBE_INTERVAL_S) * 1000 <= LIMIT_PEER_SILENCE_MS, "two probes may be lost");
+static_assert((PROBE_IDLE_S + 3 * PROBE_INTERVAL_S) * 1000 <= LIMIT_PEER_SILENCE_MS, "two probes may be lost");
 
 /* With _GNU_SOURCE, glibc declares the address as a union of pointers. */
 #ifdef __GLIBC__

@@ -1,10 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The tests fill arrays of bytes from strings of exactly their length.
-include(CheckCCompilerFlag)
-check_c_compiler_flag(-Wunterminated-string-initialization HAVE_UNTERMINATED_STRING_WARNING)
-if(HAVE_UNTERMINATED_STRING_WARNING)
-  add_compile_options($<$<COMPILE_LANGUAGE:C>:-Wno-unterminated-string-initialization>)
-endif()
+add_compile_options($<$<COMPILE_LANGUAGE:C>:-Wno-unterminated-string-initialization>)
 
 lockd_test(harness.scheduling full WAITS TIMEOUT 300 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/harness/scheduling.sh)
 

@@ -5,7 +5,6 @@
 #define TLS_CERTIFICATE_H
 
 #include <openssl/x509.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -510,7 +510,7 @@ struct tls_identity *tls_identity_copy(const struct tls_identity *base) {
 bool identity_accepts_node(const struct tls_identity *identity, const char *principal) {
 	for (const char *pattern = identity->node_patterns, *end; (end = strchr(pattern, '\n')); pattern = end + 1) {
 		bool is_prefix = end > pattern && end[-1] == '*';
-		size_t n = (size_t)(end - pattern) - is_prefix;
+		size_t n = strcspn(pattern, "\n") - is_prefix;
 
 		if (strncmp(principal, pattern, n) == 0 && (is_prefix || !principal[n]))
 			return true;

@@ -15,7 +15,7 @@ static bool is_untrusted(int error) {
 	       error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN || error == X509_V_ERR_CERT_SIGNATURE_FAILURE;
 }
 
-_Static_assert(TRUST_CHAIN_MAX == 10, "a text names the limit");
+static_assert(TRUST_CHAIN_MAX == 10, "a text names the limit");
 
 const char *error_text_for_client(int error) {
 	if (is_untrusted(error))

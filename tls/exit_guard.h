@@ -14,8 +14,6 @@
 #ifndef TLS_EXIT_GUARD_H
 #define TLS_EXIT_GUARD_H
 
-#include <stdbool.h>
-
 /* Returns false once OpenSSL has shut down. The guard is not reentrant. */
 bool exit_guard_enter(void);
 void exit_guard_leave(void);

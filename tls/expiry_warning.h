@@ -3,7 +3,6 @@
 #ifndef TLS_EXPIRY_WARNING_H
 #define TLS_EXPIRY_WARNING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TLS_WARNING_PERIOD_S = 28 * 24 * 60 * 60, TLS_SHORT_LIFETIME_S = 7 * 24 * 60 * 60 };

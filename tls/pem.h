@@ -5,7 +5,6 @@
 #define TLS_PEM_H
 
 #include <openssl/x509.h>
-#include <stdbool.h>
 
 /* `text` has `n` bytes and then a NUL. Both fill the empty stack `all`, and ignore comments and other types of
  * blocks. They return false if they have found nothing, have skipped a block, or run out of memory. */

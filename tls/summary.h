@@ -4,7 +4,6 @@
 #ifndef TLS_SUMMARY_H
 #define TLS_SUMMARY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #include "system_roots.h"
 
 #include <openssl/err.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 static void load_bundle(X509_STORE *store) {

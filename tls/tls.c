@@ -264,7 +264,7 @@ static void free_all(struct tls *tls) {
 }
 
 /* Inside the exit guard. */
-static struct tls *new (struct tls_identity *identity) {
+static struct tls *new(struct tls_identity *identity) {
 	struct tls *tls = calloc(1, sizeof *tls);
 	BIO *bio;
 
@@ -288,7 +288,7 @@ struct tls *tls_accept(struct tls_identity *identity, enum tls_callers callers) 
 
 	if (!exit_guard_enter())
 		return NULL;
-	tls = new (identity);
+	tls = new(identity);
 	if (tls) {
 		tls->callers = callers;
 		SSL_set_accept_state(tls->ssl);
@@ -312,7 +312,7 @@ struct tls *tls_dial(struct tls_identity *identity, const char *address) {
 
 	if (!exit_guard_enter())
 		return NULL;
-	tls = new (identity);
+	tls = new(identity);
 	if (tls)
 		tls->address = strdup(address);
 	if (tls && tls->address && (!identity->is_https || expect_https_host(tls->ssl, address))) {

@@ -12,7 +12,6 @@
 
 #include <openssl/sha.h>
 #include <openssl/x509.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -42,7 +41,7 @@ struct trust {
 		bool revoked;
 		_Atomic bool needed; /* by the node's own chain, or by a chain in trust_check() that outlives it */
 		int64_t begin, end;  /* including its renewals; set only for a node */
-	} * anchors;
+	} *anchors;
 	size_t n_anchors;
 	struct trust_digest *revoked; /* like trust_link.serial; sorted and distinct */
 	size_t n_revoked;

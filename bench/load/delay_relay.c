@@ -43,7 +43,7 @@ struct relay {
 	struct endpoint endpoints[DESCRIPTORS_MAX]; /* by descriptor */
 };
 
-static _Noreturn void usage(void) {
+[[noreturn]] static void usage(void) {
 	errx(OPTIONS_EXIT_USAGE, "usage: delay-relay ONE_WAY_MICROSECONDS LISTEN_PORT TARGET_PORT...");
 }
 
@@ -154,7 +154,7 @@ static void deliver_due(struct relay *relay) {
 	relay->timer_ns = due_ns;
 }
 
-static _Noreturn void run(struct relay *relay) {
+[[noreturn]] static void run(struct relay *relay) {
 	for (;;) {
 		struct epoll_event events[EVENTS_MAX];
 		int n = epoll_wait(relay->epoll, events, EVENTS_MAX, -1);

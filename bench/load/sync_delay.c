@@ -25,7 +25,7 @@ enum { POLL_US = 5000, EXIT_USAGE = 64, EXIT_SIGNALLED = 128 };
 static const char *delay_file;
 static int listener;
 
-static _Noreturn void fail(const char *what) {
+[[noreturn]] static void fail(const char *what) {
 	(void)fputs("sync-delay: ", stderr);
 	perror(what);
 	_exit(EXIT_FAILURE);

@@ -4,8 +4,6 @@
 #ifndef CLI_ARGS_OPTION_TABLE_H
 #define CLI_ARGS_OPTION_TABLE_H
 
-#include <stdbool.h>
-
 enum option_id {
 	OPTION_TTL,
 	OPTION_TRY,

@@ -72,7 +72,7 @@ static bool is_idle(void) {
 	return queue.n == 0 && !queue.is_writing;
 }
 
-_Noreturn static void *write_lines(void *user) {
+[[noreturn]] static void *write_lines(void *user) {
 	(void)user;
 	(void)pthread_mutex_lock(&queue.mutex);
 	for (;;) {

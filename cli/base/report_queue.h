@@ -4,8 +4,6 @@
 #ifndef CLI_BASE_REPORT_QUEUE_H
 #define CLI_BASE_REPORT_QUEUE_H
 
-#include <stdbool.h>
-
 /* Starts the thread, which inherits the caller's signal mask. Returns 0 or an errno value. Call it at most once. A child
  * process must not call report() afterwards. */
 int report_queue_start(void);

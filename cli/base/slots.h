@@ -4,7 +4,6 @@
 #define CLI_BASE_SLOTS_H
 
 #include <lockd/groups.h>
-#include <stdbool.h>
 
 struct slots {
 	bool has[LOCKD_SLOTS];

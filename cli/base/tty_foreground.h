@@ -5,7 +5,6 @@
 #ifndef CLI_BASE_TTY_FOREGROUND_H
 #define CLI_BASE_TTY_FOREGROUND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

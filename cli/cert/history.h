@@ -13,7 +13,6 @@
 #ifndef CLI_CERT_HISTORY_H
 #define CLI_CERT_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define HISTORY_FILE "history"

@@ -3,7 +3,6 @@
 #ifndef CLI_CERT_HOSTS_H
 #define CLI_CERT_HOSTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #define CLI_CERT_PEM_FILES_H
 
 #include <openssl/x509.h>
-#include <stdbool.h>
 
 enum { PATH_BYTES_MAX = 4096 };
 

@@ -36,7 +36,7 @@ static int remove_tree(const char *path) {
 }
 
 /* Its own session protects the cleaner from a SIGKILL to the process group. */
-static _Noreturn void run_cleaner(const struct dev_directory *directory) {
+[[noreturn]] static void run_cleaner(const struct dev_directory *directory) {
 	int fd = open_lock(directory->path, 0);
 
 	(void)setsid();

@@ -27,7 +27,7 @@ static bool end_descendants(struct process_start since) {
 	return true;
 }
 
-static _Noreturn void become_command(char *const *command, const struct signals *signals, pid_t runner) {
+[[noreturn]] static void become_command(char *const *command, const struct signals *signals, pid_t runner) {
 	int error;
 
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != runner)
@@ -56,7 +56,7 @@ static int await_command(pid_t command, struct signals *signals, pid_t parent) {
 	return 0;
 }
 
-static _Noreturn void run(char *const *command, struct signals *signals, pid_t parent, int start_fd) {
+[[noreturn]] static void run(char *const *command, struct signals *signals, pid_t parent, int start_fd) {
 	const struct process_start start = descendants_own_start();
 	const pid_t self = getpid();
 	pid_t pid;

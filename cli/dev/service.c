@@ -88,8 +88,8 @@ static void execute(const struct dev_service *service, const struct dev_service_
 			    (char *)NULL);
 }
 
-static _Noreturn void become_service(const struct dev_service *service, const struct dev_service_options *options,
-				     pid_t parent, int log_fd) {
+[[noreturn]] static void become_service(const struct dev_service *service, const struct dev_service_options *options,
+					pid_t parent, int log_fd) {
 	int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 	sigset_t none;
 

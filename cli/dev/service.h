@@ -6,7 +6,6 @@
 
 #include "cli/dev/directory.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum dev_service_kind { DEV_NODE, DEV_WEB, DEV_REDIS, DEV_SERVICES };

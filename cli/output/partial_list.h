@@ -5,7 +5,6 @@
 
 #include <jansson.h>
 #include <lockd/groups.h>
-#include <stdbool.h>
 
 enum { PARTIAL_TEXT_BYTES = 64 + 4 * LOCKD_GROUPS_MAX };
 

@@ -7,7 +7,6 @@
 #include <lockd/lease.h>
 #include <lockd/lockd.h>
 #include <pthread.h>
-#include <stdbool.h>
 
 struct async_result {
 	enum lockd_status status;

@@ -4,8 +4,6 @@
 #ifndef CLI_RUN_CHECK_SERVER_H
 #define CLI_RUN_CHECK_SERVER_H
 
-#include <stdbool.h>
-
 struct check_server;
 
 /* Runs on the server's thread. Returns true for status 200 and false for 503. Sets *ret_body to a JSON text that the

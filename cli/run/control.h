@@ -10,7 +10,6 @@
 #include <lockd/lockd.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 
 enum { CONTROL_NAME_CHARS = 16, CONTROL_SECRET_CHARS = 32 };
 

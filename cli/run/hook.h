@@ -16,7 +16,7 @@ struct hook {
 int hook_require_shell(const char *option);
 
 /* Replaces the calling process, which may have been forked from one with threads. The argument is a struct hook. */
-_Noreturn void hook_execute(void *user);
+[[noreturn]] void hook_execute(void *user);
 
 /* Starts the hook in a process group of its own, which outlives the caller. Returns its ID, or -1. */
 pid_t hook_start(struct hook *hook);

@@ -4,7 +4,6 @@
 #ifndef CLI_RUN_START_SCRIPT_H
 #define CLI_RUN_START_SCRIPT_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 enum { START_SCRIPT_PROGRAMS_MAX = 64 };

@@ -8,7 +8,6 @@
 
 #include <lockd/lockd.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { NOTICE_RETRY_MS = 20 };

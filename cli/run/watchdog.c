@@ -253,7 +253,7 @@ static pid_t start_sentinel(struct guard_shared *shared) {
 	_exit(0);
 }
 
-_Noreturn static void run_watchdog(struct guard_shared *shared, const struct guard_command *command, pid_t lockctl) {
+[[noreturn]] static void run_watchdog(struct guard_shared *shared, const struct guard_command *command, pid_t lockctl) {
 	struct watchdog watchdog = {.shared = shared, .name = command->name, .lockctl = lockctl};
 	sigset_t all;
 

@@ -11,7 +11,6 @@
 
 #include "cli/run/hook.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/setup/environment_file.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define BLANKS " \t\r"

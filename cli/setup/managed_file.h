@@ -7,7 +7,6 @@
 #ifndef CLI_SETUP_MANAGED_FILE_H
 #define CLI_SETUP_MANAGED_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

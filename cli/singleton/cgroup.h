@@ -4,7 +4,6 @@
 #define CLI_SINGLETON_CGROUP_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Finds the directory of the group that systemd calls `name`, such as "/system.slice/worker.service". */

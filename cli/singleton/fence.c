@@ -132,7 +132,7 @@ void fence(struct runtime *runtime) {
 	runtime_remove_environment(runtime);
 }
 
-_Noreturn static void run_watchdog(struct runtime *runtime, int timer_fd, int holder_fd) {
+[[noreturn]] static void run_watchdog(struct runtime *runtime, int timer_fd, int holder_fd) {
 	struct pollfd fds[] = {{.fd = timer_fd, .events = POLLIN}, {.fd = holder_fd, .events = POLLIN}};
 	struct itimerspec timer;
 	sigset_t all;

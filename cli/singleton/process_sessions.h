@@ -4,7 +4,6 @@
 #ifndef CLI_SINGLETON_PROCESS_SESSIONS_H
 #define CLI_SINGLETON_PROCESS_SESSIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

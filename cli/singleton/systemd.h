@@ -5,7 +5,6 @@
 #ifndef CLI_SINGLETON_SYSTEMD_H
 #define CLI_SINGLETON_SYSTEMD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

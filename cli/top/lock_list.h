@@ -5,7 +5,6 @@
 #define CLI_TOP_LOCK_LIST_H
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The part of a lock's state that is often the same for many locks. */

@@ -7,7 +7,6 @@
 #include "cli/top/ranking.h"
 #include "common/views/cluster_summary.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

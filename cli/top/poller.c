@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <lockd/groups.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

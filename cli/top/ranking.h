@@ -6,7 +6,6 @@
 
 #include "cli/top/lock_list.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum ranking_order { BY_HEAT, BY_HELD, BY_LEASE, BY_NAME, N_RANKING_ORDERS };

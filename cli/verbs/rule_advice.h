@@ -4,7 +4,6 @@
 #define CLI_VERBS_RULE_ADVICE_H
 
 #include <lockd/admin.h>
-#include <stdbool.h>
 
 /* Returns false after printing an error if the rule is misspelt, or if one of `stored` keeps it from restricting anything.
  * A stored rule may be set again, and a misspelt one may be changed. */

@@ -3,7 +3,6 @@
 #ifndef CLI_VERBS_SWITCHOVER_H
 #define CLI_VERBS_SWITCHOVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct arguments;

@@ -3,7 +3,6 @@
 #ifndef CLI_VERBS_UNIT_PROPERTIES_H
 #define CLI_VERBS_UNIT_PROPERTIES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { UNIT_NAME_BYTES = 256 }; /* systemd's limit, with the NUL */

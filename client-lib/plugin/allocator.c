@@ -21,14 +21,14 @@ static void *find_in_program(const char *name) {
 #define ALLOCATOR_FUNCTIONS(X)                                                                                         \
 	X(malloc) X(calloc) X(realloc) X(free) X(aligned_alloc) X(posix_memalign) X(memalign) X(malloc_usable_size)
 
-#define DECLARE(name) static __typeof__(name) *program_##name;
+#define DECLARE(name) static typeof(name) *program_##name;
 ALLOCATOR_FUNCTIONS(DECLARE)
 
 /* The constructors of OpenSSL run before this one and may allocate. Later calls only read the pointers. */
 __attribute__((constructor)) static void find_allocator(void) {
 	if (program_malloc)
 		return;
-#define FIND(name) program_##name = (__typeof__(name) *)find_in_program(#name);
+#define FIND(name) program_##name = (typeof(name) *)find_in_program(#name);
 	ALLOCATOR_FUNCTIONS(FIND)
 }
 

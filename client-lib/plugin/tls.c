@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-_Static_assert((int)LOCKD__PLUGIN_WHY_BYTES_MAX >= (int)TLS_REASON_BYTES_MAX, "a reason fits");
+static_assert((int)LOCKD__PLUGIN_WHY_BYTES_MAX >= (int)TLS_REASON_BYTES_MAX, "a reason fits");
 
 static void free_buffer(struct lockd__plugin_buffer *buffer) {
 	free(buffer->bytes);

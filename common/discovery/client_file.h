@@ -5,7 +5,6 @@
 #define COMMON_DISCOVERY_CLIENT_FILE_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define CLIENT_FILE_SYSTEM "/etc/lockd/lockctl.conf"

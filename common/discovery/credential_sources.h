@@ -8,8 +8,6 @@
 #ifndef COMMON_DISCOVERY_CREDENTIAL_SOURCES_H
 #define COMMON_DISCOVERY_CREDENTIAL_SOURCES_H
 
-#include <stdbool.h>
-
 struct lockd_access;
 
 struct credential_paths {

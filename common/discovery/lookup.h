@@ -11,7 +11,6 @@
 #include <bsd/sys/queue.h>
 #include <net/if.h>
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 enum {

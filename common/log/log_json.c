@@ -3,7 +3,6 @@
 
 #include "api/text.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

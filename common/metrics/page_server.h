@@ -4,7 +4,6 @@
 #ifndef COMMON_METRICS_PAGE_SERVER_H
 #define COMMON_METRICS_PAGE_SERVER_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 enum {

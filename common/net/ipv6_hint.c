@@ -2,7 +2,6 @@
 #include "ipv6_hint.h"
 
 #include <arpa/inet.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

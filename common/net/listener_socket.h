@@ -4,7 +4,6 @@
 #define COMMON_NET_LISTENER_SOCKET_H
 
 #include <netdb.h>
-#include <stdbool.h>
 
 /* Returns a non-blocking socket, or a negative errno value. With `dual_stack`, an IPv6 socket also accepts IPv4. */
 int socket_listen(const struct addrinfo *address, bool dual_stack, int backlog);

@@ -3,7 +3,6 @@
 #ifndef COMMON_TEXT_CORRECTION_H
 #define COMMON_TEXT_CORRECTION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct correction {

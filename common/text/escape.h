@@ -4,7 +4,6 @@
 #ifndef COMMON_TEXT_ESCAPE_H
 #define COMMON_TEXT_ESCAPE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

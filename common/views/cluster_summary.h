@@ -8,7 +8,6 @@
 
 #include <jansson.h>
 #include <lockd/groups.h>
-#include <stdbool.h>
 
 enum { CLUSTER_PROBLEMS_MAX = 32, CLUSTER_PROBLEM_BYTES_MAX = 384 };
 

@@ -3,7 +3,6 @@
 #ifndef COMMON_VIEWS_EXPIRY_H
 #define COMMON_VIEWS_EXPIRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { EXPIRY_DAY_S = 24 * 60 * 60 };

@@ -7,7 +7,6 @@
 #include "api/limits.h"
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 struct labelled_process {
 	char program[LIMIT_LABEL_BYTES_MAX + 1], host[LIMIT_LABEL_BYTES_MAX + 1];

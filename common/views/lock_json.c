@@ -3,7 +3,6 @@
 #include "common/views/event_name.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 
 static json_t *text_or_null(const char *text) {
 	return text && *text ? json_string(text) : json_null();

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-_Static_assert(WAIT_GRAPH_LOCKS_MAX <= 64, "a set of locks is a uint64_t");
+static_assert(WAIT_GRAPH_LOCKS_MAX <= 64, "a set of locks is a uint64_t");
 
 enum { CYCLE_MS_MIN = 1000 };
 

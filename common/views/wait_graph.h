@@ -6,7 +6,6 @@
 #define COMMON_VIEWS_WAIT_GRAPH_H
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 enum { WAIT_GRAPH_LOCKS_MAX = 64, WAIT_GRAPH_EDGES_MAX = 128, WAIT_GRAPH_MS_MAX = 4000 };
 

@@ -4,7 +4,6 @@
 #define COMMON_VIEWS_WARNINGS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 enum { WARNINGS_MAX = 48, WARNING_BYTES_MAX = 768 };
 

@@ -8,7 +8,6 @@
 #include "tls/tls.h"
 
 #include <gnutls/gnutls.h>
-#include <stdbool.h>
 
 /* `crl_path` may be NULL. Returns false after printing an error. */
 bool client_trust_read(const char *ca_path, const char *crl_path, struct tls_verifier **ret);

@@ -3,7 +3,6 @@
 #ifndef GATEWAYS_BASE_CLUSTER_CONTACT_H
 #define GATEWAYS_BASE_CLUSTER_CONTACT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /* `failure` is the library's reason, or NULL if the cluster has answered. */

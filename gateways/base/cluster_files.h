@@ -4,8 +4,6 @@
 #ifndef GATEWAYS_BASE_CLUSTER_FILES_H
 #define GATEWAYS_BASE_CLUSTER_FILES_H
 
-#include <stdbool.h>
-
 struct cluster_files;
 struct lockd_access;
 struct tls_identity;

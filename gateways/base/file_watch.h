@@ -3,7 +3,6 @@
 #ifndef GATEWAYS_BASE_FILE_WATCH_H
 #define GATEWAYS_BASE_FILE_WATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

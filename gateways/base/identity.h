@@ -6,7 +6,6 @@
 #include "api/limits.h"
 #include "common/text/patterns.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct identity {

@@ -6,7 +6,6 @@
 #include "api/limits.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 
 struct in6_addr ip_address_of(const struct sockaddr *address);
 bool ip_address_parse(const char *text, struct in6_addr *ret);

@@ -4,7 +4,6 @@
 #define GATEWAYS_BASE_LISTEN_SOCKET_H
 
 #include <netdb.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Returns 0, or an exit status after printing an error that names the option. */

@@ -6,7 +6,6 @@
 #include "common/log/log.h"
 #include "common/text/correction.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The options that all gateways have. A gateway's own options begin with this struct. */

@@ -3,7 +3,6 @@
 #ifndef GATEWAYS_BASE_TLS_DATES_H
 #define GATEWAYS_BASE_TLS_DATES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum tls_file_kind { TLS_FILE_CERTIFICATE, TLS_FILE_CA, TLS_FILE_CRL };

@@ -7,7 +7,6 @@
 #include "tls/tls.h"
 
 #include <gnutls/gnutls.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"

@@ -3,8 +3,6 @@
 #ifndef GATEWAYS_BASE_USER_CERTIFICATES_H
 #define GATEWAYS_BASE_USER_CERTIFICATES_H
 
-#include <stdbool.h>
-
 struct users;
 
 enum check_scope { CHECK_ALL, CHECK_CHANGED, CHECK_NEW /* also the users whose files have never been usable */ };

@@ -3,8 +3,6 @@
 #ifndef GATEWAYS_BASE_USER_CONNECTION_H
 #define GATEWAYS_BASE_USER_CONNECTION_H
 
-#include <stdbool.h>
-
 struct tls;
 struct user;
 

@@ -7,7 +7,6 @@
 #include "api/limits.h"
 #include "common/text/patterns.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { USER_FILE_TOKEN_BYTES_MIN = 16, USER_FILE_TOKENS_MAX = 4 };

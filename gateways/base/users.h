@@ -9,7 +9,6 @@
 #include <gnutls/gnutls.h>
 #include <lockd/lockd.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 
 struct options;
 struct users;

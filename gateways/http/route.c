@@ -12,24 +12,17 @@
 #include <limits.h>
 #include <string.h>
 
-#define NAME                                                                                                           \
-	{ "name", FIELD_TEXT, true, 1, LIMIT_NAME_BYTES_MAX }
+#define NAME {"name", FIELD_TEXT, true, 1, LIMIT_NAME_BYTES_MAX}
 #define WINDOW                                                                                                         \
 	{"offset", FIELD_NUMBER, false, 0, INT_MAX}, {                                                                 \
 		"limit", FIELD_NUMBER, false, 0, WEB_ROWS_MAX                                                          \
 	}
-#define FIND                                                                                                           \
-	{ "find", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX }
-#define SESSION                                                                                                        \
-	{ "session", FIELD_TEXT, true, 1, 64 }
-#define HOLD                                                                                                           \
-	{ "hold", FIELD_TEXT, true, 1, HOLD_KEY_BYTES_MAX }
-#define TOKEN                                                                                                          \
-	{ "token", FIELD_ID, true, 0, 0 }
-#define PARTIAL                                                                                                        \
-	{ "partial", FIELD_FLAG, false, 0, 0 }
-#define NOW                                                                                                            \
-	{ "now", FIELD_FLAG, false, 0, 0 }
+#define FIND {"find", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX}
+#define SESSION {"session", FIELD_TEXT, true, 1, 64}
+#define HOLD {"hold", FIELD_TEXT, true, 1, HOLD_KEY_BYTES_MAX}
+#define TOKEN {"token", FIELD_ID, true, 0, 0}
+#define PARTIAL {"partial", FIELD_FLAG, false, 0, 0}
+#define NOW {"now", FIELD_FLAG, false, 0, 0}
 
 static const struct field locks_fields[] = {{"prefix", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX},
 					    FIND,
@@ -108,11 +101,11 @@ static const struct field break_fields[] = {NAME, TOKEN, NOW};
 static const struct field end_session_fields[] = {{"id", FIELD_TEXT, true, 1, 64}, NOW};
 
 #define GET(path, function, fields)                                                                                    \
-	{ path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields), ROUTE_BLOCKING }
+	{path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields), ROUTE_BLOCKING}
 #define STREAM(path, function, fields)                                                                                 \
-	{ path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields), ROUTE_STREAM }
+	{path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields), ROUTE_STREAM}
 #define POST(path, function, fields, class)                                                                            \
-	{ path, ROUTE_WRITE, function, fields, sizeof(fields) / sizeof *(fields), class }
+	{path, ROUTE_WRITE, function, fields, sizeof(fields) / sizeof *(fields), class}
 
 static void post_lease_batch(struct request *request);
 

@@ -143,7 +143,7 @@ static bool start(struct scheduler *scheduler, struct task *task) {
 }
 
 static void resume(struct request *request) {
-	void (*function)(struct request * request) = request->resume;
+	void (*function)(struct request *request) = request->resume;
 
 	request->resume = NULL;
 	function(request);

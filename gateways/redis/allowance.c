@@ -3,7 +3,6 @@
 #include "api/limits.h"
 
 #include <lockd/lease.h>
-#include <stdbool.h>
 
 enum { FIXED_MS = 2, MILLION = 1000 * 1000, LIBRARY_MARGIN_MS_MAX = 25 };
 

@@ -3,7 +3,6 @@
 #ifndef GATEWAYS_REDIS_EVENT_LOOP_H
 #define GATEWAYS_REDIS_EVENT_LOOP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/epoll.h>
 

@@ -3,7 +3,6 @@
 #ifndef LOCKD_OFFLINE_RESET_COMMAND_H
 #define LOCKD_OFFLINE_RESET_COMMAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Prints the plan or the result, and returns the exit status. Unless `confirmed`, this is a dry run. `peers` has

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-_Static_assert(TLS_UNION_SENT_BYTES_MAX + 1024 <= LIMIT_FRAME_BYTES_MAX, "an offer fits into a frame");
+static_assert(TLS_UNION_SENT_BYTES_MAX + 1024 <= LIMIT_FRAME_BYTES_MAX, "an offer fits into a frame");
 
 void crl_exchange_init(struct crl_exchange *exchange) {
 	*exchange = (struct crl_exchange){0};

@@ -16,7 +16,7 @@ enum {
 	ENTRY_BYTES_MAX = LIMIT_DIAL_ADDRESS_BYTES_MAX + CLUSTER_DIGITS + sizeof "  4294967295\n",
 };
 
-_Static_assert(LIMIT_DIAL_ADDRESS_BYTES_MAX == 127 && CLUSTER_DIGITS == 32, "the field widths in read_entry()");
+static_assert(LIMIT_DIAL_ADDRESS_BYTES_MAX == 127 && CLUSTER_DIGITS == 32, "the field widths in read_entry()");
 
 /* Advances *text past the entry. Returns false if the entry is incomplete. It then has at most an address. */
 static bool read_entry(const char **text, struct successor *ret) {

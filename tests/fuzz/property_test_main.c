@@ -14,7 +14,6 @@
 
 #include <inttypes.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,7 +92,7 @@ static void run_seed(uint64_t seed) {
 
 /* ---- From files ------------------------------------------------------------------------------------------------- */
 
-_Noreturn static void fail(const char *path) {
+[[noreturn]] static void fail(const char *path) {
 	perror(path);
 	exit(1);
 }

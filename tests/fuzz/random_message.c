@@ -3,7 +3,6 @@
 
 #include "api/limits.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 enum { DEPTH_MAX = 6, VARINT_BYTES_MAX = 10 };

@@ -20,6 +20,6 @@ void target_run(const uint8_t *bytes, size_t n);
 size_t target_make(struct prng *prng, uint8_t *out, size_t room);
 
 #define REQUIRE(condition) ((condition) ? (void)0 : target_fail(__FILE__, __LINE__, #condition))
-_Noreturn void target_fail(const char *file, int line, const char *what);
+[[noreturn]] void target_fail(const char *file, int line, const char *what);
 
 #endif

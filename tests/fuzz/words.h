@@ -23,6 +23,6 @@ size_t words_print(uint8_t *out, size_t room, const char *format, ...) __attribu
 /* Returns a value of a kind that users type: a number, duration, address, list or name. */
 const char *words_value(struct prng *prng);
 
-#define PICK(prng, array) ((array)[prng_range((prng), 0, sizeof(array) / sizeof *(array)-1)])
+#define PICK(prng, array) ((array)[prng_range((prng), 0, sizeof(array) / sizeof *(array) - 1)])
 
 #endif

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Every header compiles alone, and twice in a row; the public ones as C++ too.
+# Every header compiles alone, and twice in a row; the public ones also as C11, C++17 and C++23.
 set -u
 . "$(dirname "$0")/../harness/unknown_commands.bash"
 . "$(dirname "$0")/../harness/changed.bash"
@@ -19,12 +19,14 @@ for header in "${files[@]}"; do
 	esac
 	checked=$((checked + 1))
 	printf '#include "%s"\n#include "%s"\n' "$header" "$header" |
-		$cc -std=gnu11 $flags $private -iquote "$(dirname "$header")" -x c - || { echo "$header: does not compile alone"; failed=1; }
+		$cc -std=gnu23 $flags $private -iquote "$(dirname "$header")" -x c - || { echo "$header: does not compile alone"; failed=1; }
 done
 for header in client-lib/include/lockd/*.h api/include/lockd/*.h; do
 	[ -e "$header" ] || continue
-	printf '#include "%s"\nint main() { return 0; }\n' "$header" |
-		$cxx -std=c++17 $flags -x c++ - || { echo "$header: does not compile as C++"; failed=1; }
+	for compiler in "$cc -std=gnu11 -x c" "$cxx -std=c++17 -x c++" "$cxx -std=c++23 -x c++"; do
+		printf '#include "%s"\nint main(void) { return 0; }\n' "$header" |
+			$compiler $flags - || { echo "$header: does not compile with $compiler"; failed=1; }
+	done
 done
 [ $checked -gt 0 ] || { echo "no headers found"; failed=1; }
 echo "$checked headers"

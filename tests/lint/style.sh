@@ -21,9 +21,8 @@ done < <(find api bench cli client-lib common examples lockd raft tests tls gate
 echo "${#files[@]} files that are not among the older ones"
 [ ${#files[@]} -gt 0 ] || exit 1
 # Other versions format some constructs differently and have other checks, so no source satisfies all of them.
-for tool in clang-format clang-tidy; do
-	version=$($tool --version) || exit 1
-	[[ $version == *'version 14.'* ]] || { echo "skipped: the style is defined by $tool 14, as in Debian 12"; exit 77; }
+for tool in clang-format-22 clang-tidy-22; do
+	command -v $tool >/dev/null || { echo "skipped: $tool is not installed"; exit 77; }
 done
 failed=0
 
@@ -43,7 +42,7 @@ if [ ${#files[@]} -lt "$count" ] && selected=$(sources_to_check); then
 	mapfile -t sources < <(sort -u <<<"$selected" | grep .)
 fi
 
-clang-format --style="file:$here/../../.clang-format" --dry-run -Werror "${files[@]}" || { echo "^ clang-format -i FILE"; failed=1; }
+clang-format-22 --style="file:$here/../../.clang-format" --dry-run -Werror "${files[@]}" || { echo "^ clang-format-22 -i FILE"; failed=1; }
 [ ${#sources[@]} -gt 0 ] || exit $failed
 # Prints a hash of clang-tidy's input: its configuration and the preprocessed file. Comments are included, because they
 # may contain NOLINT.
@@ -73,11 +72,11 @@ done
 # Print only the errors: stderr just counts suppressed warnings, and each error has many notes.
 set -o pipefail
 if printf '%s\0' "${unread[@]}" |
-	xargs -0 -n 4 -P "$(nproc)" clang-tidy --quiet --config-file="$here/../../.clang-tidy" --header-filter="/($headers)$" \
+	xargs -0 -n 4 -P "$(nproc)" clang-tidy-22 --quiet --config-file="$here/../../.clang-tidy" --header-filter="/($headers)$" \
 		${build:+-p "$build/tidy"} 2>/dev/null | { grep -A 2 'error: ' || true; }; then
 	[ ${#readings[@]} -eq 0 ] || touch "${readings[@]}"
 else
-	echo "^ clang-tidy -p BUILD FILE says more"
+	echo "^ clang-tidy-22 -p BUILD FILE says more"
 	failed=1
 fi
 exit $failed

@@ -3,7 +3,6 @@
 #ifndef TESTS_MODELS_SEARCH_H
 #define TESTS_MODELS_SEARCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

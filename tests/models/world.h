@@ -10,7 +10,6 @@
 #ifndef TESTS_MODELS_WORLD_H
 #define TESTS_MODELS_WORLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { PROGRAMS_MAX = 3, GROUPS_MAX = 3, MOVES_MAX = 3 };

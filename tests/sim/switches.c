@@ -6,8 +6,7 @@
 
 enum { MS = 1000, SECOND = 1000 * MS };
 
-#define SWITCH(field, ...)                                                                                             \
-	{ #field, offsetof(struct plan, field), sizeof((struct plan){0}.field), __VA_ARGS__ }
+#define SWITCH(field, ...) {#field, offsetof(struct plan, field), sizeof((struct plan){0}.field), __VA_ARGS__}
 #define SIZE(field, percent, min, max) SWITCH(field, SWITCH_SIZE, LEVELS_ALL, percent, min, max, NULL)
 #define COVERED_SIZE(field, ...) SWITCH(field, SWITCH_SIZE, LEVEL_COVERED, __VA_ARGS__, NULL)
 #define FEATURE(field, ...) SWITCH(field, SWITCH_FEATURE, LEVELS_ALL, __VA_ARGS__)
@@ -136,4 +135,4 @@ const struct plan_switch switches[] = {
 	{0},
 };
 
-_Static_assert(sizeof switches / sizeof *switches <= SWITCHES_MAX, "raise SWITCHES_MAX");
+static_assert(sizeof switches / sizeof *switches <= SWITCHES_MAX, "raise SWITCHES_MAX");

@@ -4,7 +4,6 @@
  * `ordinary` replaces the names that test the page's escaping. */
 #include <lockd/lockd.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -35,7 +34,7 @@ enum { N_PEOPLE = sizeof people / sizeof *people, N_WORKS = sizeof works / sizeo
 
 static bool ordinary;
 
-static _Noreturn void fail(const char *what, enum lockd_status status) {
+[[noreturn]] static void fail(const char *what, enum lockd_status status) {
 	fprintf(stderr, "crowd: %s: %s\n", what, lockd_status_text(status));
 	exit(1);
 }

@@ -7,7 +7,6 @@
 #define BENCH_FLEET_DRIVER_H
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct driver_counts {

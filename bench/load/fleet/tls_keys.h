@@ -6,7 +6,6 @@
 /* The deprecated SHA-384 functions need no allocation, and their state can be copied. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/sha.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { HASH_BYTES = SHA384_DIGEST_LENGTH, RECORD_HEADER_BYTES = 5, TAG_BYTES = 16 };

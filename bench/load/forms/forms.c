@@ -79,7 +79,7 @@ static void measure(long n, long duration_ms) {
 	(void)fflush(stdout);
 }
 
-static _Noreturn int work_forever(void *user, struct lockd_hold *hold) {
+[[noreturn]] static int work_forever(void *user, struct lockd_hold *hold) {
 	struct caller *caller = user;
 
 	caller->hold = hold;
@@ -95,7 +95,7 @@ static void *hold_one(void *arg) {
 	return NULL;
 }
 
-static _Noreturn void hold_all(size_t n) {
+[[noreturn]] static void hold_all(size_t n) {
 	struct caller *holders = calloc(n, sizeof *holders);
 	size_t lost = 0;
 

@@ -3,7 +3,6 @@
 #ifndef BENCH_LOAD_HTTP_CONNECTION_H
 #define BENCH_LOAD_HTTP_CONNECTION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

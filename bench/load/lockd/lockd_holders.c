@@ -15,7 +15,7 @@ struct holder {
 
 static sem_t may_start;
 
-static _Noreturn int work_forever(void *user, struct lockd_hold *hold) {
+[[noreturn]] static int work_forever(void *user, struct lockd_hold *hold) {
 	struct holder *holder = user;
 
 	holder->hold = hold;

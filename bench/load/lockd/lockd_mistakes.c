@@ -27,7 +27,7 @@ static void report_setup(int count) {
 	(void)getchar();
 }
 
-static _Noreturn void finish(void) {
+[[noreturn]] static void finish(void) {
 	print_count(done);
 	_exit(0);
 }
@@ -61,7 +61,7 @@ static enum lockd_status acquire_batch(struct lockd_session *session, int first,
 }
 
 /* Grants the names that the watches or observers wait for, and counts those that are notified. */
-static _Noreturn void run_subscribers(void) {
+[[noreturn]] static void run_subscribers(void) {
 	struct lockd_hold *hold;
 
 	await_count(&started, TIMEOUT_MS);
@@ -122,7 +122,7 @@ static void *repeat_read(void *client) {
 	return NULL;
 }
 
-static _Noreturn void run_readers(void) {
+[[noreturn]] static void run_readers(void) {
 	int entries = read_entries(fleet.clients[0]);
 
 	for (int i = 0; i < fleet.options->handles; i++)

@@ -5,7 +5,6 @@
 
 #include <jansson.h>
 #include <lockd/groups.h>
-#include <stdbool.h>
 
 /* Whether the leader of group 1 is among the nodes that answered. */
 bool recovery_status_is_current(const struct lockd_node_list *list);

@@ -5,7 +5,6 @@
 
 #include <jansson.h>
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 /* Returns whether any node reports a spare. */
 bool spare_status_has_any(const struct lockd_node_list *list);

@@ -7,8 +7,7 @@
 
 #include <lockd/admin.h>
 
-#define GROUPS_COLUMN                                                                                                  \
-	{ "LEADS", "leads", COLUMN_TEXT, 0 }
+#define GROUPS_COLUMN {"LEADS", "leads", COLUMN_TEXT, 0}
 
 /* Whether every responding node has only one group. */
 bool groups_are_one(const struct lockd_node_list *list);

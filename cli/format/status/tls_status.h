@@ -8,8 +8,7 @@
 
 #include <lockd/admin.h>
 
-#define COVER_COLUMN                                                                                                   \
-	{ "TLS", "tls", COLUMN_TEXT, 0 }
+#define COVER_COLUMN {"TLS", "tls", COLUMN_TEXT, 0}
 
 /* Whether no responding node uses TLS or accepts unauthenticated clients from other hosts. */
 bool cover_is_plain(const struct lockd_node_list *list);

@@ -7,10 +7,10 @@
 #include <lockd/groups.h>
 #include <stdlib.h>
 
-_Static_assert((int)LOCKD_SLOTS == (int)LIMIT_SLOTS, "slots are those of the cluster");
-_Static_assert((int)LOCKD_GROUPS_MAX == (int)LIMIT_GROUPS_MAX, "groups are those of the cluster");
-_Static_assert((int)LOCKD_COPIES_MIN == (int)LIMIT_COPIES_MIN, "copies are those of the cluster");
-_Static_assert((int)LOCKD_COPIES_MAX == (int)LIMIT_NODES_MAX, "a node has one copy");
+static_assert((int)LOCKD_SLOTS == (int)LIMIT_SLOTS, "slots are those of the cluster");
+static_assert((int)LOCKD_GROUPS_MAX == (int)LIMIT_GROUPS_MAX, "groups are those of the cluster");
+static_assert((int)LOCKD_COPIES_MIN == (int)LIMIT_COPIES_MIN, "copies are those of the cluster");
+static_assert((int)LOCKD_COPIES_MAX == (int)LIMIT_NODES_MAX, "a node has one copy");
 
 struct layout {
 	struct lockd_layout seen; /* must be first: the caller gets a pointer to it */

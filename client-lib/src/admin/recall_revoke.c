@@ -28,9 +28,9 @@ static bool is_order(const struct lockd_order *order) {
 	}
 }
 
-_Static_assert((int)LOCKD_ORDER_RECALL == (int)COMMAND__ORDER__KIND__RECALL, "kinds are those of the wire");
-_Static_assert((int)LOCKD_ORDER_END == (int)COMMAND__ORDER__KIND__END, "kinds are those of the wire");
-_Static_assert((int)LOCKD_ORDER_SWITCHOVER == (int)COMMAND__ORDER__KIND__SWITCHOVER, "kinds are those of the wire");
+static_assert((int)LOCKD_ORDER_RECALL == (int)COMMAND__ORDER__KIND__RECALL, "kinds are those of the wire");
+static_assert((int)LOCKD_ORDER_END == (int)COMMAND__ORDER__KIND__END, "kinds are those of the wire");
+static_assert((int)LOCKD_ORDER_SWITCHOVER == (int)COMMAND__ORDER__KIND__SWITCHOVER, "kinds are those of the wire");
 
 enum lockd_status lockd_give_order(struct lockd_client *client, const struct lockd_order *order, int timeout_ms) {
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);

@@ -4,7 +4,6 @@
 #define CLIENT_LIB_BASE_CANCELLATION_H
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 struct lockd__cancellation {
 	const struct lockd_canceller *canceller; /* wakes the waiting thread; may be NULL */

@@ -13,7 +13,6 @@
 #ifndef CLIENT_LIB_BASE_DRIVER_H
 #define CLIENT_LIB_BASE_DRIVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef LOCKD_BASE_SIZED_STRUCT_H
 #define LOCKD_BASE_SIZED_STRUCT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 static inline bool lockd__struct_is_supported(const void *given, size_t size_min, size_t size_known) {

@@ -6,7 +6,6 @@
 #include "client-lib/src/driver/tls_plugin.h"
 #include "common/discovery/credential_sources.h"
 
-#include <stdbool.h>
 #include <sys/types.h>
 #include <time.h>
 

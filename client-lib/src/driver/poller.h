@@ -7,7 +7,6 @@
 #ifndef CLIENT_LIB_DRIVER_POLLER_H
 #define CLIENT_LIB_DRIVER_POLLER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum lockd__poller_role {

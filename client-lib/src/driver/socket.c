@@ -20,7 +20,7 @@ enum { READS_MAX = 16 };
 
 enum { TRUST_CHECK_US = 2000000, TOKEN_CHECK_US = 1000000 };
 
-_Static_assert((int)LOCKD__ENDPOINTS_MAX < (int)LOCKD__POLLER_EVENTS_MAX, "one wait reports all connected sockets");
+static_assert((int)LOCKD__ENDPOINTS_MAX < (int)LOCKD__POLLER_EVENTS_MAX, "one wait reports all connected sockets");
 
 struct lockd__socket {
 	LIST_ENTRY(lockd__socket) link;

@@ -9,7 +9,6 @@
 
 #include "tls/tls.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -211,7 +211,7 @@ enum lockd_status lockd_look_below_partial(struct lockd_client *client, const ch
 	return status;
 }
 
-_Static_assert(sizeof((struct lockd_cursor *)0)->after == LIMIT_NAME_BYTES_MAX + 1, "a cursor can hold any name");
+static_assert(sizeof((struct lockd_cursor *)0)->after == LIMIT_NAME_BYTES_MAX + 1, "a cursor can hold any name");
 
 enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_cursor *cursor, int timeout_ms,
 				  struct lockd_views **ret) {
@@ -302,9 +302,9 @@ void lockd__convert_news(struct lockd__pool *pool, const Client__Event *event, s
 	};
 }
 
-_Static_assert((int)LOCKD_NEWS_GAP == (int)CLIENT__EVENT__KIND__GAP, "kinds are those of the wire");
-_Static_assert((int)LOCKD_NEWS_GRANTED == (int)CLIENT__EVENT__KIND__GRANTED, "kinds are those of the wire");
-_Static_assert((int)LOCKD_NEWS_WOKEN == (int)CLIENT__EVENT__KIND__WOKEN, "kinds are those of the wire");
+static_assert((int)LOCKD_NEWS_GAP == (int)CLIENT__EVENT__KIND__GAP, "kinds are those of the wire");
+static_assert((int)LOCKD_NEWS_GRANTED == (int)CLIENT__EVENT__KIND__GRANTED, "kinds are those of the wire");
+static_assert((int)LOCKD_NEWS_WOKEN == (int)CLIENT__EVENT__KIND__WOKEN, "kinds are those of the wire");
 
 static enum lockd_status fill_history(struct history *whole, const Client__Reply *reply) {
 	struct lockd_news *rows = lockd__pool_alloc(&whole->pool, (reply->n_events + 1) * sizeof *rows);

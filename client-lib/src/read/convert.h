@@ -8,7 +8,6 @@
 #include "api/client.pb-c.h"
 
 #include <lockd/watch.h>
-#include <stdbool.h>
 
 enum { LOCKD__SESSION_ID_BYTES = 48 };
 

@@ -13,7 +13,7 @@ struct lockd__node_health {
 	struct lockd__led_group {
 		uint32_t group;
 		struct quorum quorum;
-	} * groups;
+	} *groups;
 	size_t n_groups;
 };
 

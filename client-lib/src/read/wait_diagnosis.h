@@ -6,7 +6,6 @@
 
 #include <bsd/sys/queue.h>
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 /* A call for shared locks or semaphores. */
 struct lockd__shared_call {

@@ -17,7 +17,6 @@
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 #include <lockd/watch.h>
-#include <stdbool.h>
 
 struct lockd__connection;
 struct lockd__group;

@@ -7,7 +7,6 @@
 #include "api/client.pb-c.h"
 
 #include <lockd/hold.h>
-#include <stdbool.h>
 
 struct lockd_order;
 struct lockd_rule;

@@ -8,7 +8,7 @@
 #include "client-lib/src/rpc/request.h"
 
 /* In a set of groups, bit (g - 1) stands for group g. */
-_Static_assert(LIMIT_GROUPS_MAX <= 64, "a set of groups fits into 64 bits");
+static_assert(LIMIT_GROUPS_MAX <= 64, "a set of groups fits into 64 bits");
 
 struct lockd__partial {
 	int64_t wait_until_us; /* deadline for a group's first response */

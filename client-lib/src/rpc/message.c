@@ -201,11 +201,11 @@ void lockd__send_lease(const struct lockd__request *request, Client__Request *me
 	lockd__send_prebuilt(request, message);
 }
 
-_Static_assert((int)LOCKD_MEMBER_VOTER == (int)CLIENT__MEMBER_CHANGE__KIND__VOTER, "kinds are those of the wire");
-_Static_assert((int)LOCKD_MEMBER_LEARNER == (int)CLIENT__MEMBER_CHANGE__KIND__LEARNER, "kinds are those of the wire");
-_Static_assert((int)LOCKD_MEMBER_ABSENT == (int)CLIENT__MEMBER_CHANGE__KIND__ABSENT, "kinds are those of the wire");
-_Static_assert((int)LOCKD_MEMBER_SAME == (int)CLIENT__MEMBER_CHANGE__KIND__SAME, "kinds are those of the wire");
-_Static_assert((int)LOCKD_MEMBER_SPARE == (int)CLIENT__MEMBER_CHANGE__KIND__SPARE, "kinds are those of the wire");
+static_assert((int)LOCKD_MEMBER_VOTER == (int)CLIENT__MEMBER_CHANGE__KIND__VOTER, "kinds are those of the wire");
+static_assert((int)LOCKD_MEMBER_LEARNER == (int)CLIENT__MEMBER_CHANGE__KIND__LEARNER, "kinds are those of the wire");
+static_assert((int)LOCKD_MEMBER_ABSENT == (int)CLIENT__MEMBER_CHANGE__KIND__ABSENT, "kinds are those of the wire");
+static_assert((int)LOCKD_MEMBER_SAME == (int)CLIENT__MEMBER_CHANGE__KIND__SAME, "kinds are those of the wire");
+static_assert((int)LOCKD_MEMBER_SPARE == (int)CLIENT__MEMBER_CHANGE__KIND__SPARE, "kinds are those of the wire");
 
 void lockd__send_changes(const struct lockd__request *request, Client__Request *message) {
 	Client__MemberChange changes[LOCKD_MEMBER_CHANGES_MAX], *pointers[LOCKD_MEMBER_CHANGES_MAX];
@@ -238,9 +238,9 @@ void lockd__send_transfer(const struct lockd__request *request, Client__Request 
 	send_frame(request, message);
 }
 
-_Static_assert((int)LOCKD_READ_LINEARIZABLE == (int)CLIENT__READ_LEVEL__LINEARIZABLE, "levels are those of the wire");
-_Static_assert((int)LOCKD_READ_SESSION == (int)CLIENT__READ_LEVEL__SESSION, "levels are those of the wire");
-_Static_assert((int)LOCKD_READ_STALE == (int)CLIENT__READ_LEVEL__STALE, "levels are those of the wire");
+static_assert((int)LOCKD_READ_LINEARIZABLE == (int)CLIENT__READ_LEVEL__LINEARIZABLE, "levels are those of the wire");
+static_assert((int)LOCKD_READ_SESSION == (int)CLIENT__READ_LEVEL__SESSION, "levels are those of the wire");
+static_assert((int)LOCKD_READ_STALE == (int)CLIENT__READ_LEVEL__STALE, "levels are those of the wire");
 
 static void fill_read_level(const struct lockd__request *request, Client__Request *message) {
 	uint64_t seen = request->home->seen;

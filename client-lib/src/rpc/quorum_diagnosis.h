@@ -7,7 +7,6 @@
 #include "api/client.pb-c.h"
 #include "api/limits.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

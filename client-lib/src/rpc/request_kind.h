@@ -12,7 +12,6 @@
 #include "api/limits.h"
 
 #include <lockd/hold.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct lockd__cooldown_releases;

@@ -4,7 +4,6 @@
 #ifndef CLIENT_LIB_SESSION_GRANTS_H
 #define CLIENT_LIB_SESSION_GRANTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct lockd__granted {

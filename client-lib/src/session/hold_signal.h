@@ -9,7 +9,6 @@
 
 #include <bsd/sys/queue.h>
 #include <lockd/lockd.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Per hold. */

@@ -7,7 +7,6 @@
 #define CLIENT_LIB_SESSION_IDLE_SESSIONS_H
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef CLIENT_LIB_SESSION_LOSS_DIAGNOSIS_H
 #define CLIENT_LIB_SESSION_LOSS_DIAGNOSIS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct lockd_client;

@@ -9,7 +9,6 @@
 #include "client-lib/src/rpc/request.h"
 
 #include <lockd/hold.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct lockd__stages;

@@ -9,7 +9,6 @@
 
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct lockd__connection;

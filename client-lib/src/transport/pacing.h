@@ -10,7 +10,6 @@
 #ifndef CLIENT_LIB_TRANSPORT_PACING_H
 #define CLIENT_LIB_TRANSPORT_PACING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct lockd_client;

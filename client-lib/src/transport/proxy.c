@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-_Static_assert(LOCKD__ENDPOINTS_MAX <= 64, "race.tried has one bit for each endpoint");
+static_assert(LOCKD__ENDPOINTS_MAX <= 64, "race.tried has one bit for each endpoint");
 
 enum rank { UNUSABLE, LAST_RESORT, USABLE, FOLLOWER };
 

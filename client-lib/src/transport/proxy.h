@@ -6,8 +6,6 @@
 #ifndef CLIENT_LIB_TRANSPORT_PROXY_H
 #define CLIENT_LIB_TRANSPORT_PROXY_H
 
-#include <stdbool.h>
-
 struct lockd_client;
 struct lockd__endpoint;
 

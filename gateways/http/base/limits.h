@@ -54,7 +54,7 @@ enum {
 	WEB_TERMS_MAX = 256,
 };
 
-_Static_assert(WEB_ACQUIRE_MS_MAX / 1000 < WEB_IDLE_S, "an acquire must return before the idle timeout");
+static_assert(WEB_ACQUIRE_MS_MAX / 1000 < WEB_IDLE_S, "an acquire must return before the idle timeout");
 
 /* The cluster does not time a wait during an outage, so the gateway ends it after this time. */
 static inline int64_t web_wait_limit_ms(int64_t wait_ms) {

@@ -8,7 +8,7 @@
 
 #define REJECTING "rejecting requests with status 503; "
 
-_Static_assert((int)USAGE_COUNT <= USER_LIMITS_MAX, "each user needs a counter for each limit");
+static_assert((int)USAGE_COUNT <= USER_LIMITS_MAX, "each user needs a counter for each limit");
 
 struct limit gateway_limits[USAGE_COUNT + 1] = {
 	[USAGE_CONNECTIONS] = {.name = "connections", .effect = "closing the idle ones; add an instance"},

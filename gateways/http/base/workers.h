@@ -4,8 +4,6 @@
 #ifndef GATEWAYS_HTTP_BASE_WORKERS_H
 #define GATEWAYS_HTTP_BASE_WORKERS_H
 
-#include <stdbool.h>
-
 struct user;
 struct workers;
 

@@ -6,7 +6,6 @@
 #include <bsd/sys/tree.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

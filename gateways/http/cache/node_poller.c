@@ -10,7 +10,6 @@
 #include "gateways/http/cache/user_warnings.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 
 #include <jansson.h>
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 struct node_poller;
 struct user;

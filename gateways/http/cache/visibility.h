@@ -8,7 +8,6 @@
 #define GATEWAYS_HTTP_CACHE_VISIBILITY_H
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 struct visibility {
 	char **prefixes; /* of the visible partitions, sorted; only "" if the cluster has no rules */

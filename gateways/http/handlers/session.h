@@ -21,7 +21,6 @@
 #include <bsd/sys/queue.h>
 #include <jansson.h>
 #include <lockd/lockd.h>
-#include <stdbool.h>
 
 struct http_sessions;
 struct http_session;

@@ -6,7 +6,6 @@
 #define GATEWAYS_HTTP_PROTOCOL_CONNECTIONS_H
 
 #include <microhttpd.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct connections;

@@ -7,7 +7,6 @@
 #define GATEWAYS_HTTP_PROTOCOL_DRAIN_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct request;

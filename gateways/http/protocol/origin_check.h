@@ -4,8 +4,6 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_ORIGIN_CHECK_H
 #define GATEWAYS_HTTP_PROTOCOL_ORIGIN_CHECK_H
 
-#include <stdbool.h>
-
 struct request;
 
 /* Returns false after setting an error response. */

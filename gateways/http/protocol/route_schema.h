@@ -4,7 +4,6 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_ROUTE_SCHEMA_H
 #define GATEWAYS_HTTP_PROTOCOL_ROUTE_SCHEMA_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

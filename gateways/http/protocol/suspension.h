@@ -7,7 +7,6 @@
 #include <bsd/sys/queue.h>
 #include <microhttpd.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct suspensions;

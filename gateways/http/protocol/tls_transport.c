@@ -14,7 +14,7 @@ enum {
 };
 
 /* Counts the transfers and sleeps of all connections on this event thread. */
-static _Thread_local uint64_t progress;
+static thread_local uint64_t progress;
 
 static ssize_t note_result(struct tls_transport *transport, ssize_t result) {
 	if (result >= 0 || errno != EAGAIN || transport->epoll_fd < 0) {

@@ -9,7 +9,6 @@
 
 #include <gnutls/gnutls.h>
 #include <microhttpd.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tls_transport {

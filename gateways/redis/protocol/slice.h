@@ -5,7 +5,6 @@
 
 #include "api/buffer.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/protocol/usage.h"
 
-_Static_assert((int)USAGE_COUNT <= USER_LIMITS_MAX, "each user needs a counter for each limit");
+static_assert((int)USAGE_COUNT <= USER_LIMITS_MAX, "each user needs a counter for each limit");
 
 struct limit gateway_limits[USAGE_COUNT + 1] = {
 	[USAGE_CONNECTIONS] = {.name = "connections",

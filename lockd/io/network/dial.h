@@ -10,7 +10,6 @@
 #include "common/discovery/address_queue.h"
 
 #include <nng/nng.h>
-#include <stdbool.h>
 
 enum { DIAL_NEXT_MS = 250 };
 

@@ -10,7 +10,6 @@
 
 #include <bsd/sys/queue.h>
 #include <pthread.h>
-#include <stdbool.h>
 
 enum {
 	HANDSHAKES_THREADS_MAX = 4,

@@ -9,7 +9,6 @@
 #define LOCKD_NODE_BASE_READ_QUEUE_H
 
 #include <bsd/sys/queue.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -25,7 +25,7 @@ static const uint8_t *once_key(const Client__Request *request) {
 }
 
 static const uint8_t *admission_key(const struct replica *replica, const Client__Request *request, uint64_t key[2]) {
-	_Static_assert(2 * sizeof *key == LIMIT_NONCE_BYTES, "a key is as long as a nonce");
+	static_assert(2 * sizeof *key == LIMIT_NONCE_BYTES, "a key is as long as a nonce");
 	memcpy(key, once_key(request), LIMIT_NONCE_BYTES);
 	key[0] ^= replica->status.term;
 	key[1] ^= (uint64_t)request->stay << 32 | replica->group;

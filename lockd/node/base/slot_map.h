@@ -8,8 +8,6 @@
 #include "api/client.pb-c.h"
 #include "api/limits.h"
 
-#include <stdbool.h>
-
 struct node;
 struct replica;
 

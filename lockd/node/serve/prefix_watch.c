@@ -27,8 +27,8 @@ static void prefix_watch_send_gap(struct replica *replica, const struct stream *
 	client_event(replica->node, stream->watch.connection, stream->watch.id, &body);
 }
 
-_Static_assert(CLIENT__EVENT__KIND__IMPORTED - CLIENT__EVENT__KIND__GRANTED == (int)STATE_IMPORTED - (int)STATE_GRANTED,
-	       "read_fill_event() converts markers like other kinds");
+static_assert(CLIENT__EVENT__KIND__IMPORTED - CLIENT__EVENT__KIND__GRANTED == (int)STATE_IMPORTED - (int)STATE_GRANTED,
+	      "read_fill_event() converts markers like other kinds");
 
 /* Reports which moves precede the watch's position. A group exports and imports in ascending order of move number. */
 static void prefix_watch_send_position(struct replica *replica, const struct stream *stream) {

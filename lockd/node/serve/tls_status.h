@@ -6,8 +6,6 @@
 #include "api/client.pb-c.h"
 #include "lockd/node/serve/client_expiry.h"
 
-#include <stdbool.h>
-
 struct node;
 
 enum { COVER_ADDRESSES_MAX = 8 }; /* a sample is enough to identify the clients */

@@ -17,7 +17,7 @@
 /* A membership change among healthy groups completes within this many election timeouts. */
 enum { CONTROLLER_REMOVAL_ELECTIONS = 4 };
 
-_Static_assert(LIMIT_GROUPS_MAX <= 64, "a set of groups fits into 64 bits");
+static_assert(LIMIT_GROUPS_MAX <= 64, "a set of groups fits into 64 bits");
 
 static uint64_t controller_bit(uint32_t group) {
 	return UINT64_C(1) << (group - 1);

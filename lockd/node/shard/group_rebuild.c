@@ -9,7 +9,7 @@
 /* Each generation skips this many log indexes, so that no revision or session ID of the lost voters is used again. */
 #define GENERATION_INDEX_GAP (UINT64_C(1) << 40)
 
-_Static_assert((LIMIT_RECOVERIES_MAX + 1) * GENERATION_INDEX_GAP < UINT64_C(1) << 47, "revisions fit into 63 bits");
+static_assert((LIMIT_RECOVERIES_MAX + 1) * GENERATION_INDEX_GAP < UINT64_C(1) << 47, "revisions fit into 63 bits");
 
 /* A restarted replica without a leader does not know which entries are committed, so all of them count. */
 static struct state *rebuild_replay(const struct replica *replica) {

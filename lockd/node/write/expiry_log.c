@@ -11,7 +11,7 @@
 /* With these sizes, all fields except the further lock names always fit into a record. */
 enum { QUOTED_NAME_BYTES = LIMIT_NAME_BYTES_MAX + 5, QUOTED_HOLDER_BYTES = 165 };
 
-_Static_assert((int)EXPIRY_CLASSES == USAGE_EXPIRY_CLASSES, "each class is a resource");
+static_assert((int)EXPIRY_CLASSES == USAGE_EXPIRY_CLASSES, "each class is a resource");
 
 static size_t lines_max(enum expiry_class category) {
 	return category < EXPIRY_REDIS_KEY ? EXPIRY_LOG_LINES : EXPIRY_LOG_ROUTINE_LINES;

@@ -17,8 +17,8 @@ enum {
 	SYNC_REPLY_ELECTIONS_MAX = 5,
 };
 
-_Static_assert((LIMIT_NAME_BYTES_MAX + LIMIT_PRINCIPAL_BYTES_MAX + 64) * SYNC_RULES_PER_COMMAND < LIMIT_ENTRY_BYTES_MAX,
-	       "a SyncRules command fits into an entry");
+static_assert((LIMIT_NAME_BYTES_MAX + LIMIT_PRINCIPAL_BYTES_MAX + 64) * SYNC_RULES_PER_COMMAND < LIMIT_ENTRY_BYTES_MAX,
+	      "a SyncRules command fits into an entry");
 
 struct sync_reply {
 	STAILQ_ENTRY(sync_reply) link;

@@ -10,7 +10,7 @@ enum { LONG_CPU_US = 25000, LONG_WALL_US = 250000, SAMPLE_US = 2000, QUIET_US = 
 
 /* A thread reads its CPU clock only after the loop has run for another SAMPLE_US. The CPU time of an iteration can
  * therefore include a few milliseconds of earlier work. */
-static _Thread_local raft_usec sampled_cpu, next_sample;
+static thread_local raft_usec sampled_cpu, next_sample;
 
 void iterations_begin(struct iterations *iterations, raft_usec now) {
 	iterations->began = now;

@@ -9,7 +9,6 @@
 #define LOCKD_SERVER_SYSTEMD_WATCHDOG_H
 
 #include <raft/raft.h>
-#include <stdbool.h>
 
 struct watchdog {
 	raft_usec allowed; /* the watchdog timeout; 0: the watchdog is disabled */

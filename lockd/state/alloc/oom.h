@@ -6,6 +6,6 @@
 
 /* The weak default aborts and is used by tests and the simulator. The daemon overrides it in lockd/io/logging/fatal.c to log
  * the reason and exit with the documented status. */
-_Noreturn void memory_exhausted(void);
+[[noreturn]] void memory_exhausted(void);
 
 #endif

@@ -11,7 +11,7 @@
 
 enum { LINGER_QUARTERS = 4 };
 
-_Static_assert((int)HEIR_DIGEST_BYTES == SHA256_DIGEST_LENGTH, "a digest is one of SHA-256");
+static_assert((int)HEIR_DIGEST_BYTES == SHA256_DIGEST_LENGTH, "a digest is one of SHA-256");
 
 struct heir *heir_new(struct state_text digest, uint32_t linger_ms) {
 	struct heir *successor = memory_new(sizeof(*successor));

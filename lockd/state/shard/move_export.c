@@ -307,7 +307,7 @@ static enum state_hindrance export_slot(struct state *state, struct manifest *ma
 	return STATE_UNHINDERED;
 }
 
-_Static_assert(LIMIT_RULES_MAX <= LIMIT_MOVE_BYTES_MAX / (4 + RECORD_BYTES_MAX), "all rules fit into one move");
+static_assert(LIMIT_RULES_MAX <= LIMIT_MOVE_BYTES_MAX / (4 + RECORD_BYTES_MAX), "all rules fit into one move");
 
 /* If the move is blocked, returns the reason and changes nothing. */
 enum state_hindrance departure_run(struct state *state, const Command__Move *move) {

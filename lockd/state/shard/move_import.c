@@ -9,8 +9,8 @@
 
 #include "api/bytes.h"
 
-_Static_assert(LIMIT_COMMANDS_PER_ENTRY_MAX + LIMIT_MOVE_ROWS_MAX <= 0xffff,
-	       "an entry has a spare revision for each row");
+static_assert(LIMIT_COMMANDS_PER_ENTRY_MAX + LIMIT_MOVE_ROWS_MAX <= 0xffff,
+	      "an entry has a spare revision for each row");
 
 struct slot_import {
 	uint32_t slot;

@@ -23,7 +23,7 @@ struct checker_promise {
 		uint64_t id;
 		sim_usec sent;
 		Client__Request *request; /* owned */
-	} * requests;
+	} *requests;
 	size_t n, size;
 };
 

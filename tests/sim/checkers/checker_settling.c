@@ -78,7 +78,7 @@ static bool has_chosen_leaders(struct sim *sim) {
 	return sim->plan.copies || most <= least + 1;
 }
 
-static _Noreturn void fail(struct sim *sim, struct progress changed_at, sim_usec quiet) {
+[[noreturn]] static void fail(struct sim *sim, struct progress changed_at, sim_usec quiet) {
 	double seconds = (double)(sim->now - sim->liveness.healed_at) / SECOND;
 	const struct raft_configuration *members = &sim->checker_raft.members;
 

@@ -4,8 +4,6 @@
 #ifndef TESTS_SIM_LIBRARY_FIBER_H
 #define TESTS_SIM_LIBRARY_FIBER_H
 
-#include <stdbool.h>
-
 struct fiber;
 
 struct fiber *fiber_new(void (*run)(void *argument), void *argument);

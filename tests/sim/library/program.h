@@ -215,7 +215,7 @@ struct library {
 
 #define FOR_EACH_LOCK(lock, mask)                                                                                      \
 	for (uint32_t lock = 0; (lock) < SIM_LOCKS_MAX; (lock)++)                                                      \
-		if ((mask) >> (lock)&1)
+		if ((mask) >> (lock) & 1)
 
 static inline bool program_chance(struct program *program, uint32_t percent) {
 	return prng_chance(&program->process.prng, percent * 10000);

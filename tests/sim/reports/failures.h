@@ -12,7 +12,7 @@ struct failures {
 	struct failure_kind {
 		char name[FAILURE_NAME_BYTES];
 		uint64_t n, seeds[FAILURE_SEEDS_MAX]; /* the first ones */
-	} * kinds;
+	} *kinds;
 	size_t n_kinds, kinds_size;
 };
 

@@ -10,8 +10,7 @@
 #define SILENT "covered,silent_failures,groups=0,clients=0"
 #define SITES "covered,sites,leases,groups=0,clients=0"
 
-#define EVENT(counter, ...)                                                                                            \
-	{ .name = #counter, .offset = offsetof(struct totals, counter), .switches = __VA_ARGS__ }
+#define EVENT(counter, ...) {.name = #counter, .offset = offsetof(struct totals, counter), .switches = __VA_ARGS__}
 
 const struct rare_event rare_events[] = {
 	EVENT(deaths_at_aim, MOVES),

@@ -5,7 +5,6 @@
 
 #include "tests/sim/reports/totals.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct rare_event {

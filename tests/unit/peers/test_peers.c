@@ -81,7 +81,7 @@ static struct events events;
 			fail_msg("%s: " format, run.name, __VA_ARGS__);                                                \
 	} while (0)
 
-__attribute__((visibility("default"))) __typeof__(getrandom) fake_getrandom __asm__("__wrap_getrandom");
+__attribute__((visibility("default"))) typeof(getrandom) fake_getrandom __asm__("__wrap_getrandom");
 
 ssize_t fake_getrandom(void *buffer, size_t n, unsigned flags) {
 	(void)flags;

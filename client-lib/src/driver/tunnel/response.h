@@ -3,7 +3,6 @@
 #ifndef CLIENT_LIB_DRIVER_TUNNEL_RESPONSE_H
 #define CLIENT_LIB_DRIVER_TUNNEL_RESPONSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,9 @@
 #include <time.h>
 
 /* How long each attempt waits in the queue before it fails, and the pause that must follow. */
-static const struct { int queued_s, pause_ms; } attempts[] = {{0, 0}, {0, 50}, {1, 100}, {0, 200}, {60, 0}, {0, 50}};
+static const struct {
+	int queued_s, pause_ms;
+} attempts[] = {{0, 0}, {0, 50}, {1, 100}, {0, 200}, {60, 0}, {0, 50}};
 
 static size_t n_attempts;
 static int recall; /* with which each request is granted; 0: the requests fail as in `attempts` */
@@ -24,9 +26,9 @@ static _Atomic time_t now_s = 1;
 
 __attribute__((visibility("default"))) int fake_clock_gettime(clockid_t clock,
 							      struct timespec *ret) __asm__("__wrap_clock_gettime");
-__typeof__(lockd_acquire_with_async) fake_acquire_with __asm__("__wrap_lockd_acquire_with_async");
-__typeof__(lockd_hold_recall) fake_recall __asm__("__wrap_lockd_hold_recall");
-__typeof__(signals_pause) fake_pause __asm__("__wrap_signals_pause");
+typeof(lockd_acquire_with_async) fake_acquire_with __asm__("__wrap_lockd_acquire_with_async");
+typeof(lockd_hold_recall) fake_recall __asm__("__wrap_lockd_hold_recall");
+typeof(signals_pause) fake_pause __asm__("__wrap_signals_pause");
 int fake_queue_start(void) __asm__("__wrap_report_queue_start");
 
 /* The real queue can be started only once in a process. */

@@ -22,9 +22,9 @@ enum { TOKEN = 7 };
 static struct fake *fake;
 static struct lockd_client *client;
 static struct lockd_session *session;
-static _Thread_local unsigned own_writes;
+static thread_local unsigned own_writes;
 static _Atomic int64_t send_delay_us;
-static _Thread_local bool wakes_slowly;
+static thread_local bool wakes_slowly;
 static sem_t woken, may_run;
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker requires these names. */

@@ -83,7 +83,7 @@ struct caller {
 	bool has_read;
 };
 
-static _Thread_local bool has_read;
+static thread_local bool has_read;
 
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the names that ld --wrap requires */
 ssize_t __real_recv(int fd, void *bytes, size_t n, int flags);

@@ -9,7 +9,6 @@
 
 #include <lockd/lockd.h>
 #include <setjmp.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define VIRTUAL_BALANCER "balancer:7600"

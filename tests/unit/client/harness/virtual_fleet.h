@@ -7,7 +7,6 @@
 #define TESTS_CLIENT_VIRTUAL_FLEET_H
 
 #include <lockd/lockd.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { FLEET_NODES = 3, FLEET_CLIENTS_MAX = 600, FLEET_HANDSHAKE_US = 25000, FLEET_REQUEST_US = 1000 };

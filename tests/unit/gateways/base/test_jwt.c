@@ -18,9 +18,9 @@ static cjose_jwk_t *keys[JWT_KEYS_MAX + 1];
 static struct jwt_issuer issuers[] = {{"a", "https://a", "lockd", NULL}, {"b", "https://b", "lockd", NULL}};
 static unsigned n_checks;
 
-__typeof__(text_file_read) fake_read __asm__("__wrap_text_file_read");
-__typeof__(cjose_jws_verify) real_verify __asm__("__real_cjose_jws_verify");
-__typeof__(cjose_jws_verify) fake_verify __asm__("__wrap_cjose_jws_verify");
+typeof(text_file_read) fake_read __asm__("__wrap_text_file_read");
+typeof(cjose_jws_verify) real_verify __asm__("__real_cjose_jws_verify");
+typeof(cjose_jws_verify) fake_verify __asm__("__wrap_cjose_jws_verify");
 
 char *fake_read(const char *path, size_t *ret_n) {
 	char *text;

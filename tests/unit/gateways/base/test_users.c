@@ -52,8 +52,8 @@ static void replace(const char *path, const char *text) {
 	assert_int_equal(rename("next", path), 0);
 }
 
-__typeof__(text_file_read) real_read __asm__("__real_text_file_read");
-__typeof__(text_file_read) fake_read __asm__("__wrap_text_file_read");
+typeof(text_file_read) real_read __asm__("__real_text_file_read");
+typeof(text_file_read) fake_read __asm__("__wrap_text_file_read");
 void fake_report(const char *format, ...) __asm__("__wrap_report") __attribute__((format(printf, 1, 2)));
 
 char *fake_read(const char *path, size_t *ret_n) {

@@ -7,7 +7,6 @@
 #include <stddef.h>
 
 #include <cmocka.h>
-#include <stdbool.h>
 
 enum { SUBSCRIBERS_MAX = 16 };
 

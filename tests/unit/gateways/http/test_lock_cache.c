@@ -27,8 +27,8 @@ static struct lock_viewer *viewer;
 int real_clock_gettime(clockid_t clock, struct timespec *ret) __asm__("__real_clock_gettime");
 __attribute__((visibility("default"))) int fake_clock_gettime(clockid_t clock,
 							      struct timespec *ret) __asm__("__wrap_clock_gettime");
-__typeof__(visibility_read) fake_visibility_read __asm__("__wrap_visibility_read");
-__typeof__(lock_snapshot_read) fake_snapshot_read __asm__("__wrap_lock_snapshot_read");
+typeof(visibility_read) fake_visibility_read __asm__("__wrap_visibility_read");
+typeof(lock_snapshot_read) fake_snapshot_read __asm__("__wrap_lock_snapshot_read");
 
 int fake_clock_gettime(clockid_t clock, struct timespec *ret) {
 	const int64_t ms = now_ms;

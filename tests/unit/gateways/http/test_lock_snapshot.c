@@ -16,8 +16,8 @@ static struct lockd_person holder;
 static const struct lockd_person *const holders[] = {&holder};
 static struct lockd_view view;
 
-__typeof__(lockd_look_next) fake_look_next __asm__("__wrap_lockd_look_next");
-__typeof__(lockd_views_free) fake_views_free __asm__("__wrap_lockd_views_free");
+typeof(lockd_look_next) fake_look_next __asm__("__wrap_lockd_look_next");
+typeof(lockd_views_free) fake_views_free __asm__("__wrap_lockd_views_free");
 
 enum lockd_status fake_look_next(struct lockd_client *client, struct lockd_cursor *cursor, int timeout_ms,
 				 struct lockd_views **ret) {

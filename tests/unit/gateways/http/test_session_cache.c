@@ -24,10 +24,10 @@ static struct cluster {
 
 __attribute__((visibility("default"))) int fake_clock_gettime(clockid_t clock,
 							      struct timespec *ret) __asm__("__wrap_clock_gettime");
-__typeof__(lockd_get_decision) fake_get_decision __asm__("__wrap_lockd_get_decision");
-__typeof__(lockd_decision_free) fake_decision_free __asm__("__wrap_lockd_decision_free");
-__typeof__(lockd_sessions_partial) fake_sessions __asm__("__wrap_lockd_sessions_partial");
-__typeof__(lockd_session_list_free) fake_list_free __asm__("__wrap_lockd_session_list_free");
+typeof(lockd_get_decision) fake_get_decision __asm__("__wrap_lockd_get_decision");
+typeof(lockd_decision_free) fake_decision_free __asm__("__wrap_lockd_decision_free");
+typeof(lockd_sessions_partial) fake_sessions __asm__("__wrap_lockd_sessions_partial");
+typeof(lockd_session_list_free) fake_list_free __asm__("__wrap_lockd_session_list_free");
 
 int fake_clock_gettime(clockid_t clock, struct timespec *ret) {
 	(void)clock;

@@ -233,7 +233,9 @@ static void take_shared(struct test_session *session) {
 }
 
 static void test_timers__the_later_end_of_two_cooldowns_applies(void **unused) {
-	static const struct { uint32_t second_ms, left_ms; } cases[] = {{8000, 8000}, {5000, 5000}, {1000, 2000}};
+	static const struct {
+		uint32_t second_ms, left_ms;
+	} cases[] = {{8000, 8000}, {5000, 5000}, {1000, 2000}};
 
 	(void)unused;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
