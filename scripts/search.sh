@@ -15,11 +15,11 @@ Runs the given parts, or all of them:
   tests       scripts/test.sh --all, which includes what CI omits
   variants    the search tier: variants of tests, and the benchmark runner
   release     the unit tests in the release build
-  current     the newest compilers, libraries, runtimes and Redis clients; needs
+  current     the newest Clang, libraries, runtimes and Redis clients; needs
               micromamba
   platforms   ARM64 in an emulator, other C libraries, free-threaded Python, the
               packages for Python, Go and Java under Wine, and bare Debian 12
-              and 13
+              and 13; needs root and micromamba
   packages    the files of a release, the container image, pip and FetchContent;
               needs root, Debian 12 and micromamba
   clusters    long runs of real clusters, and the upgrade from older releases
@@ -96,7 +96,7 @@ part_release() {
 
 part_current() {
 	prepare all
-	for subject in gcc clang libraries runtimes; do step run_test tests/platforms/current.sh $subject; done
+	for subject in clang libraries runtimes; do step run_test tests/platforms/current.sh $subject; done
 }
 
 part_platforms() {

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# current.sh gcc|clang|libraries|runtimes [CTEST_ARGUMENT...]: tests with the newest versions that conda-forge and npm have, and
-# prints them. Everything is installed and built in build/current. The arguments replace the selection of tests.
-#   gcc, clang   builds every target with warnings as errors, and runs the quick tier
-#   libraries    builds with the newest CMake and libraries, and runs the quick tier and the tests of TLS and the gateways
+# current.sh clang|libraries|runtimes [CTEST_ARGUMENT...]: tests with the newest versions that conda-forge and npm have,
+# and prints them. Everything is installed and built in build/current. The arguments replace the selection of tests.
+#   clang        builds every target with warnings as errors, and runs the quick tier
+#   libraries    builds with the newest libraries, and runs the quick tier and the tests of TLS and the gateways
 #   runtimes     runs the tests of the packages, the conformance suite and the Redis clients; then Java's on virtual threads
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-usage='usage: current.sh gcc|clang|libraries|runtimes [CTEST_ARGUMENT...]'
+usage='usage: current.sh clang|libraries|runtimes [CTEST_ARGUMENT...]'
 subject=${1:-}
-[[ $subject =~ ^(gcc|clang|libraries|runtimes)$ ]] || { echo "$usage" >&2; exit 64; }
+[[ $subject =~ ^(clang|libraries|runtimes)$ ]] || { echo "$usage" >&2; exit 64; }
 shift
 command -v micromamba >/dev/null && [ "$(uname -m)" = x86_64 ] || { echo "skipped: needs micromamba on x86-64"; exit 77; }
 . scripts/ctest.bash
@@ -34,32 +34,19 @@ wrap() {
 	chmod +x "$work/$1"
 }
 
-test_compiler() {
-	"$work/cc" --version | sed -n 1p
-	CCACHE_COMPILERCHECK=content build_all -DLOCKD_WERROR=ON -DCMAKE_LIBRARY_ARCHITECTURE="$triplet" \
-		-DCMAKE_C_COMPILER="$work/cc" -DCMAKE_CXX_COMPILER="$work/c++"
-	[ $# -gt 0 ] || set -- -L quick
-	run_tests "$@"
-}
-
-# CMake has its own directory, because it depends on an older OpenSSL.
 install_libraries() {
 	local libraries=(openssl gnutls libmicrohttpd nng libsqlite protobuf-c jansson xxhash libmd ncurses cmocka)
 	install_tools "${libraries[@]}"
 	micromamba list -p "$tools" | awk -v names=" ${libraries[*]} " 'NF && index(names, " " $1 " ") {print $1, $2}'
-	tools=$work/cmake install_tools cmake
-	mkdir "$work/bin"
-	ln -s -t "$work/bin" "$work"/cmake/bin/{cmake,ctest}
-	export PATH=$work/bin:$PATH CMAKE_PREFIX_PATH=$tools PKG_CONFIG_PATH=$tools/lib/pkgconfig
+	export CMAKE_PREFIX_PATH=$tools PKG_CONFIG_PATH=$tools/lib/pkgconfig
 	export LDFLAGS="-Wl,-rpath,$tools/lib"
-	cmake --version | sed -n 1p
 }
 
 # Only the runtimes enter PATH, and not the programs of their dependencies, such as openssl.
 install_runtimes() {
-	install_tools go-nocgo openjdk nodejs python redis-py
+	install_tools go-nocgo openjdk python redis-py
 	mkdir "$work/bin" "$work/npm"
-	ln -s -t "$work/bin" "$tools"/bin/{go,gofmt,java,javac,javadoc,jar,node,npm,python3}
+	ln -s -t "$work/bin" "$tools"/bin/{go,gofmt,java,javac,javadoc,jar,python3}
 	export PATH=$work/bin:$PATH JAVA_HOME=$tools/lib/jvm
 	export CC=gcc CXX=g++ CGO_ENABLED=1 GOTOOLCHAIN=local # Go's race detector needs a C compiler
 	export LOCKD_TEST_REDIS_PYTHON=$tools/bin/python3 LOCKD_TEST_REDIS_NODE_PATH=$work/npm/node_modules
@@ -68,27 +55,21 @@ install_runtimes() {
 
 	go version
 	java --version | sed -n 1p
-	echo "Node.js $(node --version)"
 	python3 -c 'import platform, redis; print("Python", platform.python_version(), "with redis-py", redis.__version__)'
 	jq -r '"\(.name) \(.version)"' "$work"/npm/node_modules/{redis,ioredis}/package.json
 }
 
 case $subject in
-gcc)
-	install_tools gcc_impl_linux-64 gxx_impl_linux-64
-	ln -s /usr/bin/ld "$work" # The system's assembler is too old for this compiler.
-	options=(--sysroot=/ -idirafter "/usr/include/$triplet" "-B$work" "-B/usr/lib/$triplet")
-	options+=('-Wa,-mrelax-relocations=no') # An older linker turns the new assembler's relaxable push into a call.
-	wrap cc "$tools/bin/x86_64-conda-linux-gnu-gcc" "${options[@]}"
-	wrap c++ "$tools/bin/x86_64-conda-linux-gnu-g++" "${options[@]}"
-	test_compiler "$@"
-	;;
 clang)
 	install_tools clang clangxx
 	options=(--no-default-config "--target=$triplet" --sysroot=/ --gcc-toolchain=/usr -B/usr/bin)
 	wrap cc "$tools/bin/clang" "${options[@]}"
 	wrap c++ "$tools/bin/clang++" "${options[@]}"
-	test_compiler "$@"
+	"$work/cc" --version | sed -n 1p
+	CCACHE_COMPILERCHECK=content build_all -DLOCKD_WERROR=ON -DCMAKE_LIBRARY_ARCHITECTURE="$triplet" \
+		-DCMAKE_C_COMPILER="$work/cc" -DCMAKE_CXX_COMPILER="$work/c++"
+	[ $# -gt 0 ] || set -- -L quick
+	run_tests "$@"
 	;;
 libraries)
 	install_libraries

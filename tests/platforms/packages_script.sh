@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# packages_script.sh: tests scripts/packages.sh on a system without apt, and its waiting for apt's lock. The script
-# runs with a PATH that contains neither the real apt nor the real dpkg.
+# packages_script.sh: tests scripts/packages.sh on a system without apt, its check of the toolchain, and its waiting
+# for apt's lock. The script runs with a PATH that contains neither the real apt nor the real dpkg.
 . "$(dirname "$0")/../integration/harness/test.bash"
 scripts=$(realpath "$(dirname "$0")/../../scripts")
 folder=$(mktemp -d)
@@ -9,18 +9,50 @@ trap 'rm -rf "$folder"' EXIT
 mkdir "$folder/bin"
 ln -s /usr/bin/* "$folder/bin"
 rm -f "$folder"/bin/{dpkg*,apt*,sudo}
+# use PROGRAM...: takes these from the real PATH, because /usr/bin may lack them or have older ones.
+use() { for program; do ln -sf "$(command -v "$program")" "$folder/bin/$program"; done; }
+use cc cmake
 without_apt() { PATH=$folder/bin "$@"; }
 # stub NAME SCRIPT
 stub() { rm -f "$folder/bin/$1" && printf '#!/bin/sh\n%s\n' "$2" >"$folder/bin/$1" && chmod +x "$folder/bin/$1"; }
 
-# If Debian's packages are installed, the script finds their contents. Some programs, such as node, may be elsewhere.
+# If Debian's packages are installed, the script finds their contents.
 if dpkg-query -W libsurefire-java >/dev/null 2>&1; then
-	for program in node npm python3; do ln -sf "$(command -v $program)" "$folder/bin/$program"; done
+	use node npm python3
 	expect_exit 0 without_apt "$scripts/packages.sh" all
+	stub node 'echo v24.11.0'
+	expect_exit 77 without_apt "$scripts/packages.sh" all
+	expect_text "$folder/err" 'needs Node.js 26 or later, but PATH has 24.11.0;'
 else
 	echo "skipped: finding the packages of the full tier, which are not installed"
 fi
 expect_exit 0 without_apt "$scripts/packages.sh" build
+
+# Versions are compared as numbers. CMake checks a compiler that CC names.
+for version in 4.4.0 4.10.1; do
+	stub cmake "echo cmake version $version"
+	expect_exit 0 without_apt "$scripts/packages.sh" build
+done
+stub cc '[ "$1" != -dumpfullversion ] || echo 9.5.0'
+CC='' expect_exit 77 without_apt "$scripts/packages.sh" build
+expect_text "$folder/err" 'needs GCC 16 or later, but PATH has 9.5.0; scripts/toolchain.sh'
+CC=cc expect_exit 0 without_apt "$scripts/packages.sh" build
+use cc
+stub cmake 'echo cmake version 4.3.9'
+expect_exit 77 without_apt "$scripts/packages.sh" build
+expect_text "$folder/err" 'needs CMake 4.4 or later, but PATH has 4.3.9;'
+rm "$folder/bin/cmake"
+expect_exit 77 without_apt "$scripts/packages.sh" build
+expect_text "$folder/err" 'needs CMake 4.4 or later, but PATH has none;'
+
+# scripts/toolchain.sh needs micromamba, and keeps a program that it has not installed.
+rm -f "$folder/bin/micromamba"
+expect_exit 77 without_apt "$scripts/toolchain.sh" "$folder/toolchain"
+expect_text "$folder/err" 'micromamba is not on PATH'
+stub micromamba 'exit 1'
+expect_exit 73 without_apt "$scripts/toolchain.sh" "$folder"
+expect_text "$folder/err" '/bin/cc already exists'
+
 rm "$folder/bin/scdoc"
 stub pkg-config "[ \"\$2\" != jansson ] && exec $(command -v pkg-config) \"\$@\""
 expect_exit 77 without_apt "$scripts/packages.sh" build
