@@ -32,6 +32,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install GCC, CMake and Node.js
+        run: scripts/toolchain.sh /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - name: Check the version
         run: |
           grep -qF "project(lockd VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt ||

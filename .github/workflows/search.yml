@@ -37,6 +37,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install GCC, CMake and Node.js
+        run: scripts/toolchain.sh /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - name: Search
         run: |
           git config --global --add safe.directory "$PWD"

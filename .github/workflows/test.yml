@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The scripts install their own dependencies.
+# The scripts install their own dependencies, except for the toolchain.
 name: test
 
 on:
@@ -36,6 +36,11 @@ jobs:
         with:
           fetch-depth: 0 # .ci/run compares the tree with the latest release
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Install GCC, CMake and Node.js
+        run: scripts/toolchain.sh /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - name: Test
         run: |
           git config --global --add safe.directory "$PWD"
