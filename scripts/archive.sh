@@ -47,15 +47,16 @@ dynamic_files() {
 bundle_libraries() {
 	local soname path package
 	mkdir "$private"
-	while read -r soname path; do
-		package=$(dpkg-query -S "*/$(gcc -print-multiarch)/$soname" | sed -n '1s/: .*//p')
+	while read -r soname; do
+		# The loader may prefer a toolchain's copy of a library, so the path comes from the package.
+		read -r package path < <(dpkg-query -S "*/$(gcc -print-multiarch)/$soname" | sed -n '1s/: / /p')
 		[[ $package != libc6:* ]] || continue
 		renamed[$soname]=${soname/.so/-lockd.so}
 		packages+=("$package")
 		install -m 644 "$path" "$private/${renamed[$soname]}"
 		patchelf --set-soname "${renamed[$soname]}" "$private/${renamed[$soname]}"
 	done < <(dynamic_files | LD_PRELOAD='' xargs -d '\n' ldd |
-		awk '$2 == "=>" && $1 !~ /^liblockd/ {print $1, $3}' | sort -u)
+		awk '$2 == "=>" && $1 !~ /^liblockd/ {print $1}' | sort -u)
 }
 
 # link_privately FILE: makes the file load the bundled libraries.

@@ -10,6 +10,7 @@ set -euo pipefail
 mkdir -p "${1:-$(dirname "$0")/../build/debian}"
 folder=$(realpath "${1:-$(dirname "$0")/../build/debian}")
 cd "$(dirname "$0")/.."
+scripts/packages.sh build
 
 # Build in a copy, so that nothing is written to the source tree or its parent directory.
 exec {lock}<"$folder"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Builds the files of a release from the working tree into build/dist, with their checksums, and prints their names.
-# It needs Debian 12, and either auditwheel or micromamba. It installs the other dependencies.
+# It needs Debian 12, the tools of scripts/toolchain.sh, and either auditwheel or micromamba. It installs the rest.
 set -euo pipefail
 [ $# -eq 0 ] || {
 	echo "usage: scripts/release.sh" >&2
@@ -10,6 +10,10 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 command -v auditwheel >/dev/null || command -v micromamba >/dev/null || {
 	echo "$0: Debian 12 has no auditwheel; install it with 'pipx install auditwheel', or install micromamba" >&2
+	exit 77
+}
+command -v npm >/dev/null || {
+	echo "$0: npm is not on PATH; scripts/toolchain.sh can install it" >&2
 	exit 77
 }
 umask 022
@@ -42,7 +46,8 @@ build_python() {
 	tar -x -f "$dist/lockd-$version.tar.gz" -C "$work/unpacked" --strip-components 1
 	LOCKD_PURE_WHEEL=1 quietly "${python[@]}" --wheel --outdir "$dist" "$work/unpacked"
 	scripts/notices.sh libprotobuf-c-dev libxxhash-dev libmd-dev libbsd-dev >"$work/unpacked/LICENSE-BUNDLED"
-	LOCKD_PURE_WHEEL=0 quietly "${python[@]}" --wheel --outdir "$work/wheel" "$work/unpacked"
+	LDFLAGS=-Wl,--as-needed,--build-id,--enable-new-dtags LOCKD_PURE_WHEEL=0 \
+		quietly "${python[@]}" --wheel --outdir "$work/wheel" "$work/unpacked"
 	command -v auditwheel >/dev/null ||
 		quietly micromamba create -y -p "$work/conda" --override-channels -c conda-forge auditwheel patchelf
 	# The wheel uses the system's OpenSSL, which receives security fixes.
@@ -75,7 +80,7 @@ echo "building the static lockctl"
 scripts/static-lockctl.sh "$dist" >/dev/null
 # shellcheck source=scripts/apt.bash
 . scripts/apt.bash
-install_packages python3-build python3-setuptools python3-wheel default-jdk-headless npm
+install_packages python3-build python3-setuptools python3-wheel default-jdk-headless
 version=$(cmake -P cmake/BuildVersion.cmake)
 echo "building the Debian packages"
 scripts/debian.sh >/dev/null

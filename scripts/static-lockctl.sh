@@ -84,13 +84,16 @@ version=$(cmake -P cmake/BuildVersion.cmake)
 program=$output/lockctl-${version%+*}-linux-$(uname -m)
 install -D --strip "$build/cli/static/lockctl-static" "$program"
 # The headers of the last two packages contain code.
-packages=(libc6-dev "libgcc-$(gcc -dumpversion)-dev" libsmartcols-dev libssl-dev libjansson-dev libprotobuf-c-dev
-	libxxhash-dev libmd-dev libbsd-dev uthash-dev)
+packages=(libc6-dev libsmartcols-dev libssl-dev libjansson-dev libprotobuf-c-dev libxxhash-dev libmd-dev
+	libbsd-dev uthash-dev)
 {
 	cat <<END
 lockctl $version is under the Apache License 2.0. It is linked statically with glibc and libsmartcols, which are under
 the GNU Lesser General Public License. To link it with modified versions of them, see "The static lockctl" in
 docs/INSTALL.md of lockd's source.
+
+It contains parts of libgcc from GCC $(gcc -dumpfullversion), which are under the GNU General Public License, version 3,
+with the GCC Runtime Library Exception, version 3.1.
 
 END
 	scripts/notices.sh "${packages[@]}" |

@@ -27,10 +27,11 @@ expect_exit 0 "$source/tests/integration/manual/procedures.py" extract blocks "$
 expect_exit 0 install -m 644 "$dist"/lockctl-*-linux-* .
 expect_exit 0 bash -e "blocks/INSTALL/The static lockctl.1"
 mv lockctl root
-for package in libc6 'libgcc-[0-9]+' libsmartcols libssl libjansson libprotobuf-c libxxhash libmd; do
+for package in libc6 libsmartcols libssl libjansson libprotobuf-c libxxhash libmd; do
 	expect_text lockctl.NOTICE "^======== /usr/share/doc/$package-dev/copyright$"
 done
 expect_text lockctl.NOTICE 'GNU LESSER GENERAL PUBLIC LICENSE'
+expect_text lockctl.NOTICE 'libgcc from GCC [0-9]'
 
 expect_exit 0 tar -x -f "$dist"/lockd-*-linux-"$(uname -m)".tar.gz -C archive --strip-components 1
 PATH=$folder/archive/bin:$folder/archive/sbin:$PATH
