@@ -41,6 +41,22 @@ if [ ! -e packages/Packages ]; then
 	rm -r base/var/lib/apt/lists/*
 	echo 'deb [trusted=yes] http://10.77.0.1:8000 ./' >base/etc/apt/sources.list
 fi
+# The mirror also has a channel with the packages of the toolchain.
+if [ ! -e micromamba ]; then
+	CONDA_PKGS_DIRS=$work/conda "$source/scripts/toolchain.sh" "$work/toolchain" >/dev/null
+	for subdirectory in $(jq -r .subdir "$work"/toolchain/lib/toolchain/*/conda-meta/*.json | sort -u); do
+		channel=packages/conda-forge/$subdirectory
+		mkdir -p "$channel"
+		jq -s --arg subdirectory "$subdirectory" '{"packages.conda": map(select(.subdir == $subdirectory) |
+			{(.fn): {name, version, build, build_number, depends, noarch, subdir, sha256, size}}) | add}' \
+			"$work"/toolchain/lib/toolchain/*/conda-meta/*.json >"$channel/repodata.json"
+		jq -r '.[] | keys[]' "$channel/repodata.json" | xargs -n 1 find "$work/conda" -name | xargs mv -t "$channel"
+	done
+	rm -r "$work"/{conda,toolchain}
+	install -D -m 644 /dev/stdin base/etc/conda/.condarc <<<'channel_alias: http://10.77.0.1:8000'
+	install -D -m 644 /dev/null micromamba/etc/ssl/certs/ca-certificates.crt
+	install -D "$(command -v micromamba)" micromamba/bin/micromamba
+fi
 [ -e static ] || "$source/scripts/static-lockctl.sh" static >/dev/null
 [ -e election ] || (cd "$source/examples/election" && go build -buildvcs=false -o "$TEST_FILES/election" .)
 [ -e classes ] || javac -d classes "$source"/sdk/java/src/main/java/lockd/*.java "$source/examples/election/Election.java"

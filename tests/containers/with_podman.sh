@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # with_podman.sh COMMAND...: inside sandbox.sh, runs COMMAND with Podman and Compose as `docker`. A Debian 12 root from
-# debootstrap serves as debian:12-slim, with the packages that run.sh has downloaded.
+# debootstrap serves as debian:12-slim, with the packages that run.sh has downloaded. Another image stands in for
+# that of micromamba.
 set -euo pipefail
 [ "$(hostname)" = machine ] && [ "${DOCKER_HOST:-}" = unix:///run/test-podman ] || exit 64
 export PATH=$PWD/bin:$PATH BUILDAH_FORMAT=docker DOCKER_BUILDKIT=0
@@ -38,6 +39,8 @@ podman ps --all --external --quiet | xargs -r podman rm --force >/dev/null
 podman image exists localhost/debian:12-slim || tar -C "$TEST_FILES/base" -c . |
 	podman import --quiet --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' - \
 		localhost/debian:12-slim >/dev/null
+podman image exists localhost/mambaorg/micromamba:2 ||
+	tar -C "$TEST_FILES/micromamba" -c . | podman import --quiet - localhost/mambaorg/micromamba:2 >/dev/null
 /usr/bin/python3 -m http.server --bind 10.77.0.1 --directory "$TEST_FILES/packages" 8000 >packages.log 2>&1 &
 podman system service --time 0 "$DOCKER_HOST" >podman.log 2>&1 &
 # Podman schedules health checks only through systemd.
