@@ -6,7 +6,8 @@
 # shellcheck source-path=tests/released
 . "$(dirname "$0")/../released/state.bash"
 native=$(realpath "${1:?usage: arm64.sh BUILD}") source=$(realpath "$(dirname "$0")/../..")
-for program in apt-get aarch64-linux-gnu-{gcc,g++} qemu-aarch64; do
+# Clang compiles. Debian's cross GCC is too old for that, and supplies only the linker and the runtime libraries.
+for program in apt-get clang-22 aarch64-linux-gnu-{gcc,g++} qemu-aarch64; do
 	command -v "$program" >/dev/null || skip "needs $program; see scripts/packages.sh search"
 done
 cluster_begin "$native" 3
@@ -34,7 +35,8 @@ make_sysroot() {
 export QEMU_LD_PREFIX=$sysroot PKG_CONFIG_SYSROOT_DIR=$sysroot
 export PKG_CONFIG_LIBDIR=$sysroot/usr/lib/aarch64-linux-gnu/pkgconfig:$sysroot/usr/share/pkgconfig
 expect_exit 0 cmake -S "$source" --preset dev -B "$cross" -DLOCKD_WERROR=ON -DCMAKE_SYSTEM_NAME=Linux \
-	-DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
+	-DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_C_COMPILER=clang-22 -DCMAKE_CXX_COMPILER=clang++-22 \
+	-DCMAKE_{C,CXX}_COMPILER_{TARGET=aarch64-linux-gnu,EXTERNAL_TOOLCHAIN=/usr} \
 	-DCMAKE_SYSROOT="$sysroot" -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER -DCMAKE_CROSSCOMPILING_EMULATOR=qemu-aarch64
 expect_exit 0 cmake --build "$cross" --target all tests
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# debian.sh RELEASE [--all | CTEST ARGUMENT...]: follows the README in a bare Debian system, as a user with sudo. Runs
-# the demo and the quick tests, installs lockd, and takes a lock outside the checkout. With --all, the other tests run
-# too. CTest arguments select tests instead.
+# debian.sh RELEASE [--all | CTEST ARGUMENT...]: follows the README in a bare Debian system, as a user with sudo and
+# micromamba. Installs the toolchain, runs the demo and the quick tests, installs lockd, and takes a lock outside the
+# checkout. With --all, the other tests run too. CTest arguments select tests instead.
 #   DEBIAN_MIRROR   the mirror; the default is the one that this host's apt uses
 #   DEBIAN_ROOT     a directory in which the system is kept for the next run; the default is a temporary one
 set -euo pipefail
@@ -10,8 +10,10 @@ release=${1:?usage: debian.sh RELEASE [--all | CTEST ARGUMENT...]}
 shift
 here=$(dirname "$(realpath "$0")")
 source=$here/../..
-if [ "$(id -u)" -ne 0 ] || ! command -v debootstrap >/dev/null; then
-	echo "skipped: needs root and debootstrap"
+# shellcheck source=tests/integration/harness/micromamba.bash
+. "$here/../integration/harness/micromamba.bash"
+if [ "$(id -u)" -ne 0 ] || ! hash debootstrap micromamba; then
+	echo "skipped: needs root, debootstrap and micromamba"
 	exit 77
 fi
 work=$(mktemp -d)
@@ -41,9 +43,9 @@ if [ ! -e "$root/home/tester" ]; then
 	git clone --quiet --no-hardlinks "$source" "$root/home/tester/lockd"
 fi
 cp /etc/resolv.conf /etc/hosts "$root/etc"
+copy_micromamba "$root"
 # npm uses this host's registry and trusts this host's certificate authorities, as a proxy may require.
-cp /etc/ssl/certs/ca-certificates.crt "$root/home/tester/host-ca.crt"
-echo cafile=/home/tester/host-ca.crt >"$root/home/tester/.npmrc"
+echo cafile=/etc/conda/ca.crt >"$root/home/tester/.npmrc"
 ! command -v npm >/dev/null || echo "registry=$(npm config get registry)" >>"$root/home/tester/.npmrc"
 git -C "$source" ls-files -z --cached --others --exclude-standard |
 	tar -C "$source" -c --null --ignore-failed-read -T - | tar -C "$root/home/tester/lockd" -x

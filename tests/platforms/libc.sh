@@ -20,7 +20,7 @@ triplet=$(gcc -print-multiarch)
 case $libc in
 musl)
 	command -v musl-gcc >/dev/null || skip "needs musl-gcc (Debian: musl-tools)"
-	compiler=musl-gcc c_libraries=("/usr/lib/${triplet/gnu/musl}/libc.so")
+	compiler='env REALGCC=gcc musl-gcc' c_libraries=("/usr/lib/${triplet/gnu/musl}/libc.so")
 	;;
 glibc-2.34)
 	sysroot=${GLIBC_SYSROOT:-}

@@ -23,6 +23,8 @@ run_tests() {
 	echo "== scripts/test.sh${*:+ $*}: $((SECONDS - began)) s, $(($(count_packages) - bare)) packages"
 }
 
+scripts/toolchain.sh ~/toolchain || exit 1
+export PATH=~/toolchain/bin:$PATH
 scripts/demo.sh 2>&1 | tee ~/demo.log || fail "scripts/demo.sh"
 ! grep -E 'Killed|deprecated' ~/demo.log || fail "the demo printed a warning"
 package_set=all
@@ -40,7 +42,7 @@ done < <(find /etc/systemd/system /etc/rc[2-5].d -type l ! -name 'K*' | grep -vx
 bash -c 'command() { [ "$2" != apt-get ] && builtin command "$@"; }; export -f command
 	scripts/packages.sh "$0"' $package_set || fail "scripts/packages.sh without apt"
 
-installation=$(awk -v RS='```' '/^sh\n/ && /cmake --install/ {print substr($0, 4)}' README.md)
+installation=$(awk -v RS='```' '/^sh\n/ && / --install build/ {print substr($0, 4)}' README.md)
 [ -n "$installation" ] && bash -ec "$installation" | tail -n 1 || fail "the installation"
 (. scripts/apt.bash && install_packages iproute2) || fail "the installation of iproute2"
 cd "$(mktemp -d)" || exit 1
@@ -50,6 +52,6 @@ sudo unshare --net sh -c 'ip link set lo up && exec runuser -u "$SUDO_USER" -- s
 	lockctl dev &
 	trap "kill $!" EXIT
 	lockctl lock jobs/nightly --wait 20s -- echo "my turn"
-	cc ~/lockd/examples/lock.c -o lock $(pkg-config --cflags --libs lockd)
+	~/toolchain/bin/cc ~/lockd/examples/lock.c -o lock $(pkg-config --cflags --libs lockd)
 	./lock' || fail "the first lock"
 [ $failed -eq 0 ] && echo ok

@@ -112,7 +112,7 @@ build_programs() {
 	on 4 sh -ec 'rm -rf project; mkdir project; cp /shared/lock.c project'
 	on 4 env -C project PKG_CONFIG_PATH="$1/lib/pkgconfig" bash -e "/shared/blocks/INSTALL/Link with the C library.1"
 	{
-		printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(lock C)' 'add_executable(lock lock.c)' 'install(TARGETS lock)'
+		printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(lock C)' 'add_executable(lock lock.c)' 'install(TARGETS lock)'
 		cat "$work/shared/blocks/INSTALL/Link with the C library.2"
 	} >"$work/4/root/root/project/CMakeLists.txt"
 	on 4 sh -ec "cd project; cmake -B build -DCMAKE_PREFIX_PATH=$1 -DCMAKE_INSTALL_RPATH_USE_LINK_PATH=ON

@@ -1,12 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# minimal_client_build.sh BUILD SOURCE SUITE: the packages that docs/INSTALL.md lists are enough to build the client
-# with FetchContent and with pip on a minimal Debian SUITE. Both clients then take a lock over TLS.
+# minimal_client_build.sh BUILD SOURCE SUITE: the toolchain and the packages that docs/INSTALL.md lists are enough to
+# build the client with FetchContent and with pip on a minimal Debian SUITE. Without the toolchain, both clients then
+# take a lock over TLS.
 # shellcheck source=tests/integration/harness/tls_node.bash
 . "$(dirname "$0")/../harness/tls_node.bash"
+# shellcheck source=tests/integration/harness/micromamba.bash
+. "$(dirname "$0")/../harness/micromamba.bash"
 source=$(realpath "$2") suite=$3
-if [ "$(id -u)" -ne 0 ] || ! command -v debootstrap >/dev/null; then
-	echo "skipped: needs root and debootstrap"
+if [ "$(id -u)" -ne 0 ] || ! hash debootstrap micromamba; then
+	echo "skipped: needs root, debootstrap and micromamba"
 	exit 77
 fi
 cluster_begin "$(realpath "$1")" 1
@@ -18,7 +21,7 @@ packages=$(sed -n '/^sudo apt install git /,/^```/p' "$source/docs/INSTALL.md" |
 # $ORIGIN.
 inside() {
 	expect_exit 0 unshare --mount --pid --fork --kill-child --root "$root" --mount-proc \
-		env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive \
+		env -i PATH=/toolchain/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive \
 		LOCKD_ENDPOINTS="$endpoints" LOCKD_TLS_CA=/ann/ca.crt LOCKD_TLS_CERT=/ann/user.crt LOCKD_TLS_KEY=/ann/user.key \
 		sh -ec "$1"
 }
@@ -27,6 +30,8 @@ inside "apt-get install -q -y --no-install-recommends $packages"
 
 mkdir "$root/lockd" "$root/project"
 tar -c -C "$source" --exclude=./build --exclude=./.git --exclude=./bench/out . | tar -x --no-same-owner -C "$root/lockd"
+expect_exit 0 copy_micromamba "$root"
+inside '/lockd/scripts/toolchain.sh /toolchain'
 cat >"$root/project/CMakeLists.txt" <<'END'
 cmake_minimum_required(VERSION 4.4)
 project(lock LANGUAGES C)
@@ -42,7 +47,7 @@ inside 'cd /lockd; git init -q -b main; git add .; git -c user.name=test -c user
 inside 'apt-get install -q -y --no-install-recommends python3-venv python3-setuptools-whl python3-wheel-whl
 	python3 -m venv /venv
 	/venv/bin/pip install --no-index --find-links /usr/share/python-wheels git+file:///lockd
-	rm -r /lockd'
+	rm -r /lockd /toolchain'
 
 node_start 1
 require_tls
