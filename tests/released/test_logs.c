@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* NOLINTBEGIN(cert-err34-c): a number that is read wrongly changes the hash. */
+/* NOLINTBEGIN(bugprone-unchecked-string-to-number-conversion): a number that is read wrongly changes the hash. */
 
 /* Returns false at the end of the log. */
 static bool replay_entry(struct state *state, FILE *log, const char *path) {
@@ -56,7 +56,7 @@ static size_t replay(const char *path, uint32_t version) {
 	return n;
 }
 
-/* NOLINTEND(cert-err34-c) */
+/* NOLINTEND(bugprone-unchecked-string-to-number-conversion) */
 
 static void test_logs__of_every_version_replay_to_their_hashes(void **unused) {
 	(void)unused;

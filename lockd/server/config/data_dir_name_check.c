@@ -9,9 +9,9 @@
 
 static const char *const quotes[] = {"\"", "'", "`", "“", "”", "‘", "’", "„", "«", "»"};
 
-bool config_begins_with_quote(const char *name) {
+bool config_begins_with_quote(const char *value) {
 	for (size_t i = 0; i < sizeof quotes / sizeof *quotes; i++) {
-		if (strncmp(name, quotes[i], strlen(quotes[i])) == 0)
+		if (strncmp(value, quotes[i], strlen(quotes[i])) == 0)
 			return true;
 	}
 	return false;

@@ -102,10 +102,10 @@ void grant_describe(const struct grant *grant, struct state_grant *ret) {
 		ret->terms.recalled = true;
 }
 
-bool state_next_held(const struct state *state, state_session_id id, uint64_t sequence, struct state_text name,
+bool state_next_held(const struct state *state, state_session_id session, uint64_t sequence, struct state_text name,
 		     struct state_grant *ret) {
-	const struct session *session = session_find(state, id);
-	struct grant *grant = session ? grant_find_from(session, sequence) : NULL;
+	const struct session *holder = session_find(state, session);
+	struct grant *grant = holder ? grant_find_from(holder, sequence) : NULL;
 
 	while (grant && grant->sequence == sequence && text_compare(lock_name(grant_lock(grant)), name) <= 0)
 		grant = RB_NEXT(grant_tree, NULL, grant);

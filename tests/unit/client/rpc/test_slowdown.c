@@ -246,8 +246,7 @@ static enum lockd_status expire_standby(void) {
 }
 
 /* lockd_lead() calls this part of the real driver only with a canceller. */
-bool lockd__driver_watch_cancellers(struct lockd_client *unused) {
-	(void)unused;
+bool lockd__driver_watch_cancellers(struct lockd_client *) {
 	return false;
 }
 

@@ -16,8 +16,7 @@
 enum { WAIT_MS = 60000, PROMPT_MS = 10000 };
 
 /* lockd_run() calls this part of the real driver only with a canceller. */
-bool lockd__driver_watch_cancellers(struct lockd_client *unused) {
-	(void)unused;
+bool lockd__driver_watch_cancellers(struct lockd_client *) {
 	return false;
 }
 
