@@ -2,7 +2,6 @@
 // Leader election with the Node.js package, for Node.js 18 or later. See README.md.
 //
 //   node election.js NAME VALUE COMMAND [ARGUMENT...]
-/* eslint-env node */
 'use strict';
 const {spawn} = require('node:child_process');
 const {once} = require('node:events');

@@ -20,7 +20,7 @@ lockd_test(lint.older_files quick COMPUTES WORKING_DIRECTORY ${PROJECT_SOURCE_DI
            COMMAND xargs -a tests/lint/older-files.txt stat --printf=)
 lockd_test(lint.test_scripts_can_fail full COMPUTES COMMAND ${here}/test_scripts_can_fail.sh ${PROJECT_SOURCE_DIR})
 lockd_test(lint.selection full COMPUTES COMMAND ${here}/selection.sh ${PROJECT_SOURCE_DIR})
-lockd_test(lint.planted full COMPUTES ON_CHANGE tests/lint .clang-* .shellcheckrc .flake8 .eslintrc.json
+lockd_test(lint.planted full COMPUTES ON_CHANGE tests/lint .clang-* .shellcheckrc .flake8 tests/sdk/npm
            COMMAND ${here}/planted.sh ${here} ${CMAKE_C_COMPILER} ${CMAKE_CXX_COMPILER})
 
 # Sanitizers add their own symbols, so only uninstrumented builds are checked.

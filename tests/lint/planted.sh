@@ -71,6 +71,8 @@ expect scripts.sh tests/a $'! true\necho passed' shellcheck
 expect scripts.sh tests/a.py 'import os' flake8
 expect scripts.sh sdk/python/lockd/a.py 'count: int = "one"' mypy
 expect scripts.sh gateways/http/a.js 'missing?.();' eslint
+expect scripts.sh gateways/http/a.js 'process.exit();' eslint
+expect scripts.sh sdk/node/a.js 'process.exit(process.pid == 1);' eslint
 expect leftovers.sh raft/src/a.c '/* TODO: finish */'
 expect leftovers.sh raft/src/a.c '// assert(x);'
 expect leftovers.sh lockd/node/a.c 'void f(int x) { assert(x++); }'

@@ -47,9 +47,12 @@ mypy)
 	;;
 eslint)
 	select_files js node
-	keep_changed_files .eslintrc.json
-	# A Node.js from outside Debian does not search Debian's module directory.
-	NODE_PATH=/usr/share/nodejs eslint --no-eslintrc --config "$here/../../.eslintrc.json" --format unix "${files[@]}"
+	keep_changed_files tests/lint/eslint.config.js tests/sdk/npm
+	modules=$("$here/../sdk/npm/install.sh" --find) || {
+		echo "$0: ESLint is not installed; run scripts/packages.sh" >&2
+		exit 1
+	}
+	NODE_PATH=$modules "$modules/.bin/eslint" --config "$here/eslint.config.js" --max-warnings 0 "${files[@]}"
 	;;
 *)
 	echo "$0: unknown tool: $tool" >&2

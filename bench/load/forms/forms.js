@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // forms.js GATEWAY [LOCKS]: the generator of the workloads `forms` and `held` for Node.js (bench/README.md).
-/* eslint-env node */
 'use strict';
 const {once} = require('node:events');
 const fs = require('node:fs');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // forms_etcd.js ENDPOINT: the generator of the workload `forms` for npm's etcd3, which NODE_PATH must contain.
-/* eslint-env node */
 'use strict';
 const fs = require('node:fs');
 const {Etcd3} = require('etcd3');

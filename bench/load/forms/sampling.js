@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The sampling loop of the generators for Node.js (bench/README.md).
-/* eslint-env node */
 'use strict';
 const {performance} = require('node:perf_hooks');
 const readline = require('node:readline');

@@ -2,7 +2,6 @@
 // holders.js GATEWAY LEASES TTL_MS: the service behind the gateway in bench/disturbances. It holds the leases until its
 // standard input ends, and reports how many it lost. It also runs short jobs under other locks, so that the gateway has
 // requests that wait for the disks beside the keep-alives. tests/integration/storage/shared_storage.sh also runs it.
-/* eslint-env node */
 'use strict';
 const {once} = require('node:events');
 const fs = require('node:fs');

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {sleep} = require('./cancellation');
 const {now, onTimeout} = require('./clock');

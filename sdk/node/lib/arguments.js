@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Checks the types of arguments. The gateway checks their values.
-/* eslint-env node */
 'use strict';
 
 /** @typedef {'string' | 'number' | 'boolean' | 'function' | 'object' | 'array' | 'AbortSignal'} Type */

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {Batch} = require('./batch');
 const {at, now} = require('./clock');

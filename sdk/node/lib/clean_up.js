@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Releases and withdrawals, which continue in the background until the cluster answers.
-/* eslint-env node */
 'use strict';
 const {setTimeout: delay} = require('node:timers/promises');
 const {within} = require('./cancellation');

@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// ESLint 6 mistakes private methods for duplicates.
-/* eslint-disable no-dupe-class-members */
-/* eslint-env node */
 'use strict';
 const {CALL_OPTIONS, LOCK_OPTIONS, checkOptions, checkText, checkType} = require('./arguments');
 const {Scope, scopeOf, sleep, within} = require('./cancellation');

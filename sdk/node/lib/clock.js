@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const os = require('node:os');
 const {performance} = require('node:perf_hooks');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads and checks the files of a bearer token, CAs and a client certificate.
-/* eslint-env node */
 'use strict';
 const {X509Certificate, createPrivateKey} = require('node:crypto');
 const fs = require('node:fs');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Notices when synchronous code blocks the event loop while leases are held.
-/* eslint-env node */
 'use strict';
 const {performance} = require('node:perf_hooks');
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Repeats a request through the gateways.
-/* eslint-env node */
 'use strict';
 const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // HTTP requests to one gateway.
-/* eslint-env node */
 'use strict';
 const http = require('node:http');
 const https = require('node:https');

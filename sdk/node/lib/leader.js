@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads and observes the holder of a lock.
-/* eslint-env node */
 'use strict';
 const {Scope, sleep, within} = require('./cancellation');
 const {now, onTimeout} = require('./clock');

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Several locks that are held together.
-// ESLint 6 mistakes private methods for duplicates.
-/* eslint-disable no-dupe-class-members */
-/* eslint-env node */
 'use strict';
 const {checkText} = require('./arguments');
 const {Scope, scopeOf, sleep, waitFor, within} = require('./cancellation');

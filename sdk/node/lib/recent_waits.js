@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {now} = require('./clock');
 const {SHORT_POLL_MS} = require('./gateway');

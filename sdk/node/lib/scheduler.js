@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {Scope, sleep} = require('./cancellation');
 const {at, now} = require('./clock');

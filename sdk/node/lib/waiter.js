@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {randomUUID} = require('node:crypto');
 const {sleep, waitFor, within} = require('./cancellation');

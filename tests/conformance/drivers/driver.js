@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The conformance driver for the Node.js package.
-/* eslint-env node */
 'use strict';
 const {EventEmitter, once} = require('node:events');
 const {readFileSync, writeSync} = require('node:fs');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The Node.js package in virtual time. See simulation.py.
-/* eslint-env node */
 'use strict';
 const {EventEmitter} = require('node:events');
 const {readSync, writeSync} = require('node:fs');

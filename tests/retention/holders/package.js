@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // package.js PACKAGE: holders that use the Node.js package in this directory; see ../ways.bash.
-/* eslint-env node */
 'use strict';
 const readline = require('node:readline');
 const {Client} = require(process.argv[2]);

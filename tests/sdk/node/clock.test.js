@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Suspends of the system, and synchronous code that blocks the event loop.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {stat} = require('node:fs/promises');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Certificates, agents, name lookups, and the exit of the process.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {execFile, execFileSync} = require('node:child_process');

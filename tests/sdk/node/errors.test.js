@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Errors name their lock, and tell an outage from a lock that is taken.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {once} = require('node:events');

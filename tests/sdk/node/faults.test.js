@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // After a fault in its own process, a holder has a renewed lease or the signal, or the process has ended.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {spawn} = require('node:child_process');

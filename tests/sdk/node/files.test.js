@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Credentials in files, beyond the conformance suite's part `rotation`.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const fs = require('node:fs');

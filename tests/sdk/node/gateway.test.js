@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls of a client and of a lease.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {getEventListeners, once} = require('node:events');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Connects the tests to the real gateways that node.sh starts.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {once} = require('node:events');

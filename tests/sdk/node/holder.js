@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // holder.js URL OUTCOME PLACE [FAULT]: holds a lock with a fault in its own process, takes another lock after the
 // signal, and prints the signal's code. See faults.test.js.
-/* eslint-env node */
 'use strict';
 const {execFileSync} = require('node:child_process');
 const {once} = require('node:events');

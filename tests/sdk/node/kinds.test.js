@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The options for shared mode, semaphores, several names and once per period.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {test} = require('node:test');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // node.sh runs this test with the README's wrapper in locks.mjs.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {execFileSync} = require('node:child_process');

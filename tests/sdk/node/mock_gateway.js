@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // A gateway whose answers the test chooses.
-/* eslint-env node */
 'use strict';
 const {once} = require('node:events');
 const http = require('node:http');

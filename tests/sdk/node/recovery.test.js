@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // A call that recovers from a loss reports it once.
-/* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
 const {once} = require('node:events');

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Drives the locks of redlock and redis-semaphore. ../driver.py describes the protocol.
-/* eslint-env node */
 const readline = require("node:readline");
 const Redis = require("ioredis");
 
