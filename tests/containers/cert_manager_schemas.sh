@@ -7,10 +7,10 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 ln -s "$1" node_modules
-echo 'import {Certificate, Issuer} from "@kubernetes-models/cert-manager/cert-manager.io/v1";' >objects.ts
+echo 'import {Certificate, Issuer} from "@kubernetes-models/cert-manager/cert-manager.io/v1";' >objects.mts
 /usr/bin/python3 -c 'import json, sys, yaml
 for o in yaml.safe_load_all(sys.stdin):
     if o.pop("apiVersion") == "cert-manager.io/v1":
-        print("new", o.pop("kind"), f"({json.dumps(o)}).validate();")' | grep . >>objects.ts
-tsc --strict --skipLibCheck --target es2022 --lib es2022 --module commonjs --typeRoots none objects.ts
-node objects.js
+        print("new", o.pop("kind"), f"({json.dumps(o)}).validate();")' | grep . >>objects.mts
+node_modules/.bin/tsc --noEmit --strict --skipLibCheck --target esnext --lib esnext --module nodenext objects.mts
+node objects.mts
