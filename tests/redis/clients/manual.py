@@ -40,9 +40,6 @@ def block(page, text):
 PROGRAMS = {"redis-py": [*REDIS_PYTHON, "-c", "import redis, sys\n" + block("REDIS.md", "master_for") + PYTHON_LOOP],
             "ioredis": ["node", "-e", block("REDIS.md", "ioredis") + NODE_LOOP],
             "node-redis": ["node", "-e", block("REDIS.md", "createSentinel") + NODE_LOOP]}
-if int(subprocess.check_output(["node", "-p", "String(parseInt(process.versions.node))"])) < 20:
-    print("skipped: node-redis needs Node.js 20")
-    del PROGRAMS["node-redis"]
 
 
 @contextlib.contextmanager
