@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Leader election with the Node.js package, for Node.js 18 or later. See README.md.
+// Leader election with the Node.js package, for Node.js 26 or later. See README.md.
 //
 //   node election.js NAME VALUE COMMAND [ARGUMENT...]
 'use strict';

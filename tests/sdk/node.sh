@@ -30,23 +30,24 @@ verify_installation 2 node_modules/lockd/sdk/node
 rm -r ../lockd/sdk/node/lib # only the installed copy may be used
 readme_block js 1 >lock.mjs
 readme_block js 2 >lead.mjs
-readme_block js 4 >unit.mjs
+readme_block js 4 >report.mjs
+readme_block js 5 >unit.mjs
 expect_exit 0 node unit.mjs
 verify_first_run "$(readme_block sh 1)" node lock.mjs
 verify_lock_example node lock.mjs
+verify_lock_example node report.mjs
 verify_lead_example node lead.mjs
 cp "$source"/tests/sdk/node/*.js .
 if modules=$("$source/tests/sdk/npm/install.sh" --find); then
 	ln -s "$modules"/{node-cron,@opentelemetry} node_modules
-	readme_block js 5 >locks.mjs
+	readme_block js 6 >locks.mjs
 	expect_exit 0 node metrics.js
 	scheduled_example js >scheduled.mjs
 	verify_scheduled_example node scheduled.mjs
-	readme_block ts 1 >report.ts
 	PATH=$modules/.bin:$PATH expect_exit 0 sh -ec "$(readme_block sh 4)"
-	expect_exit 0 "$modules/.bin/esbuild" report.ts --bundle --platform=node --target=node18 --minify --outfile=report.cjs
-	mv report.?js "$folder" # no node_modules is there
-	for bundle in "$folder"/report.{mjs,cjs}; do verify_lock_example node "$bundle"; done
+	expect_exit 0 "$modules/.bin/esbuild" report.mjs --bundle --platform=node --target=node26 --minify --outfile=bundle.cjs
+	mv bundle.?js "$folder" # no node_modules is there
+	for bundle in "$folder"/bundle.{mjs,cjs}; do verify_lock_example node "$bundle"; done
 else
 	echo "skipped: the metrics, the scheduled job and the bundles, because the npm packages are not installed"
 fi
@@ -54,6 +55,6 @@ fi
 # The tests load the package with require(). Each file must also exit by itself and without a warning.
 for file in *.test.js; do
 	timeout 600 node "$file" >"$folder/out" 2>"$folder/err" || fail "$file: $(cat "$folder/out" "$folder/err")"
-	! grep -v -e ExperimentalWarning -e --trace-warnings "$folder/err" || fail "$file prints a warning"
+	! grep '' "$folder/err" || fail "$file prints a warning"
 done
 echo ok

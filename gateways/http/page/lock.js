@@ -167,7 +167,7 @@ function newDetails(name, leave, refresh) {
 	function showHistory(history, terms) {
 		const past = holdsOf(history.events, lock), span = chosenSpan ?? spanOf(past);
 		spans.check([...SPANS.keys()].find((text) => SPANS.get(text) === span));
-		write(parts.time.firstChild, document.body.classList.contains("sharded") ? `Holders and leaders of group ${terms.group}` : "Holders and Raft leaders");
+		write(parts.time.firstElementChild, document.body.classList.contains("sharded") ? `Holders and leaders of group ${terms.group}` : "Holders and Raft leaders");
 		draw(parts.timeline, past, terms.terms, span, palette);
 		parts.timeline.setAttribute("aria-label", `${plural(past.length, "hold", "holds")} in the last ${duration(span)}; listed below`);
 		parts.events.replaceChildren(...history.events.slice(0, EVENTS_LISTED).map((event) => {
@@ -218,7 +218,7 @@ export function showLock(leave) {
 	let details = null, stopWaiting = () => {};
 	// A slow request for the previous lock must not delay the first one for the next.
 	const refresh = repeat(LOOK_MS, () => new Promise((resolve) => {
-		stopWaiting = () => resolve();
+		stopWaiting = () => resolve(undefined);
 		Promise.resolve(details?.load()).then(resolve);
 	}));
 

@@ -95,4 +95,4 @@ class Admission {
   }
 }
 
-module.exports = {Admission};
+exports.Admission = Admission;

@@ -53,4 +53,8 @@ function checkOptions(options, types) {
   }
 }
 
-module.exports = {CALL_OPTIONS, LOCK_OPTIONS, checkOptions, checkText, checkType};
+exports.CALL_OPTIONS = CALL_OPTIONS;
+exports.LOCK_OPTIONS = LOCK_OPTIONS;
+exports.checkOptions = checkOptions;
+exports.checkText = checkText;
+exports.checkType = checkType;

@@ -133,4 +133,4 @@ class Batch {
   }
 }
 
-module.exports = {Batch};
+exports.Batch = Batch;

@@ -313,4 +313,5 @@ class Batcher {
   }
 }
 
-module.exports = {Batcher, Line};
+exports.Batcher = Batcher;
+exports.Line = Line;

@@ -114,4 +114,8 @@ function sleep(ms, parent) {
   return new Promise(resolve => scope.onAbort(resolve));
 }
 
-module.exports = {Scope, scopeOf, sleep, waitFor, within};
+exports.Scope = Scope;
+exports.scopeOf = scopeOf;
+exports.sleep = sleep;
+exports.waitFor = waitFor;
+exports.within = within;

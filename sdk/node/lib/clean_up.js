@@ -38,4 +38,4 @@ async function cleanUp(cluster, fields, limitMs, onResult) {
   }
 }
 
-module.exports = {cleanUp};
+exports.cleanUp = cleanUp;

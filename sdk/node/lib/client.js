@@ -200,4 +200,4 @@ class Client {
   }
 }
 
-module.exports = {Client};
+exports.Client = Client;

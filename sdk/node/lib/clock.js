@@ -73,4 +73,6 @@ function onTimeout(ms, callback, options) {
   return () => cancel();
 }
 
-module.exports = {at, now, onTimeout};
+exports.at = at;
+exports.now = now;
+exports.onTimeout = onTimeout;

@@ -137,4 +137,4 @@ class Cluster {
   }
 }
 
-module.exports = {Cluster};
+exports.Cluster = Cluster;

@@ -169,4 +169,5 @@ function withTls(previous, change) {
   return {...previous, tls, secureContext};
 }
 
-module.exports = {sourcesOf, withTls};
+exports.sourcesOf = sourcesOf;
+exports.withTls = withTls;

@@ -18,4 +18,5 @@ const LIMIT = readLimit();
 const LONG_POLLS_MAX = Math.floor(LIMIT / 8);
 const WINDOW_SIZE = Math.min(Math.ceil(LIMIT / 32), 32);
 
-module.exports = {LONG_POLLS_MAX, WINDOW_SIZE};
+exports.LONG_POLLS_MAX = LONG_POLLS_MAX;
+exports.WINDOW_SIZE = WINDOW_SIZE;

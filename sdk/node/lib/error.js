@@ -44,4 +44,9 @@ function because(code, message, cause, lockName = cause instanceof LockdError ? 
   return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field, lockName, unavailable});
 }
 
-module.exports = {LockdError, NoResponse, because, codeOf, noResponse, statusOf};
+exports.LockdError = LockdError;
+exports.NoResponse = NoResponse;
+exports.because = because;
+exports.codeOf = codeOf;
+exports.noResponse = noResponse;
+exports.statusOf = statusOf;

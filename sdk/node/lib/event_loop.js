@@ -68,4 +68,8 @@ function pauseForResponse() {
   Atomics.wait(PAUSE_CELL, 0, 0, PAUSE_MS);
 }
 
-module.exports = {blockedMs, monitorEventLoop, pauseForResponse, wasBlockedRecently, wasJustBlocked};
+exports.blockedMs = blockedMs;
+exports.monitorEventLoop = monitorEventLoop;
+exports.pauseForResponse = pauseForResponse;
+exports.wasBlockedRecently = wasBlockedRecently;
+exports.wasJustBlocked = wasJustBlocked;

@@ -69,4 +69,4 @@ class Evidence {
   }
 }
 
-module.exports = {Evidence};
+exports.Evidence = Evidence;

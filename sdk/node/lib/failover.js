@@ -274,4 +274,6 @@ function call(cluster, request, parent) {
   return new Promise((resolve, reject) => new Call(cluster, request, parent, resolve, reject).next());
 }
 
-module.exports = {MIN_HEDGE_DELAY_MS, call, hedgeDelayFor};
+exports.MIN_HEDGE_DELAY_MS = MIN_HEDGE_DELAY_MS;
+exports.call = call;
+exports.hedgeDelayFor = hedgeDelayFor;

@@ -148,7 +148,13 @@ class Failures {
   }
 }
 
-module.exports = {
-  Failures, MIN_BACKOFF_MS, isAtLimit, isClientError, isRejection, isThrottled, isUnrouted, mostSpecific, rankOf,
-  refusesList,
-};
+exports.Failures = Failures;
+exports.MIN_BACKOFF_MS = MIN_BACKOFF_MS;
+exports.isAtLimit = isAtLimit;
+exports.isClientError = isClientError;
+exports.isRejection = isRejection;
+exports.isThrottled = isThrottled;
+exports.isUnrouted = isUnrouted;
+exports.mostSpecific = mostSpecific;
+exports.rankOf = rankOf;
+exports.refusesList = refusesList;

@@ -311,7 +311,17 @@ class Gateway {
   }
 }
 
-module.exports = {
-  ACQUIRE, ATTEMPT_TIMEOUT_MS, Gateway, RELEASE, RENEW, RESPONSE_LENGTH_MAX, SHORT_POLL_MS, bodyOf,
-  endsWithin, failureOf, interpret, malformed, parse, readJson,
-};
+exports.ACQUIRE = ACQUIRE;
+exports.ATTEMPT_TIMEOUT_MS = ATTEMPT_TIMEOUT_MS;
+exports.Gateway = Gateway;
+exports.RELEASE = RELEASE;
+exports.RENEW = RENEW;
+exports.RESPONSE_LENGTH_MAX = RESPONSE_LENGTH_MAX;
+exports.SHORT_POLL_MS = SHORT_POLL_MS;
+exports.bodyOf = bodyOf;
+exports.endsWithin = endsWithin;
+exports.failureOf = failureOf;
+exports.interpret = interpret;
+exports.malformed = malformed;
+exports.parse = parse;
+exports.readJson = readJson;

@@ -16,4 +16,4 @@ const script = isAbsolute(process.argv[1] ?? '') ? basename(process.argv[1]) : '
 const program = [...script.replace(/\p{C}/gu, '_')].slice(0, 40).join('');
 
 // This is the form by which `lockctl why` recognizes a process. It fits the limit of 256 bytes.
-module.exports = {DEFAULT_LABEL: `${program} (pid ${process.pid} on ${host()})`};
+exports.DEFAULT_LABEL = `${program} (pid ${process.pid} on ${host()})`;

@@ -131,4 +131,5 @@ async function* observeLeader(cluster, name, scope) {
   }
 }
 
-module.exports = {observeLeader, readLeader};
+exports.observeLeader = observeLeader;
+exports.readLeader = readLeader;

@@ -27,9 +27,6 @@ function checkReleaseOptions(options) {
     throw new RangeError(`cooldownMs is ${cooldownMs}; use 0 to ${MAX_COOLDOWN_MS}`);
 }
 
-// Before Node.js 18.18, compilers use the registered symbol instead.
-const ASYNC_DISPOSE = Reflect.get(Symbol, 'asyncDispose') ?? Symbol.for('Symbol.asyncDispose');
-
 /**
  * Releases a lease at the end of `await using`. As in withLock(), only a loss is an error.
  * @param {import('../index').Lease} lease
@@ -195,7 +192,7 @@ class Lease {
     return this.#release;
   }
 
-  async [ASYNC_DISPOSE]() {
+  async [Symbol.asyncDispose]() {
     if (!this.#release) await dispose(this, this.#waiter.cluster);
   }
 
@@ -245,4 +242,6 @@ class Lease {
 // Each lease has the getter as its own property, so that {...lease} copies it.
 const ENDED_PROPERTY = {...Object.getOwnPropertyDescriptor(Lease.prototype, 'ended'), enumerable: true};
 
-module.exports = {ASYNC_DISPOSE, Lease, checkReleaseOptions, dispose};
+exports.Lease = Lease;
+exports.checkReleaseOptions = checkReleaseOptions;
+exports.dispose = dispose;

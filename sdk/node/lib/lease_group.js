@@ -6,7 +6,7 @@ const {Scope, scopeOf, sleep, waitFor, within} = require('./cancellation');
 const {now} = require('./clock');
 const {because, codeOf, statusOf} = require('./error');
 const {MIN_BACKOFF_MS} = require('./failures');
-const {ASYNC_DISPOSE, Lease, checkReleaseOptions, dispose} = require('./lease');
+const {Lease, checkReleaseOptions, dispose} = require('./lease');
 const {CLEAN_UP_WAIT_MS, Waiter} = require('./waiter');
 
 /**
@@ -136,7 +136,7 @@ class LeaseGroup {
     return this.#release ??= this.#releaseParts(options);
   }
 
-  async [ASYNC_DISPOSE]() {
+  async [Symbol.asyncDispose]() {
     if (!this.#release) await dispose(this, this.#cluster);
   }
 
@@ -160,4 +160,6 @@ class LeaseGroup {
   }
 }
 
-module.exports = {LeaseGroup, acquireGroup, reportAnyLoss};
+exports.LeaseGroup = LeaseGroup;
+exports.acquireGroup = acquireGroup;
+exports.reportAnyLoss = reportAnyLoss;

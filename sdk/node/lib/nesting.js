@@ -32,8 +32,7 @@ class NestingCheck {
     try {
       return await this.leases.run([...this.outerLeases(), lease], work, lease);
     } finally {
-      // Before Node.js 24, an enabled storage slows down every promise of the process.
-      if (--this.running === 0) this.leases.disable();
+      this.running--;
     }
   }
 
@@ -57,4 +56,4 @@ class NestingCheck {
   }
 }
 
-module.exports = {NestingCheck};
+exports.NestingCheck = NestingCheck;

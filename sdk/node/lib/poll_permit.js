@@ -39,4 +39,4 @@ class PollPermit {
   }
 }
 
-module.exports = {PollPermit};
+exports.PollPermit = PollPermit;

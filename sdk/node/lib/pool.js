@@ -40,7 +40,7 @@ class Pool {
     /** @type {{scope: Scope, onSocket?: (socket: Socket) => void, handshake?: Promise<unknown>}} the latest request */
     this.latest = {scope: new Scope()};
     this.createConnection = this.agent.createConnection.bind(agent);
-    if (this.agent.protocol === 'https:') this.agent.createConnection = this.connect.bind(this);
+    if (this.agent.protocol === 'https:') this.agent.createConnection = /** @type {any} */ (this.connect.bind(this));
     this.answered = -Infinity; // when the latest response arrived
     /** @type {Set<string>} the hosts of the targets whose latest event is the start of a connection */
     this.connecting = new Set();
@@ -195,4 +195,5 @@ class Pool {
   }
 }
 
-module.exports = {MIGRATION_MS, Pool};
+exports.MIGRATION_MS = MIGRATION_MS;
+exports.Pool = Pool;

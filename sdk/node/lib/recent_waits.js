@@ -42,4 +42,4 @@ class RecentWaits {
   }
 }
 
-module.exports = {RecentWaits};
+exports.RecentWaits = RecentWaits;

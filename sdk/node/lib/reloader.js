@@ -178,4 +178,4 @@ class Reloader {
   }
 }
 
-module.exports = {Reloader};
+exports.Reloader = Reloader;

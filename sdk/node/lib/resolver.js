@@ -79,4 +79,4 @@ class Resolver {
   }
 }
 
-module.exports = {Resolver};
+exports.Resolver = Resolver;

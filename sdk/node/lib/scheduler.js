@@ -212,4 +212,4 @@ class Scheduler {
   }
 }
 
-module.exports = {Scheduler};
+exports.Scheduler = Scheduler;

@@ -61,4 +61,5 @@ class Targets {
   }
 }
 
-module.exports = {Targets, isSame};
+exports.Targets = Targets;
+exports.isSame = isSame;

@@ -231,4 +231,7 @@ class Waiter {
   }
 }
 
-module.exports = {CLEAN_UP_WAIT_MS, MAX_COOLDOWN_MS, Waiter, isGrant};
+exports.CLEAN_UP_WAIT_MS = CLEAN_UP_WAIT_MS;
+exports.MAX_COOLDOWN_MS = MAX_COOLDOWN_MS;
+exports.Waiter = Waiter;
+exports.isGrant = isGrant;

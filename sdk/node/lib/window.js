@@ -64,4 +64,4 @@ class Window {
   }
 }
 
-module.exports = {Window};
+exports.Window = Window;

@@ -58,8 +58,8 @@ test('the first call finds a new CA, and a change replaces the connections gradu
 
 test('a slow read fails no call, and an idle client reads nothing', async t => {
   const {readFile} = fs.promises;
-  let resume, failures = 0;
-  const resumed = new Promise(resolve => resume = resolve);
+  let failures = 0;
+  const {promise: resumed, resolve: resume} = Promise.withResolvers();
   const {mock} = t.mock.method(fs.promises, 'readFile', path => resumed.then(() => readFile(path)));
   const reads = name => mock.calls.filter(call => call.arguments[0].endsWith(name)).length;
   const valid = withFiles({bearerTokenFile: write('valid', LOCKD_BEARER_TOKEN)});

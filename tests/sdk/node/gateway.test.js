@@ -11,7 +11,7 @@ const {DAY_MS, connect, eventually, port, startRelay} = require('./harness');
 
 const client = connect();
 const aborted = signal => signal.aborted || once(signal, 'abort');
-const dispose = lease => lease[Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')]();
+const dispose = lease => lease[Symbol.asyncDispose]();
 const LONGEST_MS = 31 * DAY_MS - 1;
 
 test('import and require load the same classes', async () => {
@@ -42,7 +42,7 @@ test('invalid arguments send nothing', async t => {
 });
 
 test('disposal releases a lease, and reports a loss once', async () => {
-  const releaseElsewhere = ({name, token}) => global.fetch(`http://127.0.0.1:${port}/v1/lease/release`, {
+  const releaseElsewhere = ({name, token}) => fetch(`http://127.0.0.1:${port}/v1/lease/release`, {
     method: 'POST', body: JSON.stringify({name, token: String(token)}),
     headers: {'Authorization': `Bearer ${process.env.LOCKD_BEARER_TOKEN}`, 'Content-Type': 'application/json'},
   }).then(response => response.text());

@@ -9,6 +9,6 @@ import {LeaseGroup} from '../../../sdk/node/lib/lease_group';
 
 export const classes: typeof declared = {Client, LockdError};
 export const options: declared.ClientOptions = {agent: new Agent()};
-export const asLease = (lease: Lease | LeaseGroup): declared.Lease => lease;
+export const asLease = (lease: Lease | LeaseGroup): declared.DisposableLease => lease;
 export const asClientMember = (key: keyof Client): keyof declared.Client => key;
-export const asLeaseMember = (key: keyof Lease | keyof LeaseGroup): keyof declared.Lease => key;
+export const asLeaseMember = (key: keyof Lease | keyof LeaseGroup): keyof declared.DisposableLease => key;
