@@ -8,5 +8,7 @@ const {serve} = require('./sampling');
 const read = (kind) => fs.readFileSync(process.env[`ETCDCTL_${kind}`]);
 const credentials = process.env.ETCDCTL_CERT &&
   {rootCertificate: read('CACERT'), certChain: read('CERT'), privateKey: read('KEY')};
-const client = new Etcd3({hosts: process.argv[2], credentials});
+// gRPC would pass the endpoint's IP address as the TLS server name, which Node.js rejects.
+const grpcOptions = credentials && {'grpc.ssl_target_name_override': 'localhost'};
+const client = new Etcd3({hosts: process.argv[2], credentials, grpcOptions});
 serve((name) => client.lock(name).do(() => undefined)).then(() => client.close());

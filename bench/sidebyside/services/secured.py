@@ -30,7 +30,7 @@ class SecuredEtcd(Etcd):
     scheme = "https"
 
     def start(self) -> None:
-        for arguments in (["hosts", "127.0.0.1"], ["user", "app"]):
+        for arguments in (["hosts", "127.0.0.1", "--also", "localhost"], ["user", "app"]):  # the name is for etcd3
             run([str(Lockd.build / "cli/lockctl"), "setup", *arguments, "--dir", f"{self.folder}/certs"],
                 self.folder / "setup.log")
         super().start()
