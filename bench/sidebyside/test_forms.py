@@ -23,7 +23,7 @@ def bench(arguments: str) -> dict[str, list[str]]:
         command = [ROOT / "bench/bench", "--no-build", "--build", BUILD, "--out", out, "--seconds", "0.01"]
         text = subprocess.check_output([*command, *arguments.split()], text=True)
         rows = [line[2:-2].split(" | ") for line in text.splitlines() if line.startswith("| ")]
-        if "--forms" in arguments and shutil.which("gnuplot"):
+        if any(row[0] == forms.ETCD for row in rows) and shutil.which("gnuplot"):
             subprocess.check_call([ROOT / "bench/chart", f"{out}/results.json", f"{out}/chart.svg"])
             rows.append(["chart", *re.findall(r">([\d.]+×)<", Path(out, "chart.svg").read_text(encoding="utf-8"))])
     return {row[0]: row[1:] for row in rows[2:]}
