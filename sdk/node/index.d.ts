@@ -53,7 +53,7 @@ export interface TlsOptions {
   pfx?: Uint8Array | undefined;
   /** Decrypts `key`, `keyFile` or `pfx`. */
   passphrase?: string | undefined;
-  /** The name to expect in the gateways' certificates. Default: the host of each URL. */
+  /** The DNS name to expect in the gateways' certificates; not an IP address. Default: the host of each URL. */
   servername?: string | undefined;
 }
 
