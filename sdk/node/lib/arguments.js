@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Checks the types of arguments. The gateway checks their values.
-/* eslint-env node */
 'use strict';
 
 /** @typedef {'string' | 'number' | 'boolean' | 'function' | 'object' | 'array' | 'AbortSignal'} Type */
@@ -54,4 +53,8 @@ function checkOptions(options, types) {
   }
 }
 
-module.exports = {CALL_OPTIONS, LOCK_OPTIONS, checkOptions, checkText, checkType};
+exports.CALL_OPTIONS = CALL_OPTIONS;
+exports.LOCK_OPTIONS = LOCK_OPTIONS;
+exports.checkOptions = checkOptions;
+exports.checkText = checkText;
+exports.checkType = checkType;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {at, now, onTimeout} = require('./clock');
 
@@ -115,4 +114,8 @@ function sleep(ms, parent) {
   return new Promise(resolve => scope.onAbort(resolve));
 }
 
-module.exports = {Scope, scopeOf, sleep, waitFor, within};
+exports.Scope = Scope;
+exports.scopeOf = scopeOf;
+exports.sleep = sleep;
+exports.waitFor = waitFor;
+exports.within = within;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 
 class LockdError extends Error {
@@ -45,4 +44,9 @@ function because(code, message, cause, lockName = cause instanceof LockdError ? 
   return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field, lockName, unavailable});
 }
 
-module.exports = {LockdError, NoResponse, because, codeOf, noResponse, statusOf};
+exports.LockdError = LockdError;
+exports.NoResponse = NoResponse;
+exports.because = because;
+exports.codeOf = codeOf;
+exports.noResponse = noResponse;
+exports.statusOf = statusOf;

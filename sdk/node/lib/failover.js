@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Repeats a request through the gateways.
-/* eslint-env node */
 'use strict';
 const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
@@ -275,4 +274,6 @@ function call(cluster, request, parent) {
   return new Promise((resolve, reject) => new Call(cluster, request, parent, resolve, reject).next());
 }
 
-module.exports = {MIN_HEDGE_DELAY_MS, call, hedgeDelayFor};
+exports.MIN_HEDGE_DELAY_MS = MIN_HEDGE_DELAY_MS;
+exports.call = call;
+exports.hedgeDelayFor = hedgeDelayFor;

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Several locks that are held together.
-// ESLint 6 mistakes private methods for duplicates.
-/* eslint-disable no-dupe-class-members */
-/* eslint-env node */
 'use strict';
 const {checkText} = require('./arguments');
 const {Scope, scopeOf, sleep, waitFor, within} = require('./cancellation');
 const {now} = require('./clock');
 const {because, codeOf, statusOf} = require('./error');
 const {MIN_BACKOFF_MS} = require('./failures');
-const {ASYNC_DISPOSE, Lease, checkReleaseOptions, dispose} = require('./lease');
+const {Lease, checkReleaseOptions, dispose} = require('./lease');
 const {CLEAN_UP_WAIT_MS, Waiter} = require('./waiter');
 
 /**
@@ -139,7 +136,7 @@ class LeaseGroup {
     return this.#release ??= this.#releaseParts(options);
   }
 
-  async [ASYNC_DISPOSE]() {
+  async [Symbol.asyncDispose]() {
     if (!this.#release) await dispose(this, this.#cluster);
   }
 
@@ -163,4 +160,6 @@ class LeaseGroup {
   }
 }
 
-module.exports = {LeaseGroup, acquireGroup, reportAnyLoss};
+exports.LeaseGroup = LeaseGroup;
+exports.acquireGroup = acquireGroup;
+exports.reportAnyLoss = reportAnyLoss;
