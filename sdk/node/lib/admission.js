@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {sleep} = require('./cancellation');
 const {now, onTimeout} = require('./clock');
@@ -96,4 +95,4 @@ class Admission {
   }
 }
 
-module.exports = {Admission};
+exports.Admission = Admission;

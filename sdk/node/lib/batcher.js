@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {Batch} = require('./batch');
 const {at, now} = require('./clock');
@@ -314,4 +313,5 @@ class Batcher {
   }
 }
 
-module.exports = {Batcher, Line};
+exports.Batcher = Batcher;
+exports.Line = Line;

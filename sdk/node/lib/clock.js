@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const os = require('node:os');
 const {performance} = require('node:perf_hooks');
@@ -74,4 +73,6 @@ function onTimeout(ms, callback, options) {
   return () => cancel();
 }
 
-module.exports = {at, now, onTimeout};
+exports.at = at;
+exports.now = now;
+exports.onTimeout = onTimeout;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {Admission} = require('./admission');
 const {checkOptions} = require('./arguments');
@@ -138,4 +137,4 @@ class Cluster {
   }
 }
 
-module.exports = {Cluster};
+exports.Cluster = Cluster;

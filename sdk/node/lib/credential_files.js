@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads and checks the files of a bearer token, CAs and a client certificate.
-/* eslint-env node */
 'use strict';
 const {X509Certificate, createPrivateKey} = require('node:crypto');
 const fs = require('node:fs');
@@ -170,4 +169,5 @@ function withTls(previous, change) {
   return {...previous, tls, secureContext};
 }
 
-module.exports = {sourcesOf, withTls};
+exports.sourcesOf = sourcesOf;
+exports.withTls = withTls;

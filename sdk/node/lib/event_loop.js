@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Notices when synchronous code blocks the event loop while leases are held.
-/* eslint-env node */
 'use strict';
 const {performance} = require('node:perf_hooks');
 
@@ -69,4 +68,8 @@ function pauseForResponse() {
   Atomics.wait(PAUSE_CELL, 0, 0, PAUSE_MS);
 }
 
-module.exports = {blockedMs, monitorEventLoop, pauseForResponse, wasBlockedRecently, wasJustBlocked};
+exports.blockedMs = blockedMs;
+exports.monitorEventLoop = monitorEventLoop;
+exports.pauseForResponse = pauseForResponse;
+exports.wasBlockedRecently = wasBlockedRecently;
+exports.wasJustBlocked = wasJustBlocked;

@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// ESLint 6 mistakes private methods for duplicates.
-/* eslint-disable no-dupe-class-members */
-/* eslint-env node */
 'use strict';
 const {CALL_OPTIONS, checkOptions, checkText} = require('./arguments');
 const {Scope, scopeOf, waitFor, within} = require('./cancellation');
@@ -29,9 +26,6 @@ function checkReleaseOptions(options) {
   if (cooldownMs < 0 || cooldownMs > MAX_COOLDOWN_MS)
     throw new RangeError(`cooldownMs is ${cooldownMs}; use 0 to ${MAX_COOLDOWN_MS}`);
 }
-
-// Before Node.js 18.18, compilers use the registered symbol instead.
-const ASYNC_DISPOSE = Reflect.get(Symbol, 'asyncDispose') ?? Symbol.for('Symbol.asyncDispose');
 
 /**
  * Releases a lease at the end of `await using`. As in withLock(), only a loss is an error.
@@ -198,7 +192,7 @@ class Lease {
     return this.#release;
   }
 
-  async [ASYNC_DISPOSE]() {
+  async [Symbol.asyncDispose]() {
     if (!this.#release) await dispose(this, this.#waiter.cluster);
   }
 
@@ -248,4 +242,6 @@ class Lease {
 // Each lease has the getter as its own property, so that {...lease} copies it.
 const ENDED_PROPERTY = {...Object.getOwnPropertyDescriptor(Lease.prototype, 'ended'), enumerable: true};
 
-module.exports = {ASYNC_DISPOSE, Lease, checkReleaseOptions, dispose};
+exports.Lease = Lease;
+exports.checkReleaseOptions = checkReleaseOptions;
+exports.dispose = dispose;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {AsyncLocalStorage} = require('node:async_hooks');
 const {LockdError} = require('./error');
@@ -33,8 +32,7 @@ class NestingCheck {
     try {
       return await this.leases.run([...this.outerLeases(), lease], work, lease);
     } finally {
-      // Before Node.js 24, an enabled storage slows down every promise of the process.
-      if (--this.running === 0) this.leases.disable();
+      this.running--;
     }
   }
 
@@ -58,4 +56,4 @@ class NestingCheck {
   }
 }
 
-module.exports = {NestingCheck};
+exports.NestingCheck = NestingCheck;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 const {createHash, randomUUID} = require('node:crypto');
 const dns = require('node:dns');
@@ -80,4 +79,4 @@ class Resolver {
   }
 }
 
-module.exports = {Resolver};
+exports.Resolver = Resolver;

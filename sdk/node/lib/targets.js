@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* eslint-env node */
 'use strict';
 
 /** @typedef {import('./gateway').Gateway} Gateway */
@@ -62,4 +61,5 @@ class Targets {
   }
 }
 
-module.exports = {Targets, isSame};
+exports.Targets = Targets;
+exports.isSame = isSame;
