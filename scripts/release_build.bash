@@ -14,9 +14,9 @@ scripts/packages.sh build
 # shellcheck source=scripts/apt.bash
 . scripts/apt.bash
 install_packages dpkg-dev
-# The linker's options are defaults of Debian's GCC, but not of every GCC.
+# --as-needed is a default of Debian's GCC, but not of every GCC.
 eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_MAINT_APPEND=-g0 \
-	DEB_LDFLAGS_MAINT_APPEND=-Wl,--as-needed,--build-id,--enable-new-dtags dpkg-buildflags --export=sh)"
+	DEB_LDFLAGS_MAINT_APPEND=-Wl,--as-needed dpkg-buildflags --export=sh)"
 # The date of the man pages and of the archive's files. `git archive` gives exported files the time of their commit.
 [ ! -e .git ] || : "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct)}"
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(stat -c %Y cmake/commit.txt)}
