@@ -20,7 +20,10 @@ triplet=$(gcc -print-multiarch)
 case $libc in
 musl)
 	command -v musl-gcc >/dev/null || skip "needs musl-gcc (Debian: musl-tools)"
-	compiler='env REALGCC=gcc musl-gcc' c_libraries=("/usr/lib/${triplet/gnu/musl}/libc.so")
+	# Before musl 1.2.5, string.h has a declaration that conflicts with libgen.h in C23.
+	mkdir "$work/musl"
+	sed '/^char \*basename();$/d' "/usr/include/${triplet/gnu/musl}/string.h" >"$work/musl/string.h"
+	compiler="env REALGCC=gcc musl-gcc -isystem $work/musl" c_libraries=("/usr/lib/${triplet/gnu/musl}/libc.so")
 	;;
 glibc-2.34)
 	sysroot=${GLIBC_SYSROOT:-}
