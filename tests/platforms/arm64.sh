@@ -36,7 +36,7 @@ export QEMU_LD_PREFIX=$sysroot PKG_CONFIG_SYSROOT_DIR=$sysroot
 export PKG_CONFIG_LIBDIR=$sysroot/usr/lib/aarch64-linux-gnu/pkgconfig:$sysroot/usr/share/pkgconfig
 expect_exit 0 cmake -S "$source" --preset dev -B "$cross" -DLOCKD_WERROR=ON -DCMAKE_SYSTEM_NAME=Linux \
 	-DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_C_COMPILER=clang-22 -DCMAKE_CXX_COMPILER=clang++-22 \
-	-DCMAKE_{C,CXX,ASM}_COMPILER_{TARGET=aarch64-linux-gnu,EXTERNAL_TOOLCHAIN=/usr} \
+	-DCMAKE_{C,CXX,ASM}_COMPILER_TARGET=aarch64-linux-gnu -DCMAKE_{C,CXX}_COMPILER_EXTERNAL_TOOLCHAIN=/usr \
 	-DCMAKE_SYSROOT="$sysroot" -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER -DCMAKE_CROSSCOMPILING_EMULATOR=qemu-aarch64
 expect_exit 0 cmake --build "$cross" --target all tests
 
