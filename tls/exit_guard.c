@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "exit_guard.h"
+#include "rwlock.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -7,13 +8,7 @@
 #include <stdlib.h>
 
 /* The lock prefers writers. Otherwise a steady stream of readers could block exit() and fork() forever. */
-#ifdef PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
-#define GATE_INITIALIZER PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
-#else /* musl cannot prefer writers */
-#define GATE_INITIALIZER PTHREAD_RWLOCK_INITIALIZER
-#endif
-
-static pthread_rwlock_t gate = GATE_INITIALIZER;
+static pthread_rwlock_t gate = RWLOCK_PREFERRING_WRITERS;
 static bool shut; /* protected by `gate` */
 
 #if OPENSSL_VERSION_MAJOR < 4
@@ -33,7 +28,7 @@ static void after_fork(void) {
 }
 
 static void in_child(void) {
-	gate = (pthread_rwlock_t)GATE_INITIALIZER;
+	gate = (pthread_rwlock_t)RWLOCK_PREFERRING_WRITERS;
 }
 
 static void build(void) {

@@ -6,6 +6,7 @@
 #include "gateways/base/log.h"
 #include "gateways/base/tls_status.h"
 #include "gateways/base/user_file.h"
+#include "tls/rwlock.h"
 #include "tls/tls.h"
 
 #include <lockd/lockd.h>
@@ -23,7 +24,7 @@ struct cluster_files {
 	struct tls_identity *identity;
 };
 
-static pthread_rwlock_t identity_lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+static pthread_rwlock_t identity_lock = RWLOCK_PREFERRING_WRITERS;
 
 struct cluster_files *cluster_files_new(const struct lockd_access *access, const char *user) {
 	struct cluster_files *files = calloc(1, sizeof *files);

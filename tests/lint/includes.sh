@@ -46,7 +46,7 @@ check client-lib 'api/|common/(discovery/|net/tcp_options\.h)|tls/tls\.h|client-
 check cli        'api/(duration|limits|replaced_ca|settings)\.h|common/|cli/|tls/(pem|tls)\.h|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 gateway='api/(buffer|limits|log_quote|permits|settings|share|text)\.h|common/|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
-check gateways/base "$gateway|tls/(tls|expiry_warning|summary)\.h" 'nng|sqlite3|protobuf-c|lua|openssl'
+check gateways/base "$gateway|tls/(tls|expiry_warning|rwlock|summary)\.h" 'nng|sqlite3|protobuf-c|lua|openssl'
 tunnel='api/(arena|client\.pb-c|command\.pb-c|frame|websocket)\.h|tls/tls\.h'
 check gateways/http "$gateway|$tunnel|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
 check gateways/redis "$gateway|gateways/redis/" 'nng|sqlite3|protobuf-c|microhttpd'

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef TLS_RWLOCK_H
+#define TLS_RWLOCK_H
+
+#include <pthread.h>
+
+#ifdef PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
+#define RWLOCK_PREFERRING_WRITERS PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
+#else /* musl cannot prefer writers */
+#define RWLOCK_PREFERRING_WRITERS PTHREAD_RWLOCK_INITIALIZER
+#endif
+
+#endif
