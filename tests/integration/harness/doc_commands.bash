@@ -26,10 +26,13 @@ doc_isolate() {
 doc_install() {
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
+	# The toolchain may be in /usr/local, so the machine's directory stays on PATH under another name.
+	cd /usr/local && ip link set lo up && mount -t tmpfs tmpfs /usr/local && mkdir /usr/local/.host &&
+		mount --no-canonicalize --bind -o ro . /usr/local/.host || fail "no network or folder of its own"
+	PATH=${PATH//\/usr\/local\//\/usr\/local\/.host\/}
 	cd "$work" || exit 1
-	ip link set lo up && mount -t tmpfs tmpfs /usr/local || fail "no network or folder of its own"
 	cmake --install "$1" --prefix /usr/local >install.log 2>&1 || fail "install"
-	LD_LIBRARY_PATH=/usr/local/lib:$(dirname "$(find /usr/local -name liblockd.so)") # ldconfig would write into the machine's /etc
+	LD_LIBRARY_PATH=/usr/local/lib:$(dirname "$(find /usr/local -xdev -name liblockd.so)") # ldconfig would write into the machine's /etc
 	export LD_LIBRARY_PATH PATH=/usr/local/bin:$PATH HOME=$work TMPDIR=$work
 	unset LOCKD_ENDPOINTS
 	# A program must be compiled with the same sanitizer as the library.

@@ -11,7 +11,7 @@ done
 
 doc_commands CONTRIBUTING.md >typed
 bash -e typed >out 2>&1 </dev/null || fail "a command of CONTRIBUTING.md ends with $?"
-grep -q '0 tests failed out of 1$' out || fail "ctest did not run one test"
+grep -q '^100% tests passed out of 1$' out || fail "ctest did not run one test"
 [ ! -e build/dev/lockd/lockd ] || fail "the commands have built more than the test"
 grep -q '^\[ RUN .*release' out || fail "TEST_CASE selected no case"
 ! grep '^\[ RUN ' out | grep -v release || fail "TEST_CASE selected other cases"
