@@ -57,7 +57,12 @@ prepare_haproxy() {
 }
 check_haproxy() { daemon haproxy haproxy curl -sf http://127.0.0.1:8082/; }
 
-prepare_redis() { singleton redis-server; }
+prepare_redis() {
+	singleton redis-server
+	# The unit may execute only Debian's libraries, but this machine's loader may prefer those of a toolchain.
+	printf '[Service]\nEnvironment=LD_LIBRARY_PATH=/usr/lib/%s\n' "$(cc -print-multiarch)" |
+		append /etc/systemd/system/redis-server.service.d/libraries.conf
+}
 check_redis() { daemon redis-server redis-server redis-cli ping; }
 
 prepare_cron() {
