@@ -23,7 +23,8 @@ build_previous() {
 	git -C "$source" cat-file -e "$commit^{commit}" || { echo "skipped: the Git history lacks $commit"; exit 77; }
 	expect_exit 0 git clone --shared --no-checkout "$source" "$folder/source"
 	expect_exit 0 git -C "$folder/source" checkout "$commit"
-	expect_exit 0 "$folder/source/scripts/$kind.sh" "$PREVIOUS_DIST"
+	# dpkg-shlibdeps must find Debian's libgcc_s before that of a toolchain.
+	expect_exit 0 env LD_LIBRARY_PATH="/lib/$(cc -print-multiarch)" "$folder/source/scripts/$kind.sh" "$PREVIOUS_DIST"
 }
 
 # The hosts cannot reach a mirror, so the image has the libraries on which the Debian packages depend.
