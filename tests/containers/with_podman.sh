@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # with_podman.sh COMMAND...: inside sandbox.sh, runs COMMAND with Podman and Compose as `docker`. A Debian 12 root from
-# debootstrap serves as debian:12-slim, with the packages that run.sh has downloaded. Another image stands in for
+# debootstrap serves as debian:12-slim, with the packages that run.sh has downloaded. Another image replaces
 # that of micromamba.
 set -euo pipefail
 [ "$(hostname)" = machine ] && [ "${DOCKER_HOST:-}" = unix:///run/test-podman ] || exit 64
