@@ -5,7 +5,7 @@
 #
 # FILES lists all files of share/doc/lockd by their paths in the source tree. The script writes the Markdown files among
 # them to OUTPUT. If it is included instead, it only defines its functions.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 # Returns the path of a source file under share/doc/lockd.
 function(installed_path file result)
