@@ -53,6 +53,25 @@ class Exit(GatewayTest):
         self.run_program("import lockd; lockd.Client().lock(name)", LOCKD_ENDPOINTS=proxy.url)
         self.assertTrue(proxy.received(self.name, "release"))
 
+    def test_ends_a_task_that_starts_in_any_iteration_of_the_shutdown(self):
+        """A window of handshakes, for example, starts its next task from a timer."""
+        self.run_program("""
+            import asyncio, lockd
+            from processes import eventually
+            def start_after(iterations):
+                if iterations:
+                    loop.call_soon(start_after, iterations - 1)
+                else:
+                    tasks.append(loop.create_task(asyncio.sleep(600)))
+            tasks = []
+            for iterations in range(20):
+                engine = (client := lockd.Client())._engine
+                loop = engine.loop
+                engine.post(lambda: (engine.close(), start_after(iterations)))
+                eventually(loop.is_closed)
+            assert 0 < len(tasks) < 20 and all(task.cancelled() for task in tasks), tasks
+        """)
+
     def test_closed_and_dropped_clients_leave_no_thread_or_descriptor(self):
         self.run_program("""
             import gc, lockd, os, time

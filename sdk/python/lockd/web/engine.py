@@ -185,6 +185,8 @@ class WebEngine(Engine):
             with contextlib.closing(self.loop):
                 self.loop.set_debug(False)
                 self.loop.run_until_complete(self._serve(report_start))
+                while asyncio.all_tasks(self.loop):  # a timer can start a task in the loop's last iterations
+                    self.loop.run_until_complete(self._end_tasks())
         finally:
             self._has_ended = True
             self.gateways.workers.stop_spare()
@@ -207,6 +209,9 @@ class WebEngine(Engine):
                 self.loop.call_soon(self._poll)
         self._has_ended = True
         self._run_jobs()  # a caller that posts a job after this sees has_ended()
+        await self._end_tasks()
+
+    async def _end_tasks(self) -> None:
         while tasks := asyncio.all_tasks() - {asyncio.current_task()}:
             for task in tasks:
                 task.cancel()
