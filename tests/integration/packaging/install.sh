@@ -76,6 +76,8 @@ cc $flags "$source/examples/lock.c" -o "$folder/shared" $(pkg-config --cflags --
 LD_LIBRARY_PATH=$lib expect_exit 0 "$folder/shared"
 cc $flags "$prefix/share/doc/lockd/fencing/fenced.c" -o "$folder/fenced" $(pkg-config --cflags lockd) || fail "fencing"
 expect_exit 0 "$prefix/bin/lockctl" lock fenced -- "$folder/fenced" "$folder/fence" true
+expect_exit 0 readelf --relocs --wide "$lib/liblockd.a"
+! grep -q GOTPCRELX "$folder/out" || fail "liblockd.a has relocations that an older linker can corrupt"
 cc $flags "$source/examples/lock.c" -o "$folder/archive" $(pkg-config --cflags lockd) "$lib/liblockd.a" \
 	$(pkg-config --static --libs-only-l lockd | sed 's/-llockd\b//g') || fail "static library"
 expect_exit 0 "$folder/archive"
