@@ -188,6 +188,8 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 	if (position == 0)
 		return write_text(stream, buffer, max, "retry: 500\n\n");
 	do {
+		/* This comes before any event, because it also tells a drain that the gateway has a client. */
+		const bool is_drained = drain_ends_stream(request);
 		bool ended;
 		size_t n;
 
@@ -207,7 +209,7 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 		if (ended)
 			return MHD_CONTENT_READER_END_OF_STREAM;
 		/* This closes the connection, so that a load balancer can choose another gateway. */
-		if (drain_ends_stream(request))
+		if (is_drained)
 			return MHD_CONTENT_READER_END_WITH_ERROR;
 		/* The error is a comment, because existing clients expect no other event types. */
 		stream->failed = lockd_is_rejected(request->user->client);
