@@ -13,8 +13,10 @@
 #include "lockd/peers/crl_exchange.h"
 #include "lockd/peers/leader_probe.h"
 #include "lockd/server/startup/address_check.h"
+#include "lockd/server/startup/exposure.h"
 #include "lockd/server/cluster_check.h"
 #include "lockd/server/config/config.h"
+#include "lockd/server/config/config_credentials.h"
 #include "lockd/server/loop.h"
 #include "lockd/server/reload.h"
 #include "lockd/server/tls_setup.h"
@@ -27,6 +29,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 /* Blocked before any thread exists, so that await_stop() gets them and no other thread does. */
 static void block_signals(sigset_t *ret_awaited) {
@@ -167,6 +170,8 @@ static int recover(const struct config *config) {
 	}
 	r = config->backup ? restoration_run(&recovery_config, config->backup, stdout, &error)
 			   : recovery_run(&recovery_config, stdout, &error);
+	if (r == 0 && config->backup)
+		exposure_record(config);
 	(void)fflush(stdout); /* before the reason on stderr */
 	if (r != 0)
 		fprintf(stderr, "lockd: %s\n", error.text);
@@ -179,10 +184,17 @@ static int run_offline(int command, struct config *config) {
 						 .is_default = config->data_is_default,
 						 .creates = command == CONFIG_RESTORE && !config->recovery_drill,
 						 .notes = stderr};
+	struct config_error refusal;
 	struct store_error error;
 
 	if (service_data_resolve(&query, config->data, sizeof config->data, &error) < 0) {
 		fprintf(stderr, "lockd: %s\n", error.text);
+		return EX_USAGE;
+	}
+	/* In the wrong mode, the search for the old cluster's leader would find none. */
+	if (command == CONFIG_RECOVER && !config->sets_tls && config->tls != SECURITY_OFF &&
+	    exposure_check(config, &refusal) < 0) {
+		fprintf(stderr, "lockd: %s\n", refusal.text);
 		return EX_USAGE;
 	}
 	if (command == CONFIG_EXAMINE)
@@ -197,6 +209,7 @@ static int run_offline(int command, struct config *config) {
 static int check(struct config *config) {
 	const struct service_data_query query = {
 		.root = "", .config = config->file, .is_default = config->data_is_default};
+	struct config_error refusal;
 	struct store_error unused;
 	struct loop_error error;
 	char why[TLS_SETUP_REASON_BYTES_MAX];
@@ -206,8 +219,8 @@ static int check(struct config *config) {
 		return EX_USAGE;
 	}
 	(void)service_data_resolve(&query, config->data, sizeof config->data, &unused); /* or else the default stays */
-	if (fit_stored_timing(config, &error) < 0) {
-		fprintf(stderr, "lockd: %s\n", error.text);
+	if (exposure_check(config, &refusal) < 0 || fit_stored_timing(config, &error) < 0) {
+		fprintf(stderr, "lockd: %s\n", *refusal.text ? refusal.text : error.text);
 		return EX_USAGE;
 	}
 	if (address_check_peer_lines(config, &error) < 0)
@@ -220,10 +233,24 @@ static int check(struct config *config) {
 	return EXIT_SUCCESS;
 }
 
+/* A check or an offline command for lockd.service runs in a shell, but must see the configuration as the service does. */
+static int configure(int argc, char *const argv[], struct config *config, struct config_error *error) {
+	int r = config_parse(argc, argv, config, error);
+
+	if (r == 0)
+		return exposure_check(config, error);
+	if (r < CONFIG_CHECK || !service_data_is_configured_by(config->file))
+		return r;
+	if (access(CONFIG_CREDENTIAL_STORE, X_OK) == 0 && setenv("CREDENTIALS_DIRECTORY", CONFIG_CREDENTIAL_STORE, 0) == 0)
+		r = config_parse(argc, argv, config, error);
+	config->is_service = true;
+	return r;
+}
+
 int main(int argc, char *argv[]) {
 	struct config config;
 	struct config_error error;
-	int r = config_parse(argc, argv, &config, &error);
+	int r = configure(argc, argv, &config, &error);
 
 	if (r < 0) {
 		fprintf(stderr, "lockd: %s\n", error.text);

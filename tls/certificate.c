@@ -230,11 +230,12 @@ static X509 *copy_with_uri(const X509 *certificate, const char *uri) {
 	return done ? copy : NULL;
 }
 
-int certificate_check_principal(const STACK_OF(X509) * chain) {
+int certificate_check_principal(const STACK_OF(X509) * chain, bool is_client) {
 	char principal[TLS_PRINCIPAL_BYTES_MAX];
 	int error = 0;
 
-	if (!certificate_principal(sk_X509_value(chain, 0), principal, sizeof principal) || !strstr(principal, "://"))
+	if (!certificate_principal(sk_X509_value(chain, 0), principal, sizeof principal) || !*principal ||
+	    (!is_client && !strstr(principal, "://")))
 		return 0;
 	for (int i = 1; !error && i < sk_X509_num(chain); i++) {
 		int critical; /* -1: the extension is absent */
@@ -247,5 +248,5 @@ int certificate_check_principal(const STACK_OF(X509) * chain) {
 		X509_free(copy);
 		NAME_CONSTRAINTS_free(limits);
 	}
-	return error;
+	return error == X509_V_ERR_UNSUPPORTED_NAME_SYNTAX ? X509_V_ERR_PERMITTED_VIOLATION : error;
 }

@@ -34,8 +34,9 @@ uint64_t certificate_replaced_ca(const X509 *certificate);
 /* Writes the first URI among the subject alternative names, or else the common names joined by slashes, or else "".
  * Returns false if the result is too long or is not valid single-line text. */
 bool certificate_principal(const X509 *certificate, char *ret, size_t max);
-/* Checks the principal of a verified chain against its CAs' constraints on URIs, if it contains "://". OpenSSL does not
- * apply them to a common name, which gives the same principal. Returns 0 or an X509_V_ERR_ value. */
-int certificate_check_principal(const STACK_OF(X509) * chain);
+/* Checks the principal of a verified chain against its CAs' constraints on URIs. OpenSSL does not apply them to a common
+ * name, which gives the same principal. A server's common name is usually its host, and is checked only if it contains
+ * "://". Returns 0 or an X509_V_ERR_ value. */
+int certificate_check_principal(const STACK_OF(X509) * chain, bool is_client);
 
 #endif

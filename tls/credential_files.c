@@ -530,6 +530,14 @@ bool tls_identity_restrict_nodes(struct tls_identity *identity, const char *patt
 	return identity_accepts_node(identity, ret_principal);
 }
 
+bool tls_identity_knows_node(const struct tls_identity *identity, const char *principal) {
+	const size_t n = strncmp(principal, "node:", strlen("node:")) == 0 ? strlen("node:") : SIZE_MAX;
+
+	if (*identity->node_patterns)
+		return identity_accepts_node(identity, principal);
+	return *principal && strncmp(principal, identity->principal, n) == 0;
+}
+
 const char *tls_identity_node_patterns(const struct tls_identity *identity) {
 	return identity->node_patterns;
 }

@@ -169,7 +169,7 @@ static int judge(struct tls *tls, X509 *certificate) {
  * resumed connection has the chain and the time of the last full handshake. Returns 0 or an X509_V_ERR_ value. */
 static int accept_chain(struct tls *tls, const X509_STORE_CTX *verification) {
 	struct trust_chain chain;
-	int error = trust_accept(&tls->identity->trust, verification, &chain);
+	int error = trust_accept(&tls->identity->trust, verification, !tls->address, &chain);
 
 	if (!error &&
 	    SSL_SESSION_set1_ticket_appdata(SSL_get_session(tls->ssl), &chain, trust_chain_bytes(&chain)) != 1)

@@ -87,6 +87,8 @@ struct tls_identity *tls_identity_copy(const struct tls_identity *base);
  * Call this before the identity is used. Stores the identity's own principal, and returns true if it matches. */
 bool tls_identity_restrict_nodes(struct tls_identity *identity, const char *patterns,
 				 char ret_principal[TLS_PRINCIPAL_BYTES_MAX]);
+/* Whether the principal matches the patterns. Without any, it must be the identity's own, or both are node:ID. */
+bool tls_identity_knows_node(const struct tls_identity *identity, const char *principal);
 const char *tls_identity_node_patterns(const struct tls_identity *identity);
 /* Returns true if the identities have the same CAs and revocations, with the same earliest expiry and the same number of
  * missing revocations. */

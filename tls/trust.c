@@ -276,8 +276,9 @@ enum trust_verdict trust_check(const struct trust *trust, const struct trust_cha
 	return verdict;
 }
 
-int trust_accept(const struct trust *trust, const X509_STORE_CTX *verification, struct trust_chain *ret) {
-	const int error = certificate_check_principal(X509_STORE_CTX_get0_chain(verification));
+int trust_accept(const struct trust *trust, const X509_STORE_CTX *verification, bool is_client,
+		 struct trust_chain *ret) {
+	const int error = certificate_check_principal(X509_STORE_CTX_get0_chain(verification), is_client);
 
 	if (error)
 		return error;

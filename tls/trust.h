@@ -83,6 +83,7 @@ size_t trust_chain_bytes(const struct trust_chain *chain);
 
 enum trust_verdict trust_check(const struct trust *trust, const struct trust_chain *chain);
 /* Applies lockd's own checks to a chain that OpenSSL has verified. Returns 0 or an X509_V_ERR_ value. */
-int trust_accept(const struct trust *trust, const X509_STORE_CTX *verification, struct trust_chain *ret);
+int trust_accept(const struct trust *trust, const X509_STORE_CTX *verification, bool is_client,
+		 struct trust_chain *ret);
 
 #endif

@@ -84,7 +84,7 @@ static int verify(const struct tls_verifier *verifier, STACK_OF(X509) * sent, in
 						 SSL_CTX_get_security_level(verifier->context));
 		X509_STORE_CTX_set_time(check, 0, (time_t)now);
 		if (X509_verify_cert(check) == 1)
-			error = trust_accept(&verifier->trust, check, ret);
+			error = trust_accept(&verifier->trust, check, true, ret);
 		else if (X509_STORE_CTX_get_error(check) != X509_V_OK)
 			error = X509_STORE_CTX_get_error(check);
 	}

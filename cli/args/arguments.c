@@ -804,42 +804,13 @@ static int take_permits(struct parse *parse) {
 	return 0;
 }
 
-/* "sessions=20,locks=100" */
-static int take_limits(struct parse *parse) {
-	struct arguments *arguments = &parse->arguments;
-	const struct {
-		const char *name;
-		uint32_t *limit;
-	} limits[] = {{"sessions=", &arguments->limits.sessions},
-		      {"locks=", &arguments->limits.locks},
-		      {"waiters=", &arguments->limits.waiters}};
-	const char *text = parse->texts[OPTION_LIMIT], *at = text;
-
-	while (at) {
-		size_t n = strcspn(at, ","), i = 0;
-		char digits[16] = "";
-		uint64_t number;
-
-		while (i < 3 && strncmp(at, limits[i].name, strlen(limits[i].name)) != 0)
-			i++;
-		if (i < 3 && n - strlen(limits[i].name) < sizeof digits)
-			memcpy(digits, at + strlen(limits[i].name), n - strlen(limits[i].name));
-		if (!parse_number(digits, 1, UINT32_MAX, &number))
-			return usage(
-				arguments->verb,
-				"--limit '%s': expected a comma-separated list of sessions=N, locks=N or waiters=N",
-				text);
-		*limits[i].limit = (uint32_t)number;
-		at = at[n] ? at + n + 1 : NULL;
-	}
-	return 0;
-}
-
 static int take_terms(struct parse *parse) {
 	struct arguments *arguments = &parse->arguments;
 	int r;
 
-	if ((r = take_limits(parse)) || (r = take_permits(parse)) ||
+	if (!rule_limits_parse(parse->texts[OPTION_LIMIT], &arguments->limits))
+		return usage(arguments->verb, "--limit '%s': " RULE_LIMITS_EXPECTED, parse->texts[OPTION_LIMIT]);
+	if ((r = take_permits(parse)) ||
 	    (r = take_period(parse, OPTION_ONCE_PER, &arguments->once_per_ms)) ||
 	    (r = take_period(parse, OPTION_COOLDOWN, &arguments->cooldown_ms)) ||
 	    (r = take_period(parse, OPTION_DELAY, &arguments->delay_ms)) ||

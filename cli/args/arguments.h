@@ -4,6 +4,7 @@
 #define CLI_ARGUMENTS_H
 
 #include "api/limits.h"
+#include "common/text/rule_text.h"
 #include "cli/args/option_table.h"
 #include "cli/base/slots.h"
 #include "cli/args/verb.h"
@@ -71,9 +72,7 @@ struct arguments {
 	const char *listen; /* NULL: none */
 	uint32_t permits, permits_of;               /* 0: the lock alone */
 	uint32_t once_per_ms, delay_ms, max_hold_ms, cooldown_ms; /* 0: not given */
-	struct {
-		uint32_t sessions, locks, waiters; /* 0: not given */
-	} limits;
+	struct rule_limits limits;
 	const char *resume;                     /* NULL: from now on */
 	int timeout_ms;
 	int timeout_index;     /* of --timeout in argv; 0: not given */

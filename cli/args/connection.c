@@ -3,6 +3,7 @@
 #include "api/settings.h"
 #include "cli/args/arguments.h"
 #include "cli/args/token_command.h"
+#include "common/discovery/credential_sources.h"
 #include "common/text/endpoints.h"
 #include "cli/base/report.h"
 #include "common/net/ipv6_hint.h"
@@ -11,7 +12,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+#define SERVICE_SOCKET "/run/lockd/socket"
 
 static int copy(const char *text, char **ret) {
 	*ret = strdup(text);
@@ -39,6 +43,23 @@ static int name_file(const char *variable, const char *path) {
 	return r;
 }
 
+/* The default node of lockd.service can be administered only on its Unix socket, by root and by the socket's owner.
+ * Other commands stay anonymous, as the library is, so that they share leases with programs. */
+static bool administers_service(const struct verb *verb) {
+	static const char *const names[] = {"backup", "cluster", "recall", "resign", "revoke", "rule", "session", "wake"};
+	struct credential_paths paths = {};
+	bool administers = false;
+	struct stat file;
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		administers = administers || strncmp(verb->name, names[i], strlen(names[i])) == 0;
+	administers = administers && stat(SERVICE_SOCKET, &file) == 0 && (geteuid() == 0 || geteuid() == file.st_uid) &&
+		      credential_paths_init(&paths, &(struct lockd_access){.size = sizeof(struct lockd_access)}) == 0 &&
+		      !paths.certificate;
+	credential_paths_deinit(&paths);
+	return administers;
+}
+
 int connection_open(const struct arguments *arguments, struct lockd_client **ret) {
 	struct lockd_access options = {.size = sizeof options};
 	char *found = NULL;
@@ -49,6 +70,8 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 	    (r = name_file("LOCKD_TLS_KEY", arguments->tls_key)) || (r = name_file("LOCKD_TLS_CRL", arguments->tls_crl)))
 		return r;
 	r = arguments->endpoints ? copy(arguments->endpoints, &found) : endpoints_find(&found);
+	if (r == 0 && !found && administers_service(arguments->verb))
+		r = copy(SERVICE_SOCKET, &found);
 	if (r)
 		return r;
 	if (found) {

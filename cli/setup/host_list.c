@@ -65,7 +65,9 @@ int host_list_read(const struct authority *authority, struct host_list *ret) {
 
 	ret->n = 0;
 	ret->has_metrics = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_METRICS, "on");
-	ret->no_anonymous = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_NO_ANONYMOUS, "on");
+	ret->has_root_rule = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_FIRST_RULES, "on") &&
+			     history_is(&authority->history, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS, "on");
+	ret->serves_anonymous = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_NO_ANONYMOUS, "off");
 	ret->has_tunnels = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_TUNNELS, "on");
 	ret->has_company_ca = input_is_recorded(&authority->history, COMPANY_CA_FILE);
 	if ((r = files_path(path, authority->directory, LIST_FILE, NULL)) || (r = contents_read(path, true, &text)) ||

@@ -9,6 +9,7 @@
 #include "cli/cert/holder.h"
 
 /* Properties in the history, with the values "on" and "off". */
+#define FEATURE_FIRST_RULES "first-rules" /* the directory was created for a new cluster */
 #define FEATURE_METRICS "metrics"
 #define FEATURE_NO_ANONYMOUS "no-anonymous"
 #define FEATURE_ROOT_ACCESS "root-access"
@@ -27,7 +28,8 @@ struct host_list {
 	struct setup_host hosts[HOST_LIST_MAX];
 	size_t n;
 	bool has_metrics;
-	bool no_anonymous;
+	bool has_root_rule;    /* the nodes bootstrap the cluster with a rule for root on the hosts */
+	bool serves_anonymous; /* lockd-web serves local clients without credentials */
 	bool has_tunnels;
 	bool has_company_ca;
 };

@@ -28,10 +28,10 @@ void instructions_to_install(const char *directory, const struct host_list *list
 }
 
 void instructions_for_new_cluster(const char *directory) {
-	puts("\nThen set the first access rule. Until then, every user may do everything:");
+	puts("\nThen connect as the administrator, and wait for the cluster:");
 	print_directory("  install -bD -m 600 -t ~/.config/lockd ", directory);
 	puts("/users/" SETUP_ADMINISTRATOR "/*\n"
-	     "  lockctl rule set user:" SETUP_ADMINISTRATOR " all --timeout 1m\n"
+	     "  lockctl health --wait 1m\n"
 	     "Add a user for your programs with 'lockctl setup user NAME'.");
 }
 

@@ -82,7 +82,7 @@ struct plan {
 	struct hosts shared; /* names for all hosts that the history may not have yet */
 	int days;            /* for the holders of a new host */
 	bool has_root_access;
-	enum feature_choice no_anonymous;
+	bool is_new;  /* the cluster does not exist yet */
 	bool dry_run; /* only checks the names, so that a refused command changes nothing */
 	bool drops;   /* a certificate has a name of --drop */
 };
@@ -254,7 +254,8 @@ static int record_choices(struct authority *authority, const struct plan *plan, 
 	    (r = record_days(authority, plan, list, is_first_run)) ||
 	    (r = record_feature(authority, FEATURE_ROOT_ACCESS, root_access)) ||
 	    (r = record_feature(authority, FEATURE_METRICS, request->features[METRICS])) ||
-	    (r = record_feature(authority, FEATURE_NO_ANONYMOUS, plan->no_anonymous)))
+	    (r = record_feature(authority, FEATURE_NO_ANONYMOUS, request->features[NO_ANONYMOUS])) ||
+	    (plan->is_new && (r = record_feature(authority, FEATURE_FIRST_RULES, FEATURE_ON))))
 		return r;
 	return record_feature(authority, FEATURE_TUNNELS, request->features[TUNNELS]);
 }
@@ -298,13 +299,10 @@ static int make_plan(struct authority *authority, const struct host_list *before
 		return r;
 	plan->shared = shared.also;
 	plan->days = days_for_new_hosts(authority, shared.days);
-	plan->has_root_access =
-		root_access ? root_access == FEATURE_ON
-			    : is_new_cluster(authority, before) ||
-				      history_is(&authority->history, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS, "on");
-	plan->no_anonymous = request->features[NO_ANONYMOUS];
-	if (!plan->no_anonymous && is_new_cluster(authority, before))
-		plan->no_anonymous = FEATURE_ON;
+	plan->is_new = is_new_cluster(authority, before);
+	plan->has_root_access = root_access ? root_access == FEATURE_ON
+					    : plan->is_new || history_is(&authority->history, HISTORY_CLUSTER,
+									 FEATURE_ROOT_ACCESS, "on");
 	plan->dry_run = true;
 	if ((r = certify_all(authority, plan, list)))
 		return r;
@@ -324,7 +322,7 @@ static void instruct(const struct authority *authority, const struct plan *plan,
 		instructions_for_new_cluster(authority->directory);
 	else
 		instructions_for_new_nodes(list, before);
-	if (plan->has_root_access && (before->n == 0 || features[ROOT_ACCESS]))
+	if (plan->has_root_access && !plan->is_new && features[ROOT_ACCESS])
 		instructions_for_root_access();
 	if (before->n > 0 && features[METRICS])
 		instructions_to_restart(list);

@@ -57,6 +57,10 @@ void template_node(FILE *out, const struct host_list *list, const struct setup_h
 		      "tls-crl = ca.crl\n"
 		      "tls-cert = node.crt\n",
 		      any, PORT_PEER, any, PORT_CLIENT);
+	if (list->has_root_rule)
+		(void)fputs("\n# A new cluster begins with this rule and one for user:admin.\n"
+			    "first-rule = host:* see,lock,admin\n",
+			    out);
 	if (list->has_metrics)
 		(void)fprintf(out, "\nlisten-metrics = %s:%d\n", any, PORT_NODE_METRICS);
 }
@@ -92,11 +96,13 @@ void template_web(FILE *out, const struct host_list *list, const struct hosts *n
 	begin_options(out, list, "web", "https", PORT_WEB);
 	for (size_t i = 0; i < names->n; i++)
 		(void)fprintf(out, " \\\n  --host %s", names->names[i]);
-	if (list->no_anonymous)
+	if (!list->serves_anonymous)
 		(void)fputs(" \\\n  --no-anonymous", out);
 	if (list->has_tunnels)
 		(void)fputs(" \\\n  --tunnels", out);
 	(void)fputs("\"\n", out);
+	if (list->serves_anonymous)
+		(void)fputs("LOCKD_WEB_ANONYMOUS=local\n", out);
 	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
 		n_gateways += host->active && host->has_gateway;
 	/* The unit allows 30 s for the stop. */

@@ -2,7 +2,7 @@
 #include "cli/verbs/rule_advice.h"
 
 #include "cli/base/report.h"
-#include "cli/verbs/rule_rights.h"
+#include "common/text/rule_text.h"
 #include "common/text/escape.h"
 
 #include <stdlib.h>

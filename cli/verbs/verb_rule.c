@@ -7,12 +7,20 @@
 #include "cli/output/table.h"
 #include "cli/verbs/rule_advice.h"
 #include "cli/verbs/rule_leftovers.h"
-#include "cli/verbs/rule_rights.h"
 #include "common/text/escape.h"
 
 #include <lockd/admin.h>
 #include <stdio.h>
 #include <string.h>
+
+static bool parse_rights(const struct arguments *arguments, unsigned *ret) {
+	const char *unknown = rule_rights_parse(arguments->operands[1], ret);
+
+	if (unknown)
+		report("%s: '%.*s': unknown permission; " RULE_RIGHTS_EXPECTED, arguments->verb->name,
+		       (int)strcspn(unknown, ","), unknown);
+	return !unknown;
+}
 
 /* Reports a refusal. The library's last error has the details about the caller's identity. */
 static int refuse(struct lockd_client *client, const struct arguments *arguments, enum lockd_status status) {
@@ -33,8 +41,11 @@ static int refuse(struct lockd_client *client, const struct arguments *arguments
 		report("%s: refused: the change would lock you out or leave the cluster without an administrator; "
 		       "you must keep the admin permission, so connect with a certificate or through the Unix socket and "
 		       "run 'lockctl rule set PRINCIPAL all' for your own principal ('lockctl rule test me see x' "
-		       "prints it)",
-		       verb);
+		       "prints it)%s",
+		       verb,
+		       arguments->verb->run == verb_rule_remove
+			       ? ". The last rule cannot be removed; the rule 'anybody all' opens the cluster"
+			       : "");
 	return status == LOCKD_LOCKED_OUT ? EXIT_DENIED : report_status(client, verb, status);
 }
 
@@ -100,7 +111,7 @@ int verb_rule_set(const struct arguments *arguments) {
 		.hold_ms = (uint32_t)arguments->max_hold_ms,
 	};
 
-	if (!rule_rights_parse(arguments, arguments->operands[1], &rule.rights))
+	if (!parse_rights(arguments, &rule.rights))
 		return EXIT_USAGE;
 	if (strcmp(rule.principal, "*") == 0) {
 		report("%s: '*' is not a principal; use 'anybody' to match all clients", arguments->verb->name);
@@ -199,7 +210,7 @@ int verb_rule_test(const struct arguments *arguments) {
 	unsigned asked;
 	int r;
 
-	if (!rule_rights_parse(arguments, arguments->operands[1], &asked))
+	if (!parse_rights(arguments, &asked))
 		return EXIT_USAGE;
 	r = connection_open(arguments, &client);
 	if (r)

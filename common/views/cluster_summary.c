@@ -463,14 +463,21 @@ static void warn_of_backups(const struct lockd_node_list *list, struct warnings 
 }
 
 static void warn_of_settings(const struct lockd_node_list *list, struct warnings *warnings) {
+	bool is_open = false;
+
 	for (size_t row = 0; row < list->n; row++) {
 		struct lockd_protection report = {.size = sizeof report};
 
 		(void)lockd_node_protection(list, row, &report); /* A failure leaves no text. */
+		is_open = is_open || report.open;
 		for (const char *line = report.ignored_settings, *end; line && (end = strchr(line, '\n'));
 		     line = end + 1)
 			warnings_append(warnings_begin(warnings), "%.*s", (int)(end - line), line);
 	}
+	if (is_open)
+		warnings_append(warnings_begin(warnings),
+				"the cluster is open to the network: TLS is not required, so any host that reaches it "
+				"can take locks and change the membership; SECURITY.md has the steps to close it");
 }
 
 static bool is_loopback(const struct lockd_peer_info *member, bool for_clients) {

@@ -57,6 +57,7 @@ struct node_config {
 	size_t news_per_turn;      /* clients that one iteration tells of a new leader */
 	raft_usec handshake;       /* the assumed time for one client's handshake; 0: CLIENT_LOAD_HANDSHAKE_US */
 	char first_admin[LIMIT_PRINCIPAL_BYTES_MAX]; /* as in lockd.conf(5); empty: none */
+	char local_admin[LIMIT_PRINCIPAL_BYTES_MAX]; /* without rules, only it and user:root administer; empty: all do */
 	bool leader_lease;         /* serve reads and keep-alives by the leader's lease while it is valid */
 	bool health_reports;       /* exchange health reports, and probe an idle disk (effects.probe_disk) */
 	uint32_t machine_version_max; /* that this node applies and tells of; 0: STATE_MACHINE_VERSION_MAX */

@@ -606,7 +606,7 @@ static void request_serve(const struct request *request) {
 	else if (request->replica->leading && access_awaits_rules(request->replica, request->client->connection) &&
 		 (request_is_command(request->body) || request->body->body_case == CLIENT__REQUEST__BODY_BACKUP))
 		request_reply(request, admission_retry_status(request->body),
-			      "the access rules are unfinished; 'lockctl health' has the remedy");
+			      "first-admin is set, and there is no access rule; 'lockctl health' has the remedy");
 	else if (request_is_ahead(request))
 		request_reply(request, request_status_ahead(request->replica, request->body), NULL);
 	else

@@ -201,6 +201,13 @@ static int choose_default(const struct service_data_query *query, char *data, si
 	return 0;
 }
 
+bool service_data_is_configured_by(const char *config) {
+	struct unit unit = {};
+
+	read_unit(&unit, "");
+	return config && is_same_file(config, unit.config);
+}
+
 int service_data_resolve(const struct service_data_query *query, char *data, size_t data_bytes,
 			 struct store_error *error) {
 	if (query->is_default)

@@ -22,5 +22,7 @@ struct service_data_query {
  * Returns 0, or a negative errno if the command could be meant for either directory, so that the operator must choose. */
 int service_data_resolve(const struct service_data_query *query, char *data, size_t data_bytes,
 			 struct store_error *error);
+/* Whether `config`, which may be NULL, is the configuration file of lockd.service. */
+bool service_data_is_configured_by(const char *config);
 
 #endif

@@ -119,11 +119,14 @@ static size_t pack_configuration(struct founding *founding, const struct peers *
 	configuration.token_floor = choose_token_floor();
 	configuration.n_members = n;
 	configuration.members = pointers;
-	founding->configuration = fatal_alloc(command__configuration__get_packed_size(&configuration));
+	founding->configuration =
+		fatal_alloc(command__configuration__get_packed_size(&configuration) + founding->rules.n);
 	bytes = command__configuration__pack(&configuration, founding->configuration);
+	if (founding->rules.n > 0)
+		memcpy(founding->configuration + bytes, founding->rules.bytes, founding->rules.n);
 	free(pointers);
 	free(members);
-	return bytes;
+	return bytes + founding->rules.n;
 }
 
 static void found(struct founding *founding, struct peers *peers, struct events *events) {

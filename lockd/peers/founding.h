@@ -11,6 +11,7 @@
 struct founding {
 	uint32_t promise_ms, drift_ppm;
 	uint32_t groups;     /* 0: one */
+	struct node_bytes rules; /* an encoded Configuration that has only the first access rules */
 	bool done;           /* the event is out */
 	bool waits, refuses, orphaned; /* each is reported once */
 	struct node_uuid incarnation;

@@ -26,12 +26,30 @@ static bool certificate_matches_node(const struct peers *peers, const struct lin
 	return !known && certificate_matches(link, hello->peer_address);
 }
 
+/* A shared CA also certifies other services, so without node-principal a new node needs a tie to this cluster. */
+static bool certificate_is_of_cluster(const struct peers *peers, const struct link *link) {
+	const struct peer *peer;
+
+	if (security_knows_node(peers->security, connection_principal(link->connection)))
+		return true;
+	TAILQ_FOREACH (peer, &peers->table.all, next)
+		if (peer->standing <= PEER_MEMBER && certificate_matches(link, peer->peer_address))
+			return true;
+	for (size_t i = 0; i < peers->table.n_listed; i++)
+		if (certificate_matches(link, peers->table.listed[i].peer_address))
+			return true;
+	return false;
+}
+
 bool passport_is_good(const struct peers *peers, const struct link *link, const struct hello *hello,
 		      struct hello_verdict *ret_verdict) {
 	const char *fault = connection_find_fault(link->connection);
+	const bool uses_tls = connection_cover(link->connection) == CONNECTION_TLS;
 
-	if (!fault &&
-	    (connection_cover(link->connection) != CONNECTION_TLS || certificate_matches_node(peers, link, hello)))
+	if (!fault && uses_tls && !certificate_is_of_cluster(peers, link))
+		fault = "the certificate has neither the nodes' principal nor a member's host; if it is a new node's, "
+			"set node-principal on every node";
+	if (!fault && (!uses_tls || certificate_matches_node(peers, link, hello)))
 		return true;
 	*ret_verdict = (struct hello_verdict){.status = LOCKD_PROTOCOL};
 	if (fault)

@@ -7,7 +7,7 @@
 
 /* Authenticates an inbound HELLO. On failure, returns false and stores the reason in *ret_verdict. The certificate
  * of a known node must match its host in the membership or in the configuration file. That of any other node must
- * match the host that it advertises. */
+ * match the host that it advertises, and have a principal of the nodes. */
 bool passport_is_good(const struct peers *peers, const struct link *link, const struct hello *hello,
 		      struct hello_verdict *ret_verdict);
 

@@ -3,6 +3,7 @@
 
 #include "common/log/log.h"
 #include "lockd/io/system/clock.h"
+#include "lockd/server/startup/exposure.h"
 #include "lockd/server/tls_setup.h"
 
 #include <stdlib.h>
@@ -64,6 +65,7 @@ static void load_tls(struct reload *reload, struct loop *loop, const char *trigg
 	reload->polls = 0;
 	if (loop_secure(loop, &reload->wanted, &error) == 0) {
 		copy_tls(reload->running, &reload->wanted);
+		exposure_record(reload->running);
 		log_info("TLS: mode=%s trigger=%s%s", config_tls_name(reload->wanted.tls), trigger,
 			 *reload->wanted.node_principals ? " nodes=restricted" : "");
 	} else if (!retry || strcmp(error.text, reload->error.text) != 0) {
@@ -103,7 +105,7 @@ void reload_config(struct reload *reload, int argc, char *const argv[], struct l
 	struct config_error error;
 	char keys[512];
 
-	reload->rejected = config_parse(argc, argv, &config, &error) != 0;
+	reload->rejected = config_parse(argc, argv, &config, &error) != 0 || exposure_check(&config, &error) < 0;
 	if (reload->rejected) {
 		log_error("cannot reload the configuration, keeping the previous settings: reason=\"%s\"", error.text);
 		report_result(reload, loop);

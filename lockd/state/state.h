@@ -52,7 +52,7 @@ enum {
 	 * (in configurations), 4 grants with terms, rests, orders and heirs, 5 principals and rules, 6 rules that are asked
 	 * again when a waiter's turn comes, 7 slots that move, 8 groups on some of the voters (in configurations). A state has
 	 * one of these versions, raised by a Version command only; it stands in every checkpoint header. */
-	STATE_MACHINE_VERSION_MAX = 14,
+	STATE_MACHINE_VERSION_MAX = 15,
 	STATE_MACHINE_VERSION_VERDICT = 2,
 	STATE_MACHINE_VERSION_REPLACEMENT = 3,
 	STATE_MACHINE_VERSION_TERMS = 4,
@@ -72,6 +72,7 @@ enum {
 	STATE_MACHINE_VERSION_LEASE_MODES = 12, /* a lease can be shared, or hold permits of a semaphore */
 	STATE_MACHINE_VERSION_SWITCHOVER = 13,
 	STATE_MACHINE_VERSION_RULE_TIMER = 14, /* a rule's max-hold also applies to an Acquire that is granted at once */
+	STATE_MACHINE_VERSION_CLOSED = 15,     /* the bootstrap entry can have rules, and the last rule stays */
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */
@@ -362,6 +363,9 @@ bool state_may(const struct state *state, struct state_text principal, enum stat
 /* Whether it may change the rules of the prefix: that takes MAY_ADMINISTER there, or of any shorter one. */
 bool state_may_rule(const struct state *state, struct state_text principal, struct state_text prefix);
 bool state_has_rules(const struct state *state);
+/* Applies a rule of the bootstrap entry. It replaces an earlier one with the same prefix and principal. */
+struct Record__Rule;
+void state_add_first_rule(struct state *state, const struct Record__Rule *rule);
 /* Whether a log entry has a command for the access rules. Like state_apply(), it invalidates the last outcomes. */
 bool state_may_change_rules(struct state *state, const void *bytes, size_t n);
 /* Whether the state has a rule that equals this one in every field. */

@@ -175,7 +175,8 @@ bool folder_is_node_file(const char *name) {
 					    "state.db",   "state.db-wal", "state.db-journal", "lock",
 					    "past",       "past.new",     "old-copy",         "found-damaged",
 					    "restoring",  "reserve",      "write-time",       "resetting",
-					    "superseded", FOLDER_REVOCATIONS, FOLDER_REVOCATIONS_NEW, FOLDER_SUCCESSORS};
+					    "superseded", FOLDER_REVOCATIONS, FOLDER_REVOCATIONS_NEW, FOLDER_SUCCESSORS,
+					    FOLDER_TLS_REQUIRED};
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		if (strcmp(name, names[i]) == 0)

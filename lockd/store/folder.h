@@ -19,6 +19,8 @@ enum {
 /* The CRLs that the node enforces, and their next version while it is being written. */
 #define FOLDER_REVOCATIONS "revocations"
 #define FOLDER_REVOCATIONS_NEW "revocations.new"
+/* Exists while the node runs with tls = require, and after it has stopped. */
+#define FOLDER_TLS_REQUIRED "tls-required"
 
 struct folder {
 	char *path;

@@ -67,6 +67,15 @@ struct tls *security_dial(struct security *security, const char *address) {
 	return tls;
 }
 
+bool security_knows_node(struct security *security, const char *principal) {
+	bool knows;
+
+	pthread_mutex_lock(&security->lock);
+	knows = security->identity && principal && tls_identity_knows_node(security->identity, principal);
+	pthread_mutex_unlock(&security->lock);
+	return knows;
+}
+
 const char *security_find_distrust(struct security *security, const struct tls *tls) {
 	const char *reason;
 

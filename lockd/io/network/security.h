@@ -43,6 +43,8 @@ enum security_mode security_get_mode(struct security *security);
  * switched off, or if out of memory. */
 struct tls *security_accept(struct security *security, enum tls_callers callers);
 struct tls *security_dial(struct security *security, const char *address);
+/* Like tls_identity_knows_node(), with the current identity. */
+bool security_knows_node(struct security *security, const char *principal);
 /* Like tls_find_distrust(), with the current identity. */
 const char *security_find_distrust(struct security *security, const struct tls *tls);
 

@@ -148,6 +148,17 @@ uint64_t configuration_get_token_floor(struct node *node, struct node_bytes foun
 	return in->token_floor >> 40 == node->epoch && node->epoch < STATE_EPOCH_MAX ? in->token_floor : 0;
 }
 
+size_t configuration_get_rules(struct node *node, struct node_bytes founding, Record__Rule ***ret) {
+	const Command__Configuration *in;
+	struct raft_configuration ignored;
+
+	if (configuration_decode(node, founding.bytes, founding.n, &ignored, &in) < 0)
+		return 0;
+	if (ret)
+		*ret = in->rules;
+	return in->n_rules;
+}
+
 struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding) {
 	const Command__Configuration *in;
 	struct raft_configuration ignored;

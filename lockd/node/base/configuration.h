@@ -4,6 +4,7 @@
 #ifndef LOCKD_NODE_CONFIGURATION_H
 #define LOCKD_NODE_CONFIGURATION_H
 
+#include "api/record.pb-c.h"
 #include "lockd/node/node.h"
 
 #include <protobuf-c/protobuf-c.h>
@@ -35,6 +36,8 @@ uint32_t configuration_count_groups(struct node *node, struct node_bytes foundin
 uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding);
 /* Returns 0 unless the configuration has a floor within the cluster's epoch. */
 uint64_t configuration_get_token_floor(struct node *node, struct node_bytes founding);
+/* Returns the number of rules in the bootstrap entry. They are valid until the next call. `ret` may be NULL. */
+size_t configuration_get_rules(struct node *node, struct node_bytes founding, Record__Rule ***ret);
 /* The cluster IDs that a bootstrap entry records as replaced, one after the other. Valid until the node next decodes a
  * configuration. */
 struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding);

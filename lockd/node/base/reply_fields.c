@@ -2,6 +2,8 @@
 #include "lockd/node/base/reply_fields.h"
 
 #include "lockd/node/base/client.h"
+#include "lockd/node/base/configuration.h"
+#include "lockd/node/replica.h"
 
 #include <lockd/status.h>
 #include <stdio.h>
@@ -40,9 +42,16 @@ Record__Rule *reply_fill_rule(const struct state_rule *from, Record__Rule *ret) 
 
 void reply_denied(struct node *node, node_connection connection, uint64_t id) {
 	const struct client *client = client_find(node, connection);
-	char text[64 + LIMIT_PRINCIPAL_BYTES_MAX];
+	struct replica *first = node->replicas[0];
+	char text[192 + LIMIT_PRINCIPAL_BYTES_MAX];
+	const char *hint = "";
 
-	(void)snprintf(text, sizeof text, "the client is identified as %s",
-		       client && client->principal ? client->principal : "anybody");
+	if (!state_has_rules(first->state) && *node->config.local_admin)
+		hint = "; only root may administer this node, on its Unix socket: run lockctl with sudo";
+	else if (state_get_group(first->state)->rules_version == 1 &&
+		 configuration_get_rules(node, replica_get_founding(first), NULL) > 0)
+		hint = "; a new cluster is closed until its first-admin (by default user:admin) runs 'lockctl rule set'";
+	(void)snprintf(text, sizeof text, "the client is identified as %s%s",
+		       client && client->principal ? client->principal : "anybody", hint);
 	client_reply_status(node, connection, id, LOCKD_DENIED, text);
 }

@@ -100,8 +100,11 @@ static void upgrade_propose(struct replica *replica, uint32_t version) {
 bool upgrade_reach_minimum(struct replica *replica) {
 	if (state_get_version(replica->state).current >= UPGRADE_VERSION_MIN)
 		return true;
+	/* A node that has ignored the first rules stops at their version, instead of serving without them. */
 	if (replica->upgrade.proposed == 0)
-		upgrade_propose(replica, UPGRADE_VERSION_MIN);
+		upgrade_propose(replica, configuration_get_rules(replica->node, replica_get_founding(replica), NULL) > 0
+						 ? STATE_MACHINE_VERSION_CLOSED
+						 : UPGRADE_VERSION_MIN);
 	return false;
 }
 

@@ -34,11 +34,6 @@ bool access_may_see(const struct replica *replica, node_connection connection, P
 	       state_may(replica->state, access_principal(replica, connection), STATE_MAY_SEE, access_text(name));
 }
 
-bool access_may_administer(const struct replica *replica, node_connection connection) {
-	return !state_has_rules(replica->state) ||
-	       state_may_rule(replica->state, access_principal(replica, connection), access_all);
-}
-
 static bool access_is(struct state_text a, struct state_text b) {
 	return a.n == b.n && (a.n == 0 || memcmp(a.bytes, b.bytes, a.n) == 0);
 }
@@ -47,19 +42,19 @@ static bool access_is_named(struct state_text principal, const char *name) {
 	return access_is(principal, (struct state_text){(const uint8_t *)name, (uint32_t)strlen(name)});
 }
 
-bool access_rules_are_unfinished(const struct state *state, const char *first_admin) {
-	static const uint8_t marker[] = "setup:unfinished";
-	struct state_rule rule = {.principal = {marker, sizeof marker - 1}};
+bool access_may_administer(const struct replica *replica, node_connection connection) {
+	const struct state_text principal = access_principal(replica, connection);
+	const char *local = replica->node->config.local_admin;
 
-	return *first_admin &&
-	       (state_has_rule(state, &rule) || !state_next_rule(state, NULL, &rule) ||
-		(access_is_named(rule.principal, first_admin) && !state_next_rule(state, &rule, &rule)));
+	if (state_has_rules(replica->state))
+		return state_may_rule(replica->state, principal, access_all);
+	return !*local || access_is_named(principal, local) || access_is_named(principal, "user:root");
 }
 
 bool access_awaits_rules(const struct replica *replica, node_connection connection) {
 	const char *admin = replica->node->config.first_admin;
 
-	return access_rules_are_unfinished(replica->state, admin) &&
+	return *admin && !state_has_rules(replica->state) &&
 	       !access_is_named(access_principal(replica, connection), admin);
 }
 
@@ -97,6 +92,13 @@ static void access_claim(struct replica *replica, const struct client *client, s
 	(void)pending_push_own(replica, &command);
 }
 
+static bool access_is_administration(const Command__Command *command) {
+	if (command->body_case == COMMAND__COMMAND__BODY_AS)
+		return command->as->body_case == COMMAND__AS__BODY_ORDER ||
+		       command->as->body_case == COMMAND__AS__BODY_SET_RULE;
+	return command->body_case == COMMAND__COMMAND__BODY_ORDER;
+}
+
 /* The permissions for a session's request are checked only when it is applied. A duplicate of the request may already
  * be in the log and run under different rules, so a rejection here could not guarantee that the request is never
  * executed. */
@@ -105,7 +107,9 @@ int access_check_command(struct replica *replica, const struct client *client, c
 	struct state_text principal = access_name_of(client);
 
 	if (!state_has_rules(replica->state))
-		return LOCKD_OK;
+		return access_is_administration(command) && !access_may_administer(replica, client->connection)
+			       ? LOCKD_DENIED
+			       : LOCKD_OK;
 	if (!command->session)
 		return judge_command(replica->state, principal, command, ret_limit);
 	if (!access_is_owner(replica, principal, command->session->opened))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Applies the access rules to a connection's principal: hides the names that it may not see, and restricts a session to
- * its owner. Without rules, every check succeeds immediately. */
+ * its owner. Without rules, only first_admin and local_admin restrict clients. */
 #ifndef LOCKD_NODE_SERVE_ACCESS_H
 #define LOCKD_NODE_SERVE_ACCESS_H
 
@@ -20,8 +20,7 @@ struct state_text access_principal(const struct replica *replica, node_connectio
 bool access_may_see(const struct replica *replica, node_connection connection, ProtobufCBinaryData name);
 /* Whether the client may manage members, backups and the sessions of other principals. */
 bool access_may_administer(const struct replica *replica, node_connection connection);
-/* See first-admin in lockd.conf(5). While the rules are unfinished, the clients of other principals must wait. */
-bool access_rules_are_unfinished(const struct state *state, const char *first_admin);
+/* See first-admin in lockd.conf(5). While there is no rule, the clients of other principals must wait. */
 bool access_awaits_rules(const struct replica *replica, node_connection connection);
 /* An anonymous session is open to every client that knows its ID, as all sessions are when there are no rules. */
 bool access_owns(const struct replica *replica, node_connection connection, state_session_id session);

@@ -37,6 +37,7 @@ enum key_kind {
 	KEY_TLS,
 	KEY_PRINCIPAL,
 	KEY_PRINCIPALS,
+	KEY_RULE,
 };
 
 struct key {
@@ -70,7 +71,8 @@ static const struct key keys[] = {
 	{"listen-peer", KEY_ADDRESS, offsetof(struct config, listen_peer), 0, 0, 0,
 	 "the address in this node's peer line, or 127.0.0.1:7601", "host:port for the other nodes"},
 	{"listen-local", KEY_SOCKET_OR_OFF, offsetof(struct config, listen_local), 0, 0, 0,
-	 "$RUNTIME_DIRECTORY/socket or off", "Unix socket for local clients, which are identified by user ID; or off"},
+	 "$RUNTIME_DIRECTORY/socket unless TLS is required, or off",
+	 "Unix socket for local clients, which are identified by user ID; or off"},
 	{"listen-metrics", KEY_ADDRESS_OR_OFF, offsetof(struct config, listen_metrics), 0, 0, 0, "off",
 	 "host:port for /metrics and the health checks (unauthenticated); or off"},
 	{"metrics-principals", KEY_SWITCH, offsetof(struct config, metrics_principals), 0, 0, false, "no",
@@ -110,7 +112,8 @@ static const struct key keys[] = {
 	     LIMIT_TRAILING_LOG_BYTES, "amount of log retained after a checkpoint, for lagging nodes"),
 	SIZE("trailing-log-entries", node.trailing_log_entries, 1, 1 << 20, LIMIT_TRAILING_LOG_ENTRIES,
 	     "maximum number of log entries retained after a checkpoint"),
-	{"tls", KEY_TLS, offsetof(struct config, tls), 0, 0, SECURITY_OFF, "off",
+	{"tls", KEY_TLS, offsetof(struct config, tls), 0, 0, SECURITY_OFF,
+	 "require with TLS files; otherwise off, for loopback addresses only",
 	 "off, accept (TLS optional), dial (also use TLS to peers) or require"},
 	{"tls-ca", KEY_FILE, offsetof(struct config, tls_ca), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crt or none",
 	 "CA certificates for verifying nodes and users"},
@@ -122,8 +125,11 @@ static const struct key keys[] = {
 	 "certificate revocation lists"},
 	{"node-principal", KEY_PRINCIPALS, offsetof(struct config, node_principals), 0, 0, 0, "none",
 	 "principal of the nodes' certificates, or a prefix and *; repeat for more"},
-	{"first-admin", KEY_PRINCIPAL, offsetof(struct config, node.first_admin), 0, 0, 0, "none",
-	 "the only principal that may change a cluster without access rules"},
+	{"first-admin", KEY_PRINCIPAL, offsetof(struct config, node.first_admin), 0, 0, 0,
+	 "user:admin if a cluster is bootstrapped with TLS",
+	 "administrator of a new cluster, or of one without access rules"},
+	{"first-rule", KEY_RULE, 0, 0, 0, 0, "none",
+	 "access rule of a new cluster, as for lockctl rule set; repeat for more"},
 	{"share-revocations", KEY_SWITCH, offsetof(struct config, share_revocations), 0, 0, true, "yes",
 	 "whether to exchange and keep revocation lists (yes or no)"},
 	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
@@ -450,6 +456,12 @@ static int set_first_admin(struct parse *parse, const struct key *key, const cha
 	return 0;
 }
 
+static int add_first_rule(struct parse *parse, const struct key *key, const char *value) {
+	const char *fault = config_add_rule(parse->config, value);
+
+	return fault ? fail_value(parse, key, value, fault) : 0;
+}
+
 static int set_value(struct parse *parse, const struct key *key, const char *value) {
 	switch (key->kind) {
 	case KEY_NUMBER:
@@ -469,6 +481,7 @@ static int set_value(struct parse *parse, const struct key *key, const char *val
 	case KEY_TLS: return set_tls(parse, key, value);
 	case KEY_PRINCIPAL: return set_first_admin(parse, key, value);
 	case KEY_PRINCIPALS: return add_node_principal(parse, key, value);
+	case KEY_RULE: return add_first_rule(parse, key, value);
 	}
 	return 0;
 }
@@ -492,8 +505,10 @@ int config_set(struct parse *parse, const struct key *key, const char *value) {
 		parse->config->n_peers = 0;
 	if (key->kind == KEY_PRINCIPALS && !repeated)
 		parse->config->node_principals[0] = '\0';
+	if (key->kind == KEY_RULE && !repeated)
+		parse->config->first_rules_bytes = 0;
 	*origin = (struct origin){.source = parse->source, .line = parse->line};
-	if (repeated && key->kind != KEY_PEER && key->kind != KEY_PRINCIPALS)
+	if (repeated && key->kind != KEY_PEER && key->kind != KEY_PRINCIPALS && key->kind != KEY_RULE)
 		return fail_value(parse, key, value, "is given twice");
 	if (key->kind != KEY_FOLDER && config_begins_with_quote(value))
 		return fail_value(parse, key, value, "values must not be quoted");
@@ -540,6 +555,7 @@ static void put_default(struct config *config, const struct key *key) {
 	case KEY_PEER:
 	case KEY_FILE:
 	case KEY_PRINCIPAL:
+	case KEY_RULE:
 	case KEY_PRINCIPALS: assert(key->standard == 0); break;
 	}
 }
@@ -553,7 +569,8 @@ static void set_defaults(struct config *config) {
 	/* systemd separates several directories by colons; the unit names one of each. */
 	snprintf(config->data, sizeof config->data, "%s", state && *state ? state : "./lockd-data");
 	config->data_is_default = !state || !*state;
-	if (runtime && *runtime)
+	config->is_service = runtime && *runtime;
+	if (config->is_service)
 		snprintf(config->listen_local, sizeof config->listen_local, "%s/socket", runtime);
 	/* A missing file is reported if TLS needs it. */
 	(void)config_take_credentials(config, runtime && *runtime ? runtime : NULL);
@@ -667,6 +684,17 @@ static int check_peers(struct parse *parse) {
 	return 0;
 }
 
+static void apply_tls_defaults(struct parse *parse) {
+	struct config *config = parse->config;
+
+	config->sets_tls = parse->origins[config_find_key("tls") - keys].source != SOURCE_DEFAULT;
+	config->sets_listen_local = parse->origins[config_find_key("listen-local") - keys].source != SOURCE_DEFAULT;
+	if (!config->sets_tls && (*config->tls_ca || *config->tls_cert || *config->tls_key))
+		config->tls = SECURITY_REQUIRE;
+	if (config->tls == SECURITY_REQUIRE && !config->sets_listen_local)
+		*config->listen_local = '\0';
+}
+
 static int check_tls(struct parse *parse, int outcome) {
 	static const char *const needed[] = {"tls-ca", "tls-cert", "tls-key"};
 	struct config *config = parse->config;
@@ -686,7 +714,8 @@ static int check_tls(struct parse *parse, int outcome) {
 	for (size_t i = 0; config->tls != SECURITY_OFF && i < sizeof needed / sizeof *needed; i++) {
 		if (*(const char *)field_of(config, config_find_key(needed[i])))
 			continue;
-		return config_fail(parse, "tls = %s: also requires %s = FILE; %s", tls_names[config->tls], needed[i],
+		return config_fail(parse, "tls = %s%s: also requires %s = FILE; %s", tls_names[config->tls],
+				   config->sets_tls ? "" : " (the default with TLS files)", needed[i],
 				   denied ? "this user cannot read " CONFIG_CREDENTIAL_STORE ", so run the check as root "
 					    "if the file is there, or else create the files with lockctl cert"
 					  : "create the files with lockctl cert");
@@ -712,6 +741,8 @@ int config_parse(int argc, char *const argv[], struct config *ret, struct config
 	if (outcome == CONFIG_HELP || outcome == CONFIG_VERSION)
 		return outcome;
 	apply_profile(&parse);
+	apply_tls_defaults(&parse);
+	config_complete_rules(&config);
 	if (apply_ordinal(&parse) < 0 || check_timing(&parse) < 0 || check_peers(&parse) < 0 ||
 	    check_tls(&parse, outcome) < 0 || check_state_directory(&parse) < 0 ||
 	    config_check_former_folder(&parse) < 0)
@@ -759,6 +790,7 @@ static bool is_equal(const struct key *key, const struct config *a, const struct
 	case KEY_PROFILE: return a->profile == b->profile;
 	case KEY_PEER: return peers_are_equal(a, b);
 	case KEY_TLS: return a->tls == b->tls;
+	case KEY_RULE: break; /* it applies only at bootstrap */
 	}
 	return true;
 }
@@ -805,7 +837,9 @@ void config_print_help(void) {
 	       "The wan profile changes these defaults:\n");
 	for (size_t i = 0; i < sizeof wan / sizeof *wan; i++)
 		printf("  %s = %u\n", wan[i].name, wan[i].standard);
-	printf("\nFor three nodes, use the same file on each and add --node 1, 2 or 3:\n"
+	printf("\n'lockctl setup hosts' writes the files of a secured cluster. For three nodes\n"
+	       "that are open to a trusted network, use this file with --node 1, 2 and 3:\n"
+	       "  tls = off\n"
 	       "  peer = 1 10.0.0.1:7601 10.0.0.1:7600\n"
 	       "  peer = 2 10.0.0.2:7601 10.0.0.2:7600\n"
 	       "  peer = 3 10.0.0.3:7601 10.0.0.3:7600\n"

@@ -40,6 +40,10 @@ struct config {
 	enum log_level log_level;
 	enum log_format log_format;
 	enum security_mode tls;
+	bool sets_tls, sets_listen_local; /* the value is not a default */
+	bool is_service;                  /* the node runs under systemd, which provides a directory for its socket */
+	uint8_t first_rules[16 << 10];    /* for the founder; see config_rules.c */
+	size_t first_rules_bytes;
 	char tls_ca[CONFIG_TEXT_BYTES_MAX], tls_cert[CONFIG_TEXT_BYTES_MAX], tls_key[CONFIG_TEXT_BYTES_MAX];
 	char tls_crl[CONFIG_TEXT_BYTES_MAX]; /* empty: none */
 	char node_principals[TLS_PATTERNS_BYTES_MAX]; /* as for tls_identity_restrict_nodes() */

@@ -26,15 +26,15 @@ static bool is_service_link(const char *variable, const char *value) {
 	       (strstr(variable, "_PORT") && strstr(value, "://"));
 }
 
-/* The entries are separated by commas or newlines. An empty list is an error: it usually comes from a template with an
+/* An entry ends at one of `ends`. An empty list is an error: it usually comes from a template with an
  * undefined value, and would bootstrap a single-node cluster or admit every principal as a node. */
-static int set_list(struct parse *parse, const struct key *key, const char *value) {
+static int set_list(struct parse *parse, const struct key *key, const char *value, const char *ends) {
 	const char *const separators = ", \t\r\n";
 	int r;
 
 	value += strspn(value, separators);
 	do {
-		size_t n = strcspn(value, ",\r\n");
+		size_t n = strcspn(value, ends);
 		char *entry = strndup(value, n);
 
 		if (!entry)
@@ -55,9 +55,11 @@ static int set_variable(struct parse *parse, const char *variable, const char *v
 	for (char *c = name; *c; c++)
 		*c = (char)(*c == '_' ? '-' : tolower((unsigned char)*c));
 	key = config_find_key(name);
-	if (key && strcmp(variable, config_variable_name(name, expected)) == 0)
-		return strcmp(name, "peer") == 0 || strcmp(name, "node-principal") == 0 ? set_list(parse, key, value)
-											: config_set(parse, key, value);
+	if (key && strcmp(variable, config_variable_name(name, expected)) == 0) {
+		if (strcmp(name, "peer") == 0 || strcmp(name, "node-principal") == 0)
+			return set_list(parse, key, value, ",\r\n");
+		return strcmp(name, "first-rule") == 0 ? set_list(parse, key, value, "\r\n") : config_set(parse, key, value);
+	}
 	if (is_service_link(variable, value))
 		return 0;
 	hint = config_nearest(name);

@@ -63,6 +63,9 @@ const char *config_find_folder_fault(struct parse *parse, const char *name);
 void config_note_comment(struct parse *parse, const struct settings_pair *pair);
 /* Called after all sources have been read. Returns -1 if that directory contains data, and otherwise 0. */
 int config_check_former_folder(struct parse *parse);
+/* Returns NULL, or what is wrong with this value of first-rule. */
+const char *config_add_rule(struct config *config, const char *value);
+void config_complete_rules(struct config *config);
 int config_read_file(struct parse *parse, const char *file);
 int config_read_environment(struct parse *parse);
 /* Writes the name of the environment variable that sets the key `name`, and returns `out`. */

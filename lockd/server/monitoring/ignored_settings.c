@@ -9,8 +9,8 @@
 
 #include "common/log/log.h"
 #include "common/net/address.h"
-#include "lockd/node/serve/access.h"
 #include "lockd/server/cluster_check.h"
+#include "lockd/state/state.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -92,6 +92,16 @@ static void check_other_lines(struct ignored_settings *settings, const struct pe
 	}
 }
 
+static void warn_of_missing_rules(struct ignored_settings *settings, const struct peers *peers) {
+	if (*settings->config.node.first_admin)
+		warn(settings,
+		     "clients wait, because first-admin is set and the cluster has no access rule; as that "
+		     "administrator, run 'lockctl rule set' for yourself and for each user");
+	else if (security_get_mode(peers->security) != SECURITY_OFF)
+		warn(settings, "the cluster has no access rule, so every client is an administrator; run 'lockctl rule "
+			       "set anybody all', and then restrict the clients as in ACCESS.md");
+}
+
 static void check(struct ignored_settings *settings, const struct node *node, const struct peers *peers,
 		  raft_usec now) {
 	const struct config *config = &settings->config;
@@ -119,12 +129,9 @@ static void check(struct ignored_settings *settings, const struct node *node, co
 		check_own_line(settings, &member,
 			       now - settings->led_at > LEADERLESS_ELECTIONS * config->node.timing.election_max);
 	}
-	if (first.raft.leader == config->node.node &&
-	    access_rules_are_unfinished(node_state(node, NODE_GROUP_MEMBERS), config->node.first_admin))
-		warn(settings,
-		     "clients wait, because first-admin is set and the access rules are unfinished; as %s, "
-		     "run 'lockctl rule set' for each user, and remove any rule for setup:unfinished",
-		     config->node.first_admin);
+	if (first.raft.leader == config->node.node && first.applied > 0 &&
+	    !state_has_rules(node_state(node, NODE_GROUP_MEMBERS)))
+		warn_of_missing_rules(settings, peers);
 	check_other_lines(settings, peers);
 }
 

@@ -3,9 +3,11 @@
 #include "address_check.h"
 #include "api/limits.h"
 #include "common/log/log.h"
+#include "exposure.h"
 #include "hostname_wait.h"
 #include "lockd/io/logging/fatal.h"
 #include "lockd/io/system/clock.h"
+#include "lockd/io/system/local_user.h"
 #include "lockd/io/system/notify.h"
 #include "lockd/server/cluster_check.h"
 #include "lockd/server/loop_state.h"
@@ -22,6 +24,7 @@
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum {
 	/* For peers, databases, snapshots, nng and metrics clients. */
@@ -133,6 +136,8 @@ static int restore_node(struct loop *loop, struct loop_error *error) {
 
 	node_config.seed = random_seed();
 	node_config.health_reports = true;
+	if (config->is_service && *config->listen_local && config->tls == SECURITY_OFF && !config->sets_tls)
+		user_name_principal(geteuid(), node_config.local_admin);
 	write_time_load(&loop->write_time, config->data);
 	node_config.log_written_by = loop->write_time.until;
 	if (clock_wall() > clock_epoch_begins(1))
@@ -213,6 +218,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	client_connections_init(&loop->clients, &loop->inbox, &loop->security, fit_connections(&loop->config.node));
 	founding_init(&loop->founding, config->promise_ms, config->drift_ppm);
 	loop->founding.groups = config->groups;
+	loop->founding.rules = (struct node_bytes){loop->config.first_rules, config->first_rules_bytes};
 	ignored_settings_init(&loop->ignored_settings, config);
 
 	if (tls_setup_start(config, &loop->security, &loop->revocations, why) < 0) {
@@ -221,6 +227,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	}
 	if (open_store(loop, error) < 0)
 		goto fail;
+	exposure_record(config);
 	r = bind_listener(loop, &loop->peer_listener, config->listen_peer, "listen-peer", error);
 	if (r == 0)
 		r = bind_listener(loop, &loop->client_listener, config->listen_client, "listen-client", error);

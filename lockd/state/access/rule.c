@@ -290,7 +290,8 @@ static int rule_change(struct state *state, struct state_text principal, const C
 		RB_REMOVE(rules, &state->rules, old);
 	if (!set->remove)
 		new = rule_insert(&state->rules, &to);
-	if (!rules_have_administrator(&state->rules) || !state_may_rule(state, principal, to.prefix)) {
+	if (!rules_have_administrator(&state->rules) || !state_may_rule(state, principal, to.prefix) ||
+	    (RB_EMPTY(&state->rules) && state->version >= STATE_MACHINE_VERSION_CLOSED)) {
 		if (new)
 			RB_REMOVE(rules, &state->rules, new);
 		free(new);
@@ -317,6 +318,20 @@ void rule_set(struct state *state, struct state_text principal, const Command__S
 		rules_count_change(state);
 		outcome_rule(state);
 	}
+}
+
+void state_add_first_rule(struct state *state, const Record__Rule *rule) {
+	const struct state_rule from = rule_of(rule);
+	struct rule *old;
+
+	if (!rule_is_valid(rule))
+		return;
+	if ((old = rule_find(state, from.prefix, from.principal))) {
+		RB_REMOVE(rules, &state->rules, old);
+		row_remove(state, &old->row);
+		free(old);
+	}
+	row_add(state, STATE_RULE, &rule_insert(&state->rules, &from)->row);
 }
 
 void rules_free_all(struct rules *rules) {

@@ -52,36 +52,37 @@ static void draw(struct sim *sim) {
 	ask(sim, &rule, prng_chance(prng, 300000));
 }
 
-/* Ranks a rule by how long the administrator needs it while removing all rules. Higher ranks are removed later. */
-static int need(const struct model_rule *rule) {
-	if (*rule->prefix)
-		return 0;
-	if (!(rule->rights & STATE_MAY_ADMINISTER))
-		return 1;
-	if (strcmp(rule->principal, "root") == 0)
-		return 4;
-	return strcmp(rule->principal, "anybody") == 0 ? 3 : 2;
+static bool is_open(const struct model_rule *rule) {
+	return !*rule->prefix && strcmp(rule->principal, "anybody") == 0 && rule->rights == STATE_MAY_ALL &&
+	       !rule->sessions && !rule->locks && !rule->waiters && !rule->hold_ms;
 }
 
-/* Removes one rule. The rule that authorises the administrator is removed last. */
+static bool restricts_nobody(const struct model_rules *rules) {
+	return rules->n == 0 || (rules->n == 1 && is_open(&rules->rules[0]));
+}
+
+/* Sets `anybody all`, or else removes one of the other rules. */
 static void clear(struct sim *sim) {
 	const struct model_rules *rules = model_rules(&sim->model);
 	Record__Rule rule = RECORD__RULE__INIT;
-	size_t first = 0;
+	const struct model_rule *other = NULL;
+	bool opened = false;
 
-	for (size_t i = 1; i < rules->n; i++)
-		if (need(&rules->rules[i]) < need(&rules->rules[first]))
-			first = i;
-	rule.prefix = text(rules->rules[first].prefix);
-	rule.principal = text(rules->rules[first].principal);
-	ask(sim, &rule, true);
+	for (size_t i = 0; i < rules->n; i++) {
+		opened = opened || is_open(&rules->rules[i]);
+		other = is_open(&rules->rules[i]) ? other : &rules->rules[i];
+	}
+	rule.prefix = text(opened && other ? other->prefix : "");
+	rule.principal = text(opened && other ? other->principal : "anybody");
+	rule.rights = opened ? 0 : STATE_MAY_ALL;
+	ask(sim, &rule, opened);
 }
 
 static void tick(struct sim *sim, void *item) {
 	struct ruler *ruler = &sim->ruler;
 
 	(void)item;
-	bool due = sim->healed ? model_rules(&sim->model)->n > 0 : sim->now >= ruler->next;
+	bool due = sim->healed ? !restricts_nobody(model_rules(&sim->model)) : sim->now >= ruler->next;
 	if (due && sim->checker_raft.members.n > 0 && caller_is_ready(sim, &ruler->caller, CALLER_PATIENCE_US)) {
 		if (sim->healed)
 			clear(sim);
@@ -108,5 +109,5 @@ void ruler_answered(struct sim *sim, const Client__Reply *reply) {
 }
 
 bool ruler_is_done(const struct sim *sim) {
-	return model_rules(&sim->model)->n == 0 && !sim->ruler.caller.waiting;
+	return restricts_nobody(model_rules(&sim->model)) && !sim->ruler.caller.waiting;
 }

@@ -377,7 +377,7 @@ void nemesis_heal(struct sim *sim) {
 	network_heal(sim);
 	for (uint32_t node = 1; node <= sim->plan.nodes; node++) {
 		struct host *host = sim_host(sim, node);
-		/* The run ends without rules, so the nodes restart without first-admin. */
+		/* The run may end without rules, so the nodes restart without first-admin. */
 		if (host->up && (host->stopping || sim->plan.first_admin))
 			host_crash(sim, node);
 		disk_mend(sim, node);

@@ -288,7 +288,8 @@ void model_set_rule(struct sim *sim, const char *principal, const Command__SetRu
 	for (size_t i = 0; i < next.n; i++)
 		administered =
 			administered || (!*next.rules[i].prefix && (next.rules[i].rights & STATE_MAY_ADMINISTER));
-	if (next.n > 0 && (!administered || !model_may_rule(&next, principal, rule.prefix))) {
+	if (next.n > 0 ? !administered || !model_may_rule(&next, principal, rule.prefix)
+		       : model->version >= STATE_MACHINE_VERSION_CLOSED) {
 		sim->totals.rules_refused++;
 		return;
 	}
@@ -299,6 +300,17 @@ void model_set_rule(struct sim *sim, const char *principal, const Command__SetRu
 	model->rules = memory_fit(model->rules, &model->rules_size, model->n_rules + 1, sizeof(*model->rules));
 	model->rules[model->n_rules++] = next;
 	sim->totals.rules++;
+}
+
+void model_found_rules(struct sim *sim) {
+	struct model *model = &sim->model;
+	struct model_rules first = {.n = 1, .version = sim->group == SIM_GROUP, .revision = 1 << 16};
+
+	if (!sim->plan.first_rule || sim->group > plan_founded_groups(&sim->plan))
+		return;
+	first.rules[0] = (struct model_rule){.principal = "root", .rights = STATE_MAY_ALL};
+	model->rules = memory_fit(model->rules, &model->rules_size, 1, sizeof(*model->rules));
+	model->rules[model->n_rules++] = first;
 }
 
 /* The model takes the rules from group 1's history, not from the command, so a wrong copy leads to different answers. */

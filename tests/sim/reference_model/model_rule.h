@@ -36,6 +36,8 @@ void model_use_rules(struct sim *sim, uint64_t first, uint64_t last);
 bool model_was_denied(const struct sim *sim, uint32_t right, uint32_t locks, sim_usec since);
 bool model_was_limited(const struct sim *sim, sim_usec since);
 
+/* Applies the rule of the bootstrap entry, if the plan has one. */
+void model_found_rules(struct sim *sim);
 void model_set_rule(struct sim *sim, const char *principal, const Command__SetRule *set);
 void model_sync_rules(struct sim *sim, const Command__SyncRules *sync);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/verbs/rule_rights.h"
+#include "common/text/rule_text.h"
 
-#include "cli/base/report.h"
+#include "common/text/plain.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -34,20 +34,16 @@ static bool find_right(const char *name, size_t n, unsigned *ret) {
 	return false;
 }
 
-bool rule_rights_parse(const struct arguments *arguments, const char *text, unsigned *ret) {
+const char *rule_rights_parse(const char *text, unsigned *ret) {
 	*ret = 0;
 	for (const char *at = text;; at++) {
 		size_t n = strcspn(at, ",");
 
-		if (!find_right(at, n, ret)) {
-			report("%s: '%.*s': unknown permission; expected all, none, or a comma-separated list of see, "
-			       "lock, revoke and admin",
-			       arguments->verb->name, (int)n, at);
-			return false;
-		}
+		if (!find_right(at, n, ret))
+			return at;
 		at += n;
 		if (!*at)
-			return true;
+			return NULL;
 	}
 }
 
@@ -63,4 +59,27 @@ const char *rule_rights_text(unsigned held, bool for_programs, char ret[RULE_RIG
 					       is_older ? OLDER_NAME_OF_REVOKE : rights[i].name);
 	}
 	return ret;
+}
+
+bool rule_limits_parse(const char *text, struct rule_limits *ret) {
+	const struct {
+		const char *name;
+		uint32_t *limit;
+	} limits[] = {{"sessions=", &ret->sessions}, {"locks=", &ret->locks}, {"waiters=", &ret->waiters}};
+
+	for (const char *at = text; at;) {
+		size_t n = strcspn(at, ","), i = 0;
+		char digits[16] = "";
+		uint64_t number;
+
+		while (i < 3 && strncmp(at, limits[i].name, strlen(limits[i].name)) != 0)
+			i++;
+		if (i < 3 && n - strlen(limits[i].name) < sizeof digits)
+			memcpy(digits, at + strlen(limits[i].name), n - strlen(limits[i].name));
+		if (i == 3 || !parse_number(digits, 1, UINT32_MAX, &number))
+			return false;
+		*limits[i].limit = (uint32_t)number;
+		at = at[n] ? at + n + 1 : NULL;
+	}
+	return true;
 }
