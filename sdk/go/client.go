@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"net/http"
+	"os"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -54,6 +55,9 @@ type Config struct {
 
 	// ShuffleGateways puts Gateways in a random order of preference, which spreads many clients over them.
 	ShuffleGateways bool
+	// AllowPlaintext permits a bearer token with http gateways outside loopback, for example in a service mesh that
+	// encrypts the traffic. Without it or LOCKD_ALLOW_PLAINTEXT=1 in the environment, New fails for such a gateway.
+	AllowPlaintext bool
 }
 
 // A Client sends requests to the gateways and fails over between them. It stays usable after any outage.
@@ -103,11 +107,17 @@ func New(config Config) (*Client, error) {
 	if c.reloader, err = newReloader(c, config); err != nil {
 		return nil, fmt.Errorf("lockd: %w", err)
 	}
+	protectsToken := c.reloader.current.Load().bearerToken != "" && !config.AllowPlaintext &&
+		os.Getenv("LOCKD_ALLOW_PLAINTEXT") != "1"
 	seed := maphash.MakeSeed()
 	for i, url := range config.Gateways {
 		g, err := newGateway(url, c.reloader.current.Load().tls, seed)
 		if err != nil {
 			return nil, fmt.Errorf("lockd: gateway %d is invalid; %w", i+1, err)
+		}
+		if protectsToken && g.isExposed {
+			return nil, fmt.Errorf("lockd: the bearer token would reach %s in clear text; use https://, or set "+
+				"AllowPlaintext or LOCKD_ALLOW_PLAINTEXT=1 if the network encrypts the traffic", g.url)
 		}
 		c.gateways.all = append(c.gateways.all, g)
 	}

@@ -18,8 +18,9 @@ import (
 
 // A gateway is one URL of the configuration.
 type gateway struct {
-	url      string
-	resolver resolver
+	url       string
+	isExposed bool // requests leave the host without TLS
+	resolver  resolver
 	// Waiters occupy connections for seconds, so renewals, releases and batches have their own.
 	forWaiters, forHolders *pool
 	batchers               sync.Map    // by the address of their target
@@ -38,9 +39,11 @@ func newGateway(text string, config *tls.Config, seed maphash.Seed) (*gateway, e
 		strings.ContainsAny(text, "?#") {
 		return nil, errors.New("use the form http[s]://HOST[:PORT][/PATH]") // the URL may contain a password
 	}
-	g := &gateway{url: strings.TrimRight(u.String(), "/"), resolver: resolver{seed: seed}}
+	isLoopback := strings.ToLower(u.Hostname()) == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
+	g := &gateway{url: strings.TrimRight(u.String(), "/"), isExposed: u.Scheme == "http" && !isLoopback,
+		resolver: resolver{seed: seed}}
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u})
-	proxied := proxy != nil || err != nil
+	proxied := !isLoopback && (proxy != nil || err != nil) // net/http exempts "localhost" only in lower case
 	if !proxied && net.ParseIP(u.Hostname()) == nil {
 		g.resolver.name = u.Hostname()
 	}

@@ -17,6 +17,11 @@ export interface ClientOptions {
    * `onError` is told once. If a new token is refused, leases and waits in progress keep using the previous one.
    */
   bearerTokenFile?: string | undefined;
+  /**
+   * Permits a bearer token with http gateways outside loopback, for example in a service mesh that encrypts the
+   * traffic. Without it or `LOCKD_ALLOW_PLAINTEXT=1` in the environment, the constructor throws for such a gateway.
+   */
+  allowPlaintext?: boolean | undefined;
   /** The CAs to trust, in PEM format. It takes the place of `tls.ca`, and excludes `agent`. */
   caFile?: string | undefined;
   /** A client certificate with its chain, in PEM format. It takes the place of `tls.cert`, and excludes `agent`. */

@@ -141,7 +141,7 @@ class ClusterWithGateways(SecuredCluster):
         self.hosts.write_text("".join(f"{address} {SHARED_NAME}\n" for address in SHARED_ADDRESSES))
         wrapper = ["unshare", "--map-root-user", "--mount", "sh", "-c",
                    'mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/nsswitch.conf && shift && '
-                   'RESOLV_MULTI=on exec "$@"', self.hosts, sources]
+                   'RESOLV_MULTI=on LOCKD_ALLOW_PLAINTEXT=1 exec "$@"', self.hosts, sources]
         return wrapper if subprocess.run([*wrapper, "true"], capture_output=True).returncode == 0 else None
 
     @contextlib.contextmanager

@@ -18,6 +18,7 @@ package_begin() {
 	web_start --https-cert node.crt --https-key node.key --https-ca ca.crt --tls-ca ca.crt --visitors certified
 	export TEST_HTTPS_GATEWAY=$url TEST_CERTIFICATES=$folder TEST_LOCKCTL=$lockctl
 	export TEST_TOKEN_FILES=$2/tests/conformance/token_files.txt
+	export TEST_PLAINTEXT_URLS=$2/tests/conformance/plaintext_urls.txt
 
 	mkdir -p lockd/sdk project
 	cp -R "$2/sdk/$3" lockd/sdk/

@@ -16,6 +16,8 @@ const {Window} = require('./window');
 const DEFAULT_GATEWAY = 'http://127.0.0.1:7680';
 const CLOSE_TIMEOUT_MS = 2000;
 const LOG_INTERVAL_MS = 10000;
+// URL normalizes each spelling of an address to one of these forms.
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\]|\[::ffff:7f\w\w:\w+\])$/;
 
 /** @param {string} text */
 const escapeControls = text => text.replace(/[\u2028\u2029\p{Bidi_Control}]/gu,
@@ -40,10 +42,14 @@ function parseGateway(text, index) {
  * @param {import('../index').ClientOptions} options
  * @param {Reloader} reloader
  */
-function createGateways({gateways = [], shuffleGateways, tls, agent}, reloader) {
+function createGateways({gateways = [], shuffleGateways, allowPlaintext, tls, agent}, reloader) {
   if (agent && !('addRequest' in agent)) throw new TypeError('agent must be an http.Agent or an https.Agent');
   if (agent && tls) throw new TypeError('tls does not apply to an agent; pass the TLS options to the agent instead');
   const urls = (gateways.length > 0 ? gateways : [DEFAULT_GATEWAY]).map(parseGateway);
+  const exposed = urls.find(url => url.protocol === 'http:' && !LOOPBACK.test(url.hostname));
+  if (exposed && reloader.current.bearerToken && !allowPlaintext && process.env.LOCKD_ALLOW_PLAINTEXT !== '1')
+    throw new TypeError(`the bearer token would reach ${exposed.origin} in clear text; use https://, or set ` +
+      'allowPlaintext or LOCKD_ALLOW_PLAINTEXT=1 if the network encrypts the traffic');
   if (shuffleGateways) for (let i = urls.length; i > 1; i--) urls.push(...urls.splice(Math.random() * i, 1));
   return urls.map(url => new Gateway(url, reloader, /** @type {import('node:http').Agent | undefined} */ (agent)));
 }
@@ -55,6 +61,7 @@ class Cluster {
     checkOptions(options, {
       gateways: 'array', bearerToken: 'string', tls: 'object', agent: 'object', onError: 'function',
       bearerTokenFile: 'string', caFile: 'string', certFile: 'string', keyFile: 'string', shuffleGateways: 'boolean',
+      allowPlaintext: 'boolean',
     });
     /** @type {Reloader} */
     this.reloader = new Reloader(this, options);

@@ -104,8 +104,10 @@ class Client(_Scope):
         cert_file: FilePath | None = None,
         key_file: FilePath | None = None,
         shuffle_gateways: bool = False,
+        allow_plaintext: bool = False,
     ) -> None:
-        web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways)
+        web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways,
+                          allow_plaintext)
         self._backend = open_backend(LoopEngine, endpoints, owner, host, web)
         self._engine = self._backend.engine
         self._engine.start()

@@ -40,6 +40,7 @@ class WebSettings(NamedTuple):
     cert_file: FilePath | None
     key_file: FilePath | None
     shuffle_gateways: bool
+    allow_plaintext: bool
 
 
 class Backend:
@@ -78,7 +79,7 @@ def open_backend(
     """`native_engine` is Engine for the blocking API, and LoopEngine for asyncio."""
     urls = _find_gateways(endpoints)
     if urls is None:
-        if any(value is not None for value in settings[:-1]):  # shuffle_gateways has no effect
+        if any(value is not None for value in settings[:-2]):  # the two switches have no effect
             raise Misuse(_DOING, text="the *_file arguments, bearer_token and ssl_context apply only to lockd-web; "
                                       "pass its URLs as the endpoints, or use variables such as LOCKD_BEARER_TOKEN "
                                       "and LOCKD_TLS_CA")

@@ -39,6 +39,8 @@ class Client(Scope):
         cert_file: For HTTPS, a client certificate with any intermediate certificates.
         key_file: Its unencrypted key, unless `cert_file` contains it.
         shuffle_gateways: Use the URLs in a random order, which spreads clients over the gateways.
+        allow_plaintext: Permit a bearer token with http:// URLs outside loopback, for example in a service mesh that
+            encrypts the traffic. Without it or LOCKD_ALLOW_PLAINTEXT=1, such a URL raises Misuse.
 
     The client follows changes of these files, and keeps the last valid contents of an unusable one.
 
@@ -58,8 +60,10 @@ class Client(Scope):
         cert_file: FilePath | None = None,
         key_file: FilePath | None = None,
         shuffle_gateways: bool = False,
+        allow_plaintext: bool = False,
     ) -> None:
-        web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways)
+        web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways,
+                          allow_plaintext)
         self._backend = open_backend(Engine, endpoints, owner, host, web)
         self._engine = self._backend.engine
         super().__init__(self._engine, self._engine.close)

@@ -143,6 +143,44 @@ func TestTableOfTokenFiles(t *testing.T) {
 	}
 }
 
+func TestTableOfPlaintextURLs(t *testing.T) {
+	table, err := os.ReadFile(setting(t, "TEST_PLAINTEXT_URLS"))
+	expectError(t, err, nil)
+	path := write(t, t.TempDir()+"/token", "secret")
+	for _, row := range regexp.MustCompile(`(?m)^[^#\n].*`).FindAllString(string(table), -1) {
+		outcome, urls := strings.Fields(row)[0], strings.Fields(row)[1:]
+		t.Run(row, func(t *testing.T) {
+			t.Setenv("LOCKD_ALLOW_PLAINTEXT", "0")
+			for _, config := range []lockd.Config{{BearerToken: "secret"}, {BearerTokenFile: path}} {
+				if config.Gateways = urls; outcome == "accepted" {
+					newClient(t, config)
+					continue
+				}
+				_, err := lockd.New(config)
+				expectMatch(t, fmt.Sprint(err), "LOCKD_ALLOW_PLAINTEXT")
+				expectEqual(t, strings.Contains(err.Error(), "secret"), false)
+			}
+			newClient(t, lockd.Config{Gateways: urls})
+			newClient(t, lockd.Config{Gateways: urls, BearerToken: "secret", AllowPlaintext: true})
+			t.Setenv("LOCKD_ALLOW_PLAINTEXT", "1")
+			newClient(t, lockd.Config{Gateways: urls, BearerToken: "secret"})
+		})
+	}
+}
+
+// go.sh sets HTTP_PROXY.
+func TestLoopbackBypassesTheProxy(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusUnauthorized)
+		fmt.Fprint(w, `{"error":{"status":"MISUSE","message":"direct"}}`)
+	}))
+	defer server.Close()
+	urls := []string{strings.Replace(server.URL, "127.0.0.1", "LocalHost", 1)}
+	_, err := newClient(t, lockd.Config{Gateways: urls, BearerToken: "secret"}).Leader(background, "a")
+	expectResponse(t, err, 401)
+}
+
 func TestOnlyHoldersUseThePreviousToken(t *testing.T) {
 	config := realConfig(t)
 	path := write(t, t.TempDir()+"/token", config.BearerToken)

@@ -352,7 +352,7 @@ final class GatewayTests {
     // Configuration
 
     static void testAddressesOfANameAreGatewaysThatMustHaveItsCertificate() throws Exception {
-        try (LockdClient named = builder(HTTP_URL.replace("127.0.0.1", "gateway.test")).build()) {
+        try (LockdClient named = builder(HTTP_URL.replace("127.0.0.1", "gateway.test")).allowPlaintext(true).build()) {
             Suite.equal(Optional.empty(), named.leader("named"));
         }
         // The certificate is valid for the address, but not for the name. The hook blocks, which delays no attempt.

@@ -99,6 +99,23 @@ test('the table of token files', async t => {
   }
 });
 
+test('the table of plaintext URLs', t => {
+  t.after(() => delete process.env.LOCKD_ALLOW_PLAINTEXT);
+  const isRefusal = ({message}) => /LOCKD_ALLOW_PLAINTEXT/.test(message) && !/secret/.test(message);
+  for (const row of fs.readFileSync(process.env.TEST_PLAINTEXT_URLS, 'utf8').match(/^[^#\n].*/gm)) {
+    const [outcome, ...gateways] = row.split(' ');
+    process.env.LOCKD_ALLOW_PLAINTEXT = '0';
+    for (const token of [{bearerToken: 'secret'}, {bearerTokenFile: write('plaintext', 'secret')}]) {
+      if (outcome === 'accepted') withFiles({gateways, ...token});
+      else assert.throws(() => withFiles({gateways, ...token}), isRefusal, row);
+    }
+    withFiles({gateways});
+    connect({gateways, allowPlaintext: true});
+    process.env.LOCKD_ALLOW_PLAINTEXT = '1';
+    connect({gateways});
+  }
+});
+
 test('new acquires share no batch with releases that use the previous token', async t => {
   const {mock} = t.mock.method(http, 'request');
   const warnings = [];

@@ -7,6 +7,7 @@ import ssl
 import subprocess
 import tempfile
 import time
+from functools import partial
 from pathlib import Path
 from unittest import mock
 from urllib.parse import unquote, unquote_to_bytes
@@ -57,6 +58,28 @@ class CredentialFiles(GatewayTest):
                 with self.assertRaisesRegex(lockd.Misuse, f"{re.escape(str(path))}.*{expected}") as raised:
                     lockd.Client(bearer_token_file=path)
                 self.assertNotIn("secret", str(raised.exception))
+
+    def test_the_table_of_plaintext_urls(self) -> None:
+        table = (Path(__file__).parents[2] / "conformance/plaintext_urls.txt").read_text()
+        for outcome, urls in re.findall(r"(?m)^(\w+) (.*)", table):
+            create = partial(lockd.Client, urls.replace(" ", ","))
+            with self.subTest(urls), mock.patch.dict(os.environ, LOCKD_ALLOW_PLAINTEXT="0", LOCKD_BEARER_TOKEN="secret"):
+                for with_token in create, partial(create, bearer_token_file=file_with("secret")):
+                    if outcome == "accepted":
+                        with_token().close()
+                    else:
+                        self.assertRaisesRegex(lockd.Misuse, "^(?!.*secret).*LOCKD_ALLOW_PLAINTEXT", with_token)
+                create(bearer_token="").close()
+                create(allow_plaintext=True).close()
+                os.environ["LOCKD_ALLOW_PLAINTEXT"] = "1"
+                create().close()
+
+    def test_plaintext_with_asyncio(self) -> None:
+        async def create(is_allowed: bool) -> None:
+            await lockd.aio.Client("http://gateway.invalid", allow_plaintext=is_allowed).close()
+
+        self.assertRaisesRegex(lockd.Misuse, "clear text", asyncio.run, create(False))
+        asyncio.run(create(True))
 
     def test_ca_with_trust_settings(self) -> None:
         ca = subprocess.check_output(["openssl", "x509", "-in", cluster.ca, "-addtrust", "serverAuth"], text=True)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A gateway's DNS name changes its address, or cannot be resolved."""
+import os
 import socket
 import threading
 from unittest import mock
@@ -15,6 +16,7 @@ class Names(GatewayTest):
         super().setUp()
         self.server = self.proxy()
         self.url = f"http://gateway.invalid:{self.server.server_port}"
+        self.enter(mock.patch.dict(os.environ, LOCKD_ALLOW_PLAINTEXT="1"))
         self.idle_seconds, self.answer = 0, lambda: ["127.0.0.1"]
         self.enter(mock.patch("lockd.web.resolver.now", lambda: now() + self.idle_seconds))
         self.enter(mock.patch("lockd.web.gateways._IDLE_SECONDS", 0))  # each request needs a new connection

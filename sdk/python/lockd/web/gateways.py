@@ -6,8 +6,10 @@ from __future__ import annotations
 import asyncio
 import collections
 import errno
+import ipaddress
 import json
 import math
+import os
 import re
 import ssl
 from random import SystemRandom
@@ -53,6 +55,13 @@ class Gateway:
         self.path = quote(parts.path, safe="/%:")
         self.has_answered = False  # the URL has led to lockd-web at least once
         self.resolver = Resolver(self.host, self.port, self.uses_tls, workers)
+
+    def is_loopback(self) -> bool:
+        try:
+            address = ipaddress.ip_address(self.host)
+        except ValueError:
+            return self.host == "localhost"
+        return (getattr(address, "ipv4_mapped", None) or address).is_loopback
 
 
 class Target(NamedTuple):
@@ -119,6 +128,11 @@ class Gateways:
         self.preferred = Target(self.all[0])
         self._pools: dict[tuple[Target, bool], Pool] = {}
         self.credentials = Credentials(settings, any(gateway.uses_tls for gateway in self.all), self.workers)
+        exposed = [gateway.url for gateway in self.all if not gateway.uses_tls and not gateway.is_loopback()]
+        is_allowed = settings.allow_plaintext or os.environ.get("LOCKD_ALLOW_PLAINTEXT") == "1"
+        if exposed and self.credentials.current.token and not is_allowed:
+            raise Misuse(_DOING, text=f"the bearer token would reach {exposed[0]} in clear text; use https://, or set "
+                                      "allow_plaintext or LOCKD_ALLOW_PLAINTEXT=1 if the network encrypts the traffic")
 
     def start(self) -> None:
         if self.credentials.has_files or not all(gateway.resolver.addresses for gateway in self.all):

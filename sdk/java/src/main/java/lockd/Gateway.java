@@ -62,6 +62,11 @@ final class Gateway {
         resolver = new Resolver(hasName && verifiesName ? this::lookUp : null);
     }
 
+    /** Whether requests may leave the host without TLS. */
+    boolean isExposed() {
+        return uri.getScheme().equals("http") && !(isLoopback(uri.getHost()) && isDirect(url));
+    }
+
     Pool poolFor(Request request) {
         return request.isFromHolder() ? forHolders : forWaiters;
     }
@@ -132,6 +137,16 @@ final class Gateway {
         ProxySelector proxies = ownProxies != null ? ownProxies : ProxySelector.getDefault();
         return proxies == null
                 || proxies.select(URI.create(location)).stream().noneMatch(proxy -> proxy.type() == Proxy.Type.HTTP);
+    }
+
+    /** URI has validated an address in either form, so InetAddress makes no lookup. */
+    private static boolean isLoopback(String host) {
+        try {
+            return host.equalsIgnoreCase("localhost")
+                    || host.matches("127(\\.(0|[1-9]\\d*)){3}|\\[.*") && InetAddress.getByName(host).isLoopbackAddress();
+        } catch (UnknownHostException unknownZone) {
+            return false;
+        }
     }
 
     /** HttpClient refuses the header unless the property jdk.httpclient.allowRestrictedHeaders names it. */

@@ -273,6 +273,7 @@ public abstract class LockdClient implements AutoCloseable {
         private Path key;
         private SSLContext tls;
         private boolean shuffles;
+        private boolean allowsPlaintext;
         private Consumer<? super LockdException> errorHook;
         private Function<HttpClient.Builder, HttpClient> httpFactory; // or null
 
@@ -394,11 +395,24 @@ public abstract class LockdClient implements AutoCloseable {
         }
 
         /**
+         * Permits a bearer token with http gateways outside loopback or behind a proxy, for example in a service mesh
+         * that encrypts the traffic. {@code LOCKD_ALLOW_PLAINTEXT=1} in the environment has the same effect.
+         *
+         * @param allow whether {@link #build} accepts such a gateway
+         * @return this builder
+         */
+        public Builder allowPlaintext(boolean allow) {
+            allowsPlaintext = allow;
+            return this;
+        }
+
+        /**
          * Creates the client, without contacting a gateway.
          *
          * @return the client
          * @throws IOException if a token, certificate or key file cannot be used
-         * @throws IllegalStateException if both a TLS context and its files, or a token and its file, were given
+         * @throws IllegalStateException if both a TLS context and its files, or a token and its file, were given;
+         *     or if a token would leave the host in clear text, without {@link #allowPlaintext}
          * @throws IllegalArgumentException if an HTTP client follows redirects
          */
         public LockdClient build() throws IOException {
@@ -415,10 +429,21 @@ public abstract class LockdClient implements AutoCloseable {
             credentials.follow(tokenFile, ca, certificate, key);
             List<Gateway> gateways = new ArrayList<>();
             urls.forEach(url -> gateways.add(new Gateway(url, credentials, httpFactory)));
+            if (bearerToken != null || tokenFile != null) {
+                gateways.forEach(this::checkEncryption);
+            }
             if (shuffles) {
                 Collections.shuffle(gateways);
             }
             return new GatewayClient(new Gateways(gateways, credentials, errors));
+        }
+
+        private void checkEncryption(Gateway gateway) {
+            if (!allowsPlaintext && !"1".equals(System.getenv("LOCKD_ALLOW_PLAINTEXT")) && gateway.isExposed()) {
+                throw new IllegalStateException("the bearer token would reach " + gateway.url + " or its proxy in clear"
+                        + " text; use https://, or set allowPlaintext() or LOCKD_ALLOW_PLAINTEXT=1 if the network"
+                        + " encrypts the traffic");
+            }
         }
 
         private static SSLContext defaultTls() throws IOException {
