@@ -866,8 +866,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	chain, including the CA. For _tls-ca_, it is that of any trusted CA that may be in use, and for _tls-crl_ the
 	earliest time at which a CRL is due for an update. Absent without TLS.
 
-	The series _client-cert_ have the label _user_. They cover the 8 principals whose certificates expire first,
-	among the clients that are connected to this node with TLS. A CA in *tls-ca* counts only under _tls-ca_.
+	The series _client-cert_ covers the client whose certificate is most urgent, among those that are connected to
+	this node with TLS. Its label _user_ is empty; *lockctl health* and the log name a client that needs a warning.
+	With *metrics-principals*, the 8 most urgent principals each have a series with their name. A CA in *tls-ca*
+	counts only under _tls-ca_.
 
 *lockd_tls_warning_timestamp_seconds* (gauge)
 	The time from which each of these certificates needs a warning. Clients that have reached it are listed first.

@@ -231,7 +231,7 @@ groups:
             {{ $labels.instance }}{{ end }} expires in {{ $value | humanizeDuration }}
           description: >-
             Renew the certificate, or the CA that expires first, and install
-            it{{ if eq $labels.file "client-cert" }} on the client{{ end }}.
+            it{{ if eq $labels.file "client-cert" }} on the client, which lockctl health names{{ end }}.
 
       - alert: LockdCertificateExpired
         expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} <= time()

@@ -65,7 +65,7 @@ def gateways(*wanted: str) -> Iterator[list[GatewayProcess]]:
 def test_late_renewals_and_unused_roots() -> None:
     issue("app", "current", HOUR, 90)
     with gateways():
-        eventually(lambda: 'user="app"' in node_metrics())
+        eventually(lambda: 'file="client-cert"' in node_metrics())
         expect_node()
     assert "expire" not in node.log.read_text()
 

@@ -356,24 +356,26 @@ static void write_principals(const struct survey *survey, FILE *out) {
 	}
 }
 
-/* Writes the expiry of each certificate, or the time at which the warnings about it begin. */
-static void write_certificates(const struct survey_tls *tls, const char *name, bool warning, FILE *out) {
+/* Writes each certificate's expiry or warning time. Without names, the most urgent client stands for all. */
+static void write_certificates(const struct survey *survey, const char *name, bool warning, FILE *out) {
+	const struct survey_tls *tls = &survey->tls;
 	const struct tls_validity *own = &tls->validity;
 
 	if (!tls->enabled)
 		return;
 	fprintf(out, "%s{file=\"tls-cert\"} %" PRId64 "\n", name, warning ? own->warning : own->end);
 	fprintf(out, "%s{file=\"tls-ca\"} %" PRId64 "\n", name, warning ? own->ca_warning : own->ca_end);
-	for (size_t i = 0; i < tls->clients.n; i++) {
+	for (size_t i = 0; i < tls->clients.n && (i == 0 || survey->names_principals); i++) {
 		const struct client_expiry_entry *client = &tls->clients.first[i];
 
 		fprintf(out, "%s{file=\"client-cert\",user=\"", name);
-		put_principal(out, client->principal);
+		put_principal(out, survey->names_principals ? client->principal : "");
 		fprintf(out, "\"} %" PRId64 "\n", warning ? client->warning : client->end);
 	}
 }
 
-static void write_tls(const struct survey_tls *tls, FILE *out) {
+static void write_tls(const struct survey *survey, FILE *out) {
+	const struct survey_tls *tls = &survey->tls;
 	static const char name[] = "lockd_tls_expiry_timestamp_seconds";
 	static const char warning[] = "lockd_tls_warning_timestamp_seconds";
 
@@ -382,11 +384,11 @@ static void write_tls(const struct survey_tls *tls, FILE *out) {
 	write_gauge(out, "lockd_tls_missing_revocations", "Enforced revocations that this node's tls-crl file lacks.",
 		    tls->enabled ? tls->validity.missing_revocations : 0);
 	begin(out, name, "gauge", "Earliest expiry in each TLS file, in seconds since the Unix epoch.");
-	write_certificates(tls, name, false, out);
+	write_certificates(survey, name, false, out);
 	if (tls->enabled && tls->validity.crl_end != INT64_MAX)
 		fprintf(out, "%s{file=\"tls-crl\"} %" PRId64 "\n", name, tls->validity.crl_end);
 	begin(out, warning, "gauge", "Time from which an expiry needs a warning, in seconds since the Unix epoch.");
-	write_certificates(tls, warning, true, out);
+	write_certificates(survey, warning, true, out);
 }
 
 /* ---- Disk ---------------------------------------------------------------------------------------------------------
@@ -462,7 +464,7 @@ void exposition_write(const struct exposition *exposition, FILE *out) {
 	write_service(&exposition->survey, out);
 	write_principals(&exposition->survey, out);
 	write_transport(&exposition->metrics, out);
-	write_tls(&exposition->survey.tls, out);
+	write_tls(&exposition->survey, out);
 	write_store(&exposition->metrics, out);
 	write_disk(exposition, out);
 	write_process(exposition, out);

@@ -35,6 +35,6 @@ has_metric() { curl -sf "http://127.0.0.1:${metrics_port[$1]}/metrics" | grep -E
 label=$(sed -n 's/.*event=metric-label principal=\([0-9]*\) who="user:app"/\1/p' "$folder/node2.log")
 eventually has_metric 1 '^lockd_principal_connections\{principal="user:app"\} 3..$' || fail "no series has the name"
 eventually has_metric 2 "^lockd_principal_connections\{principal=\"$label\"\} 3..$" || fail "no series has the number"
-has_metric 2 '^lockd_principal.*user:' && fail "a name appears without metrics-principals"
+has_metric 2 'user:' && fail "a name appears without metrics-principals"
 eventually has_metric 2 '^lockd_cooldowns 1$' || fail "no gauge shows the cooldown"
 eventually has_metric 2 '^lockd_loop_iteration_seconds_bucket\{le="0.025"\} [1-9]' || fail "no iteration is counted"

@@ -15,7 +15,7 @@ expect_exit 0 "$lockctl" cert user admin
 node=lockd-certs/nodes/1 users=lockd-certs/users
 backdate lockd-certs/ca.{crt,key} $users/ann/user.crt
 node_start 1 --tls require --tls-ca $node/ca.crt --tls-cert $node/node.crt --tls-key $node/node.key \
-	--listen-metrics 127.0.0.1:0 --log-level debug
+	--listen-metrics 127.0.0.1:0 --metrics-principals yes --log-level debug
 export LOCKD_TLS_CA=$node/ca.crt LOCKD_TLS_CERT=$users/admin/user.crt LOCKD_TLS_KEY=$users/admin/user.key
 cluster_wait_leader >/dev/null || fail "no leader"
 

@@ -210,9 +210,9 @@ tests:
   - name: a connected client's certificate expires, and a host misses a revocation
     interval: 1m
     input_series:
-      - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="client-cert", user="user:app"}'
+      - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="client-cert"}'
         values: 600x30
-      - series: 'lockd_tls_warning_timestamp_seconds{job="lockd", instance="a", file="client-cert", user="user:app"}'
+      - series: 'lockd_tls_warning_timestamp_seconds{job="lockd", instance="a", file="client-cert"}'
         values: 0x30
       - {series: 'lockd_tls_missing_revocations{job="lockd", instance="a"}', values: 2x30}
       - {series: 'lockd_tls_missing_revocations{job="lockd", instance="b"}', values: 2x5 0x25}
@@ -221,16 +221,18 @@ tests:
       - eval_time: 5m
         alertname: LockdCertificateExpiresSoon
         exp_alerts:
-          - exp_labels: {severity: warning, job: lockd, instance: a, file: client-cert, user: "user:app"}
+          - exp_labels: {severity: warning, job: lockd, instance: a, file: client-cert}
             exp_annotations:
-              summary: The certificate of user:app, connected to a, expires in 5m 0s
-              description: Renew the certificate, or the CA that expires first, and install it on the client.
+              summary: The certificate of a client, connected to a, expires in 5m 0s
+              description: >-
+                Renew the certificate, or the CA that expires first, and install it on the client, which lockctl health
+                names.
       - eval_time: 20m
         alertname: LockdCertificateExpired
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockd, instance: a, file: client-cert, user: "user:app"}
+          - exp_labels: {severity: critical, job: lockd, instance: a, file: client-cert}
             exp_annotations:
-              summary: The certificate of user:app, connected to a, has expired
+              summary: The certificate of a client, connected to a, has expired
               description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
       - eval_time: 20m
         alertname: LockdCrlBehind

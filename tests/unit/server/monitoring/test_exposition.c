@@ -160,6 +160,22 @@ static void test_exposition__escapes_the_principal_of_a_client(void **state) {
 	free(text);
 }
 
+static void test_exposition__names_no_client_by_default(void **state) {
+	struct exposition of = leader();
+	char *text;
+
+	(void)state;
+	of.survey.tls = (struct survey_tls){
+		.enabled = true, .clients = {.n = 2, .first = {{7, 5, "user:ann", ""}, {9, 8, "user:bob", ""}}}};
+	of.survey.tally.principals[of.survey.tally.n_principals++] = (struct node_principal){"user:ann", 1, 2, 3};
+	text = write_text(&of);
+	assert_null(strstr(text, "user:"));
+	expect_line(text, "lockd_tls_expiry_timestamp_seconds{file=\"client-cert\",user=\"\"} 7");
+	expect_line(text, "lockd_tls_warning_timestamp_seconds{file=\"client-cert\",user=\"\"} 5");
+	assert_null(strstr(text, "user=\"\"} 9"));
+	free(text);
+}
+
 static void test_exposition__leaves_out_what_a_follower_does_not_know(void **state) {
 	struct exposition of = leader();
 	char *text;
@@ -307,6 +323,7 @@ int main(void) {
 		cmocka_unit_test(test_exposition_fault__lets_pass_what_is_right),
 		cmocka_unit_test(test_exposition__says_how_a_leader_sees_the_others),
 		cmocka_unit_test(test_exposition__escapes_the_principal_of_a_client),
+		cmocka_unit_test(test_exposition__names_no_client_by_default),
 		cmocka_unit_test(test_exposition__leaves_out_what_a_follower_does_not_know),
 		cmocka_unit_test(test_exposition__has_a_series_for_every_group),
 		cmocka_unit_test(test_exposition__cumulates_buckets),
