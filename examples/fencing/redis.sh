@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs a Redis command in the same script as the fencing token check. REDIS_URL selects the server.
+# Put a password into REDISCLI_AUTH, because every account can read the arguments of redis-cli.
 #   lockctl lock NAME -- redis.sh COMMAND KEY [ARGUMENT...]
 set -eu
 [ $# -ge 2 ] || { echo "usage: $0 COMMAND KEY [ARGUMENT...]" >&2; exit 64; }
