@@ -28,6 +28,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -264,6 +265,7 @@ int main(int argc, char *argv[]) {
 	case CONFIG_CHECK: return check(&config);
 	default: break;
 	}
+	(void)umask(0077); /* SQLite would create its files readable by all */
 	log_init(config.log_level);
 	log_set_format(config.log_format);
 	return r == 0 ? serve(&config, argc, argv) : run_offline(r, &config);

@@ -72,10 +72,9 @@ static bool has_its_name(const struct target *target) {
 	       file.st_ino == named.st_ino;
 }
 
-/* Secrets of sessions are in it. What an earlier attempt has left is of no use; another one that still writes, or has
- * just given the file its name, must not find our bytes among its own. */
-static int open_partial(struct target *target) {
-	target->fd = open(target->partial, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+/* Another backup that still writes, or has just renamed the file, must not find our bytes among its own. */
+static int open_partial(struct target *target, int flags) {
+	target->fd = open(target->partial, flags | O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (target->fd < 0)
 		return fail(target, "create");
 	if ((flock(target->fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) || !has_its_name(target)) {
@@ -84,14 +83,17 @@ static int open_partial(struct target *target) {
 		target->fd = -1; /* it is not ours to remove */
 		return EXIT_OTHER;
 	}
-	return ftruncate(target->fd, 0) < 0 || fchmod(target->fd, 0600) < 0 ? fail(target, "truncate") : 0;
+	return 0;
 }
 
 static int open_target(const struct arguments *arguments, struct target *target) {
 	const char *path = arguments->operands[0];
+	struct stat output;
 
 	*target = (struct target){.fd = STDOUT_FILENO, .progress = isatty(STDERR_FILENO), .since = now_s()};
 	if (!strcmp(path, "-")) {
+		if (fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode))
+			(void)fchmod(STDOUT_FILENO, output.st_mode & 0700); /* another owner decides for itself */
 		if (!isatty(STDOUT_FILENO))
 			return 0;
 		report("backup: standard output is a terminal; specify a file or redirect the output");
@@ -106,7 +108,12 @@ static int open_target(const struct arguments *arguments, struct target *target)
 		target->partial = NULL;
 		return fail(target, "allocate memory for the name of");
 	}
-	return open_partial(target);
+	if (open_partial(target, 0) != 0)
+		return EXIT_OTHER;
+	/* A backup has session secrets, and another account may own an earlier file or have it open. */
+	(void)unlink(target->partial);
+	(void)close(target->fd);
+	return open_partial(target, O_EXCL);
 }
 
 /* The backup begins once more: what has been written is void. */

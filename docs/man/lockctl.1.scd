@@ -421,6 +421,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	The data is written to _FILE.partial_, which is renamed when it is complete and synced to disk. An existing
 	_FILE_ is overwritten only with *--force*, and a second concurrent backup to the same file fails. Only the owner
 	can read the file, because it contains session secrets. If _FILE_ is _-_, the backup goes to standard output.
+	If that is a file of the same account, *lockctl* makes it private first.
 
 	With several Raft groups, the file contains one snapshot per group, each with its own log index. The printed
 	index belongs to group 1. In this case *lockctl* holds the whole backup in memory. If slots move during the

@@ -327,6 +327,9 @@ _backups_
 
 # DATA DIRECTORY
 
+The data contains session secrets, so *lockd* creates its files for their owner only, whatever the umask. At startup, it
+removes any other access from the files and subdirectories below. The mode of an existing data directory stays as it is.
+
 _superblock_
 	The node's identity, Raft term and vote.
 

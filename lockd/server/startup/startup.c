@@ -13,9 +13,12 @@
 #include "lockd/server/loop_state.h"
 #include "lockd/server/superseded.h"
 #include "lockd/server/tls_setup.h"
+#include "lockd/store/folder.h"
 #include "repair.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,6 +118,21 @@ static int check_disk_space(const struct loop *loop, struct loop_error *error) {
 			 "the disk is full: a new node in %s must reserve %llu MiB of disk space; free some space, or "
 			 "set a smaller reserve-mib",
 			 loop->config.data, (unsigned long long)loop->config.reserve_bytes >> 20);
+}
+
+/* The data contains session secrets, and a copy may have lost its modes. The directory itself can be a shared volume. */
+static void make_data_private(const char *path) {
+	DIR *data = opendir(path);
+	struct stat file;
+
+	if (!data)
+		return; /* the store creates it, or reports the error */
+	for (const struct dirent *entry; (entry = readdir(data));)
+		if ((folder_is_node_file(entry->d_name) || folder_is_previous(entry->d_name)) &&
+		    fstatat(dirfd(data), entry->d_name, &file, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISLNK(file.st_mode) &&
+		    fchmodat(dirfd(data), entry->d_name, file.st_mode & 0700, 0) < 0 && (file.st_mode & 07))
+			log_warning("all accounts have access to %s/%s; run 'chmod o=' on it", path, entry->d_name);
+	(void)closedir(data);
 }
 
 static int open_store(struct loop *loop, struct loop_error *error) {
@@ -225,6 +243,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 		(void)loop_fail(error, "%s", why);
 		goto fail;
 	}
+	make_data_private(config->data);
 	if (open_store(loop, error) < 0)
 		goto fail;
 	exposure_record(config);

@@ -82,7 +82,7 @@ static void test_verb_backup__leaves_nothing_of_a_backup_that_failed(void **stat
 	       "try 'lockctl backup --help'\n");
 }
 
-/* Two that overlap must not mix their bytes; what was left behind is emptied, and nobody else's to read any more. */
+/* Two that overlap must not mix their bytes; what was left behind is replaced by a private file. */
 static void test_verb_backup__leaves_the_partial_file_to_who_writes_it(void **state) {
 	int fd = open(partial, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	struct stat stat_of;
