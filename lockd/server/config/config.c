@@ -715,7 +715,8 @@ static int check_tls(struct parse *parse, int outcome) {
 		if (*(const char *)field_of(config, config_find_key(needed[i])))
 			continue;
 		return config_fail(parse, "tls = %s%s: also requires %s = FILE; %s", tls_names[config->tls],
-				   config->sets_tls ? "" : " (the default with TLS files)", needed[i],
+				   config->sets_tls ? "" : " (the default with a TLS file, unless you set tls = off)",
+				   needed[i],
 				   denied ? "this user cannot read " CONFIG_CREDENTIAL_STORE ", so run the check as root "
 					    "if the file is there, or else create the files with lockctl cert"
 					  : "create the files with lockctl cert");

@@ -58,6 +58,7 @@ bool node_replaces(struct node *node, const struct node_uuid *cluster) { abort()
 int node_found_body(struct node *node, uint32_t peer, const struct node_uuid *store,
 		    struct node_bytes *ret) { abort(); }
 bool connection_may_be_at(struct connection *c, const char *address) { abort(); }
+const char *connection_principal(const struct connection *c) { abort(); }
 raft_usec connection_silent_since(struct connection *c) { abort(); }
 void connection_await_drained(struct connection *c, size_t bytes) { abort(); }
 void connection_take_drained(struct connection *c) { abort(); }

@@ -21,7 +21,7 @@ static const struct state *state_at(struct cluster *cluster, uint32_t node) {
 
 /* Founded and quiet, with a checkpoint on every disk; nothing is audited before `interval`. */
 static uint32_t begin(struct bench *bench, size_t n, uint32_t interval) {
-	struct node_config config = {.checkpoint_log_entries = 4,
+	struct node_config config = {.checkpoint_log_entries = 5,
 				     .trailing_log_entries = 100,
 				     .state_hash_interval = interval};
 	uint32_t leader;

@@ -26,7 +26,7 @@ static void work(struct cluster *cluster, uint32_t node, uint64_t opened, uint64
 
 static void test_checkpoint__fails_on_a_full_disk_and_is_made_later(void **unused) {
 	struct cluster cluster;
-	struct node_config config = {.checkpoint_log_entries = 4, .trailing_log_entries = 2};
+	struct node_config config = {.checkpoint_log_entries = 5, .trailing_log_entries = 2};
 	struct cluster_node *at = &cluster.nodes[0];
 	uint64_t opened;
 

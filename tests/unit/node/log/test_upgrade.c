@@ -398,7 +398,7 @@ static void test_upgrade__a_new_group_needs_only_a_majority(void **unused) {
 	cluster_advance(&cluster, 5 * SECOND);
 	assert_int_equal(cluster_take_status(&cluster, 5, 1), LOCKD_OK);
 	assert_int_equal(state_get_version(node_state(cluster_node(&cluster, leader)->node, 2)).current,
-			 STATE_MACHINE_VERSION_MAX);
+			 UPGRADE_VERSION_MIN);
 	cluster_deinit(&cluster);
 }
 

@@ -697,7 +697,38 @@ static void test_access__only_the_first_admin_changes_a_cluster_without_rules(vo
 					 field->id == CLIENT__REQUEST__BODY_LEASE ? LOCKD_MOVED : LOCKD_BUSY);
 	}
 	assert_int_equal(set_rule(&scene, ROOT, "user:root", STATE_MAY_ALL, ""), LOCKD_OK);
-	assert_int_equal(set_rule(&scene, HOLDER, "anybody", STATE_MAY_ALL, ""), LOCKD_BUSY);
+	assert_int_equal(set_rule(&scene, HOLDER, "anybody", STATE_MAY_ALL, ""), LOCKD_DENIED);
+	assert_int_equal(set_rule(&scene, ROOT, "anybody", STATE_MAY_ALL, ""), LOCKD_OK);
+	assert_int_equal(set_rule(&scene, PROBE, "user:root2", STATE_MAY_ALL, ""), LOCKD_OK);
+	cluster_deinit(cluster);
+}
+
+static void test_access__only_local_admins_administer_a_cluster_without_rules(void **test) {
+	static const struct node_visitor own = {.principal = "user:lockd", .address = "a"},
+					 probe = {.principal = "user:root2", .address = "c"};
+	struct scene scene = {.holder = 1, .token = 1};
+	struct cluster *cluster = &scene.cluster;
+	struct body body;
+
+	(void)test;
+	cluster_init_with(cluster, 1, &(struct node_config){.local_admin = "user:lockd"});
+	cluster_found(cluster);
+	cluster_advance(cluster, 2000 * CLUSTER_MS);
+	meet(cluster, ROOT, &own);
+	meet(cluster, PROBE, &probe);
+	hello(cluster, HOLDER, LOCKD_LOCKED_OUT);
+	for (unsigned i = 0; i < client__request__descriptor.n_fields; i++) {
+		const ProtobufCFieldDescriptor *field = &client__request__descriptor.fields[i];
+		enum need need =
+			field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF ? fill(&scene, field->id, 1, &body) : NOTHING;
+
+		if (need == BREAK || need == RULE || need == ADMINISTER) {
+			assert_int_equal(ask(&scene, PROBE, &body.request), LOCKD_DENIED);
+			assert_int_equal(ask(&scene, HOLDER, &body.request), LOCKD_DENIED);
+		} else if (need == SEE || need == SEE_ALL) {
+			assert_int_not_equal(ask(&scene, HOLDER, &body.request), LOCKD_DENIED);
+		}
+	}
 	assert_int_equal(set_rule(&scene, ROOT, "anybody", STATE_MAY_ALL, ""), LOCKD_OK);
 	assert_int_equal(set_rule(&scene, PROBE, "user:root2", STATE_MAY_ALL, ""), LOCKD_OK);
 	cluster_deinit(cluster);
@@ -708,6 +739,7 @@ int main(void) {
 		cmocka_unit_test(test_access__every_request_takes_its_right),
 		cmocka_unit_test(test_access__reading_the_permissions_of_others_is_audited_once),
 		cmocka_unit_test(test_access__only_the_first_admin_changes_a_cluster_without_rules),
+		cmocka_unit_test(test_access__only_local_admins_administer_a_cluster_without_rules),
 		cmocka_unit_test(test_access__a_restarted_leader_waits_for_its_rules),
 		cmocka_unit_test(test_access__an_observation_ends_with_the_right_to_see),
 		cmocka_unit_test(test_access__a_cached_lock_is_recalled_when_its_permission_ends),

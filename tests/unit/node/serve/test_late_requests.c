@@ -323,14 +323,13 @@ static void test_late_requests__displaced_lease_waiter_asks_again(void **unused)
 
 /* ---- Admin requests --------------------------------------------------------------------------------------------- */
 
-static int set_rule(node_connection connection, uint64_t handle, bool removes) {
+static int set_rule(node_connection connection, uint64_t handle, bool allows_locks) {
 	Command__SetRule body = COMMAND__SET_RULE__INIT;
 	Record__Rule rule = RECORD__RULE__INIT;
 
 	rule.principal = cluster_bytes("anybody");
-	rule.rights = removes ? 0 : STATE_MAY_ADMINISTER;
+	rule.rights = allows_locks ? STATE_MAY_ALL : STATE_MAY_ADMINISTER;
 	body.rule = &rule;
-	body.remove = removes;
 	return ask(connection,
 		   (Client__Request){.body_case = CLIENT__REQUEST__BODY_SET_RULE, .set_rule = &body, .handle = handle});
 }
@@ -342,7 +341,7 @@ static void test_late_requests__rule_change_does_not_undo_a_later_one(void **unu
 	assert_int_equal(set_rule(CURRENT, HANDLE + 1, true), LOCKD_OK);
 	advance_ms(LATE_MS);
 	assert_int_equal(set_rule(OLD, HANDLE, false), LOCKD_BUSY);
-	assert_false(state_has_rules(leader_state()));
+	assert_true(state_may(leader_state(), (struct state_text){0}, STATE_MAY_LOCK, (struct state_text){0}));
 	/* Without a handle, frame IDs need no order. */
 	assert_int_equal(set_rule(CURRENT, 0, false), LOCKD_OK);
 	last_id = 0;

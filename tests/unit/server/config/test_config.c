@@ -442,13 +442,20 @@ static void test_config__takes_its_folders_from_the_service_manager(void **state
 	setenv("RUNTIME_DIRECTORY", "/run/lockd", 1);
 	setenv("CREDENTIALS_DIRECTORY", ".", 1);
 	close(open("./lockd.node.key", O_CREAT | O_WRONLY, 0600));
-	assert_int_equal(PARSE("--node", "1"), 0);
+	assert_int_equal(PARSE("--tls", "off"), 0);
 	assert_string_equal(config.data, "/var/lib/lockd");
 	assert_string_equal(config.listen_local, "/run/lockd/socket");
 	assert_string_equal(config.tls_key, "./lockd.node.key");
 	assert_string_equal(config.tls_cert, "");
-	assert_int_equal(PARSE("--listen-local", "off"), 0);
+	assert_int_equal(PARSE("--listen-local", "off", "--tls", "off"), 0);
 	assert_string_equal(config.listen_local, "");
+	/* TLS files imply tls = require, which turns the socket off unless it is set. */
+	assert_int_equal(PARSE("--node", "1"), -1);
+	assert_int_equal(PARSE("--tls-ca", "a", "--tls-cert", "b"), 0);
+	assert_int_equal(config.tls, SECURITY_REQUIRE);
+	assert_string_equal(config.listen_local, "");
+	assert_int_equal(PARSE("--tls-ca", "a", "--tls-cert", "b", "--listen-local", "/run/x"), 0);
+	assert_string_equal(config.listen_local, "/run/x");
 }
 
 static void test_config__prefers_credentials_that_a_reload_has_provided(void **state) {
@@ -456,7 +463,7 @@ static void test_config__prefers_credentials_that_a_reload_has_provided(void **s
 	close(open("./lockd.node.key", O_CREAT | O_WRONLY, 0600));
 	setenv("CREDENTIALS_DIRECTORY", ".", 1);
 	setenv("RUNTIME_DIRECTORY", "./.", 1);
-	assert_int_equal(PARSE("--node", "1"), 0);
+	assert_int_equal(PARSE("--tls", "off"), 0);
 	assert_string_equal(config.tls_key, "././lockd.node.key");
 }
 

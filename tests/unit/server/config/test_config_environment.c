@@ -117,7 +117,7 @@ static void test_config_environment__accepts_unusual_names_that_are_intended(voi
 	assert_int_equal(parse(LIST("STATE_DIRECTORY=/unused ", "LOCKD_CONF_DATA=/a"), NULL), 0);
 
 	(void)mkdir("disk #2", 0700); /* a failed run may have left it */
-	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2/lockd", "LOCKD_CONF_TLS_CA=disk #2"), NULL), 0);
+	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2/lockd", "LOCKD_CONF_TLS_CA=disk #2"), LIST("--tls", "off")), 0);
 	assert_string_equal(config.data, "disk #2/lockd");
 	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2"), NULL), -1); /* it contains no data */
 	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2/"), NULL), -1);
@@ -151,7 +151,7 @@ static void test_config_environment__overrides_the_file_and_yields_to_flags(void
 	assert_int_equal(parse(LIST("LOCKD_CONF_GROUPS=3", "LOCKD_CONF_LOG_LEVEL=debug", "LOCKD_CONF_TLS_CA=ca.crt",
 				    "LOCKD_CONF_PEER=1 a:1 a:2, 2 b:1 b:2\r\n  3 c:1 c:2\n",
 				    "LOCKD_CONF_HEARTBEAT_MS=100", "LOCKD_CONF_PROFILE=wan"),
-			       LIST("--groups", "4", "--config", FILE_NAME)),
+			       LIST("--groups", "4", "--config", FILE_NAME, "--tls", "off")),
 			 0);
 	assert_int_equal(unlink(FILE_NAME), 0);
 	assert_int_equal(config.reserve_bytes, 1 << 20);

@@ -89,13 +89,12 @@ static void test_rule__whoever_changes_rules_can_undo_it(void **test) {
 	assert_int_equal(unset(&replica, bob, "", ann), LOCKD_OK);
 	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL), LOCKD_DENIED);
 	assert_int_equal(set(&replica, bob, "team/", ann, STATE_MAY_LOCK), LOCKD_OK);
-	/* The last administrator's rule cannot be removed while other rules exist. Without any rules, access is open
-	 * again. */
+	/* The last administrator's rule cannot be removed, even if it is the only rule. */
 	assert_int_equal(unset(&replica, bob, "", bob), LOCKD_LOCKED_OUT);
 	assert_int_equal(unset(&replica, bob, "team/", ann), LOCKD_OK);
 	assert_int_equal(unset(&replica, bob, "team/", ann), LOCKD_NOT_FOUND);
-	assert_int_equal(unset(&replica, bob, "", bob), LOCKD_OK);
-	assert_false(state_has_rules(replica.state));
+	assert_int_equal(unset(&replica, bob, "", bob), LOCKD_LOCKED_OUT);
+	assert_true(state_has_rules(replica.state));
 	replica_deinit(&replica);
 }
 
