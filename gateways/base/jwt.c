@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>
+#include <strings.h>
 
 /* cjose 0.6.2 aborts the process at a misplaced '=', so it gets only checked text to decode. */
 #define BASE64URL "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
@@ -31,6 +32,13 @@ struct jwt_keys {
 
 static bool is_text(const json_t *value, const char *text) {
 	return json_is_string(value) && !strcmp(json_string_value(value), text);
+}
+
+static bool contains(const json_t *list, const char *text) {
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (is_text(json_array_get(list, i), text))
+			return true;
+	return false;
 }
 
 /* Returns a copy without padding, or NULL unless the member is in base64url. */
@@ -60,6 +68,7 @@ static bool has_valid_exponent(const json_t *jwk) {
 /* Returns NULL, or why the key is unusable. SPIFFE bundles have the use jwt-svid. */
 static const char *import_key(json_t *jwk, cjose_jwk_t **ret) {
 	const json_t *use = json_object_get(jwk, "use"), *algorithm = json_object_get(jwk, "alg");
+	const json_t *operations = json_object_get(jwk, "key_ops");
 	const bool is_rsa = is_text(json_object_get(jwk, "kty"), "RSA");
 	const char *a = is_rsa ? "n" : "x", *b = is_rsa ? "e" : "y", *fault = NULL;
 	cjose_jwk_t *key = NULL;
@@ -67,6 +76,8 @@ static const char *import_key(json_t *jwk, cjose_jwk_t **ret) {
 
 	if (use && !is_text(use, "sig") && !is_text(use, "jwt-svid"))
 		return "its use is not 'sig'";
+	if (operations && !contains(operations, "verify"))
+		return "its operations (key_ops) do not include 'verify'";
 	if (!is_rsa && !is_text(json_object_get(jwk, "crv"), "P-256"))
 		return "it is neither an RSA key nor an EC key on the curve P-256";
 	if (algorithm && !is_text(algorithm, is_rsa ? "RS256" : "ES256"))
@@ -210,11 +221,29 @@ static const char *check_signature(const struct jwt_issuer *issuer, const char *
 		       : "no key in --jwt-keys has signed the token; if the issuer has a new key, update that file";
 }
 
-static bool has_audience(const json_t *claim, const char *audience) {
-	for (size_t i = 0; i < json_array_size(claim); i++)
-		if (is_text(json_array_get(claim, i), audience))
+/* The type is an optional media type, whose prefix may be omitted (RFC 7515). JOSE is for SPIFFE. */
+static bool has_bearer_type(const json_t *header) {
+	static const char *const types[] = {"JWT", "JOSE", "at+jwt", "okta-internal-at+jwt"};
+	static const char prefix[] = "application/";
+	const json_t *member = json_object_get(header, "typ");
+	const char *type = json_string_value(member);
+
+	if (type && !strncasecmp(type, prefix, strlen(prefix)))
+		type += strlen(prefix);
+	for (size_t i = 0; type && i < sizeof types / sizeof *types; i++)
+		if (!strcasecmp(type, types[i]))
 			return true;
-	return is_text(claim, audience);
+	return !member;
+}
+
+/* Some issuers give their logout tokens the type JWT. */
+static const char *check_purpose(const json_t *header, const json_t *claims) {
+	if (json_object_get(claims, "cnf"))
+		return "the token is bound to a key (cnf), which the gateway cannot check; request a bearer token";
+	if (!has_bearer_type(header) ||
+	    json_object_get(json_object_get(claims, "events"), "http://schemas.openid.net/event/backchannel-logout"))
+		return "the token is meant for another purpose (typ, events); request an access token or an ID token";
+	return NULL;
 }
 
 static const char *refuse_issuer(const json_t *claims) {
@@ -224,6 +253,7 @@ static const char *refuse_issuer(const json_t *claims) {
 }
 
 static const char *check_claims(const struct jwt_issuer *issuer, json_t *claims, int64_t now, struct identity *ret) {
+	const json_t *audience = json_object_get(claims, "aud");
 	const char *subject, *pod = "";
 	double end, begin = 0;
 
@@ -239,7 +269,7 @@ static const char *check_claims(const struct jwt_issuer *issuer, json_t *claims,
 		return IDENTITY_NO_MEMORY;
 	if (!is_text(json_object_get(claims, "iss"), issuer->url))
 		return refuse_issuer(claims);
-	if (!has_audience(json_object_get(claims, "aud"), issuer->audience))
+	if (!is_text(audience, issuer->audience) && !contains(audience, issuer->audience))
 		return "the token is for another audience; request one for --jwt-audience or that of its 'issuer' line, "
 		       "by default 'lockd'";
 	if (end <= (double)now)
@@ -287,6 +317,8 @@ struct identity jwt_verify(const struct jwt_issuer *issuers, size_t n, const cha
 		identity.refusal = check_signature(issuer, token, header, now, &identity);
 	if (!identity.refusal)
 		identity.refusal = check_claims(issuer, claims, now, &identity);
+	if (!identity.refusal)
+		identity.refusal = check_purpose(header, claims);
 	json_decref(header);
 	json_decref(claims);
 	return identity;

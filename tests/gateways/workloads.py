@@ -115,7 +115,15 @@ def test_tokens():
                       ec.token(SUBJECT, header={"kid": ""}), f"  {ec.token(SUBJECT)} \t"):
             assert call(web, token).items() >= {"name": "app", "workload": SUBJECT}.items()
         assert call(web, ec.token("Ann Admin"))["name"] == "operator"
+        # Kubernetes and Vault set no type. SPIFFE allows JOSE, Auth0 and Keycloak can use at+jwt, and Okta has its own.
+        for kind in "JWT", "jwt", "JOSE", "at+jwt", "application/at+JWT", "application/okta-internal-at+jwt":
+            assert call(web, rsa.token(SUBJECT, header={"typ": kind, "x5t": "AAAA"}, typ="Bearer"))["name"] == "app"
         refusals = {
+            "bound to a key": [ec.token(SUBJECT, cnf=cnf) for cnf in ({"x5t#S256": "AAAA"}, {"jkt": "AAAA"}, {})],
+            "another purpose": [
+                *(ec.token(SUBJECT, header={"typ": kind}) for kind in ("logout+jwt", "dpop+jwt", "application/", 1)),
+                ec.token(SUBJECT, header={"typ": "JWT"},
+                         events={"http://schemas.openid.net/event/backchannel-logout": {}})],
             "audience": [ec.token(SUBJECT, aud=aud) for aud in (None, ISSUER, [], ["lockd2"], [["lockd"]])],
             "another issuer": [ec.token(SUBJECT, iss=iss) for iss in (f"{ISSUER}/", [ISSUER])],
             "names no issuer": [ec.token(SUBJECT, iss=None)],
@@ -257,7 +265,7 @@ def test_users_without_a_token():
             with Connection(redis.port, context()) as connection:
                 refused(connection("AUTH", "app", token), "WRONGPASS")
     replace("users", "user = app -\n")
-    check_config("shorter than 16")
+    check_config("shorter than 16", "--tls-ca=off")
 
 
 def test_logs_and_lockctl_name_the_workload():
@@ -327,7 +335,8 @@ def test_invalid_settings():
                           ("cannot load missing", f"issuer = ci {CI} missing"),
                           ("", "subject = app Ann", f"subject = operator {NAME}"),
                           *(("one pattern", f"subject = app {each}") for each in ("", "*", "a:*:b", '"a"', "a* b*")),
-                          ("same name", f"user = app {NEW}"), ("same name", user("app", OLD)),
+                          ("same name", f"user = app {NEW} operator/user.crt operator/user.key"),
+                          ("same name", user("app", OLD)),
                           ("same name", user("app", NEW), user("app", NEW + "3"))):
         write_users(*PATTERNS, *lines)
         check_config(cause)
@@ -336,12 +345,13 @@ def test_invalid_settings():
 def test_skipped_keys_are_named():
     exponents = "AQ", "AR", "AAE", "AAAB", "AAAAAQ==", "AA"
     faults = [("its use is not", {**rsa.jwk, "use": "enc"}), ("it is neither", {"kty": "OKP", "crv": "Ed25519"}),
+              *(("its operations", {**rsa.jwk, "key_ops": each}) for each in (["encrypt"], [], "verify")),
               ("its algorithm (alg) is not RS256", {**rsa.jwk, "alg": "PS256"}),
               ("it needs n and e", {**rsa.jwk, "n": "+" + rsa.jwk["n"][1:]}),
               ("it needs a point", {**ec.jwk, "x": ec.jwk["x"][4:]}),
               ("it has fewer than 2048", SigningKey(FOLDER, "RS256", 1024).jwk),
               *(("its exponent", {**rsa.jwk, "e": each}) for each in exponents)]
-    usable = [{**rsa.jwk, "e": each} for each in ("Aw", "AAAD", "EQ", "AQAB")]
+    usable = [{**rsa.jwk, "e": each, "key_ops": ["sign", "verify"]} for each in ("Aw", "AAAD", "EQ", "AQAB")]
     with start() as web:
         replace("jwks", json.dumps({"keys": [*({**key, "kid": f"k{i}\n"} for i, (_, key) in enumerate(faults)),
                                              *usable]}))
