@@ -227,7 +227,7 @@ groups:
         annotations:
           summary: >-
             {{ if eq $labels.file "client-cert" }}The certificate of {{ or $labels.user "a client" }}, connected to
-            {{ $labels.instance }},{{ else }}{{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of
+            {{ $labels.instance }},{{ else }}{{ $labels.file }} of
             {{ $labels.instance }}{{ end }} expires in {{ $value | humanizeDuration }}
           description: >-
             Renew the certificate, or the CA that expires first, and install
@@ -239,7 +239,7 @@ groups:
         annotations:
           summary: >-
             {{ if eq $labels.file "client-cert" }}The certificate of {{ or $labels.user "a client" }}, connected to
-            {{ $labels.instance }},{{ else }}{{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of
+            {{ $labels.instance }},{{ else }}{{ $labels.file }} of
             {{ $labels.instance }}{{ end }} has expired
           description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
 

@@ -15,10 +15,4 @@ static inline void prometheus_write(FILE *out, const char *name, const char *typ
 	(void)fprintf(out, "%s %.16g\n", name, value);
 }
 
-/* `text` must be UTF-8 without control characters. */
-static inline void prometheus_write_label_value(FILE *out, const char *text) {
-	for (; *text; text++)
-		(void)fprintf(out, "%s%c", *text == '"' || *text == '\\' ? "\\" : "", *text);
-}
-
 #endif

@@ -37,7 +37,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* orders changes with
 static struct entry entries[ENTRIES_MAX];
 static int64_t cas_read_at; /* the CAs that count depend on the time and the other files; 0 after a change */
 
-/* The result appears in the log and in metrics, so it is valid text and never a bearer token. */
+/* The result appears in the log, so it is valid text and never a bearer token. */
 static void format_user(const char *user, char text[sizeof entries->user]) {
 	const char *name = user ? user_file_loggable_name(user) : "";
 	const size_t n = strlen(name);
@@ -169,16 +169,24 @@ void tls_status_visit(const char *user, tls_visit_fn *visit, void *arg) {
 	(void)pthread_mutex_unlock(&mutex);
 }
 
-/* Writes the expiry of each file, or the time at which the warnings about it begin. */
+/* Writes the expiry of each file, or the time at which the warnings about it begin. The metrics need no credentials, so
+ * the users' certificates share one series without their names. */
 static void write_times(FILE *out, const char *name, const char *help, bool warning) {
+	int64_t users = INT64_MAX;
+
 	prometheus_begin(out, name, "gauge", help);
 	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
+		const int64_t when = warning ? entry->dates.warning : entry->dates.end;
+
 		if (!*entry->label || entry->dates.end == INT64_MAX)
 			continue;
-		(void)fprintf(out, "%s{file=\"%s%s", name, entry->label, *entry->user ? "\",user=\"" : "");
-		prometheus_write_label_value(out, entry->user);
-		(void)fprintf(out, "\"} %" PRId64 "\n", warning ? entry->dates.warning : entry->dates.end);
+		if (!*entry->user)
+			(void)fprintf(out, "%s{file=\"%s\"} %" PRId64 "\n", name, entry->label, when);
+		else if (when < users)
+			users = when;
 	}
+	if (users != INT64_MAX)
+		(void)fprintf(out, "%s{file=\"user-cert\"} %" PRId64 "\n", name, users);
 }
 
 /* The metrics have the names of the node's, so the same alerts apply. */

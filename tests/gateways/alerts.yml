@@ -159,9 +159,9 @@ tests:
   - name: a user's certificate expires
     interval: 1m
     input_series:
-      - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd-gateway", instance="bad", file="user-cert", user="ann"}'
+      - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd-gateway", instance="bad", file="user-cert"}'
         values: 86400x2
-      - series: 'lockd_tls_warning_timestamp_seconds{job="lockd-gateway", instance="bad", file="user-cert", user="ann"}'
+      - series: 'lockd_tls_warning_timestamp_seconds{job="lockd-gateway", instance="bad", file="user-cert"}'
         values: 0x2
       - series: 'lockd_tls_warning_timestamp_seconds{job="lockd-gateway", instance="good", file="https-crl"}'
         values: 0x2
@@ -171,9 +171,9 @@ tests:
       - alertname: LockdCertificateExpiresSoon
         eval_time: 0m
         exp_alerts:
-          - exp_labels: {severity: warning, job: lockd-gateway, instance: bad, file: user-cert, user: ann}
+          - exp_labels: {severity: warning, job: lockd-gateway, instance: bad, file: user-cert}
             exp_annotations:
-              summary: user-cert (ann) of bad expires in 1d 0h 0m 0s
+              summary: user-cert of bad expires in 1d 0h 0m 0s
               description: Renew the certificate, or the CA that expires first, and install it.
 
   - name: the users' CRL is outdated
