@@ -11,7 +11,8 @@
 
 /* Not REDIS_URL: a program that reads it usually keeps data there, which lockd-redis refuses. */
 static const char *const names[] = {"LOCKD_ENDPOINTS",       "LOCKD_GATEWAYS", "LOCKD_REDIS_URL",
-				    "LOCKD_REDIS_SENTINELS", "LOCKD_TLS_CA",   "LOCKD_BEARER_TOKEN"};
+				    "LOCKD_REDIS_SENTINELS", "LOCKD_TLS_CA",   "LOCKD_BEARER_TOKEN",
+				    "LOCKD_ALLOW_PLAINTEXT"};
 
 /* The last five describe a lock of an enclosing `lockctl lock`, whose value `lockctl set-value` would change. */
 static bool refers_to_cluster(const char *entry) {
@@ -37,7 +38,8 @@ void dev_environment_clear(void) {
 int dev_environment_set(const struct dev_service services[DEV_SERVICES], const char *token) {
 	const char *sentinel = services[DEV_REDIS].address + strlen("redis://");
 	char redis[2 * sizeof services->address];
-	const char *values[] = {services[DEV_NODE].address, services[DEV_WEB].address, redis, sentinel, "off", token};
+	const char *values[] = {services[DEV_NODE].address, services[DEV_WEB].address, redis, sentinel, "off", token,
+				*token ? "1" : ""};
 
 	(void)snprintf(redis, sizeof redis, *token ? "redis://default:%s@%s" : "redis://%s%s", token, sentinel);
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)

@@ -138,7 +138,7 @@ static int admit_clients(struct dev *dev) {
 
 	if (*dev->token)
 		report("dev: warning: with --listen %s, other hosts may reach lockd-web and lockd-redis; clients need "
-		       "LOCKD_BEARER_TOKEN, which they send unencrypted",
+		       "LOCKD_BEARER_TOKEN, which they send unencrypted, and LOCKD_ALLOW_PLAINTEXT=1",
 		       dev->listen);
 	if (!dev->command)
 		dev_environment_warn(dev->services);

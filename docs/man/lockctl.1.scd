@@ -769,8 +769,8 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 
 	Unless _HOST_ is _127.0.0.1_, _[::1]_ or _localhost_, *lockctl* warns and creates the gateway user _dev_, with a
 	new bearer token for each run. The token is in the additional variable *LOCKD_BEARER_TOKEN*, and is the password
-	in *LOCKD_REDIS_URL*. Both gateways then require it, except for HTTP reads over loopback, _/readyz_ and
-	Sentinel queries. They use no TLS, so listen only on a trusted network, such as that of a container.
+	in *LOCKD_REDIS_URL*. Both gateways then require it, except for _/readyz_ and Sentinel queries. They use no TLS,
+	so clients also get *LOCKD_ALLOW_PLAINTEXT=1*. Listen only on a trusted network, such as that of a container.
 
 	Each run issues greater fencing tokens than the runs before it, unless the system clock was set back. A test's
 	database can therefore outlast the cluster.

@@ -14,7 +14,8 @@ lockd-redis - serve the locks of a lockd cluster to Redis lock libraries
 *SET* with *NX* and a TTL, and short Lua scripts that release or extend a lock. It is not a key-value store.
 
 It is an ordinary client of the cluster and stores no data. Several instances can run at once, and each serves every
-lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host.
+lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host. If it has a certificate for the
+cluster, it also needs users; see *USERS*.
 
 _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains how to move a program.
 
@@ -29,7 +30,7 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 	certificate. Unlike in *lockd-web*(1), this includes writes.
 
 *--users* _FILE_
-	The user file. Unless *--open* is given, every client must then authenticate, also on this host. See *USERS*.
+	The user file. Clients must then authenticate, also on this host. See *USERS*.
 	Use it behind a proxy or a service mesh's sidecar on this host, whose clients all appear to be local. Its older
 	name is *--visitors*.
 
@@ -242,7 +243,14 @@ can extend or release it, so give each user a certificate for the same principal
 Changed files are reloaded automatically; see CHANGES OF FILES AND RULES in *lockd-web*(1).
 
 Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel
-commands need none. Protect bearer tokens on the network with *--server-cert*.
+commands need none.
+
+Anonymous clients have the gateway's own permissions. A gateway with users or a certificate for the cluster therefore
+serves them only with *--open*, or on its own host with _LOCKD_REDIS_ANONYMOUS=local_. With a certificate but without
+users and these settings, it refuses to start.
+
+With *--users* and without *--server-cert*, the gateway refuses to start unless it listens on _localhost_ or a loopback
+address. If a service mesh or a proxy encrypts the passwords on the network, set _LOCKD_ALLOW_PLAINTEXT=1_.
 
 # ERRORS
 
@@ -370,8 +378,8 @@ _limit_
 
 # ENVIRONMENT, FILES, EXIT STATUS
 
-Endpoints and TLS settings come from the same variables and files as for *lockctl*(1). The exit statuses are those of
-*lockd-web*(1).
+Endpoints and TLS settings come from the same variables and files as for *lockctl*(1). *USERS* describes
+_LOCKD_REDIS_ANONYMOUS_ and _LOCKD_ALLOW_PLAINTEXT_. The exit statuses are those of *lockd-web*(1).
 
 # EXAMPLES
 

@@ -23,19 +23,18 @@ several instances can run at once. By default, it is read-only and listens on 12
 
 *--listen* _HOST:PORT_
 	The address to listen on. _\*:PORT_ listens on all IPv4 and IPv6 addresses. Port 0 selects a free port, which
-	is printed to standard error. Remote clients must authenticate unless *--open* is given.
+	is printed to standard error. See *SECURITY* for the clients that are served.
 
 *--open*
-	Allows anonymous reads from other hosts. This exposes lock names, values, owners and hosts to every client that
+	Allows anonymous reads from any host. This exposes lock names, values, owners and hosts to every client that
 	can reach the port.
 
 *--allow-writes*
-	Allows anonymous writes from this host. Every local process can then acquire and revoke locks, with the
+	Allows anonymous reads and writes from this host. Every local process can then acquire and revoke locks, with the
 	permissions of *lockd-web*'s own certificate. Its older name is *--act*.
 
 *--no-anonymous*
-	Requires credentials from this host too. Only the page's static files, _/v1/openapi.json_, _/readyz_ and the
-	metrics stay open. It needs *--users*, and conflicts with *--open* and *--allow-writes*.
+	Ignores _LOCKD_WEB_ANONYMOUS_. It needs *--users*, and conflicts with *--open* and *--allow-writes*.
 
 *--users* _FILE_
 	The user file. These users can read and write from any host. See *USERS*. Its older name is *--visitors*.
@@ -285,16 +284,16 @@ A user authenticates with the header _Authorization: Bearer TOKEN_, or with the 
 and _-_ in place of the token has no bearer token.
 
 *lockd-web* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user. The
-user's name is shown as the owner of the user's sessions. Omit the certificate and key only if the cluster does not use
-TLS; a user without them has the permissions of *lockd-web*'s own certificate.
+user's name is shown as the owner of the user's sessions. If the gateway uses TLS for the cluster, a user without a
+certificate and key is disabled, and a file that has only such users is invalid. Several users can name the same files.
 
 A node identifies the clients of its Unix socket by their account, so users never connect through one. With users,
 *--endpoints* must include a TCP address.
 
 A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths are relative to the file's directory.
 The file must not be world-readable. At startup and at a reload, a missing certificate disables its user until it
-exists, sets *lockd_tls_reload_failed*, and fails *--check-config*. Remove a user's line after *lockctl cert revoke*,
-which deletes the user's files.
+exists. A disabled user sets *lockd_tls_reload_failed*, and fails *--check-config*. Remove a user's line after
+*lockctl cert revoke*, which deletes the user's files.
 
 # WORKLOADS
 
@@ -322,6 +321,9 @@ _subject_
 	RS256 or ES256, the issuer and audience of the *--jwt* options, and an expiry. It can have 16 KiB, and its subject
 	255 bytes. Keys and URLs in a token are ignored. A token whose _nbf_ is over a minute ahead gets status 503.
 
+	A token that is bound to a key (_cnf_) is refused, and so is a logout token. The header _typ_ must be absent,
+	_JWT_, _JOSE_, _at+jwt_ or _okta-internal-at+jwt_, in any case and with an optional _application/_.
+
 _issuer_ = _NAME URL KEYS-FILE_ [_AUDIENCE_]
 	Trusts one of up to 32 further issuers, and needs no options. _NAME_ has up to 32 letters, digits, hyphens and
 	underscores, and _URL_ is the exact claim _iss_. The path of the JWKS is relative to the user file. The audience
@@ -330,10 +332,10 @@ _issuer_ = _NAME URL KEYS-FILE_ [_AUDIENCE_]
 _jwt_ = _USER NAME PATTERN_
 	Works like _subject_, but only for the issuer _NAME_. The workload is called _NAME:SUBJECT_.
 
-A JWKS can have 64 keys, or none. Those for other algorithms or uses, and RSA keys below 2048 bits or with the exponent
-1, are skipped with a warning. If a file becomes unusable, its previous keys stay valid. While many tokens without _kid_
-are refused, a valid one can get status 503 unless its key was used recently. A token cannot be revoked: it works until
-it expires, or its key or pattern is removed.
+A JWKS can have 64 keys, or none. Those for other algorithms or purposes (_use_, _key_ops_), and RSA keys below 2048
+bits or with the exponent 1, are skipped with a warning. If a file becomes unusable, its previous keys stay valid. While
+many tokens without _kid_ are refused, a valid one can get status 503 unless its key was used recently. A token cannot
+be revoked: it works until it expires, or its key or pattern is removed.
 
 Leases and sessions belong to the user, so any valid credential of that user can renew them. A workload's locks have the
 host _ADDRESS [WORKLOAD]_, with up to 136 bytes of its name and, for a token from Kubernetes, its pod. The nodes' log
@@ -462,7 +464,7 @@ it with *systemd-sysusers*. Give it access to private files with *chgrp lockd-we
 
 # METRICS
 
-*--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain the names of users, but not of
+*--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain no names of users or
 locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 *lockd_gateway_requests_total*{_request_, _code_}
@@ -484,11 +486,11 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 *lockd_gateway_cluster_reachable*
 	1 if the last poll of the cluster was answered.
 
-*lockd_tls_expiry_timestamp_seconds*{_file_, _user_}
-	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_. An unused CA does not
-	count if it has expired or lives under a week.
+*lockd_tls_expiry_timestamp_seconds*{_file_}
+	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_ for the certificates of all
+	users; the log names the user. An unused CA does not count if it has expired or lives under a week.
 
-*lockd_tls_warning_timestamp_seconds*{_file_, _user_}
+*lockd_tls_warning_timestamp_seconds*{_file_}
 	When the warnings begin: in the last sixth of a certificate's lifetime, and at most 28 days before its expiry.
 	For a lifetime under a week, they begin in the last twentieth.
 
@@ -518,13 +520,23 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 Unless the cluster has access rules, read access exposes every lock, and write access allows revoking every lock.
 
-Protect bearer tokens on the network with HTTPS, or with a TLS reverse proxy whose name is given to *--host*. Use
-*--no-anonymous* with a proxy or a service mesh's sidecar on the same host. All of its clients appear to be local, so
-they could otherwise read without credentials, and with *--allow-writes* also write. The proxy's own
-credentials (_Basic_, _Digest_ or _Negotiate_) in the _Authorization_ header are ignored.
+Anonymous clients have the gateway's own permissions. They can read from this host only if the gateway has neither
+*--users* nor a certificate for the cluster, or with _LOCKD_WEB_ANONYMOUS=local_, *--allow-writes* or *--open*. The
+page's static files, _/v1/openapi.json_, _/readyz_ and the metrics need no credentials.
+
+A gateway that has a certificate but neither users nor one of these settings prints a new bearer token, if standard
+error is a terminal. Enter it on the page. It allows reads from this host until the gateway exits.
+
+A request with a _Forwarded_ or _X-Forwarded-For_ header never counts as coming from this host. The clients of a local
+proxy or sidecar that adds neither do, so use *--users* behind one. The proxy's own credentials (_Basic_, _Digest_ or
+_Negotiate_) in the _Authorization_ header are ignored.
+
+With *--users* and without *--https-cert*, the gateway refuses to start unless it listens on _localhost_ or a loopback
+address. If a service mesh or a proxy encrypts the bearer tokens on the network, set _LOCKD_ALLOW_PLAINTEXT=1_, and give
+the proxy's name to *--host*.
 
 A holder on another host is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. Like the host
-name that a native client reports, this address is not verified and never affects access.
+name that a native client reports, this address is not verified and never grants access.
 
 The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. The page displays lock names and
 values as plain text.
@@ -574,6 +586,14 @@ These numbers need a limit of 17408 open files, or 20239 with 256 users at start
 warning is logged. The full reserve of connections needs 24576. Tunnels need 24576 more. Idle connections are closed after 45 seconds.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
+
+# ENVIRONMENT
+
+_LOCKD_WEB_ANONYMOUS=local_
+	Lets every account of this host read without credentials. See *SECURITY*.
+
+_LOCKD_ALLOW_PLAINTEXT=1_
+	Accepts bearer tokens from the network without HTTPS.
 
 # EXIT STATUS
 

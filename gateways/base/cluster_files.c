@@ -47,6 +47,10 @@ void cluster_files_free(struct cluster_files *files) {
 	free(files);
 }
 
+const char *cluster_files_certificate(const struct cluster_files *files) {
+	return files->paths.off ? NULL : files->paths.certificate;
+}
+
 bool cluster_files_lack_certificate(const struct cluster_files *files) {
 	return files->paths.ca && !files->paths.certificate && strstr(files->paths.fault, "without a client cert");
 }

@@ -14,6 +14,8 @@ struct cluster_files *cluster_files_new(const struct lockd_access *access, const
 /* NULL is ignored. */
 void cluster_files_free(struct cluster_files *files);
 
+/* Returns the path of the certificate that the nodes get, or NULL. */
+const char *cluster_files_certificate(const struct cluster_files *files);
 /* Returns whether a CA is set, but no certificate. */
 bool cluster_files_lack_certificate(const struct cluster_files *files);
 /* Loads the files and updates tls_status.h. Returns false after printing an error. */

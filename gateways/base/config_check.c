@@ -29,6 +29,7 @@ int config_check(const struct options *options) {
 	struct credentials *credentials = NULL;
 	bool failed = listen_socket_check("listen", options->listen) != 0;
 
+	failed |= listen_socket_check_plaintext(options) != 0;
 	if (options->listen_metrics)
 		failed |= listen_socket_check("listen-metrics", options->listen_metrics) != 0;
 	failed |= credentials_load(options, NULL, &credentials) != 0;

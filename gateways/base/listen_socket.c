@@ -4,9 +4,11 @@
 #include "common/net/ipv6_hint.h"
 #include "common/net/listener_socket.h"
 #include "common/report.h"
+#include "gateways/base/program.h"
 
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 int listen_socket_check(const char *option, const char *address) {
@@ -15,6 +17,19 @@ int listen_socket_check(const char *option, const char *address) {
 	if (address_split(address, host, sizeof host))
 		return 0;
 	report("--%s %s: expected HOST:PORT with a port from 0 to 65535%s", option, address, ipv6_hint(address, hint));
+	return EXIT_USAGE;
+}
+
+/* Issuers of signed tokens need a user file too. */
+int listen_socket_check_plaintext(const struct options *options) {
+	const char *allowed = getenv("LOCKD_ALLOW_PLAINTEXT");
+
+	if (!options->user_file || options->server_cert || (allowed && !strcmp(allowed, "1")) ||
+	    address_is_loopback(options->listen))
+		return 0;
+	report("--listen %s: the users' bearer tokens would cross the network unencrypted; add --%s-cert and --%s-key, "
+	       "or set LOCKD_ALLOW_PLAINTEXT=1 if a service mesh or a proxy encrypts them",
+	       options->listen, program.tls_prefix, program.tls_prefix);
 	return EXIT_USAGE;
 }
 

@@ -6,8 +6,12 @@
 #include <netdb.h>
 #include <stddef.h>
 
+struct options;
+
 /* Returns 0, or an exit status after printing an error that names the option. */
 int listen_socket_check(const char *option, const char *address);
+/* Returns 0, or an exit status after printing an error if bearer tokens could cross a network unencrypted. */
+int listen_socket_check_plaintext(const struct options *options);
 /* Listens on "HOST:PORT", "[HOST]:PORT" or "*:PORT". Returns 0, or an exit status after printing an error. */
 int listen_socket_open(const char *option, const char *address, int *ret_fd);
 /* Writes the bound address as "SCHEME://HOST:PORT". */

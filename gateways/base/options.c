@@ -188,12 +188,16 @@ static int take_all(struct parse *parse, int argc, char **argv) {
 int options_parse(int argc, char **argv, struct options *options) {
 	static const char introduction[] = "; did you mean: ";
 	struct parse parse = {.options = options, .correction = {.argc = argc, .argv = argv}};
+	const char *anonymous = getenv(program.anonymous_variable);
 	char command[sizeof options->warning];
 	size_t n;
 	int r;
 
 	*options = (struct options){.listen = program.listen, .timeout_ms = 5000};
 	parse.n_rows = list_rows(parse.rows);
+	options->anonymous_local = anonymous && *anonymous;
+	if (options->anonymous_local && strcmp(anonymous, "local") != 0)
+		return usage("", program.anonymous_variable, "expected 'local', or no value");
 	r = take_all(&parse, argc, argv);
 	n = strlen(options->warning);
 	if (n + sizeof introduction < sizeof options->warning &&

@@ -23,6 +23,7 @@ struct options {
 	const char *jwt_audience;                /* NULL: the default */
 	int timeout_ms;                          /* for requests to the cluster */
 	bool open;                               /* serve anonymous clients on other hosts */
+	bool anonymous_local;                    /* serve those on this host despite users or a certificate */
 	enum log_format log_format;
 	bool check_config, help, version;
 	char warning[768]; /* about probable mistakes, to be logged once the log has its format; empty: none */

@@ -5,6 +5,7 @@
 #include "common/report.h"
 #include "gateways/base/config_check.h"
 #include "gateways/base/limit.h"
+#include "gateways/base/listen_socket.h"
 #include "gateways/base/log.h"
 
 #include <lockd_version.h>
@@ -40,7 +41,9 @@ static int start(const struct options *options, int (*serve)(const struct option
 	}
 	if (*options->warning)
 		gateway_log(LOG_LEVEL_WARNING, "%s", options->warning);
-	return options->check_config ? config_check(options) : serve(options, &signals);
+	if (options->check_config)
+		return config_check(options);
+	return listen_socket_check_plaintext(options) ? EXIT_USAGE : serve(options, &signals);
 }
 
 int program_run(int argc, char **argv, struct options *options,

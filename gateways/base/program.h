@@ -15,6 +15,8 @@ struct program {
 	const char *listen;             /* the default of --listen */
 	const char *tls_name;           /* of the clients' encrypted protocol, for messages */
 	const char *tls_prefix;         /* of its options, as in --PREFIX-cert */
+	const char *anonymous_variable; /* of the environment; it sets options.anonymous_local */
+	bool has_page;                  /* an administrator can sign in there without a user file */
 	bool verifies_tokens;           /* it has the option --jwt-keys */
 	const struct gateway_option
 		*rows; /* the options besides those of struct options; ends with a row without a name */

@@ -18,14 +18,8 @@ static bool check_files(const struct users *users, struct user_record *record) {
 	/* The gateway needs no certificate of its own if its users have theirs. */
 	if (record == users->anonymous && users->options->user_file && has_none)
 		return true;
-	if (!record->files && has_none) {
-		report("user %s cannot connect to the cluster without a certificate; add one and its key to %s",
-		       user_file_loggable_name(record->entry.name), users->options->user_file);
-		tls_status_note(&(struct tls_file){"user", TLS_FILE_CERTIFICATE, record->entry.name, ""},
-				TLS_FILE_REJECTED);
-	}
 	if (!record->files)
-		return !has_none;
+		return true;
 	usable = cluster_files_check(record->files);
 	if (usable)
 		record->user->lacks_files = false;

@@ -165,7 +165,7 @@ static int add_entry(struct user_file *file, const char *path, unsigned line, st
 }
 
 static int parse_user(struct user_file *file, const char *path, unsigned line, char *value) {
-	const char *words[5] = {NULL};
+	const char *words[5] = {NULL}, *name;
 	struct user_file_entry *entry = &(struct user_file_entry){0};
 	size_t n = 0;
 	int r;
@@ -174,6 +174,15 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 		words[n++] = word;
 	if (n != 2 && n != 4)
 		return refuse(path, line, "expected a line of the form 'user = NAME BEARER_TOKEN [CERT KEY]'", "");
+	name = strlen(words[0]) < USER_FILE_TOKEN_BYTES_MIN ? words[0] : "on this line";
+	/* The user would connect with the gateway's certificate, and have its permissions. */
+	if (n == 2 && file->needs_certificates) {
+		report("%s:%u: user %s is disabled, because the cluster uses TLS; add the user's certificate and key to "
+		       "the line",
+		       path, line, name);
+		file->has_disabled_users = file->lacks_certificates = true;
+		return 0;
+	}
 	*entry = (struct user_file_entry){.name = strdup(words[0]), .tokens = {strdup(words[1])}};
 	if (n == 4) {
 		entry->cert = user_file_resolve_path(path, words[2]);
@@ -184,8 +193,7 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	/* lockctl cert revoke moves a user's files away. That must not prevent a reload or a start. */
 	if (entry->cert && access(entry->cert, F_OK) < 0 && errno == ENOENT) {
 		report("%s:%u: user %s is disabled, because %s does not exist; correct the path or remove the line",
-		       path, line, strlen(words[0]) < USER_FILE_TOKEN_BYTES_MIN ? words[0] : "on this line",
-		       loggable_path(entry->cert, "CERT (the third field)"));
+		       path, line, name, loggable_path(entry->cert, "CERT (the third field)"));
 		user_file_entry_free(entry);
 		file->has_disabled_users = true;
 		return 0;
@@ -239,6 +247,10 @@ int user_file_read(const char *path, struct user_file *ret) {
 		r = refuse(path, settings.line,
 			   settings.section ? "sections are not supported; remove this line" : settings.fault, "");
 	free(text);
+	if (r == 0 && ret->n == 0 && ret->lacks_certificates) {
+		report("cannot use %s: none of its users has a certificate; 'lockctl cert user' issues them", path);
+		return EXIT_USAGE;
+	}
 	return r ? r : patterns_check(&ret->patterns, path);
 }
 

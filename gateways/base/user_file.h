@@ -26,7 +26,9 @@ struct user_file {
 	const struct user_file_entry
 		*last; /* the user on the last line; NULL if that line has a pattern or an issuer */
 	bool ends_in_newline, ends_in_issuer;
-	bool has_disabled_users; /* their certificate does not exist, so `entries` omits them */
+	bool has_disabled_users; /* they have no certificate, so `entries` omits them */
+	bool needs_certificates; /* set by the caller: the cluster uses TLS, so a user without one is disabled */
+	bool lacks_certificates; /* there is such a user */
 	/* Set by the caller, or NULL. Called for each line with a certificate, before its files are accessed. */
 	void (*on_certificate)(void *arg, const struct user_file_entry *entry);
 	void *arg;

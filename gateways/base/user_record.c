@@ -5,7 +5,6 @@
 #include "common/report.h"
 #include "gateways/base/cluster_files.h"
 #include "gateways/base/limit.h"
-#include "gateways/base/log.h"
 #include "gateways/base/program.h"
 
 #include <stdlib.h>
@@ -54,24 +53,19 @@ void user_records_free(struct user_record_list *list) {
 	}
 }
 
-static bool has_own_certificate(const struct options *options) {
-	const char *path = options->tls_cert ? options->tls_cert : getenv("LOCKD_TLS_CERT");
-
-	return path && *path;
-}
-
 static int report_no_memory(void) {
 	report("cannot add a user: out of memory");
 	return EXIT_OTHER;
 }
 
+/* A lockctl.conf that appears after the start must not give its certificate to clients that have none. */
 static struct lockd_access access_of(const struct users *users, const struct user_file_entry *entry) {
 	const struct options *options = users->options;
 
 	return (struct lockd_access){.size = sizeof(struct lockd_access),
 				     .endpoints = entry->name ? users->tcp_endpoints : users->endpoints,
 				     .owner = entry->name,
-				     .tls_ca = options->tls_ca,
+				     .tls_ca = users->is_plain && !entry->cert ? "off" : options->tls_ca,
 				     .tls_crl = options->tls_crl,
 				     .tls_cert = entry->cert ? entry->cert : options->tls_cert,
 				     .tls_key = entry->cert ? entry->key : options->tls_key};
@@ -136,16 +130,10 @@ static int find_files(const struct users *users, struct user_record *record) {
 	const struct user_file_entry *entry = &record->entry;
 	const struct lockd_access access = access_of(users, entry);
 
-	if (!entry->name || entry->cert) {
-		record->files = cluster_files_new(&access, entry->name);
-		return record->files ? 0 : report_no_memory();
-	}
-	if (has_own_certificate(users->options))
-		gateway_log(LOG_LEVEL_WARNING,
-			    "user %s has no certificate and therefore has the permissions of %s's own certificate; "
-			    "add the user's certificate and key to %s",
-			    user_file_loggable_name(entry->name), program.name, users->options->user_file);
-	return 0;
+	if (entry->name && !entry->cert)
+		return 0;
+	record->files = cluster_files_new(&access, entry->name);
+	return record->files ? 0 : report_no_memory();
 }
 
 int user_record_new(const struct users *users, struct user_file_entry *entry, struct user_record **ret) {

@@ -27,7 +27,7 @@ struct user_record {
 	TAILQ_ENTRY(user_record) next;
 	struct user_file_entry entry; /* its tokens have moved to `credentials` */
 	struct user_credentials credentials;
-	struct cluster_files *files; /* NULL for a user who connects with the gateway's own certificate */
+	struct cluster_files *files; /* NULL for a user without a certificate, who connects without TLS */
 };
 
 /* Everything about a user that belongs to one cluster. */
@@ -65,6 +65,8 @@ struct users {
 	char *endpoints;               /* NULL: the library's default */
 	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */
 	struct user_record *anonymous; /* not in `active` */
+	const char *own_certificate;   /* the path of the anonymous user's; NULL: none */
+	bool is_plain;                 /* at startup, the gateway had no TLS files for the cluster */
 	pthread_mutex_t mutex;         /* protects `anonymous`, the credentials and the members below */
 	struct tls_verifier *trust;    /* NULL without a CA for the users */
 	struct issuers issuers;

@@ -4,6 +4,7 @@
 #include "common/report.h"
 #include "common/text/endpoints.h"
 #include "gateways/base/client_trust.h"
+#include "gateways/base/cluster_files.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 #include "gateways/base/tls_status.h"
@@ -122,8 +123,8 @@ static void free_lines(struct users *users) {
 	}
 }
 
-/* A line that is cut in or after its token is valid. It would shorten the token, or give the user the gateway's own
- * permissions. Neither can happen if the line has all four fields, or is in effect already. A pattern that is cut names
+/* A line that is cut in or after its token is valid. It would shorten the token, or omit the user's
+ * certificate. Neither can happen if the line has all four fields, or is in effect already. A pattern that is cut names
  * another workload, and an issuer that is cut has another audience. */
 static bool may_be_cut(const struct users *users, const struct user_file *file) {
 	const struct pattern *pattern = file->patterns.list;
@@ -181,7 +182,7 @@ static void warn_of_unused_patterns(const struct users *users) {
 static int read_users(struct users *users, enum read_cause cause) {
 	const char *path = users->options->user_file;
 	struct change *change = calloc(1, sizeof *change);
-	struct user_file file = {.on_certificate = watch_line, .arg = users};
+	struct user_file file = {.on_certificate = watch_line, .arg = users, .needs_certificates = !users->is_plain};
 	int r = EXIT_OTHER;
 
 	if (!change) {
@@ -229,6 +230,21 @@ static char *remove_sockets(const char *endpoints) {
 	return kept;
 }
 
+bool users_serve_local(const struct users *users) {
+	const struct options *options = users->options;
+
+	return options->open || options->anonymous_local || (!options->user_file && !users->own_certificate);
+}
+
+static int check_has_clients(const struct users *users) {
+	if (program.has_page || users->options->user_file || users_serve_local(users))
+		return 0;
+	report("no client could authenticate, and anonymous ones would have the permissions of %s; add --users FILE, "
+	       "or set %s=local to give them to every account of this host",
+	       users->own_certificate, program.anonymous_variable);
+	return EXIT_USAGE;
+}
+
 static int open_at(const struct options *options, const struct user_hooks *hooks, const char *endpoints,
 		   struct users **ret) {
 	struct users *users = calloc(1, sizeof *users);
@@ -252,10 +268,16 @@ static int open_at(const struct options *options, const struct user_hooks *hooks
 	TAILQ_INIT(&users->active);
 	users->hooks = *hooks;
 	r = user_record_new(users, NULL, &users->anonymous);
+	if (r == 0) {
+		users->own_certificate = cluster_files_certificate(users->anonymous->files);
+		users->is_plain = !users->own_certificate && !cluster_files_lack_certificate(users->anonymous->files);
+	}
 	if (r == 0 && options->user_file)
 		r = read_users(users, READ_AT_START_OR_SIGNAL);
 	if (r == 0 && !users_check_files(users, CHECK_ALL) && !users_can_serve(users))
 		r = EXIT_USAGE;
+	if (r == 0)
+		r = check_has_clients(users);
 	if (r == 0)
 		*ret = users;
 	else

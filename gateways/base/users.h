@@ -70,6 +70,9 @@ struct user *users_ref_anonymous(struct users *users);
 struct user *users_ref_in_turn(struct users *users, unsigned turn);
 /* Returns a new reference to the anonymous user or, if that one is shut out, to the first user who is not. */
 struct user *users_ref_for_polling(struct users *users);
+/* Returns whether clients on this host need no credentials. With a user file or a certificate for the nodes, that must
+ * have been requested. */
+bool users_serve_local(const struct users *users);
 /* Returns whether there is any user besides the anonymous one. */
 bool users_configured(struct users *users);
 

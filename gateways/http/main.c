@@ -92,6 +92,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 	struct server *server;
 	int r = EXIT_OTHER;
 
+	user_offer_page_token(web);
 	if (start_components(web))
 		r = metrics_server_start(web->options->listen_metrics, &metrics);
 	else

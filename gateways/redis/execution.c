@@ -450,6 +450,7 @@ static void step(struct execution *execution, const struct request *request) {
 
 struct user *origin_find_user(struct origin *origin) {
 	const struct options *options = &origin->gateway->options->common;
+	const bool serves_local = options->anonymous_local || !options->user_file; /* users_open() checks the rest */
 	struct client *client = &origin->client;
 	struct users *users = origin->gateway->users;
 	struct user *user =
@@ -457,7 +458,7 @@ struct user *origin_find_user(struct origin *origin) {
 
 	if (user || client->sign_in.is_final)
 		return user;
-	if (options->open || (!options->user_file && ip_address_is_loopback(&client->address)))
+	if (options->open || (serves_local && ip_address_is_loopback(&client->address)))
 		return users_ref_anonymous(users);
 	return NULL;
 }

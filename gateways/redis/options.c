@@ -67,5 +67,6 @@ const struct program program = {
 	.listen = "127.0.0.1:7379",
 	.tls_name = "TLS",
 	.tls_prefix = "server",
+	.anonymous_variable = "LOCKD_REDIS_ANONYMOUS",
 	.rows = rows,
 };

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests of the operation of both gateways: TLS files, metrics, alerts and limits.
-foreach(name tls_files metrics capacity sharing quotas expiry_warnings workloads chains)
+foreach(name defaults tls_files metrics capacity sharing quotas expiry_warnings workloads chains)
   integration_test(run full NAME gateways.${name} ARGS ${name})
 endforeach()
 integration_test(run full WAITS NAME gateways.recovery ARGS recovery)

@@ -55,7 +55,7 @@ def expect_node(*wanted: str) -> None:
 @contextlib.contextmanager
 def gateways(*wanted: str) -> Iterator[list[GatewayProcess]]:
     """Starts both with app.crt, and expects alarms about the `wanted` files."""
-    with start_web(*files("app")) as web, start_redis(*files("app")) as redis:
+    with start_web(*files("app")) as web, start_redis(*files("app"), "--open") as redis:
         for gateway in web, redis:
             assert alarms(fetch(gateway)[1]) == set(wanted), fetch(gateway)[1]
             assert ("expire" in gateway.log.read_text()) == bool(wanted), gateway.log.read_text()

@@ -78,7 +78,7 @@ def test_unusable_files_prevent_the_start() -> None:
                 ("key matches the certificate", *own("good"), f"--{prefix}-cert=server.crt", f"--{prefix}-key=old.key"),
                 ("cannot read absent.crt", *own("good"), *served(prefix, "server"), f"--{prefix}-ca=absent.crt"),
                 ("--listen-metrics 9100: expected HOST:PORT", *own("good"), "--listen-metrics=9100"),
-                ("user ann cannot connect to the cluster without a certificate", *users(ann="")),
+                ("user ann is disabled, because the cluster uses TLS", *users(ann="")),
             ]:
                 expect_exit(64, text, program, mode, *options)
             expect_exit(64, "lockd/lost.crt", program, mode, XDG_CONFIG_HOME=os.path.abspath("config"))
@@ -114,8 +114,8 @@ def test_check_of_a_running_gateway() -> None:
 def test_expiry_and_reload() -> None:
     for program, start, prefix in GATEWAYS:
         end = issue("changing", "clientAuth,serverAuth", begin_s=-55 * 86400, end_s=5 * 86400)
-        options = *users(**{'a"\\n': "changing"}), *own("changing"), *served(prefix, "changing")
-        user = 'tls_expiry_timestamp_seconds{file="user-cert",user="a\\"\\\\n"}'
+        options = *users(ann="good", bob="changing", cyd="good"), *own("changing"), *served(prefix, "changing")
+        user = expiry("user-cert")
         series = expiry("tls-cert"), expiry(f"{prefix}-cert"), user
         expect_exit(0, "expires soon", program, "--check-config", *options)
         with start(*options) as gateway:
@@ -129,7 +129,7 @@ def test_expiry_and_reload() -> None:
             gateway.await_log("reload incomplete")
             assert [scrape(gateway)[name] for name in (*series, "tls_reload_failed")] == [end] * 3 + [1]
 
-            end = issue("changing", "clientAuth,serverAuth")
+            end = issue("changing", "clientAuth,serverAuth", end_s=50 * 86400)
             for name in series:
                 await_metric(gateway, name, end)
             await_metric(gateway, "tls_reload_failed", 0)
@@ -279,7 +279,7 @@ issue("early", "clientAuth", 3600)
 authority("-revoke revoked.crt")
 authority("-gencrl -out ca.crl")
 lockctl_files = {"LOCKD_TLS_CA": CA, "LOCKD_TLS_CERT": "good.crt", "LOCKD_TLS_KEY": "good.key"}
-os.environ.update(lockctl_files)
+os.environ.update(lockctl_files, LOCKD_REDIS_ANONYMOUS="local")
 cluster = start_cluster("--tls=require", f"--tls-ca={CA}", "--tls-cert=lockd-certs/nodes/1/node.crt",
                         "--tls-key=lockd-certs/nodes/1/node.key")
 for variable in lockctl_files:

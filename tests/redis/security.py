@@ -103,7 +103,7 @@ def test_strangers_cannot_use_up_the_connections():
 
 
 def test_tls():
-    with Gateway(*TLS) as gateway, gateway.connect(context()) as redis:
+    with Gateway(*TLS, "--open") as gateway, gateway.connect(context()) as redis:
         text = b"x" * 30000
         assert redis.pipeline(("PING", text), ("GET", "k"), ("PING", text)) == [text, None, text]
         assert redis.pipeline(*[("PING",)] * 2000) == ["PONG"] * 2000

@@ -5,11 +5,13 @@
 cluster_begin "$1" 1
 node_start 1 --groups 3 || fail "the node does not start"
 eventually "$bin/cli/lockctl" health || fail "the cluster does not serve"
-web_start --act --listen '*:0'
+(umask 077 && echo 'user = ann 0123456789abcdef' >"$folder/users")
+LOCKD_ALLOW_PLAINTEXT=1 web_start --users "$folder/users" --listen '*:0'
 port=${url##*:} n=0
 
 post() { # PATH BODY CURL_ARGUMENT…
-	curl -sSf "$base/v1/$1" -H 'Content-Type: application/json' -d "$2" "${@:3}" || fail "$*"
+	curl -sSf "$base/v1/$1" -H 'Content-Type: application/json' -H 'Authorization: Bearer 0123456789abcdef' \
+		-d "$2" "${@:3}" || fail "$*"
 }
 
 # expect_host HOST CURL_ARGUMENT…: checks a lease, and a session with locks in several groups.

@@ -33,6 +33,7 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout who
 	-subj /CN=maria -addext extendedKeyUsage=clientAuth 2>/dev/null || fail "openssl"
 line mallory . >>who/visitors
 
+export LOCKD_WEB_ANONYMOUS=local
 own=(--tls-ca "$certs/ca.crt" --tls-cert "$certs/users/web/user.crt" --tls-key "$certs/users/web/user.key")
 web_start "${own[@]}" --visitors who/visitors --timeout 20s
 as() { # TOKEN PATH [BODY]

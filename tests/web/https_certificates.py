@@ -19,6 +19,7 @@ from processes import PATIENCE, run_tests
 
 build, directory = os.path.abspath(sys.argv[1]), Path(sys.argv[2])
 os.chdir(directory)
+os.environ["LOCKD_WEB_ANONYMOUS"] = "local"  # /v1/visitor then shows whether a certificate counts
 TOKEN = "0123456789abcdef"
 HTTPS = "--https-cert web.crt --https-key web.key --https-ca trusted.crt --https-crl lists.crl --visitors users".split()
 

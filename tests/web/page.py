@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """page.py ACTING LOOKING CLOSED FOLDER LOCKS PIDS: tests the page of a writable and a read-only lockd-web,
-and of one with --no-anonymous."""
+and of one that serves only its users."""
 import json
 import os
 import signal

@@ -17,9 +17,9 @@ web_start --act
 acting=$url acting_pid=$web_pid
 echo 'visitor = maria 0123456789abcdef' >"$folder/visitors"
 chmod 600 "$folder/visitors"
-web_start --visitors "$folder/visitors" --no-anonymous
-closed=$url closed_pid=$web_pid
 web_start --visitors "$folder/visitors"
+closed=$url closed_pid=$web_pid
+LOCKD_WEB_ANONYMOUS=local web_start --visitors "$folder/visitors"
 within 120 grep -q ready "$folder/workload" || fail "the workload: $(cat "$folder/workload")"
 pids=''
 for i in 1 2 3; do pids+="${node_pid[$i]} "; done

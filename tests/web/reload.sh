@@ -31,7 +31,7 @@ hangup() {
 
 visitors maria maria bob bob
 put old
-web_start --visitors visitors --https-cert node.crt --https-key node.key
+LOCKD_WEB_ANONYMOUS=local web_start --visitors visitors --https-cert node.crt --https-key node.key
 first=$(shown)
 as maria open '{"ttl_ms": 600000}' && session=$(jq -r .session out)
 as maria acquire "{\"session\": \"$session\", \"name\": \"hers\"}" && expect_text out '"held":true'

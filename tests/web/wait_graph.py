@@ -12,6 +12,7 @@ from processes import PATIENCE, eventually, run_tests
 
 build, directory = sys.argv[1], Path(sys.argv[2])
 LONG_MS = 600000
+TOKEN = "0123456789abcdef"
 
 
 def lockctl(*words: str) -> str:
@@ -93,7 +94,7 @@ def test_unrelated_clients_of_a_gateway() -> None:
         wait("busy", label)
         expect_waits(f"own{i}")
     hold("container", process(9))
-    wait("busy", process(9), "X-Forwarded-For: 192.0.2.1")
+    wait("busy", process(9), "X-Forwarded-For: 192.0.2.1", f"Authorization: Bearer {TOKEN}")
     expect_waits("container")
     first, second = (web.post("open", ttl_ms=LONG_MS)["session"] for _ in range(2))
     web.post("acquire", session=first, name="session")
@@ -120,5 +121,9 @@ def test_limit() -> None:
     assert len(web.get("lock?name=chain0&waits=true")["waits"]) < 64
 
 
-with Instance(build, directory / "web.log", "--act", "--timeout=20s") as web, contextlib.ExitStack() as stack:
+users = directory / "users"
+users.touch(0o600)
+users.write_text(f"user = ann {TOKEN}\n")
+with Instance(build, directory / "web.log", "--act", f"--users={users}", "--timeout=20s") as web, \
+        contextlib.ExitStack() as stack:
     run_tests(globals())

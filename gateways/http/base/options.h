@@ -14,7 +14,7 @@ struct web_options {
 	int drain_ms;      /* 0: SIGTERM stops the gateway at once */
 	bool allow_writes; /* allow anonymous writes from this host */
 	bool tunnels;
-	bool no_anonymous; /* require credentials from this host too */
+	bool no_anonymous; /* overrides common.anonymous_local */
 };
 
 static inline const struct web_options *web_options_of(const struct options *common) {

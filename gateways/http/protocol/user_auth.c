@@ -1,19 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/user_auth.h"
 #include "gateways/base/ip_address.h"
+#include "gateways/base/log.h"
 #include "gateways/base/refusal_log.h"
 #include "gateways/http/base/options.h"
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/request.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
+#define NO_USERS                                                                                                          \
+	"lockd-web does not lend its certificate to anonymous clients; start it with --users, or on a terminal to get a " \
+	"token, or with LOCKD_WEB_ANONYMOUS=local to let every account of its host read"
+
+/* A proxy on this host connects from a loopback address, but its clients can be anywhere. */
 static bool is_local(struct MHD_Connection *connection) {
 	const struct in6_addr address = client_peer(connection);
 
-	return ip_address_is_loopback(&address);
+	return ip_address_is_loopback(&address) &&
+	       !MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Forwarded") &&
+	       !MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "X-Forwarded-For");
+}
+
+static bool serves_local(const struct web *web) {
+	const struct web_options *options = web_options_of(web->options);
+
+	return options->allow_writes || (users_serve_local(web->users) && !options->no_anonymous);
+}
+
+/* The token is not part of a URL, which would appear in the arguments of the browser. */
+void user_offer_page_token(struct web *web) {
+	uint64_t random[2];
+
+	if (web->options->user_file || serves_local(web))
+		return;
+	if (!isatty(STDERR_FILENO)) {
+		gateway_log(LOG_LEVEL_WARNING, NO_USERS);
+		return;
+	}
+	arc4random_buf(random, sizeof random);
+	(void)snprintf(web->page_token, sizeof web->page_token, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+	gateway_log(LOG_LEVEL_INFO, "to read from this host, sign in with the bearer token %s", web->page_token);
 }
 
 static gnutls_session_t tls_session(struct MHD_Connection *connection) {
@@ -82,11 +114,21 @@ bool user_is_still_authenticated(const struct request *request) {
 	return found == request->user;
 }
 
+static bool has_page_token(const struct request *request) {
+	const char *own = request->web->page_token, *given = *own ? user_bearer_token(request) : NULL;
+
+	return given && strlen(given) == strlen(own) && !gnutls_memcmp(given, own, strlen(own)) &&
+	       is_local(request->connection);
+}
+
 bool user_authenticate(struct request *request) {
 	struct web *web = request->web;
 	struct sign_in *sign_in = &request->sign_in;
-	struct user *found = identify(request, sign_in);
+	struct user *found;
 
+	if (has_page_token(request))
+		return true;
+	found = identify(request, sign_in);
 	if (found) {
 		user_unref(request->user);
 		request->user = found;
@@ -101,12 +143,15 @@ bool user_authenticate(struct request *request) {
 		request_fail_with(request, LOCKD_UNREACHABLE, NULL, "authentication failed: %s", sign_in->refusal);
 		return false;
 	}
-	if (sign_in->is_final || web_options_of(web->options)->no_anonymous)
-		return refuse(request, "authentication required: send a bearer token or a client certificate");
+	if (sign_in->is_final || !serves_local(web))
+		return refuse(request, web->options->user_file || *web->page_token
+					       ? "authentication required: send a bearer token or a client certificate"
+					       : "authentication required: " NO_USERS);
 	if (web->options->open || is_local(request->connection))
 		return true;
-	return refuse(request,
-		      "authentication required for remote clients: send a bearer token or a client certificate");
+	return refuse(
+		request,
+		"authentication required for remote or proxied clients: send a bearer token or a client certificate");
 }
 
 bool user_needs_handshake(const struct request *request) {

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Authentication of HTTP requests. A request without credentials runs as the anonymous user. Anonymous clients can
- * read from the local host, or from any host with --open. With --allow-writes, local ones can also write.
- * --no-anonymous refuses them all. */
+ * read from the local host if users_serve_local() says so, or from any host with --open. With --allow-writes, local ones
+ * can read and write. */
 #ifndef GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
 #define GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
 
 #include "gateways/base/users.h"
 
 struct request;
+struct web;
 
+/* If the gateway would serve no client, prints a token for the page on a terminal, and otherwise logs the remedy. */
+void user_offer_page_token(struct web *web);
 /* Authenticates the request, sets request->user and checks read access. Returns false after setting an error
  * response. */
 bool user_authenticate(struct request *request);

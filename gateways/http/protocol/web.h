@@ -19,6 +19,7 @@ struct web {
 	struct suspensions *suspensions;
 	struct tunnels *tunnels; /* NULL without --tunnels */
 	struct drain drain;
+	char page_token[33];  /* lets a local client read as the anonymous user; empty: none */
 	atomic_bool stopping; /* new requests are rejected, and event streams end */
 };
 

@@ -40,7 +40,7 @@ start() {
 	LOCKD_BEARER_TOKEN=token-of-another-cluster lockctl dev "$@" >variables 2>dev.log &
 	dev=$!
 	doc_await 'dev: ready' dev.log
-	LOCKD_BEARER_TOKEN=''
+	LOCKD_BEARER_TOKEN='' LOCKD_ALLOW_PLAINTEXT=''
 	eval "$(sed 's/^export //' variables)"
 	token=$LOCKD_BEARER_TOKEN
 }
@@ -67,6 +67,7 @@ start --listen 0.0.0.0:8000
 [[ $token =~ ^[0-9a-f]{32}$ ]] || fail "the token is '$token'"
 grep -q 'warning: with --listen 0.0.0.0:8000, other hosts' dev.log || fail "no warning"
 ! grep -sf <(echo "$token") dev.log /proc/[0-9]*/cmdline || fail "the token is in the log or in a command line"
+same "$LOCKD_ALLOW_PLAINTEXT" 1
 same "$(exposed)" '0.0.0.0:7379 0.0.0.0:8000'
 same "$LOCKD_GATEWAYS $LOCKD_REDIS_SENTINELS" 'http://127.0.0.1:8000 127.0.0.1:7379'
 same "$LOCKD_REDIS_URL" "redis://default:$token@127.0.0.1:7379"
@@ -76,7 +77,7 @@ for host in 10.1.0.1 127.0.0.1; do
 	same "$(redis $host "SET $host a NX PX 9000")" -NOAUTH
 	same "$(redis $host "AUTH default $token" "SET $host a NX PX 9000")" +OK
 done
-same "$(acquire http://10.1.0.1:8000) $(acquire http://127.0.0.1:8000)" '401 403'
+same "$(acquire http://10.1.0.1:8000) $(acquire http://127.0.0.1:8000)" '401 401'
 same "$(http http://10.1.0.1:8000/v1/locks)" 401
 same "$(acquire http://dev.test:8000 "$token")" 403
 refuses 70 'lockd-web needs 127.0.0.1:8000; give --listen' 127.0.0.1:8000
@@ -106,7 +107,7 @@ if ip address add fd01::1 dev lo nodad; then
 fi
 for host in "${loopback[@]}"; do
 	start --listen "$host:0"
-	same "$token$(grep 'warning: with' dev.log)" ''
+	same "$token$LOCKD_ALLOW_PLAINTEXT$(grep 'warning: with' dev.log)" ''
 	same "$(acquire "$LOCKD_GATEWAYS")" 200
 	stop
 done
