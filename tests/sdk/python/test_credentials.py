@@ -63,7 +63,8 @@ class CredentialFiles(GatewayTest):
         table = (Path(__file__).parents[2] / "conformance/plaintext_urls.txt").read_text()
         for outcome, urls in re.findall(r"(?m)^(\w+) (.*)", table):
             create = partial(lockd.Client, urls.replace(" ", ","))
-            with self.subTest(urls), mock.patch.dict(os.environ, LOCKD_ALLOW_PLAINTEXT="0", LOCKD_BEARER_TOKEN="secret"):
+            variables = mock.patch.dict(os.environ, LOCKD_ALLOW_PLAINTEXT="0", LOCKD_BEARER_TOKEN="secret")
+            with self.subTest(urls), variables:
                 for with_token in create, partial(create, bearer_token_file=file_with("secret")):
                     if outcome == "accepted":
                         with_token().close()

@@ -142,8 +142,8 @@ final class Gateway {
     /** URI has validated an address in either form, so InetAddress makes no lookup. */
     private static boolean isLoopback(String host) {
         try {
-            return host.equalsIgnoreCase("localhost")
-                    || host.matches("127(\\.(0|[1-9]\\d*)){3}|\\[.*") && InetAddress.getByName(host).isLoopbackAddress();
+            boolean isAddress = host.matches("127(\\.(0|[1-9]\\d*)){3}|\\[.*");
+            return isAddress ? InetAddress.getByName(host).isLoopbackAddress() : host.equalsIgnoreCase("localhost");
         } catch (UnknownHostException unknownZone) {
             return false;
         }
