@@ -518,24 +518,30 @@ bool identity_accepts_node(const struct tls_identity *identity, const char *prin
 	return !*identity->node_patterns;
 }
 
+static void get_own_principal(const struct tls_identity *identity, char ret[TLS_PRINCIPAL_BYTES_MAX]) {
+	*ret = '\0';
+	if (!exit_guard_enter())
+		return;
+	if (!certificate_principal(SSL_CTX_get0_certificate(identity->context), ret, TLS_PRINCIPAL_BYTES_MAX))
+		*ret = '\0';
+	exit_guard_leave();
+}
+
 bool tls_identity_restrict_nodes(struct tls_identity *identity, const char *patterns,
 				 char ret_principal[TLS_PRINCIPAL_BYTES_MAX]) {
 	(void)snprintf(identity->node_patterns, sizeof identity->node_patterns, "%s", patterns);
-	*ret_principal = '\0';
-	if (!exit_guard_enter())
-		return false;
-	if (!certificate_principal(SSL_CTX_get0_certificate(identity->context), ret_principal, TLS_PRINCIPAL_BYTES_MAX))
-		*ret_principal = '\0';
-	exit_guard_leave();
+	get_own_principal(identity, ret_principal);
 	return identity_accepts_node(identity, ret_principal);
 }
 
 bool tls_identity_knows_node(const struct tls_identity *identity, const char *principal) {
-	const size_t n = strncmp(principal, "node:", strlen("node:")) == 0 ? strlen("node:") : SIZE_MAX;
+	const size_t n = strncmp(principal, "node:", strlen("node:")) == 0 ? strlen("node:") : TLS_PRINCIPAL_BYTES_MAX;
+	char own[TLS_PRINCIPAL_BYTES_MAX];
 
 	if (*identity->node_patterns)
 		return identity_accepts_node(identity, principal);
-	return *principal && strncmp(principal, identity->principal, n) == 0;
+	get_own_principal(identity, own);
+	return *principal && strncmp(principal, own, n) == 0;
 }
 
 const char *tls_identity_node_patterns(const struct tls_identity *identity) {

@@ -115,7 +115,7 @@ class LockdTls(Lockd):
     def command(self, node: int) -> list[str]:
         files = self.folder / f"certs/nodes/{node}"
         tls = ["--tls", "require", "--tls-ca", f"{files}/ca.crt", "--tls-cert", f"{files}/node.crt"]
-        return [*super().command(node), *tls, "--tls-key", f"{files}/node.key"]
+        return [*super().command(node), *tls, "--tls-key", f"{files}/node.key", "--first-admin", "user:bench"]
 
     def load_environment(self) -> dict[str, str]:
         files = self.folder / "certs/users/bench"

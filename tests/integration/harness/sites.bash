@@ -51,7 +51,7 @@ is_listening() { (exec 3<>"/dev/tcp/$1/$2"); }
 
 site_node_start() {
 	local i=$1 host=10.0.0.${site_of[$1]}
-	spawn_in_site "${site_of[$i]}" "$bin/lockd/lockd" --node "$i" --data "$folder/node$i" \
+	spawn_in_site "${site_of[$i]}" env LOCKD_CONF_TLS=off "$bin/lockd/lockd" --node "$i" --data "$folder/node$i" \
 		--listen-peer "$host:${peer_port[i]}" --listen-client "$host:${client_port[i]}" "${peer_flags[@]}" "${@:2}" \
 		>>"$folder/node$i.log" 2>&1
 	node_pid[$i]=$! node_shell[$i]=$!

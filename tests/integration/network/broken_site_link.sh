@@ -5,6 +5,7 @@
 # lockctl, lockd-web and lockd-redis.
 # shellcheck source=tests/integration/harness/sites.bash
 . "$(dirname "$0")/../harness/sites.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 # shellcheck source=tests/integration/harness/site_holders.bash
 . "$(dirname "$0")/../harness/site_holders.bash"
 sites_begin "$1" 1 1 2 2 3

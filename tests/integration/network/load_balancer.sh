@@ -4,6 +4,7 @@
 # The cluster has two groups and requires TLS, and HAProxy closes idle connections.
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 PATH=$PATH:/usr/sbin
 command -v haproxy >/dev/null || { echo "skipped: haproxy is not installed"; exit 77; }
 cluster_begin "$1" 3

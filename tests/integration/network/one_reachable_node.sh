@@ -4,6 +4,7 @@
 # advertised client addresses are unreachable. The node proxies the client to the leader and preserves its identity. The
 # client keeps its lock across a leader change.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$1" 3
 cd "$folder" || exit 1
 

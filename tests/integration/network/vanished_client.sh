@@ -28,7 +28,7 @@ machine() {
 }
 machine gone 1
 machine stays 2
-ip netns exec "$net-node" "$bin/lockd/lockd" --node 1 --data "$folder/node1" --listen-client 0.0.0.0:7600 --listen-peer 127.0.0.1:7601 \
+ip netns exec "$net-node" "$bin/lockd/lockd" --tls off --node 1 --data "$folder/node1" --listen-client 0.0.0.0:7600 --listen-peer 127.0.0.1:7601 \
 	--log-level debug >"$folder/node1.log" 2>&1 &
 node_pid[1]=$!
 

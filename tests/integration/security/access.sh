@@ -212,10 +212,14 @@ expect_text "$folder/out" 'for an administrator: user:50001$'
 expect_exit 0 "$bin/lockd/lockd" check "$folder/restored"
 expect_text "$folder/out" 'admins +user:50001$'
 
-# The last administrator's rule cannot be removed while other rules exist.
+# The last administrator's rule cannot be removed, even if it is the only rule.
 expect_exit 77 ann rule remove user:50001
 # shellcheck disable=SC2086 # The variable holds several arguments.
-for rule in "user:50001 pay/" "anybody short/" "user:5000*" anybody user:50001; do expect_exit 0 ann rule remove $rule; done
+for rule in "user:50001 pay/" "anybody short/" "user:5000*" anybody; do expect_exit 0 ann rule remove $rule; done
 expect_exit 1 ann rule remove anybody
+expect_exit 77 ann rule remove user:50001
+expect_text "$folder/err" "The last rule cannot be removed; the rule 'anybody all' opens the cluster"
+expect_exit 77 bob lock pay/june --try -- true
+expect_exit 0 ann rule set anybody all
 expect_exit 0 bob lock pay/june --try -- true
 setup_verify

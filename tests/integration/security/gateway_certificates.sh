@@ -3,6 +3,7 @@
 # gateway_certificates.sh BUILD: the two certificates of `lockctl cert gateway` are issued, renewed and revoked
 # together, and neither is accepted as a node's, although they name a node's host.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$(realpath "$1")" 1
 cd "$folder" || exit 1
 own=lockd-certs/gateways/127.0.0.1 node=lockd-certs/nodes/1

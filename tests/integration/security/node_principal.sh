@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # node_principal.sh BUILD: node-principal decides which certificates of the CA are nodes, at startup and after reloads.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$1" 2
 for i in 1 2; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >"$folder/peers.conf"
 certs=$folder/certs log=$folder/node1.log

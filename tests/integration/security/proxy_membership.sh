@@ -3,6 +3,7 @@
 # proxy_membership.sh BUILD: a node accepts proxied clients only from the members that it knows, in any role. The
 # clients use Unix sockets in a cluster that requires TLS, so they reach other nodes only through a proxy.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$1" 3
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >"$folder/lockd.conf"
 expect_exit 0 "$lockctl" cert nodes "$folder/lockd.conf" --dir "$folder/certs"

@@ -3,6 +3,7 @@
 # tls_client_expiry.sh BUILD: checks that a node warns about a connected client whose certificate expires soon, and that
 # the warning ends when the client's file is renewed. The client keeps its lock.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 # shellcheck source=tests/integration/harness/certificates.bash
 . "$(dirname "$0")/../harness/certificates.bash"
 cluster_begin "$(realpath "$1")" 1

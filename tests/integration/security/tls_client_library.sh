@@ -4,6 +4,7 @@
 # support need only environment variables or a configuration file. exit() with open connections and a second copy of
 # OpenSSL in the process are safe. Rejected clients receive the reason.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl programs=$bin/tests/integration
 cd "$folder" || exit 1

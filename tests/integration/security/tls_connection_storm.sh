@@ -3,6 +3,7 @@
 # tls_connection_storm.sh BUILD [CLIENTS [STRANGERS]]: checks that many clients can connect over TLS at once. Then
 # thousands of unauthenticated clients start a handshake and never finish it, which must not disturb a connected client.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$1" 1
 clients=${2:-200} strangers=${3:-10000}
 cd "$folder" || exit 1

@@ -4,6 +4,7 @@
 # `lockctl health` prints end the warning.
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$(realpath "$1")" 1
 cd "$folder" || exit 1
 cert() { expect_exit 0 "$lockctl" cert "$@"; }

@@ -60,7 +60,7 @@ for i in 1 2 3; do tls_is require "$i"; done
 expect_exit 0 as alice "$lockctl" rule set user:alice all
 expect_exit 77 as bob "$lockctl" lock ruled -- true
 expect_exit 0 as alice "$lockctl" lock ruled -- true
-expect_exit 0 as alice "$lockctl" rule remove user:alice
+expect_exit 0 as alice "$lockctl" rule set anybody all
 
 # A client without a valid certificate gets the reason, and cannot change the cluster's state.
 state() { as alice "$lockctl" show kept --json | jq -cS 'del(.answer, (.. | .held_ms?, .held_is_minimum?, .waited_ms?, .waited_is_minimum?, .age_ms?, .lease_ms?, .revision?))'; }

@@ -4,6 +4,7 @@
 # signal, keeps its certificate when it is given one for another host, and reports problems. Clients enforce their own
 # CRL.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 # shellcheck source=tests/integration/harness/certificates.bash
 . "$(dirname "$0")/../harness/certificates.bash"
 source=$(realpath "$2")

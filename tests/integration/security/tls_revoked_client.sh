@@ -3,6 +3,7 @@
 # tls_revoked_client.sh BUILD SOURCE: checks that clients that wait indefinitely report the revocation of their
 # certificate, and that a Python stream continues after the certificate is replaced.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 source=$(realpath "$2")
 cluster_begin "$(realpath "$1")" 1
 cd "$folder" || exit 1

@@ -3,6 +3,7 @@
 # tls_shared_revocations.sh BUILD: checks that nodes enforce the union of all CRLs that any of them has seen, across
 # restarts and a replacement of the CA, until the operator undoes it. Node 3 has no CRL file.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$(realpath "$1")" 3
 cd "$folder" || exit 1
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >peers.conf

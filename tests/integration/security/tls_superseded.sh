@@ -3,6 +3,7 @@
 # tls_superseded.sh BUILD: a successor stops a cluster with TLS only if it has a certificate from that cluster's CA.
 # `lockd recover` asks such a cluster for its leader with the node's certificate.
 . "$(dirname "$0")/../harness/superseded.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$1" 3
 
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >"$folder/lockd.conf"

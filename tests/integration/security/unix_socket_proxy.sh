@@ -4,6 +4,7 @@
 # certificate is served as its Unix user at the socket of any node, leader or not, and keeps its lock while that node
 # restarts.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 cluster_begin "$1" 3
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >"$folder/lockd.conf"
 expect_exit 0 "$lockctl" cert nodes "$folder/lockd.conf" --dir "$folder/certs"

@@ -27,7 +27,7 @@ for i in 1 2 3; do
 	host_create "$i"
 	root=$work/$i/root
 	for peer in 1 2 3; do echo "peer = $peer 10.0.0.$peer:7601 10.0.0.$peer:7600"; done >"$root/etc/lockd/lockd.conf"
-	echo "node = $i" >>"$root/etc/lockd/lockd.conf"
+	printf '%s\n' "node = $i" 'tls = off' >>"$root/etc/lockd/lockd.conf"
 	echo "endpoints = 10.0.0.1,10.0.0.2,10.0.0.3" >"$root/etc/lockd/lockctl.conf"
 	printf '[Service]\nExecStart=setsid --fork --wait /usr/local/bin/singleton /shared/desk %%H\n' >"$root/etc/systemd/system/worker.service"
 	host_boot "$i"

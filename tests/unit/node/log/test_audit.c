@@ -19,23 +19,6 @@ static const struct state *state_at(struct cluster *cluster, uint32_t node) {
 	return node_state(cluster_node(cluster, node)->node, CLUSTER_GROUP);
 }
 
-/* Founded and quiet, with a checkpoint on every disk; nothing is audited before `interval`. */
-static uint32_t begin(struct bench *bench, size_t n, uint32_t interval) {
-	struct node_config config = {.checkpoint_log_entries = 5,
-				     .trailing_log_entries = 100,
-				     .state_hash_interval = interval};
-	uint32_t leader;
-
-	*bench = (struct bench){.sequence = 1, .connection = 100};
-	cluster_init_with(&bench->cluster, n, &config);
-	cluster_found(&bench->cluster);
-	leader = cluster_leader(&bench->cluster);
-	cluster_hello(&bench->cluster, leader, leader);
-	bench->opened = cluster_open(&bench->cluster, leader, leader, "nonce", 600000);
-	cluster_advance(&bench->cluster, SECOND);
-	return leader;
-}
-
 /* So many entries, slow enough for heartbeats to ask between them. */
 static void work(struct bench *bench, uint32_t leader, unsigned entries) {
 	node_connection connection = ++bench->connection;
@@ -50,6 +33,23 @@ static void work(struct bench *bench, uint32_t leader, unsigned entries) {
 		assert_int_equal(cluster_take_status(&bench->cluster, connection, 7), LOCKD_OK);
 	}
 	cluster_advance(&bench->cluster, SECOND);
+}
+
+/* Founded and quiet, with a checkpoint on every disk; nothing is audited before `interval`. */
+static uint32_t begin(struct bench *bench, size_t n, uint32_t interval) {
+	struct node_config config = {.checkpoint_log_entries = 4,
+				     .trailing_log_entries = 100,
+				     .state_hash_interval = interval};
+	uint32_t leader;
+
+	*bench = (struct bench){.sequence = 1, .connection = 100};
+	cluster_init_with(&bench->cluster, n, &config);
+	cluster_found(&bench->cluster);
+	leader = cluster_leader(&bench->cluster);
+	cluster_hello(&bench->cluster, leader, leader);
+	bench->opened = cluster_open(&bench->cluster, leader, leader, "nonce", 600000);
+	work(bench, leader, 3); /* until the session is in a checkpoint */
+	return leader;
 }
 
 static unsigned count_verdicts(struct cluster *cluster, uint32_t node) {
