@@ -880,8 +880,8 @@ const struct verb verbs[] = {
 		.operands_min = 1,
 		.options = {OPTIONS_CHANGING},
 		.summary = "remove an access rule",
-		.description = "Removing the last rule gives every client full access, unless the nodes have\n"
-			       "the setting first-admin. The exit status is 1 if the rule does not exist.\n"
+		.description = "The last rule cannot be removed; the rule 'anybody all' gives every client full\n"
+			       "access. The exit status is 1 if the rule does not exist.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl rule remove 'user:pay-*' payroll/\n",
@@ -928,7 +928,7 @@ const struct verb verbs[] = {
 			       "Features, which always apply to all present and future hosts:\n"
 			       "  metrics       serve metrics, and write DIR/prometheus.yml\n"
 			       "  no-anonymous  make lockd-web require credentials from local clients too (the\n"
-			       "                default for a new cluster)\n"
+			       "                default)\n"
 			       "  root-access   give root on each host the identity host:HOST, and take daily\n"
 			       "                backups there (the default for a new cluster)\n"
 			       "  tunnels       let lockctl and the library connect through lockd-web\n"

@@ -591,8 +591,8 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 	if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out.
 
 *rule remove* _PRINCIPAL_ [_PREFIX_]
-	Removes a rule. Removing the last rule gives every client full access. Exits with status 1 if the rule does not
-	exist, and with 69 or 77 as *rule set* does.
+	Removes a rule. The last rule cannot be removed. Exits with status 1 if the rule does not exist,
+	and with 69 or 77 as *rule set* does.
 
 *rule ls*
 	Lists the rules that apply to you or that you may change. A limit that is not set appears as "-" in the table
@@ -627,11 +627,11 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	- _metrics_: the node and the gateways serve metrics on the ports 7602, 7681 and 7380 after their next restart.
 	  _prometheus.yml_ in the CA directory is the scrape configuration.
 	- _tunnels_: after its next restart, *lockd-web* accepts tunnels.
-	- _no-anonymous_: after its next restart, *lockd-web* requires credentials from local clients too.
+	- _no-anonymous_, the default: *lockd-web* requires credentials from local clients too. A change takes effect
+	  with its next restart.
 	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. Access rules apply to it as
-	  to any principal.
-
-	The last two are the default if the CA directory has no node certificates yet.
+	  to any principal. If the CA directory has no node certificates yet, this is the default, and the new cluster
+	  begins with the rule _host:\* see,lock,admin_.
 
 	The gateways get these files from the CA directory; see WORKLOADS in *lockd-web*(1). Repeat the command after
 	you change one.
@@ -807,6 +807,9 @@ See also *ENVIRONMENT* and *FILES*.
 	The nodes to connect to, as a comma-separated list of _HOST:PORT_. The default port is 7600. An entry can also
 	be the absolute path of a local node's Unix socket. If a host name has several addresses, all are tried. The list
 	can instead have _https://_ URLs of *lockd-web*(1); see TUNNELS in *lockd_open*(3).
+
+	Without any endpoints or certificate, root and the node's account use _/run/lockd/socket_, if it exists, for
+	*backup*, *cluster*, *recall*, *resign*, *revoke*, *rule*, *session* and *wake*.
 
 *--tls-ca* _FILE_
 	The CA certificate used to verify the nodes or gateways, in PEM format. The value "off" disables TLS, overriding the
@@ -1406,7 +1409,7 @@ chain. *lockctl* cannot renew an intermediate CA; ask its issuer to do so.
 With the files that *lockctl cert* generates, a node trusts only the issuing CA. To accept certificates from other CAs
 under the same root, set the nodes' *tls-ca* to the root certificate.
 
-*If a trusted CA also serves other services, first set node-principal on every node*; see _SECURITY.md_.
+If a trusted CA also serves other services, see *node-principal* in *lockd.conf*(5).
 
 Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
 extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients

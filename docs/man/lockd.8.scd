@@ -358,6 +358,9 @@ _write-time_
 _revocations_
 	The CRLs that the node enforces, in PEM format. Absent if no certificate is revoked. See SECURITY.
 
+_tls-required_
+	The node has last run with *tls = require*; see that key in *lockd.conf*(5).
+
 _found-damaged_
 	Corruption that the node detected while running. The next start begins a repair.
 
@@ -477,9 +480,13 @@ directory _lockd-check-_\* there, which you can delete.
 
 # SECURITY
 
-By default, any client that can reach the client port can acquire any lock, read all names and values, and change the
-membership. Any process that can reach the peer port can impersonate a node. Restrict both ports to a trusted network,
-or enable mutual TLS (_SECURITY.md_) and access rules (_ACCESS.md_).
+A node listens outside loopback only with mutual TLS (_SECURITY.md_), or if *tls* is set explicitly. Without required
+TLS, any process that reaches the ports can acquire locks, read all names and values, and impersonate a node. A cluster
+that is bootstrapped with TLS serves only its administrator until access rules say more (_ACCESS.md_).
+
+On the default node of _lockd.service_, which has neither TLS nor rules, every local account can lock and read. Only root
+and the node's own account can revoke locks, take backups, and change rules or members, and only on the Unix socket.
+*lockctl rule set anybody all* lifts that.
 
 _lockd.service_ runs as an unprivileged user and cannot read a key that belongs to root. It therefore takes its default
 TLS files from _/etc/credstore_ (see *CREDENTIALS_DIRECTORY*). Only the key needs to be there. The node cannot watch

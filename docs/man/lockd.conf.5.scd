@@ -9,8 +9,8 @@ lockd.conf - configuration of a lockd node
 The file consists of UTF-8 lines of the form _KEY_ = _VALUE_. It has no sections, and values are not quoted. A _#_ or
 _;_ at the start of a line or after a space begins a comment. Durations are in milliseconds.
 
-Only *peer* and *node-principal* may be repeated. An unknown key or an out-of-range value is an error, reported with its
-line number. Every key is also a flag of *lockd*(8) and an environment variable; see *ENVIRONMENT*.
+Only *peer*, *node-principal* and *first-rule* may be repeated. An unknown key or an out-of-range value is an error,
+reported with its line number. Every key is also a flag of *lockd*(8) and an environment variable; see *ENVIRONMENT*.
 
 SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys require a restart.
 
@@ -51,13 +51,16 @@ it has reloaded valid files. A reload does not test a new listening address or d
 	valid until their TTL expires.
 
 *listen-peer* (default: the address in this node's *peer* line, or 127.0.0.1:7601)
-	The _HOST:PORT_ for connections from other nodes. Unless *tls* is *require*, this port and the client port
-	accept unauthenticated connections. See SECURITY in *lockd*(8).
+	The _HOST:PORT_ for connections from other nodes. Outside loopback, this address and *listen-client* need TLS
+	files or an explicit *tls*.
 
-*listen-local* (default $RUNTIME_DIRECTORY/socket or off)
+*listen-local* (default $RUNTIME_DIRECTORY/socket unless TLS is required, or off)
 	The path of an additional Unix socket for local clients (at most 107 bytes), or *off*. Clients use the path as
 	an endpoint: *LOCKD_ENDPOINTS=/run/lockd/socket*. Every local user can connect, and the node obtains the user's
 	identity from the kernel. A user without an entry in _/etc/passwd_ is identified by UID.
+
+	The socket needs no certificate, so with *tls = require*, it is off unless this key is set. A node of
+	_lockd.service_ that has run with the default socket must set the key before it can require TLS.
 
 *listen-metrics* (default: off)
 	The _HOST:PORT_ for the HTTP endpoints */metrics*, */healthz*, */readyz* and */memberz*, or *off*. See
@@ -103,9 +106,12 @@ SIGHUP reloads these keys. The files are also reloaded without a signal, about t
 then closes the connections whose certificates it no longer trusts. If a file is invalid, the node logs an error and
 keeps its mode, certificate and key. It still applies a valid CRL, and a valid CA file that covers that certificate.
 
-*tls* (default off)
-	The TLS mode. Change it one step at a time, and finish each step on all nodes before the next. The mode does not
-	affect the Unix socket.
+*tls* (default require with TLS files; otherwise off, for loopback addresses only)
+	The TLS mode. Change it one step at a time, and finish each step on all nodes before the next. In every mode but
+	*require*, any host that reaches the ports can take locks and act as a node, and *lockctl health* warns.
+
+	The node refuses to start without this key if it would listen outside loopback without TLS files, or if it has
+	TLS files but has last run without *require*.
 
 	- *off*: the node does not use TLS.
 	- *accept*: the node accepts both TLS and plain connections.
@@ -115,14 +121,13 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 *tls-ca* (default $CREDENTIALS_DIRECTORY/lockd.ca.crt or none)
 	A PEM file with the certificate authorities (CAs) that sign node and client certificates. The system trust store
 	is not used. A chain can have 10 certificates. It must satisfy its CAs' name constraints and key usages, and
-	OpenSSL's security level. Constraints on URIs also apply to a principal with _://_ in a common name, but not to
-	other common names, such as _user:admin_.
+	OpenSSL's security level. Constraints on URIs also apply to a principal in a common name, so such a CA cannot
+	issue _CN=user:admin_.
 
 *tls-cert* (default $CREDENTIALS_DIRECTORY/lockd.node.crt or none)
 	A PEM file with this node's certificate, followed by any intermediate certificates. The subject alternative
 	names must include the hosts of the node's peer and client addresses, as DNS names or IP addresses. Wildcards
-	and the common name are not matched. The extended key usage must include serverAuth and clientAuth. Client
-	certificates must have only clientAuth, unless *node-principal* is set.
+	and the common name are not matched. The extended key usage must include serverAuth and clientAuth.
 
 	A certificate that is for another host or outside its validity period never replaces a working one, and
 	*lockd --check-config* rejects it. At startup, it causes a warning. Without *peer* lines, a new certificate must
@@ -143,17 +148,25 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	the key for more, up to 4 KiB in all. The node refuses other certificates on connections to and from peers, and a
 	reload closes the connections that no longer match.
 
-	Without this key, every certificate with serverAuth and clientAuth from a trusted CA can act as a node, and thus
-	as any client. Set it on every node if the CA also serves other services; _SECURITY.md_ has the steps.
+	Without this key, a peer needs this node's own principal, or _node:ID_ if this node has that form, or a
+	certificate for a host in the member list or the *peer* lines. Set the key if new nodes have other principals, or
+	if other services on the nodes' hosts have certificates of the same CA.
 
 	The key needs *tls = require*, and the node's own certificate must match. Otherwise the node does not start,
 	*lockd --check-config* fails, and a reload keeps the previous list and CAs.
 
-*first-admin* (default none)
-	A principal, such as _user:admin_. While the cluster has no access rule, or only one for this principal, nobody
-	else can change it or take a backup. Other clients wait instead of being denied, and *lockctl health* warns. To
-	extend this while you set several rules, add the rule _setup:unfinished none_ second, and remove it last. Set the
-	key on every node.
+*first-admin* (default user:admin if a cluster is bootstrapped with TLS)
+	The administrator of a new cluster. A cluster that is bootstrapped with *tls = require*, this key or *first-rule*
+	begins with the rule _PRINCIPAL all_, and denies everybody else until rules say more. A restore or recovery keeps
+	the rules of its data. Set the key on every node.
+
+	If the key is set on a running cluster without rules, all other clients wait until that principal sets a rule, and
+	holders lose their leases.
+
+*first-rule* (default none)
+	A further access rule of a new cluster, as the arguments of *lockctl rule set* without quotes:
+	_user:app see,lock app/ --max-hold 1h_. Repeat the key for more, up to 15 KiB in all. It has no effect after the
+	bootstrap. _anybody all_ opens the cluster to every client that can connect.
 
 *share-revocations* (default yes)
 	With *yes*, the nodes exchange, store and enforce each other's CRLs; see _SECURITY.md_. With *no*, the node
@@ -277,14 +290,17 @@ LOCKD_CONF_PEER='1 a:7601 a:7600, 2 b:7601 b:7600, 3 c:7601 c:7600'
 ```
 
 *LOCKD_CONF_NODE_PRINCIPAL* is such a list too, so it cannot hold a principal that contains a comma.
+*LOCKD_CONF_FIRST_RULE* has one rule on each line.
 
 The environment of a running node cannot change, so set keys in the file if you want to reload them with SIGHUP.
 
 # EXAMPLE
 
-For a three-node cluster, use this file on every node and pass a different *--node* to each:
+*lockctl setup hosts* writes the files of a secured cluster. For three nodes that are open to a trusted network, use this
+file on every node and pass a different *--node* to each:
 
 ```
+tls = off
 data = /var/lib/lockd
 peer = 1 10.0.0.1:7601 10.0.0.1:7600
 peer = 2 10.0.0.2:7601 10.0.0.2:7600
@@ -294,6 +310,7 @@ peer = 3 10.0.0.3:7601 10.0.0.3:7600
 To add a fourth node, start it with this file and run *lockctl cluster add 4*:
 
 ```
+tls = off
 node = 4
 peer = 4 10.0.0.4:7601 10.0.0.4:7600
 peer = 1 10.0.0.1:7601 10.0.0.1:7600

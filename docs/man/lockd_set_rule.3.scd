@@ -56,7 +56,7 @@ _sessions_, _locks_, _waiters_
 _hold_ms_
 	The maximum hold time, after which a lock is revoked; 0 sets no limit.
 
-*lockd_remove_rule*() removes a rule. Removing the last rule allows everything again.
+*lockd_remove_rule*() removes a rule. The last rule cannot be removed.
 
 With several Raft groups, both calls return *OK* only when every group has the change.
 
