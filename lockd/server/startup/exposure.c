@@ -55,9 +55,9 @@ int exposure_check(const struct config *config, struct config_error *error) {
 	for (size_t i = 0; i < 2 && !*error->text && config->tls == SECURITY_OFF && !config->sets_tls; i++)
 		if (!stays_on_loopback(addresses[i]))
 			(void)snprintf(error->text, sizeof error->text,
-				       "%s is not a loopback address, so without TLS any host could take locks, read them "
-				       "and change the membership; create certificates with 'lockctl setup hosts', or set "
-				       "'tls = off' to run an open cluster on a trusted network",
+				       "%s is not a loopback address, nor does it resolve to one, so without TLS any host "
+				       "could take locks, read them and change the membership; create certificates with "
+				       "'lockctl setup hosts', or set 'tls = off' to run an open cluster on a trusted network",
 				       addresses[i]);
 	return *error->text ? -1 : 0;
 }

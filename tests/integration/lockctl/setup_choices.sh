@@ -98,7 +98,7 @@ ctl setup user admin --without token
 expect_exit 64 "$lockctl" setup user admin --with metrics
 expect_text err "unknown feature 'metrics'; expected token"
 
-begin "Only a new cluster refuses anonymous clients by default"
+begin "Gateways refuse anonymous clients unless that is turned off"
 refusing() { [ "$(grep -l -e --no-anonymous $hosts/*/*/options | wc -l)" = "$1" ] || fail "not $1 gateways refuse"; }
 ctl setup hosts n1
 refusing 1
@@ -106,6 +106,7 @@ ctl setup hosts --without no-anonymous
 expect_text out 'try-restart lockd-web'
 ctl setup hosts n2
 refusing 0
+grep -qx LOCKD_WEB_ANONYMOUS=local $hosts/n2/web/options || fail "the gateway does not serve local clients"
 ctl setup hosts --with no-anonymous
 ctl setup hosts n3
 refusing 3
@@ -113,7 +114,7 @@ rm -r lockd-certs
 echo 'peer = 1 n1:7601 n1:7600' >adopted.conf
 ctl cert nodes adopted.conf
 ctl setup hosts n1
-refusing 0
+refusing 1
 
 begin "Tunnels are off until they are chosen, and need a gateway"
 tunnelling() { [ "$(grep -l -e --tunnels $hosts/*/*/options | wc -l)" = "$1" ] || fail "not $1 gateways have tunnels"; }

@@ -67,7 +67,7 @@ expect_exit 0 "$lockctl" --endpoints "$(client_address six)" lock a --try -- tru
 printf 'nameserver 127.0.0.1\noptions timeout:1 attempts:1\n' >"$folder/resolv.conf" # nothing listens there
 expect_exit 69 "$lockctl" --endpoints unknown:7600 --timeout 4s lock a --try -- true
 expect_text "$folder/err" 'unknown:7600: .*the host name cannot be resolved'
-expect_exit 1 "$bin/lockd/lockd" --data "$folder/named" --listen-client unknown:0 --listen-peer 127.0.0.1:0
+expect_exit 1 "$bin/lockd/lockd" --tls off --data "$folder/named" --listen-client unknown:0 --listen-peer 127.0.0.1:0
 expect_text "$folder/err" 'cannot listen on unknown:0: the host name cannot be resolved'
 "$bin/lockd/lockd" --data "$folder/named" --listen-client lock-1:0 --listen-peer 127.0.0.1:0 >"$folder/named.log" 2>&1 &
 eventually grep -q 'listen-client lock-1:[0-9]* is 127.0.1.1:' "$folder/named.log" || fail "no address for a name: $(cat "$folder/named.log")"
@@ -75,7 +75,7 @@ expect_text "$folder/named.log" 'lock-1:[0-9]* resolves to a loopback address'
 
 # A link-local address, which needs an interface name.
 ip address add fe80::77/64 dev lo nodad
-"$bin/lockd/lockd" --data "$folder/near" --listen-client '[fe80::77%lo]:0' --listen-peer 127.0.0.1:0 >"$folder/near.log" 2>&1 &
+"$bin/lockd/lockd" --tls off --data "$folder/near" --listen-client '[fe80::77%lo]:0' --listen-peer 127.0.0.1:0 >"$folder/near.log" 2>&1 &
 eventually grep -q ' info ready' "$folder/near.log" || fail "no node at [fe80::77%lo]: $(cat "$folder/near.log")"
 expect_exit 0 "$lockctl" --endpoints "$(client_address near)" lock a --try -- true
 echo ok

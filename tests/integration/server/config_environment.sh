@@ -29,6 +29,7 @@ echo 'hosts: files' >"$folder/nsswitch.conf"
 for file in nsswitch.conf hosts; do mount --bind "$folder/$file" "/etc/$file" || fail "cannot mount $file"; done
 hostname lockd-4 || fail "cannot set the host name"
 export LOCKD_CONF_NODE=ordinal LOCKD_CONF_DATA=$folder/data LOCKD_CONF_PEER='5 lockd-4.test:7601 lockd-4.test:7600'
+export LOCKD_CONF_TLS=off
 log=$folder/node1.log
 
 # start: returns when the node waits for its name.

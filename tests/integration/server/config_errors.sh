@@ -83,7 +83,7 @@ expect_exit 0 jq -se 'any(.level == "warning" and (.message | contains("advertis
 # Errors about listening name the cause.
 expect_exit 1 "$lockd" --data "$folder/new" --listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${peer_port[1]}"
 expect_text "$folder/err" 'configured to use the address twice'
-expect_exit 1 "$lockd" --data "$folder/new" --listen-peer 192.0.2.1:7601
+expect_exit 1 "$lockd" --tls off --data "$folder/new" --listen-peer 192.0.2.1:7601
 expect_text "$folder/err" 'no interface of this machine has this address'
 expect_exit 1 timeout $patience "$lockd" --data "$folder/new" --listen-peer 127.0.0.1:0 --listen-client 127.0.0.1:0 --listen-local "$conf"
 expect_text "$folder/err" 'the path exists and is not a socket'
