@@ -281,7 +281,7 @@ authority("-gencrl -out ca.crl")
 lockctl_files = {"LOCKD_TLS_CA": CA, "LOCKD_TLS_CERT": "good.crt", "LOCKD_TLS_KEY": "good.key"}
 os.environ.update(lockctl_files, LOCKD_REDIS_ANONYMOUS="local")
 cluster = start_cluster("--tls=require", f"--tls-ca={CA}", "--tls-cert=lockd-certs/nodes/1/node.crt",
-                        "--tls-key=lockd-certs/nodes/1/node.key")
+                        "--tls-key=lockd-certs/nodes/1/node.key", "--first-rule=anybody all")
 for variable in lockctl_files:
     del os.environ[variable]
 run_tests(globals(), SELECTED)

@@ -422,7 +422,7 @@ def test_longest_pattern_wins():
 
 
 def test_longest_tokens():
-    tokens = (ec.token(SUBJECT, header={"typ": "x" * k}, groups="x" * n) for k in range(3) for n in range(12000, 12100))
+    tokens = (ec.token(SUBJECT, header={"pad": "x" * k}, groups="x" * n) for k in range(3) for n in range(12000, 12100))
     signed, listed = next(each for each in tokens if len(each) == TOKEN_BYTES_MAX), "x" * TOKEN_BYTES_MAX
     with start() as web, start_redis(*options("redis")) as redis, web.connect(context()) as kept:
         write_users(*PATTERNS, tokens=(listed,))

@@ -134,8 +134,7 @@ def test_client_certificates():
 
 
 def test_access_rules():
-    for rule in [("anybody", "all"), ("user:admin", "all"), ("anybody", "see,lock"),
-                 ("user:ann", "see,lock", "redis/0/payroll/")]:
+    for rule in ("anybody", "see,lock"), ("user:ann", "see,lock", "redis/0/payroll/"):
         cluster.lockctl("rule", "set", *rule)
     with Gateway(write_users("ann", "bob")) as gateway, log_in(gateway, "ann") as ann, log_in(gateway, "bob") as bob:
         assert ann("SET", "payroll/may", "v", *LOCK) == "OK"
@@ -155,5 +154,5 @@ make_server_certificate()
 os.environ["LOCKD_TLS_CA"] = f"{NODE}/ca.crt"
 os.environ["LOCKD_TLS_CERT"], os.environ["LOCKD_TLS_KEY"] = files_of("admin")
 cluster = start_cluster(1, "--tls=require", f"--tls-ca={NODE}/ca.crt", f"--tls-cert={NODE}/node.crt",
-                        f"--tls-key={NODE}/node.key")
+                        f"--tls-key={NODE}/node.key", "--first-rule=anybody all")
 run_tests(globals(), SELECTED)

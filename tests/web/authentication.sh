@@ -9,7 +9,7 @@ echo "peer = 1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" >lockd.con
 { "$bin/cli/lockctl" cert nodes lockd.conf && "$bin/cli/lockctl" cert user web maria bob eve; } >out 2>&1 || fail "no certificates: $(cat out)"
 certs=$folder/lockd-certs node=$folder/lockd-certs/nodes/1
 node_start 1 --tls require --tls-ca "$node/ca.crt" --tls-cert "$node/node.crt" --tls-key "$node/node.key" \
-	--tls-crl "$node/ca.crl" || fail "the node"
+	--tls-crl "$node/ca.crl" --first-rule 'anybody all' || fail "the node"
 
 # Invalid user files are rejected.
 mkdir who
@@ -54,7 +54,7 @@ as bob 'lock?name=hers' && expect_text out '"owner":"maria"'
 # The cluster's access rules apply to each user. Bob may read and lock, but cannot recall or revoke the locks of others,
 # or see the prefix that only Maria may use.
 rule() { expect_exit 0 "$bin/cli/lockctl" rule set "$@" "${own[@]}"; }
-rule anybody all && rule user:web all && rule anybody see,lock && rule user:maria all && rule user:maria all payroll/
+rule user:web all && rule anybody see,lock && rule user:maria all && rule user:maria all payroll/
 as maria acquire "{\"session\": \"$session\", \"name\": \"payroll/december\"}" && expect_text out '"held":true'
 as maria 'lock?name=hers' && token=$(jq .token out)
 for order in recall break; do

@@ -20,7 +20,8 @@ done >users
 chmod 600 users
 export LOCKD_TLS_CA=$certs/ca.crt LOCKD_TLS_CERT=$certs/users/web/user.crt LOCKD_TLS_KEY=$certs/users/web/user.key
 node_start 1 --tls require --tls-ca "$certs/ca.crt" --tls-cert "$certs/nodes/1/node.crt" \
-	--tls-key "$certs/nodes/1/node.key" --tls-crl "$certs/ca.crl" || fail "the node does not start"
+	--tls-key "$certs/nodes/1/node.key" --tls-crl "$certs/ca.crl" --first-rule 'anybody all' ||
+	fail "the node does not start"
 cluster_wait_leader >/dev/null || fail "no leader"
 python3 -B "$script" "$bin" "${node_pid[1]}" "${2:-0}" || fail "$(tail -n 8 web.log)"
 echo ok
