@@ -30,8 +30,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 	can reach the port.
 
 *--allow-writes*
-	Allows anonymous reads and writes from this host. Every local process can then acquire and revoke locks, with the
-	permissions of *lockd-web*'s own certificate. Its older name is *--act*.
+	Allows anonymous reads and writes from this host. Every local process can then acquire and revoke locks, with
+	the permissions of *lockd-web*'s own certificate. Its older name is *--act*.
 
 *--no-anonymous*
 	Ignores _LOCKD_WEB_ANONYMOUS_. It needs *--users*, and conflicts with *--open* and *--allow-writes*.
@@ -487,8 +487,8 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 	1 if the last poll of the cluster was answered.
 
 *lockd_tls_expiry_timestamp_seconds*{_file_}
-	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_ for the certificates of all
-	users; the log names the user. An unused CA does not count if it has expired or lives under a week.
+	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_ for the certificates of
+	all users; the log names the user. An unused CA does not count if it has expired or lives under a week.
 
 *lockd_tls_warning_timestamp_seconds*{_file_}
 	When the warnings begin: in the last sixth of a certificate's lifetime, and at most 28 days before its expiry.

@@ -177,8 +177,8 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	name = strlen(words[0]) < USER_FILE_TOKEN_BYTES_MIN ? words[0] : "on this line";
 	/* The user would connect with the gateway's certificate, and have its permissions. */
 	if (n == 2 && file->needs_certificates) {
-		report("%s:%u: user %s is disabled, because the cluster uses TLS; add the user's certificate and key to "
-		       "the line",
+		report("%s:%u: user %s is disabled, because the cluster uses TLS; add the user's certificate and key "
+		       "to the line",
 		       path, line, name);
 		file->has_disabled_users = file->lacks_certificates = true;
 		return 0;

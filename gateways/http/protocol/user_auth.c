@@ -14,9 +14,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define NO_USERS                                                                                                          \
-	"lockd-web does not lend its certificate to anonymous clients; start it with --users, or on a terminal to get a " \
-	"token, or with LOCKD_WEB_ANONYMOUS=local to let every account of its host read"
+#define NO_USERS                                                                                                       \
+	"lockd-web does not lend its certificate to anonymous clients; start it with --users, or on a terminal to "    \
+	"get a token, or with LOCKD_WEB_ANONYMOUS=local to let every account of its host read"
 
 /* A proxy on this host connects from a loopback address, but its clients can be anywhere. */
 static bool is_local(struct MHD_Connection *connection) {

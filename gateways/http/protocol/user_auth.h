@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Authentication of HTTP requests. A request without credentials runs as the anonymous user. Anonymous clients can
- * read from the local host if users_serve_local() says so, or from any host with --open. With --allow-writes, local ones
- * can read and write. */
+ * read from the local host if users_serve_local() says so, or from any host with --open. With --allow-writes, local
+ * ones can read and write. */
 #ifndef GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
 #define GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
 
