@@ -3,7 +3,7 @@
 # What README, ARCHITECTURE and the decisions say can be found: the C example is examples/lock.c, every function named `x()` is
 # defined or declared in the tree, and in the file it is ascribed to (`a.c`: `x()`), every file named with a path exists, every link leads somewhere,
 # every promise (P1 …) is made in one place, every test, mutant and scenario named exists, and ANSWERS leaves no scenario out.
-# What manual pages underline is marked so that scdoc sees it.
+# What manual pages underline is marked so that scdoc sees it. No command has a secret among its arguments.
 set -u
 . "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: documents.sh ROOT}
@@ -61,6 +61,9 @@ for page in $(find docs -name '*.scd' 2>/dev/null); do
 	plain=$(awk '/^[ \t]*```/ {code = !code} !code' "$page" | grep -oE '[[:alnum:]+]+_[[:alnum:]]_')
 	[ -z "$plain" ] || complain "$page: underscores would be printed in $plain"
 done
+secret_argument="(-H|--header) *[\"']Authorization:|--oauth2-bearer|redis-cli.* (-a|--pass) |--from-literal[= ]\\S*(token|password|users)"
+! grep -rIiE -- "$secret_argument" README.md docs examples sdk containers scripts 2>/dev/null | grep . ||
+	complain "every account can read these arguments; pass the secret in a file, a pipe or a variable"
 if [ -e docs/internals/ANSWERS.md ]; then
 	for text in tests/scenarios/golden/*.txt; do
 		grep -qF -- "--scenario $(basename "$text" .txt)" docs/internals/ANSWERS.md || complain "docs/internals/ANSWERS.md: leaves $(basename "$text" .txt) out"
