@@ -68,8 +68,8 @@ it has reloaded valid files. A reload does not test a new listening address or d
 	no lock names, values or tokens. Use *127.0.0.1:7602*, or an address that only your monitoring system can reach.
 
 *metrics-principals* (default no)
-	Whether the *lockd_principal* metrics have the name of each principal as their label. Any client of
-	*listen-metrics* can then read these names. With *no*, the label is a number, which the node's log explains.
+	Whether the *lockd_principal* metrics and the _client-cert_ series name their principals. Any client of
+	*listen-metrics* can then read these names. With *no*, the former have numbers, which the node's log explains.
 
 *max-connections* (16 to 131072, default 8192)
 	The number of client connections that the node admits; see SHARED LIMITS in *lockd*(8). Every native client

@@ -109,7 +109,8 @@ def test_secured_host() -> None:
     subprocess.run("lockctl setup hosts 127.0.0.3 && lockctl setup user app", shell=True, check=True)
     shutil.copytree("lockd-certs/users/app", "lockd", dirs_exist_ok=True)
     host = Path("lockd-certs/hosts/127.0.0.3").resolve()
-    with node("127.0.0.3", f"--config={host}/node/lockd.conf", f"--tls-key={host}/node/node.key"):
+    with node("127.0.0.3", f"--config={host}/node/lockd.conf", f"--tls-key={host}/node/node.key",
+              "--first-rule=user:app see,lock"):
         with lockd.Client() as client:
             assert can_lock(client)
         assert "TLS" not in Path("server.log").read_text().rpartition("ready: ")[2]

@@ -8,6 +8,7 @@ if [ -z "${LOCKD_OWN_NETWORK:-}" ]; then
 	LOCKD_OWN_NETWORK=1 exec unshare --net --mount "$0" "$@"
 fi
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_TLS=off
 ip link set lo up
 ip address add 10.77.0.1/32 dev lo
 cluster_begin "$(realpath "$1")" 3
@@ -73,6 +74,7 @@ ip address del 10.77.0.1/32 dev lo
 for i in 1 2 3 4; do ip address add fd77::$i/128 dev lo nodad; done
 printf 'fd77::%s pod%s\n' 1 1 2 2 3 3 >"$folder/hosts"
 mount --bind "$folder/hosts" /etc/hosts
+unset LOCKD_CONF_TLS
 secured_write_files pod1 pod2 pod3
 peer_flags=()
 for i in 1 2 3; do peer_flags+=(--peer "$i pod$i:7601 pod$i:${client_port[i]}"); done

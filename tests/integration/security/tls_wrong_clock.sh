@@ -4,6 +4,7 @@
 # the clients' certificates. Campaigns outlast that, also if they know no other node. A revocation ends them although
 # only one node reports it.
 . "$(dirname "$0")/../harness/test.bash"
+export LOCKD_CONF_FIRST_RULE='anybody all'
 source=$(realpath "$2")
 cluster_begin "$(realpath "$1")" 3
 cd "$folder" || exit 1
