@@ -37,5 +37,11 @@ integration_test(stored_swap full WAITS)
 integration_test(upgrade full)
 integration_test(programs full WAITS)
 if(NOT LOCKD_SANITIZE) # A program without sanitizers cannot load the library.
+  integration_test(preinst full NEEDS lockd-web lockd-redis)
+  foreach(state plain tls setup setup_without_rules)
+    integration_test(hosts full ALONE NAME released.hosts_${state} ARGS ${state}
+                     ON_CHANGE debian systemd cli/setup lockd/server/config lockd/server/startup gateways/base
+                               tests/released/release.bash commands:docs/OPERATIONS.md)
+  endforeach()
   integration_test(symbols full)
 endif()

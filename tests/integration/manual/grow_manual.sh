@@ -44,7 +44,7 @@ is_still_held() {
 has_three_voters() {
 	await reports "$1" '[.members[] | select(.role != "learner") | .node] | sort == [1, 2, 3]' cluster members
 	! grep -F 127.0.0.1 "$out" || fail "a member is recorded at a loopback address"
-	await reports "$1" '.health == "ok" and .warnings == []' health
+	await reports "$1" ".health == \"ok\" and (.warnings | $warnings)" health
 }
 
 # survives_loss HOST SURVIVOR: kills the node on HOST. The holder, which was given only that node, releases its lock.
@@ -67,9 +67,12 @@ done
 for i in 1 2 3 4 5 6; do host_await $i; done
 
 echo "Grow the default installation"
+warnings='length == 1 and all(test("open to the network"))'
 on 1 systemctl enable --now lockd
 await reports 1 '[.members[].peer_address] == ["127.0.0.1:7601"]' cluster members
 start_holder 1
+block 1 'Daily backups.1'
+on 1 sh -c 'lockctl backup --verify /var/backups/lockd/*.backup'
 for i in 1 2 3; do
 	on $i sh -c "sed 's/^node = 1/node = $i/' 'blocks/OPERATIONS/$grow.1' >>/etc/lockd/lockd.conf"
 done
@@ -91,6 +94,7 @@ has_three_voters 2
 survives_loss 3 2
 
 echo "Grow a host of lockctl setup"
+warnings='length == 0'
 on 4 lockctl setup hosts n1.example
 on 4 lockctl setup install lockd-certs/hosts/n1.example
 start_holder 4

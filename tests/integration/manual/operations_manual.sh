@@ -130,7 +130,7 @@ done
 for i in 1 2 3 4 5; do host_await "$i"; done
 
 section "Start a node by hand"
-settings=('listen-metrics = 0.0.0.0:7602' 'reserve-mib = 1')
+settings=('tls = off' 'listen-metrics = 0.0.0.0:7602' 'reserve-mib = 1')
 configure 2 1 1 2 3
 on 2 systemd-run --unit by-hand --working-directory /srv bash /shared/blocks/lockd/EXAMPLES.1
 echo "block lockd/EXAMPLES.1" >>"$work/ran"
@@ -151,7 +151,7 @@ configure 5 5 1 2 3 4 5
 on 5 cp $conf .
 on 5 lockctl cert nodes lockd.conf --also lockd.example
 on 5 mv lockd-certs /shared
-settings+=('tls = accept')
+settings[0]='tls = accept'
 for i in 1 2 3 4 5; do
 	on "$i" sh -ec "cd /shared/lockd-certs/nodes/$i
 		for f in *; do install -D -m 600 \$f /etc/credstore/lockd.\$f; done"
@@ -352,7 +352,7 @@ is_one_new_cluster
 section "Change all addresses"
 for i in 1 2 3; do
 	on "$i" systemctl stop lockd
-	on "$i" sed -i -E '/^peer/s/10\.0\.0\./&1/g; s/^tls = .*//' $conf
+	on "$i" sed -i -E '/^peer/s/10\.0\.0\./&1/g; s/^tls = .*/tls = off/' $conf
 	on "$i" sh -c 'echo "endpoints = 10.0.0.11,10.0.0.12,10.0.0.13" >/etc/lockd/lockctl.conf'
 done
 for i in 1 2 3; do on "$i" systemctl start lockd; done

@@ -115,9 +115,14 @@ for package in lockd lockctl lockd-web lockd-redis; do
 	[ $package != lockd ] || echo '# of the next version' >>lockd/etc/lockd/lockd.conf
 	dpkg-deb -Znone --build $package next
 done
+echo 'listen-client = 0.0.0.0:7600' >>/etc/lockd/lockd.conf
+not env -C next bash /debs/OPERATIONS/Upgrade.1 2>refusal
+grep -x '    tls = off' refusal
+sed -i '/^listen-client/d' /etc/lockd/lockd.conf
+env -C next bash /debs/OPERATIONS/Upgrade.1
 lockctl health --wait 1m
 systemctl stop peer1
-env -C next bash /debs/OPERATIONS/Upgrade.1 &
+bash OPERATIONS/Upgrade.2 &
 until grep -qsa 'can-sto[p]' /proc/[0-9]*/cmdline; do kill -0 $!; sleep 0.1; done
 sleep 2
 [ "$(pid)" -eq "$before" ]

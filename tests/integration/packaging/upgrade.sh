@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# upgrade.sh DIST archive|debian: follows the manual to install the previous release, upgrade it to the files of DIST,
-# downgrade it, upgrade it again and uninstall it. Hosts 1 to 3 form the cluster of SETUP on Debian 12 under systemd, and
-# host 4 is the machine of the administrator and of a program that holds a lock throughout.
+# upgrade.sh DIST archive|debian: follows the manual to install the previous release, upgrade two hosts to the files of
+# DIST, downgrade them, upgrade all and uninstall. Hosts 1 to 3 form the cluster of SETUP on Debian 12 under systemd,
+# and host 4 is the machine of the administrator and of a program that holds a lock throughout.
 #   PREVIOUS_DIST   a directory with the previous release's files; by default, its own scripts build them from Git history
 #   UPGRADE_IMAGE   a directory in which the root directory is kept for the next run; the default is a temporary one
 # shellcheck disable=SC2016 # The hosts' shells expand the commands.
@@ -16,11 +16,11 @@ if [ "$(id -u)" -ne 0 ] || ! command -v debootstrap >/dev/null; then
 fi
 
 # The previous release is the last one in COMPATIBILITY's table whose commit is not the current one.
+commit=$(sed -nE 's/^\| [0-9.]+ \| ([0-9a-f]{7,}) \|.*/\1/p' "$source/docs/COMPATIBILITY.md" |
+	awk -v head="$(git -C "$source" rev-parse HEAD)" 'index(head, $1) != 1' | tail -n 1)
+git -C "$source" cat-file -e "$commit^{commit}" || { echo "skipped: the Git history lacks $commit"; exit 77; }
+
 build_previous() {
-	local commit
-	commit=$(sed -nE 's/^\| [0-9.]+ \| ([0-9a-f]{7,}) \|.*/\1/p' "$source/docs/COMPATIBILITY.md" |
-		awk -v head="$(git -C "$source" rev-parse HEAD)" 'index(head, $1) != 1' | tail -n 1)
-	git -C "$source" cat-file -e "$commit^{commit}" || { echo "skipped: the Git history lacks $commit"; exit 77; }
 	expect_exit 0 git clone --shared --no-checkout "$source" "$folder/source"
 	expect_exit 0 git -C "$folder/source" checkout "$commit"
 	# dpkg-shlibdeps must find Debian's libgcc_s before that of a toolchain.
@@ -107,26 +107,27 @@ runs() {
 	token=$next
 }
 
-# change_to RELEASE APT_BLOCK
+# change_to RELEASE APT_BLOCK HOST...
 change_to() {
 	local i gateway
-	for i in 1 2 3; do
+	for i in "${@:3}"; do
 		if [ "$kind" = archive ]; then
-			follow $i "INSTALL/The binary archive.1" "/shared/$1"
-			follow $i OPERATIONS/Upgrade.2
+			follow "$i" "INSTALL/The binary archive.1" "/shared/$1"
 		else
-			follow $i "$2" "/shared/$1"
+			follow "$i" "$2" "/shared/$1"
 		fi
-		follow $i OPERATIONS/Upgrade.3
+		follow "$i" OPERATIONS/Upgrade.2
+		follow "$i" OPERATIONS/Upgrade.3
 		for gateway in lockd-web lockd-redis; do
 			grep -qxF "$gateway ${version[$1]}" "$out" || fail "$gateway of host $i does not run ${version[$1]}"
 		done
 	done
-	runs "$1"
 }
 
 touch "$out"
 "$source/tests/integration/manual/procedures.py" extract "$work/shared/blocks" "$source"/docs/{INSTALL,SETUP,OPERATIONS}.md
+git -C "$source" show "$commit:docs/SETUP.md" >"$work/PREVIOUS_SETUP.md"
+"$source/tests/integration/manual/procedures.py" extract "$work/shared/blocks" "$work/PREVIOUS_SETUP.md"
 stage old "$PREVIOUS_DIST"
 stage new "$dist"
 [ "${version[old]}" != "${version[new]}" ] || fail "both releases are ${version[new]}"
@@ -149,7 +150,7 @@ fi
 echo "Installing ${version[old]}"
 for i in 1 2 3 4; do follow $i "$install" /shared/old; done
 on 4 lockctl dev -- lockctl lock first -- true
-follow 4 "SETUP/Create the cluster.1"
+follow 4 "PREVIOUS_SETUP/Create the cluster.1"
 for i in 1 2 3; do on $i sh -c "echo 'log-level = debug' >>$etc/lockd/lockd.conf"; done
 here 4 lockctl lock holder --ttl 30s -- sh -c 'touch /shared/held; until [ -e /shared/done ]; do sleep 0.2; done' &
 holder=$!
@@ -170,7 +171,15 @@ if [ "$kind" = debian ]; then
 	done
 fi
 follow 4 "OPERATIONS/Back up.1"
-change_to new OPERATIONS/Upgrade.1
+change_to new OPERATIONS/Upgrade.1 1 2
+
+echo "Downgrading before the last host raises the state machine version"
+change_to old OPERATIONS/Downgrade.1 1 2
+runs old
+
+echo "Upgrading again"
+change_to new OPERATIONS/Upgrade.1 1 2 3
+runs new
 on 1 grep -q '^#* Upgrading' "$prefix/share/doc/lockd/CHANGELOG.md"
 [ "$kind" = archive ] || on 1 test -s /usr/share/doc/liblockd0/CHANGELOG.md
 
@@ -181,12 +190,6 @@ install_loop
 for i in 1 2 3; do on $i systemctl restart lockd-web; done
 on 1 grep -e --tunnels "$etc/default/lockd-web"
 runs new
-
-echo "Downgrading"
-change_to old OPERATIONS/Downgrade.1
-
-echo "Upgrading again"
-change_to new OPERATIONS/Upgrade.1
 touch "$work/shared/done"
 wait "$holder" || fail "the holder has lost its lock"
 
