@@ -33,10 +33,12 @@ lock_as() { lockctl lock job --tls-ca "$1/ca.crt" --tls-cert "$1/user.crt" --tls
 
 # expect_admitted NODE_BUILD USER…
 expect_admitted() {
-	local user
+	local user open=(--first-rule 'anybody all')
+	[ "$1" = "$bin" ] || open=()
 	expect_exit 0 "$1/lockd/lockd" --check-config --config "$host/node/lockd.conf" --tls-key "$host/node/node.key"
 	bin=$1 node_start 1 --tls require --tls-ca "$host/node/ca.crt" --tls-crl "${crl:-$host/node/ca.crl}" \
-		--tls-cert "$host/node/node.crt" --tls-key "$host/node/node.key" || fail "the node does not start"
+		--tls-cert "$host/node/node.crt" --tls-key "$host/node/node.key" "${open[@]}" ||
+		fail "the node does not start"
 	for user in "${@:2}"; do expect_exit 0 lock_as "$users/$user" --timeout $patience; done
 	eventually is_refused || fail "the revoked user is not refused: $(<err)"
 	node_kill 1
@@ -52,7 +54,6 @@ if release_has revocations; then # The node's own CRL predates the revocation.
 	crl=revoked-user/ca.crl expect_admitted "$bin" app
 fi
 ! release_has setup_history || cp "$host/history" history
-anonymous=$(grep -c -e --no-anonymous "$host/web/options")
 sha256sum lockd-certs/{ca.*,hosts/*/node/node.key} $users/app/{token,user.key} >unchanged
 expect_exit 0 lockctl setup hosts n4.example
 expect_text out '^  lockctl cluster add 4$'
@@ -64,7 +65,8 @@ expect_text "$host/web/options" '--host locks.example'
 expect_text lockd-certs/hosts/n4.example/redis/users " app $(<$users/app/token) "
 ! grep -F "$(<revoked-user/token)" lockd-certs/hosts/*/*/users || fail "the revoked user has returned"
 expect_text lockd-certs/hosts/n4.example/web/options '--host locks.example'
-[ "$(grep -c -e --no-anonymous "$host/web/options")" = "$anonymous" ] || fail "the access of local clients has changed"
+! grep LOCKD_WEB_ANONYMOUS "$host/web/options" || fail "lockd-web serves anonymous clients without a request"
+! grep ^first- lockd-certs/hosts/*/node/lockd.conf || fail "a running cluster gets the settings of a new one"
 openssl x509 -noout -checkend $((3660 * 86400)) -in lockd-certs/nodes/4/node.crt >out || fail "node 4 has another period"
 if release_has setup_history; then
 	! grep -vxFf "$host/history" history || fail "the history has lost these changes"

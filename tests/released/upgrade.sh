@@ -126,4 +126,12 @@ expect_populated
 expect_exit 0 lockctl session end "$(lease_field 'multi/{g2}' .holder.id)" --now
 expect_exit 0 lockctl lock 'multi/{g2}' 'multi/{g3}' --wait $patience -- true
 update_leases
+
+# The cluster has left the release's state machine version, so the release refuses the data.
+has_left_version() { lockctl status --json | jq -e "all(.nodes[]; .machine_version > $machine_version)"; }
+eventually has_left_version || fail "the state machine version has not risen: $(lockctl status --json)"
+node_kill 3 TERM
+old_node_start 3 "${flags[@]}" 2>/dev/null
+eventually has_ended "${node_pid[3]}" || fail "$release runs with the data of a later state machine version"
+expect_text "$folder/node3.log" 'error.*version|lockd: .*version'
 echo ok

@@ -66,7 +66,7 @@ def start_network():
 
 def start_lockd():
     peers = " ".join(f"--peer '{i} {LOCKD}:76{i}1 {LOCKD}:76{i}0'" for i in (1, 2, 3))
-    nodes = [start(f"node{i}", f"exec lockd --node {i} --data node{i} {peers}") for i in (1, 2, 3)]
+    nodes = [start(f"node{i}", f"exec lockd --node {i} --data node{i} --tls off {peers}") for i in (1, 2, 3)]
     run("lockctl health --wait 1m")
     return nodes
 

@@ -67,6 +67,7 @@ for i in 1 2 3; do
 		--listen-peer 127.0.0.$i:7601 --listen-client 127.0.0.$i:7600
 done
 expect_exit 0 inside lockctl health --wait "$patience"
+expect_exit 0 inside lockctl rule set user:app see,lock
 # start_gateway NAME PREFIX_OF_ITS_SERVER_OPTIONS
 start_gateway() {
 	local files=lockd-certs/hosts/127.0.0.1/$1

@@ -39,7 +39,8 @@ expect_exit 0 lockctl setup hosts 127.0.0.1 --also n1,n1.lockd,n1.ns.test,severa
 expect_exit 0 lockctl setup user app
 cp -r lockd-certs/users/app root/etc/lockd && chown -R $uid root/{etc/lockd,markers} || fail "cannot install the user"
 files=lockd-certs/hosts/127.0.0.1/node
-lockd --config $files/lockd.conf --data data --tls-key $files/node.key --reserve-mib 0 --listen-local off 2>node.log &
+lockd --config $files/lockd.conf --data data --tls-key $files/node.key --reserve-mib 0 --first-rule 'user:app all' \
+	2>node.log &
 node=$!
 {
 	echo 127.0.0.1 n1.ns.test n1.lockd.ns.test uncertified.test
