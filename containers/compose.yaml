@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three nodes and three HTTP gateways on one machine, for development and tests. The profile "redis" adds three
-# Redis gateways. See docs/CONTAINERS.md.
+# Three nodes and three HTTP gateways on one machine, with TLS, access rules and the user app. The profile "redis" adds
+# three Redis gateways. See docs/CONTAINERS.md.
 name: lockd
 
 x-container: &container
@@ -15,7 +15,20 @@ x-container: &container
 
 x-node: &node
   <<: *container
-  environment:
+  depends_on: &after-setup {setup: {condition: service_completed_successfully}}
+  # The rules apply only to a new cluster. user:lockd is lockctl in a node's container.
+  command:
+    - --config=/var/lib/lockd/node/lockd.conf
+    - --first-rule=user:lockd all
+    - --first-rule=user:app see,lock
+  # Unlike the command, these also apply to `lockd recover`.
+  environment: &node-environment
+    LOCKD_CONF_TLS: require
+    LOCKD_CONF_TLS_CA: /var/lib/lockd/node/ca.crt
+    LOCKD_CONF_TLS_CERT: /var/lib/lockd/node/node.crt
+    LOCKD_CONF_TLS_KEY: /var/lib/lockd/node/node.key
+    LOCKD_ENDPOINTS: /var/lib/lockd/socket
+    LOCKD_CONF_LISTEN_LOCAL: /var/lib/lockd/socket
     LOCKD_CONF_NODE: ordinal
     LOCKD_CONF_PEER: |
       1 lockd-0:7601 lockd-0:7600
@@ -30,88 +43,99 @@ x-node: &node
     interval: 2s
     start_period: 30s
 
+# bash cannot use TLS, so the health checks only connect. A gateway listens after it has loaded its files.
 x-gateway: &gateway
   <<: *container
-  # Compose mounts a secret with its owner and mode on the host, but lockd-web needs a private file of its own user.
-  entrypoint:
-    - bash
-    - -c
-    - >-
-      umask 077 && cat /run/secrets/users >/tmp/users &&
-      exec lockd-web --listen '*:7680' --users /tmp/users --host "$$HOSTNAME"
-  environment:
-    LOCKD_ENDPOINTS: lockd-0,lockd-1,lockd-2
-  secrets: [users]
-  tmpfs: [/tmp]
-  healthcheck:
-    test: >-
-      bash -c 'exec 3<>/dev/tcp/127.0.0.1/7680 && printf "GET / HTTP/1.0\r\nHost: localhost\r\n\r\n" >&3 &&
-      grep -q "^HTTP/1.. 200" <&3'
-    interval: 2s
-    start_period: 30s
+  depends_on: *after-setup
+  entrypoint: [bash, -c, "set -aef; . /etc/lockd/web/options; exec lockd-web $$OPTIONS"]
+  stop_grace_period: 30s  # for the drain
+  healthcheck: {test: "bash -c 'true </dev/tcp/127.0.0.1/7680'", interval: 2s, start_period: 30s}
 
 x-redis-gateway: &redis-gateway
-  <<: *gateway
+  <<: *container
+  depends_on: *after-setup
   profiles: [redis]
+  # The file announces the host lockd-N, but this gateway runs on redis-N.
   entrypoint:
     - bash
     - -c
-    - umask 077 && cat /run/secrets/users >/tmp/users && exec lockd-redis --listen '*:7379' --users /tmp/users
-  # QUIT needs neither a user nor a quorum.
-  healthcheck:
-    test: >-
-      bash -c 'exec 3<>/dev/tcp/127.0.0.1/7379 && printf "QUIT\r\n" >&3 && grep -q "^+OK" <&3'
-    interval: 2s
-    start_period: 30s
+    - set -aef; . /etc/lockd/redis/options; exec lockd-redis $${OPTIONS/--announce lockd-/--announce redis-}
+  healthcheck: {test: "bash -c 'true </dev/tcp/127.0.0.1/7379'", interval: 2s, start_period: 30s}
 
 # No service may depend on another being healthy: a new cluster has no leader until all three nodes run.
+# A node that listens on its own name announces its new address to its peers after a restart.
 services:
+  # Only this service sees the CA's key. It runs as root, because a new volume belongs to root.
+  setup:
+    <<: *container
+    restart: "no"
+    network_mode: none
+    user: "0"
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+    working_dir: /setup
+    entrypoint: [/usr/local/libexec/lockd/compose-setup]
+    volumes:
+      - certs:/setup
+      - data-0:/volumes/lockd-0
+      - data-1:/volumes/lockd-1
+      - data-2:/volumes/lockd-2
+      - gateway-0:/volumes/gateway-0
+      - gateway-1:/volumes/gateway-1
+      - gateway-2:/volumes/gateway-2
   lockd-0:
     <<: *node
     hostname: lockd-0
+    environment: {<<: *node-environment, LOCKD_CONF_LISTEN_PEER: "lockd-0:7601"}
     ports: ["127.0.0.1:7610:7600"]
     volumes: ["data-0:/var/lib/lockd"]
   lockd-1:
     <<: *node
     hostname: lockd-1
+    environment: {<<: *node-environment, LOCKD_CONF_LISTEN_PEER: "lockd-1:7601"}
     ports: ["127.0.0.1:7620:7600"]
     volumes: ["data-1:/var/lib/lockd"]
   lockd-2:
     <<: *node
     hostname: lockd-2
+    environment: {<<: *node-environment, LOCKD_CONF_LISTEN_PEER: "lockd-2:7601"}
     ports: ["127.0.0.1:7630:7600"]
     volumes: ["data-2:/var/lib/lockd"]
   web-0:
     <<: *gateway
     hostname: web-0
     ports: ["127.0.0.1:7618:7680"]
+    volumes: ["gateway-0:/etc/lockd:ro"]
   web-1:
     <<: *gateway
     hostname: web-1
     ports: ["127.0.0.1:7628:7680"]
+    volumes: ["gateway-1:/etc/lockd:ro"]
   web-2:
     <<: *gateway
     hostname: web-2
     ports: ["127.0.0.1:7638:7680"]
+    volumes: ["gateway-2:/etc/lockd:ro"]
   redis-0:
     <<: *redis-gateway
     hostname: redis-0
     ports: ["127.0.0.1:7619:7379"]
+    volumes: ["gateway-0:/etc/lockd:ro"]
   redis-1:
     <<: *redis-gateway
     hostname: redis-1
     ports: ["127.0.0.1:7629:7379"]
+    volumes: ["gateway-1:/etc/lockd:ro"]
   redis-2:
     <<: *redis-gateway
     hostname: redis-2
     ports: ["127.0.0.1:7639:7379"]
-
-# Without a user file, the gateways refuse every client.
-secrets:
-  users:
-    file: ${LOCKD_WEB_USERS:-/dev/null}
+    volumes: ["gateway-2:/etc/lockd:ro"]
 
 volumes:
+  certs:
   data-0:
   data-1:
   data-2:
+  gateway-0:
+  gateway-1:
+  gateway-2:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Generated from the chart by scripts/manifests.py. See Without Helm in docs/CONTAINERS.md.
-# Three nodes with both gateways, for any namespace. Replace all three image names.
+# Three nodes with TLS and both gateways, for any namespace. Replace all image names.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -28,8 +28,8 @@ spec:
     - {name: client, port: 7600}
     - {name: peer, port: 7601}
     - {name: metrics, port: 7602}
-    - {name: http, port: 7680}
-    - {name: redis, port: 7379}
+    - {name: http, port: 7680, appProtocol: https}
+    - {name: redis, port: 7379, appProtocol: tls}
 ---
 # The address of this Service outlives the pods, so its clients do not depend on DNS caches.
 apiVersion: v1
@@ -44,8 +44,8 @@ spec:
   # The named targets exclude another pod with the same label, such as a Job's.
   ports:
     - {name: client, port: 7600, targetPort: client}
-    - {name: http, port: 7680, targetPort: http}
-    - {name: redis, port: 7379, targetPort: redis}
+    - {name: http, port: 7680, targetPort: http, appProtocol: https}
+    - {name: redis, port: 7379, targetPort: redis, appProtocol: tls}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -88,6 +88,28 @@ spec:
               podAffinityTerm:
                 topologyKey: topology.kubernetes.io/zone
                 labelSelector: {matchLabels: {app.kubernetes.io/name: lockd}}
+      initContainers:
+        # All pods share one template, so each selects its own directory from the secret.
+        - name: unpack
+          image: registry.example.com/lockd:VERSION
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          env:
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          command:
+            - sh
+            - -c
+            - >-
+              tar -xzf /secret/hosts.tar.gz -C /files --strip-components=2 "./$0" ||
+              { echo "add $0 with lockctl setup hosts, and replace the secret lockd-setup" >&2; exit 1; }
+            - $(POD).lockd.$(NAMESPACE).svc
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
+          volumeMounts:
+            - {name: setup, mountPath: /secret, readOnly: true}
+            - {name: files, mountPath: /files}
       containers:
         - name: lockd
           image: registry.example.com/lockd:VERSION
@@ -101,6 +123,18 @@ spec:
                 1 lockd-0.lockd.$(NAMESPACE).svc:7601 lockd-0.lockd.$(NAMESPACE).svc:7600
                 2 lockd-1.lockd.$(NAMESPACE).svc:7601 lockd-1.lockd.$(NAMESPACE).svc:7600
                 3 lockd-2.lockd.$(NAMESPACE).svc:7601 lockd-2.lockd.$(NAMESPACE).svc:7600
+            - {name: LOCKD_ENDPOINTS, value: /var/lib/lockd/socket}
+          # A new cluster has two administrators: first-admin, which is user:admin by default, and lockctl in this container,
+          # whose user ID the platform may assign.
+          command: [sh, -c, 'exec lockd --first-rule="user:$$(id -un 2>/dev/null) all" "$@"', sh]
+          args:
+            - --tls=require
+            - --listen-local=/var/lib/lockd/socket
+            - --config=/etc/lockd/lockd.conf
+            - --tls-key=/etc/lockd/node.key
+            # A node that listens on its own name announces its new address to its peers after a restart.
+            - --listen-peer=$(POD).lockd.$(NAMESPACE).svc:7601
+            - "--first-rule=user:app see,lock"
           ports:
             - {name: client, containerPort: 7600}
             - {name: peer, containerPort: 7601}
@@ -130,6 +164,7 @@ spec:
               memory: 256Mi
           volumeMounts:
             - {name: data, mountPath: /var/lib/lockd}
+            - {name: files, subPath: node, mountPath: /etc/lockd, readOnly: true}
         - name: lockd-web
           image: registry.example.com/lockd:VERSION
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
@@ -137,29 +172,8 @@ spec:
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: LOCKD_WEB_DRAIN, value: 20s}
-          # Without the secret, the gateway has no users and refuses every client outside the pod.
-          # SERVICE.NAMESPACE can also be a public domain, so only a gateway that requires a user accepts that name.
-          command:
-            - sh
-            - -c
-            - >-
-              if [ -e /etc/lockd-web/users ]; then set -- "$@" --host=lockd.$(NAMESPACE) --host=lockd-client.$(NAMESPACE)
-              --users /etc/lockd-web/users;
-              else echo "no users: create the secret lockd-web with the key users, and restart the pods" >&2; fi;
-              exec lockd-web "$@"
-            - sh
+          command: [sh, -c, 'set -aef; . /etc/lockd/web/options; exec lockd-web $OPTIONS "$@"', sh]
           args:
-            - --listen=*:7680
-            - --endpoints=127.0.0.1:7600,lockd.$(NAMESPACE).svc:7600
-            - --host=$(POD).lockd
-            - --host=$(POD).lockd.$(NAMESPACE).svc
-            - --host=$(POD).lockd.$(NAMESPACE).svc.cluster.local
-            - --host=lockd
-            - --host=lockd.$(NAMESPACE).svc
-            - --host=lockd.$(NAMESPACE).svc.cluster.local
-            - --host=lockd-client
-            - --host=lockd-client.$(NAMESPACE).svc
-            - --host=lockd-client.$(NAMESPACE).svc.cluster.local
             - --listen-metrics=*:7681
           ports:
             - {name: http, containerPort: 7680}
@@ -167,7 +181,7 @@ spec:
           # The sign-in page needs neither a user nor a quorum. There is no readiness probe, because the pod's
           # readiness controls rolling updates and evictions, which must depend on the node.
           livenessProbe:
-            httpGet: {path: /, port: http}
+            httpGet: {path: /, port: http, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
           resources:
@@ -175,26 +189,15 @@ spec:
               cpu: 50m
               memory: 64Mi
           volumeMounts:
-            - {name: users, mountPath: /etc/lockd-web, readOnly: true}
+            - {name: files, subPath: web, mountPath: /etc/lockd/web, readOnly: true}
         - name: lockd-redis
           image: registry.example.com/lockd:VERSION
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           env:
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-          # Without the secret, the gateway has no users and refuses every client outside the pod.
-          command:
-            - sh
-            - -c
-            - >-
-              if [ -e /etc/lockd-web/users ]; then set -- "$@"
-              --users /etc/lockd-web/users;
-              else echo "no users: create the secret lockd-web with the key users, and restart the pods" >&2; fi;
-              exec lockd-redis "$@"
-            - sh
+          command: [sh, -c, 'set -aef; . /etc/lockd/redis/options; exec lockd-redis $OPTIONS "$@"', sh]
           args:
-            - --listen=*:7379
-            - --endpoints=127.0.0.1:7600,lockd.$(NAMESPACE).svc:7600
             - --listen-metrics=*:7380
           ports:
             - {name: redis, containerPort: 7379}
@@ -204,11 +207,13 @@ spec:
               cpu: 10m
               memory: 32Mi
           volumeMounts:
-            - {name: users, mountPath: /etc/lockd-web, readOnly: true}
+            - {name: files, subPath: redis, mountPath: /etc/lockd/redis, readOnly: true}
       # The programs refuse keys and user files that are world-readable. They read these through fsGroup.
       volumes:
-        - name: users
-          secret: {secretName: lockd-web, optional: true, defaultMode: 0440}
+        - name: setup
+          secret: {secretName: "lockd-setup", defaultMode: 0440}
+        - name: files
+          emptyDir: {medium: Memory}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -11,12 +11,11 @@ from typing import Any
 import yaml  # type: ignore[import]
 
 CONTAINERS = Path(__file__).resolve().parents[1] / "containers"
-VALUES = "image=registry.example.com/lockd:VERSION,redis=true,networkPolicy.enabled=false"
+VALUES = ("image=registry.example.com/lockd:VERSION,redis=true,networkPolicy.enabled=false,"
+          r"tls.setup=lockd-setup,initialRules[0]=user:app see\,lock")
 HEADER = """# SPDX-License-Identifier: Apache-2.0
 # Generated from the chart by scripts/manifests.py. See Without Helm in docs/CONTAINERS.md.
 """
-# Kubernetes merges these lists by a key, and replaces the others.
-MERGE_KEYS = {"containers": "name", "env": "name", "volumes": "name", "volumeMounts": "mountPath"}
 
 
 def render(*options: str) -> str:
@@ -30,11 +29,9 @@ def difference(old: Any, new: Any, field: str = "") -> Any:
     if isinstance(old, dict) and isinstance(new, dict):
         return {name: difference(old.get(name), new.get(name), name)
                 for name in {**new, **old} if old.get(name) != new.get(name)}
-    key = MERGE_KEYS.get(field)
-    if not key or old is None:
-        return new
-    before, after = ({item[key]: item for item in items} for items in (old, new))
-    return [{key: name, **(change or {"$patch": "delete"})} for name, change in difference(before, after).items()]
+    if field == "containers":
+        return [{"name": b["name"], **difference(a, b)} for a, b in zip(old, new) if a != b]
+    return new
 
 
 def patch(value: str) -> str:
@@ -48,11 +45,8 @@ def main() -> None:
     parser.add_argument("--check", action="store_true", help="change nothing, and fail if a file is out of date")
     check = parser.parse_args().check
     files = {
-        "kubernetes.yaml": "# Three nodes with both gateways, for any namespace. Replace all three image names.\n" +
+        "kubernetes.yaml": "# Three nodes with TLS and both gateways, for any namespace. Replace all image names.\n" +
                            render(),
-        "kubernetes-tls.yaml": "# kustomization.yaml applies this patch, which enables TLS. Replace the image name.\n"
-                               "apiVersion: apps/v1\nkind: StatefulSet\nmetadata:\n  name: lockd\n" +
-                               patch("tls.setup=lockd-setup"),
         "maintenance.yaml": "# With this patch, the pods keep their volumes but run no node.\n" +
                             patch("maintenance=true"),
     }

@@ -3,6 +3,9 @@
 
 # The image's name in your registry. Required.
 image: ""
+# Runs without TLS and access rules, so every client that the NetworkPolicy admits has full access. Set either this,
+# certManager.enabled, or the secrets under tls.
+insecure: false
 # The objects are named RELEASE-lockd, or RELEASE if that contains `lockd`. The first value replaces `lockd`, and the
 # second the whole name. Never change them after the installation: another name starts an empty cluster.
 nameOverride: ""
@@ -43,9 +46,6 @@ backup: {claim: "", secret: ""}
 
 # The secret whose key `users` is the gateways' user file. The default is the StatefulSet's name with the suffix -web.
 usersSecret: ""
-# Requires credentials from clients in the pod too. Set this with a service mesh, whose sidecar makes every client look
-# local. The gateways then do not start without users.
-noAnonymous: false
 # Lets lockctl and the C library connect through lockd-web, with its URL and a bearer token. It needs TLS, and users
 # with their own certificates.
 tunnels: false
@@ -57,13 +57,15 @@ hosts: []
 # Lets cert-manager create a CA and all certificates, and enables TLS and access rules. The optional keys are `users`
 # ([app]), and `workloads` with the user file's lines for workloads and issuers. usersSecret replaces that file.
 certManager: {enabled: false}
-# Arguments of `lockctl rule set`, such as "user:app see,lock". A cluster without rules gets these and its administrators
-# before any client can change it. Later changes of this value have no effect. It needs TLS. With certManager, the
-# default lets each user see and lock all names.
+# Arguments of `lockctl rule set`, such as "user:app see,lock". A cluster that is founded with TLS begins with these and
+# the rules of its administrators. They have no effect on an existing cluster. With certManager, the default lets each
+# user see and lock all names.
 initialRules: []
 
 # Names of secrets, without certManager. Set either `setup`, or `node`, `gatewayServer` and `gatewayClient`.
 tls:
+  # Not a secret, but the step of a switch to TLS: accept, dial, and finally require, which is the default.
+  mode: ""
   # The host directories of `lockctl setup`, under the key hosts.tar.gz. They include the users and the CRL.
   setup: ""
   # Certificates with the keys tls.crt, tls.key and ca.crt, as cert-manager writes them.
@@ -77,8 +79,7 @@ tls:
   # Not a secret, but a ConfigMap with the trusted CAs under the key ca.crt. Without it, each program trusts only the
   # ca.crt of its own secret.
   caBundle: ""
-  # Not secrets, but the values of node-principal in lockd.conf(5). Set them if the CA also serves other services, or
-  # else their certificates can act as nodes.
+  # Not secrets, but the values of node-principal in lockd.conf(5). Set them if the CA also serves other services.
   # nodePrincipals: [spiffe://corp/lockd]
 
 # Workload identities, which lines of the user file map to users. Running gateways follow changes of both ConfigMaps.
@@ -91,7 +92,7 @@ jwt: {configMap: "", issuer: "", audience: lockd}
 clientCa: {configMap: "", key: ca.crt, crlKey: ""}
 
 # Admits only this release's pods to the peer port. `clients` has the `from` entries for the client and gateway ports;
-# an empty list admits everybody. The metrics ports stay open.
+# an empty list admits everybody if TLS is required, and otherwise this namespace. The metrics ports stay open.
 networkPolicy: {enabled: true, clients: []}
 # Lets the Prometheus Operator scrape the nodes and gateways, with the labels that lockd's alert rules expect.
 podMonitor: {enabled: false, labels: {}}

@@ -17,7 +17,8 @@ def define_kinds(space: Namespace) -> None:
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     for kind in "Issuer", "Certificate":
         plural = f"{kind.lower()}s"
-        space.run(f"kubectl create -f -; kubectl wait --for=condition=Established crd/{plural}.cert-manager.io",
+        space.run("kubectl apply --server-side -f -\n"
+                  f"kubectl wait --for=condition=Established crd/{plural}.cert-manager.io",
                   text=json.dumps({
                       "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
                       "metadata": {"name": f"{plural}.cert-manager.io"},

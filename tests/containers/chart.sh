@@ -19,7 +19,14 @@ fail() {
 	echo "FAILED: $*" >&2
 	exit 1
 }
-render() { helm template "${RELEASE:-lockd}" containers/chart -f <(echo 'image: a') -f - <<<"$1"; }
+
+# Values without certificates get insecure=true.
+render() {
+	local insecure=true
+	[[ ! $1 =~ setup:|node:\ a|certManager:\ \{enabled ]] || insecure=false
+	helm template "${RELEASE:-lockd}" containers/chart ${UPGRADE:+--is-upgrade} \
+		-f <(echo "{image: a, insecure: $insecure}") -f - <<<"$1"
+}
 
 # `file` resolves an option's path to CONFIGMAP/KEY. It ignores a mount with a subPath, which the kubelet never updates.
 # shellcheck disable=SC2016 # These are jq's variables.
@@ -43,7 +50,7 @@ refuse() {
 }
 
 scripts/manifests.py --check
-helm lint --quiet --strict --set image=a containers/chart
+helm lint --quiet --strict --set image=a,certManager.enabled=true containers/chart
 [ "$(grep -cxE "(version|appVersion): $2" containers/chart/Chart.yaml)" = 2 ] || fail "Chart.yaml lacks the version $2"
 
 # Kubernetes cannot change these fields of a released deployment.
@@ -64,9 +71,7 @@ expect '{hosts: [a, b, c, d, e], clusterDomain: example}' 'pod.containers[1] | t
 	([scan("--host=")] | length == 16) and contains("svc.example") and (contains("cluster.local") | not)'
 expect '{storage: {className: fast}, usersSecret: "1"}' \
 	'.StatefulSet.spec.volumeClaimTemplates[0].spec.storageClassName == "fast" and pod.volumes[0].secret.secretName == "1"'
-expect '{noAnonymous: true, redis: true}' 'pod.containers[1:] |
-	map(any(.args[]; . == "--no-anonymous")) == [true, false] and all(.command[2] | contains(">&2; exit 64; fi;"))'
-expect '{noAnonymous: true, tls: {setup: a}}' 'any(pod.containers[1].args[]; . == "--no-anonymous")'
+expect '{noAnonymous: true, redis: true}' 'pod.containers[1:] | all(.command[2] | contains(">&2; exit 64; fi;"))'
 expect 'podSpec: {affinity: {nodeAffinity: {}}, imagePullSecrets: [{name: a}]}' \
 	'pod.affinity == {nodeAffinity: {}} and pod.imagePullSecrets and .Job.spec.template.spec.imagePullSecrets'
 expect '{redis: true, networkPolicy: {clients: [{podSelector: {}}]}}' \
@@ -128,14 +133,13 @@ for name in 'nameOverride: lockd-c' 'fullnameOverride: b-lockd-c'; do
 done
 
 own='node: a, gatewayServer: b, gatewayClient: c' managed='certManager: {enabled: true}'
-rules='(pod.containers[0].env | from_entries.INITIAL_RULES)'
+rules='[pod.containers[0] | option("first-rule")]'
 expect "{tls: {$own, caBundle: d}, backup: {claim: e, secret: f}}" \
 	'[.. | .sources? | values | .[][] | select(any(.items[]?; .path == "ca.crt")).name] == ["d", "d", "d"]'
-expect "tls: {$own}" "$rules == null and .Certificate == null"
-expect "{$managed, maintenance: true}" "$rules == null"
-expect "{$managed, initialRules: ['a see \$b']}" "$rules == \"a see \$\$b\""
+expect "tls: {$own}" "$rules == [] and .Certificate == null"
+expect "{$managed, initialRules: ['a see \$b']}" "$rules == [\"a see \$\$b\"]"
 expect 'certManager: {enabled: true, users: [a, b], workloads: [subject = a c*]}' \
-	"$rules"' == "user:a see,lock\nuser:b see,lock" and .Service.spec.ports[1].appProtocol == "https" and
+	"$rules"' == ["user:a see,lock", "user:b see,lock"] and .Service.spec.ports[1].appProtocol == "https" and
 	(.Secret.data.users | @base64d | endswith("user = b - lockd-user-b/tls.crt lockd-user-b/tls.key\nsubject = a c*\n"))'
 expect 'certManager: {enabled: true, workloads: [issuer = a b /c, jwt = app a d]}' \
 	'.Secret.data.users | @base64d | endswith("\nissuer = a b /c\njwt = app a d\n")'
@@ -145,11 +149,38 @@ else
 	echo "skipped: cert-manager's schemas, because the npm packages are not installed"
 fi
 
+# The node's mode, whether it has first rules, the gateway's scheme and opt-out, and the clients of the NetworkPolicy.
+security='[(pod.containers[0] | option("tls") // (.env | from_entries).LOCKD_CONF_TLS, (tostring | contains("--first-rule"))),
+	(pod.containers[1] | .livenessProbe.httpGet.scheme, (.env | from_entries).LOCKD_ALLOW_PLAINTEXT),
+	.NetworkPolicy.spec.ingress[1].from]'
+mounts_exist='[pod.containers[].volumeMounts[].name] - [pod.volumes[].name, "data"] == []'
+expect 'insecure: true' "$security"' == ["off", false, null, "1", [{podSelector: {}}]]'
+for secrets in 'tls: {setup: a,' "tls: {$own," "$managed, tls: {"; do
+	while read -r mode expected; do
+		expect "{$secrets mode: $mode, nodePrincipals: [a]}, redis: true}" "$security == $expected and $mounts_exist and
+			([pod.containers[0] | option(\"node-principal\")] != []) == (\"$mode\" == \"require\") and
+			(pod | tostring | test(\"first.admin\"; \"i\") | not)"
+	done <<-END
+		accept ["accept", false, null, "1", [{podSelector: {}}]]
+		dial ["dial", false, "HTTPS", null, [{podSelector: {}}]]
+		require ["require", true, "HTTPS", null, null]
+	END
+done
+refuse 'insecure: false' 'set insecure=true'
+refuse "{$managed, insecure: true}" 'tls.mode=accept'
+refuse 'tls: {mode: accept}' 'needs certificates'
+refuse 'tls: {setup: a, mode: "off"}' mode
+refuse '{tls: {setup: a, mode: accept}, tunnels: true}' 'finish a switch'
+refuse 'config: {first-rule: a all}' 'remove it from config'
+UPGRADE=1 refuse 'insecure: true' 'set networkPolicy.clients'
+UPGRADE=1 expect "$(sed -n '/^insecure:/,/^networkPolicy:/p' docs/COMPATIBILITY.md)" \
+	'.NetworkPolicy.spec.ingress[1].from == [{namespaceSelector: {}}]'
+
 mkdir -p "$work/parent"/{charts,templates}
 cp -r containers/chart "$work/parent/charts/lockd"
 echo "{apiVersion: v2, name: parent, version: 1.0.0, dependencies: [{name: lockd, version: $2, condition: lockd.enabled}]}" \
 	>"$work/parent/Chart.yaml"
-echo '{global: {a: b}, nameOverride: c, lockd: {enabled: true, image: a, ids: false}}' >"$work/parent/values.yaml"
+echo '{global: {a: b}, nameOverride: c, lockd: {enabled: true, image: a, insecure: true, ids: false}}' >"$work/parent/values.yaml"
 diff -I '^# Source' <(helm template b "$work/parent") <(RELEASE=b render 'ids: null') || fail "the subchart differs"
 helm lint --quiet --set lockd.enabled=false "$work/parent" || fail "a parent cannot disable the subchart"
 

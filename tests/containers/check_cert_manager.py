@@ -24,7 +24,7 @@ with lockd.Client("https://lockd-client:7680", **files) as client, client.lock("
 
 def start_holders(space: Namespace, pod: str, volumes: str = "{}") -> None:
     """The printed pod holds one lock with lockctl, and one over HTTP."""
-    spec = {**yaml.safe_load(space.blocks("TLS from cert-manager")[2]), **yaml.safe_load(volumes)}
+    spec = {**yaml.safe_load(space.blocks("Connect clients")[0]), **yaml.safe_load(volumes)}
     container = {**spec["containers"][0], "resources": {"requests": {"cpu": "30m"}}}
     spec.update(restartPolicy="Never", terminationGracePeriodSeconds=1, containers=[
         {**container, "command": ["lockctl", "lock", "native", "--", "/busybox", "sh", "-c",
@@ -60,10 +60,8 @@ def managed() -> None:
     space = Namespace("managed", "baseline")
     client, manager = space.client, CertManager(space)
     define_kinds(space)
-    values, install, _ = space.blocks("TLS from cert-manager")
-    space.set_values(**yaml.safe_load(values), redis=True, minReadySeconds=0)
     with manager.running():
-        space.run(install)
+        space.install(redis=True, minReadySeconds=0)
     client.use_certificate("lockd-user-app", "tls")
     client.run("lockctl rule set user:app all --timeout 60s", 77)
     client.start_cooldown("kept")

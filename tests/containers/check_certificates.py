@@ -38,7 +38,7 @@ def issue_all(space: Namespace) -> None:
 
 
 def rotate_tokens(space: Namespace) -> None:
-    line = space.blocks("TLS from your own secrets")[1]
+    line = "user = app TOKEN lockd-app/tls.crt lockd-app/tls.key\n"
     app, reader = secrets.token_hex(16), secrets.token_hex(16)
     space.run(f"old=${{LOCKD_BEARER_TOKEN:-}} LOCKD_BEARER_TOKEN={app} reader={reader}\n"
               f"kubectl create secret generic lockd-web --from-file=users=/dev/stdin {APPLY}",
@@ -77,7 +77,7 @@ def certificates() -> None:
     rotate_tokens(space)
     values = yaml.safe_load(space.blocks("TLS from your own secrets")[0])
     tls = values["tls"]
-    space.install(redis=True, ids={"runAsUser": UID, "runAsGroup": 0, "fsGroup": UID},
+    space.install(certManager=None, redis=True, ids={"runAsUser": UID, "runAsGroup": 0, "fsGroup": UID},
                   clientCa=outside_ca.create(space), initialRules=values["initialRules"],
                   tls={**tls, "users": [*tls["users"], "lockd-reader"], "crl": "lockd-crl"})
     space.run(f"{LOCKCTL} rule set user:reader see")

@@ -15,7 +15,7 @@ UPGRADE = "helm upgrade lockd containers/chart -f lockd.yaml"
 def updates(namespace: str = "updates", count: int = int(os.environ.get("TEST_UPDATES", 10))) -> None:
     """Only the holders are behind a DNS cache, so nothing but minReadySeconds slows the updates down."""
     space = Namespace(namespace)
-    space.run("".join(space.blocks("Gateway users")))
+    space.prepare_insecure()
     space.install(redis=True, hosts=["locks.example"])
     space.client.verify_gateways([*space.hosts, space.headless, space.service], [*space.hosts, space.service])
     for name in "locks.example", "lockd", "lockd-client", f"lockd-client.{namespace}", f"{space.service}.cluster.local":
@@ -144,7 +144,8 @@ def recovery() -> None:
     check_applications(space)
     check_recovery(space)
 
-    space.expect(UPGRADE + " --set tls.setup=,initialRules=null", "the running pods use TLS", 1)
+    space.expect(UPGRADE + " --set tls.setup=,initialRules=null,insecure=true,networkPolicy.enabled=false",
+                 "the running pods use TLS", 1)
     space.run("helm uninstall lockd")
     confirm("the pods are gone", lambda: not space.pods())
     space.expect(UPGRADE + " --install --set replicas=1", "data-lockd-1 belongs to a larger cluster", 1)
@@ -156,7 +157,8 @@ def recovery() -> None:
 def releases() -> None:
     """Two releases share a namespace. The second one grows from one node to three, and the first moves to TLS."""
     space = Namespace("releases")
-    space.install(config={"log-format": "json", "metrics-principals": True})
+    space.install(certManager=None, insecure=True, minReadySeconds=0,
+                  config={"log-format": "json", "metrics-principals": True})
     space.expect("kubectl logs lockd-0", '{"')
     space.client.verify_refusal([space.service], [])
     space.expect("kubectl logs lockd-0 -c lockd-web", "create the secret lockd-web")
@@ -181,8 +183,12 @@ def releases() -> None:
     holders.verify_and_release()
 
     space.prepare_setup()
-    space.expect(UPGRADE, "cannot switch to TLS", 1)
-    space.run("helm uninstall lockd")
-    space.install()
+    space.expect(UPGRADE, "set tls.mode", 1)
+    space.update(tls={"setup": "lockd-setup", "mode": "accept"})
     space.client.use_certificate("lockd-certs/users/app", "user")
+    holders = space.hold_by_service([])
+    for mode in "dial", "require":
+        space.update(tls={"setup": "lockd-setup", "mode": mode})
+    holders.verify_and_release()
+    space.client.verify_gateways([space.service], [])
     space.client.verify_cooldown("first")

@@ -56,12 +56,14 @@ def image() -> None:
     assert "libssl" in libraries and "not found" not in libraries, libraries
     assert shell.run("docker stop lockd >/dev/null; docker wait lockd") == "0\n"
 
+    shell.expect("docker run --rm lockd", "tls = off", 64)
     shell.run("docker run -d --name other --user 54321:0 --read-only --cap-drop ALL -p 127.0.0.1:7700:7600 "
-              "--sysctl net.ipv6.conf.all.disable_ipv6=1 -v other:/var/lib/lockd lockd")
+              "--sysctl net.ipv6.conf.all.disable_ipv6=1 -v other:/var/lib/lockd -e LOCKD_CONF_TLS=off lockd")
     Client(shell, "127.0.0.1:7700").take()
     shell.run("docker rm --force other lockd")
     check_laptop("", "kill --signal INT")
     check_laptop("--user 54321:0 --read-only --read-only-tmpfs=false --tmpfs /tmp --cap-drop ALL "
                  "--sysctl net.ipv6.conf.all.disable_ipv6=1", "stop")
-    shell.expect("docker run --rm --network none -e LOCKD_CONF_PEER='1 missing.test:7601 missing.test:7600' lockd",
+    shell.expect("docker run --rm --network none -e LOCKD_CONF_TLS=off "
+                 "-e LOCKD_CONF_PEER='1 missing.test:7601 missing.test:7600' lockd",
                  "cannot listen on missing.test:7601", 1)

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades a Helm release of 0.7.0 in place, and operates it under the same holders."""
+"""Upgrades Helm releases of the last version in place, and operates them under the same holders."""
 import json
 
 import yaml
 
 import backups
+from cert_manager import CertManager, define_kinds
 from check_chart import UPGRADE
-from images import CHART_IMAGE, IMAGE, PYTHON_IMAGE
-from namespace import FOR_RELEASED, Namespace, is_ready
-from shell import SOURCE, confirm, report
+from client import Holders
+from images import IMAGE, PYTHON_IMAGE, RELEASE, RELEASED_IMAGE, RELEASED_LOCKCTL, UNPACK_RELEASE
+from namespace import LOCKCTL, Namespace, is_ready
+from shell import blocks, confirm, report
 
 SIDECAR = "import socket; assert b'POST /quitquitquit' in socket.create_server(('', 15020)).accept()[0].recv(99)"
 
@@ -86,18 +88,74 @@ def check_larger_volumes(space: Namespace) -> None:
     report("the volumes are larger, and no pod has restarted")
 
 
+def install_release(space: Namespace) -> None:
+    space.run(f"helm install lockd old/containers/chart -f lockd.yaml --set image={RELEASED_IMAGE} --wait")
+    space.expect("kubectl exec lockd-0 -- lockd --version", RELEASE)
+
+
+def add_first_rules(space: Namespace) -> None:
+    assert not json.loads(space.run(f"{LOCKCTL} rule ls --json 2>/dev/null"))["rules"]
+    space.run(space.blocks("Switch to TLS")[2])
+    space.client.run("lockctl rule set user:app all --timeout 60s", 77)
+
+
+def check_switch_to_tls(space: Namespace, plain: Holders) -> None:
+    client = space.client
+    values = yaml.safe_load(space.blocks("Switch to TLS")[0])
+    define_kinds(space)
+    space.set_values(insecure=None, **values)
+    space.expect(UPGRADE + " --set tls.mode=dial", "set tls.mode", 1)
+    with CertManager(space).running():
+        space.update()
+    plain.verify_and_release()
+
+    client.use_certificate("lockd-user-app", "tls")
+    holders = Holders(client, [f"{scheme}://{space.service}:7680" for scheme in ("http", "https")])
+    grants = client.grants()
+    space.set_values(tls={"mode": "dial"})
+    space.expect(UPGRADE, "would lose the bearer tokens", 1)
+    space.expect(UPGRADE + " --set usersSecret=lockd-web", "has no certificate", 1)
+    space.set_values(usersSecret="lockd-tokens")
+    space.run(space.blocks("Switch to TLS")[1] + UPGRADE)
+    space.expect(UPGRADE + " --set tls.mode=require", "unfinished", 1)
+    space.run("kubectl rollout status statefulset/lockd")
+    space.update(tls={"mode": "require"})
+    add_first_rules(space)
+    assert client.grants() == grants
+    holders.verify_and_release()
+    client.verify_gateways([space.service], [])
+
+
+def insecure() -> None:
+    """A release with the default values, which then switches to TLS."""
+    space = Namespace("insecure")
+    space.set_values(certManager=None, minReadySeconds=0)
+    space.run(UNPACK_RELEASE + "LOCKD_ALLOW_PLAINTEXT=1\n" + space.blocks("Gateway users")[0])
+    install_release(space)
+    space.client.run("lockctl lease acquire by-name value --ttl 1h")
+    holders, pods, grants = space.hold_by_service(), space.pods(), space.client.grants()
+    space.expect(UPGRADE, "insecure=true", 1)
+    space.expect(UPGRADE + " --set insecure=true", "networkPolicy.clients", 1)
+    assert space.pods().keys() == pods.keys()
+    space.update(**yaml.safe_load(blocks("Upgrade containers", "COMPATIBILITY")[0]))
+    assert holders.verify() and space.client.grants() == grants
+    report("the upgrade has changed no lock")
+    check_switch_to_tls(space, holders)
+    space.client.run("lockctl lock by-name --try -- true", 75)
+
+
 def upgrade() -> None:
+    """A release with TLS, but without rules."""
     space = Namespace("upgrade")
-    space.prepare_setup(FOR_RELEASED, initialRules=None, redis=True, minReadySeconds=0)
-    space.run(f"mkdir released; git -C '{SOURCE}' archive 25296fa containers/chart | tar -xC released\n"
-              f"helm install lockd released/containers/chart -f lockd.yaml --set image={CHART_IMAGE} --wait")
-    space.expect("kubectl exec lockd-0 -- lockd --version", "0.7.0")
+    space.run(UNPACK_RELEASE)
+    space.prepare_setup(("lockctl", RELEASED_LOCKCTL), initialRules=None, redis=True, minReadySeconds=0)
+    install_release(space)
     space.client.use_certificate("lockd-certs/users/app", "user")
-    holders, before = space.hold_by_service(), identities(space)
+    holders, before, grants = space.hold_by_service(), identities(space), space.client.grants()
     space.replace_pods(f"helm upgrade lockd containers/chart --reuse-values --set image={IMAGE}")
     space.verify_voters(3)
-    assert identities(space) == before
-    space.run(space.blocks("Access rules")[0])
+    assert identities(space) == before and space.client.grants() == grants
+    add_first_rules(space)
     for check in check_sidecar, check_failed_update, check_refusals, check_larger_volumes:
         holders.verify()
         check(space)

@@ -57,6 +57,10 @@ class Client:
         """Acquires and releases a lock, and returns the fencing token."""
         return int(re.findall(r"granted (\d+)", self.run(f"lockctl lock {name} --wait 3m -- sh -c '{PRINT_TOKEN}'"))[0])
 
+    def grants(self) -> str:
+        """Returns every lock with its fencing token and its holder."""
+        return self.run("lockctl ls --output name,token,label --timeout 60s")
+
     def http_status(self, host: str, token: str = "$LOCKD_BEARER_TOKEN", options: str = "") -> int:
         return int(self.run(f'curl -s -m 30 -o /dev/null -w %{{http_code}} -H "Authorization: Bearer {token}" '
                             f"{options} {self.url(host)}/v1/locks", None))
@@ -106,8 +110,9 @@ class Holders:
     """lockctl and the election example of each language hold one lock each, with the default TTL."""
 
     def __init__(self, client: Client, gateways: list[str], languages=("go",)) -> None:
+        """Each gateway is a host or a URL."""
         self.client, self.processes = client, {}
-        urls = ",".join(map(client.url, gateways))
+        urls = ",".join(host if "://" in host else client.url(host) for host in gateways)
         for kind in "lockctl", *languages:
             with tempfile.NamedTemporaryFile(prefix=f"{kind}-", delete=False) as output:
                 log = Path(output.name)

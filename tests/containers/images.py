@@ -6,16 +6,20 @@ from pathlib import Path
 from shell import FILES, SOURCE, Shell, blocks, report
 
 IMAGE = "registry.example.com/lockd:VERSION"
-RELEASED_IMAGE = "registry.example.com/lockd:0.6.0"
-CHART_IMAGE = "registry.example.com/lockd:0.7.0"  # The first release with a chart.
+RELEASE, RELEASE_COMMIT = "0.9.0", "40b5f75"
+RELEASED_IMAGE = f"registry.example.com/lockd:{RELEASE}"
 PYTHON_IMAGE = "registry.example.com/payments:1"
 APPLICATION_IMAGE = "registry.example.com/my-app:1"
 RELEASED = """FROM lockd
 COPY old/lockd/lockd /usr/local/sbin/
 COPY old/cli/lockctl old/web/lockd-web old/gateways/redis/lockd-redis /usr/local/bin/
 COPY old/client-lib /usr/local/old
-ENV LD_LIBRARY_PATH=/usr/local/old LOCKD_CONF_LISTEN_CLIENT=0.0.0.0:7600 LOCKD_CONF_LISTEN_METRICS=0.0.0.0:7602
+ENV LD_LIBRARY_PATH=/usr/local/old
 """
+UNPACK_RELEASE = f"""tar -xf '{SOURCE}/tests/released/{RELEASE}.tar.xz' old
+git -C '{SOURCE}' archive {RELEASE_COMMIT} containers | tar -xC old
+"""
+RELEASED_LOCKCTL = "LD_LIBRARY_PATH=$PWD/old/client-lib old/cli/lockctl"
 # This image has no C library, no /bin/sh and no user database.
 APPLICATION = "FROM scratch\nCOPY busybox my-app /\nUSER 54321\n"
 PYTHON = """FROM debian:12-slim
@@ -37,17 +41,16 @@ def build() -> None:
 
     shell = Shell(Path("context").resolve())
     shell.directory.mkdir()
+    shell.run(UNPACK_RELEASE)
     rename, copy = blocks("The static lockctl", "INSTALL")
     shell.run(f"cp $(command -v busybox) '{FILES}'/static/* .\n"
               f"cp $(command -v kubectl) .; tar -cC '{SOURCE}/sdk/python' --exclude=lockd/lib lockd | tar -x\n"
               f"{rename}install /dev/stdin my-app", text=PROGRAM)
-    images = {RELEASED_IMAGE: RELEASED, CHART_IMAGE: RELEASED, PYTHON_IMAGE: PYTHON,
+    images = {RELEASED_IMAGE: RELEASED, PYTHON_IMAGE: PYTHON,
               APPLICATION_IMAGE: APPLICATION + copy + blocks("One active container")[0],
               "registry.example.com/kubectl:1": "FROM debian:12-slim\nCOPY kubectl /usr/local/bin/\n",
               "localhost/pause:1": APPLICATION + 'ENTRYPOINT ["/busybox", "sleep", "100000"]'}
     for name, definition in images.items():
-        if definition == RELEASED:
-            shell.run(f"rm -rf old; tar -xf '{SOURCE}/tests/released/{name.split(':')[1]}.tar.xz' old")
         shell.run(f"cat >Containerfile; podman build --tag {name} .", text=definition)
     shell.run(f"podman tag lockd {IMAGE}\n"
               f"podman save --quiet --multi-image-archive {IMAGE} {' '.join(images)} >'{FILES}/images.tar'")

@@ -16,11 +16,12 @@ from check_compose import compose
 from check_identities import locks
 from check_image import image
 from check_manifests import manifests, overlay
-from check_upgrade import upgrade
+from check_upgrade import insecure, upgrade
 from shell import Shell, report
 
 PARTS = {"images": [images.build], "podman": [image, compose], "ipv6": [ipv6], "identities": [locks],
-         "kubernetes": [updates, upgrade, membership, recovery, releases, certificates, managed, manifests, overlay]}
+         "kubernetes": [updates, upgrade, insecure, membership, recovery, releases, certificates, managed, manifests,
+                        overlay]}
 DIAGNOSIS = """set +e
 [ -e kubeconfig ] || {{ podman ps --all; podman ps --all --quiet | xargs -r podman logs --names --tail 8; exit; }}
 kubectl -n {0} get pods -o wide; kubectl -n {0} events --types Warning | tail

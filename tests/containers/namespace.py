@@ -12,8 +12,7 @@ from shell import SOURCE, Shell, blocks, confirm
 LOCKCTL = "kubectl exec lockd-0 -- lockctl"
 # With the default requests, the pods of all scenarios would not fit on two cores.
 RESOURCES = {kind: {"requests": {"cpu": "15m"}} for kind in ("node", "web", "redis")}
-# Released gateways lack an option that lockctl setup writes.
-FOR_RELEASED = "--without ", "--without no-anonymous,"
+WRITE_VALUES, INSTALL, FIRST_LOCK = blocks("Kubernetes")[0].splitlines(True)
 
 
 class Namespace(Shell):
@@ -24,7 +23,7 @@ class Namespace(Shell):
         self.run(f"cp -r '{SOURCE}/containers' $KUBECONFIG .; KUBECONFIG=$PWD/kubeconfig HOME=$PWD\n"
                  f"kubectl create namespace {name}; kubectl config set-context --current --namespace {name}\n"
                  f"kubectl label namespace {name} pod-security.kubernetes.io/enforce={security}\n"
-                 "kubectl wait --for=create serviceaccount/default --timeout=5m\n" + blocks("Kubernetes")[0])
+                 "kubectl wait --for=create serviceaccount/default --timeout=5m\n" + WRITE_VALUES)
         self.headless, self.service = f"lockd.{name}.svc", f"lockd-client.{name}.svc"
         self.hosts = [f"lockd-{i}.{self.headless}" for i in range(3)]
         self.client = Client(self, self.service, os.environ["TEST_DNS"])
@@ -47,14 +46,18 @@ class Namespace(Shell):
     def prepare_setup(self, *replacements: tuple[str, str], **values) -> None:
         """Takes the steps for TLS from lockctl setup up to the installation, with replacements in the commands."""
         printed, commands, _ = self.blocks("TLS from lockctl setup")
-        self.set_values(**{**yaml.safe_load(printed), **values})
+        self.set_values(**{"certManager": None, "insecure": None, **yaml.safe_load(printed), **values})
         for old, new in replacements:
             commands = commands.replace(old, new)
-        self.run(commands.removesuffix(blocks("Kubernetes")[1].splitlines(True)[0]))
+        self.run(commands)
+
+    def prepare_insecure(self) -> None:
+        self.set_values(certManager=None, insecure=True)
+        self.run("LOCKD_ALLOW_PLAINTEXT=1\n" + self.blocks("Gateway users")[0])
 
     def install(self, **values) -> None:
         self.set_values(**values)
-        self.expect(self.blocks("Kubernetes")[1], "my turn")
+        self.expect(INSTALL + FIRST_LOCK, "my turn")
         self.verify_voters(3)
 
     def replace_pods(self, script: str) -> None:

@@ -31,6 +31,12 @@ def blocks(heading: str, name: str = "CONTAINERS") -> list[str]:
     return re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
 
 
+def command(task: str, name: str = "CONTAINERS") -> str:
+    """Returns the command in the table row that begins with this text."""
+    (text,) = re.findall(rf"^\| {task}.* \| `(.*)` \|$", (SOURCE / f"docs/{name}.md").read_text(), re.MULTILINE)
+    return text + "\n"
+
+
 class Shell:
     """The variables that one script sets apply to the later ones."""
 

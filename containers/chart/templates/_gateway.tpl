@@ -1,7 +1,8 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- /* The argument is the context with the further key kind, which is web or redis. */}}
 {{- define "lockd.gateway" }}
-{{- $tls := include "lockd.tls" . | fromJson }}
+{{- $hasTls := include "lockd.gatewaysHaveTls" . }}
+{{- $tls := ternary dict (include "lockd.tls" . | fromJson) (empty $hasTls) }}
 {{- $jwt := default dict .Values.jwt }}
 {{- $clientCa := default dict .Values.clientCa }}
 {{- $name := include "lockd.name" . }}
@@ -14,6 +15,9 @@
   {{- include "lockd.container" . | nindent 2 }}
   {{- if $web }}
     - {name: LOCKD_WEB_DRAIN, value: {{ $drain }}s}
+  {{- end }}
+  {{- if not $hasTls }}
+    - {name: LOCKD_ALLOW_PLAINTEXT, value: "1"}
   {{- end }}
   {{- if $tls.setup }}
   command: [sh, -c, 'set -aef; . /etc/lockd/{{ .kind }}/options; {{ if and $web (lt $drain 20) }}LOCKD_WEB_DRAIN={{ $drain }}s; {{ end }}exec lockd-{{ .kind }} $OPTIONS "$@"', sh]
@@ -58,9 +62,6 @@
     {{- range ternary .Values.hosts list $web }}
     - --host={{ . }}
     {{- end }}
-    {{- if and $web (or .Values.noAnonymous $tls.admin) }}
-    - --no-anonymous
-    {{- end }}
     {{- if and $web .Values.tunnels }}
     - --tunnels
     {{- end }}
@@ -89,7 +90,7 @@
   # The sign-in page needs neither a user nor a quorum. There is no readiness probe, because the pod's
   # readiness controls rolling updates and evictions, which must depend on the node.
   livenessProbe:
-    httpGet: {path: /, port: http{{ if or $tls.setup $tls.node }}, scheme: HTTPS{{ end }}}
+    httpGet: {path: /, port: http{{ if $hasTls }}, scheme: HTTPS{{ end }}}
     periodSeconds: 10
     timeoutSeconds: 5
   {{- end }}

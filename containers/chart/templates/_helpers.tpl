@@ -13,7 +13,8 @@
 {{- define "lockd.domain" }}{{ include "lockd.name" . }}.$(NAMESPACE).svc{{ end }}
 
 {{- define "lockd.usersSecret" }}
-{{- $suffix := ternary "-web" "-users" (empty (default dict .Values.certManager).enabled) }}
+{{- $isGenerated := and (default dict .Values.certManager).enabled (include "lockd.gatewaysHaveTls" .) }}
+{{- $suffix := ternary "-web" "-users" (empty $isGenerated) }}
 {{- .Values.usersSecret | default (print (include "lockd.name" .) $suffix) }}
 {{- end }}
 

@@ -1,7 +1,7 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- define "lockd.node" }}
 {{- $tls := include "lockd.tls" . | fromJson }}
-{{- $rules := include "lockd.initialRules" . }}
+{{- $mode := include "lockd.tlsMode" . }}
 {{- $domain := include "lockd.domain" . -}}
 - name: lockd
   {{- include "lockd.container" . | nindent 2 }}
@@ -18,18 +18,15 @@
     {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
     - {name: LOCKD_CONF_{{ upper $key | replace "-" "_" }}, value: {{ replace "$" "$$" $value | quote }}}
     {{- end }}
-  {{- if or $tls.setup $tls.node }}
+  {{- if ne $mode "off" }}
     - {name: LOCKD_ENDPOINTS, value: /var/lib/lockd/socket}
-    {{- if and $rules (not .Values.maintenance) }}
-    - {name: INITIAL_RULES, value: {{ replace "$" "$$" $rules | quote }}}
-  command:
-    - bash
-    - -c
-    - |
-      {{- .Files.Get "files/initial-rules.sh" | replace "\r" "" | replace "$" "$$" | trim | nindent 6 }}
-    - bash
-    {{- end }}
+  {{- if and (eq $mode "require") (not .Values.maintenance) }}
+  # A new cluster has two administrators: first-admin, which is user:admin by default, and lockctl in this container,
+  # whose user ID the platform may assign.
+  command: [sh, -c, 'exec lockd --first-rule="user:$$(id -un 2>/dev/null) all" "$@"', sh]
+  {{- end }}
   args:
+    - --tls={{ $mode }}
     - --listen-local=/var/lib/lockd/socket
     {{- if $tls.setup }}
     - --config=/etc/lockd/lockd.conf
@@ -37,12 +34,18 @@
     # A node that listens on its own name announces its new address to its peers after a restart.
     - --listen-peer=$(POD).{{ $domain }}:7601
     {{- else }}
-    - --tls=require
     {{- include "lockd.tlsOptions" . | nindent 4 }}
     {{- end }}
+    {{- if eq $mode "require" }}
     {{- range $tls.nodePrincipals }}
     - {{ printf "--node-principal=%s" (replace "$" "$$" .) | quote }}
     {{- end }}
+    {{- range include "lockd.initialRules" . | splitList "\n" | compact }}
+    - {{ printf "--first-rule=%s" (replace "$" "$$" .) | quote }}
+    {{- end }}
+    {{- end }}
+  {{- else }}
+    - {name: LOCKD_CONF_TLS, value: "off"}
   {{- end }}
   ports:
     - {name: client, containerPort: 7600}

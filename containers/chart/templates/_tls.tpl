@@ -17,7 +17,13 @@ userNames. */}}
 {{- /* Empty without TLS. */}}
 {{- define "lockd.hasTls" }}{{ if or .Values.tls.setup (include "lockd.tls" . | fromJson).node }}true{{ end }}{{ end }}
 
-{{- /* One line for each rule. Empty if the chart sets no rules. */}}
+{{- /* The key tls of lockd.conf(5). */}}
+{{- define "lockd.tlsMode" }}{{ if include "lockd.hasTls" . }}{{ .Values.tls.mode | default "require" }}{{ else }}off{{ end }}{{ end }}
+
+{{- /* Empty while the gateways use no TLS. They begin when every node accepts it. */}}
+{{- define "lockd.gatewaysHaveTls" }}{{ if has (include "lockd.tlsMode" .) (list "dial" "require") }}true{{ end }}{{ end }}
+
+{{- /* One line for each rule, apart from those of the administrators. */}}
 {{- define "lockd.initialRules" }}
 {{- $rules := default list .Values.initialRules }}
 {{- if not $rules }}

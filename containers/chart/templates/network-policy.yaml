@@ -11,8 +11,10 @@ spec:
   ingress:
     - from: [{podSelector: {matchLabels: {{ $labels }}}}]
     - ports: [{port: 7600}, {port: 7680}, {port: 7379}]
-      {{- with .Values.networkPolicy.clients }}
-      from: {{ toJson . }}
+      {{- if .Values.networkPolicy.clients }}
+      from: {{ toJson .Values.networkPolicy.clients }}
+      {{- else if ne (include "lockd.tlsMode" .) "require" }}
+      from: [{podSelector: {}}]
       {{- end }}
     {{- if (default dict .Values.backup).claim }}
     - ports: [{port: 7600}]

@@ -1,6 +1,6 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- /* Without appProtocol, a service mesh takes a port's name for its protocol. */}}
-{{- $hasTls := include "lockd.hasTls" . }}
+{{- $hasTls := include "lockd.gatewaysHaveTls" . }}
 {{- $labels := include "lockd.labels" . -}}
 apiVersion: v1
 kind: Service

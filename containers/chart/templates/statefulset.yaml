@@ -74,7 +74,8 @@ spec:
           secret: {secretName: {{ quote $tls.setup }}, defaultMode: 0440}
         - name: files
           emptyDir: {medium: Memory}
-        {{- else if $tls.node }}
+        {{- end }}
+        {{- if $tls.node }}
         {{- range $volume, $secret := dict "node" $tls.node "gateway-client" $tls.gatewayClient }}
         - name: {{ $volume }}
           {{- include "lockd.tlsVolume" (dict "tls" $tls "secret" $secret) | nindent 10 }}
@@ -93,7 +94,7 @@ spec:
                   optional: {{ not $tls.admin }}
                   items: [{key: tls.crt, path: {{ . }}/tls.crt}, {key: tls.key, path: {{ . }}/tls.key}]
               {{- end }}
-        {{- else }}
+        {{- else if not (include "lockd.gatewaysHaveTls" .) }}
         - name: users
           secret: {secretName: {{ $users }}, optional: true, defaultMode: 0440}
         {{- end }}
