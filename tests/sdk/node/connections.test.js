@@ -20,7 +20,7 @@ const ownerOfLock = client => client.withLock('tls', {ttlMs: DAY_MS}, async () =
 
 test('certificates', async () => {
   await assert.rejects(connectWithTls().lead('tls', assert.fail), {code: 'REFUSED', message: /certificate/});
-  await assert.rejects(connectWithTls({tls: {ca}}).lead('tls', assert.fail), {code: 'REFUSED', httpStatus: 403});
+  await assert.rejects(connectWithTls({tls: {ca}}).lead('tls', assert.fail), {code: 'REFUSED', httpStatus: 401});
   assert.equal(await ownerOfLock(connectWithTls({tls: {ca, cert, key}})), 'certified');
 });
 
