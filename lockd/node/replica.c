@@ -476,18 +476,10 @@ static void replica_take_over(struct replica *replica) {
 static int replica_apply_entry(struct replica *replica, const struct node_entry *entry) {
 	int r = 0;
 
-	if (entry->index == 1) {
-		const struct node_bytes founding = {entry->data, entry->n};
-		Record__Rule **rules = NULL;
-
-		state_raise_tokens(replica->state, configuration_get_token_floor(replica->node, founding));
-		for (size_t i = 0, n = configuration_get_rules(replica->node, founding, &rules); i < n; i++)
-			state_add_first_rule(replica->state, rules[i]);
-	}
 	if (entry->type == RAFT_ENTRY_COMMANDS)
 		r = replica_apply_commands(replica, entry);
 	else
-		state_skip(replica->state, entry->index, entry->term);
+		configuration_apply(replica->node, replica->state, entry);
 	if (r < 0)
 		return r;
 	audit_note(replica);

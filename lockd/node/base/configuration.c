@@ -139,24 +139,26 @@ uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding
 	return in->dealt > 0 && in->dealt < in->groups ? in->dealt : in->groups;
 }
 
-uint64_t configuration_get_token_floor(struct node *node, struct node_bytes founding) {
+void configuration_apply(struct node *node, struct state *state, const struct node_entry *entry) {
 	const Command__Configuration *in;
 	struct raft_configuration ignored;
 
-	if (configuration_decode(node, founding.bytes, founding.n, &ignored, &in) < 0)
-		return 0;
-	return in->token_floor >> 40 == node->epoch && node->epoch < STATE_EPOCH_MAX ? in->token_floor : 0;
+	if (entry->index == 1 && configuration_decode(node, entry->data, entry->n, &ignored, &in) == 0) {
+		if (in->token_floor >> 40 == node->epoch && node->epoch < STATE_EPOCH_MAX)
+			state_raise_tokens(state, in->token_floor);
+		for (size_t i = 0; i < in->n_rules; i++)
+			state_add_first_rule(state, in->rules[i]);
+	}
+	state_skip(state, entry->index, entry->term);
 }
 
-size_t configuration_get_rules(struct node *node, struct node_bytes founding, Record__Rule ***ret) {
+struct node_bytes configuration_get_first_admin(struct node *node, struct node_bytes founding) {
 	const Command__Configuration *in;
 	struct raft_configuration ignored;
 
-	if (configuration_decode(node, founding.bytes, founding.n, &ignored, &in) < 0)
-		return 0;
-	if (ret)
-		*ret = in->rules;
-	return in->n_rules;
+	if (configuration_decode(node, founding.bytes, founding.n, &ignored, &in) < 0 || in->n_rules == 0)
+		return (struct node_bytes){0};
+	return (struct node_bytes){in->rules[in->n_rules - 1]->principal.data, in->rules[in->n_rules - 1]->principal.len};
 }
 
 struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding) {

@@ -4,12 +4,12 @@
 #ifndef LOCKD_NODE_CONFIGURATION_H
 #define LOCKD_NODE_CONFIGURATION_H
 
-#include "api/record.pb-c.h"
 #include "lockd/node/node.h"
 
 #include <protobuf-c/protobuf-c.h>
 
 struct node;
+struct state;
 
 /* The values of raft_member.tag and command.Member.spare. */
 enum configuration_tag {
@@ -34,10 +34,10 @@ int configuration_unpack(struct node *node, const void *bytes, size_t n, struct 
 uint32_t configuration_count_groups(struct node *node, struct node_bytes founding);
 /* Among how many of them it divides the slots; 1 at least. */
 uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding);
-/* Returns 0 unless the configuration has a floor within the cluster's epoch. */
-uint64_t configuration_get_token_floor(struct node *node, struct node_bytes founding);
-/* Returns the number of rules in the bootstrap entry. They are valid until the next call. `ret` may be NULL. */
-size_t configuration_get_rules(struct node *node, struct node_bytes founding, Record__Rule ***ret);
+/* Applies an entry without commands. The bootstrap entry sets the token floor and the first access rules. */
+void configuration_apply(struct node *node, struct state *state, const struct node_entry *entry);
+/* The principal of a bootstrap entry's last rule; empty without rules. Valid until the node next decodes an entry. */
+struct node_bytes configuration_get_first_admin(struct node *node, struct node_bytes founding);
 /* The cluster IDs that a bootstrap entry records as replaced, one after the other. Valid until the node next decodes a
  * configuration. */
 struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding);

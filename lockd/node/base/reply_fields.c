@@ -43,15 +43,20 @@ Record__Rule *reply_fill_rule(const struct state_rule *from, Record__Rule *ret) 
 void reply_denied(struct node *node, node_connection connection, uint64_t id) {
 	const struct client *client = client_find(node, connection);
 	struct replica *first = node->replicas[0];
-	char text[192 + LIMIT_PRINCIPAL_BYTES_MAX];
-	const char *hint = "";
+	const char *principal = client ? client->principal : NULL;
+	char text[160 + 2 * LIMIT_PRINCIPAL_BYTES_MAX];
+	int n = snprintf(text, sizeof text, "the client is identified as %s", principal ? principal : "anybody");
+	struct node_bytes admin = {0};
 
-	if (!state_has_rules(first->state) && *node->config.local_admin)
-		hint = "; only root may administer this node, on its Unix socket: run lockctl with sudo";
-	else if (state_get_group(first->state)->rules_version == 1 &&
-		 configuration_get_rules(node, replica_get_founding(first), NULL) > 0)
-		hint = "; a new cluster is closed until its first-admin (by default user:admin) runs 'lockctl rule set'";
-	(void)snprintf(text, sizeof text, "the client is identified as %s%s",
-		       client && client->principal ? client->principal : "anybody", hint);
+	/* Version 1 lasts until the first change of the rules. An anonymous client learns no user's name. */
+	if (principal && state_get_group(first->state)->rules_version == 1)
+		admin = configuration_get_first_admin(node, replica_get_founding(first));
+	if (admin.n > 0)
+		(void)snprintf(text + n, sizeof text - (size_t)n,
+			       "; ask %.*s, the cluster's first-admin, to run 'lockctl rule set'", (int)admin.n,
+			       (const char *)admin.bytes);
+	else if (!state_has_rules(first->state) && *node->config.local_admin)
+		(void)snprintf(text + n, sizeof text - (size_t)n,
+			       "; only root may administer this node, on its Unix socket: run lockctl with sudo");
 	client_reply_status(node, connection, id, LOCKD_DENIED, text);
 }

@@ -270,6 +270,8 @@ static raft_index boot_find_rule_change(struct replica *replica) {
 
 		if (entry->type == RAFT_ENTRY_COMMANDS && state_may_change_rules(replica->state, entry->data, entry->n))
 			return index;
+		if (index == 1 && configuration_get_first_admin(replica->node, replica_get_founding(replica)).n > 0)
+			return index;
 	}
 	return 0;
 }

@@ -58,7 +58,7 @@ static int recover_apply_entry(struct replica *replica, const struct node_entry 
 
 	if (entry->type == RAFT_ENTRY_COMMANDS)
 		return state_apply(replica->state, entry->index, entry->term, entry->data, entry->n, &outcomes, &n);
-	state_skip(replica->state, entry->index, entry->term);
+	configuration_apply(replica->node, replica->state, entry);
 	return 0;
 }
 

@@ -102,7 +102,7 @@ bool upgrade_reach_minimum(struct replica *replica) {
 		return true;
 	/* A node that has ignored the first rules stops at their version, instead of serving without them. */
 	if (replica->upgrade.proposed == 0)
-		upgrade_propose(replica, configuration_get_rules(replica->node, replica_get_founding(replica), NULL) > 0
+		upgrade_propose(replica, configuration_get_first_admin(replica->node, replica_get_founding(replica)).n > 0
 						 ? STATE_MACHINE_VERSION_CLOSED
 						 : UPGRADE_VERSION_MIN);
 	return false;

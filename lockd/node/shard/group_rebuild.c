@@ -20,7 +20,7 @@ static struct state *rebuild_replay(const struct replica *replica) {
 
 	while ((entry = cache_get(&replica->cache, state_applied(state) + 1))) {
 		if (entry->type != RAFT_ENTRY_COMMANDS)
-			state_skip(state, entry->index, entry->term);
+			configuration_apply(replica->node, state, entry);
 		else if (state_apply(state, entry->index, entry->term, entry->data, entry->n, &outcomes, &n) < 0)
 			break;
 	}

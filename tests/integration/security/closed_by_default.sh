@@ -60,6 +60,18 @@ expect_text out 'there are no rules'
 [ ! -e socket ] || fail "a node with TLS has a Unix socket"
 node_kill 1 TERM
 
+# A recovery replays the log, here without a checkpoint, and keeps the first rules.
+rm -r node1
+node_start 1 --config 1.conf --first-admin user:app
+eventually as app lease acquire secret value --ttl 10m || fail "the first-admin cannot lock"
+node_kill 1
+expect_exit 0 "$lockd" check node1
+expect_text out 'admins +user:app$'
+expect_exit 0 "$lockd" recover --config 1.conf --data node1 "${peer_flags[@]}" --yes
+node_start 1 --config 1.conf
+expect_exit 77 as admin backup copy --timeout $patience
+node_kill 1 TERM
+
 # Empty disks give a closed cluster in every group, also after a restart.
 rm -r node1
 peers_are 1 2 3
@@ -78,7 +90,7 @@ expect_exit 0 as admin rule ls --json
 for command in 'lock '{a,b,c,d,e,f}' --try -- true' 'show secret' 'backup copy' 'rule set user:app all'; do
 	# shellcheck disable=SC2086 # The variable holds several arguments.
 	expect_exit 77 as app $command
-	expect_text err 'identified as user:app; a new cluster is closed until its first-admin'
+	expect_text err "identified as user:app; ask user:admin, the cluster's first-admin"
 done
 expect_exit 69 "$lockctl" --timeout 1s ls
 expect_exit 0 as admin rule remove user:ci

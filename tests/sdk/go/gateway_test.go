@@ -123,7 +123,7 @@ func TestCertificates(t *testing.T) {
 	}
 
 	expectEqual(t, errors.As(connect(nil).Lead(background, "tls", nil, nil), &x509.UnknownAuthorityError{}), true)
-	expectResponse(t, connect(&tls.Config{RootCAs: roots}).Lead(background, "tls", nil, nil), 403)
+	expectResponse(t, connect(&tls.Config{RootCAs: roots}).Lead(background, "tls", nil, nil), 401)
 	client := connect(&tls.Config{RootCAs: roots, Certificates: []tls.Certificate{certificate}})
 	acquire(t, client, "tls", long)
 	leader, err := client.Leader(background, "tls")
