@@ -2,8 +2,8 @@
 #include "cli/verbs/rule_advice.h"
 
 #include "cli/base/report.h"
-#include "common/text/rule_text.h"
 #include "common/text/escape.h"
+#include "common/text/rule_text.h"
 
 #include <stdlib.h>
 #include <string.h>

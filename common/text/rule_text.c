@@ -75,7 +75,7 @@ bool rule_limits_parse(const char *text, struct rule_limits *ret) {
 		while (i < 3 && strncmp(at, limits[i].name, strlen(limits[i].name)) != 0)
 			i++;
 		if (i < 3 && n - strlen(limits[i].name) < sizeof digits)
-			memcpy(digits, at + strlen(limits[i].name), n - strlen(limits[i].name));
+			(void)snprintf(digits, n - strlen(limits[i].name) + 1, "%s", at + strlen(limits[i].name));
 		if (i == 3 || !parse_number(digits, 1, UINT32_MAX, &number))
 			return false;
 		*limits[i].limit = (uint32_t)number;

@@ -486,7 +486,7 @@ that is bootstrapped with TLS serves only its administrator until access rules s
 
 On the default node of _lockd.service_, which has neither TLS nor rules, every local account can lock and read. Only root
 and the node's own account can revoke locks, take backups, and change rules or members, and only on the Unix socket.
-*lockctl rule set anybody all* lifts that.
+The rule _anybody all_ lifts that.
 
 _lockd.service_ runs as an unprivileged user and cannot read a key that belongs to root. It therefore takes its default
 TLS files from _/etc/credstore_ (see *CREDENTIALS_DIRECTORY*). Only the key needs to be there. The node cannot watch

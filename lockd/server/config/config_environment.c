@@ -58,7 +58,8 @@ static int set_variable(struct parse *parse, const char *variable, const char *v
 	if (key && strcmp(variable, config_variable_name(name, expected)) == 0) {
 		if (strcmp(name, "peer") == 0 || strcmp(name, "node-principal") == 0)
 			return set_list(parse, key, value, ",\r\n");
-		return strcmp(name, "first-rule") == 0 ? set_list(parse, key, value, "\r\n") : config_set(parse, key, value);
+		return strcmp(name, "first-rule") == 0 ? set_list(parse, key, value, "\r\n")
+						       : config_set(parse, key, value);
 	}
 	if (is_service_link(variable, value))
 		return 0;

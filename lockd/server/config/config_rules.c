@@ -80,8 +80,9 @@ const char *config_add_rule(struct config *config, const char *value) {
 		return "a prefix is not a pattern; remove the *";
 	if (n == 3 && (rule.sessions || rule.locks || rule.waiters))
 		return "--limit cannot be combined with a PREFIX; set limits in a rule without one";
-	return append(config, &rule, RULE_TEXT_BYTES_MAX) ? NULL
-							  : "the rules exceed 15 KiB; add the others with lockctl rule set";
+	return append(config, &rule, RULE_TEXT_BYTES_MAX)
+		       ? NULL
+		       : "the rules exceed 15 KiB; add the others with lockctl rule set";
 }
 
 /* The administrator's rule comes last, so that no other replaces it. */

@@ -94,9 +94,8 @@ static void check_other_lines(struct ignored_settings *settings, const struct pe
 
 static void warn_of_missing_rules(struct ignored_settings *settings, const struct peers *peers) {
 	if (*settings->config.node.first_admin)
-		warn(settings,
-		     "clients wait, because first-admin is set and the cluster has no access rule; as that "
-		     "administrator, run 'lockctl rule set' for yourself and for each user");
+		warn(settings, "clients wait, because first-admin is set and the cluster has no access rule; as that "
+			       "administrator, run 'lockctl rule set' for yourself and for each user");
 	else if (security_get_mode(peers->security) != SECURITY_OFF)
 		warn(settings, "the cluster has no access rule, so every client is an administrator; run 'lockctl rule "
 			       "set anybody all', and then restrict the clients as in ACCESS.md");

@@ -21,7 +21,8 @@ static bool stays_on_loopback(const char *address) {
 	    getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list) != 0)
 		return false;
 	for (const struct addrinfo *each = list; each && stays; each = each->ai_next)
-		stays = getnameinfo(each->ai_addr, each->ai_addrlen, number, sizeof number, NULL, 0, NI_NUMERICHOST) == 0 &&
+		stays = getnameinfo(each->ai_addr, each->ai_addrlen, number, sizeof number, NULL, 0, NI_NUMERICHOST) ==
+				0 &&
 			address_is_loopback(number);
 	freeaddrinfo(list);
 	return stays;
@@ -47,18 +48,20 @@ int exposure_check(const struct config *config, struct config_error *error) {
 			       "SECURITY.md",
 			       config->data);
 	else if (changes && config->is_service && !config->sets_listen_local)
-		(void)snprintf(error->text, sizeof error->text,
-			       "listen-local is not set, so tls = require would turn off the Unix socket that the node in "
-			       "%s has had; set 'listen-local = off', or 'listen-local = /run/lockd/socket' to keep serving "
-			       "local accounts without a certificate",
-			       config->data);
+		(void)snprintf(
+			error->text, sizeof error->text,
+			"listen-local is not set, so tls = require would turn off the Unix socket that the node in "
+			"%s has had; set 'listen-local = off', or 'listen-local = /run/lockd/socket' to keep serving "
+			"local accounts without a certificate",
+			config->data);
 	for (size_t i = 0; i < 2 && !*error->text && config->tls == SECURITY_OFF && !config->sets_tls; i++)
 		if (!stays_on_loopback(addresses[i]))
-			(void)snprintf(error->text, sizeof error->text,
-				       "%s is not a loopback address, nor does it resolve to one, so without TLS any host "
-				       "could take locks, read them and change the membership; create certificates with "
-				       "'lockctl setup hosts', or set 'tls = off' to run an open cluster on a trusted network",
-				       addresses[i]);
+			(void)snprintf(
+				error->text, sizeof error->text,
+				"%s is not a loopback address, nor does it resolve to one, so without TLS any host "
+				"could take locks, read them and change the membership; create certificates with "
+				"'lockctl setup hosts', or set 'tls = off' to run an open cluster on a trusted network",
+				addresses[i]);
 	return *error->text ? -1 : 0;
 }
 
@@ -73,6 +76,7 @@ void exposure_record(const struct config *config) {
 	if (config->tls != SECURITY_REQUIRE)
 		(void)folder_remove(&folder, FOLDER_TLS_REQUIRED, &unused);
 	else if (!has_file(config, FOLDER_TLS_REQUIRED))
-		(void)folder_write_line(&folder, FOLDER_TLS_REQUIRED, "the node has last run with tls = require", &unused);
+		(void)folder_write_line(&folder, FOLDER_TLS_REQUIRED, "the node has last run with tls = require",
+					&unused);
 	(void)close(folder.fd);
 }

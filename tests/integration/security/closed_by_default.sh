@@ -21,7 +21,7 @@ refuses() { # MESSAGE OPTION...
 	expect_exit 64 timeout $patience "$lockd" "${@:2}"
 	expect_text err "$1"
 }
-health_warns() { "$@" health >health && grep -q "^warning: .*$warning" health; }
+health_warns() { "$@" health >report && grep -q "^warning: .*$warning" report; }
 
 for option in --listen-client={0.0.0.0,'[::]','*',192.0.2.1}:0 --listen-peer=0.0.0.0:0 '--peer=1 192.0.2.1:1 192.0.2.1:2'; do
 	refuses "not a loopback address.*'lockctl setup hosts'.*'tls = off'" "$option"

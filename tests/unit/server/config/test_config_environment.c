@@ -117,7 +117,8 @@ static void test_config_environment__accepts_unusual_names_that_are_intended(voi
 	assert_int_equal(parse(LIST("STATE_DIRECTORY=/unused ", "LOCKD_CONF_DATA=/a"), NULL), 0);
 
 	(void)mkdir("disk #2", 0700); /* a failed run may have left it */
-	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2/lockd", "LOCKD_CONF_TLS_CA=disk #2"), LIST("--tls", "off")), 0);
+	assert_int_equal(
+		parse(LIST("LOCKD_CONF_DATA=disk #2/lockd", "LOCKD_CONF_TLS_CA=disk #2"), LIST("--tls", "off")), 0);
 	assert_string_equal(config.data, "disk #2/lockd");
 	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2"), NULL), -1); /* it contains no data */
 	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2/"), NULL), -1);
