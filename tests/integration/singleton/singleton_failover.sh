@@ -91,7 +91,7 @@ done
 # A node reads the keys of TLS that root alone can read, where the manual says to put them.
 here 1 lockctl cert nodes /etc/lockd/lockd.conf --dir /certs >"$work/log" 2>&1 || give_up "$(cat "$work/log")"
 awk '/^```/ {on = !on; next} on && /node\.key/ && /\/etc\/lockd/' "$source/docs/SECURITY.md" >"$work/shared/commands"
-here 1 sh -exc 'cp /certs/nodes/1/* /etc/lockd && . /shared/commands &&
+here 1 sh -exc 'cp /certs/nodes/1/* /etc/lockd && . /shared/commands && sed -i /^tls/d /etc/lockd/lockd.conf &&
 	printf "tls = accept\ntls-ca = ca.crt\ntls-cert = node.crt\n" >>/etc/lockd/lockd.conf && systemctl reload lockd' \
 	>"$work/log" 2>&1 || give_up "no TLS: $(cat "$work/log")"
 eventually here 1 sh -c 'journalctl -u lockd | grep "TLS: mode=accept"' || give_up "a reload does not pass the key to the node"

@@ -223,7 +223,7 @@ check_socket() {
 
 # The key is readable only by root, and the service has neither that privilege nor a network.
 prepare_tls() {
-	printf 'node = 1\npeer = 1 127.0.0.1:7701 127.0.0.1:7700\n' >"$shared/tls.conf"
+	printf 'node = 1\npeer = 1 127.0.0.1:7701 127.0.0.1:7700\nfirst-admin = user:worker\n' >"$shared/tls.conf"
 	there sh -ec 'cd /shared; lockctl cert nodes tls.conf; lockctl cert user worker' >"$work/log" 2>&1 || fail "$(cat "$work/log")"
 	printf 'tls = require\ntls-ca = %s/ca.crt\ntls-cert = %s/node.crt\ntls-key = %s/node.key\n' \
 		/shared/lockd-certs/nodes/1{,,} >>"$shared/tls.conf"
