@@ -90,6 +90,7 @@ struct replica {
 	uint32_t told_leader; /* of a further group: the last one that clients were told */
 	/* Boot clock, when the leader was last heard, or by the leader a quorum, or a bystander was up to date; 0: never yet. */
 	raft_usec contact;
+	raft_usec created;      /* mono, when the running node added this group; 0: it was loaded at the start */
 	uint64_t contact_round; /* leader: the round of that */
 
 	struct testimony_words heard[RAFT_MEMBERS_MAX]; /* by position in node.testimonies */

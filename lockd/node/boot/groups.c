@@ -28,6 +28,7 @@ struct replica *groups_begin(struct node *node, uint32_t group) {
 	int r = boot_start(replica);
 
 	assert(r == 0);
+	replica->created = node->clocks.mono;
 	return replica;
 }
 

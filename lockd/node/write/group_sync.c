@@ -148,8 +148,9 @@ bool group_sync_is_available(const struct replica *replica) {
 	const struct node *node = replica->node;
 	raft_usec patience = SYNC_ELECTIONS_MAX * node->config.timing.election_max;
 	raft_usec contact = replica->bystander.is ? replica->bystander.latest.at : replica->contact;
+	raft_usec began = replica->created > 0 ? replica->created : node->started;
 
-	return contact > 0 ? node->clocks.boot - contact <= patience : node->clocks.mono - node->started <= patience;
+	return contact > 0 ? node->clocks.boot - contact <= patience : node->clocks.mono - began <= patience;
 }
 
 /* "Not found" also claims that the rule or session is gone everywhere, and it answers a repeated request. */

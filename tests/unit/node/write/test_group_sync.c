@@ -2,6 +2,8 @@
 #include "tests/unit/node/harness/old_log.h"
 #include "tests/unit/node/harness/two_group_cluster.h"
 
+#include "lockd/node/replica.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -56,6 +58,22 @@ static void test_group_sync__the_reply_waits_for_an_election(void **unused) {
 	assert_int_equal(status, LOCKD_OK);
 	assert_int_not_equal(cluster_leader_of(&cluster, 2), 0);
 	expect_same_rules(1);
+	two_groups_end();
+}
+
+static void test_group_sync__a_new_group_gets_the_time_for_its_first_election(void **unused) {
+	const struct replica *second;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster.groups = 2;
+	cluster_advance(&cluster, 60 * SECOND);
+	cluster_post_found(&cluster, 1);
+	cluster_settle(&cluster);
+	second = node_find_replica(cluster_node(&cluster, 1)->node, 2);
+	assert_true(group_sync_is_available(second));
+	cluster_advance(&cluster, 5 * SECOND);
+	assert_false(group_sync_is_available(second));
 	two_groups_end();
 }
 
@@ -310,6 +328,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_group_sync__only_the_first_group_changes_rules),
 		cmocka_unit_test(test_group_sync__the_reply_waits_for_an_election),
+		cmocka_unit_test(test_group_sync__a_new_group_gets_the_time_for_its_first_election),
 		cmocka_unit_test(test_group_sync__an_outdated_copy_denies_nothing),
 		cmocka_unit_test(test_group_sync__the_reply_names_a_group_that_lacks_the_change),
 		cmocka_unit_test(test_group_sync__the_upgrade_reconciles_and_logs_differences),
