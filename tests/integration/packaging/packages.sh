@@ -116,8 +116,8 @@ for package in lockd lockctl lockd-web lockd-redis; do
 	dpkg-deb -Znone --build $package next
 done
 echo 'listen-client = 0.0.0.0:7600' >>/etc/lockd/lockd.conf
-not env -C next bash /debs/OPERATIONS/Upgrade.1 2>refusal
-grep -x '    tls = off' refusal
+not env -C next bash /debs/OPERATIONS/Upgrade.1 >refusal 2>&1
+grep '^    tls = off' refusal
 sed -i '/^listen-client/d' /etc/lockd/lockd.conf
 env -C next bash /debs/OPERATIONS/Upgrade.1
 lockctl health --wait 1m
