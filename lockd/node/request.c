@@ -440,6 +440,10 @@ static void request_transfer_leader(const struct request *request) {
  * does not know, and to leave them out would do something else than was asked for. The switch has no default, so the
  * compiler reports a new request. */
 static bool request_is_ahead(const struct request *request) {
+	if (request->body->body_case == CLIENT__REQUEST__BODY_SET_RULE &&
+	    request->body->set_rule->rule->rights & STATE_RECURSIVE &&
+	    state_get_version(request->replica->state).current < STATE_MACHINE_VERSION_CLOSED)
+		return true;
 	switch (request->body->body_case) {
 	case CLIENT__REQUEST__BODY__NOT_SET:
 	case CLIENT__REQUEST__BODY_OPEN:

@@ -338,6 +338,7 @@ enum state_right {
 	STATE_MAY_BREAK = 4, /* recall, take back, wake */
 	STATE_MAY_ADMINISTER = 8, /* rules below the prefix; where that is empty members, backups and the sessions of others */
 	STATE_MAY_ALL = 15,
+	STATE_RECURSIVE = 16, /* no permission: the rule also applies where a longer prefix has rules. Version 15 */
 };
 
 /* One row: see record.Rule. */

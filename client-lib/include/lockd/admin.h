@@ -157,10 +157,11 @@ enum lockd_right {
 	LOCKD_MAY_REVOKE = 4,     /* recall them, take them back, end their rest */
 	LOCKD_MAY_ADMINISTER = 8, /* change rules of that prefix and longer ones; where it is empty also members, backups and the
 				     sessions of others */
+	LOCKD_RULE_RECURSIVE = 16, /* no permission: makes a rule apply also where a longer prefix has rules */
 };
 
-/* The longest prefix that has any rule decides about a name; of its rules those add up that are meant for a principal, and
- * whoever has none may do nothing there. Without any rule everybody may do everything.
+/* The rules of the longest prefix that has any apply to a name, and so do the recursive rules of shorter prefixes. A
+ * principal has the combined permissions of those that match it. Without any rule everybody may do everything.
  *
  * Begin with {.size = sizeof(struct lockd_rule)}. The library hands out others that may be longer. */
 struct lockd_rule {
@@ -176,7 +177,7 @@ struct lockd_rule {
 /* Makes it hold, in the place of one with the same prefix and principal. OK: it does, everywhere. DENIED: that takes the right
  * to administer the prefix. LOCKED_OUT: whoever asks could not undo it, or nobody would be left who may change every rule; the
  * first rule must name an administrator of all names. LIMIT: there are 1024. TOO_OLD: a member of the cluster does not know
- * rules yet. INCOMPLETE: the change is recorded, but some groups have not confirmed it; lockd_last_error() names them. */
+ * such a rule. INCOMPLETE: the change is recorded, but some groups have not confirmed it; lockd_last_error() names them. */
 LOCKD_PUBLIC enum lockd_status lockd_set_rule(struct lockd_client *client, const struct lockd_rule *rule,
 					      int timeout_ms);
 /* NOT_FOUND: there is none for that prefix and principal. The last one to go opens the cluster to everybody. */
@@ -197,8 +198,8 @@ struct lockd_decision {
 	const char *principal; /* who was meant: "anybody" is whom the node does not know */
 	unsigned rights;       /* of enum lockd_right, as flags */
 	int ruled;             /* 0: there are no rules */
-	const char *prefix;    /* whose rules decide, and … */
-	struct lockd_rules rules; /* … those of them that are meant for him */
+	const char *prefix;    /* the longest prefix of the name that has rules */
+	struct lockd_rules rules; /* those that apply to the principal and the name */
 };
 
 /* principal NULL: whoever asks. DENIED: of others only who may change those rules hears. */

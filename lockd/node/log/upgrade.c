@@ -108,13 +108,27 @@ bool upgrade_reach_minimum(struct replica *replica) {
 	return false;
 }
 
+bool upgrade_lags_rules(const struct replica *replica) {
+	const struct state *first = replica->node->replicas[0]->state;
+	struct state_rule rule;
+
+	if (state_get_version(replica->state).current >= STATE_MACHINE_VERSION_CLOSED ||
+	    state_get_version(first).current < STATE_MACHINE_VERSION_CLOSED)
+		return false;
+	for (bool more = state_next_rule(first, NULL, &rule); more; more = state_next_rule(first, &rule, &rule))
+		if (rule.rights & STATE_RECURSIVE)
+			return true;
+	return false;
+}
+
 void upgrade_advance(struct replica *replica) {
 	uint32_t current = state_get_version(replica->state).current, common;
 
 	/* Before its own no-op is applied a leader may not know what others have raised. */
 	if (!replica->ready || current == replica->node->config.machine_version_max)
 		return;
-	common = upgrade_find_common(replica);
+	/* All members support the version of group 1, and the rules must not wait for one that is down. */
+	common = upgrade_lags_rules(replica) ? STATE_MACHINE_VERSION_CLOSED : upgrade_find_common(replica);
 	if (common > current && common > replica->upgrade.proposed)
 		upgrade_propose(replica, common);
 }

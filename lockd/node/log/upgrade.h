@@ -34,6 +34,8 @@ void upgrade_hear(struct replica *replica, uint32_t node, const struct node_uuid
 /* Leader that has applied an entry of its term: returns whether the group has the minimum version, and otherwise
  * proposes it. Every new group starts at version 1. */
 bool upgrade_reach_minimum(struct replica *replica);
+/* Whether group 1 has a rule that this group's version cannot store. Copies of the rules must then wait. */
+bool upgrade_lags_rules(const struct replica *replica);
 /* Leader: proposes the version that all members know, if it is a later one. */
 void upgrade_advance(struct replica *replica);
 /* Leader: whether the version is about to rise, or may rise as soon as the remaining members have reported theirs. */

@@ -234,7 +234,11 @@ void access_decide(struct replica *replica, const struct query *query, const Cli
 	rows = access_make_room(replica, &reply);
 	for (bool more = state_next_rule(replica->state, NULL, &rule); more;
 	     more = state_next_rule(replica->state, &rule, &rule)) {
-		if (access_is(rule.prefix, found.prefix) && state_rule_is_meant_for(&rule, principal))
+		struct state_text scope = found.prefix;
+
+		if (rule.rights & STATE_RECURSIVE && rule.prefix.n < scope.n)
+			scope.n = rule.prefix.n;
+		if (access_is(rule.prefix, scope) && state_rule_is_meant_for(&rule, principal))
 			access_fill_rule(&rule, &reply, &rows[reply.n_rules]);
 	}
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);

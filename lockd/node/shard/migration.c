@@ -161,7 +161,7 @@ static void migration_import(struct replica *replica, const struct replica *expo
 
 	if (all == 0 || state_get_move_chunk(source, 0)->to != replica->group ||
 	    state_get_move_chunk(source, 0)->move <= state_get_moves(replica->state)->done ||
-	    state_is_overfull(replica->state))
+	    state_is_overfull(replica->state) || upgrade_lags_rules(replica))
 		return;
 	for (uint32_t i = have; i < all && i < have + TRANSIT_CHUNKS_PER_BATCH; i++) {
 		const struct state_parcel *from = state_get_move_chunk(source, i);

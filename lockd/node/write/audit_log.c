@@ -72,7 +72,7 @@ static void audit_log_add_admin_operation(const struct replica *replica, struct 
 }
 
 static void audit_log_add_rule(struct deed *record, const char *action, const Record__Rule *rule, bool key_only) {
-	static const char *const names[] = {"see", "lock", "break", "admin"};
+	static const char *const names[] = {"see", "lock", "break", "admin", "recursive"};
 
 	audit_log_add(record, " did=%s", action);
 	audit_log_add_text(record, "prefix", rule->prefix.data, rule->prefix.len);

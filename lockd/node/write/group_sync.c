@@ -255,7 +255,7 @@ void group_sync_advance(struct replica *replica) {
 		sync_free_first(sync);
 	if (sync->ticket > replica->pendings.applied)
 		return;
-	if (group_sync_rules_are_stale(replica))
+	if (group_sync_rules_are_stale(replica) && !upgrade_lags_rules(replica))
 		sync_rules(replica);
 	sync_terminations(replica);
 }

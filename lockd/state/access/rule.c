@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Access rules. Only the rules with the longest matching prefix apply to a lock name. A principal has the combined
- * permissions of those that match it, and no others. If any rule exists, a rule with an empty prefix must name an
- * administrator. A change is accepted only if its author can undo it. */
+/* Access rules. The rules with the longest matching prefix apply to a lock name, and so do the recursive rules with
+ * shorter ones. A principal has the combined permissions of those that match it, and no others. If any rule exists, a
+ * rule with an empty prefix must name an administrator. A change is accepted only if its author can undo it. */
 #include "lockd/state/alloc/memory.h"
 #include "lockd/state/machine.h"
 
@@ -94,6 +94,13 @@ static const struct rule *rule_find_longest(const struct state *state, struct st
 	return rule ? rule_find_from(state, rule->rule.prefix) : NULL;
 }
 
+/* Returns the first rule of the longest prefix with rules that is shorter than the prefix of `rule`, or NULL. */
+static const struct rule *rule_find_shorter(const struct state *state, const struct rule *rule) {
+	const struct state_text prefix = rule->rule.prefix;
+
+	return prefix.n > 0 ? rule_find_longest(state, (struct state_text){prefix.bytes, prefix.n - 1}) : NULL;
+}
+
 static struct rule *rule_find(const struct state *state, struct state_text prefix, struct state_text principal) {
 	const struct rule key = {.rule = {.prefix = prefix, .principal = principal},
 				 .exact = principal_is_exact(principal)};
@@ -101,17 +108,20 @@ static struct rule *rule_find(const struct state *state, struct state_text prefi
 	return RB_FIND(rules, (struct rules *)&state->rules, (struct rule *)&key);
 }
 
-static void rule_add_up(const struct state_rule *rule, struct state_rule *sum) {
-	sum->rights |= rule->rights;
+static void rule_add_up(const struct state_rule *rule, uint32_t flags, struct state_rule *sum) {
+	if ((rule->rights & flags) != flags)
+		return;
+	sum->rights |= rule->rights & STATE_MAY_ALL;
 	sum->sessions = rule->sessions > sum->sessions ? rule->sessions : sum->sessions;
 	sum->locks = rule->locks > sum->locks ? rule->locks : sum->locks;
 	sum->waiters = rule->waiters > sum->waiters ? rule->waiters : sum->waiters;
 	sum->hold_ms = rule->hold_ms > sum->hold_ms ? rule->hold_ms : sum->hold_ms;
 }
 
-/* Combines the rules of one prefix that match the principal. `first` is the prefix's first rule. Wildcard rules sort
- * first, and at most one exact rule can match. */
-static struct state_rule rule_sum(const struct state *state, const struct rule *first, struct state_text principal) {
+/* Combines the rules of one prefix that match the principal and have `flags` in their rights. `first` is the prefix's
+ * first rule. Wildcard rules sort first, and at most one exact rule can match. */
+static struct state_rule rule_sum(const struct state *state, const struct rule *first, struct state_text principal,
+				  uint32_t flags) {
 	struct state_rule sum = {.prefix = first->rule.prefix, .principal = principal};
 	const struct rule *rule = first;
 
@@ -119,12 +129,12 @@ static struct state_rule rule_sum(const struct state *state, const struct rule *
 	while (rule && !rule->exact && text_is(rule->rule.prefix, sum.prefix)) {
 		state_count_work(state, STATE_WORK_ENTRY);
 		if (state_rule_is_meant_for(&rule->rule, principal))
-			rule_add_up(&rule->rule, &sum);
+			rule_add_up(&rule->rule, flags, &sum);
 		rule = RB_NEXT(rules, NULL, (struct rule *)rule);
 	}
 	rule = principal.n > 0 ? rule_find(state, sum.prefix, principal) : NULL;
 	if (rule && rule->exact)
-		rule_add_up(&rule->rule, &sum);
+		rule_add_up(&rule->rule, flags, &sum);
 	return sum;
 }
 
@@ -143,15 +153,17 @@ bool state_has_rule(const struct state *state, const struct state_rule *rule) {
 void state_get_access(const struct state *state, struct state_text principal, struct state_text name,
 		      struct state_access *ret) {
 	const struct rule *first = rule_find_longest(state, name);
-	struct state_rule sum;
 
-	*ret = (struct state_access){.rights = STATE_MAY_ALL, .ruled = state_is_ruled(state)};
-	if (!ret->ruled)
-		return;
-	sum = first ? rule_sum(state, first, principal) : (struct state_rule){0};
-	ret->rights = sum.rights;
-	ret->hold_ms = sum.hold_ms;
-	ret->prefix = sum.prefix;
+	*ret = (struct state_access){.rights = state_is_ruled(state) ? 0 : STATE_MAY_ALL,
+				     .ruled = state_is_ruled(state),
+				     .prefix = first ? first->rule.prefix : (struct state_text){0}};
+	for (const struct rule *at = first; at; at = rule_find_shorter(state, at)) {
+		const struct state_rule sum = rule_sum(state, at, principal, at == first ? 0 : STATE_RECURSIVE);
+
+		ret->rights |= sum.rights;
+		if (ret->hold_ms == 0)
+			ret->hold_ms = sum.hold_ms;
+	}
 }
 
 bool state_may(const struct state *state, struct state_text principal, enum state_right right, struct state_text name) {
@@ -181,18 +193,10 @@ bool rule_bars(const struct state *state, const struct seat *seat) {
 }
 
 bool state_may_rule(const struct state *state, struct state_text principal, struct state_text prefix) {
-	const struct rule *first;
-
-	if (!state_is_ruled(state))
-		return true;
-	while ((first = rule_find_longest(state, prefix))) {
-		if (rule_sum(state, first, principal).rights & STATE_MAY_ADMINISTER)
+	for (const struct rule *at = rule_find_longest(state, prefix); at; at = rule_find_shorter(state, at))
+		if (rule_sum(state, at, principal, STATE_MAY_ADMINISTER).rights)
 			return true;
-		if (first->rule.prefix.n == 0)
-			return false;
-		prefix.n = first->rule.prefix.n - 1;
-	}
-	return false;
+	return !state_is_ruled(state);
 }
 
 bool rule_gives_anywhere(const struct state *state, struct state_text principal, enum state_right right) {
@@ -208,7 +212,7 @@ bool rule_gives_anywhere(const struct state *state, struct state_text principal,
 struct state_rule rule_limits(const struct state *state, struct state_text principal) {
 	const struct rule *first = rule_find_longest(state, (struct state_text){0});
 
-	return first ? rule_sum(state, first, principal) : (struct state_rule){0};
+	return first ? rule_sum(state, first, principal, 0) : (struct state_rule){0};
 }
 
 /* Returns the max-hold time that the rules set for this session and lock name, or 0 if there is none. */
@@ -227,7 +231,7 @@ bool rule_is_valid(const Record__Rule *rule) {
 	bool counts = rule->sessions > 0 || rule->locks > 0 || rule->waiters > 0;
 
 	return rule->prefix.len <= LIMIT_NAME_BYTES_MAX && rule->principal.len > 0 &&
-	       rule->principal.len <= LIMIT_PRINCIPAL_BYTES_MAX && rule->rights <= STATE_MAY_ALL &&
+	       rule->principal.len <= LIMIT_PRINCIPAL_BYTES_MAX && rule->rights <= (STATE_MAY_ALL | STATE_RECURSIVE) &&
 	       (!counts || rule->prefix.len == 0) && rule->hold_ms / (24 * 60 * 60 * 1000) < LIMIT_REST_DAYS_MAX;
 }
 
@@ -278,7 +282,8 @@ static int rule_change(struct state *state, struct state_text principal, const C
 	struct state_rule to;
 	struct rule *old, *new = NULL;
 
-	if (!set->rule || !rule_is_valid(set->rule))
+	if (!set->rule || !rule_is_valid(set->rule) ||
+	    (set->rule->rights & STATE_RECURSIVE && state->version < STATE_MACHINE_VERSION_CLOSED))
 		return LOCKD_INVALID;
 	to = rule_of(set->rule);
 	old = rule_find(state, to.prefix, to.principal);
