@@ -17,6 +17,7 @@
 #include "lockd/server/cluster_check.h"
 #include "lockd/server/config/config.h"
 #include "lockd/server/config/config_credentials.h"
+#include "lockd/server/config/default_data.h"
 #include "lockd/server/loop.h"
 #include "lockd/server/reload.h"
 #include "lockd/server/tls_setup.h"
@@ -121,14 +122,6 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 	return EXIT_SUCCESS;
 }
 
-static int reset(const struct config *config) {
-	const char *peers[LIMIT_NODES_MAX] = {0};
-
-	for (uint32_t i = 0; i < config->n_peers; i++)
-		peers[i] = config->peers[i].peer_address;
-	return reset_command_run(config->data, config->recovery_confirmed, peers, config->n_peers);
-}
-
 /* The time limit allows for an election, and for a leader without a quorum to step down. */
 static struct leader_probe_config configure_probe(const struct config *config) {
 	const raft_usec least = 3000000, elections = 2 * config->node.timing.election_max;
@@ -192,6 +185,10 @@ static int run_offline(int command, struct config *config) {
 		fprintf(stderr, "lockd: %s\n", error.text);
 		return EX_USAGE;
 	}
+	if (default_data_prepare(config, config->recovery_confirmed, &refusal) < 0) {
+		fprintf(stderr, "lockd: %s\n", refusal.text);
+		return EX_USAGE;
+	}
 	/* In the wrong mode, the search for the old cluster's leader would find none. */
 	if (command == CONFIG_RECOVER && !config->sets_tls && config->tls != SECURITY_OFF &&
 	    exposure_check(config, &refusal) < 0) {
@@ -204,7 +201,9 @@ static int run_offline(int command, struct config *config) {
 		fprintf(stderr, "lockd: %s\n", error.text);
 		return EX_IOERR;
 	}
-	return command == CONFIG_RESET ? reset(config) : recover(config);
+	if (command == CONFIG_RESET)
+		return reset_command_run(config->data, config->recovery_confirmed, config->reset_starts_over);
+	return recover(config);
 }
 
 static int check(struct config *config) {
@@ -220,7 +219,8 @@ static int check(struct config *config) {
 		return EX_USAGE;
 	}
 	(void)service_data_resolve(&query, config->data, sizeof config->data, &unused); /* or else the default stays */
-	if (exposure_check(config, &refusal) < 0 || fit_stored_timing(config, &error) < 0) {
+	if (exposure_check(config, &refusal) < 0 || default_data_prepare(config, false, &refusal) < 0 ||
+	    fit_stored_timing(config, &error) < 0) {
 		fprintf(stderr, "lockd: %s\n", *refusal.text ? refusal.text : error.text);
 		return EX_USAGE;
 	}
@@ -239,7 +239,7 @@ static int configure(int argc, char *const argv[], struct config *config, struct
 	int r = config_parse(argc, argv, config, error);
 
 	if (r == 0)
-		return exposure_check(config, error);
+		return exposure_check(config, error) < 0 ? -1 : default_data_prepare(config, true, error);
 	if (r < CONFIG_CHECK || !service_data_is_configured_by(config->file))
 		return r;
 	if (access(CONFIG_CREDENTIAL_STORE, X_OK) == 0 && setenv("CREDENTIALS_DIRECTORY", CONFIG_CREDENTIAL_STORE, 0) == 0)

@@ -187,7 +187,8 @@ static int check_file(const struct delivery *delivery, const struct part *part, 
 	    !files_are_there(CREDENTIALS "/" NODE_KEY_CREDENTIAL) && files_are_there(NODE_DATA "/raft.db")) {
 		report("setup install: " NODE_DATA " has the data of an earlier node, so nothing was installed; if it "
 		       "belongs to this cluster, keep it and see " RESTORE_PROCEDURE "; to set "
-		       "it aside, run 'systemctl stop lockd' and 'lockd reset --data " NODE_DATA " --yes'");
+		       "it aside, run 'systemctl stop lockd' and 'lockd reset --data " NODE_DATA " --yes', "
+		       "with --start-over if the cluster is new");
 		return EXIT_USAGE;
 	}
 	return 0;

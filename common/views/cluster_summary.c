@@ -174,6 +174,17 @@ static bool has_refusal(const struct lockd_node_list *list, const struct lockd_p
 	return false;
 }
 
+/* Returns a node that keeps the uninitialised nodes from bootstrapping a cluster, or 0. */
+static uint32_t find_join_only(const struct lockd_node_list *list) {
+	for (size_t row = 0; row < list->n; row++) {
+		struct lockd_protection report = {.size = sizeof report};
+
+		if (lockd_node_protection(list, row, &report) == LOCKD_OK && report.join_only)
+			return list->nodes[row].node;
+	}
+	return 0;
+}
+
 static void check_quorum(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 struct cluster_summary *summary) {
 	char missing[128] = "", overload[OVERLOAD_BYTES];
@@ -196,7 +207,13 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 	}
 	if (summary->groups[0].leader != 0)
 		return;
-	if (summary->voters == 0)
+	if (summary->voters == 0 && find_join_only(list))
+		add_problem(summary, PROBLEM_NO_LEADER, 0,
+			    "no responding node belongs to a cluster, and node %" PRIu32 " bootstraps none after a reset "
+			    "or a failed restore; add it to a running cluster, or restore a backup; for an empty cluster, "
+			    "stop it and run 'lockd reset --start-over'",
+			    find_join_only(list));
+	else if (summary->voters == 0)
 		add_problem(
 			summary, PROBLEM_NO_LEADER, 0,
 			"no responding node belongs to a cluster, and the data directory of node %" PRIu32 " is empty; "

@@ -10,7 +10,7 @@ lockd - node of a replicated lock and lease service
 *lockd* *--check-config* [*--config* _FILE_] [*--*_KEY_ _VALUE_]...++
 *lockd* *recover* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill* | *--supersede*] *--yes*++
 *lockd* *restore* _BACKUP_ [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill* | *--supersede*] *--yes*++
-*lockd* *reset* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... *--yes*++
+*lockd* *reset* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--start-over*] *--yes*++
 *lockd* *check* [*--json*] _DIR_ | *--config* _FILE_++
 *lockd* *--version*++
 *lockd* *--help*
@@ -58,10 +58,11 @@ Without *--yes*, *recover*, *reset* and *restore* print their plan and exit with
 interrupted, run it again; the node does not start until it has completed.
 
 If *--config* names the service's file and *data* is not set, the commands use the service's data directory. They ask
-for the directory if the unit has its own *--data* or *LOCKD_CONF_DATA*, or if _./lockd-data_ also contains a node's
-data. Repeat any other flag or variable that you have added to the unit, such as *--node*.
+for the directory if the unit has its own *--data* or *LOCKD_CONF_DATA*, or if the user's default directory (see *data*
+in *lockd.conf*(5)) also contains a node's data. Repeat any other flag or variable that you have added to the unit, such
+as *--node*.
 
-With another file or none, the default is _./lockd-data_. Except in a drill, *restore* refuses that default if the service
+With another file or none, they use the user's default directory. Except in a drill, *restore* refuses it if the service
 has settings, a data directory or a key in _/etc/credstore_, or if the file is a copy of the service's. The other commands
 refuse such a copy if both directories exist.
 
@@ -78,8 +79,16 @@ systemctl enable --now lockd
 The node with the lowest ID waits until it has contacted all the others and found them uninitialised. It then writes the
 initial membership. Until then, requests fail because there is no leader.
 
-A node that already belongs to a cluster never bootstraps another one. To start over, reset all nodes before you start
-any of them. To add nodes, see _OPERATIONS.md_; to replace a lost cluster, see _RECOVERY.md_.
+There is no bootstrap while a listed node belongs to a cluster, or has no data because of a reset, a repair or a failed
+restore. To add nodes, see _OPERATIONS.md_; to replace a lost cluster, see _RECOVERY.md_.
+
+To start over with an empty cluster, which knows none of the old locks and rules, stop the clients. Then run this on all
+nodes before you start any of them:
+
+```
+systemctl stop lockd
+lockd reset --config /etc/lockd/lockd.conf --start-over --yes
+```
 
 ## Changing addresses
 
@@ -105,6 +114,10 @@ lockd reset --config /etc/lockd/lockd.conf --yes
 
 The command moves the node's files to the subdirectory _previous-1_ (next time, _previous-2_), and deletes no data.
 
+The node can then be added to a cluster, or receive a backup with *lockd restore*. It takes part in no bootstrap,
+because an empty cluster would grant locks that clients still hold. Its log and *lockctl health* say so. To allow a
+bootstrap, repeat the command with *--start-over*.
+
 Do not move or delete the data directory instead. Under _lockd.service_, that removes only a symbolic link, and the node
 starts again with its old data.
 
@@ -124,11 +137,19 @@ new single-node cluster. Follow the steps in _RECOVERY.md_, or the old and the n
 - New fencing tokens are greater than _E_ × 2^40, where _E_ is the epoch. By default, _E_ is the previous epoch plus
   one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater.
 
+The command also accepts a log that may lack its last entries, with which a node refuses to start. It warns of such a
+log, and prints the number of entries that are known to be missing. There are two usual causes:
+
+- The directory was copied while the node ran. A copy whose files are inconsistent in other ways is refused as corrupt,
+  so use *lockctl backup* for backups.
+- *sqlite3*(1) has opened _raft.db_ after a crash, and has removed _raft.db-wal_. Use that tool only on a copy.
+
 # BACKUP AND RESTORE
 
 *lockd restore* verifies a file of *lockctl backup*, and creates a new single-node cluster from it. _RECOVERY.md_ has
 the steps. The data directory must be empty, absent or reset. The cluster has the Raft groups and access rules of the
-backup, and no sessions. The command prints the administrators.
+backup, and no sessions. The command prints the administrators. If it fails with *--yes*, the empty directory takes part
+in no bootstrap, as after a reset.
 
 New fencing tokens exceed all earlier ones, including those issued after the backup, *if the system clock is correct*.
 The epoch is chosen as in *FORCED RECOVERY*. The command fails if the clock is earlier than the backup, or if *--epoch*
@@ -152,8 +173,7 @@ lock-delays continue with the time that was left in the surviving data.
 
 A recovered or restored cluster is the _successor_ of the old cluster, and of all clusters that the old one had
 replaced. An old node that finds its successor keeps its data, but refuses all clients and peers, also after a restart.
-Reset it and add it to the new cluster, or follow "Undo a recovery" in _RECOVERY.md_. The reset is refused if the node
-has *peer* lines but none for the successor.
+Reset it and add it to the new cluster, or follow "Undo a recovery" in _RECOVERY.md_.
 
 The node must find the successor at a member's peer address. The successor's node must announce that address, or be the
 recovered member itself. With *tls = dial* or *require*, it also needs a valid node certificate for the address.
@@ -376,6 +396,12 @@ _successors_
 _restoring_, _resetting_
 	Present while a restore or reset is incomplete.
 
+_incomplete_
+	Present if *lockd recover* has found _raft.db-wal_ missing, until the recovery has completed.
+
+_join-only_
+	Left by a reset or restore. While the node has no data, it takes part in no bootstrap.
+
 _previous-1_, _previous-2_, ...
 	The node's files from before each *lockd reset*.
 
@@ -410,7 +436,8 @@ Repair requires a healthy majority. Without one, the affected nodes log that *lo
 wait for their original cluster. They never join or bootstrap another one, including a cluster created by
 *lockd recover* or *lockd restore*. To add such a node to the new cluster, reset it first.
 
-If there is no backup, look for a subdirectory that *lockd check* accepts:
+If there is no backup, look for a subdirectory that *lockd check* accepts, or for which it names *lockd recover* as
+the remedy of every problem:
 
 ```
 systemctl stop lockd
@@ -962,6 +989,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *STATE_DIRECTORY*
 	The data directory, if *data* is not set. See *systemd.exec*(5).
+
+*XDG_STATE_HOME*, *HOME*
+	Select the data directory if neither *data* nor *STATE_DIRECTORY* is set. See *lockd.conf*(5).
 
 *RUNTIME_DIRECTORY*
 	The directory of the Unix socket, if *listen-local* is not set. See *systemd.exec*(5).

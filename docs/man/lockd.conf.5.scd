@@ -34,10 +34,15 @@ it has reloaded valid files. A reload does not test a new listening address or d
 	The value *ordinal* derives the ID from the host name, which must end in _-N_ before its first dot. The ID is
 	_N_ + 1, so the host _lockd-0_ is node 1.
 
-*data* (default $STATE_DIRECTORY or ./lockd-data)
+*data* (default $STATE_DIRECTORY, or ~/.local/state/lockd)
 	The directory for the Raft log and the state, on a local disk. It is created if necessary. The path is not
 	expanded, so quotes, backslashes, a leading _~_ and variables such as _$HOME_ are rejected. Under
 	_lockd.service_, the default is _/var/lib/lockd_; see also OFFLINE COMMANDS in *lockd*(8).
+
+	Elsewhere, the default is _lockd_ in *XDG_STATE_HOME* or _~/.local/state_, so each further node of the same user
+	needs its own *data*. If _./lockd-data_ exists, the node uses that instead, and makes the default a symbolic link
+	to it, so that it finds its data from any working directory. It refuses to choose if the default is a directory
+	that a node has used.
 
 *listen-client* (default: the address in this node's *peer* line, or 127.0.0.1:7600)
 	The _HOST:PORT_ for client connections. Port 0 selects a free port. Enclose an IPv6 address in brackets. If a

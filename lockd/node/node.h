@@ -67,6 +67,7 @@ struct node_config {
 	/* The store stands in the place of one that was found damaged: while it is blank it joins only the cluster that
 	 * this one belonged to, and founds none. Zero: it may join any. */
 	struct node_uuid past_incarnation;
+	bool join_only;     /* the node takes part in no bootstrap (lockd/store/reset.h) */
 	uint32_t repairs;   /* how often that has happened; shown in status, like … */
 	const char *damage; /* … what was found; NULL: nothing ever; copied */
 	/* A monotonic time by which the stored log had been received; 0: unknown, as after a reboot. It lets timers count
@@ -96,7 +97,9 @@ int node_restore_hard(struct node *node, const struct node_hard *hard);
 /* The checkpoint of a group: packed record.Header, then its rows in order of id. Absent while there is none. */
 int node_restore_header(struct node *node, uint32_t group, const void *header, size_t n);
 int node_restore_row(struct node *node, uint32_t group, uint64_t id, const void *record, size_t n);
-/* The log: first its base (index and term of the entry before the first one retained), then every entry. */
+/* The log: first its base (index and term of the entry before the first one retained), then every entry. A base at
+ * the checkpoint can have the term NODE_TERM_OF_CHECKPOINT. */
+#define NODE_TERM_OF_CHECKPOINT UINT64_MAX
 int node_restore_base(struct node *node, uint32_t group, raft_index index, raft_term term);
 struct node_entry {
 	raft_index index;

@@ -144,6 +144,20 @@ static void describe_groups(const struct recovery *recovery, const struct node *
 			"  cooldowns are lost. Stop all other nodes before you start this one.\n");
 }
 
+/* After a power failure, the record of the acknowledged entries is only a lower bound. */
+static void describe_missing_entries(const struct recovery *recovery) {
+	uint64_t missing;
+
+	if (!store_is_incomplete(recovery->store, &missing))
+		return;
+	fprintf(recovery->out, "WARNING: The log has lost its WAL, or was copied while the node ran.\n");
+	if (missing > 0)
+		fprintf(recovery->out, "It lacks at least %llu of the entries that the node has acknowledged.\n",
+			(unsigned long long)missing);
+	else
+		fprintf(recovery->out, "No entry is known to be missing, but the latest ones may be.\n");
+}
+
 static int start_node(struct recovery *recovery, struct node *node) {
 	struct raft_clocks clocks = {0};
 	int r;
@@ -184,6 +198,7 @@ static int inspect(struct recovery *recovery) {
 			recovery->epoch);
 		describe_members(recovery, node);
 		describe_groups(recovery, node);
+		describe_missing_entries(recovery);
 	}
 	node_free(node);
 	return r;
@@ -233,7 +248,7 @@ void recovery_describe_succession(const struct recovery_config *config, FILE *ou
 		"The other members must never be started again with their old data directories:\n"
 		"they could form a second cluster that grants the same locks. Shut them down\n"
 		"permanently, or run 'lockd reset' on each and add them again. Before they start,\n"
-		"their configuration needs this line, or they could bootstrap a second cluster:\n"
+		"their configuration needs this line, so that they find the new cluster:\n"
 		"  peer = %u %s %s\n"
 		"The old cluster stops serving if it finds the new one at a member's address.\n"
 		"If the old cluster must keep running, use other addresses and add --drill.\n",
@@ -331,7 +346,7 @@ static int check_old_cluster(struct recovery *recovery) {
 
 	if (twin_open(&twin, recovery->config->data, &error) != 0)
 		return 0;
-	if (store_open(twin.path, &recovery->store, &error) == 0) {
+	if (store_open_to_recover(twin.path, &recovery->store, &error) == 0) {
 		(void)store_take_back_identity(recovery->store);
 		store_get_uuid(recovery->store, &store);
 		started = check_not_superseded(recovery) == 0 &&
@@ -361,7 +376,7 @@ int recovery_run(const struct recovery_config *config, FILE *out, struct recover
 		r = check_old_cluster(&recovery);
 	if (r != 0)
 		return r;
-	r = store_open(config->data, &recovery.store, &error);
+	r = store_open_to_recover(config->data, &recovery.store, &error);
 	if (r < 0)
 		return recovery_fail_store(recovery.error, r, &error);
 	recovery.spent = store_take_back_identity(recovery.store);
@@ -370,6 +385,8 @@ int recovery_run(const struct recovery_config *config, FILE *out, struct recover
 		r = inspect(&recovery);
 	if (r == 0)
 		r = recover(&recovery);
+	if (r == 0 && config->confirmed && store_restored(recovery.store, &error) != 0)
+		r = recovery_fail(ret_error, EX_IOERR, "%s", error.text);
 	store_close(recovery.store, r == 0);
 	if (r == 0 && !config->confirmed)
 		r = old_cluster_check(&recovery.old, config, ret_error);

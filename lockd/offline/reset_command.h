@@ -3,10 +3,7 @@
 #ifndef LOCKD_OFFLINE_RESET_COMMAND_H
 #define LOCKD_OFFLINE_RESET_COMMAND_H
 
-#include <stddef.h>
-
-/* Prints the plan or the result, and returns the exit status. Unless `confirmed`, this is a dry run. `peers` has
- * the peer address of each configured node. */
-int reset_command_run(const char *data, bool confirmed, const char *const *peers, size_t n_peers);
+/* Prints the outcome and returns an exit status of sysexits.h. Changes nothing unless `confirmed` is set. */
+int reset_command_run(const char *data, bool confirmed, bool starts_over);
 
 #endif

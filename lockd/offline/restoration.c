@@ -5,6 +5,7 @@
 #include "lockd/offline/old_cluster.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/state/state.h"
+#include "lockd/store/reset.h"
 
 #include "api/archive.h"
 #include "api/bytes.h"
@@ -356,8 +357,12 @@ static int run(struct restoration *restoration) {
 int restoration_run(const struct recovery_config *config, const char *backup, FILE *out,
 		    struct recovery_error *ret_error) {
 	struct restoration restoration = {.config = config, .backup = backup, .out = out, .error = ret_error};
+	struct store_error unused;
 	int r;
 
+	/* If the restore fails and the node is started anyway, it must not bootstrap an empty cluster. */
+	if (config->confirmed && !config->drill && store_check_to_restore(config->data, &unused) == 0)
+		reset_make_join_only(config->data);
 	if (archive_init(&restoration.archive) < 0)
 		return recovery_fail(ret_error, EX_OSERR, "not enough memory to start the restore");
 	r = run(&restoration);

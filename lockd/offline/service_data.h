@@ -12,7 +12,7 @@
 struct service_data_query {
 	const char *root;   /* prefix of the system's directories; empty except in tests */
 	const char *config; /* the argument of --config, or NULL */
-	bool is_default;    /* the command's directory is ./lockd-data because nothing has selected another */
+	bool is_default;    /* nothing has selected the command's directory */
 	bool creates;       /* the command succeeds without a node's data, so it would not notice a wrong directory */
 	FILE *notes;        /* receives a note if the command is about to bypass the service's data; may be NULL */
 };

@@ -76,6 +76,25 @@ static void report_orphaned(struct founding *founding, const struct peers *peers
 		  "and run 'lockd recover'. Then run 'lockd reset' on the other nodes and add them to the cluster\"");
 }
 
+/* Returns whether this node or a listed one takes part in no bootstrap. That ends when it restarts after a start-over. */
+static bool report_join_only(struct founding *founding, const struct peers *peers) {
+	uint32_t node = peers->own.join_only ? peers->own.node : 0;
+	const struct peer *peer;
+
+	FOREACH_LISTED(peer, peers) {
+		if (node == 0 && peer->met && peer->hello.join_only)
+			node = peer->node;
+	}
+	if (node != 0 && node != founding->join_only)
+		log_warning("not bootstrapping a cluster: reason=\"node %u has no data since a reset or a failed restore, "
+			    "and a new cluster could grant locks that clients still hold\" next=\"add it to a running "
+			    "cluster, or restore a backup. For an empty cluster, stop it and run 'lockd reset "
+			    "--start-over'\"",
+			    node);
+	founding->join_only = node;
+	return node != 0;
+}
+
 static ProtobufCBinaryData text_of(const char *text) {
 	return (ProtobufCBinaryData){.data = (uint8_t *)text, .len = strlen(text)};
 }
@@ -151,7 +170,7 @@ void founding_tick(struct founding *founding, struct peers *peers, struct events
 	if (founding->done || !peers->own.blank)
 		return;
 	report_orphaned(founding, peers);
-	if (!is_founder(peers))
+	if ((!cluster_exists(peers) && report_join_only(founding, peers)) || !is_founder(peers))
 		return;
 	if (!founding->refuses && cluster_exists(peers)) {
 		founding->refuses = true;

@@ -157,6 +157,7 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 		.supersedes = hello->supersedes,
 		.revocations = hello->revocations,
 		.unheard = hello->unheard,
+		.join_only = hello->join_only,
 	};
 	memcpy(ret->store.bytes, hello->store.data, LIMIT_UUID_BYTES);
 	if (!ret->blank)
@@ -245,6 +246,7 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.supersedes = hello->supersedes;
 	packed.revocations = hello->revocations;
 	packed.unheard = hello->unheard;
+	packed.join_only = hello->join_only;
 	packed.superseded_at = text_of(hello->superseded_at);
 	packed.successor = binary(hello->successor.bytes, hello->successor_round > 0 ? LIMIT_UUID_BYTES : 0);
 	packed.successor_round = hello->successor_round;

@@ -58,6 +58,7 @@ struct hello {
 	struct node_uuid replaces[LIMIT_PAST_STORES_MAX];
 	size_t n_replaces;
 	struct node_uuid past_incarnation;
+	bool join_only;               /* it takes part in no bootstrap */
 	struct hello_visitor visitor; /* with PEER_PURPOSE_CLIENT */
 	/* In a refusal (succession.h). */
 	bool supersedes;                       /* its cluster has replaced ours */
@@ -75,7 +76,7 @@ bool hello_waits_for_its_cluster(const struct hello *hello);
 /* 0 or -EBADMSG. */
 int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hello *ret);
 /* Bytes written to `out`; enough room is HELLO_BYTES_MAX. */
-enum { HELLO_BYTES_MAX = 4972 };
+enum { HELLO_BYTES_MAX = 4975 };
 size_t hello_pack(const struct hello *hello, uint8_t *out);
 
 /* How sure we are of our own configuration. A node that was away may know of an old one, and must not refuse whoever

@@ -51,6 +51,7 @@ static void take_past(struct peers *peers, const struct store_past *past) {
 	memcpy(peers->own.replaces, past->stores, sizeof peers->own.replaces);
 	peers->own.n_replaces = past->n;
 	peers->own.past_incarnation = past->incarnation;
+	peers->own.join_only = past->join_only;
 }
 
 static void take_own_addresses(struct peers *peers, const struct node_address *address) {

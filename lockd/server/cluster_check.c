@@ -67,7 +67,7 @@ static void warn_of_nonmember_peers(const struct loop *loop, const struct raft_c
 			"data directory %s contains a single-node cluster that does not include node %u: start that "
 			"node with an empty data directory, and run lockctl cluster add %u. This is normal after a "
 			"recovery or restore. Only if this cluster was created by mistake (by starting lockd without "
-			"its configuration), discard it: stop lockd, run lockd reset and start again",
+			"its configuration), discard it: stop lockd, run lockd reset --start-over and start again",
 			config->data, config->peers[i].node, config->peers[i].node);
 		return;
 	}
@@ -82,7 +82,7 @@ static int refuse_directory(const struct loop *loop, const struct raft_configura
 			error,
 			"data directory %s contains the single-node cluster of node %u, but this is node %u. If that "
 			"cluster was created by mistake (by starting lockd without its configuration), run lockd "
-			"reset and start again. Otherwise specify another directory",
+			"reset (with --start-over for a new cluster) and start again. Otherwise specify another directory",
 			config->data, owner, config->node.node);
 	return loop_fail(error,
 			 "data directory %s belongs to node %u, but this is node %u: set `node = %u` or specify "

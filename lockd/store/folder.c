@@ -176,7 +176,7 @@ bool folder_is_node_file(const char *name) {
 					    "past",       "past.new",     "old-copy",         "found-damaged",
 					    "restoring",  "reserve",      "write-time",       "resetting",
 					    "superseded", FOLDER_REVOCATIONS, FOLDER_REVOCATIONS_NEW, FOLDER_SUCCESSORS,
-					    FOLDER_TLS_REQUIRED};
+					    FOLDER_TLS_REQUIRED, FOLDER_JOIN_ONLY, FOLDER_INCOMPLETE};
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		if (strcmp(name, names[i]) == 0)
@@ -234,7 +234,7 @@ int folder_move_files(const struct folder *folder, int into, bool (*is_moved)(co
 /* What may be in a folder that counts as empty: the lock that says whose it is, and what ext4 puts into the root of a
  * file system. The data that a reset has set aside does not count either. */
 static bool folder_is_part(const char *name, const char *mark) {
-	static const char *const parts[] = {".", "..", "lock", "lost+found"};
+	static const char *const parts[] = {".", "..", "lock", "lost+found", FOLDER_JOIN_ONLY};
 
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		if (strcmp(name, parts[i]) == 0)

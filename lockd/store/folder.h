@@ -21,6 +21,10 @@ enum {
 #define FOLDER_REVOCATIONS_NEW "revocations.new"
 /* Exists while the node runs with tls = require, and after it has stopped. */
 #define FOLDER_TLS_REQUIRED "tls-required"
+/* The node takes part in no bootstrap (reset.h). */
+#define FOLDER_JOIN_ONLY "join-only"
+/* A recovery has found the log without its WAL, and has not completed. */
+#define FOLDER_INCOMPLETE "incomplete"
 
 struct folder {
 	char *path;

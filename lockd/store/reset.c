@@ -21,7 +21,8 @@ static bool begins_with(const char *name, const char *prefix) {
 /* `lock` must stay to keep other processes out, and `reserve` contains no data. A database moves together with any file
  * that an SQLite tool has left beside it. */
 static bool is_moved(const char *name) {
-	if (strcmp(name, "lock") == 0 || strcmp(name, "reserve") == 0 || strcmp(name, staging) == 0)
+	if (strcmp(name, "lock") == 0 || strcmp(name, "reserve") == 0 || strcmp(name, staging) == 0 ||
+	    strcmp(name, FOLDER_JOIN_ONLY) == 0)
 		return false;
 	return folder_is_node_file(name) || begins_with(name, "raft.db") || begins_with(name, "state.db");
 }
@@ -57,7 +58,8 @@ static int check_contents(const char *path, struct store_error *error) {
 	}
 	while (r == 0 && (errno = 0, entry = readdir(names))) {
 		has_data = has_data || is_moved(entry->d_name) || strcmp(entry->d_name, staging) == 0;
-		was_reset = was_reset || folder_is_previous(entry->d_name);
+		was_reset = was_reset || folder_is_previous(entry->d_name) ||
+			    strcmp(entry->d_name, FOLDER_JOIN_ONLY) == 0;
 		if (is_moved(entry->d_name) && is_in_use(fd, entry->d_name))
 			r = failure(error, -EBUSY, "the subdirectory %s/%s is in use: stop the process that uses it",
 				    path, entry->d_name);
@@ -96,9 +98,18 @@ static int create_staging(const struct folder *folder, struct store_error *error
 	return folder_sync(folder, error);
 }
 
-static int move_files(const struct folder *folder, const char *name, struct store_error *error) {
+static int set_join_only(const struct folder *folder, bool join_only, struct store_error *error) {
+	int r = join_only ? folder_write_line(folder, FOLDER_JOIN_ONLY, "see RESETTING A NODE in lockd(8)", error)
+			  : folder_remove(folder, FOLDER_JOIN_ONLY, error);
+
+	return r == 0 ? folder_sync(folder, error) : r;
+}
+
+static int move_files(const struct folder *folder, const char *name, bool join_only, struct store_error *error) {
 	int into, r = create_staging(folder, error);
 
+	if (r == 0)
+		r = set_join_only(folder, join_only, error);
 	if (r != 0)
 		return r;
 	into = openat(folder->fd, staging, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
@@ -113,17 +124,17 @@ static int move_files(const struct folder *folder, const char *name, struct stor
 	return folder_sync(folder, error);
 }
 
-void reset_find_successor(const char *path, char *ret_address, size_t address_bytes) {
-	struct folder folder = {.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+void reset_make_join_only(const char *path) {
+	struct store_error unused;
+	struct folder folder;
 
-	*ret_address = '\0';
-	if (folder.fd < 0)
-		return;
-	folder_read_line(&folder, FOLDER_SUPERSEDED, ret_address, address_bytes);
-	(void)close(folder.fd);
+	if (folder_open(&folder, path, &unused) == 0 && set_join_only(&folder, true, &unused) == 0)
+		(void)folder_sync_name(&folder, &unused);
+	folder_close(&folder);
 }
 
-int reset_directory(const char *path, bool dry_run, char ret_name[RESET_NAME_BYTES_MAX], struct store_error *error) {
+int reset_directory(const char *path, enum reset_mode mode, char ret_name[RESET_NAME_BYTES_MAX],
+		    struct store_error *error) {
 	struct folder folder = {0};
 	/* folder_open() would create the directory and the file `lock` at a mistyped path. */
 	int r = check_contents(path, error);
@@ -137,8 +148,13 @@ int reset_directory(const char *path, bool dry_run, char ret_name[RESET_NAME_BYT
 		r = check_contents(path, error);
 	if (r == 0)
 		r = choose_name(&folder, ret_name, error);
-	if (r == 0 && !dry_run)
-		r = move_files(&folder, ret_name, error);
+	if (r == 0 && mode != RESET_DRY_RUN)
+		r = move_files(&folder, ret_name, mode == RESET_JOIN_ONLY, error);
+	if (r == -EALREADY && mode != RESET_DRY_RUN) {
+		int marked = set_join_only(&folder, mode == RESET_JOIN_ONLY, error);
+
+		r = marked != 0 ? marked : r;
+	}
 	folder_close(&folder);
 	return r == STORE_FULL ? -ENOSPC : r;
 }

@@ -38,6 +38,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -59,6 +60,8 @@ struct store {
 	struct statedb state;
 	bool loaded;
 	bool restoring; /* the folder is being filled from a backup */
+	bool recovering; /* the log may lack its last entries */
+	bool lacked_wal; /* the file `incomplete` exists */
 };
 
 static const char old_copy[] = "old-copy", found_damaged[] = "found-damaged", restoring[] = "restoring";
@@ -113,9 +116,19 @@ static int store_create_databases(struct store *store, struct store_error *error
 	return r;
 }
 
+/* Opening the log creates a new WAL. The marker keeps the evidence, so that the node does not vote after a preview or an
+ * interrupted recovery. */
+static int store_check_wal(struct store *store, struct store_error *error) {
+	int r = relations_check_wal(&store->folder, &store->superblock, &store->lacked_wal, error);
+
+	if (!store->lacked_wal || !store->recovering)
+		return r;
+	return folder_write_line(&store->folder, FOLDER_INCOMPLETE, "raft.db-wal was missing", error);
+}
+
 static int store_open_databases(struct store *store, struct store_error *error) {
 	struct relations relations = store_get_relations(store);
-	int r = relations_check_wal(&store->folder, &store->superblock, error);
+	int r = store_check_wal(store, error);
 
 	if (r == 0)
 		r = renewal_write_wal(&store->folder, "raft.db-wal", error);
@@ -251,6 +264,8 @@ static int store_try_open(struct store *store, const char *path, struct store_er
 	if (r == 0)
 		r = past_open(&store->folder, &store->past, error);
 	if (r == 0)
+		r = folder_find(&store->folder, FOLDER_JOIN_ONLY, &store->past.join_only, error);
+	if (r == 0)
 		r = store_check_condition(store, error);
 	if (r == 0)
 		r = store_open_superblock(store, error);
@@ -262,12 +277,14 @@ static int store_try_open(struct store *store, const char *path, struct store_er
 	return r;
 }
 
-static int store_open_once(const char *path, struct store **ret, bool *ret_given, struct store_error *error) {
+static int store_open_once(const char *path, bool recovering, struct store **ret, bool *ret_given,
+			   struct store_error *error) {
 	struct store *store = calloc(1, sizeof *store);
 	int r;
 
 	if (!store)
 		return failure(error, -ENOMEM, "out of memory");
+	store->recovering = recovering;
 	r = store_try_open(store, path, error);
 	if (r == 0) {
 		*ret = store;
@@ -278,13 +295,21 @@ static int store_open_once(const char *path, struct store **ret, bool *ret_given
 	return r;
 }
 
-int store_open(const char *path, struct store **ret, struct store_error *error) {
+static int store_open_with_reserve(const char *path, bool recovering, struct store **ret, struct store_error *error) {
 	bool given = false;
-	int r = store_open_once(path, ret, &given, error);
+	int r = store_open_once(path, recovering, ret, &given, error);
 
 	if (given)
-		r = store_open_once(path, ret, &given, error);
+		r = store_open_once(path, recovering, ret, &given, error);
 	return no_space_is_fatal(r);
+}
+
+int store_open(const char *path, struct store **ret, struct store_error *error) {
+	return store_open_with_reserve(path, false, ret, error);
+}
+
+int store_open_to_recover(const char *path, struct store **ret, struct store_error *error) {
+	return store_open_with_reserve(path, true, ret, error);
 }
 
 int store_open_to_restore(const char *path, struct store **ret, struct store_error *error) {
@@ -311,7 +336,7 @@ int store_restored(const struct store *store, struct store_error *error) {
 	int r = folder_sync(&store->folder, error);
 
 	if (r == 0)
-		r = folder_remove(&store->folder, restoring, error);
+		r = folder_remove(&store->folder, store->restoring ? restoring : FOLDER_INCOMPLETE, error);
 	return r == 0 ? folder_sync(&store->folder, error) : r;
 }
 
@@ -455,6 +480,25 @@ uint32_t store_take_back_identity(struct store *store) {
 	return epoch;
 }
 
+/* In a copy of a running node, the checkpoint can be newer than the whole log. A recovery then uses only the checkpoint. */
+static bool store_skips_log(const struct store *store, const struct logdb_group *log) {
+	return store->recovering && log->last.index < store_get_checkpoint_index(store, log->group);
+}
+
+bool store_is_incomplete(const struct store *store, uint64_t *ret_missing) {
+	bool incomplete = store->lacked_wal;
+
+	*ret_missing = 0;
+	for (const struct logdb_group *log = store->log.groups; log < store->log.groups + store->log.n_groups; log++) {
+		const struct superblock_mark *mark = superblock_find_mark(&store->superblock, log->group);
+		raft_index last = MAX(log->last.index, store_get_checkpoint_index(store, log->group));
+
+		incomplete = incomplete || last > log->last.index;
+		*ret_missing += mark && mark->index > last ? mark->index - last : 0;
+	}
+	return incomplete || *ret_missing > 0;
+}
+
 static int store_check(struct store *store, struct store_error *error) {
 	struct relations relations = store_get_relations(store);
 	int r = 0;
@@ -467,9 +511,11 @@ static int store_check(struct store *store, struct store_error *error) {
 		r = failure(error, -ECANCELED, "a forced recovery of %s was interrupted: run `lockd recover` again",
 			    store->folder.path);
 	for (size_t i = 0; r == 0 && i < store->superblock.n_marks; i++)
-		r = relations_check_mark(&relations, &store->superblock.marks[i], error);
+		if (!store->recovering || !logdb_find(&store->log, store->superblock.marks[i].group))
+			r = relations_check_mark(&relations, &store->superblock.marks[i], error);
 	for (size_t i = 0; r == 0 && i < store->log.n_groups; i++)
-		r = relations_check_checkpoint(&relations, &store->log.groups[i], error);
+		if (!store_skips_log(store, &store->log.groups[i]))
+			r = relations_check_checkpoint(&relations, &store->log.groups[i], error);
 	for (size_t i = 0; r == 0 && i < store->state.n_groups; i++)
 		r = relations_check_log(&relations, &store->state.groups[i], error);
 	return r;
@@ -513,9 +559,11 @@ static int store_load_log(struct store *store, const struct logdb_group *log, st
 			  struct store_error *error) {
 	const struct superblock_mark *mark = superblock_find_mark(&store->superblock, log->group);
 	bool comparable = mark && mark->term && mark->index >= log->base.index;
-	int r = node_restore_base(node, log->group, log->base.index, log->base.term);
+	bool skips = store_skips_log(store, log);
+	int r = node_restore_base(node, log->group, skips ? store_get_checkpoint_index(store, log->group) : log->base.index,
+				  skips ? NODE_TERM_OF_CHECKPOINT : log->base.term);
 
-	if (r != 0)
+	if (r != 0 || skips)
 		return refused_by_node(node, r, "log base", log->group, error);
 	return logdb_load(&store->log, log, comparable ? mark->index : 0, comparable ? mark->chain : 0, node, error);
 }

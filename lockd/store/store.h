@@ -29,6 +29,11 @@ int store_open(const char *folder, struct store **ret, struct store_error *error
 int store_open_to_restore(const char *folder, struct store **ret, struct store_error *error);
 /* Whether it would refuse the folder for what it holds; changes nothing. */
 int store_check_to_restore(const char *folder, struct store_error *error);
+/* The same for a forced recovery, which also accepts a log that may lack its last entries. store_open() keeps refusing
+ * such a directory until store_restored(). */
+int store_open_to_recover(const char *folder, struct store **ret, struct store_error *error);
+/* Whether the loaded store is such a one. *ret_missing is the number of acknowledged entries that it is known to lack. */
+bool store_is_incomplete(const struct store *store, uint64_t *ret_missing);
 /* All is written: from now on it is the folder of a node. */
 int store_restored(const struct store *store, struct store_error *error);
 /* Marks the folder as cleanly closed, if `clean`, and frees everything. After a failure `clean` must be false: the files
@@ -73,6 +78,7 @@ struct store_past {
 	uint32_t epoch;
 	uint32_t repairs; /* so many have been set aside; the last one's files are in `damaged-<repairs>` */
 	char reason[256]; /* of the latest */
+	bool join_only;   /* see reset.h; independent of the other members */
 };
 void store_get_past(const struct store *store, struct store_past *ret);
 

@@ -108,6 +108,7 @@ struct lockd_protection {
 	/* Warnings about the node's settings that have no effect, one per line; also set without TLS. */
 	const char *ignored_settings; /* NULL or empty: none */
 	int ca_mismatch;              /* in the last 30 s, a client's handshake failed because of an untrusted CA */
+	int join_only; /* the node has no data since a reset or a failed restore, and bootstraps no cluster */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

@@ -528,6 +528,7 @@ static void fill_tls_files(struct lockd__pool *pool, const Client__TlsFiles *fil
 static void fill_protection(struct lockd__pool *pool, const Client__Cover *cover, struct lockd_protection *ret) {
 	ret->tls = lockd__pool_text(pool, &cover->tls);
 	ret->open = cover->open;
+	ret->join_only = cover->join_only;
 	ret->backup_failed = cover->backup_failed;
 	ret->long_iteration_ms = cover->long_iteration_ms;
 	ret->long_iteration_work = lockd__pool_text(pool, &cover->long_iteration_work);

@@ -149,6 +149,8 @@ int node_restore_base(struct node *node, uint32_t group, raft_index index, raft_
 				 "the log of group %u begins after entry %llu but its checkpoint ends at %llu: "
 				 "the entries in between are missing",
 				 group, (unsigned long long)index, (unsigned long long)checkpoint);
+	if (term == NODE_TERM_OF_CHECKPOINT)
+		term = replica->boot->header.cut.term;
 	replica->boot->have_base = true;
 	replica->boot->last = index;
 	replica->boot->last_term = term;

@@ -54,6 +54,8 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 		return "the member list cannot be decoded";
 	if (!added && !members_name_us(node, &configuration))
 		return "the member list omits this node, or lists it with another data directory";
+	if (node->config.join_only && members_name_us(node, &configuration))
+		return "this node was reset, and takes part in no bootstrap";
 
 	node->identified = true;
 	node->incarnation = *incarnation;

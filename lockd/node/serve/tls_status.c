@@ -95,6 +95,7 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 	client__cover__init(cover);
 	cover->tls = text_of(node->cover.tls);
 	cover->open = node->cover.open;
+	cover->join_only = node->config.join_only && node_is_blank(node);
 	cover->backup_failed = node->cover.backup_failed;
 	cover->long_iteration_ms = node->cover.long_iteration_ms;
 	if (cover->long_iteration_ms > 0)

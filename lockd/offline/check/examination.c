@@ -202,11 +202,12 @@ static void examine_wal(struct examiner *examiner, const char *name, struct exam
 static void examine_log_wal(struct examiner *examiner, bool has_superblock) {
 	struct store_error error;
 	uint64_t frames;
+	bool missing;
 
 	examine_wal(examiner, "raft.db-wal", &examiner->result->log);
 	if (has_superblock)
-		(void)is_usable(examiner, relations_check_wal(&examiner->folder, &examiner->superblock, &error),
-				&error);
+		(void)is_usable(examiner,
+				relations_check_wal(&examiner->folder, &examiner->superblock, &missing, &error), &error);
 	else
 		(void)is_usable(examiner, wal_scan(&examiner->folder, "raft.db-wal", &frames, &error), &error);
 }

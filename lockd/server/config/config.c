@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "config_parse.h"
+#include "default_data.h"
 
 #include "api/duration.h"
 #include "api/settings.h"
@@ -63,7 +64,8 @@ static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] =
 static const struct key keys[] = {
 	NUMBER("node", node.node, 1, 65535, 1,
 	       "unique ID of this node; 'ordinal' means 1 on host NAME-0, 2 on NAME-1, etc."),
-	{"data", KEY_FOLDER, offsetof(struct config, data), 0, 0, 0, "$STATE_DIRECTORY or ./lockd-data",
+	{"data", KEY_FOLDER, offsetof(struct config, data), 0, 0, 0,
+	 "$STATE_DIRECTORY, an existing ./lockd-data, or ~/.local/state/lockd",
 	 "data directory for the Raft log and the state"},
 	{"listen-client", KEY_ADDRESS, offsetof(struct config, listen_client), 0, 0, 0,
 	 "the address in this node's peer line, or 127.0.0.1:7600",
@@ -567,8 +569,11 @@ static void set_defaults(struct config *config) {
 	for (int i = 0; i < N_KEYS; i++)
 		put_default(config, &keys[i]);
 	/* systemd separates several directories by colons; the unit names one of each. */
-	snprintf(config->data, sizeof config->data, "%s", state && *state ? state : "./lockd-data");
 	config->data_is_default = !state || !*state;
+	if (config->data_is_default)
+		default_data_choose(config->data);
+	else
+		snprintf(config->data, sizeof config->data, "%s", state);
 	config->is_service = runtime && *runtime;
 	if (config->is_service)
 		snprintf(config->listen_local, sizeof config->listen_local, "%s/socket", runtime);
@@ -819,7 +824,7 @@ void config_print_help(void) {
 	       "             [--drill | --supersede] --yes\n"
 	       "       lockd restore BACKUP [--config FILE] [--KEY VALUE]... [--epoch E]\n"
 	       "             [--drill | --supersede] --yes\n"
-	       "       lockd reset [--config FILE] [--KEY VALUE]... --yes\n"
+	       "       lockd reset [--config FILE] [--KEY VALUE]... [--start-over] --yes\n"
 	       "       lockd check [--json] DIR | --config FILE\n\n"
 	       "Without arguments, lockd runs a single-node cluster on the loopback interface.\n"
 	       "FILE contains KEY = VALUE lines. A # or ; at the start of a line or after a\n"
@@ -850,7 +855,8 @@ void config_print_help(void) {
 	       "Offline commands (see lockd(8)):\n"
 	       "  recover  force a single-node cluster after the permanent loss of a majority\n"
 	       "  restore  create a single-node cluster from a backup, in an empty directory\n"
-	       "  reset    set a stopped node's data aside, so that it belongs to no cluster\n"
+	       "  reset    set a stopped node's data aside, so that it belongs to no cluster;\n"
+	       "           it bootstraps a new one only with --start-over\n"
 	       "  check    verify the data directory of a stopped node without changing it\n"
 	       "With the --config of lockd.service, they use the service's data directory.\n"
 	       "The old cluster stops serving if it finds the recovered or restored one at a\n"

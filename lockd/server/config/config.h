@@ -58,6 +58,7 @@ struct config {
 	bool recovery_confirmed; /* --yes */
 	bool recovery_drill;     /* --drill */
 	bool recovery_supersedes; /* --supersede */
+	bool reset_starts_over;   /* --start-over */
 	const char *backup;      /* restore: the file; points into argv */
 	/* Of the command check alone. */
 	bool examination_json; /* --json */

@@ -58,8 +58,8 @@ static int check_flag(struct parse *parse, const char *name) {
 }
 
 static bool is_flag(const char *word) {
-	static const char *const others[] = {"config", "check-config", "drill",   "epoch", "help",
-					     "json",   "supersede",    "version", "yes"};
+	static const char *const others[] = {"config", "check-config", "drill",     "epoch",   "help",
+					     "json",   "start-over",   "supersede", "version", "yes"};
 	char name[64];
 
 	if (strncmp(word, "--", 2) != 0)
@@ -163,6 +163,8 @@ static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 		parse->config->recovery_drill = true;
 	else if (parse->recovers && strcmp(arg, "--supersede") == 0)
 		parse->config->recovery_supersedes = true;
+	else if (parse->resets && strcmp(arg, "--start-over") == 0)
+		parse->config->reset_starts_over = true;
 	else if (parse->restores && strncmp(arg, "--", 2) != 0)
 		return take_backup(parse, arg);
 	else

@@ -19,7 +19,7 @@ static const char *why_not(const struct config *config) {
 	if (!knows_others(config))
 		return "the data directory was left unchanged, because a repair needs another node and no peer is "
 		       "configured. If the cluster has other members, add `peer` lines for them and restart the node. "
-		       "Otherwise run `lockd reset` and restore a backup with `lockd restore`";
+		       "Without a usable copy of the data, run `lockd reset` and restore a backup with `lockd restore`";
 	if (!config->repair)
 		return "the data directory was left unchanged because of `repair = no`. To repair it, start the node "
 		       "with `repair = yes`. Alternatively, run `lockd reset` and `lockctl cluster remove`, and "

@@ -163,6 +163,7 @@ static int restore_node(struct loop *loop, struct loop_error *error) {
 	store_get_uuid(loop->store, &node_config.store);
 	store_get_past(loop->store, &past);
 	node_config.past_incarnation = past.incarnation;
+	node_config.join_only = past.join_only;
 	node_config.repairs = past.repairs;
 	node_config.damage = past.n > 0 ? past.reason : NULL;
 	if (node_new(&node_config, &loop->node) < 0)

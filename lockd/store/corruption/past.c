@@ -145,7 +145,8 @@ static bool is_moved(const char *name) {
 	for (size_t i = 0; i < sizeof databases / sizeof *databases; i++)
 		if (strncmp(name, databases[i], strlen(databases[i])) == 0)
 			return true;
-	return strcmp(name, "superblock") == 0 || strcmp(name, "found-damaged") == 0;
+	return strcmp(name, "superblock") == 0 || strcmp(name, "found-damaged") == 0 ||
+	       strcmp(name, FOLDER_INCOMPLETE) == 0;
 }
 
 static void past_name_folder(uint32_t number, char out[32]) {

@@ -13,16 +13,24 @@ static bool is_set(const struct node_uuid *uuid) {
 	return memcmp(uuid, &zero, sizeof zero) != 0;
 }
 
-int relations_check_wal(const struct folder *folder, const struct superblock *superblock, struct store_error *error) {
+#define RECOVERABLE "the node must not vote (if no quorum of other nodes has the data, run `lockd recover`)"
+
+int relations_check_wal(const struct folder *folder, const struct superblock *superblock, bool *ret_missing,
+			struct store_error *error) {
 	uint64_t frames;
 	int r = wal_scan(folder, "raft.db-wal", &frames, error);
 
-	if (r == 0 && frames == 0 && !superblock->clean && !folder_file_bytes(folder, "raft.db-wal"))
+	if (r == 0)
+		r = folder_find(folder, FOLDER_INCOMPLETE, ret_missing, error);
+	if (r != 0)
+		return r;
+	*ret_missing = *ret_missing || (frames == 0 && !superblock->clean && !folder_file_bytes(folder, "raft.db-wal"));
+	if (*ret_missing)
 		return failure(error, -EBADMSG,
-			       "%s/raft.db-wal is missing, and the node was not stopped cleanly: committed "
-			       "transactions are lost",
+			       "%s/raft.db-wal is missing after an unclean stop (sqlite3 removes it): the log may lack "
+			       "entries, so " RECOVERABLE,
 			       folder->path);
-	return r;
+	return 0;
 }
 
 int relations_check_identity(const struct relations *relations, struct store_error *error) {
@@ -80,7 +88,7 @@ int relations_check_mark(const struct relations *relations, const struct superbl
 		return 0;
 	return failure(error, -EBADMSG,
 		       "the log of group %u in %s ends at %llu, but entries up to %llu were acknowledged: entries "
-		       "were lost, so the node must not vote",
+		       "were lost, so " RECOVERABLE,
 		       mark->group, relations->log->database.path, (unsigned long long)last,
 		       (unsigned long long)mark->index);
 }
@@ -101,7 +109,7 @@ int relations_check_checkpoint(const struct relations *relations, const struct l
 		return failure(
 			error, -EBADMSG,
 			"the log of group %u in %s ends at %llu, but the checkpoint in %s covers entries up to %llu: "
-			"entries were lost, so the node must not vote",
+			"entries were lost, so " RECOVERABLE,
 			log->group, log_path, (unsigned long long)log->last.index, state_path,
 			(unsigned long long)index);
 	return 0;

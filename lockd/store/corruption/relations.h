@@ -16,8 +16,10 @@ struct relations {
 
 /* 0, or -EBADMSG with a sentence about the first contradiction. */
 
-/* A WAL that is gone took with it what was not copied back; only after a clean stop is there nothing in it. */
-int relations_check_wal(const struct folder *folder, const struct superblock *superblock, struct store_error *error);
+/* A WAL that is gone took with it what was not copied back; only after a clean stop is there nothing in it.
+ * *ret_missing is set if that is the contradiction. */
+int relations_check_wal(const struct folder *folder, const struct superblock *superblock, bool *ret_missing,
+			struct store_error *error);
 /* That superblock and log are of one folder, of one age, and of one incarnation; the checkpoints may not be open yet. */
 int relations_check_identity(const struct relations *relations, struct store_error *error);
 int relations_check_hard(const struct relations *relations, const struct logdb_group *log, struct store_error *error);

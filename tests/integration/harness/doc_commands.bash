@@ -18,7 +18,7 @@ fail() {
 
 doc_isolate() {
 	[ "${TYPED_ALONE:-}" != yes ] || return 0
-	unset XDG_CONFIG_HOME
+	unset XDG_CONFIG_HOME XDG_STATE_HOME
 	unshare --map-root-user --mount --net true 2>/dev/null || { echo "skipped: no namespaces"; exit 77; }
 	TYPED_ALONE=yes exec unshare --map-root-user --mount --net --pid --fork --kill-child --mount-proc "$@"
 }

@@ -10,7 +10,7 @@ trap 'rm -rf "$work"' EXIT
 cd "$work" && mkdir lockd && ip link set lo up || fail "no directory or network"
 [ ! -d /etc/lockd ] || mount -t tmpfs tmpfs /etc/lockd || fail "cannot hide /etc/lockd"
 unset LOCKD_ENDPOINTS LOCKD_GATEWAYS
-export XDG_CONFIG_HOME=$work
+export XDG_CONFIG_HOME=$work XDG_STATE_HOME=$work/state
 file=$work/lockd/lockctl.conf
 
 # reports PATTERN: the rest of lockd_last_error() after the failure at the default address
@@ -57,6 +57,6 @@ LOCKD_ENDPOINTS=127.0.0.1,127.0.0.1:1 "$build/tests/integration/last-error" >out
 
 # A node and lockctl work together without any setting.
 rm "$file" && LOCKD_ENDPOINTS='' "$build/cli/lockctl" lock first --timeout "${patience}s" -- true || fail "no lock"
-[ -e lockd-data/superblock ] || fail "no ./lockd-data"
+[ -e state/lockd/superblock ] || fail "the default data directory is empty"
 kill $! && wait $! || fail "exit $? on SIGTERM"
 echo ok

@@ -157,13 +157,14 @@ for i in 1 2 3 4 5; do
 		for f in *; do install -D -m 600 \$f /etc/credstore/lockd.\$f; done"
 done
 for i in 1 2 3; do configure "$i" "$i" 1 2 3; done
-block 1 "lockd/RESETTING A NODE.1"
+block 1 "lockd/BOOTSTRAPPING A CLUSTER.2"
 printed "moved to $data/previous-1"
 keeps_ownership 1
 for i in 1 2 3; do block "$i" "lockd/BOOTSTRAPPING A CLUSTER.1"; done
 has_members 1,2,3
-exits 64 2 env -C /srv lockd reset --config $conf --yes
+exits 64 2 lockd reset --config $conf --yes
 printed "specify one of the two directories"
+on 2 rm -r /root/.local/state/lockd
 
 section "Load balancer"
 echo "block OPERATIONS/Load balancers.1" >>"$work/ran"

@@ -5,6 +5,7 @@
 cluster_begin "$(realpath "$1")" 3
 cd "$folder" || exit
 lockd=$bin/lockd/lockd
+export XDG_STATE_HOME=$folder/state
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >peers.conf
 expect_exit 0 "$lockctl" cert nodes peers.conf
 for user in admin app; do expect_exit 0 "$lockctl" cert user $user; done
@@ -28,7 +29,7 @@ for option in --listen-client={0.0.0.0,'[::]','*',192.0.2.1}:0 --listen-peer=0.0
 	expect_exit 0 "$lockd" --check-config "$option" --tls off
 done
 expect_exit 0 "$lockd" --check-config --listen-client localhost:0
-[ ! -e lockd-data ] || fail "a refused node has created a data directory"
+[ ! -e state ] || fail "a refused node has created a data directory"
 for rule in user:app 'user:app everything' '* see' 'user:app see app/*' 'user:app see app/ --limit locks=1' \
 	'user:app see --limit 5' 'user:app see --max-hold' 'user:app see a b' "user:app see 'app/'"; do
 	refuses '^lockd: --first-rule ' --first-rule "$rule"

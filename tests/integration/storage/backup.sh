@@ -51,7 +51,7 @@ expect_text "$folder/err" 'truncated'
 { cat "$backup"; echo; } >"$folder/long"
 expect_exit 65 "$lockd" restore "$folder/long" --data "$folder/new" --yes
 expect_text "$folder/err" 'unexpected data follows the end of the backup'
-[ ! -e "$folder/new" ] || fail "a folder was made for a file that is no backup"
+[ ! -e "$folder/new/superblock" ] || fail "a store was made for a file that is no backup"
 
 # What the old cluster grants after the backup, too, is smaller than all that the new one grants.
 later=$(grant kept-later)

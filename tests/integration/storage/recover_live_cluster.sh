@@ -34,7 +34,7 @@ candidates_are "" || fail "the question has left a joining node"
 echo "So is a restore at a member's address. Drills and copies at other addresses do not ask."
 rm -r "$folder/node4"
 expect_refusal 4 restore "$folder/backup"
-[ ! -e "$folder/node4" ] || fail "the refusal has created the directory"
+[ ! -e "$folder/node4/superblock" ] || fail "the refusal has created a store"
 cp -a "$folder/learner" "$folder/copy"
 copy=(recover --node 4 --data "$folder/copy" --peer "4 127.0.0.1:${peer_port[5]} 127.0.0.1:${client_port[5]}" --yes)
 # With a peer line for a member, this may be the original behind NAT.

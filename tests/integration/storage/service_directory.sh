@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# service_directory.sh BUILD: on a host with lockd.service, `lockd restore` does not fill ./lockd-data by mistake, and
-# --check-config reads the service's data. The unit and /var/lib exist only in a mount namespace.
+# service_directory.sh BUILD: on a host with lockd.service, `lockd restore` does not fill the user's directory by mistake,
+# and --check-config reads the service's data. The unit and /var/lib exist only in a mount namespace.
 if [ -z "${IN_NAMESPACE:-}" ]; then
 	unshare -rm true || { echo "skipped: no mount namespace" && exit 77; }
 	IN_NAMESPACE=1 exec unshare -rm "$0" "$@"
@@ -9,6 +9,7 @@ fi
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$(realpath "$1")" 2
 lockd=$bin/lockd/lockd
+export XDG_STATE_HOME=$folder/state
 cd "$folder" || exit 1
 
 peers_are 1
@@ -27,7 +28,7 @@ echo "peer = 1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" | tee serv
 
 expect_exit 64 "$lockd" restore backup --config copy.conf --yes
 expect_text err "put its settings in $folder/service.conf"
-[ ! -e lockd-data ] || fail "the refused restore has created a directory"
+[ ! -e state/lockd ] || fail "the refused restore has created a directory"
 expect_exit 0 "$lockd" restore backup --config service.conf --yes
 [ -e /var/lib/lockd/superblock ] || fail "the service's directory is empty"
 
@@ -37,5 +38,5 @@ expect_text err 'check-quorum-ms must be at least'
 
 expect_exit 0 "$lockd" restore backup --config copy.conf --drill --yes \
 	--peer "1 127.0.0.1:${peer_port[2]} 127.0.0.1:${client_port[2]}"
-[ -e lockd-data/superblock ] || fail "the drill does not use the default directory"
+[ -e state/lockd/superblock ] || fail "the drill does not use the default directory"
 echo ok

@@ -94,12 +94,7 @@ forget_logs
 node_start 4
 for i in 1 2 3; do await_superseded $i 4; done
 node_kill 1 TERM
-for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >"$folder/old.conf"
-reset_node() { "$lockd" reset --config "$folder/old.conf" --node 1 --data "$folder/node1" --yes; }
-expect_exit 64 reset_node
-expect_text "$folder/err" "could bootstrap a second cluster.*peer = ID 127.0.0.1:${peer_port[4]} "
-echo "peer = 4 127.0.0.1:${peer_port[4]} 127.0.0.1:${client_port[4]}" >>"$folder/old.conf"
-expect_exit 0 reset_node
+expect_exit 0 "$lockd" reset --data "$folder/node1" --yes
 node_start 1
 endpoints_are 4
 add_node 1

@@ -50,6 +50,7 @@ struct host {
 	struct node_uuid past[LIMIT_PAST_STORES_MAX]; /* in whose place its store stands, the latest first */
 	size_t n_past;
 	struct node_uuid past_incarnation;
+	bool join_only; /* its data directory was reset */
 	uint32_t repairs;
 	struct node_memory memory; /* what its disk held as it booted */
 	sim_usec paused_until, suspended_until;

@@ -245,8 +245,14 @@ static void assert_refused(int status, const char *why) {
 		fail_msg("%d '%s' instead of %d '%s'", r, error.text, status, why);
 }
 
+/* A confirmed restore that fails leaves only what keeps the node from bootstrapping an empty cluster. */
 static void assert_nothing_there(void) {
-	assert_int_equal(access(folder, F_OK), -1);
+	char path[128];
+
+	snprintf(path, sizeof path, "%s/superblock", folder);
+	assert_int_equal(access(config.confirmed ? path : folder, F_OK), -1);
+	snprintf(path, sizeof path, "%s/join-only", folder);
+	assert_int_equal(access(path, F_OK), config.confirmed && !config.drill ? 0 : -1);
 }
 
 static struct node *load(struct store **ret_store) {

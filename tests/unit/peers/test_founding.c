@@ -121,6 +121,19 @@ static void test_founding__never_happens_where_a_node_waits_for_its_cluster(void
 	assert_false(founding.orphaned); /* the others may be about to be let in */
 }
 
+static void test_founding__waits_until_no_node_is_join_only(void **state) {
+	(void)state;
+	meet_all();
+	peers.own.join_only = true;
+	assert_false(founds());
+	peers.own.join_only = false;
+	all[1]->hello.join_only = true;
+	assert_false(founds());
+	assert_int_equal(founding.join_only, 3);
+	all[1]->hello.join_only = false; /* It has restarted after `lockd reset --start-over`. */
+	assert_true(founds());
+}
+
 static void test_founding__is_left_to_an_operator_when_all_wait(void **state) {
 	(void)state;
 	peers.own.past_incarnation.bytes[0] = 7;
@@ -234,6 +247,7 @@ int main(void) {
 		test(never_happens_once_a_listed_node_has_refused_in_the_name_of_a_cluster),
 		test(never_happens_with_a_node_that_waits_for_its_cluster),
 		test(never_happens_where_a_node_waits_for_its_cluster),
+		test(waits_until_no_node_is_join_only),
 		test(is_left_to_an_operator_when_all_wait),
 		test(happens_with_a_node_that_has_lost_nothing),
 		test(does_not_count_guests),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The configuration tests write files in their own working directory.
 unit_test(server-config config/test_config.c LIBS config)
+unit_test(server-default_data config/test_default_data.c LIBS config)
 unit_test(server-config_environment config/test_config_environment.c LIBS config)
 foreach(unit survey systemd_watchdog web)
   unit_test(server-${unit} test_${unit}.c LIBS server)
@@ -16,6 +17,6 @@ unit_test(server-client_connections test_client_connections.c ${PROJECT_SOURCE_D
           ${io}/event_loop/events.c ${io}/logging/fatal.c
           ${io}/logging/throttle.c LIBS common raft api)
 
-foreach(unit client_connections config config_environment exposition survey tls_setup web)
+foreach(unit client_connections config config_environment default_data exposition survey tls_setup web)
   target_compile_definitions(test-server-${unit} PRIVATE _GNU_SOURCE)
 endforeach()

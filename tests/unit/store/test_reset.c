@@ -81,7 +81,7 @@ static int teardown(void **state) {
 }
 
 static int reset(void) {
-	return reset_directory(scene.folder, false, name, &scene.error);
+	return reset_directory(scene.folder, RESET_JOIN_ONLY, name, &scene.error);
 }
 
 static const char *path_of(const char *file) {
@@ -158,7 +158,7 @@ static void test_reset__refuses_a_directory_without_data_and_creates_nothing(voi
 
 static void test_reset__moves_nothing_in_a_dry_run(void **state) {
 	(void)state;
-	assert_int_equal(reset_directory(scene.folder, true, name, &scene.error), 0);
+	assert_int_equal(reset_directory(scene.folder, RESET_DRY_RUN, name, &scene.error), 0);
 	assert_string_equal(name, "previous-1");
 	assert_true(has("reserve"));
 	assert_old_store_in("data");
@@ -174,6 +174,31 @@ static void test_reset__keeps_each_store_and_leaves_other_files(void **state) {
 	assert_string_equal(name, "previous-2");
 	assert_true(has("notes.txt"));
 	assert_old_store_in("data/previous-1");
+}
+
+static bool is_join_only(void) {
+	struct store_past past;
+
+	scene_must_open(&scene);
+	store_get_past(scene.store, &past);
+	scene_crash(&scene);
+	return past.join_only;
+}
+
+static void test_reset__forbids_a_bootstrap_until_a_start_over(void **state) {
+	(void)state;
+	assert_false(is_join_only());
+	assert_int_equal(reset(), 0);
+	assert_int_equal(reset_directory(scene.folder, RESET_DRY_RUN, name, &scene.error), -EALREADY);
+	assert_true(is_join_only());
+	assert_int_equal(store_set_aside(scene.folder, "a test", &scene.error), 0);
+	assert_true(is_join_only());
+	assert_int_equal(reset_directory(scene.folder, RESET_START_OVER, name, &scene.error), 0);
+	assert_false(has(FOLDER_JOIN_ONLY));
+	assert_int_equal(reset(), -EALREADY);
+	assert_true(has(FOLDER_JOIN_ONLY));
+	assert_int_equal(reset_directory(scene.folder, RESET_START_OVER, name, &scene.error), -EALREADY);
+	assert_false(is_join_only());
 }
 
 static void test_reset__clears_every_reason_to_refuse_a_start(void **state) {
@@ -224,6 +249,7 @@ static void test_reset__survives_a_crash_at_every_step(void **state) {
 			refusals++;
 		} else {
 			assert_old_store_in(has("previous-1") ? "data/previous-1" : "data");
+			assert_true(has(FOLDER_JOIN_ONLY) || !has("previous-1"));
 		}
 		r = has("previous-1") ? -EALREADY : 0;
 		assert_int_equal(reset(), r);
@@ -244,6 +270,7 @@ int main(void) {
 		TEST(test_reset__refuses_a_directory_without_data_and_creates_nothing),
 		TEST(test_reset__moves_nothing_in_a_dry_run),
 		TEST(test_reset__keeps_each_store_and_leaves_other_files),
+		TEST(test_reset__forbids_a_bootstrap_until_a_start_over),
 		TEST(test_reset__clears_every_reason_to_refuse_a_start),
 		TEST(test_reset__allows_a_restore_that_keeps_the_old_store),
 		TEST(test_reset__survives_a_crash_at_every_step),

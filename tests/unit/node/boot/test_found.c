@@ -155,6 +155,25 @@ static void test_found__belongs_where_the_store_before_belonged(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+/* A founder of release 0.9.0 does not know that the node was reset, and lists it. */
+static void test_found__join_only_node_takes_no_part(void **unused) {
+	struct cluster cluster;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster_node(&cluster, 1)->join_only = true;
+	cluster_restart(&cluster, 1);
+	cluster_post_found(&cluster, 1);
+	cluster_post_found(&cluster, 3);
+	cluster_settle(&cluster);
+	cluster_bring_in(&cluster, 3, 1);
+	cluster_bring_in(&cluster, 3, 2);
+	cluster_settle(&cluster);
+	assert_true(node_is_blank(cluster_node(&cluster, 1)->node));
+	assert_false(node_is_blank(cluster_node(&cluster, 2)->node));
+	cluster_deinit(&cluster);
+}
+
 static void test_found__token_floor_is_replicated_and_replayed(void **unused) {
 	struct cluster cluster;
 	uint32_t leader;
@@ -181,6 +200,7 @@ int main(void) {
 		cmocka_unit_test(test_found__a_blank_node_takes_part_in_nothing),
 		cmocka_unit_test(test_found__brings_in_a_member_that_stayed_blank),
 		cmocka_unit_test(test_found__belongs_where_the_store_before_belonged),
+		cmocka_unit_test(test_found__join_only_node_takes_no_part),
 		cmocka_unit_test(test_found__token_floor_is_replicated_and_replayed),
 	};
 

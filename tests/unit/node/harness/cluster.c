@@ -307,6 +307,7 @@ static void node_make(struct cluster *cluster, struct cluster_node *at) {
 	store_of(at, &config.store);
 	config.seed = at->id;
 	config.past_incarnation = at->past_incarnation;
+	config.join_only = at->join_only;
 	config.repairs = (uint32_t)at->n_past;
 	config.damage = at->n_past > 0 ? "a row of the log is missing" : NULL;
 	if (at->machine_version_max > 0)

@@ -71,6 +71,7 @@ struct cluster_node {
 	struct node_uuid past[LIMIT_PAST_STORES_MAX]; /* in whose place the present store stands, the latest first */
 	size_t n_past;
 	struct node_uuid past_incarnation;
+	bool join_only;
 	struct node *node; /* NULL: stopped */
 	struct cluster_disk disk; /* the first group's part */
 	struct cluster_disk further[CLUSTER_GROUPS_MAX - 1];

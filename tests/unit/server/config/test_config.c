@@ -331,7 +331,7 @@ static void test_config__is_a_cluster_of_one_without_arguments(void **state) {
 	assert_int_equal(config_parse(1, argv, &config, &error), 0);
 	assert_int_equal(config.node.node, 1);
 	assert_int_equal(config.n_peers, 0);
-	assert_string_equal(config.data, "./lockd-data");
+	assert_true(config.data_is_default);
 	assert_string_equal(config.listen_client, "127.0.0.1:7600");
 	assert_string_equal(config.listen_peer, "127.0.0.1:7601");
 	assert_int_equal(config.node.timing.heartbeat, 50000);
