@@ -309,12 +309,14 @@ static void tell_cover(struct loop *loop) {
 /* The clocks are read behind the inbox: a clock read before it would start promises too early. */
 static void turn(struct loop *loop) {
 	struct node_effects effects;
+	struct raft_clocks node_clocks;
 	struct inbox_list taken;
 	raft_usec deadline;
 	bool overfull;
 
 	inbox_take(&loop->inbox, &taken, &overfull);
 	clock_read(&loop->clocks);
+	node_clocks = clock_slew_remove(&loop->slew, loop->clocks, clock_raw());
 	iterations_begin(&loop->iterations, loop->clocks.mono);
 	peers_tick(&loop->peers, loop->clocks.mono, &loop->events);
 	client_connections_tick(&loop->clients, loop->clocks.mono);
@@ -333,7 +335,7 @@ static void turn(struct loop *loop) {
 
 	tell_cover(loop);
 
-	node_step(loop->node, &loop->clocks, loop->events.all, loop->events.n, &effects);
+	node_step(loop->node, &node_clocks, loop->events.all, loop->events.n, &effects);
 	execute(loop, &effects);
 	iterations_end(&loop->iterations, &loop->config.node.timing, &loop->events, &effects);
 
@@ -344,7 +346,8 @@ static void turn(struct loop *loop) {
 	}
 	loop->peer_listener.held = peers_are_full(&loop->peers);
 	loop->client_listener.held = loop->local_listener.held = client_connections_are_full(&loop->clients);
-	deadline = earlier(effects.deadline, client_connections_deadline(&loop->clients));
+	deadline = earlier(effects.deadline, UINT64_MAX - loop->slew.gained) + loop->slew.gained;
+	deadline = earlier(deadline, client_connections_deadline(&loop->clients));
 	if (!STAILQ_EMPTY(&loop->deferred))
 		deadline = loop->clocks.mono;
 	deadline = earlier(deadline, peers_deadline(&loop->peers));
@@ -421,6 +424,7 @@ void loop_publish_survey(struct loop *loop) {
 	survey.backup_failed = loop->backup_status.failed;
 	survey.config_rejected = loop->config_rejected;
 	survey.taken = loop->clocks.mono;
+	survey.clock_gained = loop->slew.gained;
 	survey.full_since = loop->full_since;
 	survey.owed_since = storage_waits_since(loop->storage);
 	survey.tls.enabled = security_get_validity(&loop->security, &survey.tls.validity);

@@ -11,6 +11,7 @@
 #include "lockd/io/disk/last_write_time.h"
 #include "lockd/io/disk/storage.h"
 #include "lockd/io/network/listener.h"
+#include "lockd/io/system/clock_slew.h"
 #include "lockd/peers/founding.h"
 #include "lockd/peers/peers.h"
 #include "lockd/server/monitoring/backup_status.h"
@@ -59,7 +60,8 @@ struct loop {
 	struct inbox_list items;    /* of this iteration; freed after the node's step */
 	struct inbox_list deferred; /* input of clients, left for the next iteration */
 	struct raft_clocks clocks;
-	raft_usec deadline; /* of the next iteration */
+	struct clock_slew slew; /* the node's clocks are behind `clocks` by slew.gained */
+	raft_usec deadline;     /* of the next iteration */
 	enum stage stage;
 	raft_usec stage_until;
 	raft_usec proxies_due; /* when to check that proxying nodes are still members; 0: no check is pending */

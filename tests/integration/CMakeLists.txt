@@ -318,6 +318,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(manual/setup_manual full ALONE NAME docs.setup ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stops full ALONE TIMED ON_CHANGE ${singleton})
   add_library(shifted_clock MODULE setup/shifted_clock.c)
+  integration_test(locks/slewed_clock full WAITS)
   integration_test(security/tls_wrong_clock full WAITS ARGS ${PROJECT_SOURCE_DIR})
   integration_test(setup/setup_model full NAME integration.setup_model_files ARGS files 1..3
                    ON_CHANGE cli/setup cli/cert tests/integration/setup)

@@ -19,6 +19,10 @@ raft_usec clock_mono(void) {
 	return clock_of(CLOCK_MONOTONIC);
 }
 
+raft_usec clock_raw(void) {
+	return clock_of(CLOCK_MONOTONIC_RAW);
+}
+
 raft_usec clock_thread_cpu(void) {
 	return clock_of(CLOCK_THREAD_CPUTIME_ID);
 }

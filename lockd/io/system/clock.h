@@ -9,6 +9,7 @@
 
 void clock_read(struct raft_clocks *ret);
 raft_usec clock_mono(void);
+raft_usec clock_raw(void);
 /* The CPU time of the calling thread. Unlike the other clocks, it costs a system call. */
 raft_usec clock_thread_cpu(void);
 /* Since 1970, UTC. */

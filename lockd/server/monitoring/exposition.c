@@ -185,7 +185,7 @@ static void write_contact(const struct survey *survey, raft_usec now, FILE *out)
 		if (!peer->followed || peer->progress.contact == 0)
 			continue;
 		begin_peer(out, "lockd_peer_contact_seconds", peer->node);
-		put_seconds(out, now - peer->progress.contact);
+		put_seconds(out, now - survey->clock_gained - peer->progress.contact);
 	}
 }
 

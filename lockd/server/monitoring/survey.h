@@ -48,6 +48,8 @@ struct survey {
 	bool learner;         /* a member that does not vote */
 	bool stopping;        /* SIGTERM has come */
 	bool superseded;      /* a recovery or restore has replaced the cluster */
+	raft_usec clock_gained; /* the node's clocks, on which its peers' times are, lag by this much */
+
 	raft_usec taken;      /* mono, as all times here */
 	raft_usec full_since; /* 0: the log's disk has room */
 	raft_usec owed_since; /* the disk owes an answer (storage_waits_since()); UINT64_MAX: it owes none */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(unit address blocks connection handshakes inbox log log_queue metrics process throttle)
+foreach(unit address blocks clock_slew connection handshakes inbox log log_queue metrics process throttle)
   unit_test(io-${unit} test_${unit}.c LIBS io)
 endforeach()
 unit_test(io-connection_tls network/test_connection_tls.c ../tls/certificate_generator.c LIBS io)
