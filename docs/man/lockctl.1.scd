@@ -397,7 +397,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *session end* _SESSION_
 	Blocks renewal of the session, so that it ends when its lease expires. Its locks then pass to the next waiters.
-	If the session is waiting for a lock, its client starts no work in that session.
+	The session leaves all queues at once, and acquires no further lock.
 	With *--now*, the session ends immediately; use that only if its client has stopped.
 	The command applies to all Raft groups. If a group does not confirm it, *lockctl* names that group and exits
 	with status 69. The command takes effect there when the group has caught up.

@@ -59,7 +59,8 @@ the operation applies to all of them. Each holder of a semaphore has its own tok
 Set _session_ to the session ID.
 
 *LOCKD_ORDER_EVICT*
-	Blocks renewal, so that the session ends when its lease expires.
+	Blocks renewal, so that the session ends when its lease expires. Its waiting and later acquires fail with
+	*CANCELLED*.
 
 *LOCKD_ORDER_END*
 	Ends the session immediately. Use this only if its client is known to have stopped.

@@ -482,6 +482,7 @@ void session_open(struct state *state, struct state_text principal, const Comman
 void session_close(struct state *state, struct session *session, uint64_t sequence);
 void session_detach(struct state *state, struct session *session, uint64_t sequence);
 void session_end_now(struct state *state, struct session *session);
+void session_cancel_waiters(struct state *state, struct session *session);
 struct session *session_open_new(struct state *state, struct state_text principal, const Command__Open *open);
 struct session *session_find_nonce(const struct state *state, const uint8_t *nonce);
 void session_expire(struct state *state, const Command__Expire *expire);
@@ -625,6 +626,7 @@ void rules_count_change(struct state *state);
 void rules_upgrade(struct state *state);
 
 /* session_end_sync.c */
+void termination_block_renewal(struct state *state, struct session *session);
 void termination_end_session(struct state *state, struct session *session, bool immediate);
 void termination_record(struct state *state, state_session_id session, bool immediate);
 void termination_apply(struct state *state, const Record__Termination *termination);

@@ -422,6 +422,9 @@ static void command_request(struct state *state, const Command__Command *command
 		return;
 	}
 	status = judge_command(state, principal_name(session->principal), command, &state->outcomes.limit);
+	if (session->evicted && state->version >= STATE_MACHINE_VERSION_CLOSED &&
+	    (command->body_case == COMMAND__COMMAND__BODY_ACQUIRE || command->body_case == COMMAND__COMMAND__BODY_TAKE))
+		status = LOCKD_CANCELLED;
 	if (state->moves.row.id && place_is_scattered(state, command) && slot_nonce_is_marked(session->nonce))
 		status = LOCKD_MOVED;
 	if (status == LOCKD_OK)

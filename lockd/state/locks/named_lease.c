@@ -349,5 +349,5 @@ void named_leases_revoke(struct state *state) {
 
 	RB_FOREACH (session, session_ids, &state->sessions)
 		if (session_is_named_lease(session))
-			termination_end_session(state, session, false);
+			termination_block_renewal(state, session);
 }

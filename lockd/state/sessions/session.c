@@ -131,14 +131,14 @@ void session_seize(struct state *state, struct session *session, int more) {
 
 /* First half of an end. The seats of all sessions that end in one command go before any of their locks is passed on:
  * nothing is granted to a session that is about to end. */
-static void session_leave_queues(struct state *state, struct session *session) {
+static void session_leave_queues(struct state *state, struct session *session, int status) {
 	struct seat *seat;
 
 	session->ending = true;
 	while ((seat = RB_MIN(seat_sequence, &session->seats))) {
 		uint64_t sequence = seat->sequence;
 
-		seat_end(state, seat, LOCKD_SESSION_EXPIRED);
+		seat_end(state, seat, status);
 		lock_abandon(state, session, sequence);
 	}
 }
@@ -194,8 +194,15 @@ static void session_end(struct state *state, struct session *session) {
 }
 
 void session_end_now(struct state *state, struct session *session) {
-	session_leave_queues(state, session);
+	session_leave_queues(state, session, LOCKD_SESSION_EXPIRED);
 	session_end(state, session);
+	lock_settle_rest(state);
+}
+
+/* The session keeps its locks. A lease by name that waits has none, and ends. */
+void session_cancel_waiters(struct state *state, struct session *session) {
+	session_leave_queues(state, session, session_is_named_lease(session) ? LOCKD_SESSION_EXPIRED : LOCKD_CANCELLED);
+	session->ending = false;
 	lock_settle_rest(state);
 }
 
@@ -219,7 +226,7 @@ static bool session_has_heir(const struct session *session) {
 
 void session_detach(struct state *state, struct session *session, uint64_t sequence) {
 	outcome_answer(state, session->id, sequence, LOCKD_OK, state->revision);
-	session_leave_queues(state, session);
+	session_leave_queues(state, session, LOCKD_SESSION_EXPIRED);
 	if (session_has_heir(session))
 		session_wait_for_heir(state, session);
 	else
@@ -240,7 +247,7 @@ void session_expire(struct state *state, const Command__Expire *expire) {
 	for (size_t i = 0; i < expire->n_opened; i++) {
 		session = session_find(state, expire->opened[i]);
 		if (session && !session->ending && !session->detached)
-			session_leave_queues(state, session);
+			session_leave_queues(state, session, LOCKD_SESSION_EXPIRED);
 	}
 	for (size_t i = 0; i < expire->n_opened; i++) {
 		session = session_find(state, expire->opened[i]);

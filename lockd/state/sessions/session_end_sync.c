@@ -17,17 +17,25 @@ static struct session *subsession_next(const struct state *state, state_session_
 	return found && found->parent == parent && found->id > after ? found : NULL;
 }
 
+void termination_block_renewal(struct state *state, struct session *session) {
+	if (session->evicted)
+		return;
+	row_change(state, &session->row);
+	session->evicted = true;
+	timer_update(state, &session->row);
+	outcome_session(state, STATE_BARRED, session);
+}
+
 /* Ends one session or sub-session, or blocks its renewal. A detached session has no lease left to wait for. */
 void termination_end_session(struct state *state, struct session *session, bool immediate) {
 	if (immediate || (session->detached && state->version >= STATE_MACHINE_VERSION_CLOCK)) {
 		state->ending = immediate ? STATE_BROKEN : STATE_LOST;
 		session_end_now(state, session);
-	} else if (!session->evicted) {
-		row_change(state, &session->row);
-		session->evicted = true;
-		timer_update(state, &session->row);
-		outcome_session(state, STATE_BARRED, session);
+		return;
 	}
+	termination_block_renewal(state, session);
+	if (state->version >= STATE_MACHINE_VERSION_CLOSED)
+		session_cancel_waiters(state, session);
 }
 
 void termination_apply(struct state *state, const Record__Termination *termination) {

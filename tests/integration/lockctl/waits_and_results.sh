@@ -104,10 +104,13 @@ expect_text "$folder/skipped" 'skipped, because another client has just run the 
 "$lockctl" lock deploy --ttl 5m -- true 2>"$folder/ended" &
 waiter=$!
 await_waiters deploy 1
+freeze $waiter # only the cluster can remove it from the queue
 session=$("$lockctl" why deploy --json | jq -r '.waiters[0].session')
 expect_exit 0 "$lockctl" session end "$session"
 expect_text "$folder/err" 'keeps its locks until its lease expires.*--now'
-expect_exit 0 "$lockctl" session end "$session" --now
+expect_exit 0 "$lockctl" show deploy --json
+jq -e '.waiting == 0' "$folder/out" >/dev/null || fail "the session is still in the queue"
+thaw $waiter
 wait "$waiter" && fail "the wait has succeeded"
 expect_text "$folder/ended" "with 'lockctl session end'"
 

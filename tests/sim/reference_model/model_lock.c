@@ -523,7 +523,7 @@ void model_use(struct sim *sim, struct model_session *session, uint64_t sequence
 
 /* ---- Sessions ------------------------------------------------------------------------------------------------------ */
 
-void model_leave_queues(struct sim *sim, struct model_session *session) {
+void model_leave_queues(struct sim *sim, struct model_session *session, int status) {
 	for (;;) {
 		uint64_t first = UINT64_MAX;
 		uint32_t lock = 0;
@@ -538,7 +538,7 @@ void model_leave_queues(struct sim *sim, struct model_session *session) {
 		if (first == UINT64_MAX)
 			return;
 		(void)find_seat(&sim->model, session, first, &lock, &at);
-		leave(sim, lock, at, LOCKD_SESSION_EXPIRED);
+		leave(sim, lock, at, status);
 	}
 }
 

@@ -27,7 +27,7 @@ void model_set_value(struct sim *sim, struct model_session *session, uint64_t se
 
 /* Ending a session takes two steps: it leaves the queues, then releases its locks. model_inherit() transfers its grants
  * to a successor. */
-void model_leave_queues(struct sim *sim, struct model_session *session);
+void model_leave_queues(struct sim *sim, struct model_session *session, int status);
 void model_leave_locks(struct sim *sim, struct model_session *session);
 void model_inherit(struct model *model, struct model_session *from, struct model_session *heir);
 /* Ends the grants of a detached session that are revoked or past their max-hold. */

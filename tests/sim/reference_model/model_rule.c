@@ -148,6 +148,8 @@ int model_judge_names(const struct model *model, const struct model_session *ses
 	bool waits = false;
 	char name[16] = {0};
 
+	if (session->evicted && model->version >= STATE_MACHINE_VERSION_CLOSED)
+		return LOCKD_CANCELLED;
 	for (uint32_t i = 0; i < n; i++) {
 		(void)model_name_of(wants[i].lock, name, sizeof(name));
 		if (!model_may(rules, session->principal, STATE_MAY_LOCK, name))

@@ -75,6 +75,34 @@ static void test_admin_operation__sessions_are_evicted_or_ended(void **test) {
 	replica_deinit(&t.replica);
 }
 
+static void test_admin_operation__ended_session_leaves_its_queues(void **test) {
+	state_session_id behind;
+	struct script script;
+	struct two t;
+
+	(void)test;
+	two_init(&t);
+	behind = replica_open(&t.replica, 3);
+	assert_int_equal(replica_acquire(&t.replica, t.b, 1, "kept", 0), LOCKD_OK);
+	script_take(&script, t.b, 2, 900);
+	script_part(&script, "first", 0, 0);
+	script_part(&script, "lock", 0, 0);
+	assert_int_equal(replica_request(&t.replica, &script), LOCKD_QUEUED);
+	assert_int_equal(replica_acquire(&t.replica, behind, 1, "first", 900), LOCKD_QUEUED);
+	assert_int_equal(replica_acquire(&t.replica, behind, 2, "lock", 900), LOCKD_QUEUED);
+
+	assert_int_equal(order(&t.replica, COMMAND__ORDER__KIND__EVICT, 0, t.b), LOCKD_OK);
+	replica_resolved(&t.replica, t.b, 2, LOCKD_CANCELLED);
+	assert_int_equal(replica_holder(&t.replica, "first"), behind);
+	assert_int_equal(replica_holder(&t.replica, "kept"), t.b);
+	/* It joins no queue again, and takes no free lock. */
+	assert_int_equal(replica_acquire(&t.replica, t.b, 3, "lock", 900), LOCKD_CANCELLED);
+	assert_int_equal(replica_acquire(&t.replica, t.b, 4, "free", 0), LOCKD_CANCELLED);
+	assert_int_equal(order(&t.replica, COMMAND__ORDER__KIND__END, 0, t.a), LOCKD_OK);
+	assert_int_equal(replica_holder(&t.replica, "lock"), behind);
+	replica_deinit(&t.replica);
+}
+
 static void test_admin_operation__a_time_that_is_over_asks_back(void **test) {
 	struct script script;
 	struct two t;
@@ -98,6 +126,7 @@ int main(void) {
 		cmocka_unit_test(test_admin_operation__break_takes_the_grant_that_it_names),
 		cmocka_unit_test(test_admin_operation__a_seized_lock_is_given_back_or_its_session_ends),
 		cmocka_unit_test(test_admin_operation__sessions_are_evicted_or_ended),
+		cmocka_unit_test(test_admin_operation__ended_session_leaves_its_queues),
 		cmocka_unit_test(test_admin_operation__a_time_that_is_over_asks_back),
 	};
 
