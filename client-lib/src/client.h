@@ -62,7 +62,6 @@ struct lockd_client {
 	uint64_t seed;          /* of jitter */
 	uint64_t next_frame_id; /* unique in the handle, so that no connection's answer is taken for another's */
 	uint64_t next_order;
-	uint64_t id;                          /* Request.handle; 0: not drawn yet */
 	struct arena arena;                   /* for the frame being read */
 	char error[LOCKD__REFUSAL_BYTES_MAX]; /* what the cluster said when it last refused a request */
 	uint64_t error_order;                 /* `next_order` at that time */

@@ -374,6 +374,11 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		lockd__request_renumber(request, 0);
 		return true;
 	}
+	if (reply->admin_sequence > 0 && lockd__request_type(request)->is_admin) {
+		request->admin_sequence = reply->admin_sequence;
+		lockd__request_send_again(client, request, 0);
+		return true;
+	}
 	if (request->kind == LOCKD__LEASE && lockd__lease_answered(client, request, reply))
 		return true;
 	switch (reply->status) {

@@ -16,6 +16,7 @@
 #include "lockd/node/members/candidate.h"
 #include "lockd/node/shard/slot_stats.h"
 #include "lockd/node/log/checkpoint.h"
+#include "lockd/node/base/admin_order.h"
 #include "lockd/node/base/client.h"
 #include "lockd/node/members/cluster_lease.h"
 #include "lockd/node/shard/controller.h"
@@ -94,6 +95,7 @@ struct replica {
 	uint64_t contact_round; /* leader: the round of that */
 
 	struct testimony_words heard[RAFT_MEMBERS_MAX]; /* by position in node.testimonies */
+	struct admin_order admin_order;
 	struct membership membership;
 	struct following following;
 	struct bystanders bystanders;
@@ -154,10 +156,6 @@ struct node {
 	struct node_cover cover;
 	struct denial_log denials;
 	struct recent_leases recent_leases;
-	/* The latest frame of each Request.handle. Handles with the same index replace each other. */
-	struct handle_frame {
-		uint64_t handle, id;
-	} handle_frames[1024];
 
 	bool blocked; /* a save is being retried: the disk is full */
 	bool stalled; /* a save of some group is outstanding, and none has become durable for config.stall */

@@ -255,6 +255,8 @@ static void request_propose(const struct request *request) {
 		request_reply(request, status, limit);
 		return;
 	}
+	if (!admin_order_admit(request->replica, request->client->connection, request->id, request->body))
+		return;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ACQUIRE || request->body->body_case == CLIENT__REQUEST__BODY_TAKE)
 		kind = PENDING_ACQUIRE;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
@@ -376,7 +378,8 @@ static bool request_is_admitted(const struct request *request, bool busy) {
 		status = LOCKD_UNSETTLED;
 	if (status != LOCKD_OK)
 		request_reply(request, status, NULL);
-	return status == LOCKD_OK;
+	return status == LOCKD_OK &&
+	       admin_order_admit(request->replica, request->client->connection, request->id, request->body);
 }
 
 static bool request_sets_copies(const Client__Request *body) {
@@ -641,17 +644,6 @@ void request_resume(struct replica *replica) {
 	}
 }
 
-/* An admin request has no sequence number, so a late copy from an old connection could undo a later change. */
-static bool request_is_overtaken(struct node *node, uint64_t handle, uint64_t id) {
-	struct handle_frame *latest =
-		&node->handle_frames[handle % (sizeof node->handle_frames / sizeof *node->handle_frames)];
-
-	if (latest->handle == handle && latest->id > id)
-		return true;
-	*latest = (struct handle_frame){handle, id};
-	return false;
-}
-
 static void request_handle(struct node *node, struct client *client, const struct node_event *event) {
 	struct request request = {
 		.client = client,
@@ -668,10 +660,6 @@ static void request_handle(struct node *node, struct client *client, const struc
 		return;
 	}
 	tally_request(node, client->usage, request.body->body_case);
-	if (request.body->handle != 0 && request_is_overtaken(node, request.body->handle, event->id)) {
-		client_reply_status(node, client->connection, event->id, LOCKD_BUSY, NULL);
-		return;
-	}
 	if (!field_find_fault(request.body, &node->config.timing, &fault))
 		status = destination_find(node, request.body, &request.replica, &fault);
 	if (status != LOCKD_OK) {

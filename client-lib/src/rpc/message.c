@@ -304,12 +304,6 @@ void lockd__send_backup(const struct lockd__request *request, Client__Request *m
 	send_frame(request, message);
 }
 
-static uint64_t id_of(struct lockd_client *client) {
-	if (client->id == 0)
-		lockd__driver_random((uint8_t *)&client->id, sizeof client->id);
-	return client->id;
-}
-
 void lockd__message_send(struct lockd_client *client, const struct lockd__request *request) {
 	const struct lockd__request_type *type = lockd__request_type(request);
 	struct lockd_session *session = request->session;
@@ -331,6 +325,6 @@ void lockd__message_send(struct lockd_client *client, const struct lockd__reques
 		message.group = lockd__group_on_wire(request->home);
 	}
 	if (type->is_admin)
-		message.handle = id_of(client);
+		message.admin_sequence = request->admin_sequence > 0 ? request->admin_sequence : 1;
 	type->send(request, &message);
 }

@@ -65,6 +65,7 @@ struct lockd__request {
 	struct lockd_session *session; /* NULL for CLOSE and DETACH, and for all that concerns no session */
 	uint64_t number;               /* 0: the user does not know of it */
 	uint64_t sequence;             /* 0: not given yet */
+	uint64_t admin_sequence;       /* the last Reply.admin_sequence; 0: none */
 	uint64_t frame_id;
 	struct lockd__connection *connection; /* SENT: on which one */
 	struct lockd__endpoint *endpoint;     /* STATUS, and reads of one node: whom to ask */

@@ -134,7 +134,7 @@ struct lockd__request_type {
 	bool spans_group;  /* it concerns all slots of a group */
 	bool returns_data; /* the waiting thread receives the encoded reply */
 	bool patient;      /* the reply may take minutes, so its absence says nothing about the leader */
-	bool is_admin;     /* it can change the cluster without a sequence number, so it carries Request.handle */
+	bool is_admin;     /* it can change the cluster without a session, so it carries Request.admin_sequence */
 };
 
 extern const struct lockd__request_type lockd__request_types[LOCKD__REQUEST_KINDS];

@@ -14,19 +14,61 @@ static ProtobufCBinaryData text(const char *bytes) {
 	return (ProtobufCBinaryData){.len = strlen(bytes), .data = (uint8_t *)bytes};
 }
 
-static void ask(struct sim *sim, Record__Rule *rule, bool remove) {
+static void send_change(struct sim *sim, struct rule_change change) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Command__SetRule set = COMMAND__SET_RULE__INIT;
+	Record__Rule *rule = &change.rule;
 
 	request.group = sim->group == SIM_GROUP ? 0 : sim->group;
+	request.admin_sequence = change.sequence;
 	set.rule = rule;
-	set.remove = remove;
+	set.remove = change.remove;
 	request.body_case = CLIENT__REQUEST__BODY_SET_RULE;
 	request.set_rule = &set;
-	TRACE("ruler > n%u %s \"%.*s\" %.*s rights=%u", sim->ruler.caller.node, remove ? "remove" : "set",
+	TRACE("ruler > n%u %s \"%.*s\" %.*s rights=%u", sim->ruler.caller.node, change.remove ? "remove" : "set",
 	      (int)rule->prefix.len, (const char *)rule->prefix.data, (int)rule->principal.len,
 	      (const char *)rule->principal.data, rule->rights);
 	caller_ask(sim, &sim->ruler.caller, &request);
+}
+
+/* The final changes are unconditional, like those of release 0.9.0. */
+static void ask(struct sim *sim, const Record__Rule *rule, bool remove) {
+	struct ruler *ruler = &sim->ruler;
+
+	ruler->latest = (struct rule_change){.rule = *rule, .remove = remove, .sequence = sim->healed ? 0 : 1};
+	if (ruler->delayed.sequence && !sim->healed)
+		ruler->latest.rule.principal = ruler->delayed.rule.principal;
+	send_change(sim, ruler->latest);
+}
+
+static void deliver_delayed(struct sim *sim) {
+	struct ruler *ruler = &sim->ruler;
+
+	send_change(sim, ruler->delayed);
+	ruler->delayed_frame = ruler->caller.frame;
+	ruler->delayed.sequence = 0;
+	ruler->corrected = false;
+}
+
+static void follow_sequence(struct sim *sim, const Client__Reply *reply) {
+	struct ruler *ruler = &sim->ruler;
+	bool executed = reply->status == LOCKD_OK || reply->status == LOCKD_NOT_FOUND;
+
+	if (ruler->caller.frame == ruler->delayed_frame) {
+		sim->totals.rules_delayed += reply->admin_sequence > 0;
+		if (executed)
+			verdict_fail(VERDICT_SAFETY, "P15 correction-undone",
+				     "n%u executes a delayed change of rules after a later one", ruler->caller.node);
+		return;
+	}
+	ruler->corrected = ruler->corrected || (ruler->delayed.sequence && executed);
+	if (reply->admin_sequence == 0)
+		return;
+	ruler->latest.sequence = reply->admin_sequence;
+	if (!ruler->delayed.sequence && prng_chance(&ruler->caller.prng, 200000))
+		ruler->delayed = ruler->latest;
+	else
+		send_change(sim, ruler->latest);
 }
 
 static uint32_t sometimes(struct prng *prng, uint32_t max) {
@@ -86,6 +128,8 @@ static void tick(struct sim *sim, void *item) {
 	if (due && sim->checker_raft.members.n > 0 && caller_is_ready(sim, &ruler->caller, CALLER_PATIENCE_US)) {
 		if (sim->healed)
 			clear(sim);
+		else if (ruler->corrected)
+			deliver_delayed(sim);
 		else
 			draw(sim);
 		ruler->next = sim->now + prng_exponential(&ruler->caller.prng, sim->plan.rules_every);
@@ -101,6 +145,7 @@ void ruler_start(struct sim *sim, struct prng prng) {
 
 void ruler_answered(struct sim *sim, const Client__Reply *reply) {
 	TRACE("ruler < n%u %s", sim->ruler.caller.node, lockd_status_name((int)reply->status));
+	follow_sequence(sim, reply);
 	if (reply->status == LOCKD_NOT_LEADER)
 		caller_hang_up(sim, &sim->ruler.caller);
 	if (reply->status == LOCKD_DENIED)

@@ -6,8 +6,19 @@
 
 #include "tests/sim/clients/caller.h"
 
+struct rule_change {
+	Record__Rule rule;
+	bool remove;
+	uint64_t sequence; /* client.Request.admin_sequence */
+};
+
 struct ruler {
 	struct caller caller;
+	struct rule_change latest;
+	/* A change that the network delays until a later one for the same principal is confirmed. sequence 0: none. */
+	struct rule_change delayed;
+	bool corrected;
+	uint64_t delayed_frame;
 	sim_usec next; /* when the next change is due */
 };
 

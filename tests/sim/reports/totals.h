@@ -79,6 +79,7 @@
 	X(orders, "orders of operators")                                                                               \
 	X(rules, "changes of rules made")                                                                              \
 	X(rules_refused, "changes of rules that would have shut out their author")                                     \
+	X(rules_delayed, "delayed changes of rules that were refused")                                                 \
 	X(denied, "requests refused by the rules")                                                                     \
 	X(turned_away, "waiters refused by later rules when their turn came")                                          \
 	X(claims, "sessions whose program became known")                                                               \

@@ -106,25 +106,27 @@ static void answer(struct fake *fake, Client__Request__BodyCase kind, enum lockd
 	fake_request_free(&request);
 }
 
-/* A node orders the transmissions of a handle by their frame IDs. */
-static void test_admin__repetition_has_the_same_handle_and_a_later_frame(void **test) {
-	struct fake_request first, second;
+/* A call asks for a number, and repeats its request with each one that the leader issues. */
+static void test_admin__change_carries_the_leaders_number(void **test) {
+	static const uint64_t numbers[] = {1, 700, 900};
 	struct scene scene;
 	struct call call;
 
 	(void)test;
 	begin(&scene);
 	begin_change(&scene, &call, &adds_four, 1);
-	first = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_CHANGE_MEMBERS);
-	fake_cut(scene.nodes[0]);
-	second = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_CHANGE_MEMBERS);
-	assert_int_not_equal(first.message->handle, 0);
-	assert_int_equal(second.message->handle, first.message->handle);
-	assert_true(second.id > first.id);
-	fake_reply_status(scene.nodes[0], &second, LOCKD_OK);
+	for (size_t i = 0; i < 3; i++) {
+		struct fake_request request = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_CHANGE_MEMBERS);
+		Client__Reply reply = CLIENT__REPLY__INIT;
+
+		assert_int_equal(request.message->admin_sequence, numbers[i]);
+		reply.status = i < 2 ? LOCKD_MISMATCH : LOCKD_OK;
+		reply.admin_sequence = i < 2 ? numbers[i + 1] : 0;
+		fake_reply(scene.nodes[0], &request, &reply);
+		fake_request_free(&request);
+	}
 	pthread_join(call.thread, NULL);
-	fake_request_free(&first);
-	fake_request_free(&second);
+	assert_int_equal(call.status, LOCKD_OK);
 	end(&scene);
 }
 
@@ -380,7 +382,7 @@ static void test_admin__transfer_to_another_node_than_leads_is_repeated(void **t
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_admin__repetition_has_the_same_handle_and_a_later_frame),
+		cmocka_unit_test(test_admin__change_carries_the_leaders_number),
 		cmocka_unit_test(test_admin__refuses_bad_arguments),
 		cmocka_unit_test(test_admin__sends_all_changes_as_they_are),
 		cmocka_unit_test(test_admin__a_refusal_is_told_with_the_leaders_words),

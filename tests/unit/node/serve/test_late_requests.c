@@ -11,13 +11,12 @@ enum {
 	LATE_MS = 30000,
 	TTL_MS = 10000,
 	SESSION_TTL_MS = 600000,
-	HANDLE = 77,
 	RETRY = LOCKD_MOVED,
 };
 
 static struct cluster cluster;
 static uint32_t leader;
-static uint64_t session, last_id, token;
+static uint64_t session, last_id, token, admin_sequence;
 
 static void advance_ms(raft_usec ms) {
 	cluster_advance(&cluster, ms * CLUSTER_MS);
@@ -70,6 +69,7 @@ static int await(node_connection connection, uint64_t id) {
 	if (!reply)
 		return -1;
 	status = (int)reply->status;
+	admin_sequence = reply->admin_sequence;
 	if (reply->n_held > 0)
 		token = reply->held[0]->token;
 	client__reply__free_unpacked(reply, NULL);
@@ -323,49 +323,143 @@ static void test_late_requests__displaced_lease_waiter_asks_again(void **unused)
 
 /* ---- Admin requests --------------------------------------------------------------------------------------------- */
 
-static int set_rule(node_connection connection, uint64_t handle, bool allows_locks) {
-	Command__SetRule body = COMMAND__SET_RULE__INIT;
-	Record__Rule rule = RECORD__RULE__INIT;
+/* Returns the number that the leader issues for the request. */
+static uint64_t number_of(Client__Request request) {
+	request.admin_sequence = 1;
+	assert_int_equal(ask(CURRENT, request), LOCKD_MISMATCH);
+	assert_true(admin_sequence > 1);
+	return admin_sequence;
+}
 
-	rule.principal = cluster_bytes("anybody");
-	rule.rights = allows_locks ? STATE_MAY_ALL : STATE_MAY_ADMINISTER;
-	body.rule = &rule;
-	return ask(connection,
-		   (Client__Request){.body_case = CLIENT__REQUEST__BODY_SET_RULE, .set_rule = &body, .handle = handle});
+static int ask_numbered(node_connection connection, Client__Request request, uint64_t sequence) {
+	request.admin_sequence = sequence;
+	return ask(connection, request);
+}
+
+struct rule_request {
+	Record__Rule rule;
+	Command__SetRule body;
+};
+
+static Client__Request set_rule(struct rule_request *storage, const char *principal, uint32_t rights) {
+	*storage = (struct rule_request){RECORD__RULE__INIT, COMMAND__SET_RULE__INIT};
+	storage->rule.principal = cluster_bytes(principal);
+	storage->rule.rights = rights;
+	storage->body.rule = &storage->rule;
+	return (Client__Request){.body_case = CLIENT__REQUEST__BODY_SET_RULE, .set_rule = &storage->body};
 }
 
 static void test_late_requests__rule_change_does_not_undo_a_later_one(void **unused) {
+	struct rule_request a, b;
+	const Client__Request mistake = set_rule(&a, "anybody", STATE_MAY_ADMINISTER);
+	const Client__Request correction = set_rule(&b, "anybody", STATE_MAY_ALL);
+	uint64_t late = number_of(mistake);
+
 	(void)unused;
-	assert_int_equal(set_rule(CURRENT, HANDLE, false), LOCKD_OK);
-	last_id = 0;
-	assert_int_equal(set_rule(CURRENT, HANDLE + 1, true), LOCKD_OK);
+	assert_int_equal(ask_numbered(CURRENT, correction, number_of(correction)), LOCKD_OK);
 	advance_ms(LATE_MS);
-	assert_int_equal(set_rule(OLD, HANDLE, false), LOCKD_BUSY);
+	assert_int_equal(ask_numbered(OLD, mistake, late), LOCKD_MISMATCH);
+	/* An unconditional correction counts too. */
+	late = number_of(mistake);
+	assert_int_equal(ask_numbered(CURRENT, correction, 0), LOCKD_OK);
+	assert_int_equal(ask_numbered(OLD, mistake, late), LOCKD_MISMATCH);
 	assert_true(state_may(leader_state(), (struct state_text){0}, STATE_MAY_LOCK, (struct state_text){0}));
-	/* Without a handle, frame IDs need no order. */
-	assert_int_equal(set_rule(CURRENT, 0, false), LOCKD_OK);
-	last_id = 0;
-	assert_int_equal(set_rule(CURRENT, 0, true), LOCKD_OK);
+	/* A caller that still waits succeeds with the number in the refusal. */
+	assert_int_equal(ask_numbered(CURRENT, mistake, admin_sequence), LOCKD_OK);
 }
 
-static void test_late_requests__every_admin_request_can_be_overtaken(void **unused) {
-	Command__Order order = COMMAND__ORDER__INIT;
+static void test_late_requests__removal_of_a_missing_rule_is_a_correction(void **unused) {
+	struct rule_request a, b, c;
+	const Client__Request mistake = set_rule(&a, "user:bob", STATE_MAY_ALL), removal = set_rule(&b, "user:bob", 0);
+	uint64_t late;
+
+	(void)unused;
+	assert_int_equal(ask(CURRENT, set_rule(&c, "anybody", STATE_MAY_ALL)), LOCKD_OK);
+	late = number_of(mistake);
+	b.body.remove = true;
+	assert_int_equal(ask_numbered(CURRENT, removal, number_of(removal)), LOCKD_NOT_FOUND);
+	assert_int_equal(ask_numbered(OLD, mistake, late), LOCKD_MISMATCH);
+}
+
+static void test_late_requests__rules_of_other_principals_do_not_interfere(void **unused) {
+	struct rule_request a, b;
+	const Client__Request slow = set_rule(&a, "user:bob", STATE_MAY_SEE),
+			      fast = set_rule(&b, "anybody", STATE_MAY_ALL);
+	uint64_t sequence = number_of(slow);
+
+	(void)unused;
+	assert_int_equal(ask_numbered(CURRENT, fast, number_of(fast)), LOCKD_OK);
+	assert_int_equal(ask_numbered(CURRENT, slow, sequence), LOCKD_OK);
+}
+
+static void transfer_to(uint32_t node) {
+	Client__TransferLeader transfer = CLIENT__TRANSFER_LEADER__INIT;
+
+	transfer.node = node;
+	(void)post(CURRENT,
+		   (Client__Request){.body_case = CLIENT__REQUEST__BODY_TRANSFER_LEADER, .transfer_leader = &transfer});
+	advance_ms(2000);
+	leader = cluster_leader(&cluster);
+	assert_int_equal(leader, node);
+}
+
+/* The node does not know what another leader has admitted meanwhile. */
+static void test_late_requests__number_ends_with_its_term(void **unused) {
+	struct rule_request a;
+	const Client__Request mistake = set_rule(&a, "anybody", STATE_MAY_ADMINISTER);
+	const uint64_t late = number_of(mistake);
+	const uint32_t first = leader;
+
+	(void)unused;
+	transfer_to(first % 3 + 1);
+	connect_to_leader();
+	(void)number_of(mistake);
+	assert_int_equal(ask_numbered(OLD, mistake, late), LOCKD_MISMATCH);
+	transfer_to(first);
+	(void)number_of(mistake);
+	assert_int_equal(ask_numbered(OLD, mistake, late), LOCKD_MISMATCH);
+}
+
+/* The correction removes a node that is no member, so it writes nothing to the log. */
+static void test_late_requests__cluster_change_does_not_undo_a_later_one(void **unused) {
+	Client__MemberChange absent = CLIENT__MEMBER_CHANGE__INIT, *changes = &absent;
 	Client__ChangeMembers change = CLIENT__CHANGE_MEMBERS__INIT;
 	Client__TransferLeader transfer = CLIENT__TRANSFER_LEADER__INIT;
 	Client__Arrange arrange = CLIENT__ARRANGE__INIT;
 	Client__Recover recover = CLIENT__RECOVER__INIT;
 	const Client__Request requests[] = {
-		{.handle = HANDLE, .body_case = CLIENT__REQUEST__BODY_ORDER, .order = &order},
-		{.handle = HANDLE, .body_case = CLIENT__REQUEST__BODY_CHANGE_MEMBERS, .change_members = &change},
-		{.handle = HANDLE, .body_case = CLIENT__REQUEST__BODY_TRANSFER_LEADER, .transfer_leader = &transfer},
-		{.handle = HANDLE, .body_case = CLIENT__REQUEST__BODY_ARRANGE, .arrange = &arrange},
-		{.handle = HANDLE, .body_case = CLIENT__REQUEST__BODY_RECOVER, .recover = &recover},
+		{.body_case = CLIENT__REQUEST__BODY_CHANGE_MEMBERS, .change_members = &change},
+		{.body_case = CLIENT__REQUEST__BODY_TRANSFER_LEADER, .transfer_leader = &transfer},
+		{.body_case = CLIENT__REQUEST__BODY_ARRANGE, .arrange = &arrange},
+		{.body_case = CLIENT__REQUEST__BODY_RECOVER, .recover = &recover},
 	};
 
 	(void)unused;
-	assert_int_equal(set_rule(CURRENT, HANDLE, false), LOCKD_OK);
-	for (size_t i = 0; i < sizeof requests / sizeof *requests; i++)
-		assert_int_equal(ask(OLD, requests[i]), LOCKD_BUSY);
+	absent.kind = CLIENT__MEMBER_CHANGE__KIND__ABSENT;
+	absent.node = 4;
+	change.changes = &changes;
+	change.n_changes = 1;
+	arrange.kind = CLIENT__ARRANGE__KIND__BALANCE;
+	recover.resume = true;
+	for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+		const uint64_t late = number_of(requests[i]);
+
+		assert_int_equal(ask_numbered(CURRENT, requests[0], number_of(requests[0])), LOCKD_OK);
+		assert_int_equal(ask_numbered(OLD, requests[i], late), LOCKD_MISMATCH);
+	}
+}
+
+static void test_late_requests__wake_does_not_follow_a_later_one(void **unused) {
+	Command__Order order = COMMAND__ORDER__INIT;
+	const Client__Request wake = {.body_case = CLIENT__REQUEST__BODY_ORDER, .order = &order};
+	uint64_t late;
+
+	(void)unused;
+	order.kind = COMMAND__ORDER__KIND__WAKE;
+	order.name = cluster_bytes("lock");
+	late = number_of(wake);
+	assert_int_equal(ask_numbered(CURRENT, wake, number_of(wake)), LOCKD_NOT_FOUND);
+	assert_int_equal(ask_numbered(OLD, wake, late), LOCKD_MISMATCH);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(test_late_requests__##name, start, halt)
@@ -385,7 +479,11 @@ int main(void) {
 		TEST(acquire_does_not_follow_the_end_of_its_call),
 		TEST(displaced_lease_waiter_asks_again),
 		TEST(rule_change_does_not_undo_a_later_one),
-		TEST(every_admin_request_can_be_overtaken),
+		TEST(removal_of_a_missing_rule_is_a_correction),
+		TEST(rules_of_other_principals_do_not_interfere),
+		TEST(number_ends_with_its_term),
+		TEST(cluster_change_does_not_undo_a_later_one),
+		TEST(wake_does_not_follow_a_later_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
