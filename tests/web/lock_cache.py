@@ -66,6 +66,21 @@ def test_lists_follow_the_rules() -> None:
     lockctl("rule set anybody see")
 
 
+def test_recursive_rule_shows_more_only_to_its_user() -> None:
+    everything = ["a", "pay/june", "pay/open/rates", "payday", "z"]
+    others = ["a", "pay/june", "payday"]
+    for prefix, own in ("", everything), ("pay", everything[:-1]):
+        lockctl(f"rule set user:cyd see {prefix} --recursive")
+        eventually(lambda: names("cyd") == own, "cyd does not see the longer prefixes")
+        until = time.monotonic() + 1.5  # includes a refresh by each user
+        while time.monotonic() < until:
+            assert names("cyd") == own
+            assert names("ann") == ([*others, "z"] if not prefix else ["a", "z"])
+            time.sleep(0.1)
+        lockctl(f"rule remove user:cyd {prefix}")
+        eventually(lambda: names("cyd") == others, "cyd still sees the longer prefixes")
+
+
 def test_revoked_user_gets_no_list() -> None:
     eventually(lambda: names("bob") == ["a", "pay/june", "pay/open/rates", "payday"], "bob sees no locks")
     lockctl("cert revoke user:bob")

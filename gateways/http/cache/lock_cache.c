@@ -36,9 +36,11 @@ struct entry {
 	enum lockd_status status;       /* result of the last refresh */
 	int64_t began_ms, due_ms;       /* start of the last refresh, and time of the next one */
 	int64_t queried_ms;
-	int64_t needed_ms;  /* queries wait for a refresh that began at or after this time */
-	const char *prefix; /* stored after the entry */
+	int64_t needed_ms;          /* queries wait for a refresh that began at or after this time */
+	struct partition partition; /* its prefix is stored after the entry */
 };
+
+static const struct partition all_names = {(char[]){""}, false};
 
 struct lock_viewer {
 	struct lock_cache *cache;
@@ -72,26 +74,29 @@ struct lock_cache {
 static int entry_compare(const struct entry *a, const struct entry *b) {
 	if (a->owner != b->owner)
 		return (uintptr_t)a->owner < (uintptr_t)b->owner ? -1 : 1;
-	return strcmp(a->prefix, b->prefix);
+	if (a->partition.recursive != b->partition.recursive)
+		return a->partition.recursive ? 1 : -1;
+	return strcmp(a->partition.prefix, b->partition.prefix);
 }
 
 RB_GENERATE_INTERNAL(entry_index, entry, node, entry_compare, __attribute__((unused)) static)
 
-static struct entry *entry_find(struct lock_cache *cache, struct lock_viewer *owner, const char *prefix) {
-	return RB_FIND(entry_index, &cache->index, (&(struct entry){.owner = owner, .prefix = prefix}));
+static struct entry *entry_find(struct lock_cache *cache, struct lock_viewer *owner, struct partition partition) {
+	return RB_FIND(entry_index, &cache->index, (&(struct entry){.owner = owner, .partition = partition}));
 }
 
 /* Returns NULL if out of memory. */
-static struct entry *entry_get(struct lock_cache *cache, struct lock_viewer *owner, const char *prefix) {
-	struct entry *entry = entry_find(cache, owner, prefix);
+static struct entry *entry_get(struct lock_cache *cache, struct lock_viewer *owner, struct partition partition) {
+	struct entry *entry = entry_find(cache, owner, partition);
 
 	if (entry)
 		return entry;
-	entry = calloc(1, sizeof *entry + strlen(prefix) + 1);
+	entry = calloc(1, sizeof *entry + strlen(partition.prefix) + 1);
 	if (!entry)
 		return NULL;
 	entry->owner = owner;
-	entry->prefix = memcpy(entry + 1, prefix, strlen(prefix) + 1);
+	partition.prefix = memcpy(entry + 1, partition.prefix, strlen(partition.prefix) + 1);
+	entry->partition = partition;
 	RB_INSERT(entry_index, &cache->index, entry);
 	TAILQ_INSERT_TAIL(&cache->entries, entry, next);
 	return entry;
@@ -238,11 +243,12 @@ static enum lockd_status read_partitions(struct lock_viewer *reader, struct read
 		return status;
 	for (size_t i = 0; i < *n; i++) {
 		const struct entry *entry = batch[i].entry;
-		const char *partition = visibility_partition(&before, entry->prefix);
+		const struct partition *own = visibility_partition(&before, entry->partition.prefix);
 
 		batch[i].status = LOCKD_BUSY;
-		if (partition && !strcmp(partition, entry->prefix))
-			batch[i].status = lock_snapshot_read(reader->client, &before, partition, entry->latest,
+		if (own && own->recursive == entry->partition.recursive &&
+		    !strcmp(own->prefix, entry->partition.prefix))
+			batch[i].status = lock_snapshot_read(reader->client, &before, own->prefix, entry->latest,
 							     &batch[i].snapshot);
 		if (clock_ms() >= until_ms)
 			*n = i + 1;
@@ -384,7 +390,7 @@ void lock_viewer_free(struct lock_viewer *viewer) {
 			entry->reader = NULL;
 	while (cache->reading == viewer)
 		(void)pthread_cond_wait(&cache->changed, &cache->mutex);
-	entry = entry_find(cache, viewer, "");
+	entry = entry_find(cache, viewer, all_names);
 	if (entry)
 		entry_free(cache, entry);
 	(void)pthread_mutex_unlock(&cache->mutex);
@@ -427,8 +433,8 @@ static bool use_entries(struct lock_viewer *viewer, bool shared) {
 	bool waits = false;
 
 	for (size_t i = 0; i < (shared ? viewer->visibility.n : 1); i++) {
-		struct entry *entry = shared ? entry_get(viewer->cache, NULL, viewer->visibility.prefixes[i])
-					     : entry_get(viewer->cache, viewer, "");
+		struct entry *entry = shared ? entry_get(viewer->cache, NULL, viewer->visibility.partitions[i])
+					     : entry_get(viewer->cache, viewer, all_names);
 
 		if (entry && use_entry(viewer, entry))
 			waits = true;
@@ -445,8 +451,8 @@ static enum lockd_status collect(struct lock_viewer *viewer, bool shared, struct
 	if (!page->snapshots)
 		return LOCKD_NO_MEMORY;
 	for (size_t i = 0; i < n; i++) {
-		const struct entry *entry = shared ? entry_find(viewer->cache, NULL, viewer->visibility.prefixes[i])
-						   : entry_find(viewer->cache, viewer, "");
+		const struct entry *entry = shared ? entry_find(viewer->cache, NULL, viewer->visibility.partitions[i])
+						   : entry_find(viewer->cache, viewer, all_names);
 		struct lock_snapshot *snapshot;
 
 		if (!entry)

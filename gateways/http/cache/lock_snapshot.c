@@ -168,9 +168,10 @@ static void carry_heat(struct builder *builder, struct lock_record *record) {
 }
 
 static bool is_in_partition(const struct builder *builder, const char *name) {
-	const char *partition = builder->visibility ? visibility_partition(builder->visibility, name) : builder->prefix;
+	const struct partition *partition =
+		builder->visibility ? visibility_partition(builder->visibility, name) : NULL;
 
-	return partition && !strcmp(partition, builder->prefix);
+	return !builder->visibility || (partition && !strcmp(partition->prefix, builder->prefix));
 }
 
 static enum lockd_status append(struct builder *builder, const struct lockd_views *views) {

@@ -26,11 +26,15 @@ static uint64_t hash_text(uint64_t hash, const char *text) {
 	return hash;
 }
 
-static bool add_prefix(struct visibility *visibility, const char *prefix) {
-	if (visibility->n > 0 && !strcmp(visibility->prefixes[visibility->n - 1], prefix))
+static bool add_prefix(struct visibility *visibility, const char *prefix, bool recursive) {
+	struct partition *last = visibility->n > 0 ? &visibility->partitions[visibility->n - 1] : NULL;
+
+	if (last && !strncmp(last->prefix, prefix, strlen(last->prefix) + !last->recursive)) {
+		last->recursive |= recursive;
 		return true;
-	visibility->prefixes[visibility->n] = strdup(prefix);
-	return visibility->prefixes[visibility->n++];
+	}
+	visibility->partitions[visibility->n] = (struct partition){strdup(prefix), recursive};
+	return visibility->partitions[visibility->n++].prefix;
 }
 
 /* `rules` is NULL if the cluster has none. */
@@ -38,17 +42,18 @@ static bool fill(struct visibility *visibility, const char *principal, const str
 	uint64_t hash = hash_text(UINT64_C(0xcbf29ce484222325), principal);
 
 	visibility->authenticated = strcmp(principal, anonymous) != 0;
-	visibility->prefixes = calloc(rules ? rules->n + 1 : 1, sizeof *visibility->prefixes);
-	if (!visibility->prefixes)
+	visibility->partitions = calloc(rules ? rules->n + 1 : 1, sizeof *visibility->partitions);
+	if (!visibility->partitions)
 		return false;
 	if (!rules)
-		return add_prefix(visibility, "");
+		return add_prefix(visibility, "", false);
 	for (size_t i = 0; i < rules->n; i++) {
 		const struct lockd_rule *rule = rules->rules[i];
-		const bool sees = rule->rights & LOCKD_MAY_SEE;
+		const bool sees = rule->rights & LOCKD_MAY_SEE, recursive = rule->rights & LOCKD_RULE_RECURSIVE;
+		const char *scope = recursive ? "recursive" : "see";
 
-		hash = hash_text(hash_text(hash_text(hash, rule->prefix), rule->principal), sees ? "see" : "");
-		if (sees && applies_to(rule, principal) && !add_prefix(visibility, rule->prefix))
+		hash = hash_text(hash_text(hash_text(hash, rule->prefix), rule->principal), sees ? scope : "");
+		if (sees && applies_to(rule, principal) && !add_prefix(visibility, rule->prefix, recursive))
 			return false;
 	}
 	visibility->rules_hash = hash | 1;
@@ -78,32 +83,32 @@ enum lockd_status visibility_read(struct lockd_client *client, int timeout_ms, s
 
 void visibility_deinit(struct visibility *visibility) {
 	for (size_t i = 0; i < visibility->n; i++)
-		free(visibility->prefixes[i]);
-	free(visibility->prefixes);
+		free(visibility->partitions[i].prefix);
+	free(visibility->partitions);
 	*visibility = (struct visibility){0};
 }
 
 /* Finds the last prefix that is not sorted after the name. If that one does not match, any matching prefix is within the
  * bytes that both have in common, so the search continues with those. */
-const char *visibility_partition(const struct visibility *visibility, const char *name) {
+const struct partition *visibility_partition(const struct visibility *visibility, const char *name) {
 	for (size_t length = strlen(name), end = visibility->n; end > 0; end--) {
 		const char *prefix;
 		size_t common = 0;
 
 		for (size_t first = 1; first < end;) {
 			const size_t middle = (first + end) / 2;
-			const int order = strncmp(visibility->prefixes[middle], name, length);
+			const int order = strncmp(visibility->partitions[middle].prefix, name, length);
 
-			if (order > 0 || (order == 0 && visibility->prefixes[middle][length]))
+			if (order > 0 || (order == 0 && visibility->partitions[middle].prefix[length]))
 				end = middle;
 			else
 				first = middle + 1;
 		}
-		prefix = visibility->prefixes[end - 1];
+		prefix = visibility->partitions[end - 1].prefix;
 		while (prefix[common] && prefix[common] == name[common])
 			common++;
 		if (!prefix[common])
-			return prefix;
+			return &visibility->partitions[end - 1];
 		length = common;
 	}
 	return NULL;

@@ -42,11 +42,11 @@ enum lockd_status fake_visibility_read(struct lockd_client *client, int timeout_
 	if (rules_take_ms > timeout_ms)
 		return LOCKD_DEADLINE;
 	rule_reads++;
-	*ret = (struct visibility){.prefixes = calloc(partitions, sizeof(char *)),
+	*ret = (struct visibility){.partitions = calloc(partitions, sizeof(struct partition)),
 				   .n = partitions,
 				   .rules_hash = lock_reads >= rules_change_at};
 	for (size_t i = 0; i < ret->n; i++)
-		assert_true(asprintf(&ret->prefixes[i], "%04zu/", i) > 0);
+		assert_true(asprintf(&ret->partitions[i].prefix, "%04zu/", i) > 0);
 	return LOCKD_OK;
 }
 
@@ -136,15 +136,15 @@ static void test_visibility__finds_the_longest_prefix_in_every_set(void **state)
 	(void)state;
 	for (unsigned set = 0; set < 1U << N; set++)
 		for (size_t name = 0; name < N; name++) {
-			char *prefixes[N], *longest = NULL;
-			struct visibility visibility = {.prefixes = prefixes};
+			struct partition visible[N], *longest = NULL;
+			struct visibility visibility = {.partitions = visible};
 
 			for (size_t i = 0; i < N; i++) {
 				if (!(set >> i & 1))
 					continue;
-				prefixes[visibility.n++] = names[i];
+				visible[visibility.n++] = (struct partition){.prefix = names[i]};
 				if (!strncmp(names[name], names[i], strlen(names[i])))
-					longest = names[i];
+					longest = &visible[visibility.n - 1];
 			}
 			assert_ptr_equal(visibility_partition(&visibility, names[name]), longest);
 		}
