@@ -8,10 +8,23 @@
 #include <inttypes.h>
 #include <lockd/status.h>
 
+/* The first rules precede the first version in the log, and their cluster skips version 14. */
+static void check_version(const struct state *state, uint32_t node, uint32_t group) {
+	struct state_rule rule;
+
+	if (state_get_version(state).current != STATE_MACHINE_VERSION_CLOSED - 1)
+		return;
+	for (bool more = state_next_rule(state, NULL, &rule); more; more = state_next_rule(state, &rule, &rule))
+		if (rule.rights & STATE_RECURSIVE)
+			verdict_fail(VERDICT_SAFETY, "P15 rule-before-its-version",
+				     "n%u has a recursive rule in group %u at version 14", node, group);
+}
+
 void checker_rules_applied(struct sim *sim, uint32_t node) {
 	struct host *host = sim_host(sim, node);
 	raft_index applied = state_applied(node_state(host->node, sim->group));
 
+	check_version(node_state(host->node, sim->group), node, sim->group);
 	if (applied > host->applied_max[sim->group - 1].index)
 		host->applied_max[sim->group - 1] =
 			(struct host_entry){applied, raft_term_at(node_raft(host->node, sim->group), applied)};

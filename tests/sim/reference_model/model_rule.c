@@ -81,8 +81,30 @@ static struct model_rule sum(const struct model_rules *rules, const char *princi
 	return all;
 }
 
+/* Adds the recursive rules of shorter prefixes to those of the longest one. */
+static struct model_rule effective(const struct model_rules *rules, const char *principal, const char *name) {
+	int hold_length = longest(rules, name, (int)strlen(name));
+	struct model_rule all = sum(rules, principal, name, hold_length);
+
+	for (size_t i = 0; i < rules->n; i++) {
+		const struct model_rule *rule = &rules->rules[i];
+		int n = (int)strlen(rule->prefix);
+
+		if (!(rule->rights & STATE_RECURSIVE) || strncmp(rule->prefix, name, (size_t)n) != 0 ||
+		    !is_meant(rule->principal, principal))
+			continue;
+		all.rights |= rule->rights;
+		if (rule->hold_ms > 0 &&
+		    (all.hold_ms == 0 || n > hold_length || (n == hold_length && rule->hold_ms > all.hold_ms))) {
+			all.hold_ms = rule->hold_ms;
+			hold_length = n;
+		}
+	}
+	return all;
+}
+
 bool model_may(const struct model_rules *rules, const char *principal, uint32_t right, const char *name) {
-	return rules->n == 0 || (sum(rules, principal, name, longest(rules, name, (int)strlen(name))).rights & right);
+	return rules->n == 0 || (effective(rules, principal, name).rights & right);
 }
 
 bool model_may_lock(const struct model *model, const struct model_seat *seat) {
@@ -202,7 +224,7 @@ uint32_t model_hold_ms(const struct model *model, const char *principal, const s
 
 	for (uint32_t i = 0; i < n; i++) {
 		(void)model_name_of(wants[i].lock, name, sizeof(name));
-		uint32_t hold_ms = sum(rules, principal, name, longest(rules, name, (int)strlen(name))).hold_ms;
+		uint32_t hold_ms = effective(rules, principal, name).hold_ms;
 		if (hold_ms > 0 && (shortest == 0 || hold_ms < shortest))
 			shortest = hold_ms;
 	}

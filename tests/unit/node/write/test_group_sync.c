@@ -10,6 +10,7 @@
 enum { TTL_MS = 3600000 };
 
 static const Record__Rule all = {.rights = STATE_MAY_ALL}, see = {.rights = STATE_MAY_SEE};
+static const Record__Rule recursive = {.rights = STATE_MAY_ALL | STATE_RECURSIVE};
 
 static void expect_same_rules(size_t count) {
 	for (uint32_t group = 1; group <= 2; group++) {
@@ -152,6 +153,51 @@ static void test_group_sync__the_reply_names_a_group_that_lacks_the_change(void 
 		expect_same_rules(1);
 		two_groups_end();
 	}
+}
+
+/* Group 2 stays at version 14, because its leader does not hear the last node that is upgraded. */
+static void test_group_sync__a_recursive_rule_waits_for_version_15_in_each_group(void **unused) {
+	const uint32_t last = 1;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster.groups = 2;
+	cluster_node(&cluster, last)->machine_version_max = STATE_MACHINE_VERSION_CLOSED - 1;
+	cluster_restart(&cluster, last);
+	cluster_found(&cluster);
+	cluster_advance(&cluster, 5 * SECOND);
+	assert_int_equal(leader_of(1) + leader_of(2), 2 + 3);
+	assert_int_equal(set_rule(1, "", recursive), LOCKD_TOO_OLD);
+	expect_same_rules(0);
+
+	cluster_node(&cluster, last)->machine_version_max = STATE_MACHINE_VERSION_CLOSED;
+	cluster_node(&cluster, last)->broken_links = 1U << leader_of(2);
+	cluster_restart(&cluster, last);
+	cluster_advance(&cluster, 3 * SECOND);
+	assert_int_equal(state_get_version(state_of(1)).current, STATE_MACHINE_VERSION_CLOSED);
+	assert_int_equal(state_get_version(state_of(2)).current, STATE_MACHINE_VERSION_CLOSED - 1);
+	assert_int_equal(set_rule(1, "", recursive), LOCKD_OK);
+	assert_int_equal(state_get_version(state_of(2)).current, STATE_MACHINE_VERSION_CLOSED);
+	expect_same_rules(1);
+	two_groups_end();
+}
+
+static void test_group_sync__an_added_group_gets_a_recursive_rule_while_a_node_is_down(void **unused) {
+	Client__Arrange grow = CLIENT__ARRANGE__INIT;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster_found(&cluster);
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(set_rule(1, "", recursive), LOCKD_OK);
+	cluster_node(&cluster, leader_of(1) % 3 + 1)->cut = true;
+	grow.kind = CLIENT__ARRANGE__KIND__GROW;
+	grow.group = 2;
+	(void)send_request(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ARRANGE, .arrange = &grow});
+	cluster_advance(&cluster, 5 * SECOND);
+	assert_int_equal(state_get_version(state_of(2)).current, STATE_MACHINE_VERSION_CLOSED);
+	expect_same_rules(1);
+	two_groups_end();
 }
 
 static void begin_without_sync(void) {
@@ -331,6 +377,8 @@ int main(void) {
 		cmocka_unit_test(test_group_sync__a_new_group_gets_the_time_for_its_first_election),
 		cmocka_unit_test(test_group_sync__an_outdated_copy_denies_nothing),
 		cmocka_unit_test(test_group_sync__the_reply_names_a_group_that_lacks_the_change),
+		cmocka_unit_test(test_group_sync__a_recursive_rule_waits_for_version_15_in_each_group),
+		cmocka_unit_test(test_group_sync__an_added_group_gets_a_recursive_rule_while_a_node_is_down),
 		cmocka_unit_test(test_group_sync__the_upgrade_reconciles_and_logs_differences),
 		cmocka_unit_test(test_group_sync__copies_more_rules_than_fit_into_an_entry),
 		cmocka_unit_test(test_group_sync__a_session_ends_in_every_group),

@@ -144,9 +144,9 @@ static uint32_t oracle_rights(const struct oracle *oracle, const char *principal
 	}
 	for (size_t i = 0; i < oracle->n; i++) {
 		const char *prefix = oracle->rules[i].prefix;
-		if (strlen(prefix) == longest && strncmp(prefix, name, longest) == 0 &&
-		    is_meant(oracle->rules[i].principal, principal))
-			rights |= oracle->rules[i].rights;
+		if ((strlen(prefix) == longest || oracle->rules[i].rights & STATE_RECURSIVE) &&
+		    strncmp(prefix, name, strlen(prefix)) == 0 && is_meant(oracle->rules[i].principal, principal))
+			rights |= oracle->rules[i].rights & STATE_MAY_ALL;
 	}
 	return oracle->n > 0 ? rights : STATE_MAY_ALL;
 }
@@ -208,7 +208,7 @@ static void test_rule__the_longest_prefix_decides(void **test) {
 												    "c"};
 
 	(void)test;
-	for (unsigned round = 1; round <= 60; round++) {
+	for (unsigned round = 1; round <= 120; round++) {
 		unsigned seed = round;
 		struct oracle oracle = {0};
 		struct replica replica;
@@ -228,6 +228,8 @@ static void test_rule__the_longest_prefix_decides(void **test) {
 			const char *principal = draw(&seed, meant, sizeof meant / sizeof *meant);
 			uint32_t rights = (uint32_t)rand_r(&seed) % (STATE_MAY_ALL + 1);
 
+			if (round > 60 && rand_r(&seed) % 5 == 0)
+				rights |= STATE_RECURSIVE;
 			draw_name(&seed, 5, name);
 			oracle_set(&oracle, name, principal, rights);
 			assert_int_equal(set(&replica, "root", name, principal, rights), LOCKD_OK);
@@ -246,7 +248,80 @@ static void test_rule__the_longest_prefix_decides(void **test) {
 	}
 }
 
+static void set_hold(struct replica *replica, const char *prefix, const char *meant, uint32_t rights, uint32_t ms) {
+	struct script script;
+
+	script_rule(&script, ann, prefix, meant, rights);
+	script.body.set_rule.rule->hold_ms = ms;
+	assert_int_equal(replica_request(replica, &script), LOCKD_OK);
+}
+
+static uint32_t hold_of(const struct replica *replica, const char *name) {
+	struct state_access access;
+
+	state_get_access(replica->state, text(bob), text(name), &access);
+	return access.hold_ms;
+}
+
+static void test_rule__the_longest_prefix_that_sets_a_max_hold_decides(void **unused) {
+	struct replica replica, copy;
+
+	(void)unused;
+	init_ruled(&replica);
+	set_hold(&replica, "a", "user:*", STATE_RECURSIVE, 5000);
+	set_hold(&replica, "ab", bob, STATE_MAY_LOCK, 1000);
+	set_hold(&replica, "abc", bob, STATE_MAY_LOCK, 0);
+	set_hold(&replica, "abcd", bob, STATE_MAY_LOCK | STATE_RECURSIVE, 9000);
+	set_hold(&replica, "abcde", ann, STATE_MAY_LOCK, 2000);
+	replica_copy(&replica, REPLICA_KEEP_IDS, &copy);
+	assert_int_equal(hold_of(&copy, "x"), 0);
+	assert_int_equal(hold_of(&copy, "ab"), 1000);
+	assert_int_equal(hold_of(&copy, "abc"), 5000);
+	assert_int_equal(hold_of(&copy, "abcde"), 9000);
+	replica_deinit(&copy);
+	replica_deinit(&replica);
+}
+
+static void test_rule__a_recursive_rule_needs_version_15(void **unused) {
+	struct replica replica;
+	struct script script;
+
+	(void)unused;
+	replica_init(&replica);
+	script_version(&script, replica.term, STATE_MACHINE_VERSION_CLOSED - 1);
+	replica_apply(&replica, &script, 1);
+	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL | STATE_RECURSIVE), LOCKD_INVALID);
+	assert_false(state_has_rules(replica.state));
+	script_version(&script, replica.term, STATE_MACHINE_VERSION_CLOSED);
+	replica_apply(&replica, &script, 1);
+	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL | STATE_RECURSIVE << 1), LOCKD_INVALID);
+	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL | STATE_RECURSIVE), LOCKD_OK);
+	replica_deinit(&replica);
+}
+
 /* ---- Enforcement ---- */
+
+static void test_rule__a_waiter_keeps_a_recursive_permission_until_the_flag_is_removed(void **unused) {
+	struct replica replica;
+	state_session_id a, b;
+
+	(void)unused;
+	init_ruled(&replica);
+	assert_int_equal(set(&replica, ann, "", bob, STATE_MAY_LOCK | STATE_RECURSIVE), LOCKD_OK);
+	a = open_session(&replica, ann, 1);
+	b = open_session(&replica, bob, 2);
+	assert_int_equal(replica_acquire(&replica, a, 1, "team/x", 0), LOCKD_OK);
+	assert_int_equal(replica_acquire(&replica, a, 2, "team/y", 0), LOCKD_OK);
+	assert_int_equal(replica_acquire(&replica, b, 1, "team/x", 1000), LOCKD_QUEUED);
+	assert_int_equal(replica_acquire(&replica, b, 2, "team/y", 1000), LOCKD_QUEUED);
+	assert_int_equal(set(&replica, ann, "team/", bob, 0), LOCKD_OK);
+	assert_int_equal(replica_release(&replica, a, 3, "team/x", replica_token(&replica, "team/x")), LOCKD_OK);
+	(void)replica_resolved(&replica, b, 1, LOCKD_OK);
+	assert_int_equal(set(&replica, ann, "", bob, STATE_MAY_LOCK), LOCKD_OK);
+	assert_int_equal(replica_release(&replica, a, 4, "team/y", replica_token(&replica, "team/y")), LOCKD_OK);
+	(void)replica_resolved(&replica, b, 2, LOCKD_DENIED);
+	replica_deinit(&replica);
+}
 
 static void test_rule__a_refusal_stands(void **test) {
 	struct replica replica, copy;
@@ -533,6 +608,9 @@ int main(void) {
 		cmocka_unit_test(test_rule__whoever_changes_rules_can_undo_it),
 		cmocka_unit_test(test_rule__an_administrator_of_a_prefix_rules_below_it),
 		cmocka_unit_test(test_rule__the_longest_prefix_decides),
+		cmocka_unit_test(test_rule__the_longest_prefix_that_sets_a_max_hold_decides),
+		cmocka_unit_test(test_rule__a_recursive_rule_needs_version_15),
+		cmocka_unit_test(test_rule__a_waiter_keeps_a_recursive_permission_until_the_flag_is_removed),
 		cmocka_unit_test(test_rule__a_refusal_stands),
 		cmocka_unit_test(test_rule__a_waiter_is_judged_when_its_turn_comes),
 		cmocka_unit_test(test_rule__a_waiter_of_an_older_log_is_judged_once),
