@@ -19,7 +19,7 @@ x-node: &node
   # The rules apply only to a new cluster. user:lockd is lockctl in a node's container.
   command:
     - --config=/var/lib/lockd/node/lockd.conf
-    - --first-rule=user:lockd all
+    - --first-rule=user:lockd all --recursive
     - --first-rule=user:app see,lock
   # Unlike the command, these also apply to `lockd recover`.
   environment: &node-environment

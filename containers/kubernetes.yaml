@@ -126,7 +126,7 @@ spec:
             - {name: LOCKD_ENDPOINTS, value: /var/lib/lockd/socket}
           # A new cluster has two administrators: first-admin, which is user:admin by default, and lockctl in this container,
           # whose user ID the platform may assign.
-          command: [sh, -c, 'exec lockd --first-rule="user:$$(id -un 2>/dev/null) all" "$@"', sh]
+          command: [sh, -c, 'exec lockd --first-rule="user:$$(id -un 2>/dev/null) all --recursive" "$@"', sh]
           args:
             - --tls=require
             - --listen-local=/var/lib/lockd/socket

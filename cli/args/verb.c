@@ -850,7 +850,7 @@ const struct verb verbs[] = {
 		.name = "rule set",
 		.operands = {"PRINCIPAL", "PERMISSIONS", "PREFIX"},
 		.operands_min = 2,
-		.options = {OPTIONS_CHANGING, [OPTION_LIMIT] = true, [OPTION_MAX_HOLD] = true},
+		.options = {OPTIONS_CHANGING, [OPTION_LIMIT] = true, [OPTION_RECURSIVE] = true, [OPTION_MAX_HOLD] = true},
 		.summary = "create or replace an access rule",
 		.description = "PRINCIPAL is a client identity such as user:NAME, taken from its certificate or\n"
 			       "its Unix socket connection. A trailing * matches any suffix, and 'anybody'\n"
@@ -858,8 +858,8 @@ const struct verb verbs[] = {
 			       "see, lock, revoke and admin.\n"
 			       "\n"
 			       "The rule covers lock names that begin with PREFIX (default: all names). For\n"
-			       "each name, only the rules with the longest matching prefix apply, and their\n"
-			       "permissions are combined.\n"
+			       "each name, the permissions of the rules with the longest matching prefix are\n"
+			       "combined with those of the recursive rules with shorter ones.\n"
 			       "\n"
 			       "The exit status is 77 if you lack permission or the change would lock you out.\n"
 			       "Start with the first two examples, which restrict no client and keep ann as an\n"
@@ -867,7 +867,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl rule set anybody all\n"
-			       "  lockctl rule set user:ann all\n"
+			       "  lockctl rule set user:ann all --recursive\n"
 			       "  lockctl rule set anybody see,lock --limit sessions=20,locks=200\n"
 			       "  lockctl rule set 'user:pay-*' see,lock payroll/ --max-hold 1h\n",
 		.overrides = OVERRIDES(

@@ -37,7 +37,7 @@ void instructions_for_new_cluster(const char *directory) {
 
 void instructions_for_root_access(void) {
 	puts("\nAs the administrator, allow root on the hosts to check the cluster and back it up:\n"
-	     "  lockctl rule set 'host:*' see,lock,admin");
+	     "  lockctl rule set 'host:*' see,lock,admin --recursive");
 }
 
 void instructions_for_new_nodes(const struct host_list *list, const struct host_list *before) {

@@ -59,7 +59,7 @@ void template_node(FILE *out, const struct host_list *list, const struct setup_h
 		      any, PORT_PEER, any, PORT_CLIENT);
 	if (list->has_root_rule)
 		(void)fputs("\n# A new cluster begins with this rule and one for user:admin.\n"
-			    "first-rule = host:* see,lock,admin\n",
+			    "first-rule = host:* see,lock,admin --recursive\n",
 			    out);
 	if (list->has_metrics)
 		(void)fprintf(out, "\nlisten-metrics = %s:%d\n", any, PORT_NODE_METRICS);

@@ -24,6 +24,20 @@ static bool is_anybody(const struct lockd_rule *rule) {
 	return strcmp(rule->principal, "anybody") == 0;
 }
 
+static bool is_recursive(const struct lockd_rule *rule) {
+	return rule->rights & LOCKD_RULE_RECURSIVE;
+}
+
+static unsigned rights_of(const struct lockd_rule *rule) {
+	return rule->rights & RULE_RIGHTS_ALL;
+}
+
+static bool is_above(const struct lockd_rule *rule, const char *prefix) {
+	size_t n = strlen(prefix_of(rule));
+
+	return n < strlen(prefix) && starts_with(prefix, prefix_of(rule), n);
+}
+
 static bool has_same_key(const struct lockd_rule *a, const struct lockd_rule *b) {
 	return strcmp(prefix_of(a), prefix_of(b)) == 0 && strcmp(a->principal, b->principal) == 0;
 }
@@ -83,10 +97,18 @@ static bool has_limits(const struct lockd_rule *rule) {
 /* Rules only add permissions, so a rule that grants less than a broader one restricts nothing. */
 static bool report_no_effect(const char *lead, const struct lockd_rule *rule, const struct lockd_rule *other) {
 	const char *prefix = prefix_of(rule);
+	const bool grants_less =
+		!has_limits(rule) && rights_of(rule) != rights_of(other) && (rule->rights & ~other->rights) == 0;
 
-	if (has_same_key(rule, other) || !covers(other, rule) || strcmp(prefix, prefix_of(other)) != 0)
+	if (has_same_key(rule, other) || !covers(other, rule))
 		return false;
-	if (!has_limits(rule) && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
+	if (grants_less && is_recursive(other) && is_above(other, prefix))
+		report("%s: the rule for %s under %s does not restrict that principal, because the recursive rule for "
+		       "%s also applies and grants more permissions; reduce that rule, or set it without --recursive",
+		       lead, rule->principal, prefix, other->principal);
+	else if (strcmp(prefix, prefix_of(other)) != 0)
+		return false;
+	else if (grants_less)
 		report("%s: the rule for %s%s%s does not restrict that principal, because the broader rule for %s also "
 		       "applies and grants more permissions; move the extra permissions from the broader rule to rules "
 		       "for individual principals",
@@ -103,7 +125,7 @@ static bool report_no_effect(const char *lead, const struct lockd_rule *rule, co
 
 /* The first rules give each principal its permissions while `anybody all` keeps the clients working. */
 static bool prepares_removal(const struct lockd_rule *rule, const struct lockd_rule *other) {
-	return rule->rights != 0 && is_anybody(other) && other->rights == RULE_RIGHTS_ALL && !has_limits(other);
+	return rights_of(rule) != 0 && is_anybody(other) && rights_of(other) == RULE_RIGHTS_ALL && !has_limits(other);
 }
 
 bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored) {
@@ -125,16 +147,16 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 
 	if (strcmp(prefix, other_prefix) == 0 || !covers(other, rule))
 		return;
-	if (!has_limits(rule) && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
+	if (!has_limits(rule) && rights_of(rule) == 0 && rights_of(other) != 0 && !is_anybody(rule) &&
 	    strcmp(rule->principal, other->principal) != 0 && starts_with(other_prefix, prefix, strlen(prefix)))
 		report("%s: warning: %s can still access names under %s, because the rule for %s has a longer prefix "
 		       "and takes precedence; remove the permissions from the rule with the longer prefix",
 		       verb, rule->principal, other_prefix, other->principal);
-	if (strcmp(verb, "rule set") == 0 && other->hold_ms > 0 && rule->hold_ms == 0 &&
+	if (strcmp(verb, "rule set") == 0 && other->hold_ms > 0 && rule->hold_ms == 0 && !is_recursive(other) &&
 	    (rule->rights & LOCKD_MAY_LOCK) && starts_with(prefix, other_prefix, strlen(other_prefix)))
 		report("%s: warning: the new rule has no --max-hold and overrides the rule on the shorter prefix "
 		       "'%s', so that rule's maximum hold time no longer applies under %s for %s; repeat --max-hold "
-		       "in the new rule",
+		       "in the new rule, or make the other rule recursive",
 		       verb, other_prefix, prefix, rule->principal);
 }
 
@@ -149,91 +171,63 @@ void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const str
 			warn_of_overlap(verb, rule, stored->rules[i]);
 }
 
-void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const struct lockd_rules *stored) {
-	const char *prefix = prefix_of(rule);
-	unsigned granted = 0;
+/* Evaluates the rules like the cluster, for the clients that `who` matches. The admin permission always extends to
+ * longer prefixes. */
+static unsigned rights_at(const char *name, const struct lockd_rule *who, const struct lockd_rules *stored) {
+	unsigned rights = 0, inherited = 0;
+	const char *longest = "";
 
-	for (size_t i = 0; i < stored->n; i++)
-		if (strcmp(prefix_of(stored->rules[i]), prefix) == 0)
-			granted |= stored->rules[i]->rights;
-	if (granted == 0 && *prefix && !is_anybody(rule))
-		report("rule set: warning: no principal can now access names under %s: the rule for %s grants "
-		       "nothing and overrides all rules with shorter prefixes; add rules with this prefix for the "
-		       "principals that need access",
-		       prefix, rule->principal);
-}
-
-static bool is_above(const struct lockd_rule *rule, const char *prefix) {
-	size_t n = strlen(prefix_of(rule));
-
-	return n < strlen(prefix) && starts_with(prefix, prefix_of(rule), n);
-}
-
-/* Returns the permissions that the rules with exactly this prefix give to the principal of `rule`. */
-static unsigned rights_at(const char *prefix, const struct lockd_rule *rule, const struct lockd_rules *stored) {
-	unsigned rights = 0;
-
-	for (size_t i = 0; i < stored->n; i++)
-		if (strcmp(prefix_of(stored->rules[i]), prefix) == 0 && covers(stored->rules[i], rule))
-			rights |= stored->rules[i]->rights;
-	return rights;
-}
-
-static bool administers(const struct lockd_rule *rule, const char *prefix) {
-	return (rule->rights & LOCKD_MAY_ADMINISTER) && is_above(rule, prefix);
-}
-
-/* Whether rule i is the first that makes its principal an administrator of the prefix. A principal with a rule of its
- * own for the prefix has the permissions that were chosen for it, and is left out. */
-static bool is_implicit_administrator(const struct lockd_rules *stored, size_t i, const char *prefix) {
-	const struct lockd_rule *rule = stored->rules[i];
-
-	for (size_t j = 0; j < stored->n; j++) {
-		const struct lockd_rule *other = stored->rules[j];
-
-		if (strcmp(other->principal, rule->principal) == 0 &&
-		    (strcmp(prefix_of(other), prefix) == 0 || (j < i && administers(other, prefix))))
-			return false;
-	}
-	/* To restore the access of every client would defeat the new rule. A host needs none for its backups. */
-	return administers(rule, prefix) && !is_anybody(rule) &&
-	       !starts_with(rule->principal, "host:", strlen("host:"));
-}
-
-static void warn_of_loss(const char *principal, const char *prefix, unsigned before, unsigned lost) {
-	char text[RULE_RIGHTS_TEXT_BYTES], *command = NULL;
-	size_t n;
-	FILE *stream = open_memstream(&command, &n);
-
-	if (!stream)
-		return;
-	(void)fputs(*principal == '-' || *prefix == '-' ? "-- " : "", stream);
-	shell_word_print(stream, principal);
-	(void)fprintf(stream, " %s ", before == RULE_RIGHTS_ALL ? "all" : rule_rights_text(before, false, text));
-	shell_word_print(stream, prefix);
-	if (fclose(stream) == 0)
-		report("rule set: warning: the administrator %s has lost the permissions %s under %s, because only the "
-		       "longest matching prefix applies; to restore them, run: lockctl rule set %s",
-		       principal, rule_rights_text(lost, false, text), prefix, command);
-	free(command);
-}
-
-void rule_advice_warn_of_administrators(const struct lockd_rule *rule, const struct lockd_rules *stored) {
-	const char *prefix = prefix_of(rule), *parent = "";
-
-	for (size_t i = 0; i < stored->n; i++)
-		if (is_above(stored->rules[i], prefix) && strlen(prefix_of(stored->rules[i])) > strlen(parent))
-			parent = prefix_of(stored->rules[i]);
 	for (size_t i = 0; i < stored->n; i++) {
-		const struct lockd_rule *administrator = stored->rules[i];
-		unsigned before, lost;
+		const struct lockd_rule *rule = stored->rules[i];
 
-		if (!is_implicit_administrator(stored, i, prefix))
+		if (!starts_with(name, rule->prefix, strlen(rule->prefix)))
 			continue;
-		before = rights_at(parent, administrator, stored);
-		/* The admin permission extends to longer prefixes, so it is never lost. */
-		lost = before & ~rights_at(prefix, administrator, stored) & ~(unsigned)LOCKD_MAY_ADMINISTER;
-		if (lost)
-			warn_of_loss(administrator->principal, prefix, before, lost);
+		if (strcmp(rule->prefix, longest) != 0)
+			rights = inherited;
+		longest = rule->prefix;
+		if (covers(rule, who)) {
+			rights |= rule->rights;
+			inherited |= is_recursive(rule) ? rule->rights : rule->rights & LOCKD_MAY_ADMINISTER;
+		}
 	}
+	return stored->n > 0 ? rights & RULE_RIGHTS_ALL : RULE_RIGHTS_ALL;
+}
+
+static bool report_loss(const char *verb, const char *prefix, const struct lockd_rule *who,
+			const struct lockd_rules *before, const struct lockd_rules *after) {
+	const unsigned lost = rights_at(prefix, who, before) & ~rights_at(prefix, who, after);
+	char text[RULE_RIGHTS_TEXT_BYTES];
+
+	if (lost)
+		report("%s: warning: %s has lost the permissions %s%s%s", verb, who->principal,
+		       rule_rights_text(lost, false, text), *prefix ? " under " : "", prefix);
+	return lost;
+}
+
+void rule_advice_warn_of_losses(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *before,
+				const struct lockd_rules *after) {
+	const bool removed = strcmp(verb, "rule remove") == 0;
+	const char *prefix = prefix_of(rule);
+	bool displaces = false;
+
+	if (before->n == 0)
+		(void)report_loss(verb, prefix, &(struct lockd_rule){.principal = "anybody"}, before, after);
+	for (size_t i = 0; i < before->n; i++) {
+		const struct lockd_rule *other = before->rules[i];
+		const bool own = strcmp(other->principal, rule->principal) == 0;
+		size_t first = 0;
+
+		while (strcmp(before->rules[first]->principal, other->principal) != 0)
+			first++;
+		if (first == i && !(own && removed) && report_loss(verb, prefix, other, before, after))
+			displaces |= !own && after->n > before->n;
+		/* The rule may have been recursive. The rules are sorted by prefix, and each prefix is checked once. */
+		if (!removed && i > 0 && strcmp(other->prefix, before->rules[i - 1]->prefix) != 0 &&
+		    is_above(rule, other->prefix))
+			(void)report_loss(verb, other->prefix, rule, before, after);
+	}
+	if (displaces)
+		report("%s: the rules for %s replace those for shorter prefixes; to restore a principal's access, set "
+		       "its rule again with --recursive, or add one for this prefix",
+		       verb, prefix);
 }

@@ -10,9 +10,8 @@
 bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored);
 /* Prints warnings about `rule`, which is one of `stored`. */
 void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored);
-/* Warns if `rule` makes its prefix inaccessible. Only an administrator of the prefix sees enough rules to tell. */
-void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const struct lockd_rules *stored);
-/* Warns of each administrator that loses permissions under the prefix of `rule`, and prints the restoring command. */
-void rule_advice_warn_of_administrators(const struct lockd_rule *rule, const struct lockd_rules *stored);
+/* Names each principal that has lost permissions because `rule` was set or removed, except that of a removed rule. */
+void rule_advice_warn_of_losses(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *before,
+				const struct lockd_rules *after);
 
 #endif

@@ -49,53 +49,42 @@ static int refuse(struct lockd_client *client, const struct arguments *arguments
 	return status == LOCKD_LOCKED_OUT ? EXIT_DENIED : report_status(client, verb, status);
 }
 
-static int check_rule(struct lockd_client *client, const struct arguments *arguments, const struct lockd_rule *rule) {
-	struct lockd_rules *rules;
-	enum lockd_status status = lockd_get_rules(client, arguments->timeout_ms, &rules);
-	bool accepted;
+static int apply(struct lockd_client *client, const struct arguments *arguments, const struct lockd_rule *rule,
+		 bool remove, const struct lockd_rules *before) {
+	enum lockd_status status =
+		remove ? lockd_remove_rule(client, rule->prefix, rule->principal, arguments->timeout_ms)
+		       : lockd_set_rule(client, rule, arguments->timeout_ms);
+	int r = status ? refuse(client, arguments, status) : 0;
+	struct lockd_rules *after;
 
-	if (status)
-		return status == LOCKD_DENIED ? 0 : report_status(client, arguments->verb->name, status);
-	accepted = rule_advice_accepts(rule, rules);
-	lockd_rules_free(rules);
-	return accepted ? 0 : mistakes_refuse();
-}
-
-static int set_rule(struct lockd_client *client, const struct arguments *arguments, const struct lockd_rule *rule) {
-	int r = mistakes_are_allowed() ? 0 : check_rule(client, arguments, rule);
-	struct lockd_rules *rules;
-	enum lockd_status status;
-
-	if (r)
-		return r;
-	status = lockd_set_rule(client, rule, arguments->timeout_ms);
-	if (status)
-		return refuse(client, arguments, status);
-	/* The rule is in force, so a failure to read the others is not an error. */
-	if (lockd_get_rules(client, arguments->timeout_ms, &rules) == LOCKD_OK) {
-		rule_advice_warn(arguments->verb->name, rule, rules);
-		rule_advice_warn_of_closed_prefix(rule, rules);
-		rule_advice_warn_of_administrators(rule, rules);
-		lockd_rules_free(rules);
+	/* The change is in force, so a failure to read the rules is not an error. */
+	if (!status && before && lockd_get_rules(client, arguments->timeout_ms, &after) == LOCKD_OK) {
+		if (!remove)
+			rule_advice_warn(arguments->verb->name, rule, after);
+		rule_advice_warn_of_losses(arguments->verb->name, rule, before, after);
+		lockd_rules_free(after);
 	}
-	return 0;
+	if (remove && (status == LOCKD_OK || status == LOCKD_NOT_FOUND) && !(rule->prefix && *rule->prefix))
+		rule_leftovers_warn(client, rule->principal, arguments->timeout_ms);
+	return r;
 }
 
 static int change(const struct arguments *arguments, const struct lockd_rule *rule, bool remove) {
+	struct lockd_rules *before = NULL;
 	struct lockd_client *client;
 	enum lockd_status status;
 	int r = connection_open(arguments, &client);
 
 	if (r)
 		return r;
-	if (remove) {
-		status = lockd_remove_rule(client, rule->prefix, rule->principal, arguments->timeout_ms);
-		r = status ? refuse(client, arguments, status) : 0;
-		if ((status == LOCKD_OK || status == LOCKD_NOT_FOUND) && !(rule->prefix && *rule->prefix))
-			rule_leftovers_warn(client, rule->principal, arguments->timeout_ms);
-	} else {
-		r = set_rule(client, arguments, rule);
-	}
+	status = lockd_get_rules(client, arguments->timeout_ms, &before);
+	if (status && status != LOCKD_DENIED)
+		r = report_status(client, arguments->verb->name, status);
+	else if (before && !remove && !mistakes_are_allowed() && !rule_advice_accepts(rule, before))
+		r = mistakes_refuse();
+	else
+		r = apply(client, arguments, rule, remove, before);
+	lockd_rules_free(before);
 	lockd_close(client);
 	return r;
 }
@@ -113,6 +102,7 @@ int verb_rule_set(const struct arguments *arguments) {
 
 	if (!parse_rights(arguments, &rule.rights))
 		return EXIT_USAGE;
+	rule.rights |= arguments_given(arguments, OPTION_RECURSIVE) ? LOCKD_RULE_RECURSIVE : 0;
 	if (strcmp(rule.principal, "*") == 0) {
 		report("%s: '*' is not a principal; use 'anybody' to match all clients", arguments->verb->name);
 		return EXIT_USAGE;
@@ -137,7 +127,7 @@ static const struct column columns[] = {
 	{"PREFIX", "prefix", COLUMN_TEXT, 0},        {"PRINCIPAL", "principal", COLUMN_TEXT, 0},
 	{"PERMISSIONS", "rights", COLUMN_TEXT, 0},   {"SESSIONS", "sessions", COLUMN_COUNT, 1},
 	{"LOCKS", "locks", COLUMN_COUNT, 1},         {"WAITERS", "waiters", COLUMN_COUNT, 1},
-	{"HOLD", "max_hold_ms", COLUMN_DURATION, 1},
+	{"HOLD", "max_hold_ms", COLUMN_DURATION, 1}, {"RECURSIVE", "recursive", COLUMN_BOOL, 0},
 };
 
 const struct sheet rule_sheet = {"rules", columns, sizeof columns / sizeof *columns};
@@ -152,6 +142,7 @@ static void put_limit(struct table *table, uint32_t limit) {
 
 static int print_rules(const struct lockd_rules *rules, const char *output, bool json) {
 	char text[RULE_RIGHTS_TEXT_BYTES];
+	bool any_recursive = false;
 	struct table table;
 
 	table_init(&table, &rule_sheet, output, json);
@@ -166,7 +157,11 @@ static int print_rules(const struct lockd_rules *rules, const char *output, bool
 		put_limit(&table, rule->locks);
 		put_limit(&table, rule->waiters);
 		put_limit(&table, rule->hold_ms);
+		table_put_bool(&table, rule->rights & LOCKD_RULE_RECURSIVE);
+		any_recursive |= rule->rights & LOCKD_RULE_RECURSIVE;
 	}
+	if (!any_recursive)
+		table_hide(&table, "recursive");
 	return table_print(&table);
 }
 
@@ -189,13 +184,15 @@ int verb_rule_ls(struct lockd_client *client, const struct arguments *arguments)
 static int print_access(const struct arguments *arguments, const struct lockd_decision *access, unsigned asked) {
 	const char *name = arguments->operands[2];
 	bool may = (access->rights & asked) == asked;
+	bool inherits = access->rules.n > 0 && strcmp(access->rules.rules[0]->prefix, access->prefix) != 0;
 
 	if (!access->ruled) {
 		visible_print("%s may %s %s: there are no rules\n", access->principal, arguments->operands[1], name);
 		return 0;
 	}
-	visible_print("%s may %s%s %s, by the rules for %s\n", access->principal, may ? "" : "not ",
-		      arguments->operands[1], name, *access->prefix ? access->prefix : "every name");
+	visible_print("%s may %s%s %s, by the rules for %s%s\n", access->principal, may ? "" : "not ",
+		      arguments->operands[1], name, *access->prefix ? access->prefix : "every name",
+		      inherits ? " and the recursive rules for shorter prefixes" : "");
 	if (access->rules.n == 0)
 		visible_print("none of these rules applies to %s\n", access->principal);
 	(void)print_rules(&access->rules, NULL, false);

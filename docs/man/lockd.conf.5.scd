@@ -162,8 +162,8 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 
 *first-admin* (default user:admin if a cluster is bootstrapped with TLS)
 	The administrator of a new cluster. A cluster that is bootstrapped with *tls = require*, this key or *first-rule*
-	begins with the rule _PRINCIPAL all_, and denies everybody else until rules say more. A restore or recovery keeps
-	the rules of its data. Set the key on every node.
+	begins with the rule _PRINCIPAL all --recursive_, and denies everybody else until rules say more. A restore or
+	recovery keeps the rules of its data. Set the key on every node.
 
 	If the key is set on a running cluster without rules, all other clients wait until that principal sets a rule, and
 	holders lose their leases.

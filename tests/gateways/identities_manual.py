@@ -37,11 +37,12 @@ def test_rules():
                 for rule in json.loads(cluster.lockctl("rule", "ls", "--json"))["rules"]}
 
     rules, script = blocks("Rules in Git")
-    administrators = {("user:admin", None): (0, 0), ("host:*", None): (0, 0)}
-    wanted = {**administrators, ("user:admin", "payments/"): (0, 0), ("user:payments", None): (1000, 0),
-              ("user:payments", "payments/"): (0, 3600000)}
+    administrators = {("user:admin", None): (0, 0), ("host:*", None): (0, 0), ("user:oncall", None): (0, 0)}
+    wanted = {**administrators, ("user:payments", None): (1000, 0), ("user:payments", "payments/"): (0, 3600000)}
     assert apply(rules) == apply("\ufeff" + rules.replace("\n", "\r\n")) == wanted
-    for faulty in "", "user:admin all -\nuser:ci lokc -\n", "user:admin all -\nuser:ci all\n":
+    run("lockctl rule test user:oncall see,revoke payments/june")
+    admin = "user:admin all - --recursive\n"
+    for faulty in "", f"{admin}user:ci lokc -\n", f"{admin}user:ci all\n":
         assert apply(faulty, succeeds=False) == wanted
     assert apply(re.sub(".*payments.*\n", "", rules)) == administrators
 

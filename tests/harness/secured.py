@@ -11,7 +11,8 @@ from pathlib import Path
 from processes import Cluster
 
 # SETUP's rules, and the user that it suggests for revocations, which here can also hold locks.
-RULES = {"user:admin": "all", "host:*": "see,lock,admin", "user:app": "see,lock", "user:operator": "see,lock,revoke"}
+RULES = ["user:admin all --recursive", "host:* see,lock,admin --recursive", "user:app see,lock",
+         "user:operator see,lock,revoke"]
 
 
 class SecuredCluster(Cluster):
@@ -28,8 +29,8 @@ class SecuredCluster(Cluster):
             (self._home / user.name).mkdir()
             (self._home / user.name / "lockd").symlink_to(user)
         super().__init__(build, directory, ports, size, *options, proxy=proxy)
-        for rule in RULES.items():
-            self.lockctl("rule", "set", *rule)
+        for rule in RULES:
+            self.lockctl("rule", "set", *rule.split())
 
     def write_files(self, *arguments):
         """Runs a subcommand of `lockctl setup` or `lockctl cert`."""

@@ -111,7 +111,11 @@ for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
 	expect_mixed_leases
 	expect_mixed_switchover
 done
-lead 3
+for leader in 1 3; do
+	lead $leader
+	expect_exit 70 lockctl rule set user:oncall all --recursive --timeout $patience
+	expect_text "$folder/err" 'upgrade all nodes'
+done
 replace 3 node_start
 
 rm "$folder/working"
@@ -130,6 +134,8 @@ update_leases
 # The cluster has left the release's state machine version, so the release refuses the data.
 has_left_version() { lockctl status --json | jq -e "all(.nodes[]; .machine_version > $machine_version)"; }
 eventually has_left_version || fail "the state machine version has not risen: $(lockctl status --json)"
+expect_exit 0 lockctl rule set user:oncall all --recursive --timeout $patience
+expect_exit 0 old_lockctl rule test user:oncall all max-hold/x
 node_kill 3 TERM
 old_node_start 3 "${flags[@]}" 2>/dev/null
 eventually has_ended "${node_pid[3]}" || fail "$release runs with the data of a later state machine version"

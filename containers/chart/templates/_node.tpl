@@ -23,7 +23,7 @@
   {{- if and (eq $mode "require") (not .Values.maintenance) }}
   # A new cluster has two administrators: first-admin, which is user:admin by default, and lockctl in this container,
   # whose user ID the platform may assign.
-  command: [sh, -c, 'exec lockd --first-rule="user:$$(id -un 2>/dev/null) all" "$@"', sh]
+  command: [sh, -c, 'exec lockd --first-rule="user:$$(id -un 2>/dev/null) all --recursive" "$@"', sh]
   {{- end }}
   args:
     - --tls={{ $mode }}

@@ -36,7 +36,7 @@ static const char *take_option(const char *name, const char *value, Record__Rule
 	if (value && strcmp(name, "--limit") == 0)
 		return rule_limits_parse(value, limits) ? NULL : "--limit: " RULE_LIMITS_EXPECTED;
 	if (!value || strcmp(name, "--max-hold") != 0)
-		return "the options are --limit LIST and --max-hold DURATION";
+		return "the options are --recursive, --limit LIST and --max-hold DURATION";
 	if (duration_parse_up_to(value, LIMIT_COOLDOWN_MS_MAX, &ms) < 0 || ms == 0)
 		return "--max-hold: expected a duration of less than 31 days, such as 1h";
 	rule->hold_ms = (uint32_t)ms;
@@ -48,6 +48,7 @@ const char *config_add_rule(struct config *config, const char *value) {
 	const char *operands[4] = {"", "", ""}, *fault;
 	Record__Rule rule = RECORD__RULE__INIT;
 	struct rule_limits limits = {};
+	unsigned flags = 0;
 	size_t n = 0;
 
 	if (snprintf(text, sizeof text, "%s", value) >= (int)sizeof text)
@@ -59,6 +60,10 @@ const char *config_add_rule(struct config *config, const char *value) {
 			return "the words must be printable UTF-8, without quotes";
 		if (strncmp(word, "--", 2) != 0) {
 			operands[n++] = word;
+			continue;
+		}
+		if (strcmp(word, "--recursive") == 0) {
+			flags = LOCKD_RULE_RECURSIVE;
 			continue;
 		}
 		(void)strsep(&argument, "=");
@@ -74,6 +79,7 @@ const char *config_add_rule(struct config *config, const char *value) {
 		return "must be PRINCIPAL PERMISSIONS [PREFIX] as for lockctl rule set, such as user:app see,lock app/";
 	if (rule_rights_parse(operands[1], &rule.rights))
 		return "unknown permission; " RULE_RIGHTS_EXPECTED;
+	rule.rights |= flags;
 	if (strcmp(operands[0], "*") == 0)
 		return "'*' is not a principal; use anybody to match all clients";
 	if (n == 3 && operands[2][rule.prefix.len - 1] == '*')
@@ -90,7 +96,7 @@ void config_complete_rules(struct config *config) {
 	Record__Rule rule = RECORD__RULE__INIT;
 
 	rule.principal = bytes_of(*config->node.first_admin ? config->node.first_admin : "user:admin");
-	rule.rights = RULE_RIGHTS_ALL;
+	rule.rights = RULE_RIGHTS_ALL | LOCKD_RULE_RECURSIVE;
 	if (config->tls == SECURITY_REQUIRE || *config->node.first_admin || config->first_rules_bytes > 0)
 		(void)append(config, &rule, 0); /* config_add_rule() has left room */
 }

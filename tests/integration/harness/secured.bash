@@ -32,8 +32,8 @@ secured_write_files() {
 # secured_set_rules COMMAND…: sets the rules, and checks that they and TLS are in force. lockctl runs under COMMAND.
 secured_set_rules() {
 	local secured_lockctl=("$@" "$lockctl" --timeout "$patience")
-	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set user:admin all
-	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set 'host:*' see,lock,admin
+	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set user:admin all --recursive
+	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set 'host:*' see,lock,admin --recursive
 	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set user:app see,lock
 	expect_exit 77 "${secured_lockctl[@]}" rule set user:app all
 	expect_text "$folder/err" user:app

@@ -284,7 +284,7 @@ run_printed_loop
 printed '^lockd-backup.timer +stopped and disabled'
 exits 1 1 test -e /etc/lockd/host/host.key -o -e /etc/lockd/lockctl.conf
 on 5 lockctl setup hosts --with root-access
-printed "^  lockctl rule set 'host:\*' see,lock,admin$"
+printed "^  lockctl rule set 'host:\*' see,lock,admin --recursive$"
 run_printed_loop
 on 1 systemctl is-enabled lockd-backup.timer
 

@@ -160,22 +160,34 @@ expect_text "$folder/err" 'maximum hold time no longer applies under short/long/
 expect_exit 0 ann rule remove user:50002 short/long/
 expect_exit 0 ann rule remove user:50002 short/
 expect_exit 0 ann rule set user:50002 none secret/
-expect_text "$folder/err" 'no principal can now access names under'
+expect_text "$folder/err" 'warning: anybody has lost the permissions see,lock under secret/$'
+expect_text "$folder/err" 'warning: user:50001 has lost the permissions see,lock,revoke under secret/$'
+expect_text "$folder/err" 'set its rule again with --recursive'
 expect_exit 0 ann rule remove user:50002 secret/
-# The printed command gives a prefix back to the administrator.
-for prefix in jobs/ "it's \$HOME/" -x/; do
-	expect_exit 0 ann rule set -- user:50002 see,lock "$prefix"
-	expect_text "$folder/err" 'the administrator user:50001 has lost the permissions see,lock,revoke under'
-	[ "$(wc -l <"$folder/err")" = 1 ] || fail "$(cat "$folder/err")"
-	eval "ann $(sed 's/.*run: lockctl //' "$folder/err")" || fail "the printed command fails"
-	expect_exit 0 ann rule test -- me all "${prefix}name"
-	expect_exit 0 ann rule set -- user:50002 see "$prefix"
-	[ ! -s "$folder/err" ] || fail "a warning although the administrator has a rule: $(cat "$folder/err")"
-	for user in 50002 50001; do expect_exit 0 ann rule remove -- user:$user "$prefix"; done
-done
-expect_exit 0 ann rule set anybody see,lock,break open/
-[ ! -s "$folder/err" ] || fail "a warning although nothing is lost: $(cat "$folder/err")"
+quietly() {
+	expect_exit 0 ann rule "$@"
+	[ ! -s "$folder/err" ] || fail "a warning although nothing is lost: $(cat "$folder/err")"
+}
+quietly set anybody see,lock,break open/
 expect_exit 0 ann rule remove anybody open/
+
+# A recursive rule applies below every prefix. It is no mistake if a broader rule grants more at its own prefix.
+quietly set user:oncall see --recursive
+quietly set user:oncall see,revoke --recursive
+expect_exit 0 ann rule set user:50002 see,lock jobs/
+expect_text "$folder/err" 'user:oncall has lost the permissions lock under jobs/$' # that of the rule for anybody
+expect_exit 0 ann rule test user:oncall see,revoke jobs/x
+expect_text "$folder/out" 'by the rules for jobs/ and the recursive rules for shorter prefixes$'
+expect_text "$folder/out" ' user:oncall +see,revoke .* yes$'
+expect_exit 1 ann rule test user:oncall lock jobs/x
+refuses 'does not restrict that principal, because the recursive rule for user:oncall' user:oncall none jobs/
+expect_exit 0 ann rule set user:oncall see,lock,revoke
+expect_text "$folder/err" 'user:oncall has lost the permissions see,revoke under jobs/$'
+quietly set 'user:on*' see jobs/
+expect_exit 0 ann rule remove 'user:on*' jobs/
+expect_text "$folder/err" 'rule remove: warning: user:oncall has lost the permissions see under jobs/$'
+quietly remove user:50002 jobs/
+quietly remove user:oncall
 expect_exit 0 ann rule ls
 [ ! -s "$folder/err" ] || fail "a warning about sound rules: $(cat "$folder/err")"
 

@@ -77,7 +77,7 @@ node_kill 1 TERM
 rm -r node1
 peers_are 1 2 3
 endpoints_are 1 2 3
-export LOCKD_CONF_FIRST_RULE=$'user:ci see\r\n\nuser:ci see,lock --limit sessions=2,locks=3\n user:ci lock deploy/ --max-hold=1h\n'
+export LOCKD_CONF_FIRST_RULE=$'user:ci see\r\n\nuser:ci see,lock --limit sessions=2,locks=3\n user:ci lock deploy/ --recursive --max-hold=1h\n'
 for i in 1 2 3; do node_start $i --config $i.conf --groups 3; done
 eventually as admin lease acquire secret value --ttl 10m || fail "the administrator cannot lock"
 for i in 1 2 3; do node_kill $i; done
@@ -85,9 +85,10 @@ for i in 1 2 3; do node_start $i --config $i.conf; done
 expect_exit 0 as admin health --wait $patience
 ! grep warning out || fail "health warns of a closed cluster"
 expect_exit 0 as admin rule ls --json
-[ "$(jq -c '[.rules[] | [.principal, .rights, .locks, .max_hold_ms]]' out)" = \
-	'[["user:admin","see,lock,break,admin",0,0],["user:ci","see,lock",3,0],["user:ci","lock",0,3600000]]' ] ||
+[ "$(jq -c '[.rules[] | [.principal, .rights, .locks, .max_hold_ms, .recursive]]' out)" = \
+	'[["user:admin","see,lock,break,admin",0,0,true],["user:ci","see,lock",3,0,false],["user:ci","lock",0,3600000,true]]' ] ||
 	fail "the first rules are $(cat out)"
+expect_exit 0 as admin lock deploy/web --try -- true
 for command in 'lock '{a,b,c,d,e,f}' --try -- true' 'show secret' 'backup copy' 'rule set user:app all'; do
 	# shellcheck disable=SC2086 # The variable holds several arguments.
 	expect_exit 77 as app $command

@@ -28,8 +28,7 @@ quietly rule set user:ci2 see,lock
 quietly rule ls
 for prefix in deploy/ "it's \$(x)/" $'-\xe2\x80\xae/'; do
 	expect_exit 0 lockctl rule set -- user:ci see,lock "$prefix"
-	expect_text err 'the administrator user:admin has lost'
-	! grep host: err || fail "the advice gives the hosts access to a prefix"
+	for principal in user:admin 'host:\*' host:n1.example user:ci2; do expect_text err "$principal has lost"; done
 done
 expect_exit 0 lockctl rule set user:admin all deploy/
 
