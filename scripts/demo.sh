@@ -66,8 +66,7 @@ read -r value token <"$folder/counter"
 cat "$folder"/worker*.out | sort -n >"$folder/grants"
 gap=$(awk 'NR > 1 && $1 - last > max {max = $1 - last; at = last} {last = $1} END {print max + 0}' "$folder/grants")
 repeated=$(awk '{print $2}' "$folder/grants" | sort | uniq -d | wc -l)
-# Tokens exceed what awk's numbers hold exactly; all of an epoch have the same number of digits, so their text compares.
-backward=$(sort -n -k3 "$folder/grants" | awk '{t = "t" $2} NR > 1 && t <= last {n++} {last = t} END {print n + 0}')
+backward=$(sort -n -k3 "$folder/grants" | awk '{t = $2 + 0} NR > 1 && t <= last {n++} {last = t} END {print n + 0}')
 echo "leaders:            node $first, then node $second"
 echo "failover time:      $gap ms (the longest interval between two grants)"
 echo "increments:         $value of $total are in the file; $before were done before the kill"

@@ -77,8 +77,7 @@ static void execute(const struct dev_service *service, const struct dev_service_
 	char host[sizeof "--host=" + sizeof service->listen];
 
 	(void)snprintf(host, sizeof host, "--host=%.*s", (int)strcspn(address, ":"), address);
-	if (setenv("LOCKD_TEMPORARY_CLUSTER", "1", 1) < 0 ||
-	    (options->has_user && setenv("LOCKD_ALLOW_PLAINTEXT", "1", 1) < 0))
+	if (options->has_user && setenv("LOCKD_ALLOW_PLAINTEXT", "1", 1) < 0)
 		return;
 	if (service->kind == DEV_NODE)
 		(void)execl(path, path, "--data", "data", "--listen-client", address, "--listen-peer", "127.0.0.1:0",

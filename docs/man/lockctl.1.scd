@@ -530,7 +530,8 @@ detection apply per Raft group.
 	the command exits with status 75. *--force* overrides this.
 
 	The source and target groups must both be available. The command exits with status 69 if either has no quorum,
-	is being recovered, or is in the waiting period that follows a recovery.
+	is being recovered, or is in the waiting period that follows a recovery. During an upgrade, a target that has an
+	earlier state machine version than the source counts as a group without a quorum.
 
 	A group can also lose its quorum after the move was accepted. The command then waits for *--timeout*, reports
 	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move, run *lockctl
@@ -987,7 +988,7 @@ See also *ENVIRONMENT* and *FILES*.
 	*backup*, *recall --to*, *lease acquire* and *lease renew*, and by *lock* and *campaign* without a command.
 	*watch* and *observe* print one object per line. *rule test* has no JSON output.
 
-	Tokens and revisions are strings, because they exceed the precision of a double. Fields that end in _\_ms_ are
+	Tokens and revisions are strings, because a double may change their digits. Fields that end in _\_ms_ are
 	durations in milliseconds. Missing text and unlimited durations are null. A field name has the same meaning in
 	every subcommand, and consumers should ignore unknown fields. The JSON Schema is installed as
 	_share/doc/lockd/lockctl.schema.json_.
@@ -1143,8 +1144,7 @@ succeeds by itself can leave processes behind, which then run without the lock.
 ## Fencing
 
 A process that was paused beyond its lease can still act when it resumes. Send *LOCKD_TOKEN* to the protected resource,
-which must reject tokens lower than the highest it has seen; _share/doc/lockd/fencing_ has examples. Compare tokens as
-64-bit integers, as *test*(1) does. The doubles of *awk*(1), Lua in Redis and JavaScript make successive tokens equal.
+which must reject tokens lower than the highest it has seen; _share/doc/lockd/fencing_ has examples.
 
 ## Waiting during an outage
 

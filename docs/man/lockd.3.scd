@@ -154,8 +154,8 @@ if (!lockd_fence_admit(&fence, token))
 	refuse();
 ```
 
-Update the fence in the same transaction as the resource. A token does not fit in a *double*, so store it as a 64-bit
-integer. Examples for files, SQLite, PostgreSQL and Redis are installed in _share/doc/lockd/fencing_.
+Update the fence in the same transaction as the resource. Examples for files, SQLite, PostgreSQL and Redis are
+installed in _share/doc/lockd/fencing_.
 
 # TIME
 

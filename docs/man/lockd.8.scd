@@ -135,7 +135,8 @@ new single-node cluster. Follow the steps in _RECOVERY.md_, or the old and the n
 - The cluster gets a new cluster ID (_incarnation_). Existing sessions keep their locks until they expire.
 - The node advertises the addresses in its own *peer* line, or else *listen-peer* and *listen-client*.
 - New fencing tokens are greater than _E_ × 2^40, where _E_ is the epoch. By default, _E_ is the previous epoch plus
-  one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater.
+  one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater. The clock determines the first
+  token within the epoch.
 
 The command also accepts a log that may lack its last entries, with which a node refuses to start. It warns of such a
 log, and prints the number of entries that are known to be missing. There are two usual causes:
@@ -154,7 +155,7 @@ in no bootstrap, as after a reset.
 New fencing tokens exceed all earlier ones, including those issued after the backup, *if the system clock is correct*.
 The epoch is chosen as in *FORCED RECOVERY*. The command fails if the clock is earlier than the backup, or if *--epoch*
 is less than the default. In the following cases, the default can be too low, so pass an *--epoch* greater than any that
-the cluster has used:
+the cluster has used, and than its latest token divided by 2^40:
 
 - A previous recovery or restore used *--epoch*, or ran with a clock that was ahead of the present one.
 - The cluster was recovered or restored several times within a few minutes.
@@ -983,9 +984,6 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	While this file exists, the node reports a failed backup. Use a file system in memory, because the node checks
 	it every second. _lockd.service_ sets _/run/lockd-backup.failed_, which _lockd-backup.service_ maintains.
 	Your own backup job can create and delete it too.
-
-*LOCKD_TEMPORARY_CLUSTER*
-	Reserved for the *dev* subcommand of *lockctl*(1).
 
 *STATE_DIRECTORY*
 	The data directory, if *data* is not set. See *systemd.exec*(5).

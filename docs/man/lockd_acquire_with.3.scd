@@ -98,6 +98,9 @@ _flags_ is a bitwise OR of the following:
 	client acquires a lock repeatedly. Other sessions need longer to acquire a cached lock than a free one, because
 	its holder must release it first. A cached lock counts towards quotas.
 
+	These tokens count by one, so a *double* can make them equal. It still distinguishes them from the tokens of
+	every other holder.
+
 	If the lock has no waiter, another session's *LOCKD_TRY* waits up to 300 ms for that release. It returns *HELD*
 	as soon as the holder reports that the lock is in use. If the holder does not answer in time, it returns *HELD*
 	even though the lock is idle. A request for several names uses the whole 300 ms if a cached lock is in use, and

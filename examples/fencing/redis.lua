@@ -6,7 +6,7 @@ local token, seen = ARGV[1], redis.call('GET', KEYS[1]) or ''
 if not token:match('^[1-9]%d*$') then
 	return redis.error_reply('ERR invalid fencing token; pass it as a string of digits')
 end
--- tonumber() would round the tokens to doubles, so compare their lengths and then their digits.
+-- Unlike tonumber(), this comparison also orders the tokens of one cached lock, which count by one.
 if #token < #seen or (#token == #seen and token < seen) then
 	return redis.error_reply('FENCED refused: a greater token than ' .. token .. ' has been seen')
 end

@@ -213,10 +213,10 @@ static uint32_t largest(uint32_t a, uint32_t b) {
 
 /* Tokens of the recovered cluster must be larger than all that were ever given: those of entries that are lost too, and
  * those of a cluster that was restored elsewhere. Hence the day counts as well. */
-static uint32_t choose_epoch(const struct recovery *recovery) {
+static uint32_t choose_epoch(const struct recovery *recovery, raft_usec wall) {
 	uint32_t least = largest(recovery->epoch, recovery->spent) + 1;
 
-	return recovery->config->epoch > 0 ? recovery->config->epoch : largest(least, clock_epoch());
+	return recovery->config->epoch > 0 ? recovery->config->epoch : largest(least, clock_epoch_at(wall));
 }
 
 int recovery_write(const struct recovery_config *config, struct store *store, const struct node_save *saves, size_t n,
@@ -286,7 +286,10 @@ static void describe_plan(const struct recovery *recovery, const struct node *no
 }
 
 static int recover(struct recovery *recovery) {
-	struct node_recovery change = {.epoch = choose_epoch(recovery),
+	const raft_usec wall = clock_wall();
+	const uint32_t epoch = choose_epoch(recovery, wall);
+	struct node_recovery change = {.epoch = epoch,
+				       .token = clock_token_floor(epoch, wall),
 				       .peer_address = recovery->config->peer_address,
 				       .client_address = recovery->config->client_address,
 				       .drill = recovery->config->drill};

@@ -4,13 +4,13 @@
 #include "lockd/offline/check/list_admins.h"
 #include "lockd/offline/old_cluster.h"
 #include "lockd/io/system/clock.h"
+#include "lockd/state/locks/token_floor.h"
 #include "lockd/state/state.h"
 #include "lockd/store/reset.h"
 
 #include "api/archive.h"
 #include "api/bytes.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -19,15 +19,6 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
-
-enum {
-	TOKEN_EPOCH_SHIFT = 40,
-	/* What one slot may grant in a µs without meeting the tokens of the next restore: within the unit that the
-	 * epoch stands for, and before it. One grant takes longer than that. */
-	TOKEN_SHIFT_WITHIN = 10,
-	TOKEN_SHIFT_BEFORE = 6,
-	TOKEN_HALF_SHIFT = 38,
-};
 
 struct restoration {
 	const struct recovery_config *config;
@@ -105,24 +96,10 @@ static int check_file(struct restoration *restoration) {
 /* ---- Epoch and tokens ---------------------------------------------------------------------------------------------
  */
 
-/* Larger with time for each epoch: the lower half of what it has for the time before its unit begins, as far back as
- * RESTORATION_AHEAD_MAX reaches, the upper half for the time within. */
-uint64_t restoration_token(uint32_t epoch, raft_usec wall) {
-	const uint64_t half = UINT64_C(1) << TOKEN_HALF_SHIFT, base = (uint64_t)epoch << TOKEN_EPOCH_SHIFT;
-	raft_usec begins = clock_epoch_begins(epoch), ahead = begins > wall ? begins - wall : 0;
-
-	if (ahead > half >> TOKEN_SHIFT_BEFORE)
-		return base;
-	if (ahead > 0)
-		return base + half - (ahead << TOKEN_SHIFT_BEFORE);
-	assert(wall - begins < CLOCK_EPOCH_US);
-	return base + half + ((wall - begins) << TOKEN_SHIFT_WITHIN);
-}
-
 static int check_clock(struct restoration *restoration, uint32_t least, uint32_t now) {
 	const struct archive_lead *lead = &restoration->archive.lead;
 
-	if (restoration->wall + CLOCK_EPOCH_US < lead->made_ms * 1000)
+	if (restoration->wall + TOKEN_EPOCH_US < lead->made_ms * 1000)
 		return recovery_fail(
 			restoration->error, EX_USAGE,
 			"the system clock is earlier than the creation time of %s, so new fencing tokens could be "
@@ -199,7 +176,7 @@ static int recover_node(struct restoration *restoration, struct node *node, cons
 				       .client_address = restoration->config->client_address,
 				       .end_sessions = true,
 				       .drill = restoration->config->drill,
-				       .token = restoration_token(restoration->epoch, restoration->wall)};
+				       .token = clock_token_floor(restoration->epoch, restoration->wall)};
 	int r = recovery_draw(&change.incarnation, restoration->error);
 
 	if (r != 0)

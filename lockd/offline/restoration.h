@@ -18,9 +18,4 @@ enum { RESTORATION_AHEAD_MAX = 16 };
 int restoration_run(const struct recovery_config *config, const char *backup, FILE *out,
 		    struct recovery_error *ret_error);
 
-/* The token above which every slot goes on. The same backup may be restored twice within one unit of the epoch: the
- * later time gives the larger token, by more than was granted in between. `wall` is that time, in µs since 1970; it is
- * not beyond the unit of that epoch. */
-uint64_t restoration_token(uint32_t epoch, raft_usec wall);
-
 #endif

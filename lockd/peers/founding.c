@@ -109,17 +109,7 @@ static void set_member(Command__Member *member, uint32_t node, const struct node
 	member->client_address = text_of(client_address);
 }
 
-/* Temporary clusters follow each other within one epoch. Its 2^40 tokens suffice for 2^12 in each microsecond. */
-static uint64_t choose_token_floor(void) {
-	const raft_usec wall = clock_wall();
-	const uint32_t epoch = clock_epoch_at(wall);
-
-	if (!getenv("LOCKD_TEMPORARY_CLUSTER") || wall < clock_epoch_begins(epoch))
-		return 0;
-	return ((uint64_t)epoch << 40) + ((wall - clock_epoch_begins(epoch)) << 12);
-}
-
-static size_t pack_configuration(struct founding *founding, const struct peers *peers) {
+static size_t pack_configuration(struct founding *founding, const struct peers *peers, uint64_t token_floor) {
 	Command__Configuration configuration = COMMAND__CONFIGURATION__INIT;
 	size_t n = peer_table_count(&peers->table, PEER_LISTED) + 1, i = 1, bytes;
 	Command__Member *members = fatal_alloc(n * sizeof *members);
@@ -135,7 +125,7 @@ static size_t pack_configuration(struct founding *founding, const struct peers *
 	configuration.promise_ms = founding->promise_ms;
 	configuration.drift_ppm = founding->drift_ppm;
 	configuration.groups = founding->groups > 1 ? founding->groups : 0;
-	configuration.token_floor = choose_token_floor();
+	configuration.token_floor = token_floor;
 	configuration.n_members = n;
 	configuration.members = pointers;
 	founding->configuration =
@@ -149,7 +139,9 @@ static size_t pack_configuration(struct founding *founding, const struct peers *
 }
 
 static void found(struct founding *founding, struct peers *peers, struct events *events) {
-	size_t bytes = pack_configuration(founding, peers);
+	const raft_usec wall = clock_wall();
+	const uint32_t epoch = clock_epoch_at(wall);
+	size_t bytes = pack_configuration(founding, peers, clock_token_floor(epoch, wall));
 	struct node_event *event = events_add(events, NODE_FOUND);
 
 	if (getrandom(founding->incarnation.bytes, sizeof founding->incarnation.bytes, 0) !=
@@ -161,7 +153,7 @@ static void found(struct founding *founding, struct peers *peers, struct events 
 	event->body_bytes = bytes;
 	event->group = NODE_GROUP_MEMBERS;
 	event->incarnation = &founding->incarnation;
-	event->epoch = clock_epoch();
+	event->epoch = epoch;
 	log_info("bootstrapping the cluster: nodes=%zu epoch=%u", peer_table_count(&peers->table, PEER_LISTED) + 1,
 		 event->epoch);
 }

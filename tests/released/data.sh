@@ -57,7 +57,8 @@ grep '"token"' "$folder/facts" >"$folder/held"
 ! release_has leases || grep moved-lease "$folder/lease-facts" >>"$folder/held"
 while read -r name before; do
 	after=$(lockctl lock "$name" --wait $patience -- printenv LOCKD_TOKEN) || fail "$name is not free"
-	[ "$after" -gt "$before" ] || fail "$name has token $after after $before"
+	awk "BEGIN {exit !($after > $before)}" || fail "$name has token $after after $before, compared as doubles"
+	((after % 1024 == 0)) || fail "$name has token $after, which a double may round"
 done < <(jq -r '"\(.name) \(.token)"' "$folder/held")
 
 # A superseded node adds its marker to the file `successors`, and omits what it cannot read of either.

@@ -128,6 +128,7 @@ struct plan {
 	uint32_t read_ppm; /* of new operations */
 	bool gives_up;     /* sessions end by their holder's clock, too, as with the library */
 	bool first_rule;      /* the bootstrap entry has the rule "root all" */
+	bool token_floor;     /* the bootstrap entry has a token floor */
 	bool first_admin;     /* until the faults end, the nodes have first-admin = root */
 	sim_usec rules_every; /* mean time between changes of rules; 0: there are none, and nobody is known */
 	sim_usec confine_every; /* clients reach one node alone for a while, and in the end for good; 0: none of them ever does */

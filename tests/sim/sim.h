@@ -14,6 +14,7 @@
 #include "tests/sim/checkers/checker_raft.h"
 #include "tests/sim/checkers/checker_session.h"
 #include "tests/sim/checkers/checker_swap_back.h"
+#include "tests/sim/checkers/checker_token.h"
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/duplicate_node.h"
 #include "tests/sim/faults/damage.h"
@@ -87,6 +88,7 @@ struct sim {
 	struct checker_raft checker_raft;
 	struct checker_session checker_session;
 	struct checker_swap_back checker_swap_back;
+	struct checker_token checker_token;
 	struct totals totals;
 	uint32_t group;                           /* whose model, checkers and logs these are (groups.h) … */
 	struct groups_part parts[SIM_GROUPS_MAX]; /* … and those of the others */

@@ -72,6 +72,7 @@ const struct plan_switch switches[] = {
 	FEATURE(backup_every, 25, 200 * MS, 2 * SECOND, NULL),
 	FEATURE(rules_every, 25, 200 * MS, 3 * SECOND, NULL),
 	FEATURE(first_rule, 30, 1, 1, "rules_every"),
+	FEATURE(token_floor, 20, 1, 1, NULL),
 	FEATURE(versions_behind, 25, 1, 1, NULL),
 	FEATURE(readers, 50, 1, SIM_READERS_MAX, NULL),
 	FEATURE(programs, 35, 2, 3, NULL),

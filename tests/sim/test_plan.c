@@ -16,8 +16,9 @@ static bool is(const struct plan_switch *s, const char *name) {
 
 /* P18 promises nothing if another fault begins during a stop. `a` precedes `b` in the table. */
 static bool is_excluded_pair(const struct plan_switch *a, const struct plan_switch *b) {
-	/* An older node cannot join a cluster that begins with rules. */
-	return (is(b, "stop_drills") && a->levels != LEVELS_ALL) || (is(a, "first_rule") && is(b, "versions_behind"));
+	/* An older node cannot join a cluster that begins with rules or a token floor. */
+	return (is(b, "stop_drills") && a->levels != LEVELS_ALL) ||
+	       ((is(a, "first_rule") || is(a, "token_floor")) && is(b, "versions_behind"));
 }
 
 /* P17 covers one disturbance at a time, and each of these two can change the leader and the quorum. */

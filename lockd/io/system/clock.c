@@ -2,6 +2,7 @@
 #include "clock.h"
 
 #include "lockd/io/logging/fatal.h"
+#include "lockd/state/locks/token_floor.h"
 
 #include <time.h>
 
@@ -38,13 +39,13 @@ raft_usec clock_wall(void) {
 uint32_t clock_epoch_at(raft_usec wall) {
 	if (wall < clock_epoch_begins(1))
 		return 1;
-	return (uint32_t)((wall - epochs_begin) / CLOCK_EPOCH_US);
+	return (uint32_t)((wall - epochs_begin) / TOKEN_EPOCH_US);
 }
 
 raft_usec clock_epoch_begins(uint32_t epoch) {
-	return epochs_begin + (raft_usec)epoch * CLOCK_EPOCH_US;
+	return epochs_begin + (raft_usec)epoch * TOKEN_EPOCH_US;
 }
 
-uint32_t clock_epoch(void) {
-	return clock_epoch_at(clock_wall());
+uint64_t clock_token_floor(uint32_t epoch, raft_usec wall) {
+	return token_floor_at(epoch, (int64_t)wall - (int64_t)epochs_begin);
 }

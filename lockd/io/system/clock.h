@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clocks of the machine. Nothing else in lockd reads one. The wall clock is read for the epoch of a new cluster, and
+/* The clocks of the machine. Nothing else in lockd reads one. The wall clock is read for the tokens of a new cluster, and
  * to tell people when the process began; nothing else rests on it. */
 #ifndef LOCKD_IO_CLOCK_H
 #define LOCKD_IO_CLOCK_H
@@ -15,11 +15,10 @@ raft_usec clock_thread_cpu(void);
 /* Since 1970, UTC. */
 raft_usec clock_wall(void);
 
-enum { CLOCK_EPOCH_US = 256 * 1000 * 1000 };
-/* Epoch of a cluster founded at this moment: units of 256 s since 2025-01-01 UTC, at least 1. */
-uint32_t clock_epoch(void);
-/* The same for any moment, and when an epoch's unit begins, on the wall clock. */
+/* The epoch of a cluster that is created at `wall`: units of 256 s since 2025-01-01 UTC, at least 1. */
 uint32_t clock_epoch_at(raft_usec wall);
 raft_usec clock_epoch_begins(uint32_t epoch);
+/* token_floor_at() for a time on the wall clock. */
+uint64_t clock_token_floor(uint32_t epoch, raft_usec wall);
 
 #endif

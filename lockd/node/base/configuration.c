@@ -152,6 +152,14 @@ void configuration_apply(struct node *node, struct state *state, const struct no
 	state_skip(state, entry->index, entry->term);
 }
 
+bool configuration_needs_version_15(struct node *node, struct node_bytes founding) {
+	const Command__Configuration *in;
+	struct raft_configuration ignored;
+
+	return configuration_decode(node, founding.bytes, founding.n, &ignored, &in) == 0 &&
+	       (in->token_floor > 0 || in->n_rules > 0);
+}
+
 struct node_bytes configuration_get_first_admin(struct node *node, struct node_bytes founding) {
 	const Command__Configuration *in;
 	struct raft_configuration ignored;

@@ -36,6 +36,8 @@ uint32_t configuration_count_groups(struct node *node, struct node_bytes foundin
 uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding);
 /* Applies an entry without commands. The bootstrap entry sets the token floor and the first access rules. */
 void configuration_apply(struct node *node, struct state *state, const struct node_entry *entry);
+/* Whether a bootstrap entry has a token floor or rules. */
+bool configuration_needs_version_15(struct node *node, struct node_bytes founding);
 /* The principal of a bootstrap entry's last rule; empty without rules. Valid until the node next decodes an entry. */
 struct node_bytes configuration_get_first_admin(struct node *node, struct node_bytes founding);
 /* The cluster IDs that a bootstrap entry records as replaced, one after the other. Valid until the node next decodes a

@@ -5,6 +5,7 @@
 #include "lockd/node/replica.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 /* For this many election timeouts, a new leader expects a silent member to report its version. */
 enum { UPGRADE_REPORT_ELECTIONS = 2 };
@@ -98,13 +99,18 @@ static void upgrade_propose(struct replica *replica, uint32_t version) {
 }
 
 bool upgrade_reach_minimum(struct replica *replica) {
+	const struct state *first = replica->node->replicas[0]->state;
+
 	if (state_get_version(replica->state).current >= UPGRADE_VERSION_MIN)
 		return true;
-	/* A node that has ignored the first rules stops at their version, instead of serving without them. */
-	if (replica->upgrade.proposed == 0)
-		upgrade_propose(replica, configuration_get_first_admin(replica->node, replica_get_founding(replica)).n > 0
-						 ? STATE_MACHINE_VERSION_CLOSED
-						 : UPGRADE_VERSION_MIN);
+	if (replica->upgrade.proposed > 0)
+		return false;
+	/* A new cluster must not issue its first tokens under an earlier version. A node that has ignored the first rules
+	 * stops, instead of serving without them. An added group takes no slots below the version of their source. */
+	if (configuration_needs_version_15(replica->node, replica_get_founding(replica)))
+		upgrade_propose(replica, STATE_MACHINE_VERSION_CLOSED);
+	else
+		upgrade_propose(replica, MAX(first ? state_get_version(first).current : 0, UPGRADE_VERSION_MIN));
 	return false;
 }
 

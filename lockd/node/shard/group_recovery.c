@@ -4,7 +4,10 @@
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
+#include "lockd/state/locks/token_floor.h"
 #include "lockd/state/shard/recovery.h"
+
+#include <sys/param.h>
 
 enum {
 	/* A leader change extends the waiting period by at most this much, plus the time without a leader. */
@@ -32,13 +35,14 @@ static void recovery_propose(struct replica *replica, Command__Recover *step) {
 
 /* ---- The leader of group 1 ---- */
 
-/* No slot issues tokens as fast as the wall clock advances the epoch. The result stays one epoch behind the clock, so
- * that a later recovery or restore of the whole cluster exceeds it. The gap covers clusters that are only minutes old. */
+/* No slot has outrun the floor of the cluster's epoch, nor the clock since an earlier recovery. The latter counts one
+ * epoch less, so that a later recovery or restore of the whole cluster exceeds it. The gap covers a wrong clock. */
 static uint64_t recovery_choose_token(const struct node *node) {
-	uint64_t seconds = node->config.epoch_clock_s + (node->clocks.boot - node->started_boot) / 1000000, token = 0;
+	uint64_t seconds = node->config.epoch_clock_s + (node->clocks.boot - node->started_boot) / 1000000;
+	uint64_t token = token_floor_at(node->epoch, (int64_t)(seconds + 2) * 1000000); /* both terms are rounded down */
 
 	if (seconds > RECOVERY_EPOCH_S && seconds / RECOVERY_EPOCH_S < STATE_EPOCH_MAX)
-		token = (seconds - RECOVERY_EPOCH_S) << RECOVERY_TOKENS_PER_SECOND_SHIFT;
+		token = MAX(token, (seconds - RECOVERY_EPOCH_S) << RECOVERY_TOKENS_PER_SECOND_SHIFT);
 	for (size_t i = 0; i < node->n_replicas; i++) {
 		uint64_t above = state_highest_token(node->replicas[i]->state) + GENERATION_TOKEN_GAP;
 

@@ -78,7 +78,12 @@ static void migration_announce(struct replica *replica) {
 /* An export cannot be undone, so the source keeps serving the slot until the target has committed PREPARE. If this
  * node is a standby in the target, it must also catch up first. */
 static bool migration_target_is_ready(const struct replica *source, const struct replica *target, uint32_t number) {
+	uint32_t version = state_get_version(target->state).current;
+
 	if (state_get_moves(target->state)->prepared < number)
+		return false;
+	/* Under an earlier version, the slot's next token could equal its last one as a double. */
+	if (version < state_get_version(source->state).current || version < source->upgrade.proposed)
 		return false;
 	if (target->leading)
 		return true;

@@ -2,6 +2,7 @@
 /* Tokens. Every slot counts its own grants, so that its counter can move with it to another group, and a deleted lock
  * needs no tombstone: the next lock of that name draws from the same counter. After a restore the epoch is greater, and
  * with it every token that follows. */
+#include "lockd/state/locks/token_floor.h"
 #include "lockd/state/machine.h"
 
 #include <assert.h>
@@ -64,6 +65,9 @@ uint64_t counter_draw(struct state *state, uint32_t slot, uint32_t n) {
 	counter_touch(state, counter);
 	if (counter->last < epoch_first)
 		counter->last = epoch_first;
+	/* A whole step is skipped, because a double rounds the previous token, which can be any number, up or down. */
+	if (state->version >= STATE_MACHINE_VERSION_CLOSED)
+		counter->last = (counter->last + TOKEN_STEP - 1) | (TOKEN_STEP - 1);
 	counter->last += n;
 	counter->place.draws++;
 	/* Tokens have 63 bits, for SQL's and Java's integers. */

@@ -43,8 +43,7 @@ read -r value token <"$folder/counter"
 total=$(grants)
 [ "$value" -eq "$total" ] || fail "$total increments were acknowledged, the file holds $value"
 [ "$(cat "$folder"/w*.out | awk '{print $2}' | sort | uniq -d | wc -l)" -eq 0 ] || fail "a token was given twice"
-# Tokens exceed what awk's numbers hold exactly; all of an epoch have the same number of digits, so their text compares.
-cat "$folder"/w*.out | sort -n -k3 | awk '{t = "t" $2} NR > 1 && t <= last {print; bad = 1} {last = t} END {exit bad}' >"$folder/backward" ||
+cat "$folder"/w*.out | sort -n -k3 | awk '{t = $2 + 0} NR > 1 && t <= last {print; bad = 1} {last = t} END {exit bad}' >"$folder/backward" ||
 	fail "tokens do not grow with the increments: $(head -n 3 "$folder/backward")"
 
 # For each kill: the longest pause between grants that begins up to 200 ms before it and at most 3 s after it.

@@ -69,7 +69,7 @@ static int load_checkpoint(struct state *state, const struct disk_checkpoint *ch
 }
 
 /* Returns the state at the end of the log of the disk's current group, including entries that are not committed. */
-static struct state *replay(const struct disk *disk) {
+static struct state *replay(const struct sim *sim, const struct disk *disk) {
 	struct state *state = state_new(&(struct state_config){
 		.group = disk->group, .epoch = disk->epoch, .machine_version_max = UPGRADE_VERSION_MIN + 1});
 	int r = disk->checkpoint.header.bytes ? load_checkpoint(state, &disk->checkpoint) : 0;
@@ -81,6 +81,8 @@ static struct state *replay(const struct disk *disk) {
 
 		if (entry->index <= state_applied(state))
 			continue;
+		if (entry->index == 1 && disk->group <= plan_founded_groups(&sim->plan))
+			state_raise_tokens(state, checker_token_first_floor(sim));
 		if (entry->type == RAFT_ENTRY_COMMANDS)
 			r = state_apply(state, entry->index, entry->term, entry->data, entry->n, &outcomes, &n);
 		else
@@ -195,6 +197,7 @@ static bool check_lock(const struct recovery *recovery, uint32_t lock) {
 	const struct state *owner = check_owner(recovery, lock), *source = NULL;
 	uint32_t slot = model_slot_of(lock), newest = 0;
 
+	checker_token_recovered(recovery->sim, owner, slot);
 	for (uint32_t i = 0; i < SIM_GROUPS_MAX; i++) {
 		if (recovery->before[i] && state_get_place(recovery->before[i], slot)->stay > newest)
 			newest = state_get_place(recovery->before[i], slot)->stay;
@@ -273,6 +276,7 @@ static void recover(struct recovery *recovery, uint32_t id, const struct disk *i
 	const struct node_recovery change = {
 		.incarnation = {.bytes = "recovered"},
 		.epoch = sim->epoch + 1,
+		.token = checker_token_next_floor(sim, sim->epoch + 1),
 		.peer_address = "recovered:7001",
 		.client_address = "recovered:7000",
 		.end_sessions = recovery->is_restore,
@@ -306,7 +310,7 @@ static void check(struct recovery *recovery, uint32_t id, const struct disk *inp
 	for (uint32_t group = 1; group <= SIM_GROUPS_MAX; group++) {
 		disk_turn_to(&view, group);
 		if (group == SIM_GROUP || view.has_hard)
-			recovery->before[group - 1] = replay(&view);
+			recovery->before[group - 1] = replay(recovery->sim, &view);
 	}
 	if (state_get_open_move(recovery->before[0], 0, &open))
 		++*(recovery->is_restore ? &totals->restores_in_moves : &totals->recoveries_in_moves);

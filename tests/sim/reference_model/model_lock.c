@@ -51,10 +51,15 @@ bool model_lock_waits(const struct model_lock *lock, const struct model_want *wa
 	return lock->n_queue > 0 || !fits(lock, want->permits, want->of);
 }
 
-static uint64_t draw(struct model *model, uint32_t at, uint32_t n) {
-	uint64_t *counter = &model->counters[model_slot_of(at)];
-	*counter += n;
-	return *counter - n + 1;
+static uint64_t draw(struct sim *sim, uint32_t at, uint32_t n) {
+	uint64_t *counter = &sim->model.counters[model_slot_of(at)];
+	uint64_t step = sim->model.version >= STATE_MACHINE_VERSION_CLOSED ? 1024 : 1, token = *counter + step;
+
+	if (token % step != 0)
+		token += step - token % step;
+	*counter = token + n - 1;
+	checker_token_issued(sim, model_slot_of(at), token, n);
+	return token;
 }
 
 static void grant(struct sim *sim, const struct model_seat *seat) {
@@ -74,7 +79,7 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 	if (want->of == UINT32_MAX && lock->n_grants > 0)
 		new->token = lock->grants[0].token;
 	else
-		new->token = draw(model, want->lock, seat->terms.keep ? LIMIT_TOKENS_PER_KEEP : 1);
+		new->token = draw(sim, want->lock, seat->terms.keep ? LIMIT_TOKENS_PER_KEEP : 1);
 	lock->n_grants++;
 	library_note_grant(sim, want->lock);
 	sim->totals.grants++;
@@ -467,7 +472,7 @@ void model_downgrade(struct sim *sim, struct model_session *session, uint64_t se
 	held->terms.permits = 1;
 	held->terms.of = UINT32_MAX;
 	held->terms.keep = held->terms.used = false;
-	held->token = draw(&sim->model, lock, 1);
+	held->token = draw(sim, lock, 1);
 	model_answer(&sim->model, model_result(session, sequence), LOCKD_OK, held->token);
 	disturb(&sim->model, lock);
 }
@@ -491,7 +496,7 @@ void model_draw(struct sim *sim, struct model_session *session, uint64_t sequenc
 	struct model_grant *held = find_grant(&sim->model, session, target, &lock);
 
 	if (held && held->terms.keep)
-		held->token = draw(&sim->model, lock, LIMIT_TOKENS_PER_KEEP);
+		held->token = draw(sim, lock, LIMIT_TOKENS_PER_KEEP);
 	else
 		held = NULL;
 	model_answer(&sim->model, model_result(session, sequence), held ? LOCKD_OK : LOCKD_NOT_HOLDER,

@@ -4,6 +4,7 @@
 
 #include "lockd/io/system/clock.h"
 #include "lockd/peers/founding.h"
+#include "lockd/state/shard/recovery.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -224,7 +225,7 @@ static void test_recovery__leaves_this_node_alone(void **state) {
 	(void)state;
 	assert_int_equal(run(), 0);
 	assert_non_null(strstr(said, "Done."));
-	assert_folder(1, clock_epoch());
+	assert_folder(1, clock_epoch_at(clock_wall()));
 	node = load(&store);
 	assert_true(node_get_member(node, 0, &member));
 	assert_int_equal(member.node, 1);
@@ -234,14 +235,28 @@ static void test_recovery__leaves_this_node_alone(void **state) {
 	unload(node, store);
 }
 
+/* The lost nodes may have issued tokens far beyond the beginning of the new epoch. */
+static void test_recovery__takes_its_tokens_from_the_clock(void **state) {
+	const raft_usec before = clock_wall();
+	struct store *store;
+	struct node *node;
+
+	(void)state;
+	assert_int_equal(run(), 0);
+	node = load(&store);
+	assert_in_range(state_highest_token(node_state(node, 1)), clock_token_floor(clock_epoch_at(before), before),
+			clock_token_floor(clock_epoch_at(clock_wall()), clock_wall()));
+	unload(node, store);
+}
+
 static void test_recovery__takes_the_epoch_that_is_given_and_can_be_run_again(void **state) {
 	(void)state;
-	config.epoch = clock_epoch() + 1000;
+	config.epoch = clock_epoch_at(clock_wall()) + 1000;
 	assert_int_equal(run(), 0);
 	assert_folder(1, config.epoch);
 	config.epoch = 0;
 	assert_int_equal(run(), 0);
-	assert_folder(1, clock_epoch() + 1001);
+	assert_folder(1, clock_epoch_at(clock_wall()) + 1001);
 }
 
 /* Returns the cluster ID on the disk. That cluster must replace exactly the first `n_replaced` of `earlier`. */
@@ -331,6 +346,7 @@ int main(void) {
 		test(refuses_a_damaged_folder),
 		test(says_what_it_would_do_and_changes_nothing),
 		test(leaves_this_node_alone),
+		test(takes_its_tokens_from_the_clock),
 		test(records_every_replaced_cluster_except_in_a_drill),
 		test(takes_the_epoch_that_is_given_and_can_be_run_again),
 		test(goes_on_where_one_was_interrupted),

@@ -400,7 +400,7 @@ static void test_restoration__refuses_an_epoch_that_could_repeat_tokens(void **u
 	(void)unused;
 	config.epoch = EPOCH;
 	assert_refused(EX_USAGE, "must be at least");
-	config.epoch = clock_epoch() - 1; /* above that of the backup, and maybe used by now */
+	config.epoch = clock_epoch_at(clock_wall()) - 1; /* above that of the backup, and maybe used by now */
 	assert_refused(EX_USAGE, "must be at least");
 	config.epoch = STATE_EPOCH_MAX + 1;
 	assert_refused(EX_USAGE, "exceeds the maximum of");
@@ -412,7 +412,7 @@ static void test_restoration__refuses_an_epoch_that_could_repeat_tokens(void **u
 	archive_pack_lead(&lead, backup);
 	write_file(backup, backup_bytes);
 	assert_refused(EX_USAGE, "the system clock is earlier");
-	config.epoch = clock_epoch() + 100;
+	config.epoch = clock_epoch_at(clock_wall()) + 100;
 	assert_int_equal(run(), 0);
 	assert_true(check_folder((uint64_t)config.epoch << 40) > (uint64_t)config.epoch << 40);
 }
@@ -434,31 +434,6 @@ static void test_restoration__touches_no_folder_that_holds_something(void **unus
 	config.confirmed = true;
 	config.peer_address = "a:0";
 	assert_refused(EX_USAGE, "cannot connect to one or both of");
-}
-
-static void test_restoration__tokens_grow_with_time(void **unused) {
-	const uint32_t epoch = 1000;
-	const raft_usec begins = clock_epoch_begins(epoch);
-	uint64_t before = 0;
-
-	(void)unused;
-	/* From several units before its own one until its end, in steps of a ms near the seams and of a second
-	 * elsewhere. */
-	for (raft_usec wall = begins - RESTORATION_AHEAD_MAX * (raft_usec)CLOCK_EPOCH_US;
-	     wall < begins + CLOCK_EPOCH_US;) {
-		uint64_t token = restoration_token(epoch, wall);
-		raft_usec step = wall + 1000000 > begins && wall < begins + 1000000 ? 1000 : 1000000;
-
-		assert_true(token >= (uint64_t)epoch << 40);
-		assert_true(token < (uint64_t)(epoch + 1) << 40);
-		if (before > 0)
-			assert_true(token - before >= 1000 << 6); /* more than a slot grants in that time */
-		before = token;
-		wall += step;
-	}
-	/* The next unit has an epoch of its own. */
-	assert_true(restoration_token(epoch + 1, clock_epoch_begins(epoch + 1)) > before + (UINT64_C(1) << 38));
-	assert_int_equal(restoration_token(epoch, 0), (uint64_t)epoch << 40);
 }
 
 /* ---- Made ---------------------------------------------------------------------------------------------------------
@@ -583,7 +558,6 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_restoration__touches_no_folder_that_holds_something, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_restoration__waits_for_no_heir, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_restoration__tokens_grow_with_time, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_restoration__twice_gives_no_token_again, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_restoration__interrupted_is_refused_and_run_again, set_up,
 						tear_down),

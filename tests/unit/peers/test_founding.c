@@ -206,16 +206,20 @@ static void test_founding__names_every_node_with_its_store(void **state) {
 	Command__Configuration *configuration;
 
 	(void)state;
+	const raft_usec before = clock_wall();
+
 	meet_all();
 	assert_true(founds());
 	assert_int_equal(events.all[0].kind, NODE_FOUND);
 	assert_int_equal(events.all[0].group, NODE_GROUP_MEMBERS);
-	assert_int_equal(events.all[0].epoch, clock_epoch());
+	assert_int_equal(events.all[0].epoch, clock_epoch_at(clock_wall()));
 	assert_memory_not_equal(events.all[0].incarnation, &zero, sizeof zero);
 	assert_true(peers.founder);
 
 	configuration = command__configuration__unpack(NULL, events.all[0].body_bytes, events.all[0].body);
 	assert_non_null(configuration);
+	assert_in_range(configuration->token_floor, clock_token_floor(events.all[0].epoch, before),
+			clock_token_floor(events.all[0].epoch, clock_wall()));
 	assert_int_equal(configuration->promise_ms, 200);
 	assert_int_equal(configuration->drift_ppm, 100000);
 	assert_int_equal(configuration->n_members, 3);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(noun batch checkpoint command cooldown counter deadlock handover history lock move multi_lock admin_operation record
-             named_lease parking recovery restore result row rule seat session state switchover value)
+             named_lease parking recovery restore result row rule seat session state switchover token_floor value)
   unit_test(state-${noun} test_${noun}.c harness/replica.c LIBS state)
 endforeach()
 foreach(noun pool roster)

@@ -180,7 +180,7 @@ static void test_found__token_floor_is_replicated_and_replayed(void **unused) {
 
 	(void)unused;
 	cluster_init(&cluster, 3);
-	cluster.token_floor = ((uint64_t)cluster.epoch << 40) + 5000;
+	cluster.token_floor = ((uint64_t)cluster.epoch << 40) + 5120;
 	cluster_found(&cluster);
 	cluster_stop(&cluster, 1);
 	cluster_restart(&cluster, 2);
@@ -188,7 +188,7 @@ static void test_found__token_floor_is_replicated_and_replayed(void **unused) {
 	leader = cluster_await_leader(&cluster, 1);
 	cluster_hello(&cluster, leader, 1);
 	assert_int_equal(cluster_acquire(&cluster, leader, 1, cluster_open(&cluster, leader, 1, "a", 10000), 1, "a"),
-			 cluster.token_floor + 1);
+			 cluster.token_floor + 1024);
 	cluster_deinit(&cluster);
 }
 

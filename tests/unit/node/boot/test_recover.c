@@ -144,7 +144,7 @@ static void test_recover__ends_sessions_and_resets_no_token(void **unused) {
 	(void)begin(&cluster, &config, &survivor, &opened);
 	before = cluster_node(&cluster, survivor)->disk.base + cluster_node(&cluster, survivor)->disk.n_entries;
 	restore.end_sessions = true;
-	restore.token = ((uint64_t)EPOCH << 40) + 1000;
+	restore.token = ((uint64_t)EPOCH << 40) + 5120;
 	assert_int_equal(cluster_recover(&cluster, survivor, &restore, error, sizeof error), 0);
 	cluster_restart(&cluster, survivor);
 	assert_int_equal(cluster_await_leader(&cluster, 0), survivor);
@@ -170,10 +170,10 @@ static void test_recover__ends_sessions_and_resets_no_token(void **unused) {
 
 	opened = cluster_open(&cluster, survivor, 6, "nonce", 60000);
 	token = cluster_acquire(&cluster, survivor, 6, opened, 1, "J");
-	assert_int_equal(token, restore.token + 1);
+	assert_int_equal(token, restore.token + 1024);
 	/* A lock of which the old cluster never heard goes on above the same token. */
 	token = cluster_acquire(&cluster, survivor, 6, opened, 2, "never held");
-	assert_int_equal(token, restore.token + 1);
+	assert_int_equal(token, restore.token + 1024);
 	cluster_deinit(&cluster);
 }
 

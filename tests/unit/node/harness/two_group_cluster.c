@@ -13,10 +13,15 @@ Client__Reply *reply;
 static node_connection connection;
 
 void two_groups_begin(void) {
-	cluster_init(&cluster, 3);
+	two_groups_begin_at(0);
+}
+
+void two_groups_begin_at(uint32_t version) {
+	cluster_init_with(&cluster, 3, &(struct node_config){.machine_version_max = version});
 	cluster.groups = 2;
 	cluster_found(&cluster);
 	cluster_advance(&cluster, 3 * SECOND);
+	cluster.config.machine_version_max = 0;
 }
 
 void two_groups_end(void) {

@@ -18,6 +18,8 @@ extern struct cluster cluster;
 extern Client__Reply *reply;
 
 void two_groups_begin(void);
+/* Until they restart, the nodes support only that state machine version. 0: the latest. */
+void two_groups_begin_at(uint32_t version);
 void two_groups_end(void);
 /* Restarts the nodes one at a time. */
 void two_groups_restart(void);

@@ -398,7 +398,7 @@ static void test_upgrade__a_new_group_needs_only_a_majority(void **unused) {
 	cluster_advance(&cluster, 5 * SECOND);
 	assert_int_equal(cluster_take_status(&cluster, 5, 1), LOCKD_OK);
 	assert_int_equal(state_get_version(node_state(cluster_node(&cluster, leader)->node, 2)).current,
-			 UPGRADE_VERSION_MIN);
+			 STATE_MACHINE_VERSION_MAX);
 	cluster_deinit(&cluster);
 }
 
@@ -430,13 +430,14 @@ static void test_upgrade__raises_an_old_group_before_it_serves(void **unused) {
 		struct state_lock lock;
 		const struct state *state;
 
-		cluster_init(&cluster, 3);
+		cluster_init_with(&cluster, 3, &(struct node_config){.machine_version_max = OLD});
 		cluster_found(&cluster);
 		leader = cluster_leader(&cluster);
 		cluster_hello(&cluster, leader, 5);
 		holder = cluster_open(&cluster, leader, 5, "holder", 60000);
 		token = cluster_acquire(&cluster, leader, 5, holder, 1, "old");
 		old_log_rewrite(&cluster, old);
+		cluster.config.machine_version_max = NEW;
 		for (uint32_t id = 1; id <= 2; id++) {
 			cluster_restart(&cluster, id);
 			cluster_node(&cluster, id)->hold_saves = true;

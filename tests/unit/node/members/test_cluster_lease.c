@@ -5,6 +5,7 @@
 
 #include "api/peer.pb-c.h"
 #include "lockd/node/replica.h"
+#include "lockd/state/locks/token_floor.h"
 #include "lockd/state/shard/recovery.h"
 
 #include <string.h>
@@ -278,6 +279,23 @@ static void test_cluster_lease__rebuilding_waits_for_a_majority_of_stored_terms(
 	assert_one_holder();
 }
 
+/* The lost nodes may have granted at the highest rate of P2 since the cluster began, late in its epoch. */
+static void test_cluster_lease__recovery_skips_the_tokens_of_the_lost_nodes(void **state) {
+	uint64_t clock_s;
+
+	(void)state;
+	begin_with_holder();
+	clock_s = (uint64_t)cluster.epoch * 256 + 300;
+	cluster_node(&cluster, 1)->node->config.epoch_clock_s = clock_s;
+	clock_s += (cluster.now - cluster_node(&cluster, 1)->node->started_boot) / SECOND;
+	split(LOST);
+	recover();
+	renew_until(STATE_RECOVERY_REBUILDING);
+	assert_in_range(plan()->token, token_floor_at(cluster.epoch, (int64_t)(clock_s + 5) * SECOND),
+			token_floor_at(cluster.epoch + 1, (int64_t)clock_s * SECOND));
+	assert_one_holder();
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_cluster_lease__stops_the_lost_nodes),
@@ -286,6 +304,7 @@ int main(void) {
 		cmocka_unit_test(test_cluster_lease__counts_from_the_request),
 		cmocka_unit_test(test_cluster_lease__group_on_all_nodes_stays_stopped),
 		cmocka_unit_test(test_cluster_lease__rebuilding_waits_for_a_majority_of_stored_terms),
+		cmocka_unit_test(test_cluster_lease__recovery_skips_the_tokens_of_the_lost_nodes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

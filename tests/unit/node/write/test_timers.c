@@ -14,9 +14,10 @@ enum timer_kind { COOLDOWN, MAX_HOLD, WAIT, REVOKED_LEASE, HANDOVER, TIMER_KINDS
 
 static const char *name;
 static struct test_session holder, other;
+static uint32_t first_version; /* 0: the latest */
 
 static void begin(uint32_t ttl_ms) {
-	two_groups_begin();
+	two_groups_begin_at(first_version);
 	name = name_in(1, 0);
 	assert_int_equal(open_session(1, ttl_ms, 0, &holder), LOCKD_OK);
 	assert_int_equal(open_session(1, LONG_MS, 0, &other), LOCKD_OK);
@@ -194,8 +195,10 @@ static void test_timers__lose_ten_seconds_at_most_when_all_machines_reboot(void 
 static void test_timers__survive_the_upgrade(void **unused) {
 	(void)unused;
 	for (enum timer_kind kind = 0; kind < TIMER_KINDS; kind++) {
+		first_version = STATE_MACHINE_VERSION_CLOSED - 1; /* its tokens are those of earlier versions */
 		raft_usec due = begin_timer(kind);
 
+		first_version = 0;
 		cluster_advance(&cluster, SECOND); /* a waiter is not logged at once */
 		old_log_rewrite(&cluster, STATE_MACHINE_VERSION_CLOCK - 1);
 		two_groups_restart();

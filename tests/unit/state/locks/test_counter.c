@@ -145,6 +145,36 @@ static void test_counter__is_left_behind_by_a_raised_epoch(void **test) {
 	replica_deinit(&replica);
 }
 
+/* A cached lock of version 14 ends just below a multiple of 1,024, to which a double rounds its last token. */
+static void test_counter__skips_a_whole_step_after_an_upgrade(void **test) {
+	(void)test;
+	for (uint64_t offset = 0; offset <= 1024; offset += offset % 512 == 1 ? 510 : 1) {
+		const uint64_t last = (UINT64_C(1) << 62) + offset;
+		struct replica replica;
+		struct script script;
+		uint64_t sequence = 1;
+
+		replica_init(&replica);
+		script_version(&script, replica.term, 14);
+		replica_apply(&replica, &script, 1);
+		state_raise_tokens(replica.state, last - 1);
+
+		state_session_id session = replica_open(&replica, 1);
+
+		assert_int_equal(grant_and_release(&replica, session, &sequence), last);
+		script_version(&script, replica.term, 15);
+		replica_apply(&replica, &script, 1);
+
+		uint64_t token = grant_and_release(&replica, session, &sequence);
+
+		assert_int_equal(token % 1024, 0);
+		assert_in_range(token, last + 1024, last + 2047);
+		assert_true((double)token > (double)last);
+		assert_int_equal(grant_and_release(&replica, session, &sequence), token + 1024);
+		replica_deinit(&replica);
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_counter__begins_at_the_epoch),
@@ -152,6 +182,7 @@ int main(void) {
 		cmocka_unit_test(test_counter__is_shared_by_the_names_of_a_slot),
 		cmocka_unit_test(test_counter__rises_with_the_epoch),
 		cmocka_unit_test(test_counter__is_left_behind_by_a_raised_epoch),
+		cmocka_unit_test(test_counter__skips_a_whole_step_after_an_upgrade),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

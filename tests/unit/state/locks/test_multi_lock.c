@@ -177,10 +177,10 @@ static void test_multi_lock__tokens_of_a_kept_lock_are_its_own(void **test) {
 	first = replica_token(&t.replica, "lock");
 	script_draw(&script, t.a, 2, 1);
 	assert_int_equal(replica_request(&t.replica, &script), LOCKD_OK);
-	assert_int_equal(replica_token(&t.replica, "lock"), first + LIMIT_TOKENS_PER_KEEP);
+	assert_int_equal(replica_token(&t.replica, "lock"), first + LIMIT_TOKENS_PER_KEEP + 1024);
 	assert_int_equal(give(&t.replica, t.a, 3, 1), LOCKD_OK);
 	assert_int_equal(replica_acquire(&t.replica, t.b, 1, "lock", 0), LOCKD_OK);
-	assert_int_equal(replica_token(&t.replica, "lock"), first + 2 * LIMIT_TOKENS_PER_KEEP);
+	assert_int_equal(replica_token(&t.replica, "lock"), first + UINT64_C(2) * (LIMIT_TOKENS_PER_KEEP + 1024));
 	/* A lock that is not cached has no token range to extend. */
 	script_draw(&script, t.b, 2, 1);
 	assert_int_equal(replica_request(&t.replica, &script), LOCKD_NOT_HOLDER);
