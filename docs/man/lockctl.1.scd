@@ -590,14 +590,15 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 
 	The exit status is 64 if _PREFIX_ is empty or has an asterisk, or if the rule would restrict nothing. It is 69
 	if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out.
+	A warning names each principal that has lost permissions through the change.
 
 *rule remove* _PRINCIPAL_ [_PREFIX_]
 	Removes a rule. The last rule cannot be removed. Exits with status 1 if the rule does not exist,
-	and with 69 or 77 as *rule set* does.
+	and with 69 or 77 as *rule set* does. A warning names each other principal that has lost permissions.
 
 *rule ls*
 	Lists the rules that apply to you or that you may change. A limit that is not set appears as "-" in the table
-	and as 0 in JSON.
+	and as 0 in JSON. The column RECURSIVE appears if some rule is recursive.
 
 *rule test* _PRINCIPAL_ _PERMISSIONS_ _NAME_
 	Reports whether the principal has these permissions on the lock, and shows the deciding rules. To test your own
@@ -1100,6 +1101,10 @@ JSON output always includes this information, in the field "answer".
 	Confirm the operation. Without it, the command prints the risk, changes nothing and exits with status 64.
 
 ## Options for rule set
+
+*--recursive*
+	Also apply the rule's permissions and *--max-hold* where a longer prefix has rules. Those can add permissions
+	and set another maximum hold time. Refused with status 70 while a node runs release 0.9.0.
 
 *--limit* _LIST_
 	Quotas for each matching principal, such as _sessions=200,locks=200,waiters=50_. Requires a rule without a

@@ -332,7 +332,7 @@ void model_found_rules(struct sim *sim) {
 
 	if (!sim->plan.first_rule || sim->group > plan_founded_groups(&sim->plan))
 		return;
-	first.rules[0] = (struct model_rule){.principal = "root", .rights = STATE_MAY_ALL};
+	first.rules[0] = (struct model_rule){.principal = "root", .rights = STATE_MAY_ALL | STATE_RECURSIVE};
 	model->rules = memory_fit(model->rules, &model->rules_size, 1, sizeof(*model->rules));
 	model->rules[model->n_rules++] = first;
 }
