@@ -208,11 +208,12 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 	if (summary->groups[0].leader != 0)
 		return;
 	if (summary->voters == 0 && find_join_only(list))
-		add_problem(summary, PROBLEM_NO_LEADER, 0,
-			    "no responding node belongs to a cluster, and node %" PRIu32 " bootstraps none after a reset "
-			    "or a failed restore; add it to a running cluster, or restore a backup; for an empty cluster, "
-			    "stop it and run 'lockd reset --start-over'",
-			    find_join_only(list));
+		add_problem(
+			summary, PROBLEM_NO_LEADER, 0,
+			"no responding node belongs to a cluster, and node %" PRIu32 " bootstraps none after a reset "
+			"or a failed restore; add it to a running cluster, or restore a backup; for an empty cluster, "
+			"stop it and run 'lockd reset --start-over'",
+			find_join_only(list));
 	else if (summary->voters == 0)
 		add_problem(
 			summary, PROBLEM_NO_LEADER, 0,

@@ -31,9 +31,10 @@ int reset_command_run(const char *data, bool confirmed, bool starts_over) {
 	else
 		printf("The node's files %s to %s/%s.\n", confirmed ? "were moved" : "would be moved", data, name);
 	printf("At its next start, the node belongs to no cluster. %s\n",
-	       starts_over ? "If none of its peers does,\nthey bootstrap an empty one, which knows none of the old locks."
-			   : "It waits to be added, and\nneeds a peer line for a running member. To let it bootstrap an "
-			     "empty cluster\ninstead, repeat this command with --start-over.");
+	       starts_over
+		       ? "If none of its peers does,\nthey bootstrap an empty one, which knows none of the old locks."
+		       : "It waits to be added, and\nneeds a peer line for a running member. To let it bootstrap an "
+			 "empty cluster\ninstead, repeat this command with --start-over.");
 	if (confirmed)
 		return 0;
 	(void)fflush(stdout); /* The plan comes before the message on standard error. */

@@ -76,7 +76,7 @@ static void report_orphaned(struct founding *founding, const struct peers *peers
 		  "and run 'lockd recover'. Then run 'lockd reset' on the other nodes and add them to the cluster\"");
 }
 
-/* Returns whether this node or a listed one takes part in no bootstrap. That ends when it restarts after a start-over. */
+/* Returns whether this node or a listed one takes part in no bootstrap. It can restart after a start-over. */
 static bool report_join_only(struct founding *founding, const struct peers *peers) {
 	uint32_t node = peers->own.join_only ? peers->own.node : 0;
 	const struct peer *peer;
@@ -86,9 +86,9 @@ static bool report_join_only(struct founding *founding, const struct peers *peer
 			node = peer->node;
 	}
 	if (node != 0 && node != founding->join_only)
-		log_warning("not bootstrapping a cluster: reason=\"node %u has no data since a reset or a failed restore, "
-			    "and a new cluster could grant locks that clients still hold\" next=\"add it to a running "
-			    "cluster, or restore a backup. For an empty cluster, stop it and run 'lockd reset "
+		log_warning("not bootstrapping a cluster: reason=\"node %u has no data since a reset or a failed "
+			    "restore, and a new cluster could grant locks that clients still hold\" next=\"add it to a "
+			    "running cluster, or restore a backup. For an empty cluster, stop it and run 'lockd reset "
 			    "--start-over'\"",
 			    node);
 	founding->join_only = node;

@@ -82,7 +82,8 @@ static int refuse_directory(const struct loop *loop, const struct raft_configura
 			error,
 			"data directory %s contains the single-node cluster of node %u, but this is node %u. If that "
 			"cluster was created by mistake (by starting lockd without its configuration), run lockd "
-			"reset (with --start-over for a new cluster) and start again. Otherwise specify another directory",
+			"reset (with --start-over for a new cluster) and start again. Otherwise specify another "
+			"directory",
 			config->data, owner, config->node.node);
 	return loop_fail(error,
 			 "data directory %s belongs to node %u, but this is node %u: set `node = %u` or specify "

@@ -58,8 +58,8 @@ static int check_contents(const char *path, struct store_error *error) {
 	}
 	while (r == 0 && (errno = 0, entry = readdir(names))) {
 		has_data = has_data || is_moved(entry->d_name) || strcmp(entry->d_name, staging) == 0;
-		was_reset = was_reset || folder_is_previous(entry->d_name) ||
-			    strcmp(entry->d_name, FOLDER_JOIN_ONLY) == 0;
+		was_reset =
+			was_reset || folder_is_previous(entry->d_name) || strcmp(entry->d_name, FOLDER_JOIN_ONLY) == 0;
 		if (is_moved(entry->d_name) && is_in_use(fd, entry->d_name))
 			r = failure(error, -EBUSY, "the subdirectory %s/%s is in use: stop the process that uses it",
 				    path, entry->d_name);

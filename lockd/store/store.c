@@ -480,7 +480,7 @@ uint32_t store_take_back_identity(struct store *store) {
 	return epoch;
 }
 
-/* In a copy of a running node, the checkpoint can be newer than the whole log. A recovery then uses only the checkpoint. */
+/* In a copy of a running node, the checkpoint can be newer than the log. A recovery then ignores the log. */
 static bool store_skips_log(const struct store *store, const struct logdb_group *log) {
 	return store->recovering && log->last.index < store_get_checkpoint_index(store, log->group);
 }
@@ -560,8 +560,8 @@ static int store_load_log(struct store *store, const struct logdb_group *log, st
 	const struct superblock_mark *mark = superblock_find_mark(&store->superblock, log->group);
 	bool comparable = mark && mark->term && mark->index >= log->base.index;
 	bool skips = store_skips_log(store, log);
-	int r = node_restore_base(node, log->group, skips ? store_get_checkpoint_index(store, log->group) : log->base.index,
-				  skips ? NODE_TERM_OF_CHECKPOINT : log->base.term);
+	raft_index base = skips ? store_get_checkpoint_index(store, log->group) : log->base.index;
+	int r = node_restore_base(node, log->group, base, skips ? NODE_TERM_OF_CHECKPOINT : log->base.term);
 
 	if (r != 0 || skips)
 		return refused_by_node(node, r, "log base", log->group, error);

@@ -32,7 +32,7 @@ int store_check_to_restore(const char *folder, struct store_error *error);
 /* The same for a forced recovery, which also accepts a log that may lack its last entries. store_open() keeps refusing
  * such a directory until store_restored(). */
 int store_open_to_recover(const char *folder, struct store **ret, struct store_error *error);
-/* Whether the loaded store is such a one. *ret_missing is the number of acknowledged entries that it is known to lack. */
+/* Whether the loaded store is such a one. *ret_missing is the number of entries that it is known to lack. */
 bool store_is_incomplete(const struct store *store, uint64_t *ret_missing);
 /* All is written: from now on it is the folder of a node. */
 int store_restored(const struct store *store, struct store_error *error);

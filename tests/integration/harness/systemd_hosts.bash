@@ -50,7 +50,8 @@ host_create() {
 		echo "skipped: cannot create an overlay mount or a network namespace"
 		exit 77
 	fi
-	rm -rf "$root"/etc/systemd/system/*.wants "$root"/{var/lib,var/lib/private}/lockd "$root"/{lockd-data,root/.local/state/lockd}
+	rm -rf "$root"/etc/systemd/system/*.wants "$root"/{var/lib,var/lib/private}/lockd \
+		"$root"/{lockd-data,root/.local/state/lockd}
 	: >"$root/etc/machine-id"
 	echo "host$1" >"$root/etc/hostname"
 	ip link set "port$1" master hub up

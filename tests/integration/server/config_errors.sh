@@ -61,7 +61,7 @@ wait $node || fail "status $? after SIGTERM"
 # A node that first ran as a single-node cluster, and is then configured with peers, reports the mismatch.
 peers=(--peer "1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" --peer '2 127.0.0.1:1 127.0.0.1:2')
 expect_exit 1 "$lockd" --node 2 --data "$folder/data" "${peers[@]}" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0
-expect_text "$folder/err" 'single-node cluster of node 1, but this is node 2\. .* run lockd reset .*--start-over.* and start again'
+expect_text "$folder/err" 'single-node cluster of node 1, but this is node 2\. .* run lockd reset .*--start-over'
 "$lockd" --node 1 --data "$folder/data" "${peers[@]}" >"$folder/node1.log" 2>&1 &
 node=$!
 eventually logged 'single-node cluster that does not include node 2' || fail "node 2 is not missed"

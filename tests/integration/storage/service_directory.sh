@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# service_directory.sh BUILD: on a host with lockd.service, `lockd restore` does not fill the user's directory by mistake,
-# and --check-config reads the service's data. The unit and /var/lib exist only in a mount namespace.
+# service_directory.sh BUILD: on a host with lockd.service, `lockd restore` does not fill the user's directory by
+# mistake, and --check-config reads the service's data. The unit and /var/lib exist only in a mount namespace.
 if [ -z "${IN_NAMESPACE:-}" ]; then
 	unshare -rm true || { echo "skipped: no mount namespace" && exit 77; }
 	IN_NAMESPACE=1 exec unshare -rm "$0" "$@"
