@@ -65,7 +65,12 @@ static bool responds(const struct lockd_node_list *list, uint32_t id) {
 	return false;
 }
 
-/* Returns the node whose report on the group is the most current, or NULL if no node has the group. */
+static bool is_initialised(const struct lockd_node_info *node) {
+	return node->status == LOCKD_OK && node->n_peers > 0;
+}
+
+/* Returns the node whose report on the group is the most current, or NULL if no node has the group. A restarted node
+ * may have applied nothing yet, so an uninitialised one must not win a tie. */
 static const struct lockd_node_info *summarize_group(const struct lockd_node_list *list, uint32_t number,
 						     struct group_summary *ret) {
 	const struct lockd_node_info *source = NULL;
@@ -77,7 +82,7 @@ static const struct lockd_node_info *summarize_group(const struct lockd_node_lis
 		if (!get_replica(list, row, number, &replica))
 			continue;
 		leads = replica.leader != 0 && replica.leader == list->nodes[row].node;
-		if (source &&
+		if (source && (is_initialised(source) || !is_initialised(&list->nodes[row])) &&
 		    (ret->leader ? !leads || replica.term <= ret->term : !leads && replica.applied <= ret->applied))
 			continue;
 		source = &list->nodes[row];
@@ -91,10 +96,6 @@ static const struct lockd_node_info *summarize_group(const struct lockd_node_lis
 					      .waiting = replica.seats};
 	}
 	return source;
-}
-
-static bool is_initialised(const struct lockd_node_info *node) {
-	return node->status == LOCKD_OK && node->n_peers > 0;
 }
 
 /* Several rows can have the same node ID. An initialised node is preferred, then any that responds. */

@@ -85,4 +85,10 @@ expect_exit 0 "$lockctl" lease release outage "$lease" --timeout $patience
 expect_exit 0 wait $waiter
 await_health 1 '^degraded: 2 of 3 voters are up'
 eventually grep -q 'has a quorum again' "$folder/node1.log" || fail "node 1 does not log the return of the quorum"
+
+# The only node with data has applied nothing since its restart, and comes after an empty one.
+for i in 1 2; do node_kill $i; done
+rm -r "$folder/node1"
+for i in 2 1; do node_start $i; done
+await_health 69 "^unavailable: $no_quorum; start or reconnect nodes 1, 3 .*FORCED RECOVERY"
 echo ok
