@@ -117,6 +117,7 @@ const char *quorum_condition_name(enum quorum_condition condition) {
 	case QUORUM_LAGGING: return "lagging";
 	case QUORUM_DISCONNECTED: return "disconnected";
 	case QUORUM_INELIGIBLE: return "ineligible";
+	case QUORUM_DATA_MISSING: return "data-missing";
 	}
 	return "unknown";
 }

@@ -21,6 +21,7 @@ enum quorum_condition {
 	QUORUM_LAGGING,      /* takes several seconds to store an entry */
 	QUORUM_DISCONNECTED, /* follows the leader, but cannot exchange messages with another voter */
 	QUORUM_INELIGIBLE,   /* unused; reserved, because the library's API has it */
+	QUORUM_DATA_MISSING, /* runs on files that were deleted, replaced or hidden */
 };
 
 /* The same flags as in enum raft_member_role. */

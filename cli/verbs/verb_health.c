@@ -182,7 +182,7 @@ static void describe_stop(const struct examination *result, uint64_t node, char 
 		(void)snprintf(text + used, n - (size_t)used, "the cluster would lose its quorum");
 	else if (result->cannot_restart)
 		(void)snprintf(text + used, n - (size_t)used,
-			       "it cannot restart with its present files; correct them, and reload the node");
+			       "it cannot restart with its present files; see the warning");
 	else if (result->unconfirmed)
 		(void)snprintf(text + used, n - (size_t)used,
 			       "node %" PRIu32 " has not confirmed that its disk and connections work",

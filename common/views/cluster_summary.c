@@ -287,7 +287,13 @@ static bool explain_exclusion(struct cluster_summary *summary, uint32_t id) {
 		return true;
 	case LOCKD_CONDITION_STOPPING: text = "shutting down; start it again"; break;
 	case LOCKD_CONDITION_DISK_STALLED: text = "stalled: its disk does not complete writes; check the disk"; break;
-	case LOCKD_CONDITION_DISK_FULL: text = "out of disk space; free some space"; break;
+	case LOCKD_CONDITION_DISK_FULL:
+		text = "unable to write to its disk; free space or inodes, and see its log";
+		break;
+	case LOCKD_CONDITION_DATA_MISSING:
+		text = "running on data that was deleted, replaced or hidden; do not stop it, and run 'lockctl backup "
+		       "FILE' now";
+		break;
 	case LOCKD_CONDITION_SNAPSHOT: text = "receiving a snapshot; wait until it has caught up"; break;
 	case LOCKD_CONDITION_CATCHING_UP: text = "catching up with the log; if this lasts, check its disk"; break;
 	case LOCKD_CONDITION_LAGGING: text = "several seconds behind; if this lasts, check its disk and network"; break;
@@ -532,7 +538,7 @@ static bool warn_of_takeovers(const struct lockd_node_list *list, uint32_t group
 		if (quorum.takeover[i] == LOCKD_TAKEOVER_UNSTEADY)
 			cause = "its replies are often late or lost; check its network and load";
 		if (quorum.takeover[i] == LOCKD_TAKEOVER_AVOIDED)
-			cause = "its disk has been slow; wait up to 64 minutes, or restart it after a repair";
+			cause = "its disk has been slow or faulty; wait up to 64 minutes, or restart it after a repair";
 		if (cause && quorum.members[i].condition == LOCKD_CONDITION_OK && quorum.slow_write_ms[i] == 0)
 			warnings_append(warnings_begin(warnings),
 					"node %" PRIu32

@@ -177,8 +177,8 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	With *--can-stop*, the exit status is 0 if every Raft group keeps a quorum without that node, even in a degraded
 	cluster, and 1 if not. It is 69 as above, and 64 if the node is not a member. The check takes up to 3 s in a
 	healthy cluster, because the remaining voters must confirm that their disks and connections work. It reserves
-	nothing, so check and stop one node at a time. It also refuses a node that warns that it cannot restart; see
-	*lockd.conf*(5).
+	nothing, so check and stop one node at a time. It also refuses a node that warns that it cannot restart,
+	because of its configuration (see *lockd.conf*(5)) or because its data is missing.
 
 	The check also waits while 128 or more clients are still reconnecting to another voter, which takes up to 4 ms
 	for each client of the cluster. It stops waiting when fewer than 128 arrive in 5 s, so it does not wait for idle

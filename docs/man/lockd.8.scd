@@ -225,10 +225,13 @@ _stopping_
 
 _disk-stalled_
 	A write has been pending for 4 s, or for *election-ms-max* if that is longer. A node that has written nothing for
-	2 s makes a test write.
+	2 s makes a test write, and is also in this condition while that fails with an I/O error.
 
 _disk-full_
-	A write to the log or of a checkpoint has found the disk full.
+	A write to the log or of a checkpoint has found the disk full, or the node could not write a temporary file.
+
+_data-missing_
+	Its files were deleted, replaced or hidden.
 
 _snapshot_
 	It needs a snapshot, or is receiving one.
@@ -277,6 +280,28 @@ without a leader, clients are told the cause.
 
 The node resumes automatically when there is enough free space to restore the reserve. An existing node can start on a
 full disk if its reserve is intact; a new node cannot. An exceeded disk quota is treated as an I/O error.
+
+## Failed snapshot
+
+A snapshot for another node or for a backup is a temporary file in the data directory. If the node cannot write it, for
+example for lack of space or inodes, it logs the error and builds the snapshot in memory. It is then _disk-full_ for at
+least 5 s, and until it can create a file and has the space for that snapshot. A node that cannot read its snapshot, or
+cannot create the file for its test writes, is also _disk-full_.
+
+Such a node still votes and accepts writes. It hands its groups to a healthy voter if there is one, and is then avoided
+like a node with a slow disk.
+
+## Missing data
+
+Twice a second, the node checks that the path of its data directory still leads to the _superblock_, the databases and
+the WAL files that it has open. If it does not, the node logs an error, and is _data-missing_ until the same files
+return. *lockctl health --can-stop* refuses it, and does not count it when another node is to be stopped.
+
+The node hands over its groups as after a failed snapshot. It continues to vote and to replicate, so that holders keep
+their locks and a backup is possible even if all nodes are affected. "Deleted data" in _RECOVERY.md_ has the remedy.
+
+The check sees only the node's own mounts. A service or container that has the directory as a bind mount notices a
+deletion, but not a rename of the directory on the host. A file that is overwritten in place counts as corruption.
 
 ## I/O error
 
@@ -716,6 +741,8 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 	otherwise, and if the node is unhealthy, is a learner, is not a member or is superseded. It also returns 503 if
 	the node's TLS certificate or a CA in its chain has expired, is not valid yet, or is revoked.
 
+	Missing data and a failed snapshot do not affect this endpoint or _/healthz_, because the node still serves.
+
 	A new cluster has no leader until all nodes run, so starting a node or publishing its name must not depend on
 	this endpoint or on _/memberz_.
 
@@ -946,7 +973,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Space reserved for a full disk. The value is 0 while the reserve is in use, or if *reserve-mib* is 0.
 
 *lockd_disk_full* (gauge)
-	1 while the node rejects writes because the disk is full.
+	1 while the disk has no room for the log, a checkpoint or a snapshot. See *DISK FAILURES*.
+
+*lockd_data_missing* (gauge)
+	1 while the node runs on files that were deleted, replaced or hidden.
 
 *lockd_backup_failed* (gauge)
 	1 if the last scheduled backup on this host has failed. See *LOCKD_BACKUP_FAILURE_FILE*.

@@ -133,11 +133,18 @@ groups:
         expr: lockd_disk_full == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses requests because its disk is full"
-          description: Free some space. The node resumes automatically.
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: Free some space or inodes; the node's log has the error. The node resumes automatically.
+
+      - alert: LockdDataMissing
+        expr: lockd_data_missing == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The data of {{ $labels.instance }} was deleted, replaced or hidden, and a stop would lose it"
+          description: Do not stop any node. Run lockctl backup FILE now, and follow "Deleted data" in RECOVERY.md.
 
       - alert: LockdDiskFillsUp
-        expr: lockd_disk_free_bytes < 256 * 1024 * 1024 and lockd_disk_full == 0
+        expr: lockd_disk_free_bytes < 256 * 1024 * 1024 and lockd_disk_full == 0 unless lockd_data_missing == 1
         for: 5m
         labels: {severity: warning}
         annotations:

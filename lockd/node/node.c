@@ -280,6 +280,7 @@ static void node_handle(struct node *node, const struct node_event *event) {
 		break;
 	case NODE_SAVE_UNBLOCKED: node->blocked = false; break;
 	case NODE_DISK_PROBED: health_note_probed(node); break;
+	case NODE_DISK_CONDITION: node->health.fault = event->condition == QUORUM_OK ? 0 : event->condition; break;
 	case NODE_PEER_MET: candidate_meet(node, event->met); break;
 	case NODE_FOUND: found_begin(node, event); break;
 	case NODE_STOP:

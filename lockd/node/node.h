@@ -154,7 +154,9 @@ enum node_event_kind {
 	NODE_SAVE_BLOCKED,   /* the disk is full: lead nothing, admit nothing, vote for nobody. What is handed out is still
 				saved, as long as a reserve lasts, and reported: the node follows. Also before the first step */
 	NODE_SAVE_UNBLOCKED, /* there is space again, for the reserve too */
-	NODE_DISK_PROBED,     /* the write that effects.probe_disk asked for is durable */
+	NODE_DISK_PROBED,     /* the write that effects.probe_disk asked for is durable, or a condition says why not */
+	NODE_DISK_CONDITION,  /* `condition`: QUORUM_OK, or a fault that need not keep saves from completing: DISK_FULL,
+				 DISK_STALLED or DATA_MISSING. The node then leads only if no healthy voter can */
 	NODE_CHECKPOINTED,    /* the checkpoint handed out for `group` is durable (`ok`), or could not be written */
 	NODE_SNAPSHOT_SENT,   /* the transfer to `peer` of `group` up to `index` has ended, well if `ok` */
 	NODE_SNAPSHOT_STAGED, /* a whole, digest-checked snapshot from `peer`, sent in `term`: header, rows */
@@ -228,6 +230,7 @@ struct node_event {
 	raft_index index;
 	raft_term term;
 	bool ok;
+	enum quorum_condition condition;
 	const uint8_t *header; /* SNAPSHOT_STAGED: packed record.Header */
 	size_t header_bytes;
 	const struct node_bytes *rows; /* SNAPSHOT_STAGED: packed records in order of kind; must stay until the save

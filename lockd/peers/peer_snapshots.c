@@ -147,6 +147,8 @@ static void on_cut(struct peers *peers, struct snapshot_send *send, const struct
 void peers_snapshot_job(struct peers *peers, struct checkpointer_job *job) {
 	struct snapshot_send *send = job->owner;
 
+	if (job->result != 0) /* the next attempt must not reuse a file that cannot be read */
+		peers->cut = snapshot_cut_unref(peers->cut);
 	if (job->item.kind == INBOX_SNAPSHOT_CUT)
 		on_cut(peers, send, job);
 	else if (snapshot_send_on_read(send, job) < 0 && !send->ended)

@@ -85,9 +85,13 @@ static void on_checkpointed(struct loop *loop, struct checkpointer_job *job) {
 	free(job);
 }
 
-static void on_disk_probed(struct loop *loop, struct inbox_item *item) {
-	events_add(&loop->events, NODE_DISK_PROBED);
-	free(item);
+static void on_disk_probed(struct loop *loop, struct disk_report *report) {
+	events_add(&loop->events, NODE_DISK_CONDITION)->condition = report->condition;
+	if (report->requested)
+		events_add(&loop->events, NODE_DISK_PROBED);
+	loop->ignored_settings.data_missing = report->condition == QUORUM_DATA_MISSING;
+	loop->ignored_settings.due = 0;
+	free(report);
 }
 
 /* The offer is adopted first, so the checks close every connection that it revokes before it is sent. */
@@ -155,7 +159,7 @@ static void dispatch(struct loop *loop, struct inbox_list *taken) {
 		case INBOX_BACKUP_READ:
 			backup_files_job(&loop->backups, checkpointer_job_of(item), &loop->events);
 			break;
-		case INBOX_DISK_PROBED: on_disk_probed(loop, item); break;
+		case INBOX_DISK_PROBED: on_disk_probed(loop, (struct disk_report *)item); break;
 		case INBOX_SECURED: on_secured(loop, item); break;
 		case INBOX_STOP: on_stop(loop); break;
 		}

@@ -38,6 +38,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/param.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -392,6 +393,10 @@ void store_get_uuid(const struct store *store, struct node_uuid *ret) {
 
 const char *store_get_path(const struct store *store) {
 	return store->folder.path;
+}
+
+int store_get_directory(const struct store *store) {
+	return store->folder.fd;
 }
 
 uint32_t store_peek_promise_ms(const char *path) {
@@ -827,19 +832,24 @@ raft_index store_get_checkpoint_index(const struct store *store, uint32_t group)
 	return state ? state->index : 0;
 }
 
-int store_snapshot(struct store *store, uint32_t group, struct store_snapshot *ret, struct store_error *error) {
+int store_snapshot(struct store *store, uint32_t group, enum store_medium medium, struct store_snapshot *ret,
+		   struct store_error *error) {
 	const struct statedb_group *state = statedb_find(&store->state, group);
 	struct store_snapshot snapshot = {.fd = -1};
 	struct copy copy = {.snapshot = &snapshot};
-	int r;
+	int r = 0;
 
 	if (!state)
 		return failure(error, -ENOENT, "%s holds no checkpoint of group %u", store->state.database.path, group);
 	snapshot.index = state->index;
 	copy.digest = XXH3_createState();
 	copy.buffer = malloc(SNAPSHOT_BUFFER_BYTES);
-	r = copy.digest && copy.buffer ? folder_scratch(&store->folder, &snapshot.fd, error)
-				       : failure(error, -ENOMEM, "out of memory");
+	if (!copy.digest || !copy.buffer)
+		r = failure(error, -ENOMEM, "out of memory");
+	else if (medium == STORE_ON_DISK)
+		r = folder_scratch(&store->folder, &snapshot.fd, error);
+	else if ((snapshot.fd = memfd_create("snapshot", MFD_CLOEXEC)) < 0)
+		r = failure_errno(error, "create", "a file in memory");
 	if (r == 0)
 		r = store_copy(store, state, &copy, error);
 	XXH3_freeState(copy.digest);

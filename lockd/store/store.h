@@ -43,6 +43,8 @@ struct store *store_close(struct store *store, bool clean);
 void store_get_uuid(const struct store *store, struct node_uuid *ret);
 /* Of the data directory. Any thread. */
 const char *store_get_path(const struct store *store);
+/* Its descriptor, which stays valid if the path leads elsewhere. Borrowed. Any thread. */
+int store_get_directory(const struct store *store);
 /* The cluster's stickiness period, read without opening the store, which may be in use. 0: it is not known. */
 uint32_t store_peek_promise_ms(const char *path);
 /* Durable, and larger with every store_open(). */
@@ -131,7 +133,9 @@ struct store_snapshot {
 	raft_index index;
 	uint8_t digest[16];
 };
-int store_snapshot(struct store *store, uint32_t group, struct store_snapshot *ret, struct store_error *error);
+enum store_medium { STORE_ON_DISK, STORE_IN_MEMORY };
+int store_snapshot(struct store *store, uint32_t group, enum store_medium medium, struct store_snapshot *ret,
+		   struct store_error *error);
 /* Index of that checkpoint; 0: there is none. */
 raft_index store_get_checkpoint_index(const struct store *store, uint32_t group);
 

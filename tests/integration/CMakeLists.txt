@@ -207,6 +207,8 @@ integration_test(server/metrics full TIMED)
 integration_test(server/monitoring full ARGS ${PROJECT_SOURCE_DIR}
                  ON_CHANGE examples/monitoring lockd/io/metrics.c tests/integration/server/alert*)
 integration_test(storage/disk_full full TIMED)
+integration_test(storage/deleted_data full WAITS)
+integration_test(storage/snapshot_without_space full WAITS)
 integration_test(storage/disk_error full)
 integration_test(storage/disk_broken full)
 integration_test(server/out_of_memory full WAITS)

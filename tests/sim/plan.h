@@ -84,6 +84,7 @@ struct plan {
 	sim_usec full_every, full_for;
 	sim_usec slow_every; /* disks, by 100 ms to 10 s */
 	sim_usec fail_every; /* disks, once each */
+	sim_usec disk_fault_every; /* that only the probe finds, for 100 ms to 10 s */
 	sim_usec stop_every;
 	sim_usec strand_every;     /* the leader is cut off together with some of the clients */
 	sim_usec desert_every;     /* half of the clients die together, sometimes with the leader */

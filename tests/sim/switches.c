@@ -111,6 +111,7 @@ const struct plan_switch switches[] = {
 	FAULT(full_every, 35, SECOND, 12 * SECOND, NULL),
 	FAULT(slow_every, 35, 2 * SECOND, 15 * SECOND, NULL),
 	FAULT(fail_every, 35, 3 * SECOND, 20 * SECOND, NULL),
+	FAULT(disk_fault_every, 25, 2 * SECOND, 15 * SECOND, NULL),
 	FAULT(stop_every, 45, SECOND, 15 * SECOND, NULL),
 	FAULT(strand_every, 45, 1500 * MS, 8 * SECOND, NULL),
 	FAULT(desert_every, 45, 3 * SECOND, 12 * SECOND, "clients"),

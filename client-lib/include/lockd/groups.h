@@ -39,6 +39,7 @@ enum lockd_condition {
 	LOCKD_CONDITION_LAGGING,      /* takes several seconds to store an entry */
 	LOCKD_CONDITION_DISCONNECTED, /* follows the leader, but cannot exchange messages with another voter */
 	LOCKD_CONDITION_INELIGIBLE,   /* never reported */
+	LOCKD_CONDITION_DATA_MISSING, /* runs on files that were deleted, replaced or hidden */
 };
 
 /* Why a voter with a higher priority than the leader does not take over. Later versions may add values. */

@@ -9,7 +9,7 @@
 
 static_assert((int)LOCKD_QUORUM_MEMBERS_MAX == (int)QUORUM_MEMBERS_MAX, "the public struct holds a whole report");
 static_assert((int)LOCKD_CONDITION_OK == (int)QUORUM_OK &&
-		      (int)LOCKD_CONDITION_DISCONNECTED == (int)QUORUM_DISCONNECTED,
+		      (int)LOCKD_CONDITION_DATA_MISSING == (int)QUORUM_DATA_MISSING,
 	      "conditions are passed on unchanged");
 
 void lockd__node_health_fill(struct lockd__pool *pool, const Client__NodeStatus *status,

@@ -5,6 +5,7 @@
 #include "lockd/io/logging/fatal.h"
 #include "common/log/log.h"
 #include "lockd/io/metrics.h"
+#include "disk_probe.h"
 #include "storage.h"
 
 #include <errno.h>
@@ -15,25 +16,16 @@
 struct checkpointer {
 	struct store *store;
 	struct storage *storage;
+	struct disk_probe *probe;
 	struct inbox *inbox;
 	pthread_mutex_t *state_db;
 	pthread_t thread;
-	bool full; /* of the thread: the disk was for the last snapshot, and that was reported */
 
 	pthread_mutex_t lock; /* protects all below */
 	pthread_cond_t wake;
 	struct inbox_list jobs;
 	bool stopping;
 };
-
-/* It is tried again and again, but told once. */
-static void report_full(struct checkpointer *checkpointer, bool full) {
-	if (full && !checkpointer->full)
-		log_error("the disk is full: no snapshots can be sent to other nodes until there is space");
-	else if (!full && checkpointer->full)
-		log_warning("the disk has space again: snapshots can be sent to other nodes");
-	checkpointer->full = full;
-}
 
 static void write_checkpoint(struct checkpointer *checkpointer, struct checkpointer_job *job) {
 	struct store_error error;
@@ -54,24 +46,36 @@ static void write_checkpoint(struct checkpointer *checkpointer, struct checkpoin
 	}
 }
 
+/* The state may exist only in this process, so a backup or a peer must get it even if the disk takes no file. */
+static int cut_anywhere(struct checkpointer *checkpointer, struct checkpointer_job *job, struct store_error *error) {
+	int r = store_snapshot(checkpointer->store, job->group, STORE_ON_DISK, &job->snapshot, error);
+
+	if (r == 0 || r == -EBADMSG)
+		return r;
+	log_error("cannot write a snapshot to the disk, so memory is used: group=%u error=\"%s\"", job->group,
+		  error->text);
+	r = store_snapshot(checkpointer->store, job->group, STORE_IN_MEMORY, &job->snapshot, error);
+	disk_probe_note_failed_snapshot(checkpointer->probe, job->snapshot.bytes);
+	return r;
+}
+
 static void cut_snapshot(struct checkpointer *checkpointer, struct checkpointer_job *job) {
 	struct store_error error;
 
 	pthread_mutex_lock(checkpointer->state_db);
 	job->unchanged = job->have > 0 && store_get_checkpoint_index(checkpointer->store, job->group) == job->have;
-	job->result = job->unchanged ? 0 : store_snapshot(checkpointer->store, job->group, &job->snapshot, &error);
+	job->result = job->unchanged ? 0 : cut_anywhere(checkpointer, job, &error);
 	pthread_mutex_unlock(checkpointer->state_db);
 
 	if (job->result == -EBADMSG) {
 		store_note_failure(checkpointer->store, job->result, &error);
 		fatal_stop("reason=\"the checkpoint on disk is corrupt\" error=\"%s\"", error.text);
 	}
-	report_full(checkpointer, job->result == STORE_FULL);
-	if (job->result < 0)
+	if (job->result != 0)
 		log_error("cannot create a snapshot: group=%u error=\"%s\"", job->group, error.text);
 }
 
-static void read_snapshot(struct checkpointer_job *job) {
+static void read_snapshot(struct checkpointer *checkpointer, struct checkpointer_job *job) {
 	size_t done = 0;
 
 	while (done < job->n) {
@@ -82,6 +86,7 @@ static void read_snapshot(struct checkpointer_job *job) {
 		if (r <= 0) {
 			job->result = r < 0 ? -errno : -EIO;
 			log_error("a snapshot file could not be read: error=\"%s\"", strerror(-job->result));
+			disk_probe_note_failed_snapshot(checkpointer->probe, 0);
 			return;
 		}
 		done += (size_t)r;
@@ -94,7 +99,7 @@ static void execute(struct checkpointer *checkpointer, struct checkpointer_job *
 	case INBOX_CHECKPOINTED: write_checkpoint(checkpointer, job); break;
 	case INBOX_SNAPSHOT_CUT:
 	case INBOX_BACKUP_CUT: cut_snapshot(checkpointer, job); break;
-	default: read_snapshot(job); break;
+	default: read_snapshot(checkpointer, job); break;
 	}
 }
 
@@ -123,13 +128,14 @@ static void *run(void *arg) {
 	}
 }
 
-struct checkpointer *checkpointer_start(struct store *store, struct storage *storage, struct inbox *inbox,
-					pthread_mutex_t *state_db) {
+struct checkpointer *checkpointer_start(struct store *store, struct storage *storage, struct disk_probe *probe,
+					struct inbox *inbox, pthread_mutex_t *state_db) {
 	struct checkpointer *checkpointer = fatal_alloc(sizeof *checkpointer);
 	int r;
 
 	checkpointer->store = store;
 	checkpointer->storage = storage;
+	checkpointer->probe = probe;
 	checkpointer->inbox = inbox;
 	checkpointer->state_db = state_db;
 	STAILQ_INIT(&checkpointer->jobs);

@@ -30,11 +30,13 @@ struct checkpointer_job {
 	uint8_t *bytes;
 };
 
+struct disk_probe;
 struct storage;
 
-/* `state_db` is held during every write of state.db. `storage` is told whether a checkpoint has found the disk full. */
-struct checkpointer *checkpointer_start(struct store *store, struct storage *storage, struct inbox *inbox,
-					pthread_mutex_t *state_db);
+/* `state_db` is held during every write of state.db. `storage` is told whether a checkpoint has found the disk full,
+ * and `probe` of a snapshot that the disk has failed. */
+struct checkpointer *checkpointer_start(struct store *store, struct storage *storage, struct disk_probe *probe,
+					struct inbox *inbox, pthread_mutex_t *state_db);
 void checkpointer_add(struct checkpointer *checkpointer, struct checkpointer_job *job);
 /* Ends after the job at hand; what is queued comes back undone, with a negative result. */
 void checkpointer_stop(struct checkpointer *checkpointer);

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -16,9 +15,11 @@ enum {
 	WRITE_TIME_BYTES = 2 * sizeof(uint64_t),
 };
 
+static const char name[] = "write-time";
+
 /* Returns 0 if the file cannot be read. */
-static size_t read_file(const char *path, uint8_t *bytes, size_t max) {
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+static size_t read_file(int directory, const char *path, uint8_t *bytes, size_t max) {
+	int fd = openat(directory, path, O_RDONLY | O_CLOEXEC);
 	ssize_t n = fd < 0 ? 0 : read(fd, bytes, max);
 
 	if (fd >= 0)
@@ -28,20 +29,19 @@ static size_t read_file(const char *path, uint8_t *bytes, size_t max) {
 
 static uint64_t read_clock_id(void) {
 	uint8_t text[256];
-	size_t n = read_file("/proc/sys/kernel/random/boot_id", text, sizeof text);
+	size_t n = read_file(AT_FDCWD, "/proc/sys/kernel/random/boot_id", text, sizeof text);
 
 	if (n == 0)
 		return 0;
-	n += read_file("/proc/self/timens_offsets", text + n, sizeof text - n);
+	n += read_file(AT_FDCWD, "/proc/self/timens_offsets", text + n, sizeof text - n);
 	return XXH3_64bits(text, n) | 1;
 }
 
-void write_time_load(struct write_time *file, const char *directory) {
+void write_time_load(struct write_time *file, int directory) {
 	uint8_t bytes[WRITE_TIME_BYTES] = {0};
 
-	*file = (struct write_time){.clock_id = read_clock_id()};
-	(void)snprintf(file->path, sizeof file->path, "%s/write-time", directory);
-	if (file->clock_id != 0 && read_file(file->path, bytes, sizeof bytes) == sizeof bytes &&
+	*file = (struct write_time){.directory = directory, .clock_id = read_clock_id()};
+	if (file->clock_id != 0 && read_file(directory, name, bytes, sizeof bytes) == sizeof bytes &&
 	    bytes_get_u64(bytes + sizeof(uint64_t)) == XXH3_64bits_withSeed(bytes, sizeof(uint64_t), file->clock_id))
 		file->until = bytes_get_u64(bytes);
 }
@@ -57,9 +57,9 @@ int write_time_advance(struct write_time *file, raft_usec now) {
 	bytes_put_u64(bytes, file->until);
 	bytes_put_u64(bytes + sizeof(uint64_t), XXH3_64bits_withSeed(bytes, sizeof(uint64_t), file->clock_id));
 
-	fd = open(file->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	fd = openat(file->directory, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	written = fd >= 0 && write(fd, bytes, sizeof bytes) == (ssize_t)sizeof bytes;
 	if (fd >= 0)
 		(void)close(fd);
-	return written || unlink(file->path) == 0 || errno == ENOENT ? 0 : -errno;
+	return written || unlinkat(file->directory, name, 0) == 0 || errno == ENOENT ? 0 : -errno;
 }

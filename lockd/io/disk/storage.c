@@ -320,8 +320,8 @@ static void advance_write_time(struct storage *storage, size_t n, raft_usec now)
 		int r = grows ? write_time_advance(storage->write_time, now) : 0;
 
 		if (r < 0)
-			fatal_stop("reason=\"the log could not be written\" error=\"cannot write %s: %s\"",
-				   storage->write_time->path, strerror(-r));
+			fatal_stop("reason=\"the log could not be written\" error=\"cannot write %s/write-time: %s\"",
+				   store_get_path(storage->store), strerror(-r));
 	}
 }
 

@@ -31,7 +31,7 @@ enum inbox_kind {
 	INBOX_SNAPSHOT_READ, /* struct checkpointer_job */
 	INBOX_BACKUP_CUT,    /* struct checkpointer_job */
 	INBOX_BACKUP_READ,   /* struct checkpointer_job */
-	INBOX_DISK_PROBED,   /* a bare item, allocated */
+	INBOX_DISK_PROBED,   /* struct disk_report */
 	INBOX_SECURED,       /* a bare item, allocated: struct security has changed */
 	INBOX_STOP,          /* a bare item */
 };

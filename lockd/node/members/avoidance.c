@@ -58,7 +58,7 @@ void avoidance_advance(struct node *node) {
 		avoidance->failed_at = 0;
 	if (now > avoidance->until + FORGET_AFTER_US)
 		avoidance->failures = 0;
-	if (!node->health.speed.slow)
+	if (!node->health.speed.slow && !node->health.fault)
 		return;
 	if (leads)
 		note_failure(avoidance, now);

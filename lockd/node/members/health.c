@@ -38,6 +38,8 @@ enum quorum_condition node_get_condition(const struct node *node) {
 		return QUORUM_STOPPING;
 	if (is_overdue(node, node->health.saving_since) || is_overdue(node, node->health.probing_since))
 		return QUORUM_DISK_STALLED;
+	if (node->health.fault)
+		return (enum quorum_condition)node->health.fault;
 	if (node->blocked)
 		return QUORUM_DISK_FULL;
 	for (size_t i = 1; i < node->n_replicas; i++)

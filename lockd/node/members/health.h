@@ -46,6 +46,7 @@ struct health {
 	bool probe;              /* the effect of this step */
 	raft_usec check_at, report_at;
 	uint8_t condition; /* at the last check */
+	uint8_t fault;     /* of the latest NODE_DISK_CONDITION; 0: none */
 	struct disk_speed speed;
 	struct avoidance avoidance;
 	struct health_peer peers[RAFT_MEMBERS_MAX];

@@ -457,6 +457,15 @@ static uint32_t leadership_find_home(const struct replica *replica) {
 	return home;
 }
 
+/* Any working disk is better than one with a fault. */
+static bool leadership_has_better_disk(const struct replica *replica, uint32_t member) {
+	const struct health_peer *peer = health_find_peer(replica->node, member);
+
+	if (!replica->node->health.fault)
+		return disk_speed_is_faster(replica->node, member);
+	return health_hears(replica->node, peer) && peer->condition == QUORUM_OK;
+}
+
 /* Returns the faster voter with the highest priority, and among those the one that leads fewest groups, or 0. `avoided`
  * selects the voters that are avoided, or those that are not. */
 static uint32_t leadership_find_faster(const struct replica *replica, bool avoided) {
@@ -465,7 +474,7 @@ static uint32_t leadership_find_faster(const struct replica *replica, bool avoid
 	const struct raft_member *best = NULL;
 
 	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
-		if (!leadership_is_healthy(replica, member) || !disk_speed_is_faster(node, member->node) ||
+		if (!leadership_is_healthy(replica, member) || !leadership_has_better_disk(replica, member->node) ||
 		    health_misses_a_voter(node, member->node) || avoidance_applies(node, member->node) != avoided)
 			continue;
 		if (!best || member->priority > best->priority ||
@@ -493,23 +502,6 @@ static bool leadership_serves_snapshot(const struct replica *replica) {
 	return false;
 }
 
-static void leadership_leave_slow_disk(struct replica *replica) {
-	const struct node *node = replica->node;
-	uint32_t faster;
-
-	if (!node->health.speed.slow || !replica->ready || replica->status.transfer_to > 0 ||
-	    membership_is_busy(replica) || node->clocks.mono < replica->leadership.yield_at)
-		return;
-	/* This node may lead because only it can send a snapshot to some member. */
-	if (leadership_serves_snapshot(replica))
-		return;
-	/* A stall may be shared by all nodes, so the probe of leadership_leave_stalled_disk() decides. */
-	faster = node->stalled ? 0 : leadership_choose_faster(replica);
-	if (faster > 0 && leadership_transfer(replica, faster, "slow-disk") == 0)
-		replica->leadership.yield_at =
-			node->clocks.mono + LEADERSHIP_YIELD_ELECTIONS * node->config.timing.election_max;
-}
-
 /* Such a successor would hand the leadership back, and the snapshot would begin again. */
 static bool leadership_would_block_snapshot(const struct replica *replica, uint32_t successor) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
@@ -519,6 +511,24 @@ static bool leadership_would_block_snapshot(const struct replica *replica, uint3
 		    health_shows_broken_link(replica->node, successor, members->members[i].node))
 			return true;
 	return false;
+}
+
+static void leadership_leave_slow_disk(struct replica *replica) {
+	const struct node *node = replica->node;
+	uint32_t faster;
+
+	if ((!node->health.speed.slow && !node->health.fault) || !replica->ready || replica->status.transfer_to > 0 ||
+	    membership_is_busy(replica) || node->clocks.mono < replica->leadership.yield_at)
+		return;
+	/* This node may lead because only it can send a snapshot to some member. */
+	if (!node->health.fault && leadership_serves_snapshot(replica))
+		return;
+	/* A stall may be shared by all nodes, so the probe of leadership_leave_stalled_disk() decides. */
+	faster = node->stalled ? 0 : leadership_choose_faster(replica);
+	if (faster > 0 && !leadership_would_block_snapshot(replica, faster) &&
+	    leadership_transfer(replica, faster, node->health.fault ? "disk-fault" : "slow-disk") == 0)
+		replica->leadership.yield_at =
+			node->clocks.mono + LEADERSHIP_YIELD_ELECTIONS * node->config.timing.election_max;
 }
 
 static void leadership_prefer(struct replica *replica) {

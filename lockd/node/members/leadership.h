@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who should lead: handing over on request (dissertation §3.10), before a stop, from a node whose disk stalls or is
- * slow, and to a voter that the configuration prefers; and telling the core whether this node could lead at all.
+/* Who should lead: handing over on request (dissertation §3.10), before a stop, from a node whose disk stalls, is slow
+ * or has a fault, and to a voter that the configuration prefers; and telling the core whether it could lead at all.
  *
  * Where there are several groups, their leaders are spread over the voters of the same priority: the node that leads most
  * gives one of them away, until nobody leads two more than another. */

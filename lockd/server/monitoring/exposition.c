@@ -426,8 +426,10 @@ static void write_disk(const struct exposition *from, FILE *out) {
 	write_gauge(out, "lockd_disk_reserve_bytes", "Space reserved for use when the disk is full; 0 while it is in "
 						     "use.",
 		    from->sizes.reserve_bytes);
-	write_gauge(out, "lockd_disk_full", "1 while requests are refused because the disk is full.",
-		    survey->full_since > 0);
+	write_gauge(out, "lockd_disk_full", "1 while the disk has no room for the log, a checkpoint or a snapshot.",
+		    survey->full_since > 0 || survey->condition == QUORUM_DISK_FULL);
+	write_gauge(out, "lockd_data_missing", "1 while the node runs on files that were deleted, replaced or hidden.",
+		    survey->condition == QUORUM_DATA_MISSING);
 	write_gauge(out, "lockd_backup_failed", "1 if the last scheduled backup on this host has failed.",
 		    survey->backup_failed);
 	write_gauge(out, "lockd_config_reload_failed", "1 if the last reload has rejected the configuration.",

@@ -115,6 +115,9 @@ static void check(struct ignored_settings *settings, const struct node *node, co
 		settings->led_at = now;
 	if (settings->obstacle)
 		warn(settings, CANNOT_RESTART ", because %s", config->node.node, settings->obstacle);
+	if (settings->data_missing)
+		warn(settings, CANNOT_RESTART ", because its data is missing; see 'Deleted data' in RECOVERY.md",
+		     config->node.node);
 	check_timing(settings, raft_members(node_raft(node, NODE_GROUP_MEMBERS), &index));
 	/* A joining node reads older entries first. They lack later groups, and can list an earlier node with its ID. */
 	for (size_t i = 0; node_get_member(node, i, &member); i++) {

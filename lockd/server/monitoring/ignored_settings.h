@@ -17,6 +17,7 @@ struct ignored_settings {
 	bool is_initialised;   /* the node belongs to a cluster */
 	const char *obstacle;  /* to a restart; NULL: none */
 	_Atomic raft_usec due;
+	bool data_missing;                         /* as the disk probe has reported */
 	raft_usec led_at;                          /* when the node last had a leader, or started */
 	char warnings[IGNORED_SETTINGS_BYTES_MAX]; /* each ends with a newline */
 	char previous[IGNORED_SETTINGS_BYTES_MAX]; /* the warnings of the check before */

@@ -104,6 +104,9 @@ static const char *find_certificate_fault(const struct survey_tls *tls) {
 
 static const char *explain_verdict(enum quorum_condition verdict) {
 	switch (verdict) {
+	/* Such a node still serves. All nodes can be affected, and a load balancer must not cut off the holders. */
+	case QUORUM_DISK_FULL:
+	case QUORUM_DATA_MISSING:
 	case QUORUM_OK: return NULL;
 	case QUORUM_UNREACHABLE: return "the node's replies do not reach the leader";
 	case QUORUM_SNAPSHOT: return "the node is receiving a snapshot";

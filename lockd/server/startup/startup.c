@@ -156,7 +156,7 @@ static int restore_node(struct loop *loop, struct loop_error *error) {
 	node_config.health_reports = true;
 	if (config->is_service && *config->listen_local && config->tls == SECURITY_OFF && !config->sets_tls)
 		user_name_principal(geteuid(), node_config.local_admin);
-	write_time_load(&loop->write_time, config->data);
+	write_time_load(&loop->write_time, store_get_directory(loop->store));
 	node_config.log_written_by = loop->write_time.until;
 	if (clock_wall() > clock_epoch_begins(1))
 		node_config.epoch_clock_s = (clock_wall() - clock_epoch_begins(0)) / 1000000;
@@ -295,8 +295,9 @@ void loop_start(struct loop *loop) {
 
 	loop->storage = storage_start(loop->store, &loop->inbox, &loop->state_db);
 	storage_track_write_time(loop->storage, &loop->write_time);
-	loop->checkpointer = checkpointer_start(loop->store, loop->storage, &loop->inbox, &loop->state_db);
 	loop->disk_probe = disk_probe_start(loop->store, &loop->inbox);
+	loop->checkpointer =
+		checkpointer_start(loop->store, loop->storage, loop->disk_probe, &loop->inbox, &loop->state_db);
 	backup_files_init(&loop->backups, loop->checkpointer);
 	store_get_uuid(loop->store, &peers_config.store);
 	store_get_past(loop->store, &peers_config.past);
@@ -394,8 +395,8 @@ void loop_close(struct loop *loop) {
 
 	if (loop->started) {
 		pthread_join(loop->thread, NULL);
-		disk_probe_stop(loop->disk_probe);
 		checkpointer_stop(loop->checkpointer);
+		disk_probe_stop(loop->disk_probe);
 		clean = storage_stop(loop->storage);
 		drop_reports(loop);
 		backup_files_deinit(&loop->backups);

@@ -406,7 +406,8 @@ void backing_send(struct sim *sim, uint32_t node) {
 	struct store_error error;
 
 	scene_begin(&scene, backing->medium);
-	must(node, store_snapshot(backing->store, sim->group, &snapshot, &error), "store_snapshot", &error);
+	must(node, store_snapshot(backing->store, sim->group, STORE_ON_DISK, &snapshot, &error), "store_snapshot",
+	     &error);
 	scene_end(&scene, backing->medium);
 	if (!is_whole(&sim_disk(sim, node)->checkpoint, &snapshot) ||
 	    store_get_checkpoint_index(backing->store, sim->group) != snapshot.index)

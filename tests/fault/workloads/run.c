@@ -363,7 +363,7 @@ void run_send_snapshot(struct run *run, uint32_t group) {
 		return;
 	run_begin(run, "store_snapshot");
 	do
-		r = store_snapshot(run->store, group, &snapshot, &run->error);
+		r = store_snapshot(run->store, group, STORE_ON_DISK, &snapshot, &run->error);
 	while (run_again(run, r));
 	if (r == 0) {
 		medium_set_harmless(run->medium, true);

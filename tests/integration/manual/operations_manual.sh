@@ -224,6 +224,29 @@ on 2 systemctl start lockd
 await logged 2 "restored: caught up"
 has_members 1,2,3,4,5
 
+section "Deleted data"
+on 1 systemd-run --unit survivor lockctl lock survivor -- sleep 600
+await is_held survivor
+survivor=$(here 1 lockctl show survivor --json | jq .token)
+on 1 lockctl cluster change -4 -5
+on 1 rm $data/raft.db
+on 2 sh -c "rm -r $data/*"
+on 3 rm -r /var/lib/private/lockd
+all_lack_data() { here 1 lockctl health --json | jq -e '[.excluded[].cause] == [range(3) | "data-missing"]'; }
+await all_lack_data
+block 1 "RECOVERY/Deleted data.1"
+on 1 lockctl backup --verify /var/tmp/lockd-rescue.backup
+for i in 1 2 3; do
+	on 1 lockctl cluster remove "$i"
+	if [ "$i" = 1 ]; then block 1 "OPERATIONS/Rejoin with the same ID.2"; else on "$i" systemctl restart lockd; fi
+	add "$i"
+done
+for i in 4 5; do block "$i" "OPERATIONS/Rejoin with the same ID.2"; done
+add 4 5
+has_members 1,2,3,4,5
+[ "$(here 1 lockctl show survivor --json | jq .token)" = "$survivor" ] || fail "the holder has lost its lock"
+on 1 systemctl stop survivor
+
 section "Upgrade and monitor"
 invocation=$(here 3 systemctl show --property InvocationID lockd)
 printf 'block OPERATIONS/%s\n' Upgrade.{1,3} Downgrade.1 >>"$work/ran" # packaging/upgrade.sh runs these.

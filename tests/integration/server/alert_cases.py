@@ -52,6 +52,7 @@ CASES: dict[str, tuple[str, Series, Series]] = {
                      {"b ready": RESTARTS, "c ready": "0x20", "c learner": "1x20"}),
     "MemberDisconnected": ("a reboot", *contrast("a peer_connected peer=2", FAILS, RESTARTS)),
     "DiskFull": ("a volume of 1 GB", {"a disk_full": "1x20"}, {"a disk_full": "0x20", "a disk_free_bytes": "7e8x20"}),
+    "DataMissing": ("the files are in place", *contrast("a data_missing", "0 1x19", "0x20")),
     "DiskFillsUp": ("a temporary file", {"a disk_full": "0x20", "a disk_free_bytes": "1e8x20"},
                     {"a disk_full": "0x20", "a disk_free_bytes": "1e8x3 7e8x16"}),
     "SlowSync": ("one slow write on an idle node", latency("a store_write_seconds_bucket", "0+9x20"),

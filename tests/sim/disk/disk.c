@@ -507,6 +507,8 @@ void disk_start_checkpoint(struct sim *sim, uint32_t node, const struct node_che
 		   completion_new(node, disk));
 }
 
+enum { CHECK_INTERVAL_US = 500000 }; /* as in disk_probe.c */
+
 struct probe {
 	uint32_t node;
 	uint64_t boot;
@@ -558,9 +560,42 @@ void disk_stall(struct sim *sim, uint32_t node, sim_usec until) {
 		plan_again(sim, node, write_delay(sim, disk));
 }
 
+/* The probe's periodic check, which continues while the fault lasts. */
+static void checked(struct sim *sim, void *item) {
+	const struct completion *completion = item;
+	const struct disk *disk = sim_disk(sim, completion->node);
+	enum quorum_condition condition = disk->fault_until > sim->now ? disk->fault : QUORUM_OK;
+
+	if (completion->boot != disk->boot || is_put_off(sim, completion, checked))
+		return;
+	host_post(sim, completion->node, &(struct node_event){.kind = NODE_DISK_CONDITION, .condition = condition});
+	if (condition != QUORUM_OK)
+		queue_push(&sim->queue, sim->now + CHECK_INTERVAL_US, checked, completion_new(completion->node, disk));
+}
+
+void disk_fault(struct sim *sim, uint32_t node, struct prng *prng, sim_usec until) {
+	static const enum quorum_condition faults[] = {QUORUM_DATA_MISSING, QUORUM_DATA_MISSING, QUORUM_DISK_FULL,
+						       QUORUM_DISK_STALLED};
+	struct disk *disk = sim_disk(sim, node);
+
+	if (!sim_host(sim, node)->up || disk->fault_until > sim->now)
+		return;
+	disk->fault = faults[prng_range(prng, 0, 3)];
+	disk->fault_until = until;
+	sim->totals.disk_faults++;
+	TRACE("n%u disk is %s until %.6f", node, quorum_condition_name(disk->fault), (double)until / 1e6);
+	queue_push(&sim->queue, sim->now + prng_range(prng, 0, CHECK_INTERVAL_US), checked, completion_new(node, disk));
+}
+
+bool disk_lacks_files(struct sim *sim, uint32_t node) {
+	const struct disk *disk = sim_disk(sim, node);
+
+	return disk->fault_until > sim->now && disk->fault == QUORUM_DATA_MISSING;
+}
+
 void disk_mend(struct sim *sim, uint32_t node) {
 	struct disk *disk = sim_disk(sim, node);
-	disk->full_until = disk->slow_until = 0;
+	disk->full_until = disk->slow_until = disk->fault_until = 0;
 	if (disk->stalled_until > sim->now)
 		disk->stalled_until = sim->now;
 	disk->failing = false;
@@ -629,6 +664,7 @@ void disk_crash(struct sim *sim, uint32_t node) {
 	disk->in_flight = 0;
 	disk->writing = disk->waiting = disk->blocked = false;
 	disk->checkpointing = NULL;
+	disk->fault_until = 0;
 	disk->boot++;
 }
 

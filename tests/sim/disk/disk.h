@@ -74,6 +74,8 @@ struct disk {
 	size_t in_flight;                        /* how many of them the write under way covers */
 	bool writing, waiting, blocked, failing; /* waiting: the write under way, for space */
 	sim_usec full_until;
+	enum quorum_condition fault; /* one that saves do not show, as in NODE_DISK_CONDITION, … */
+	sim_usec fault_until;        /* … until this time or a crash */
 	size_t reserve, reserve_max;  /* bytes of saves that go to a full disk */
 	sim_usec kib_us;              /* that a write takes longer for 1024 bytes of entries; 0: no time */
 	sim_usec stalled_until;       /* a write that begins before ends no earlier */
@@ -111,6 +113,9 @@ void disk_boot(struct sim *sim, uint32_t node);
 void disk_slow(struct sim *sim, uint32_t node, sim_usec by, sim_usec until);
 /* No write ends before that time, the one under way included. */
 void disk_stall(struct sim *sim, uint32_t node, sim_usec until);
+/* Begins a fault that only the disk probe finds: missing files, no room for a snapshot, or a failing test write. */
+void disk_fault(struct sim *sim, uint32_t node, struct prng *prng, sim_usec until);
+bool disk_lacks_files(struct sim *sim, uint32_t node);
 /* Takes all faults away; what is being written ends as if there had been none. */
 void disk_mend(struct sim *sim, uint32_t node);
 

@@ -238,6 +238,11 @@ static void slow_disk(struct sim *sim) {
 	disk_slow(sim, node, by, until);
 }
 
+static void fault_disk(struct sim *sim) {
+	uint32_t node = leader_or_any(sim);
+	disk_fault(sim, node, prng_of(sim), sim->now + draw_spell(sim));
+}
+
 static void fail_disk(struct sim *sim) {
 	sim_disk(sim, leader_or_any(sim))->failing = true;
 }
@@ -353,6 +358,7 @@ static void begin(struct sim *sim, void *item) {
 	again(sim, &(struct fault){fill_disk, plan->full_every});
 	again(sim, &(struct fault){slow_disk, plan->slow_every});
 	again(sim, &(struct fault){fail_disk, plan->fail_every});
+	again(sim, &(struct fault){fault_disk, plan->disk_fault_every});
 	again(sim, &(struct fault){strand, plan->strand_every});
 	again(sim, &(struct fault){desert, plan->desert_every});
 	again(sim, &(struct fault){break_connection, plan->break_every});

@@ -97,6 +97,21 @@ static void watch(struct sim *sim, void *item) {
 	end_drill(sim);
 }
 
+static void check_files(struct sim *sim, uint32_t group, const struct raft_configuration *members) {
+	uint32_t voters = 0, durable = 0;
+
+	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
+		if (!(member->roles & RAFT_ROLE_VOTER))
+			continue;
+		voters++;
+		durable += member->node != sim->stop_drill.node && !disk_lacks_files(sim, member->node);
+	}
+	if (durable <= voters / 2)
+		verdict_fail(VERDICT_SAFETY, "P18 approved-stop-without-files",
+			     "only %u of %u voters of group %u have their files after the approved stop of node %u",
+			     durable, voters, group, sim->stop_drill.node);
+}
+
 static void stop_node(struct sim *sim) {
 	struct stop_drill *drill = &sim->stop_drill;
 	struct host *host = sim_host(sim, drill->node);
@@ -108,7 +123,8 @@ static void stop_node(struct sim *sim) {
 
 		drill->groups[group - 1] = (struct drill_group){.served_at = sim->now};
 		if (leader)
-			(void)raft_members(node_raft(leader, group), &drill->groups[group - 1].configuration);
+			check_files(sim, group,
+				    raft_members(node_raft(leader, group), &drill->groups[group - 1].configuration));
 	}
 	if (host->up && prng_chance(&drill->prng, 500000)) {
 		host->stopping = true;
@@ -164,7 +180,7 @@ static void begin_asking(struct sim *sim, void *item) {
 static sim_usec impair_node(struct sim *sim, uint32_t node) {
 	struct prng *prng = &sim->stop_drill.prng;
 	sim_usec until = sim->now + IMPAIRED_US, restart = sim->now + prng_range(prng, 1 * SECOND, 3 * SECOND);
-	uint32_t other = draw_node(sim), kind = (uint32_t)prng_range(prng, 0, 6);
+	uint32_t other = draw_node(sim), kind = (uint32_t)prng_range(prng, 0, 7);
 
 	TRACE("drill: impairment %u of n%u", kind, node);
 	switch (kind) {
@@ -178,6 +194,7 @@ static sim_usec impair_node(struct sim *sim, uint32_t node) {
 		if (other != node && prng_chance(prng, 700000))
 			network_cut(sim, other, node, until);
 		break;
+	case 5: disk_fault(sim, node, prng, until); break;
 	default:
 		if (sim_host(sim, node)->up)
 			nemesis_crash_until(sim, node, restart);

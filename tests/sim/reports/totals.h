@@ -29,6 +29,7 @@
 	X(damages_again, "of them before the node was back")                                                           \
 	X(replacements, "damaged nodes taken back")                                                                    \
 	X(false_calls, "false calls in the name of a store")                                                           \
+	X(disk_faults, "faults that only the disk probe finds")                                                        \
 	X(disk_full, "full disks")                                                                                     \
 	X(saves_reserved, "saves into the reserve of one")                                                             \
 	X(cuts_one_way, "one-way cuts")                                                                                \

@@ -35,7 +35,7 @@ static void test_quorum__counts_voters_beyond_a_majority(void **state) {
 static void test_quorum__counts_no_voter_with_a_problem(void **state) {
 	(void)state;
 	/* The last value stands for a condition of a later release. */
-	for (int condition = QUORUM_UNREACHABLE; condition <= QUORUM_INELIGIBLE + 1; condition++) {
+	for (int condition = QUORUM_UNREACHABLE; condition <= QUORUM_DATA_MISSING + 1; condition++) {
 		struct quorum quorum = voters(3);
 
 		quorum.members[2].condition = (uint8_t)condition;

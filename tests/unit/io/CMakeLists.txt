@@ -13,9 +13,11 @@ unit_test(io-storage disk/test_storage.c ${io}/disk/storage.c ${io}/disk/last_wr
   Threads::Threads)
 unit_test(io-last_write_time disk/test_last_write_time.c ${io}/disk/last_write_time.c LIBS common raft api)
 unit_test(io-checkpointer disk/test_checkpointer.c ${io}/disk/checkpointer.c ${beneath} LIBS common raft api Threads::Threads)
+unit_test(io-disk_probe disk/test_disk_probe.c ${io}/disk/disk_probe.c ${PROJECT_SOURCE_DIR}/lockd/store/failure.c
+  ${beneath} LIBS common raft api Threads::Threads)
 unit_test(io-events event_loop/test_events.c ${io}/event_loop/events.c ${io}/logging/fatal.c LIBS common raft api)
 
-foreach(unit address blocks checkpointer connection connection_tls events inbox log log_queue metrics process storage
-  throttle)
+foreach(unit address blocks checkpointer connection connection_tls disk_probe events inbox log log_queue metrics process
+  storage throttle)
   target_compile_definitions(test-io-${unit} PRIVATE _GNU_SOURCE)
 endforeach()

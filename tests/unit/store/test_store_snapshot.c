@@ -43,7 +43,7 @@ static void test_store_snapshot__fails_without_a_checkpoint(void **state) {
 	struct scene *scene = *state;
 	struct store_snapshot snapshot = {.fd = -7};
 
-	assert_int_equal(store_snapshot(scene->store, G, &snapshot, &scene->error), -ENOENT);
+	assert_int_equal(store_snapshot(scene->store, G, STORE_ON_DISK, &snapshot, &scene->error), -ENOENT);
 	assert_int_equal(snapshot.fd, -7);
 	assert_non_null(strstr(scene->error.text, "no checkpoint of group 1"));
 }
@@ -59,7 +59,7 @@ static void test_store_snapshot__copies_one_group_in_order(void **state) {
 
 	assert_int_equal(scene_checkpoint(scene, 2, 0, "H0", theirs, 1), 0);
 	assert_int_equal(scene_checkpoint(scene, G, 9, "H9", ours, 3), 0);
-	assert_int_equal(store_snapshot(scene->store, G, &snapshot, &scene->error), 0);
+	assert_int_equal(store_snapshot(scene->store, G, STORE_ON_DISK, &snapshot, &scene->error), 0);
 
 	assert_int_equal(snapshot.index, 9);
 	assert_int_equal(snapshot.rows, 3);
@@ -87,7 +87,7 @@ static void test_store_snapshot__stays_as_it_was_when_the_checkpoint_moves_on(vo
 	uint8_t *content;
 
 	assert_int_equal(scene_checkpoint(scene, G, 1, "H1", &(struct scene_row){1, "then"}, 1), 0);
-	assert_int_equal(store_snapshot(scene->store, G, &snapshot, &scene->error), 0);
+	assert_int_equal(store_snapshot(scene->store, G, STORE_ON_DISK, &snapshot, &scene->error), 0);
 	assert_int_equal(scene_checkpoint(scene, G, 2, "H2", &(struct scene_row){1, "later"}, 1), 0);
 	content = content_of(&snapshot);
 	assert_memory_equal(content + 4, "then", 4);
@@ -111,7 +111,7 @@ static void test_store_snapshot__copies_large_checkpoints(void **state) {
 	for (uint64_t i = 0; i < 60; i++)
 		rows[i] = (struct scene_row){i + 1, text};
 	assert_int_equal(scene_checkpoint(scene, G, 1, "H1", rows, 60), 0);
-	assert_int_equal(store_snapshot(scene->store, G, &snapshot, &scene->error), 0);
+	assert_int_equal(store_snapshot(scene->store, G, STORE_ON_DISK, &snapshot, &scene->error), 0);
 	assert_int_equal(snapshot.bytes, 60 * (4 + 20000));
 	content = content_of(&snapshot);
 	for (size_t i = 0; i < 60; i++) {
@@ -135,7 +135,7 @@ static void test_store_snapshot__leaves_no_file_behind(void **state) {
 	char command[256];
 
 	assert_int_equal(scene_checkpoint(scene, G, 1, "H1", &(struct scene_row){1, "row"}, 1), 0);
-	assert_int_equal(store_snapshot(scene->store, G, &snapshot, &scene->error), 0);
+	assert_int_equal(store_snapshot(scene->store, G, STORE_ON_DISK, &snapshot, &scene->error), 0);
 	(void)snprintf(command, sizeof command,
 		       "test \"$(cd %s && echo *)\" = 'lock raft.db raft.db-wal state.db state.db-wal superblock'",
 		       scene->folder);

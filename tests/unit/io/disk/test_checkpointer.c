@@ -4,6 +4,7 @@
 
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
+#include "lockd/io/disk/disk_probe.h"
 #include "lockd/io/disk/storage.h"
 
 #include <errno.h>
@@ -35,7 +36,16 @@ static struct {
 	uint32_t group;
 	bool full;         /* as the storage thread was told … */
 	bool told_in_time; /* … before an install could begin */
+	bool has_memory;   /* a snapshot in memory succeeds */
+	int failed_snapshots;
+	uint64_t failed_bytes;
 } disk;
+
+void disk_probe_note_failed_snapshot(struct disk_probe *probe, uint64_t bytes) {
+	(void)probe;
+	disk.failed_snapshots++;
+	disk.failed_bytes = bytes;
+}
 
 static int answer(void) {
 	struct timespec pause = {.tv_nsec = 200000000};
@@ -72,12 +82,13 @@ raft_index store_get_checkpoint_index(const struct store *store, uint32_t group)
 	return group == 1 ? 42 : 0;
 }
 
-int store_snapshot(struct store *store, uint32_t group, struct store_snapshot *ret, struct store_error *error) {
+int store_snapshot(struct store *store, uint32_t group, enum store_medium medium, struct store_snapshot *ret,
+		   struct store_error *error) {
 	(void)store;
 	snprintf(error->text, sizeof error->text, "as the test wants it");
 	disk.group = group;
 	*ret = (struct store_snapshot){.fd = 3, .bytes = 7};
-	return answer();
+	return medium == STORE_IN_MEMORY && disk.has_memory ? 0 : answer();
 }
 
 /* Without a thread, so that the process may fork. */
@@ -92,7 +103,7 @@ static int set_up_alone(void **state) {
 
 static int set_up(void **state) {
 	(void)set_up_alone(state);
-	checkpointer = checkpointer_start(NULL, NULL, &inbox, &state_db);
+	checkpointer = checkpointer_start(NULL, NULL, NULL, &inbox, &state_db);
 	return 0;
 }
 
@@ -141,7 +152,7 @@ static void expect_fatal(enum inbox_kind kind, int result) {
 	child = fork();
 	if (child == 0) {
 		disk.result = result;
-		checkpointer = checkpointer_start(NULL, NULL, &inbox, &state_db);
+		checkpointer = checkpointer_start(NULL, NULL, NULL, &inbox, &state_db);
 		checkpointer_add(checkpointer, job_new(kind));
 		(void)await();
 		_exit(0);
@@ -193,7 +204,24 @@ static void test_checkpointer__survives_a_full_disk_and_a_want_of_descriptors(vo
 	disk.result = -EMFILE;
 	job = make(job_new(INBOX_SNAPSHOT_CUT));
 	assert_int_equal(job->result, -EMFILE);
+	assert_int_equal(disk.failed_snapshots, 2);
 	free(job);
+}
+
+static void test_checkpointer__cuts_into_memory_and_reports_the_disk(void **state) {
+	static const int results[] = {0, STORE_FULL, -EDQUOT, -ENOENT, -EROFS, -EIO};
+
+	(void)state;
+	disk.has_memory = true;
+	for (int i = 0; i < (int)(sizeof results / sizeof *results); i++) {
+		struct checkpointer_job *job = job_new(i % 2 ? INBOX_SNAPSHOT_CUT : INBOX_BACKUP_CUT);
+
+		disk.result = results[i];
+		assert_int_equal(make(job)->result, 0);
+		assert_int_equal(disk.failed_snapshots, i);
+		assert_int_equal(disk.failed_bytes, i ? 7 : 0);
+		free(job);
+	}
 }
 
 static void test_checkpointer__refuses_to_read_behind_the_end(void **state) {
@@ -206,6 +234,7 @@ static void test_checkpointer__refuses_to_read_behind_the_end(void **state) {
 	job->n = sizeof bytes;
 	make(job);
 	assert_int_equal(job->result, -EIO);
+	assert_int_equal(disk.failed_snapshots, 1);
 	close(job->fd);
 	free(job);
 }
@@ -271,6 +300,7 @@ int main(void) {
 		test_alone(ends_the_process_when_a_checkpoint_fails),
 		test_alone(ends_the_process_when_the_checkpoint_on_disk_is_damaged),
 		test(survives_a_full_disk_and_a_want_of_descriptors),
+		test(cuts_into_memory_and_reports_the_disk),
 		test(refuses_to_read_behind_the_end),
 		test(holds_the_lock_of_state_db),
 		test(tells_of_a_full_disk_before_the_next_install),

@@ -81,11 +81,69 @@ static void test_disk_speed__overrides_the_priority_until_a_minute_after_the_rec
 	cluster_deinit(&cluster);
 }
 
+static void report(struct cluster *cluster, uint32_t id, enum quorum_condition condition) {
+	cluster_post(cluster, id, &(struct node_event){.kind = NODE_DISK_CONDITION, .condition = condition});
+}
+
+static void test_disk_speed__leaves_a_disk_with_a_fault_until_a_minute_after_it(void **unused) {
+	static const enum quorum_condition faults[] = {QUORUM_DATA_MISSING, QUORUM_DISK_FULL, QUORUM_DISK_STALLED};
+
+	(void)unused;
+	for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) {
+		struct cluster cluster;
+		uint32_t faulty = begin(&cluster), successor;
+		struct quorum quorum;
+
+		cluster_hello(&cluster, faulty, CONNECTION);
+		cluster_send_change(&cluster, faulty, CONNECTION, 1,
+				    &(struct cluster_change){CLIENT__MEMBER_CHANGE__KIND__SAME, faulty, 9}, 1);
+		report(&cluster, faulty, faults[i]);
+		cluster_advance(&cluster, SECOND);
+		successor = cluster_leader(&cluster);
+		assert_int_not_equal(successor, faulty);
+		assert_true(node_get_quorum(cluster_node(&cluster, successor)->node, CLUSTER_GROUP, &quorum));
+		assert_int_equal(quorum.members[faulty - 1].condition, faults[i]);
+		assert_int_equal(quorum_tolerance(&quorum), 0);
+		assert_false(quorum_can_stop(&quorum, successor, UINT32_MAX));
+
+		report(&cluster, faulty, QUORUM_OK);
+		cluster_advance(&cluster, 55 * SECOND);
+		assert_int_equal(cluster_leader(&cluster), successor);
+		assert_int_equal(node_get_verdict(cluster_node(&cluster, faulty)->node), QUORUM_OK);
+		cluster_advance(&cluster, 30 * SECOND);
+		assert_int_equal(cluster_leader(&cluster), faulty);
+		cluster_deinit(&cluster);
+	}
+}
+
+static void test_disk_speed__keeps_a_leader_when_all_data_is_missing(void **unused) {
+	struct cluster cluster;
+	uint32_t leader = begin(&cluster), last = leader % 3 + 1;
+
+	(void)unused;
+	for (uint32_t id = 1; id <= 3; id++)
+		if (id != last)
+			report(&cluster, id, QUORUM_DATA_MISSING);
+	cluster_advance(&cluster, 10 * SECOND);
+	assert_int_equal(cluster_leader(&cluster), last);
+
+	report(&cluster, last, QUORUM_DATA_MISSING);
+	for (int second = 0; second < 150; second++) {
+		cluster_advance(&cluster, SECOND);
+		assert_int_equal(cluster_leader(&cluster), last);
+	}
+	cluster_stop(&cluster, last);
+	assert_int_not_equal(cluster_await_leader(&cluster, last), 0);
+	cluster_deinit(&cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_disk_speed__moves_leadership_away_from_a_slow_disk),
 		cmocka_unit_test(test_disk_speed__keeps_the_leader_unless_a_quorum_is_faster),
 		cmocka_unit_test(test_disk_speed__overrides_the_priority_until_a_minute_after_the_recovery),
+		cmocka_unit_test(test_disk_speed__leaves_a_disk_with_a_fault_until_a_minute_after_it),
+		cmocka_unit_test(test_disk_speed__keeps_a_leader_when_all_data_is_missing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

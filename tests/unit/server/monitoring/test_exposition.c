@@ -264,6 +264,17 @@ static void test_exposition__says_that_the_disk_is_full_or_silent(void **state) 
 	expect_line(text, "lockd_disk_full 0");
 	expect_line(text, "lockd_ready 1");
 	expect_line(text, "lockd_store_waiting_seconds 0.000000");
+	expect_line(text, "lockd_data_missing 0");
+	free(text);
+	of.survey.condition = of.survey.verdict = QUORUM_DATA_MISSING;
+	text = write_text(&of);
+	expect_line(text, "lockd_data_missing 1");
+	expect_line(text, "lockd_ready 1");
+	free(text);
+	of.survey.condition = of.survey.verdict = QUORUM_DISK_FULL;
+	text = write_text(&of);
+	expect_line(text, "lockd_disk_full 1");
+	expect_line(text, "lockd_ready 1");
 	free(text);
 	of.survey.owed_since = 49900000;
 	of.survey.full_since = 20 * 1000000;

@@ -483,7 +483,7 @@ static enum outcome judge_snapshot(struct flips *f, const uint8_t *bytes, const 
 		put_back(f, i);
 	assert_int_equal(store_open(f->scene.folder, &store, &error), 0);
 	write_file(f, STATE_DB, bytes, f->whole[STATE_DB].n);
-	if (store_snapshot(store, 1, &got, &error) != 0) {
+	if (store_snapshot(store, 1, STORE_ON_DISK, &got, &error) != 0) {
 		store_close(store, false);
 		return DETECTED;
 	}
@@ -501,7 +501,7 @@ static struct store_snapshot take_snapshot(struct flips *f) {
 	struct store *store;
 
 	assert_int_equal(store_open(f->scene.folder, &store, &error), 0);
-	assert_int_equal(store_snapshot(store, 1, &snapshot, &error), 0);
+	assert_int_equal(store_snapshot(store, 1, STORE_ON_DISK, &snapshot, &error), 0);
 	close(snapshot.fd);
 	free(snapshot.header);
 	store_close(store, false);
