@@ -4,6 +4,7 @@ add_compile_options($<$<COMPILE_LANGUAGE:C>:-Wno-unterminated-string-initializat
 
 lockd_test(harness.scheduling full WAITS TIMEOUT 300 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/harness/scheduling.sh)
 
+add_subdirectory(invariants)
 add_subdirectory(unit)
 add_subdirectory(sim)
 add_subdirectory(fault)

@@ -190,10 +190,6 @@ struct state_version {
 };
 struct state_version state_get_version(const struct state *state);
 
-/* Walks everything and asserts: queues sorted, holders and waiters live, hash equal to a recount, counters equal a
- * recount, tokens not above their slot's counter. For tests and the simulator. */
-void state_check(const struct state *state);
-
 /* ---- Queries: text is borrowed until the next apply ---- */
 
 /* See timer.h. Both fields are 0 if the timer is not running. */

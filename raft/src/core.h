@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state of a core, and what its files offer each other. raft.c dispatches events, election.c and replication.c hold
  * the two halves of the protocol, transfer.c the handing over of leadership, lease.c and read.c what reads rest on,
- * snapshot.c the installation of a snapshot, invariant.c what must hold between steps.
+ * snapshot.c the installation of a snapshot.
  */
 #ifndef RAFT_CORE_H
 #define RAFT_CORE_H

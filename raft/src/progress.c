@@ -134,27 +134,3 @@ void raft__progress_catch_up(struct raft__progress *progress, raft_index last, r
 bool raft__progress_caught_up(const struct raft__progress *progress, raft_usec now, raft_usec quick) {
 	return progress->quick && (progress->goal == 0 || now - progress->goal_since <= quick);
 }
-
-void raft__progress_check(const struct raft__progress *progress, const struct raft_limits *limits, raft_index base,
-			  raft_index last) {
-	uint64_t bytes = 0;
-	raft_index before = progress->match;
-
-	RAFT_ASSERT(progress->match < progress->next);
-	RAFT_ASSERT(progress->next <= last + 1);
-	RAFT_ASSERT((progress->state == RAFT__SNAPSHOT) == (progress->next <= base));
-	RAFT_ASSERT(progress->state == RAFT__REPLICATE || progress->n == 0);
-	RAFT_ASSERT(progress->n <= limits->inflight);
-	for (uint16_t i = 0; i < progress->n; i++) {
-		const struct raft__inflight *sent = &progress->inflight[(progress->head + i) % limits->inflight];
-
-		RAFT_ASSERT(sent->last > before);
-		RAFT_ASSERT(sent->last < progress->next);
-		before = sent->last;
-		bytes += sent->bytes;
-	}
-	RAFT_ASSERT(bytes == progress->bytes);
-	RAFT_ASSERT(progress->goal <= last);
-	RAFT_ASSERT(progress->questions[0].number != 0 || progress->questions[1].number == 0);
-	RAFT_ASSERT(progress->questions[1].number == 0 || progress->questions[0].round <= progress->questions[1].round);
-}

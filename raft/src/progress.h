@@ -96,7 +96,4 @@ void raft__progress_catch_up(struct raft__progress *progress, raft_index last, r
 /* The last round was short, and the present one is not long already. */
 bool raft__progress_caught_up(const struct raft__progress *progress, raft_usec now, raft_usec quick);
 
-void raft__progress_check(const struct raft__progress *progress, const struct raft_limits *limits, raft_index base,
-			  raft_index last);
-
 #endif

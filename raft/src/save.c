@@ -65,11 +65,3 @@ uint64_t raft__saves_after_log(const struct raft__saves *saves) {
 
 	return seq > saves->saved_seq ? seq : 0;
 }
-
-void raft__saves_check(const struct raft__saves *saves, raft_index last) {
-	RAFT_ASSERT(saves->saved_seq <= saves->last_seq);
-	RAFT_ASSERT(saves->last_seq - saves->saved_seq <= saves->max);
-	RAFT_ASSERT(saves->durable <= last);
-	for (uint64_t seq = saves->saved_seq + 1; seq <= saves->last_seq; seq++)
-		RAFT_ASSERT(saves->ring[seq % saves->max].last <= last);
-}

@@ -45,6 +45,4 @@ void raft__saves_done(struct raft__saves *saves, uint64_t seq);
 uint64_t raft__saves_after_hard(const struct raft__saves *saves);
 uint64_t raft__saves_after_log(const struct raft__saves *saves);
 
-void raft__saves_check(const struct raft__saves *saves, raft_index last);
-
 #endif

@@ -97,20 +97,3 @@ raft_index raft__trail_agree(const struct raft__trail *trail, raft_index index, 
 		return trail->base > 0 ? trail->base - 1 : 0;
 	return index;
 }
-
-void raft__trail_check(const struct raft__trail *trail) {
-	raft_index after = trail->base;
-	raft_term term = 0;
-
-	RAFT_ASSERT(trail->base <= trail->last);
-	RAFT_ASSERT((trail->n > 0) == (trail->last > trail->base));
-	RAFT_ASSERT(trail->n == 0 || trail->runs[0].first == trail->base + 1);
-	for (uint32_t i = 0; i < trail->n; i++) {
-		RAFT_ASSERT(trail->runs[i].first > after);
-		RAFT_ASSERT(trail->runs[i].first <= trail->last);
-		RAFT_ASSERT(trail->runs[i].term > term);
-		RAFT_ASSERT(trail->runs[i].term >= trail->base_term);
-		after = trail->runs[i].first;
-		term = trail->runs[i].term;
-	}
-}

@@ -48,6 +48,4 @@ void raft__trail_compact(struct raft__trail *trail, raft_index index);
  * smaller. */
 raft_index raft__trail_agree(const struct raft__trail *trail, raft_index index, raft_term term);
 
-void raft__trail_check(const struct raft__trail *trail);
-
 #endif

@@ -22,7 +22,7 @@ function(fuzz_target name)
   foreach(program ${programs})
     target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client-lib/include)
     target_compile_definitions(${program} PRIVATE _GNU_SOURCE)
-    target_link_libraries(${program} PRIVATE ${arg_LIBS} fuzz-common)
+    target_link_libraries(${program} PRIVATE invariants ${arg_LIBS} fuzz-common)
   endforeach()
   lockd_test(fuzz.${name} quick TIMEOUT 120 COMMAND fuzz-${name})
   # Replay the saved corpus (kept/) and the inputs of past failures (found/).

@@ -5,6 +5,7 @@
 #include "api/command.pb-c.h"
 #include "lockd/state/state.h"
 #include "tests/fuzz/random_message.h"
+#include "tests/invariants/invariants.h"
 
 #include <errno.h>
 #include <string.h>

@@ -5,6 +5,7 @@
 #include "tests/fuzz/target.h"
 
 #include "tests/fuzz/random_message.h"
+#include "tests/invariants/invariants.h"
 #include "tests/unit/node/harness/cluster.h"
 
 #include <string.h>

@@ -6,6 +6,7 @@
 #include "api/limits.h"
 #include "lockd/state/state.h"
 #include "tests/fuzz/target.h"
+#include "tests/invariants/invariants.h"
 
 #include <stdlib.h>
 

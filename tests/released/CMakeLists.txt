@@ -20,7 +20,7 @@ endforeach()
 add_executable(test-logs test_logs.c)
 target_include_directories(test-logs PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(test-logs PRIVATE LOGS="${CMAKE_CURRENT_BINARY_DIR}/logs")
-target_link_libraries(test-logs PRIVATE state case-filter)
+target_link_libraries(test-logs PRIVATE invariants state case-filter)
 lockd_test(released.logs quick COMMAND test-logs)
 
 integration_test(0.1.0/data quick WAITS NAME released.data_0.1.0 NEEDS replay)

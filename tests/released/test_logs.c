@@ -4,6 +4,7 @@
  * The build extracts logs/VERSION.tar.xz into LOGS/VERSION. Each log has commands of that version, and may go on to a
  * later one. Its first line is `GROUP EPOCH`. Each further line is an entry with commands:
  * `INDEX TERM LOW_HALF_OF_HASH LENGTH BYTES`, with the hash and the bytes in hexadecimal. */
+#include "tests/invariants/invariants.h"
 #include "tests/unit/state/harness/replica.h"
 
 #include <glob.h>

@@ -11,7 +11,7 @@ target_compile_definitions(sim-client PRIVATE _GNU_SOURCE)
 target_compile_options(sim-client PRIVATE -fexceptions)
 target_include_directories(sim-client PUBLIC ${PROJECT_SOURCE_DIR}/client-lib/include PRIVATE ${LIBBSD_INCLUDE_DIRS})
 target_link_libraries(sim-client PUBLIC api common-discovery PkgConfig::LIBMD)
-target_link_libraries(sim PUBLIC node sim-client)
+target_link_libraries(sim PUBLIC invariants node sim-client)
 target_link_options(sim INTERFACE -Wl,--wrap=state_new) # environment/next_version.c
 add_executable(lockd-sim disk/unbacked.c)
 target_link_libraries(lockd-sim PRIVATE sim)

@@ -34,7 +34,7 @@ function(unit_test name)
   endforeach()
   add_executable(test-${name} ${sources})
   target_include_directories(test-${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(test-${name} PRIVATE ${arg_LIBS} case-filter)
+  target_link_libraries(test-${name} PRIVATE invariants ${arg_LIBS} case-filter)
   set(options quick TIMEOUT ${timeout})
   if(name MATCHES ^client-) # These tests wait for the library's timeouts.
     list(APPEND options WAITS)

@@ -368,9 +368,6 @@ raft_usec raft_quorum_rtt(const struct raft *raft);
  * behind. 0: not leader. */
 raft_index raft_quorum_match(const struct raft *raft);
 
-/* Aborts through raft_panic() when an internal invariant is broken. Cheap enough for every step of a simulation. */
-void raft_check(const struct raft *raft);
-
 /* The embedder defines it; it must not return. Called on broken invariants, and on evidence of two leaders in one term.
  */
 __attribute__((noreturn)) void raft_panic(const char *file, int line, const char *what);

@@ -4,6 +4,7 @@
 #include "lockd/node/members/generation.h"
 #include "lockd/state/shard/move.h"
 #include "lockd/state/shard/recovery.h"
+#include "tests/invariants/invariants.h"
 #include "tests/scenarios/runner/scenario.h"
 #include "tests/scenarios/runner/story.h"
 #include "tests/scenarios/service/harness/slots_harness.h"

@@ -3,6 +3,7 @@
 
 #include "api/frame.h"
 #include "lockd/state/state.h"
+#include "tests/invariants/invariants.h"
 #include "tests/sim/checkers/checker_replication_factor.h"
 #include "tests/sim/clients/client_lock_options.h"
 #include "tests/sim/clients/client_move.h"

@@ -3,6 +3,7 @@
 
 #include "api/frame.h"
 #include "api/peer.pb-c.h"
+#include "tests/invariants/invariants.h"
 #include "tests/sim/util/memory.h"
 #include "tests/sim/sim.h"
 

@@ -10,6 +10,7 @@
 #include "lockd/io/system/clock.h"
 #include "lockd/peers/peers.h"
 #include "lockd/state/state.h"
+#include "tests/invariants/invariants.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/raft/harness/panic.h"
 #include "raft/src/progress.h"
+#include "tests/invariants/invariants.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -29,7 +30,7 @@ static struct raft__progress matched_at(raft_index match) {
 }
 
 static void check(const struct raft__progress *progress) {
-	raft__progress_check(progress, &limits, BASE, LAST);
+	raft_check_progress(progress, &limits, BASE, LAST);
 }
 
 static void test_progress__ignores_answers_to_older_probes(void **state) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Life and the edges of a step. */
+#include "tests/invariants/invariants.h"
 #include "tests/unit/raft/harness/panic.h"
 #include "tests/unit/raft/harness/replica.h"
 

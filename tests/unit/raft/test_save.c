@@ -2,6 +2,7 @@
 #include "tests/unit/raft/harness/panic.h"
 #include "raft/src/random.h"
 #include "raft/src/save.h"
+#include "tests/invariants/invariants.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -112,7 +113,7 @@ static void test_save__durable_is_never_more_than_the_disk_has(void **state) {
 				pending[seq % RING].contents[k] = log[k] = ++stamp;
 			push(&saves, last);
 		}
-		raft__saves_check(&saves, last);
+		raft_check_saves(&saves, last);
 		for (raft_index k = 1; k <= saves.durable; k++)
 			assert_int_equal(disk[k], log[k]);
 		if (done == saves.last_seq)

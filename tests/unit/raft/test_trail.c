@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/raft/harness/panic.h"
 #include "raft/src/trail.h"
+#include "tests/invariants/invariants.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +25,7 @@ static struct raft__trail trail_of(raft_index base, raft_term base_term, const c
 	raft__trail_reset(&trail, base, base_term);
 	for (; *terms; terms++)
 		raft__trail_append(&trail, (raft_term)(*terms - '0'));
-	raft__trail_check(&trail);
+	raft_check_trail(&trail);
 	return trail;
 }
 
@@ -64,15 +65,15 @@ static void test_trail__finds_any_of_many_runs(void **state) {
 		raft__trail_append(&trail, term);
 		raft__trail_append(&trail, term);
 	}
-	raft__trail_check(&trail);
+	raft_check_trail(&trail);
 	for (raft_index i = 0; i < 2 * MANY; i++)
 		assert_int_equal(raft__trail_term_at(&trail, 11 + i), 2 + i / 2);
 	assert_int_equal(raft__trail_agree(&trail, 100000, 5), 18);
 	raft__trail_compact(&trail, 100000);
-	raft__trail_check(&trail);
+	raft_check_trail(&trail);
 	assert_int_equal(raft__trail_term_at(&trail, 100001), 2 + 99990 / 2);
 	raft__trail_truncate(&trail, 100003);
-	raft__trail_check(&trail);
+	raft_check_trail(&trail);
 	assert_int_equal(raft__trail_last_term(&trail), 2 + 99991 / 2);
 	free(many);
 }
@@ -84,7 +85,7 @@ static void test_trail__truncates_inside_and_between_runs(void **state) {
 	raft__trail_truncate(&trail, 6);
 	assert_int_equal(raft__trail_last_term(&trail), 3);
 	raft__trail_truncate(&trail, 3);
-	raft__trail_check(&trail);
+	raft_check_trail(&trail);
 	assert_int_equal(trail.last, 2);
 	assert_int_equal(raft__trail_last_term(&trail), 1);
 	raft__trail_append(&trail, 5);
@@ -100,7 +101,7 @@ static void test_trail__compaction_keeps_terms(void **state) {
 		struct raft__trail trail = trail_of(0, 0, terms);
 
 		raft__trail_compact(&trail, at);
-		raft__trail_check(&trail);
+		raft_check_trail(&trail);
 		for (raft_index i = at; i <= 10; i++)
 			assert_int_equal(raft__trail_term_at(&trail, i), i == 0 ? 0 : terms[i - 1] - '0');
 		if (at > 0)

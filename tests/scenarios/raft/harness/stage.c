@@ -3,6 +3,7 @@
 #include "tests/scenarios/raft/harness/stage.h"
 
 #include "raft/src/core.h"
+#include "tests/invariants/invariants.h"
 #include "tests/sim/util/memory.h"
 
 #include <assert.h>

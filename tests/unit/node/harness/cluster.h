@@ -16,6 +16,7 @@
 #include "api/limits.h"
 #include "lockd/node/node.h"
 #include "lockd/state/state.h"
+#include "tests/invariants/invariants.h"
 
 #include <lockd/status.h>
 

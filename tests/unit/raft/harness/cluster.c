@@ -2,6 +2,8 @@
 #include "cluster.h"
 #include "witness.h"
 
+#include "tests/invariants/invariants.h"
+
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "replica.h"
 
+#include "tests/invariants/invariants.h"
+
 #include <stdlib.h>
 #include <string.h>
 

@@ -14,6 +14,7 @@
 #include "api/command.pb-c.h"
 #include "api/limits.h"
 #include "lockd/state/state.h"
+#include "tests/invariants/invariants.h"
 
 #include <lockd/status.h>
 

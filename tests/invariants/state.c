@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The audit: everything that README.md says always holds between two entries, recounted from the rows. */
-#include "lockd/state/locks/lock_rank.h"
-#include "machine.h"
+/* The audit: everything that lockd/state/README.md says always holds between two entries, recounted from the rows. */
+#include "tests/invariants/invariants.h"
 
 #include "api/slot.h"
+#include "lockd/state/locks/lock_rank.h"
+#include "lockd/state/machine.h"
 
 #include <assert.h>
 #include <lockd/status.h>

@@ -1,12 +1,62 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What must hold between any two steps. */
-#include "invariant.h"
+#include "tests/invariants/invariants.h"
 
-#include "core.h"
+#include "raft/src/core.h"
+#include "raft/src/invariant.h"
+
+void raft_check_trail(const struct raft__trail *trail) {
+	raft_index after = trail->base;
+	raft_term term = 0;
+
+	RAFT_ASSERT(trail->base <= trail->last);
+	RAFT_ASSERT((trail->n > 0) == (trail->last > trail->base));
+	RAFT_ASSERT(trail->n == 0 || trail->runs[0].first == trail->base + 1);
+	for (uint32_t i = 0; i < trail->n; i++) {
+		RAFT_ASSERT(trail->runs[i].first > after);
+		RAFT_ASSERT(trail->runs[i].first <= trail->last);
+		RAFT_ASSERT(trail->runs[i].term > term);
+		RAFT_ASSERT(trail->runs[i].term >= trail->base_term);
+		after = trail->runs[i].first;
+		term = trail->runs[i].term;
+	}
+}
+
+void raft_check_saves(const struct raft__saves *saves, raft_index last) {
+	RAFT_ASSERT(saves->saved_seq <= saves->last_seq);
+	RAFT_ASSERT(saves->last_seq - saves->saved_seq <= saves->max);
+	RAFT_ASSERT(saves->durable <= last);
+	for (uint64_t seq = saves->saved_seq + 1; seq <= saves->last_seq; seq++)
+		RAFT_ASSERT(saves->ring[seq % saves->max].last <= last);
+}
+
+void raft_check_progress(const struct raft__progress *progress, const struct raft_limits *limits, raft_index base,
+			 raft_index last) {
+	uint64_t bytes = 0;
+	raft_index before = progress->match;
+
+	RAFT_ASSERT(progress->match < progress->next);
+	RAFT_ASSERT(progress->next <= last + 1);
+	RAFT_ASSERT((progress->state == RAFT__SNAPSHOT) == (progress->next <= base));
+	RAFT_ASSERT(progress->state == RAFT__REPLICATE || progress->n == 0);
+	RAFT_ASSERT(progress->n <= limits->inflight);
+	for (uint16_t i = 0; i < progress->n; i++) {
+		const struct raft__inflight *sent = &progress->inflight[(progress->head + i) % limits->inflight];
+
+		RAFT_ASSERT(sent->last > before);
+		RAFT_ASSERT(sent->last < progress->next);
+		before = sent->last;
+		bytes += sent->bytes;
+	}
+	RAFT_ASSERT(bytes == progress->bytes);
+	RAFT_ASSERT(progress->goal <= last);
+	RAFT_ASSERT(progress->questions[0].number != 0 || progress->questions[1].number == 0);
+	RAFT_ASSERT(progress->questions[1].number == 0 || progress->questions[0].round <= progress->questions[1].round);
+}
 
 static void check_log(const struct raft *raft) {
-	raft__trail_check(&raft->trail);
-	raft__saves_check(&raft->saves, raft->trail.last);
+	raft_check_trail(&raft->trail);
+	raft_check_saves(&raft->saves, raft->trail.last);
 	RAFT_ASSERT(raft->trail.base <= raft->commit);
 	RAFT_ASSERT(raft->commit <= raft->trail.last);
 	RAFT_ASSERT(raft->trail.base <= raft->saves.durable);
@@ -78,7 +128,7 @@ static void check_leader(const struct raft *raft) {
 
 		RAFT_ASSERT((progress == NULL) == (members->members[i].node == raft->node));
 		if (progress)
-			raft__progress_check(progress, &raft->limits, raft->trail.base, raft->trail.last);
+			raft_check_progress(progress, &raft->limits, raft->trail.base, raft->trail.last);
 	}
 }
 
