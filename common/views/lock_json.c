@@ -3,14 +3,17 @@
 #include "common/views/event_name.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
-static json_t *text_or_null(const char *text) {
+json_t *to_json_text(const char *text) {
 	return text && *text ? json_string(text) : json_null();
 }
 
-/* An ID is a string, because a double has only 53 bits. */
-static json_t *id_or_null(uint64_t id) {
-	return id ? json_sprintf("%" PRIu64, id) : json_null();
+json_t *to_json_id(uint64_t id) {
+	char text[24];
+
+	(void)snprintf(text, sizeof text, "%" PRIu64, id);
+	return id ? json_string(text) : json_null();
 }
 
 json_t *lock_json_participant(const struct lockd_person *participant, enum unknown_lease unknown) {
@@ -18,18 +21,18 @@ json_t *lock_json_participant(const struct lockd_person *participant, enum unkno
 	json_t *waits_for = json_array();
 
 	for (size_t i = 0; i < participant->n_waits_for; i++)
-		(void)json_array_append_new(waits_for, text_or_null(participant->waits_for[i]));
+		(void)json_array_append_new(waits_for, to_json_text(participant->waits_for[i]));
 	return json_pack(
 		"{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:b, s:b, s:o, s:o, s:o, s:b, s:b}",
-		"id", text_or_null(participant->session), "session", text_or_null(participant->session), "owner",
-		text_or_null(participant->owner), "host", text_or_null(participant->host), "pid",
-		(json_int_t)participant->pid, "label", text_or_null(participant->label), "ttl_ms",
+		"id", to_json_text(participant->session), "session", to_json_text(participant->session), "owner",
+		to_json_text(participant->owner), "host", to_json_text(participant->host), "pid",
+		(json_int_t)participant->pid, "label", to_json_text(participant->label), "ttl_ms",
 		(json_int_t)participant->ttl_ms, "held", (json_int_t)participant->held, "waiting",
-		(json_int_t)participant->waiting, "principal", text_or_null(participant->principal), "token",
-		id_or_null(participant->token), "ttl_version",
+		(json_int_t)participant->waiting, "principal", to_json_text(participant->principal), "token",
+		to_json_id(participant->token), "ttl_version",
 		participant->ttl_version ? json_integer((json_int_t)participant->ttl_version) : json_null(), "lease_ms",
 		has_lease ? json_integer(participant->lease_ms) : json_null(), "detached", participant->detached,
-		"barred", participant->barred, "waits_for", waits_for, "value", text_or_null(participant->value),
+		"barred", participant->barred, "waits_for", waits_for, "value", to_json_text(participant->value),
 		"waited_ms", participant->waited_ms ? json_integer((json_int_t)participant->waited_ms) : json_null(),
 		"waited_is_minimum", participant->waited_is_minimum, "connection_closed",
 		participant->connection_closed);
@@ -51,10 +54,10 @@ json_t *lock_json_view(const struct lockd_view *view, enum unknown_lease unknown
 	return json_pack(
 		"{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:I, s:I, "
 		"s:b, s:b, s:b, s:I, s:I, s:I, s:o, s:o, s:I, s:I, s:b}",
-		"name", text_or_null(view->name), "value", text_or_null(view->value), "token", id_or_null(view->token),
-		"revision", id_or_null(view->revision), "owner", text_or_null(first->owner), "host",
-		text_or_null(first->host), "pid", first != &none ? json_integer(first->pid) : json_null(), "session",
-		text_or_null(first->session), "label", text_or_null(first->label), "held_ms", (json_int_t)view->held_ms,
+		"name", to_json_text(view->name), "value", to_json_text(view->value), "token", to_json_id(view->token),
+		"revision", to_json_id(view->revision), "owner", to_json_text(first->owner), "host",
+		to_json_text(first->host), "pid", first != &none ? json_integer(first->pid) : json_null(), "session",
+		to_json_text(first->session), "label", to_json_text(first->label), "held_ms", (json_int_t)view->held_ms,
 		"waiting", (json_int_t)view->waiting, "shared", view->shared, "kept", view->kept, "recalled",
 		view->recalled, "permits_taken", (json_int_t)view->taken, "permits",
 		(json_int_t)(view->shared ? 0 : view->of), "grants", (json_int_t)view->grants, "holders",
@@ -77,7 +80,7 @@ json_t *lock_json_waits(const struct wait_graph *graph, enum unknown_lease unkno
 
 json_t *lock_json_event(const struct lockd_news *event) {
 	return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "event", event_kind_name(event->kind), "name",
-			 text_or_null(event->name), "token", id_or_null(event->token), "session",
-			 text_or_null(event->session), "owner", text_or_null(event->owner), "host",
-			 text_or_null(event->host), "pid", (json_int_t)event->pid, "value", text_or_null(event->value));
+			 to_json_text(event->name), "token", to_json_id(event->token), "session",
+			 to_json_text(event->session), "owner", to_json_text(event->owner), "host",
+			 to_json_text(event->host), "pid", (json_int_t)event->pid, "value", to_json_text(event->value));
 }

@@ -12,6 +12,11 @@
 /* An unknown `lease_ms` is 0 in lockctl and null in HTTP. Programs rely on both. */
 enum unknown_lease { UNKNOWN_LEASE_ZERO, UNKNOWN_LEASE_NULL };
 
+/* Missing or empty text is null. */
+json_t *to_json_text(const char *text);
+/* Tokens and revisions are strings, since a double holds 53 bits only; 0 is null. */
+json_t *to_json_id(uint64_t id);
+
 /* Describes a holder or waiter. */
 json_t *lock_json_participant(const struct lockd_person *participant, enum unknown_lease unknown);
 

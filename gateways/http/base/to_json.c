@@ -1,20 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/base/to_json.h"
-#include "common/views/lock_json.h"
-
-#include <inttypes.h>
-#include <stdio.h>
-
-json_t *to_json_text(const char *text) {
-	return text && *text ? json_string(text) : json_null();
-}
-
-json_t *to_json_id(uint64_t id) {
-	char text[24];
-
-	(void)snprintf(text, sizeof text, "%" PRIu64, id);
-	return id ? json_string(text) : json_null();
-}
 
 json_t *to_json_view(const struct lockd_view *view, size_t waiters_max) {
 	struct lockd_view shown = *view;

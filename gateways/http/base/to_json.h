@@ -4,13 +4,7 @@
 #ifndef GATEWAYS_HTTP_BASE_TO_JSON_H
 #define GATEWAYS_HTTP_BASE_TO_JSON_H
 
-#include <jansson.h>
-#include <lockd/lockd.h>
-
-/* Missing or empty text is null. */
-json_t *to_json_text(const char *text);
-/* Tokens and revisions are strings, since a double holds 53 bits only; 0 is null. */
-json_t *to_json_id(uint64_t id);
+#include "common/views/lock_json.h"
 
 /* Lists at most waiters_max waiters; `waiting` counts all of them. */
 json_t *to_json_view(const struct lockd_view *view, size_t waiters_max);

@@ -7,7 +7,6 @@
 #include <lualib.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum { GARBAGE_BYTES_MIN = 256 << 10 };
 
@@ -65,13 +64,6 @@ static void *allocate(void *arg, void *old, size_t old_bytes, size_t bytes) {
 	return block;
 }
 
-static int64_t cpu_ms(void) {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* Reading the CPU time is a system call, so it is done at most once per millisecond, and not at all for a short run. */
 static bool is_out_of_time(struct sandbox *sandbox) {
 	const int64_t now_ms = clock_ms();
@@ -81,8 +73,8 @@ static bool is_out_of_time(struct sandbox *sandbox) {
 	sandbox->checked_ms = now_ms;
 	sandbox->ticks++;
 	if (!*sandbox->budget->cpu_end_ms)
-		*sandbox->budget->cpu_end_ms = cpu_ms() + REDIS_SCRIPT_CPU_MS_MAX;
-	return cpu_ms() > *sandbox->budget->cpu_end_ms;
+		*sandbox->budget->cpu_end_ms = clock_read_ms(CLOCK_THREAD_CPUTIME_ID) + REDIS_SCRIPT_CPU_MS_MAX;
+	return clock_read_ms(CLOCK_THREAD_CPUTIME_ID) > *sandbox->budget->cpu_end_ms;
 }
 
 /* Runs before every instruction, because a single comparison of long strings can take milliseconds. pcall() can catch
