@@ -6,7 +6,6 @@
 #include "tls.h"
 
 #include <arpa/inet.h>
-#include <limits.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,6 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
-#include <stdlib.h>
 
 /* The lock prefers writers. Otherwise a steady stream of readers could block exit() and fork() forever. */
 static pthread_rwlock_t gate = RWLOCK_PREFERRING_WRITERS;

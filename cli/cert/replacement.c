@@ -7,7 +7,6 @@
 #include "cli/cert/issuing.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 enum { STEP_BYTES_MAX = 16 + SERIAL_BYTES_MAX };
 

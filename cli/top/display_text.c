@@ -3,7 +3,6 @@
 #include "cli/base/tty_foreground.h"
 #include "common/text/escape.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <wctype.h>
 

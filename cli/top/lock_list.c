@@ -3,7 +3,6 @@
 
 #include "common/views/holder_process.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,7 +5,6 @@
 #include "cli/base/report.h"
 #include "cli/top/screen.h"
 
-#include <errno.h>
 #include <locale.h>
 #include <malloc.h>
 #include <ncurses.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/top/model.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* If several nodes claim to be the leader, returns the one with the highest term. */

@@ -11,7 +11,6 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <lockd/admin.h>
 #include <lockd/groups.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,6 @@
 /* why, history, check: subcommands that inspect one lock. */
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
-#include "cli/format/answer.h"
 #include "cli/format/status/recovery_status.h"
 #include "cli/output/document.h"
 #include "cli/output/table.h"

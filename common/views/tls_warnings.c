@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/views/tls_warnings.h"
-#include "common/text/escape.h"
 #include "common/views/expiry.h"
 
 #include <inttypes.h>

@@ -3,7 +3,6 @@
 #include "common/report.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
-#include "gateways/base/tls_files.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/user_certificates.h"
-#include "common/report.h"
 #include "gateways/base/client_trust.h"
 #include "gateways/base/cluster_files.h"
 #include "gateways/base/log.h"

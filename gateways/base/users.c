@@ -3,7 +3,6 @@
 #include "gateways/base/users.h"
 #include "common/report.h"
 #include "common/text/endpoints.h"
-#include "gateways/base/client_trust.h"
 #include "gateways/base/cluster_files.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"

@@ -18,8 +18,6 @@
 #include "gateways/http/server.h"
 #include "gateways/http/tunnel/tunnels.h"
 
-#include <time.h>
-
 static bool attach_viewer(void *cache, struct user *user) {
 	user->data = lock_viewer_new(cache, user->client,
 				     user->has_two_principals ? LOCK_VIEWER_PRIVATE : LOCK_VIEWER_SHARED);

@@ -14,7 +14,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 enum { CLOSING_CONNECTIONS_MAX = 32 }; /* replaced connections that libmicrohttpd has yet to close */

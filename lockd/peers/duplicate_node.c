@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "duplicate_node.h"
 
-#include "common/log/log.h"
 #include "greeting.h"
 #include "lockd/io/logging/fatal.h"
 

@@ -4,7 +4,6 @@
 #include "cli/output/document.h"
 
 #include <inttypes.h>
-#include <lockd/groups.h>
 #include <stdio.h>
 
 static bool group_of(const struct lockd_node_list *list, size_t row, size_t position, struct lockd_group *ret) {

@@ -8,7 +8,6 @@
 #include "api/text.h"
 
 #include <lockd/admin.h>
-#include <string.h>
 
 static bool is_order(const struct lockd_order *order) {
 	switch (order->kind) {

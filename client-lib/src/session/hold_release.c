@@ -3,7 +3,6 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/hold.h"
-#include "client-lib/src/session/lock.h"
 #include "client-lib/src/session/lock_cache.h"
 
 enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold, enum lockd_release_mode mode) {

@@ -4,7 +4,6 @@
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/handlers/size_check.h"
 #include "gateways/http/protocol/request.h"
-#include "gateways/http/protocol/user_auth.h"
 
 #include <lockd/groups.h>
 

@@ -6,7 +6,6 @@
 #include "gateways/http/base/usage.h"
 #include "gateways/http/handlers/session_log.h"
 #include "gateways/http/protocol/request.h"
-#include "gateways/http/protocol/user_auth.h"
 
 #include <assert.h>
 #include <bsd/sys/queue.h>

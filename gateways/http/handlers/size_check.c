@@ -2,7 +2,6 @@
 #include "gateways/http/handlers/size_check.h"
 #include "common/system/clock.h"
 #include "gateways/http/protocol/request.h"
-#include "gateways/http/protocol/user_auth.h"
 
 #include <inttypes.h>
 #include <lockd/groups.h>

@@ -3,7 +3,6 @@
 #include "api/permits.h"
 #include "api/text.h"
 #include "gateways/base/options.h"
-#include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/handlers/acquire_failure.h"
 #include "gateways/http/handlers/session.h"

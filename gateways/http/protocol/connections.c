@@ -3,7 +3,6 @@
 #include "api/share.h"
 #include "common/system/clock.h"
 #include "gateways/base/tls_files.h"
-#include "gateways/http/base/limits.h"
 #include "gateways/http/base/usage.h"
 #include "gateways/http/base/workers.h"
 #include "gateways/http/protocol/tls_transport.h"

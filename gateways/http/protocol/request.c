@@ -2,7 +2,6 @@
 #include "gateways/http/protocol/request.h"
 #include "common/system/clock.h"
 #include "common/text/plain.h"
-#include "gateways/base/options.h"
 #include "gateways/base/refusal_log.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/cache/node_poller.h"

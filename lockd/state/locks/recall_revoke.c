@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Admin operations, such as recall and revocation. An operation identifies the grant by its fencing token, so a retry
  * never affects a later holder. */
-#include "lockd/state/alloc/memory.h"
 #include "lockd/state/machine.h"
 
 #include <lockd/status.h>

@@ -4,7 +4,6 @@
 #include "lockd/state/machine.h"
 
 #include <assert.h>
-#include <string.h>
 
 struct lock *grant_lock(const struct grant *grant) {
 	if (row_kind(grant->row.id) == STATE_SHARE)
