@@ -41,8 +41,6 @@ void line_queue_deinit(struct line_queue *lines) {
 }
 
 void line_queue_add(struct line_queue *lines, char *line, const char *cursor) {
-	uint64_t one = 1;
-
 	(void)pthread_mutex_lock(&lines->mutex);
 	if (line && !lines->overrun && lines->n < LINE_QUEUE_CAPACITY) {
 		lines->lines[(lines->first + lines->n++) % LINE_QUEUE_CAPACITY] = line;
@@ -54,14 +52,20 @@ void line_queue_add(struct line_queue *lines, char *line, const char *cursor) {
 	(void)pthread_mutex_unlock(&lines->mutex);
 	free(line);
 	/* EAGAIN means that a wake-up is already pending. */
-	(void)!write(lines->wake_fd, &one, sizeof one);
+	(void)eventfd_write(lines->wake_fd, 1);
+}
+
+void line_queue_fail(struct line_queue *lines, enum lockd_status status) {
+	lines->failure = status;
+	(void)eventfd_write(lines->wake_fd, 1);
 }
 
 int line_queue_print(struct line_queue *lines, struct lockd_client *client, struct signals *signals, uint64_t count,
-		     const char *verb) {
+		     const char *verb, const char *option) {
 	bool overrun;
 
 	for (uint64_t printed = 0;;) {
+		const enum lockd_status failure = lines->failure; /* read first, so that no earlier line is lost */
 		char *line = pop(lines, &overrun);
 		int r;
 
@@ -75,14 +79,13 @@ int line_queue_print(struct line_queue *lines, struct lockd_client *client, stru
 		}
 		if (signals_next_end(signals))
 			return 0;
+		if (failure)
+			return report_status(client, verb, failure);
 		if (overrun) {
-			report("%s: event buffer overflowed because the output was read too slowly; continue with "
-			       "--resume %s",
-			       verb, lines->cursor);
+			report("%s: event buffer overflowed because the output was read too slowly; continue with %s %s",
+			       verb, option, lines->cursor);
 			return EXIT_OTHER;
 		}
-		if (lines->failure)
-			return report_status(client, verb, lines->failure);
 		if (is_shut_out(client))
 			return report_status(client, verb, LOCKD_UNREACHABLE);
 		signals_wait(signals, lines->wake_fd, REJECTION_CHECK_MS);

@@ -29,11 +29,13 @@ void line_queue_deinit(struct line_queue *lines);
 
 /* Takes ownership of `line`, which has no newline. NULL (a failed allocation) counts as an overflow. Thread-safe. */
 void line_queue_add(struct line_queue *lines, char *line, const char *cursor);
+/* Ends the printing with this error, after the queued lines. Thread-safe. */
+void line_queue_fail(struct line_queue *lines, enum lockd_status status);
 
 /* Prints lines until a terminating signal arrives or `count` lines are printed (0: no limit). Returns the exit
- * status. The overflow error contains `verb` and the cursor of the last line printed. Also fails when the queue is
- * empty and the nodes reject the certificate of `client`. */
+ * status. The overflow error contains `verb`, and `option` with the cursor of the last line printed. Also fails when
+ * the queue is empty and the nodes reject the certificate of `client`. */
 int line_queue_print(struct line_queue *lines, struct lockd_client *client, struct signals *signals, uint64_t count,
-		     const char *verb);
+		     const char *verb, const char *option);
 
 #endif

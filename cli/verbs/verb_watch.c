@@ -57,7 +57,7 @@ static void on_news(void *user, const struct lockd_news *news) {
 }
 
 static void on_refused(void *user, enum lockd_status status) {
-	((struct watch *)user)->lines.failure = status;
+	line_queue_fail(&((struct watch *)user)->lines, status);
 }
 
 static int follow(const struct arguments *arguments, struct watch *watch, struct signals *signals) {
@@ -89,7 +89,7 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 	} else if (status) {
 		r = report_status(client, "watch", status);
 	} else {
-		r = line_queue_print(&watch->lines, client, signals, arguments->count, "watch");
+		r = line_queue_print(&watch->lines, client, signals, arguments->count, "watch", "--resume");
 		lockd_watch_stop(watcher);
 	}
 	lockd_close(client);

@@ -25,7 +25,7 @@ static int print_too_many_lines(void) {
 		snprintf(cursor, sizeof cursor, CURSOR, i);
 		line_queue_add(&queue, strdup("{\"event\":\"granted\"}"), cursor);
 	}
-	return line_queue_print(&queue, NULL, &signals, 0, "watch");
+	return line_queue_print(&queue, NULL, &signals, 0, "watch", "--resume");
 }
 
 static void test_line_queue__overflow_reports_the_cursor_of_the_last_printed_line(void **state) {
