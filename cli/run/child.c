@@ -120,7 +120,7 @@ static int spawn(struct child *child, struct start *start) {
 	return error == 0 && child->pid == 0 ? -ECHILD : error;
 }
 
-static void close_terminal(struct child *child) {
+void child_end(struct child *child) {
 	if (child->terminal < 0)
 		return;
 	terminal_move(child->terminal, child->pid, getpgrp());
@@ -151,7 +151,7 @@ int child_start(struct child *child, const struct child_options *options, const 
 	if (r == 0)
 		return 0;
 
-	close_terminal(child);
+	child_end(child);
 	if (r < 0)
 		return report_resource_error("start the watchdog process", -r);
 	report("%s: %s%s", command[0], strerror(r), r == ENOENT ? advise_not_found(command[0]) : "");
@@ -206,8 +206,4 @@ enum child_event child_poll(struct child *child, int *ret_detail) {
 	if (guard_change_is_end(change))
 		return change.code == CLD_EXITED ? CHILD_EXITED : CHILD_KILLED;
 	return child->stopped ? CHILD_STOPPED : CHILD_CONTINUED;
-}
-
-void child_end(struct child *child) {
-	close_terminal(child);
 }

@@ -93,7 +93,6 @@ int systemd_get_status(struct systemd *systemd, const char *unit, struct unit_st
 		bool restarts = !strncmp(substate, "auto-restart", strlen("auto-restart"));
 
 		*ret = (struct unit_status){
-			.starting = !strcmp(state, "activating") && !restarts,
 			.active = !strcmp(state, "active"),
 			.cleaning_up = !strcmp(substate, "stop-post"),
 			.stopped = !strcmp(state, "inactive") || !strcmp(state, "failed") || restarts,

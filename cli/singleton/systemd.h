@@ -16,7 +16,7 @@ struct systemd {
 };
 
 struct unit_status {
-	bool starting, active;
+	bool active;
 	bool cleaning_up; /* ExecStopPost= is running */
 	bool stopped;     /* inactive, failed, or waiting for an automatic restart */
 	bool has_job, has_stop_job;

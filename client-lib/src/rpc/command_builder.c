@@ -20,7 +20,6 @@ static struct lockd__command command_of(Client__Request__BodyCase body_case, voi
 /* A Take body and the data that it points to. */
 struct take {
 	Command__Take body;
-	char *texts;
 	Command__Part *pointers[LIMIT_NAMES_MAX];
 	Command__Part parts[LIMIT_NAMES_MAX];
 };
