@@ -3,15 +3,12 @@
 
 #include "api/admin_operation.h"
 #include "api/limits.h"
+#include "client-lib/src/base/text.h"
 
 #include <lockd/admin.h>
 #include <sha2.h>
 #include <stdlib.h>
 #include <string.h>
-
-static ProtobufCBinaryData text_of(const char *text) {
-	return (ProtobufCBinaryData){.len = text ? strlen(text) : 0, .data = (uint8_t *)text};
-}
 
 static struct lockd__command command_of(Client__Request__BodyCase body_case, void *body) {
 	return (struct lockd__command){.body_case = body_case, .body = body};
@@ -23,14 +20,6 @@ struct take {
 	Command__Part *pointers[LIMIT_NAMES_MAX];
 	Command__Part parts[LIMIT_NAMES_MAX];
 };
-
-static char *put_text(char **at, const char *text) {
-	size_t n = strlen(text) + 1;
-	char *copy = memcpy(*at, text, n);
-
-	*at += n;
-	return copy;
-}
 
 struct lockd__command lockd__command_take(const struct lockd_with *with, const char *const *names) {
 	size_t bytes = with->value ? strlen(with->value) + 1 : 0;

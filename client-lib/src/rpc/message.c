@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/rpc/message.h"
 
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 
 #include "api/frame.h"
@@ -8,22 +9,16 @@
 #include <lockd/admin.h>
 #include <string.h>
 
-/* NULL becomes the empty string. */
-static ProtobufCBinaryData text_of(const char *text) {
-	if (!text)
-		text = "";
-	return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
-}
-
-static void send_frame(const struct lockd__request *request, const Client__Request *message) {
+/* Every member of the oneof is a message pointer in the same place. */
+static void send_body(const struct lockd__request *request, Client__Request *message,
+		      Client__Request__BodyCase body_case, void *body) {
+	message->body_case = body_case;
+	message->take = body;
 	lockd__connection_send(request->connection, FRAME_REQUEST, request->frame_id, &message->base);
 }
 
-/* Every member of the oneof is a message pointer in the same place. */
 void lockd__send_prebuilt(const struct lockd__request *request, Client__Request *message) {
-	message->body_case = request->command.body_case;
-	message->take = (Command__Take *)request->command.body;
-	send_frame(request, message);
+	send_body(request, message, request->command.body_case, request->command.body);
 }
 
 static Client__Open open_of(const struct lockd__request *request) {
@@ -57,9 +52,7 @@ void lockd__send_open(const struct lockd__request *request, Client__Request *mes
 		guest.wish = request->session->granted ? COMMAND__GUEST__WISH__FIND : COMMAND__GUEST__WISH__HAVE;
 		open.guest = &guest;
 	}
-	message->body_case = CLIENT__REQUEST__BODY_OPEN;
-	message->open = &open;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_OPEN, &open);
 }
 
 void lockd__send_inherit(const struct lockd__request *request, Client__Request *message) {
@@ -77,9 +70,7 @@ void lockd__send_inherit(const struct lockd__request *request, Client__Request *
 	fill_parent(request->session, message);
 	if (inherit.scope == COMMAND__INHERIT__SCOPE__SUBSESSION)
 		message->stay = lockd__slot_generation(request->home);
-	message->body_case = CLIENT__REQUEST__BODY_INHERIT;
-	message->inherit = &inherit;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_INHERIT, &inherit);
 }
 
 /* Identifies the migrated session by nonce, slot and generation, because its ID may have changed or be unknown. */
@@ -95,9 +86,7 @@ static void send_to_guest(const struct lockd__request *request, Command__Guest__
 	open.ttl_ms = leavings->ttl_ms;
 	open.guest = &guest;
 	message->group = lockd__group_on_wire(request->home);
-	message->body_case = CLIENT__REQUEST__BODY_OPEN;
-	message->open = &open;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_OPEN, &open);
 }
 
 /* A step that precedes the close; see session/cooldown_release.h. */
@@ -118,9 +107,7 @@ static void send_cooldown_release(const struct lockd__request *request, Client__
 	give.rest_ms = release->cooldown_ms;
 	message->session = &id;
 	message->sequence = message->floor = release->sequence;
-	message->body_case = CLIENT__REQUEST__BODY_GIVE;
-	message->give = &give;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_GIVE, &give);
 }
 
 void lockd__send_close(const struct lockd__request *request, Client__Request *message) {
@@ -143,12 +130,10 @@ void lockd__send_close(const struct lockd__request *request, Client__Request *me
 	id.opened = request->as.close.opened;
 	message->session = &id;
 	message->sequence = message->floor = request->sequence;
-	message->body_case = detaches ? CLIENT__REQUEST__BODY_DETACH : CLIENT__REQUEST__BODY_CLOSE;
 	if (detaches)
-		message->detach = &detach;
+		send_body(request, message, CLIENT__REQUEST__BODY_DETACH, &detach);
 	else
-		message->close = &close;
-	send_frame(request, message);
+		send_body(request, message, CLIENT__REQUEST__BODY_CLOSE, &close);
 }
 
 void lockd__send_acquire(const struct lockd__request *request, Client__Request *message) {
@@ -162,18 +147,14 @@ void lockd__send_acquire(const struct lockd__request *request, Client__Request *
 	acquire.name = text_of(request->name);
 	acquire.wait_ms = request->wait_ms;
 	acquire.value = text_of(request->value);
-	message->body_case = CLIENT__REQUEST__BODY_ACQUIRE;
-	message->acquire = &acquire;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_ACQUIRE, &acquire);
 }
 
 void lockd__send_cancel(const struct lockd__request *request, Client__Request *message) {
 	Client__Cancel cancel = CLIENT__CANCEL__INIT;
 
 	cancel.target = request->as.cancel.target_sequence;
-	message->body_case = CLIENT__REQUEST__BODY_CANCEL;
-	message->cancel = &cancel;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_CANCEL, &cancel);
 }
 
 void lockd__send_release(const struct lockd__request *request, Client__Request *message) {
@@ -185,9 +166,7 @@ void lockd__send_release(const struct lockd__request *request, Client__Request *
 	}
 	release.name = text_of(request->name);
 	release.token = request->as.release.token;
-	message->body_case = CLIENT__REQUEST__BODY_RELEASE;
-	message->release = &release;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_RELEASE, &release);
 }
 
 void lockd__send_lease(const struct lockd__request *request, Client__Request *message) {
@@ -224,18 +203,14 @@ void lockd__send_changes(const struct lockd__request *request, Client__Request *
 	}
 	body.n_changes = request->as.members.n_changes;
 	body.changes = pointers;
-	message->body_case = CLIENT__REQUEST__BODY_CHANGE_MEMBERS;
-	message->change_members = &body;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_CHANGE_MEMBERS, &body);
 }
 
 void lockd__send_transfer(const struct lockd__request *request, Client__Request *message) {
 	Client__TransferLeader body = CLIENT__TRANSFER_LEADER__INIT;
 
 	body.node = request->as.transfer.target_node;
-	message->body_case = CLIENT__REQUEST__BODY_TRANSFER_LEADER;
-	message->transfer_leader = &body;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_TRANSFER_LEADER, &body);
 }
 
 static_assert((int)LOCKD_READ_LINEARIZABLE == (int)CLIENT__READ_LEVEL__LINEARIZABLE, "levels are those of the wire");
@@ -259,9 +234,7 @@ void lockd__send_list(const struct lockd__request *request, Client__Request *mes
 	list.resting = request->as.read.resting;
 	list.waits = request->as.read.waits;
 	fill_read_level(request, message);
-	message->body_case = CLIENT__REQUEST__BODY_LIST;
-	message->list = &list;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_LIST, &list);
 }
 
 void lockd__send_show(const struct lockd__request *request, Client__Request *message) {
@@ -270,9 +243,7 @@ void lockd__send_show(const struct lockd__request *request, Client__Request *mes
 	show.name = text_of(request->name);
 	show.resting = request->as.read.resting;
 	fill_read_level(request, message);
-	message->body_case = CLIENT__REQUEST__BODY_SHOW;
-	message->show = &show;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_SHOW, &show);
 }
 
 void lockd__send_sessions(const struct lockd__request *request, Client__Request *message) {
@@ -281,17 +252,13 @@ void lockd__send_sessions(const struct lockd__request *request, Client__Request 
 	sessions.limit = request->as.read.limit;
 	sessions.after = request->as.read.after_opened;
 	fill_read_level(request, message);
-	message->body_case = CLIENT__REQUEST__BODY_SESSIONS;
-	message->sessions = &sessions;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_SESSIONS, &sessions);
 }
 
 void lockd__send_status(const struct lockd__request *request, Client__Request *message) {
 	Client__Status status = CLIENT__STATUS__INIT;
 
-	message->body_case = CLIENT__REQUEST__BODY_STATUS;
-	message->status = &status;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_STATUS, &status);
 }
 
 void lockd__send_backup(const struct lockd__request *request, Client__Request *message) {
@@ -299,9 +266,7 @@ void lockd__send_backup(const struct lockd__request *request, Client__Request *m
 
 	body.backup = request->as.backup.number;
 	body.offset = request->as.backup.offset;
-	message->body_case = CLIENT__REQUEST__BODY_BACKUP;
-	message->backup = &body;
-	send_frame(request, message);
+	send_body(request, message, CLIENT__REQUEST__BODY_BACKUP, &body);
 }
 
 void lockd__message_send(struct lockd_client *client, const struct lockd__request *request) {

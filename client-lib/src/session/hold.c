@@ -2,6 +2,7 @@
 #include "client-lib/src/session/hold.h"
 
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lock_cache.h"
 #include "client-lib/src/session/multi_lock.h"
@@ -18,14 +19,6 @@ RB_GENERATE_INTERNAL(lockd__holds_by_sequence, lockd_hold, by_sequence, compare_
 		     __attribute__((unused)) static)
 
 /* ---- Creating and freeing --------------------------------------------------------------------------------------- */
-
-static const char *copy_text(char **at, const char *text) {
-	size_t bytes = strlen(text) + 1;
-	char *copy = memcpy(*at, text, bytes);
-
-	*at += bytes;
-	return copy;
-}
 
 struct lockd_hold *lockd__hold_new(struct lockd_session *session, const char *const *names, size_t n,
 				   const char *value) {
@@ -45,9 +38,9 @@ struct lockd_hold *lockd__hold_new(struct lockd_session *session, const char *co
 	hold->ranges_target = 1;
 	hold->n = n;
 	at = (char *)&hold->locks[n];
-	hold->value = copy_text(&at, value);
+	hold->value = put_text(&at, value);
 	for (size_t i = 0; i < n; i++)
-		hold->locks[i].name = copy_text(&at, names[i]);
+		hold->locks[i].name = put_text(&at, names[i]);
 	return hold;
 }
 

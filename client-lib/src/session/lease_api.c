@@ -3,6 +3,7 @@
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/sized_struct.h"
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lease_call.h"
 
@@ -32,10 +33,6 @@ struct arguments {
 	void *user;
 	uint64_t *ret_call;
 };
-
-static ProtobufCBinaryData text_of(const char *text) {
-	return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
-}
 
 static void call_back(void *user, enum lockd_status status, const struct lockd_grant *grant) {
 	const struct lockd__lease_call *call = user;

@@ -2,6 +2,7 @@
 #include "client-lib/src/session/multi_lock.h"
 
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 
 #include <stdlib.h>
@@ -29,14 +30,6 @@ uint32_t lockd__multi_lock_slot(const char *const *names, size_t n) {
 
 size_t lockd__multi_lock_count(const struct lockd_client *client, const char *const *names, size_t n) {
 	return client->n_groups == 1 ? n : count_in_slot(names, n);
-}
-
-static const char *put_text(char **at, const char *text) {
-	size_t bytes = strlen(text) + 1;
-	char *copy = memcpy(*at, text, bytes);
-
-	*at += bytes;
-	return copy;
 }
 
 /* On success, joins the holds of all stages into the request's hold. Otherwise releases them. */

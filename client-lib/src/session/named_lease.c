@@ -2,6 +2,7 @@
 #include "client-lib/src/session/named_lease.h"
 
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lease_call.h"
 
@@ -22,10 +23,6 @@ RB_GENERATE_INTERNAL(lockd__leases_by_number, lockd__lease_call, by_number, comp
 
 static struct lockd__lease_call *call_of(const struct lockd__request *request) {
 	return (struct lockd__lease_call *)request->command.body;
-}
-
-static ProtobufCBinaryData text_of(const char *text) {
-	return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
 }
 
 /* ---- Starting and ending a call --------------------------------------------------------------------------------- */
