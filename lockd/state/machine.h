@@ -194,23 +194,19 @@ RB_HEAD(grant_tree, grant); /* of a session, by the sequence of the request and 
 struct share {
 	struct grant grant;
 	RB_ENTRY(share) in_lock;
-	TAILQ_ENTRY(share) in_bounded; /* if it has a longest hold */
 	struct lock *lock;
 	struct state_terms terms;
 	struct timer timer;
 };
 RB_HEAD(share_tree, share); /* of a lock, by session and sequence */
-TAILQ_HEAD(share_list, share);
 
 struct rest {
 	struct row row;
-	TAILQ_ENTRY(rest) in_state;
 	struct lock *lock;
 	state_revision began;
 	uint32_t rest_ms, sixteenths;
 	struct timer timer;
 };
-TAILQ_HEAD(rest_list, rest);
 
 /* Of a lock that is not simply held by one session alone: who holds it, or that it rests. */
 struct crowd {
@@ -422,8 +418,6 @@ struct state {
 	struct timers timers;
 	struct lock_names locks;
 	struct seat_all seats;
-	struct rest_list rests;
-	struct share_list bounded;
 	struct lock_list unsettled_locks;
 	uint32_t n_parked; /* results of all sessions */
 	uint32_t visits;  /* of deadlock.c */
@@ -582,7 +576,7 @@ void rest_begin(struct state *state, struct lock *lock, uint32_t rest_ms);
 void rest_end(struct state *state, struct lock *lock);
 void rest_remove(struct state *state, struct lock *lock);
 void rest_pass(struct state *state, const Command__Rested *rested);
-void rest_insert(struct state *state, struct lock *lock, struct rest *cooldown);
+void rest_insert(struct lock *lock, struct rest *cooldown);
 void rest_describe(const struct rest *cooldown, struct state_rest *ret);
 
 /* recall_revoke.c */

@@ -37,11 +37,9 @@ struct state *state_new(const struct state_config *config) {
 	RB_INIT(&state->nonces);
 	RB_INIT(&state->locks);
 	RB_INIT(&state->seats);
-	TAILQ_INIT(&state->rests);
 	TAILQ_INIT(&state->timers.pending);
 	TAILQ_INIT(&state->timers.pending_waits);
 	TAILQ_INIT(&state->past_list);
-	TAILQ_INIT(&state->bounded);
 	TAILQ_INIT(&state->unsettled_locks);
 	state->ending = STATE_RELEASED;
 	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++)

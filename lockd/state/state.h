@@ -303,8 +303,6 @@ bool state_next_held(const struct state *state, state_session_id session, uint64
 		     struct state_grant *ret);
 
 /* What a new leader has to attend to, in no order: *at is NULL for the first, and only good until the next apply. */
-bool state_next_rest(const struct state *state, const void **at, struct state_rest *ret);
-bool state_next_bounded(const struct state *state, const void **at, struct state_grant *ret); /* with hold_ms */
 bool state_next_crowded(const struct state *state, const void **at, struct state_text *ret);
 
 /* Returns the waiter that follows the one enqueued at `after` in the lock's queue, or the first if `after` is 0.

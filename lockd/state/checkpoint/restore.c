@@ -243,7 +243,7 @@ static int restore_rest(struct state *state, state_row_id id, const Record__Rest
 	rest->began = r->began;
 	rest->rest_ms = r->rest_ms;
 	rest->sixteenths = r->sixteenths;
-	rest_insert(state, lock, rest);
+	rest_insert(lock, rest);
 	*ret_row = &rest->row;
 	return restore_placed(state, STATE_REST, id, &rest->row, lock_slot(lock));
 }

@@ -8,17 +8,15 @@
 
 #include <lockd/status.h>
 
-void rest_insert(struct state *state, struct lock *lock, struct rest *cooldown) {
+void rest_insert(struct lock *lock, struct rest *cooldown) {
 	cooldown->lock = lock;
 	lock->crowd.rest = cooldown;
 	lock_rank_update(lock);
-	TAILQ_INSERT_TAIL(&state->rests, cooldown, in_state);
 }
 
 void rest_remove(struct state *state, struct lock *lock) {
 	struct rest *cooldown = lock->crowd.rest;
 
-	TAILQ_REMOVE(&state->rests, cooldown, in_state);
 	timer_stop(state, &cooldown->timer);
 	row_remove(state, &cooldown->row);
 	lock->crowd.rest = NULL;
@@ -52,7 +50,7 @@ void rest_begin(struct state *state, struct lock *lock, uint32_t rest_ms) {
 		row_change(state, &cooldown->row);
 	} else {
 		cooldown = memory_new(sizeof(*cooldown));
-		rest_insert(state, lock, cooldown);
+		rest_insert(lock, cooldown);
 		row_add(state, STATE_REST, &cooldown->row);
 		row_place(state, &cooldown->row, lock_slot(lock));
 	}
@@ -96,13 +94,4 @@ void rest_describe(const struct rest *cooldown, struct state_rest *ret) {
 		.sixteenths = cooldown->sixteenths,
 		.timer = cooldown->timer.time,
 	};
-}
-
-bool state_next_rest(const struct state *state, const void **at, struct state_rest *ret) {
-	const struct rest *cooldown = *at ? TAILQ_NEXT((const struct rest *)*at, in_state) : TAILQ_FIRST(&state->rests);
-
-	*at = cooldown;
-	if (cooldown)
-		rest_describe(cooldown, ret);
-	return cooldown != NULL;
 }

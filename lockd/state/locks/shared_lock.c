@@ -175,8 +175,6 @@ bool crowd_insert(struct state *state, struct lock *lock, struct share *share) {
 	lock_rank_update(lock);
 	if (share->terms.seized)
 		session_seize(state, share->grant.holder, 1);
-	if (share->terms.hold_ms > 0)
-		TAILQ_INSERT_TAIL(&state->bounded, share, in_bounded);
 	return true;
 }
 
@@ -184,8 +182,6 @@ bool crowd_insert(struct state *state, struct lock *lock, struct share *share) {
 static void shared_remove(struct state *state, struct share *share) {
 	struct crowd *crowd = &share->lock->crowd;
 
-	if (share->terms.hold_ms > 0)
-		TAILQ_REMOVE(&state->bounded, share, in_bounded);
 	if (share->terms.seized)
 		session_seize(state, share->grant.holder, -1);
 	crowd->taken -= share->terms.permits;
@@ -475,16 +471,6 @@ bool state_next_grant(const struct state *state, const void *name, size_t n, sta
 		return false;
 	grant_describe(grant, ret);
 	return true;
-}
-
-bool state_next_bounded(const struct state *state, const void **at, struct state_grant *ret) {
-	const struct share *share =
-		*at ? TAILQ_NEXT((const struct share *)*at, in_bounded) : TAILQ_FIRST(&state->bounded);
-
-	*at = share;
-	if (share)
-		grant_describe(&share->grant, ret);
-	return share != NULL;
 }
 
 bool state_next_crowded(const struct state *state, const void **at, struct state_text *ret) {
