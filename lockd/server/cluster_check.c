@@ -2,6 +2,7 @@
 #include "cluster_check.h"
 
 #include "common/log/log.h"
+#include "lockd/node/base/configuration.h"
 #include "loop_state.h"
 
 #include <string.h>
@@ -45,14 +46,6 @@ const struct raft_member *fit_find_self(const struct loop *loop, raft_index *ret
 	return NULL;
 }
 
-static bool is_member(const struct raft_configuration *members, uint32_t node) {
-	for (uint16_t i = 0; i < members->n; i++) {
-		if (members->members[i].node == node)
-			return true;
-	}
-	return false;
-}
-
 /* A first start without configuration bootstraps a single-node cluster. Peers that are configured afterwards do not
  * become members, which is easy to overlook. */
 static void warn_of_nonmember_peers(const struct loop *loop, const struct raft_configuration *members) {
@@ -61,7 +54,7 @@ static void warn_of_nonmember_peers(const struct loop *loop, const struct raft_c
 	if (members->n > 1)
 		return;
 	for (uint32_t i = 0; i < config->n_peers; i++) {
-		if (is_member(members, config->peers[i].node))
+		if (configuration_find(members, config->peers[i].node))
 			continue;
 		log_warning(
 			"data directory %s contains a single-node cluster that does not include node %u: start that "
