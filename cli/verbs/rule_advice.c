@@ -102,13 +102,15 @@ static bool report_no_effect(const char *lead, const struct lockd_rule *rule, co
 
 	if (has_same_key(rule, other) || !covers(other, rule))
 		return false;
-	if (grants_less && is_recursive(other) && is_above(other, prefix))
+	if (grants_less && is_recursive(other) && is_above(other, prefix)) {
 		report("%s: the rule for %s under %s does not restrict that principal, because the recursive rule for "
 		       "%s also applies and grants more permissions; reduce that rule, or set it without --recursive",
 		       lead, rule->principal, prefix, other->principal);
-	else if (strcmp(prefix, prefix_of(other)) != 0)
+		return true;
+	}
+	if (strcmp(prefix, prefix_of(other)) != 0)
 		return false;
-	else if (grants_less)
+	if (grants_less)
 		report("%s: the rule for %s%s%s does not restrict that principal, because the broader rule for %s also "
 		       "applies and grants more permissions; move the extra permissions from the broader rule to rules "
 		       "for individual principals",
