@@ -315,12 +315,13 @@ static void turn(struct loop *loop) {
 	struct node_effects effects;
 	struct raft_clocks node_clocks;
 	struct inbox_list taken;
-	raft_usec deadline;
+	raft_usec deadline, raw;
 	bool overfull;
 
 	inbox_take(&loop->inbox, &taken, &overfull);
+	raw = clock_raw();
 	clock_read(&loop->clocks);
-	node_clocks = clock_slew_remove(&loop->slew, loop->clocks, clock_raw());
+	node_clocks = clock_slew_remove(&loop->slew, raw, loop->clocks, clock_raw());
 	iterations_begin(&loop->iterations, loop->clocks.mono);
 	peers_tick(&loop->peers, loop->clocks.mono, &loop->events);
 	client_connections_tick(&loop->clients, loop->clocks.mono);

@@ -7,27 +7,30 @@
 
 #include <raft/raft.h>
 
-/* The two clocks cannot be read at the same instant. Differences up to this size therefore do not add up. */
-enum { CLOCK_SLEW_TOLERANCE_US = 1000 };
+enum { CLOCK_SLEW_ROUNDING_US = 2 };
 
 struct clock_slew {
-	bool started;
-	int64_t offset_max; /* of the monotonic clock from the raw one; anything beyond it is a gain */
-	raft_usec gained;   /* the total, which never decreases */
+	int64_t offset;   /* of the monotonic clock from the raw one, as far as it is accounted for */
+	raft_usec gained; /* the total, which never decreases */
+	raft_usec boot;   /* the last result; 0: none */
 };
 
-/* Returns `clocks` without the gain. `raw` must have been read after them. */
-static inline struct raft_clocks clock_slew_remove(struct clock_slew *slew, struct raft_clocks clocks, raft_usec raw) {
-	const int64_t offset = (int64_t)(clocks.mono - raw);
+/* Returns `clocks` without the gain. The thread can be suspended between any two readings, and that time is no gain.
+ * The raw clock is therefore read before and after `clocks`, and only a certain change of the offset counts. */
+static inline struct raft_clocks clock_slew_remove(struct clock_slew *slew, raft_usec raw_before,
+						   struct raft_clocks clocks, raft_usec raw_after) {
+	const int64_t least = (int64_t)(clocks.mono - raw_after);
+	const int64_t most = (int64_t)(clocks.mono - raw_before) + CLOCK_SLEW_ROUNDING_US;
 
-	if (!slew->started || offset < slew->offset_max - CLOCK_SLEW_TOLERANCE_US) {
-		slew->offset_max = offset + CLOCK_SLEW_TOLERANCE_US;
-	} else if (offset > slew->offset_max) {
-		slew->gained += (raft_usec)(offset - slew->offset_max);
-		slew->offset_max = offset;
+	if (slew->boot == 0 || most < slew->offset) {
+		slew->offset = most;
+	} else if (least > slew->offset) {
+		slew->gained += (raft_usec)(least - slew->offset);
+		slew->offset = least;
 	}
-	slew->started = true;
-	return (struct raft_clocks){.mono = clocks.mono - slew->gained, .boot = clocks.boot - slew->gained};
+	if (clocks.boot - slew->gained > slew->boot)
+		slew->boot = clocks.boot - slew->gained;
+	return (struct raft_clocks){.mono = clocks.mono - slew->gained, .boot = slew->boot};
 }
 
 #endif
