@@ -33,8 +33,8 @@ uint64_t checker_token_next_floor(const struct sim *sim, uint32_t epoch) {
 /* A floor is not issued: the first token is at least one step above it. */
 static void expect_floor(uint64_t floor, uint64_t last, const char *cluster) {
 	if ((double)(floor + TOKEN_STEP) <= (double)last)
-		verdict_fail(VERDICT_SAFETY, "P2 floor-too-low", "a %s cluster starts at %" PRIx64 " after token %" PRIx64,
-			     cluster, floor, last);
+		verdict_fail(VERDICT_SAFETY, "P2 floor-too-low",
+			     "a %s cluster starts at %" PRIx64 " after token %" PRIx64, cluster, floor, last);
 }
 
 void checker_token_issued(struct sim *sim, uint32_t slot, uint64_t token, uint32_t n) {
