@@ -39,8 +39,7 @@ static void recovery_propose(struct replica *replica, Command__Recover *step) {
  * epoch less, so that a later recovery or restore of the whole cluster exceeds it. The gap covers a wrong clock. */
 static uint64_t recovery_choose_token(const struct node *node) {
 	uint64_t seconds = node->config.epoch_clock_s + (node->clocks.boot - node->started_boot) / 1000000;
-	uint64_t token =
-		token_floor_at(node->epoch, (int64_t)(seconds + 2) * 1000000); /* both terms are rounded down */
+	uint64_t token = token_floor_at(node->epoch, (int64_t)(seconds + 2) * 1000000); /* rounded down twice */
 
 	if (seconds > RECOVERY_EPOCH_S && seconds / RECOVERY_EPOCH_S < STATE_EPOCH_MAX)
 		token = MAX(token, (seconds - RECOVERY_EPOCH_S) << RECOVERY_TOKENS_PER_SECOND_SHIFT);
