@@ -239,9 +239,10 @@ static void print_advice(const struct examination *examination, FILE *out) {
 					  "restores its data from its peers. Without peers, or with repair = no, it "
 					  "refuses\n"
 					  "to start.\n"
-					  "To do: start the node. If no majority of the nodes is intact, restore a "
-					  "backup,\n"
-					  "or run lockd recover on the most recent intact directory; see lockd(8).\n",
+					  "To do: if a majority of the nodes is intact, start the node. Otherwise "
+					  "run\n"
+					  "lockd recover on the most recent directory that it accepts, or restore a "
+					  "backup.\n",
 	};
 
 	if (examination->verdict != EXAMINATION_REFUSED)
