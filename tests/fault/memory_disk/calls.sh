@@ -10,7 +10,7 @@ store=$1
 [ -s "$list" ] && nm "$@" >/dev/null || { echo "cannot read $list or one of: $*"; exit 1; }
 harmless='mem(cpy|move|set|cmp|chr)|str(n?len|n?cmp|c?spn|r?chr|str|n?dup|tou?ll?|error(_r)?|n?cat)|[vas]*n?printf|__.*printf_chk
 __mem(cpy|move|set)_chk|__errno_location|__assert_fail|__stack_chk_fail|_GLOBAL_OFFSET_TABLE_|abort|free|[cm]alloc|realloc|getpid
-time|clock_gettime|qsort|__popcountdi2|__isoc(99|23)_.*|sqlite3_.*|XXH.*'
+time|clock_gettime|memfd_create|qsort|__popcountdi2|__isoc(99|23)_.*|sqlite3_.*|XXH.*'
 harmless=$(tr '\n' '|' <<<"$harmless" | sed 's/|$//')
 
 defined() { nm --defined-only "$@" 2>/dev/null | awk 'NF == 3 {print $3}' | sort -u; }
