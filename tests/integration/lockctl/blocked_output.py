@@ -11,6 +11,7 @@ from candidates import Lockctl, await_waiters, cluster, full_pipe, main
 from processes import eventually
 
 LONG = "--ttl=10m"  # the lock can pass on only by a release
+TOKEN_STEP = 1024
 SERVICE = "exec 2>/dev/null; trap 'note events clean; exit 0' TERM; note tokens $LOCKD_TOKEN; idle"
 
 
@@ -96,8 +97,8 @@ def test_backlog_keeps_its_order_and_its_end():
                             stderr=writer, script="idle")
         # Each term has two messages, and lockctl keeps 256.
         first = int(eventually(lambda: cluster.show("backlog").get("token"), "no term begins"))
-        for terms in range(20, 141, 20):
-            eventually(lambda n=terms: int(cluster.show("backlog").get("token") or 0) > first + n, "the terms end")
+        for last in range(first + 20 * TOKEN_STEP, first + 141 * TOKEN_STEP, 20 * TOKEN_STEP):
+            eventually(lambda n=last: int(cluster.show("backlog").get("token") or 0) > n, "the terms end")
         lines = read_until(reader, "dropped")
         assert "elected" in lines[0] and "messages dropped" in lines[1], lines
         tokens = [int(line.split("token ")[1].split(":")[0]) for line in lines[:-1] if "elected" in line]
