@@ -170,8 +170,8 @@ returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns 
 
 *LOCKD_TAKEN*
 	An operator revoked the lock immediately (*lockctl revoke --now*), and another session may already hold it. Stop
-	using it and release the hold. If the program has no _on_recall_ and checks only its session, the library calls
-	*lockd_session_abandon*(3).
+	using all locks of the hold, and release it. If the program has no _on_recall_ and checks only its session, the
+	library calls *lockd_session_abandon*(3).
 
 After every reconnect or leader change, the library compares the session's holds with the cluster's, so it also reports
 a revocation whose notification was lost.

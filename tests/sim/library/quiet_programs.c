@@ -79,10 +79,10 @@ static void call(struct program *program, bool writes) {
 		verdict_fail(VERDICT_LIVENESS, "P17 call-timed-out", "p%u: a %s with a timeout of %d ms fails after %s",
 			     program->process.id, writes ? "try-lock" : "read", timeout_ms,
 			     disturbances_name_latest(sim));
-	/* A protocol client uses the shared lock if its group has no other. */
+	/* A protocol client, or the check of each group after healing, uses the shared lock if a group has no other. */
 	checker_status(program, writes ? "try-lock" : "look", status,
 		       STATUS_NO_REPLY | STATUS(NOT_FOUND) | (sim->plan.clients ? STATUS(HELD) | STATUS(RESTING) : 0) |
-			       (is_established ? 0 : STATUS(SESSION_EXPIRED)) |
+			       (sim->healed ? STATUS(HELD) : 0) | (is_established ? 0 : STATUS(SESSION_EXPIRED)) |
 			       (program->sessions[0]->disturbed ? STATUS(CANCELLED) : 0) |
 			       (writes ? checker_claim_statuses(&claim)
 				       : checker_rule_statuses(program, STATE_MAY_SEE, claim.locks, claim.begun)));
