@@ -206,7 +206,11 @@ void access_list_rules(struct replica *replica, const struct query *query, const
 }
 
 /* A client may ask about another principal only if it may change the rules of the deciding prefix. */
-void access_decide(struct replica *replica, const struct query *query, const Client__Access *access) {
+void access_decide(struct replica *replica, const struct query *query, const Client__Request *request) {
+	const Client__Access *access = request->access;
+	/* lockd-web 0.9.0 asks this before it shares a user's list of locks with others, which a recursive rule makes
+	 * unsafe. After a refusal, it keeps the list private. Only later libraries send admin_sequence. */
+	const bool is_old_gateway = request->admin_sequence == 0 && access->principal.len == 0 && access->name.len == 0;
 	struct state_text asker = access_principal(replica, query->asker.connection);
 	struct state_text principal = access->principal.len > 0 ? access_text(access->principal) : asker;
 	Client__Reply reply = read_begin_reply(replica, query->level);
@@ -236,6 +240,11 @@ void access_decide(struct replica *replica, const struct query *query, const Cli
 	     more = state_next_rule(replica->state, &rule, &rule)) {
 		struct state_text scope = found.prefix;
 
+		if (rule.rights & STATE_RECURSIVE && is_old_gateway && state_rule_is_meant_for(&rule, principal)) {
+			client_reply_status(replica->node, query->asker.connection, query->asker.id, LOCKD_INVALID,
+					    "this principal has a recursive rule; upgrade the program that asks");
+			return;
+		}
 		if (rule.rights & STATE_RECURSIVE && rule.prefix.n < scope.n)
 			scope.n = rule.prefix.n;
 		if (access_is(rule.prefix, scope) && state_rule_is_meant_for(&rule, principal))

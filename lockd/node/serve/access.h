@@ -40,6 +40,6 @@ void access_deny(struct replica *replica, node_connection connection, uint64_t i
 /* Reply to the Rules and Access requests. */
 struct query;
 void access_list_rules(struct replica *replica, const struct query *query, const Client__Rules *rules);
-void access_decide(struct replica *replica, const struct query *query, const Client__Access *access);
+void access_decide(struct replica *replica, const struct query *query, const Client__Request *request);
 
 #endif

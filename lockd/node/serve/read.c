@@ -418,7 +418,7 @@ static void read_answer(struct replica *replica, const struct query *query, cons
 		break;
 	case CLIENT__REQUEST__BODY_GROUPS: controller_tell(replica, query); break;
 	case CLIENT__REQUEST__BODY_RULES: access_list_rules(replica, query, request->rules); break;
-	case CLIENT__REQUEST__BODY_ACCESS: access_decide(replica, query, request->access); break;
+	case CLIENT__REQUEST__BODY_ACCESS: access_decide(replica, query, request); break;
 	default: assert(!"a request that is no read waits to be served");
 	}
 }

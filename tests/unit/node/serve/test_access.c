@@ -673,6 +673,24 @@ static void test_access__reading_the_permissions_of_others_is_audited_once(void 
 	cluster_deinit(&scene.cluster);
 }
 
+/* The gateway of 0.9.0 would share the locks that a recursive rule shows with other users. */
+static void test_access__old_gateway_cannot_share_a_recursive_view(void **test) {
+	(void)test;
+	for (int recursive = 0; recursive < 2; recursive++) {
+		struct scene scene;
+		struct body body;
+
+		begin(&scene, STATE_MAY_SEE | (recursive ? STATE_RECURSIVE : 0), "");
+		(void)fill(&scene, CLIENT__REQUEST__BODY_ACCESS, scene.probes[0], &body);
+		assert_int_equal(ask(&scene, PROBE, &body.request), LOCKD_OK);
+		body.access.name.len = 0;
+		assert_int_equal(ask(&scene, PROBE, &body.request), recursive ? LOCKD_INVALID : LOCKD_OK);
+		body.request.admin_sequence = 1;
+		assert_int_equal(ask(&scene, PROBE, &body.request), LOCKD_OK);
+		cluster_deinit(&scene.cluster);
+	}
+}
+
 static void test_access__only_the_first_admin_changes_a_cluster_without_rules(void **test) {
 	static const struct node_visitor root = {.principal = "user:root", .address = "a"},
 					 probe = {.principal = "user:root2", .address = "c"};
@@ -738,6 +756,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_access__every_request_takes_its_right),
 		cmocka_unit_test(test_access__reading_the_permissions_of_others_is_audited_once),
+		cmocka_unit_test(test_access__old_gateway_cannot_share_a_recursive_view),
 		cmocka_unit_test(test_access__only_the_first_admin_changes_a_cluster_without_rules),
 		cmocka_unit_test(test_access__only_local_admins_administer_a_cluster_without_rules),
 		cmocka_unit_test(test_access__a_restarted_leader_waits_for_its_rules),
