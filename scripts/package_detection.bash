@@ -55,6 +55,7 @@ probe_of() {
 	libsmartcols-dev) echo module smartcols ;;
 	libncurses-dev) echo module ncursesw ;;
 	libcjose-dev) echo module cjose ;;
+	libcurl4-gnutls-dev) echo module libcurl ;;
 	libjansson-dev) echo module jansson ;;
 	liblua5.1-0-dev) echo module 'lua5.1|lua-5.1|lua51' ;;
 	libssl-dev) echo module openssl ;;

@@ -15,7 +15,8 @@ set -euo pipefail
 packages=(
 	ninja-build make binutils libc6-dev pkg-config
 	libnng-dev libsqlite3-dev libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libxxhash-dev libbsd-dev libmd-dev uthash-dev
-	libsmartcols-dev libncurses-dev libjansson-dev libcjose-dev libmicrohttpd-dev liblua5.1-0-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
+	libsmartcols-dev libncurses-dev libjansson-dev libcjose-dev libcurl4-gnutls-dev libmicrohttpd-dev liblua5.1-0-dev
+	libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
 )
 site=(mkdocs-material python3-markdown-it python3-pygments python3-yaml mandoc golang-go default-jdk-headless)
 case ${1:-} in

@@ -8,5 +8,5 @@ add_library(web OBJECT ${sources})
 file(GLOB page CONFIGURE_DEPENDS page/* openapi.json)
 set_source_files_properties(base/asset_files.S PROPERTIES
   OBJECT_DEPENDS "${page}" COMPILE_OPTIONS "-Wa,-I${CMAKE_CURRENT_SOURCE_DIR}")
-target_link_libraries(web PUBLIC common-views gateway-base tls PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+target_link_libraries(web PUBLIC common-views gateway-base tls PkgConfig::MICROHTTPD PkgConfig::JANSSON PkgConfig::CURL)
 add_gateway(lockd-web web)

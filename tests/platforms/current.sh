@@ -35,7 +35,7 @@ wrap() {
 }
 
 install_libraries() {
-	local libraries=(openssl gnutls libmicrohttpd nng libsqlite protobuf-c jansson xxhash libmd ncurses cmocka)
+	local libraries=(openssl gnutls libmicrohttpd libcurl nng libsqlite protobuf-c jansson xxhash libmd ncurses cmocka)
 	install_tools "${libraries[@]}"
 	micromamba list -p "$tools" | awk -v names=" ${libraries[*]} " 'NF && index(names, " " $1 " ") {print $1, $2}'
 	export CMAKE_PREFIX_PATH=$tools PKG_CONFIG_PATH=$tools/lib/pkgconfig

@@ -47,7 +47,7 @@ esac
 mkdir "$work/include" "$work/objects"
 for name in asm asm-generic linux bsd nng openssl protobuf-c libsmartcols systemd gnutls sqlite3.h xxhash.h sha2.h \
 	sha256.h uthash.h utlist.h curses.h ncurses.h ncurses_dll.h unctrl.h term.h jansson{,_config}.h microhttpd.h \
-	cjose sha1.h lua5.1-deb-multiarch.h; do
+	cjose curl sha1.h lua5.1-deb-multiarch.h; do
 	for directory in /usr/include "/usr/include/$triplet"; do
 		[ ! -e "$directory/$name" ] || cp -rL "$directory/$name" "$work/include"
 	done
@@ -68,10 +68,11 @@ exported() {
 		if [[ $file == *.a ]]; then symbols --defined-only "$file"; else symbols --defined-only --dynamic "$file"; fi
 	done | sort -u
 }
-# A file named *.so can be a linker script, so read the versioned files beside it.
+# A file named *.so can be a linker script, or a link to a library of another name, so read the versioned files.
 dependencies=()
 while read -r library; do
-	dependencies+=("$library".[0-9]*)
+	library=$(realpath "$library")
+	dependencies+=("${library%.so*}".so.[0-9]*)
 done < <(grep -oE '/usr/lib/[^ ]+\.so' "$build/build.ninja" | sort -u | grep -v '/lib[cm]\.so')
 {
 	symbols --defined-only --extern-only "$work"/objects/*.o

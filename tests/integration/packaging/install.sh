@@ -52,6 +52,9 @@ done
 expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^ExecStart=$prefix/libexec/lockd/lockd-backup $prefix/bin/lockctl $prefix/etc/default/lockd-backup\$"
 expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^EnvironmentFile=-$prefix/etc/default/lockd-backup\$"
 [ -x "$prefix/libexec/lockd/lockd-backup" ] && [ -s "$prefix/lib/systemd/system/lockd-backup.timer" ] || fail "no backup timer"
+# Only lockd-web depends on libcurl.
+expect_exit 0 ldd "$prefix"/{sbin/lockd,bin/lockctl,bin/lockd-redis} "$(find "$prefix" -name liblockd.so)"
+! grep libcurl "$folder/out" || fail "a file other than lockd-web loads libcurl"
 echo 'log-level = debug' >>"$prefix/etc/lockd/lockd.conf"
 lib=$(dirname "$(find "$prefix" -name 'liblockd.so')")
 touch "$lib"/liblockd{,-tls}.so.0.{1.0,99.0} "$lib/liblockdev.so.0.1.0"
