@@ -183,4 +183,5 @@ echo "Uninstalling"
 follow 1 "INSTALL/The binary archive.2"
 on 1 sh -c '! find /usr/local -path /usr/local/etc -prune -o -path "*lock*" ! -type d -print | grep .'
 on 1 ls /usr/local/etc/lockd/lockd.conf /var/lib/lockd/raft.db
+on 1 sh -c '! find /var/lib -name lockd-web | grep .'
 echo ok

@@ -52,6 +52,9 @@ done
 expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^ExecStart=$prefix/libexec/lockd/lockd-backup $prefix/bin/lockctl $prefix/etc/default/lockd-backup\$"
 expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^EnvironmentFile=-$prefix/etc/default/lockd-backup\$"
 [ -x "$prefix/libexec/lockd/lockd-backup" ] && [ -s "$prefix/lib/systemd/system/lockd-backup.timer" ] || fail "no backup timer"
+expect_text "$prefix/lib/systemd/system/lockd-web.service" '^StateDirectory=lockd-web$'
+expect_text "$prefix/lib/systemd/system/lockd-web.service" '^StateDirectoryMode=0700$'
+! grep StateDirectory "$prefix/lib/systemd/system/lockd-redis.service" || fail "lockd-redis has a state directory"
 # Only lockd-web depends on libcurl.
 expect_exit 0 ldd "$prefix"/{sbin/lockd,bin/lockctl,bin/lockd-redis} "$(find "$prefix" -name liblockd.so)"
 ! grep libcurl "$folder/out" || fail "a file other than lockd-web loads libcurl"

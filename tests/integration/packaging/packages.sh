@@ -85,6 +85,7 @@ visitor 0123456789abcdef
 echo 'OPTIONS="--visitors /etc/lockd/visitors"' >/etc/default/lockd-web
 systemctl enable --now lockd-web
 soon knows 0123456789abcdef
+[ "$(stat -L -c '%U %a' /var/lib/lockd-web)" = 'lockd-web 700' ]
 visitor fedcba9876543210
 systemctl reload lockd-web
 soon knows fedcba9876543210
