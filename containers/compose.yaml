@@ -104,17 +104,17 @@ services:
     <<: *gateway
     hostname: web-0
     ports: ["127.0.0.1:7618:7680"]
-    volumes: ["gateway-0:/etc/lockd:ro"]
+    volumes: ["gateway-0:/etc/lockd:ro", "web-0:/var/lib/lockd"]
   web-1:
     <<: *gateway
     hostname: web-1
     ports: ["127.0.0.1:7628:7680"]
-    volumes: ["gateway-1:/etc/lockd:ro"]
+    volumes: ["gateway-1:/etc/lockd:ro", "web-1:/var/lib/lockd"]
   web-2:
     <<: *gateway
     hostname: web-2
     ports: ["127.0.0.1:7638:7680"]
-    volumes: ["gateway-2:/etc/lockd:ro"]
+    volumes: ["gateway-2:/etc/lockd:ro", "web-2:/var/lib/lockd"]
   redis-0:
     <<: *redis-gateway
     hostname: redis-0
@@ -139,3 +139,7 @@ volumes:
   gateway-0:
   gateway-1:
   gateway-2:
+  # The last good keys of the gateways' token issuers.
+  web-0:
+  web-1:
+  web-2:

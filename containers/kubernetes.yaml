@@ -190,6 +190,8 @@ spec:
               memory: 64Mi
           volumeMounts:
             - {name: files, subPath: web, mountPath: /etc/lockd/web, readOnly: true}
+            # The issuers' last good keys outlive the pod. The gateway sees none of the node's files.
+            - {name: data, subPath: web, mountPath: /var/lib/lockd}
         - name: lockd-redis
           image: registry.example.com/lockd:VERSION
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

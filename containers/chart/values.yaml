@@ -53,6 +53,9 @@ tunnels: false
 redis: false
 # Up to five further names at which lockd-web answers, such as that of an Ingress.
 hosts: []
+# Further variables of lockd-web, in the format of a container's `env`. For example, it reaches token issuers through
+# [{name: HTTPS_PROXY, value: "http://proxy.example:3128"}].
+webEnv: []
 
 # Lets cert-manager create a CA and all certificates, and enables TLS and access rules. The optional keys are `users`
 # ([app]), and `workloads` with the user file's lines for workloads and issuers. usersSecret replaces that file.
@@ -83,9 +86,10 @@ tls:
   # nodePrincipals: [spiffe://corp/lockd]
 
 # Workload identities, which lines of the user file map to users. Running gateways follow changes of both ConfigMaps.
-# Signed tokens, such as those of service accounts. The ConfigMap has the issuer's public keys under the key jwks.json.
-# lockd-web then does not start without users. For several issuers, add a key for each, and write the line
-# `issuer = NAME URL /etc/lockd/jwt/KEY` in the user file. `issuer` can then be empty.
+# Signed tokens, such as those of service accounts. With `issuer`, lockd-web does not start without users. It fetches
+# that issuer's keys, and gets the pod's token to ask the API server for them. A ConfigMap with the key jwks.json
+# replaces both. Further issuers need the line `issuer = NAME URL -` in the user file; in place of `-`, the path
+# /etc/lockd/jwt/KEY names a key of the ConfigMap.
 jwt: {configMap: "", issuer: "", audience: lockd}
 # Client certificates of another CA, which only the gateways trust; this needs `tls`. The ConfigMap has the CA's bundle
 # under `key`, and optionally its revocation lists under `crlKey`.

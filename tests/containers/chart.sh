@@ -32,6 +32,8 @@ render() {
 # shellcheck disable=SC2016 # These are jq's variables.
 definitions='def pod: .StatefulSet.spec.template.spec;
 def option($name): .args[]? | select(startswith("--\($name)=")) | ltrimstr("--\($name)=");
+def mounts($volume): [pod | .initContainers[]?, .containers[] | .name as $container | .volumeMounts[] |
+	select(.name == $volume) | [$container, .mountPath, .subPath]];
 def file($name): pod | .volumes[] as $volume | .containers[] | option($name) as $path | .volumeMounts[] |
 	select(.name == $volume.name and .subPath == null).mountPath as $mount |
 	$path | select(startswith($mount + "/")) | $volume.configMap.name + ltrimstr($mount);'
@@ -90,6 +92,17 @@ for secrets in '' 'setup: a' 'node: a, gatewayServer: b, gatewayClient: c'; do
 	expect "{tls: {$secrets}, redis: true, jwt: {configMap: k, issuer: 'a: \$b', audience: c}}" \
 		"[file(\"jwt-keys\"), (pod.containers[] | option(\"jwt-issuer\", \"jwt-audience\"))] ==
 		[\"k/jwks.json\", \"a: \$\$b\", \"c\"]"
+	expect "{tls: {$secrets}, redis: true, jwt: {issuer: 'https://a'}}" \
+		'[pod.containers[] | option("jwt-keys", "jwt-issuer")] == ["-", "https://a"] and
+		pod.automountServiceAccountToken == false and (pod.volumes | any(.name == "service-account")) and
+		mounts("service-account") == [["lockd-web", "/var/run/secrets/kubernetes.io/serviceaccount", null]]'
+	expect "{tls: {$secrets}, redis: true}" \
+		'mounts("data") == [["lockd", "/var/lib/lockd", null], ["lockd-web", "/var/lib/lockd", "web"]]'
+	expect "{tls: {$secrets}, redis: true, webEnv: [{name: HTTPS_PROXY, value: 'a: b'}]}" \
+		'[pod.containers[] | (.env | from_entries).HTTPS_PROXY] == [null, "a: b", null]'
+done
+for values in '{}' 'jwt: {configMap: k, issuer: "https://a"}'; do
+	expect "$values" 'tostring | contains("serviceAccountToken") | not'
 done
 expect '{jwt: {configMap: k}}' '(pod.containers[1] | (.args | tostring | contains("--jwt") | not) and
 	any(.volumeMounts[]; . == {name: "jwt", mountPath: "/etc/lockd/jwt", readOnly: true})) and
@@ -98,7 +111,7 @@ for secrets in 'tls: {setup: a}' 'certManager: {enabled: true}'; do
 	expect "{$secrets, redis: true}" 'pod | tostring | contains("--tunnels") | not'
 	expect "{$secrets, redis: true, tunnels: true}" 'pod.containers[1:] | map(any(.args[]; . == "--tunnels")) == [true, false]'
 done
-for identity in 'jwt: {configMap: a}' 'clientCa: {configMap: a}'; do
+for identity in 'jwt: {issuer: "https://a"}' 'jwt: {configMap: a}' 'clientCa: {configMap: a}'; do
 	expect "{tls: {setup: a}, $identity}" 'pod.containers[-1].name == "update-users"'
 done
 
@@ -141,8 +154,8 @@ expect "{$managed, initialRules: ['a see \$b']}" "$rules == [\"a see \$\$b\"]"
 expect 'certManager: {enabled: true, users: [a, b], workloads: [subject = a c*]}' \
 	"$rules"' == ["user:a see,lock", "user:b see,lock"] and .Service.spec.ports[1].appProtocol == "https" and
 	(.Secret.data.users | @base64d | endswith("user = b - lockd-user-b/tls.crt lockd-user-b/tls.key\nsubject = a c*\n"))'
-expect 'certManager: {enabled: true, workloads: [issuer = a b /c, jwt = app a d]}' \
-	'.Secret.data.users | @base64d | endswith("\nissuer = a b /c\njwt = app a d\n")'
+expect 'certManager: {enabled: true, workloads: [issuer = a b /c, jwt = app a d, claims = app a e=f, identify = a e]}' \
+	'.Secret.data.users | @base64d | endswith("\nissuer = a b /c\njwt = app a d\nclaims = app a e=f\nidentify = a e\n")'
 if [ -n "$modules" ]; then
 	render "$managed" | tests/containers/cert_manager_schemas.sh "$modules"
 else
@@ -185,7 +198,8 @@ diff -I '^# Source' <(helm template b "$work/parent") <(RELEASE=b render 'ids: n
 helm lint --quiet --set lockd.enabled=false "$work/parent" || fail "a parent cannot disable the subchart"
 
 # After `helm upgrade --reuse-values`, a release lacks the defaults that its earlier chart did not have.
-later=$(printf '%s: null\n' tunnels jwt clientCa {name,fullname}Override skipUpdateCheck podLabels jobAnnotations backup certManager initialRules)
+later=$(printf '%s: null\n' tunnels jwt clientCa {name,fullname}Override skipUpdateCheck podLabels jobAnnotations backup certManager initialRules \
+	webEnv)
 [ "$(render "$later")" = "$(render '{}')" ] || fail "the chart needs the default of a later value"
 expect '{tls: {setup: a}, jwt: {configMap: a, issuer: b, audience: null}, clientCa: {configMap: c, key: null}}' \
 	'[file("https-ca"), (pod.containers[] | option("jwt-audience"))] == ["c/ca.crt"]'
@@ -201,7 +215,8 @@ refuse 'tls: {nodePrincipals: [a]}' 'needs TLS'
 refuse 'tls: {setup: a, nodePrincipals: ["*"]}' nodePrincipals
 refuse 'config: {node-principal: a}' 'remove it from config'
 refuse '{tls: {setup: a}, usersSecret: b}' 'remove usersSecret'
-refuse 'jwt: {issuer: a}' 'set jwt.configMap'
+refuse 'jwt: {issuer: "http://a"}' 'begin jwt.issuer with https://'
+refuse 'webEnv: {HTTPS_PROXY: a}' webEnv
 refuse 'tunnels: true' 'needs TLS'
 refuse '{tunnels: "false", tls: {setup: a}}' tunnels
 refuse 'jwt: {configMap: a, issuer: b, audience: ""}' audience

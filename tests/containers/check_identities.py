@@ -16,6 +16,7 @@ from client import TTL_S
 from namespace import LOCKCTL, Namespace
 from shell import Shell, blocks, confirm, report
 
+ACCOUNT = "/run/secrets/kubernetes.io/serviceaccount"
 HOLDER = """import lockd, os, time
 with lockd.Client() as client, client.lock("payments/job", wait=60) as guard:
     print("granted", guard.token, flush=True)
@@ -42,7 +43,7 @@ def answers(space: Namespace, token: str, status: int) -> bool:
 
 
 def check_refusals(space: Namespace, team: Namespace) -> None:
-    assert answers(space, team.run("kubectl exec worker-7 -- cat /run/secrets/kubernetes.io/serviceaccount/token"), 401)
+    assert answers(space, team.run(f"kubectl exec worker-7 -- cat {ACCOUNT}/token"), 401)
     assert answers(space, new_token(Namespace("payroll")), 401)
     team.expect("kubectl exec worker-7 -- python3 -c 'import lockd; lockd.Client().lock(\"other\")'", "Denied", 1)
     report("the default token, another namespace and another team's lock are refused")
@@ -52,32 +53,46 @@ def check_rotation(space: Namespace, team: Namespace) -> None:
     read_token = "kubectl exec worker-7 -- cat /run/lockd/token"
     first, with_old_key = team.run(read_token), new_token(team)
     Shell(Path.cwd()).run("cp signing.key old.key; openssl ecparam -name prime256v1 -genkey -noout -out new.key")
-    restart_api_server("old.key", "old.key new.key")
-    confirm("the CronJob has delivered the new key", lambda: all(
-        "ES256" in space.run(f"kubectl exec lockd-{i} -c lockd-web -- cat /etc/lockd/jwt/jwks.json") for i in range(3)))
     restart_api_server("new.key", "old.key new.key")
-    confirm("both keys are accepted",
+    confirm("the gateways have fetched a key that was not published in advance, and accept both keys",
             lambda: answers(space, with_old_key, 200) and answers(space, new_token(team), 200))
 
     outside_ca.check(space)  # This fills the wait for the kubelet.
     confirm("the kubelet has replaced the token with one of the new key",
             lambda: team.run(read_token).split(".")[0] != first.split(".")[0])
+    header = team.run(read_token).split(".")[0]
+    confirm("the gateways' own tokens have the new key too", lambda: all(
+        space.run(f"kubectl exec lockd-{i} -c lockd-web -- cat {ACCOUNT}/token").startswith(header) for i in range(3)))
     restart_api_server("new.key", "new.key")
     confirm("the old key is refused", lambda: answers(space, with_old_key, 401))
     time.sleep(TTL_S + 2)
 
 
+def check_separation(space: Namespace) -> None:
+    for container in "lockd", "lockd-redis", "update-users":
+        space.run(f"kubectl exec lockd-0 -c {container} -- test ! -e {ACCOUNT}")
+    space.run("kubectl exec lockd-0 -c lockd-web -- test ! -e /var/lib/lockd/data")
+    report("only lockd-web has the pod's token, and it does not see the node's data")
+
+
+def check_saved_keys(space: Namespace, team: Namespace) -> None:
+    space.run("kubectl delete clusterrolebinding system:service-account-issuer-discovery")
+    space.replace_pods("kubectl delete pod -l app.kubernetes.io/name=lockd")
+    confirm("new pods use the saved keys while the API server refuses them",
+            lambda: answers(space, new_token(team), 200))
+
+
 def locks() -> None:
     """A scenario has the name of its namespace, which is the recipe's."""
-    trust_keys, add_team, pod, cron_job = blocks("Service account tokens on Kubernetes", "IDENTITIES")
+    name_issuer, add_team, pod = blocks("Service account tokens on Kubernetes", "IDENTITIES")
     space, team = install_with_setup("locks", redis=True), Namespace("pay", "baseline")
     space.set_values(clientCa=outside_ca.create(space))
-    space.replace_pods(trust_keys)
+    space.replace_pods(name_issuer)
     pods = space.pods()
 
     token = new_token(team)
     confirm("an unmapped namespace is refused", lambda: answers(space, token, 401))
-    space.run(f"cat >lockd-certs/workloads\n{add_team}{cron_job}", text=outside_ca.PATTERN)
+    space.run(f"cat >lockd-certs/workloads\n{add_team}", text=outside_ca.PATTERN)
     confirm("the running gateways accept a new team", lambda: answers(space, token, 200))
 
     spec = {**yaml.safe_load(pod), "restartPolicy": "Never"}
@@ -89,6 +104,7 @@ def locks() -> None:
     why = space.run(f"{LOCKCTL} why payments/job")
     assert "system:serviceaccount:pay:default" in why and "worker-7" in why, why
     check_refusals(space, team)
+    check_separation(space)
     check_rotation(space, team)
 
     fencing_token = space.run(f"{LOCKCTL} show payments/job --json | jq -er 'first(.. | .token? // empty)'")
@@ -98,3 +114,4 @@ def locks() -> None:
     report("the pod has kept its lock and its fencing token")
     assert space.pods().keys() == pods.keys()
     assert not any(item["restartCount"] for pod in space.pods().values() for item in pod["status"]["containerStatuses"])
+    check_saved_keys(space, team)

@@ -44,11 +44,10 @@ def build() -> None:
     shell.run(UNPACK_RELEASE)
     rename, copy = blocks("The static lockctl", "INSTALL")
     shell.run(f"cp $(command -v busybox) '{FILES}'/static/* .\n"
-              f"cp $(command -v kubectl) .; tar -cC '{SOURCE}/sdk/python' --exclude=lockd/lib lockd | tar -x\n"
+              f"tar -cC '{SOURCE}/sdk/python' --exclude=lockd/lib lockd | tar -x\n"
               f"{rename}install /dev/stdin my-app", text=PROGRAM)
     images = {RELEASED_IMAGE: RELEASED, PYTHON_IMAGE: PYTHON,
               APPLICATION_IMAGE: APPLICATION + copy + blocks("One active container")[0],
-              "registry.example.com/kubectl:1": "FROM debian:12-slim\nCOPY kubectl /usr/local/bin/\n",
               "localhost/pause:1": APPLICATION + 'ENTRYPOINT ["/busybox", "sleep", "100000"]'}
     for name, definition in images.items():
         shell.run(f"cat >Containerfile; podman build --tag {name} .", text=definition)

@@ -35,7 +35,7 @@ if [ ! -e packages/Packages ]; then
 		-o Dir::Cache::archives="$PWD/packages" -o APT::Sandbox::User=root)
 	"${apt[@]}" update
 	sed -n '/^packages=(/,/^)/{//!p}' "$source/scripts/packages.sh" |
-		xargs "${apt[@]}" install --download-only --no-install-recommends python3
+		xargs "${apt[@]}" install --download-only --no-install-recommends python3 ca-certificates
 	for file in packages/*%3a*; do mv "$file" "${file/\%3a/_}"; done
 	(cd packages && dpkg-scanpackages . >Packages 2>/dev/null)
 	rm -r base/var/lib/apt/lists/*

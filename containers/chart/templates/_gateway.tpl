@@ -19,6 +19,9 @@
   {{- if not $hasTls }}
     - {name: LOCKD_ALLOW_PLAINTEXT, value: "1"}
   {{- end }}
+  {{- range ternary (default list .Values.webEnv) list $web }}
+    - {{ toJson . }}
+  {{- end }}
   {{- if $tls.setup }}
   command: [sh, -c, 'set -aef; . /etc/lockd/{{ .kind }}/options; {{ if and $web (lt $drain 20) }}LOCKD_WEB_DRAIN={{ $drain }}s; {{ end }}exec lockd-{{ .kind }} $OPTIONS "$@"', sh]
   args:
@@ -66,7 +69,7 @@
     - --tunnels
     {{- end }}
     {{- if and $web $jwt.issuer }}
-    - --jwt-keys=/etc/lockd/jwt/jwks.json
+    - --jwt-keys={{ if $jwt.configMap }}/etc/lockd/jwt/jwks.json{{ else }}-{{ end }}
     {{- range $option, $value := pick $jwt "issuer" "audience" }}
     - {{ printf "--jwt-%s=%s" $option (replace "$" "$$" $value) | quote }}
     {{- end }}
@@ -107,8 +110,14 @@
     {{- end }}
     {{- if and $web $jwt.configMap }}
     - {name: jwt, mountPath: /etc/lockd/jwt, readOnly: true}
+    {{- else if and $web $jwt.issuer }}
+    - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
     {{- end }}
     {{- if $clientCa.configMap }}
     - {name: client-ca, mountPath: /etc/lockd/client-ca, readOnly: true}
+    {{- end }}
+    {{- if $web }}
+    # The issuers' last good keys outlive the pod. The gateway sees none of the node's files.
+    - {name: data, subPath: web, mountPath: /var/lib/lockd}
     {{- end }}
 {{- end }}

@@ -43,8 +43,8 @@
   {{- end }}
 {{- end }}
 {{- $audience := default "" $jwt.audience }}
-{{- if and $jwt.issuer (not $jwt.configMap) }}
-  {{- fail "jwt.issuer needs its keys; set jwt.configMap" }}
+{{- if and $jwt.issuer (not $jwt.configMap) (not (hasPrefix "https://" $jwt.issuer)) }}
+  {{- fail "lockd-web fetches keys only over HTTPS; begin jwt.issuer with https://, or set jwt.configMap" }}
 {{- else if and $audience (or (eq $audience (default "" $jwt.issuer)) (contains "kubernetes.default.svc" $audience)) }}
   {{- fail "with this jwt.audience, every pod's default token would be accepted; use a name such as lockd" }}
 {{- end }}

@@ -64,7 +64,7 @@ spec:
         {{- if .Values.redis }}
         {{- include "lockd.gateway" (dict "kind" "redis" "Values" .Values "Release" .Release) | nindent 8 }}
         {{- end }}
-        {{- if and $tls.setup (or $jwt.configMap $clientCa.configMap) }}
+        {{- if and $tls.setup (or $jwt.issuer $jwt.configMap $clientCa.configMap) }}
         {{- include "lockd.updateUsers" . | nindent 8 }}
         {{- end }}
       # The programs refuse keys and user files that are world-readable. They read these through fsGroup.
@@ -104,6 +104,16 @@ spec:
         - name: {{ $volume }}
           configMap: {name: {{ quote $configMap }}, optional: true}
         {{- end }}
+        {{- end }}
+        {{- if and $jwt.issuer (not $jwt.configMap) }}
+        # With these files, lockd-web fetches the API server's keys. The other containers get no token.
+        - name: service-account
+          projected:
+            defaultMode: 0440
+            sources:
+              # The kubelet replaces a short token soon, also when the API server has withdrawn its signing key.
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
