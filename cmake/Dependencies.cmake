@@ -11,7 +11,7 @@ pkg_check_modules(SMARTCOLS REQUIRED IMPORTED_TARGET smartcols>=2.33)
 pkg_check_modules(NCURSES REQUIRED IMPORTED_TARGET ncursesw>=6)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson>=2.13)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose>=0.6.1)
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85) # only for lockd-web
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.87) # only for lockd-web
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls) # for the gateways, because libmicrohttpd uses it
 pkg_search_module(LUA REQUIRED IMPORTED_TARGET lua5.1 lua-5.1 lua51) # the language of Redis scripts
