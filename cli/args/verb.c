@@ -211,7 +211,7 @@ const struct verb verbs[] = {
 			       "The second form marks the start or end of a cooldown or lock-delay. A gap means\n"
 			       "that events were missed. To continue after a line, pass its CURSOR to --resume.\n"
 			       "The watch runs until SIGINT, SIGTERM or SIGHUP, or until it has printed --count\n"
-			       "lines.\n"
+			       "lines. A terminal and --json also get each event's time, cause and label.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl watch\n"
@@ -226,8 +226,9 @@ const struct verb verbs[] = {
 		.sheet = &history_sheet,
 		.summary = "show a lock's recent events, newest first",
 		.description = "The history comes from the Raft leader's memory. An age that begins with > is a\n"
-			       "minimum, because the event is from before that node started. Without --json, the\n"
-			       "exit status is 1 if there are no events.\n"
+			       "minimum, because the event is from before that node started. CAUSE tells a\n"
+			       "revocation from a recall or a crash. Without --json, the exit status is 1 if\n"
+			       "there are no events.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl history nightly-backup --count 5\n",

@@ -207,10 +207,12 @@ int verb_check(struct lockd_client *client, const struct arguments *arguments) {
 
 static const struct column columns[] = {
 	{"AGO", "age_ms", COLUMN_DURATION, 0},  {"EVENT", "event", COLUMN_TEXT, 0},
-	{"TOKEN", "token", COLUMN_ID, 0},       {"WHO", "owner", COLUMN_TEXT, 0},
+	{"TOKEN", "token", COLUMN_ID, 1},       {"WHO", "owner", COLUMN_TEXT, 0},
 	{"HOST", "host", COLUMN_TEXT, 0},       {"PID", "pid", COLUMN_COUNT, 1},
 	{"SESSION", "session", COLUMN_TEXT, 2}, {"NAME", "name", COLUMN_TEXT, 0},
 	{"VALUE", "value", COLUMN_TEXT, 0},     {"REPLAYED", "age_is_minimum", COLUMN_BOOL, 0},
+	{"TIME", "time", COLUMN_TEXT, 0},       {"CAUSE", "cause", COLUMN_TEXT, 0},
+	{"LABEL", "label", COLUMN_TEXT, 0},     {"REVOKED", "revoked", COLUMN_BOOL, 0},
 };
 
 const struct sheet history_sheet = {"history", columns, sizeof columns / sizeof *columns};
@@ -222,6 +224,7 @@ static int print_history(const struct lockd_history *history, const struct argum
 	table_init(&table, &history_sheet, arguments->output, json);
 	for (size_t i = 0; i < history->n; i++) {
 		const struct lockd_news *news = history->news[i];
+		char time[EVENT_TIME_BYTES];
 
 		table_begin_line(&table);
 		table_put_elapsed(&table, news->age_ms, news->age_is_minimum);
@@ -232,7 +235,12 @@ static int print_history(const struct lockd_history *history, const struct argum
 		table_put_text(&table, arguments->operands[0]);
 		table_put_text(&table, news->value);
 		table_put_bool(&table, news->age_is_minimum != 0);
+		table_put_text(&table, event_time(news, json, time));
+		table_put_text(&table, news->cause);
+		table_put_text(&table, news->label);
+		table_put_bool(&table, news->revoked != 0);
 	}
+	table_hide(&table, "revoked");
 	table_hide(&table, "name");
 	table_hide(&table, "value");
 	table_hide(&table, "age_is_minimum");

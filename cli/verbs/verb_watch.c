@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* watch: prints one line for each event on a lock whose name begins with a prefix. */
+#include "api/limits.h"
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/report.h"
@@ -13,26 +14,31 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* A user cannot see when the watch starts. If that takes longer than this, the output reports a gap. */
 enum { LATE_MS = 2000 };
 
 struct watch {
 	struct line_queue lines;
-	bool json;
+	bool json, terminal;
 };
 
-static char *make_line(const struct lockd_news *news) {
-	char *line, *shown;
+/* Programs rely on the number of fields, so only a terminal gets the details. */
+static char *make_line(const struct lockd_news *news, bool terminal) {
+	char *line, *shown, time[EVENT_TIME_BYTES], details[LIMIT_LABEL_BYTES_MAX + 96] = "";
 	int n;
 
+	if (terminal)
+		(void)snprintf(details, sizeof details, " %s %s %s", event_time(news, false, time),
+			       *news->cause ? news->cause : "-", *news->label ? news->label : "-");
 	if (news->kind == LOCKD_NEWS_GAP)
 		n = asprintf(&line, "%s gap", news->resume);
 	else if (!*news->owner)
-		n = asprintf(&line, "%s %s %s", news->resume, event_kind_name(news->kind), news->name);
+		n = asprintf(&line, "%s %s %s%s", news->resume, event_kind_name(news->kind), news->name, details);
 	else
-		n = asprintf(&line, "%s %s %s %" PRIu64 " %s %s %" PRIu32, news->resume, event_kind_name(news->kind),
-			     news->name, news->token, news->owner, news->host, news->pid);
+		n = asprintf(&line, "%s %s %s %" PRIu64 " %s %s %" PRIu32 "%s", news->resume, event_kind_name(news->kind),
+			     news->name, news->token, news->owner, news->host, news->pid, details);
 	if (n < 0)
 		return NULL;
 	shown = visible_text(line);
@@ -53,7 +59,7 @@ static char *make_document(const struct lockd_news *news) {
 static void on_news(void *user, const struct lockd_news *news) {
 	struct watch *watch = user;
 
-	line_queue_add(&watch->lines, watch->json ? make_document(news) : make_line(news), news->resume);
+	line_queue_add(&watch->lines, watch->json ? make_document(news) : make_line(news, watch->terminal), news->resume);
 }
 
 static void on_refused(void *user, enum lockd_status status) {
@@ -104,6 +110,7 @@ int verb_watch(const struct arguments *arguments) {
 	if (!watch)
 		return report_resource_error("create a buffer for events", ENOMEM);
 	watch->json = arguments_given(arguments, OPTION_JSON);
+	watch->terminal = isatty(STDOUT_FILENO);
 	r = line_queue_init(&watch->lines);
 	if (r == 0) {
 		r = signals_block(&signals);

@@ -79,8 +79,14 @@ json_t *lock_json_waits(const struct wait_graph *graph, enum unknown_lease unkno
 }
 
 json_t *lock_json_event(const struct lockd_news *event) {
-	return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "event", event_kind_name(event->kind), "name",
-			 to_json_text(event->name), "token", to_json_id(event->token), "session",
-			 to_json_text(event->session), "owner", to_json_text(event->owner), "host",
-			 to_json_text(event->host), "pid", (json_int_t)event->pid, "value", to_json_text(event->value));
+	char time[EVENT_TIME_BYTES];
+
+	return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:o, s:I, s:b}", "event",
+			 event_kind_name(event->kind), "name", to_json_text(event->name), "token",
+			 to_json_id(event->token), "session", to_json_text(event->session), "owner",
+			 to_json_text(event->owner), "host", to_json_text(event->host), "pid", (json_int_t)event->pid,
+			 "value", to_json_text(event->value), "label", to_json_text(event->label), "cause",
+			 to_json_text(event->cause), "revoked", event->revoked, "time",
+			 to_json_text(event_time(event, true, time)), "age_ms", (json_int_t)event->age_ms,
+			 "age_is_minimum", event->age_is_minimum);
 }

@@ -208,7 +208,8 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	```
 
 	The events are those of *history*. These lines are meant for programs, and have "broken" for "revoked",
-	"resting" for "cooldown", and "woken" for "cooldown-end".
+	"resting" for "cooldown", and "woken" for "cooldown-end". On a terminal, the time, cause and label follow, and
+	*--json* always has them.
 
 	A "gap" line means that events before this cursor were missed. To continue after a line, pass its cursor to
 	*--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until it has printed *--count* lines. If
@@ -222,15 +223,23 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
 	(the session expired), "revoked" (*revoke --now* or *session end --now*), "recalled", "cooldown" (a cooldown or
-	lock-delay began) and "cooldown-end". A plain *revoke* appears as "recalled", followed by "released" or "lost".
-	With *--json* or *--output*, three events have the names that *watch* prints.
+	lock-delay began) and "cooldown-end". With *--json* or *--output*, three events have the names that *watch*
+	prints. Times are in UTC, by this host's clock.
 
-	The history comes from the Raft leader's memory, which holds the latest 65536 changes of all locks in the group.
+	CAUSE explains a recall or the end of a grant: "recalled", "revoked", "max-hold", "session-closed",
+	"session-ended" (*session end*, or a lease by name after a recovery), "renewal-blocked" (another lock of the
+	session was revoked) or "downgrade". For example, a plain *revoke* appears as "recalled" and then "released" or
+	"lost", both with the cause "revoked". The JSON field "revoked" is true for every revocation, including the
+	maximum hold time of a rule.
+
+	The history comes from the Raft leader's memory, which holds the latest 65536 changes of all locks in the group,
+	and the details of 8192 ended sessions and leases.
 	If older events may be missing, *lockctl* says so, and the JSON field "incomplete" is true.
 
 	A node does not know the time of an event from before it restarted or regained contact with the cluster. A slot
 	move also restarts the times of holders and waiters. All subcommands then show a minimum, such as ">2m05s" or
-	"at least 2m05s", and set the JSON field "age_is_minimum", "held_is_minimum" or "waited_is_minimum".
+	"at least 2m05s", and set the JSON field "age_is_minimum", "held_is_minimum" or "waited_is_minimum". A
+	time that begins with "<" is the latest possible one.
 
 ## Leases by name
 

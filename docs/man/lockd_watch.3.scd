@@ -55,6 +55,10 @@ every event that occurs after *lockd_watch*() returns is delivered or reported a
 	A gap is also reported if events cannot be ordered across a move: the watch started during the move, or the
 	lock's previous group did not respond for 5 seconds. Late events from that group are followed by another gap.
 
+_cause_ explains a recall or the end of a grant, with one of the words listed under *history* in *lockctl*(1), or is
+empty. _revoked_ is nonzero if the cause is a revocation. _time_ms_ is this host's Unix time less _age_ms_. For an event
+that the node replayed from its log or received late, _age_is_minimum_ is nonzero, and the event may be older.
+
 *lockd_watch_stop*() ends a watch. No callback runs after it returns.
 
 ## Start of a watch
@@ -90,9 +94,7 @@ a watch that was stopped before it started.
 
 *lockd_get_history*() returns up to _max_ recent events of one lock, newest first; 0 returns all retained events. The
 history comes from the leader's memory. It includes the events from before a slot move if that node still has them from
-the previous group. For an event that the node replayed from its log when it started, _age_is_minimum_ is nonzero and
-_age_ms_ counts from the replay. The same applies to an event that it received late. _incomplete_ is nonzero if the node
-may lack older events.
+the previous group. _incomplete_ is nonzero if the node may lack older events.
 
 # RETURN VALUE
 

@@ -23,7 +23,8 @@ struct state *replica_new_state(const struct replica *replica) {
 	struct state_config config = {.group = replica->group,
 				      .epoch = replica->node->epoch,
 				      .machine_version_max = replica->node->config.machine_version_max,
-				      .work = &replica->node->reads.examined};
+				      .work = &replica->node->reads.examined,
+				      .clock_us = &replica->node->clocks.boot};
 
 	return memory_have(state_new(&config));
 }

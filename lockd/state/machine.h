@@ -298,6 +298,7 @@ struct session {
 	uint64_t floor;                       /* > 0; never above a waiter that is not parked */
 	uint32_t late_quarters;
 	bool ending; /* its seats are gone, its locks follow within the same command */
+	bool was_seized, terminated; /* when it began to end; only for the history */
 	bool has_held;
 	bool detached, evicted;
 	bool undelivered, abandoned, updated; /* as in record.Session, like the next two */
@@ -338,6 +339,7 @@ RB_PROTOTYPE(rules, rule, in_state, )
 /* What happened to a lock. A hand-over is one change: it says who lost the lock and who got it. */
 struct change {
 	state_revision revision;
+	uint64_t applied_us;
 	union {
 		uint64_t name_hash; /* skips strangers when one name's changes are looked for */
 		struct state_event_move move; /* if name_n is 0 */
@@ -350,6 +352,7 @@ struct change {
 	uint16_t name_n, value_n;
 	uint8_t ended; /* enum state_event_kind: how */
 	uint8_t event; /* enum state_event_kind: what happened then; 0: nothing more */
+	uint8_t cause; /* enum state_cause: of `ended` if there is one, otherwise of `event` */
 	bool leads;    /* observers of the one lock see it: it has another leader or value */
 };
 
@@ -433,6 +436,7 @@ struct state {
 	state_session_id *ending_leases; /* leases by name whose request may be over */
 	size_t n_ending_leases, ending_leases_max;
 	enum state_event_kind ending; /* how what ends by it ends */
+	bool downgrading;
 	const struct result *asked;  /* of the request itself: answered at its end, not resolved */
 	struct pool results_pool, locks_pools[STATE_POOLED_NAME_BYTES_MAX + 1];
 
@@ -747,7 +751,7 @@ int recovery_restore(struct state *state, state_row_id id, const Record__Recover
 void recovery_apply(struct state *state, const Command__Recover *recover);
 
 /* history.c */
-void history_lead(struct state *state, const struct lock *lock, uint64_t ended_token, state_session_id ended_holder);
+void history_lead(struct state *state, const struct lock *lock, uint64_t ended_token, const struct session *ended_holder);
 void history_note(struct state *state, enum state_event_kind kind, const struct lock *lock, const struct grant *grant);
 void history_move(struct state *state, enum state_event_kind kind, struct state_event_move move);
 void history_begin(struct history *history, state_revision complete_from);

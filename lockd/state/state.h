@@ -97,6 +97,7 @@ struct state_config {
 	 * may differ between replicas: one that knows less stops where the others go on. */
 	uint32_t machine_version_max;
 	size_t *work; /* queries add what they examine to this counter; may be NULL */
+	const uint64_t *clock_us; /* the node's clock, which only dates the history; may be NULL */
 };
 
 /* One unit takes about 10 ns. */
@@ -405,6 +406,23 @@ enum state_event_kind {
 	STATE_IMPORTED,
 };
 
+/* Why a grant was recalled or has ended, or began other than by a request. */
+enum state_cause {
+	STATE_CAUSE_NONE,
+	STATE_CAUSE_SESSION_CLOSED,
+	STATE_CAUSE_DOWNGRADE,
+	STATE_CAUSE_HANDOVER,
+	STATE_CAUSE_RECALLED,
+	STATE_CAUSE_MAX_HOLD, /* of the request, which only recalls the lock */
+	STATE_CAUSE_REVOKED,  /* this cause and the following ones are revocations */
+	STATE_CAUSE_RULE_MAX_HOLD,
+	STATE_CAUSE_SESSION_ENDED,
+	STATE_CAUSE_RENEWAL_BLOCKED, /* by the revocation of another grant of the session */
+};
+
+/* Returns a static text, which is empty for STATE_CAUSE_NONE. */
+const char *state_cause_name(enum state_cause cause);
+
 struct state_event_move {
 	uint32_t number;
 	uint16_t slot;
@@ -414,6 +432,8 @@ struct state_event_move {
 struct state_event {
 	struct state_event_move move; /* of EXPORTED and IMPORTED */
 	enum state_event_kind kind;
+	enum state_cause cause;
+	uint64_t applied_us; /* by state_config.clock_us */
 	state_revision revision;
 	struct state_text name, value; /* value: of GRANTED */
 	uint64_t token;                /* of the grant that it is about */

@@ -32,10 +32,13 @@ struct lockd_news {
 	uint64_t token;
 	const char *session, *owner, *host; /* the session concerned; empty if there is none */
 	uint32_t pid;
-	uint64_t age_ms;    /* history only: age of the event, by the responding node's clock */
+	uint64_t age_ms;    /* age of the event, by the responding node's clock */
 	const char *resume; /* watch only: pass this to lockd_watch() to resume after this event */
-	int age_is_minimum; /* history only: the event may be older, because the node applied it late */
+	int age_is_minimum; /* the event may be older, because the node applied it late */
 	const char *label;  /* of the session */
+	const char *cause;  /* such as "revoked" or "max-hold", see lockd_watch(3); empty if the kind says it all */
+	int revoked;        /* the recall or the end of the grant was a revocation */
+	uint64_t time_ms;   /* this host's Unix time less age_ms; 0 for a gap */
 };
 
 typedef void lockd_news_fn(void *user, const struct lockd_news *news);

@@ -298,6 +298,9 @@ void lockd__convert_news(struct lockd__pool *pool, const Client__Event *event, s
 		.label = holder ? lockd__pool_text(pool, &holder->label) : "",
 		.age_ms = event->age_ms,
 		.age_is_minimum = event->age_is_minimum,
+		.cause = lockd__pool_text(pool, &event->cause),
+		.revoked = event->seized,
+		.time_ms = event->name.len > 0 ? lockd__clock_wall_ms() - event->age_ms : 0,
 		.resume = "",
 	};
 }

@@ -228,14 +228,8 @@ void get_history(struct request *request) {
 		return;
 	}
 	events = json_array();
-	for (size_t i = 0; i < history->n; i++) {
-		json_t *event = lock_json_event(history->news[i]);
-
-		(void)json_object_set_new(event, "age_ms", json_integer((json_int_t)history->news[i]->age_ms));
-		(void)json_object_set_new(event, "age_is_minimum", json_boolean(history->news[i]->age_is_minimum));
-		(void)json_object_set_new(event, "label", to_json_text(history->news[i]->label));
-		(void)json_array_append_new(events, event);
-	}
+	for (size_t i = 0; i < history->n; i++)
+		(void)json_array_append_new(events, lock_json_event(history->news[i]));
 	request_reply(request, json_pack("{s:I, s:b, s:b, s:o}", "node", (json_int_t)history->node, "more",
 					 history->more, "incomplete", history->incomplete, "events", events));
 	lockd_history_free(history);

@@ -50,7 +50,6 @@ void lock_history_fill(struct replica *owner, ProtobufCBinaryData name, size_t m
 		turn_scratch(turn, max * (sizeof *holders + sizeof(Client__Event) + sizeof(Client__Event *)));
 	Client__Event *rows = (Client__Event *)(holders + max);
 	struct history_cursor cursor = {.replica = owner, .name = {name.data, (uint32_t)name.len}};
-	raft_usec now = owner->node->clocks.mono;
 	struct state_event event;
 	size_t bytes = 0;
 
@@ -63,8 +62,6 @@ void lock_history_fill(struct replica *owner, ProtobufCBinaryData name, size_t m
 			return;
 		}
 		read_fill_event(cursor.replica, &event, row, &holders[reply->n_events]);
-		row->age_ms = (now - sightings_find(&cursor.replica->sightings, event.revision >> 16, now)) / 1000;
-		row->age_is_minimum = event.revision >> 16 <= cursor.replica->replayed_to;
 		bytes += client__event__get_packed_size(row);
 		reply->events[reply->n_events++] = row;
 	}

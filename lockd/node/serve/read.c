@@ -343,12 +343,20 @@ _Static_assert(CLIENT__EVENT__KIND__WOKEN - CLIENT__EVENT__KIND__GRANTED == (int
 
 void read_fill_event(struct replica *replica, const struct state_event *event, Client__Event *ret,
 		     struct read_session *holder) {
+	const char *cause = state_cause_name(event->cause);
+
 	client__event__init(ret);
 	ret->kind = read_event_kind(event->kind);
 	ret->revision = event->revision;
 	ret->name = read_text(event->name);
 	ret->value = read_text(event->value);
 	ret->token = event->token;
+	ret->cause = (ProtobufCBinaryData){.len = strlen(cause), .data = (uint8_t *)cause};
+	ret->seized = event->cause >= STATE_CAUSE_REVOKED;
+	if (event->name.n > 0) {
+		ret->age_ms = (replica->node->clocks.boot - event->applied_us) / 1000;
+		ret->age_is_minimum = event->revision >> 16 <= replica->replayed_to;
+	}
 	if (event->session > 0)
 		ret->holder = read_fill_session(replica, event->session, holder);
 }

@@ -97,6 +97,7 @@ static struct change *history_append(struct state *state, const struct lock *loc
 	change = history_at(history, history->n++);
 	*change = (struct change){
 		.revision = state->revision,
+		.applied_us = state->config.clock_us ? *state->config.clock_us : 0,
 		.name_hash = XXH3_64bits(lock->name, lock->name_n),
 		.text = text,
 		.name_n = lock->name_n,
@@ -105,9 +106,58 @@ static struct change *history_append(struct state *state, const struct lock *loc
 	return change;
 }
 
+const char *state_cause_name(enum state_cause cause) {
+	static const char *const names[] = {
+		[STATE_CAUSE_NONE] = "",
+		[STATE_CAUSE_SESSION_CLOSED] = "session-closed",
+		[STATE_CAUSE_DOWNGRADE] = "downgrade",
+		[STATE_CAUSE_HANDOVER] = "handover",
+		[STATE_CAUSE_RECALLED] = "recalled",
+		[STATE_CAUSE_MAX_HOLD] = "max-hold",
+		[STATE_CAUSE_REVOKED] = "revoked",
+		[STATE_CAUSE_RULE_MAX_HOLD] = "max-hold",
+		[STATE_CAUSE_SESSION_ENDED] = "session-ended",
+		[STATE_CAUSE_RENEWAL_BLOCKED] = "renewal-blocked",
+	};
+
+	return names[cause];
+}
+
+static enum state_cause history_session_cause(enum state_event_kind kind, const struct session *holder) {
+	if (holder->evicted || holder->terminated)
+		return STATE_CAUSE_SESSION_ENDED;
+	if (!holder->ending)
+		return STATE_CAUSE_NONE;
+	if (kind == STATE_RELEASED)
+		return STATE_CAUSE_SESSION_CLOSED;
+	return holder->was_seized ? STATE_CAUSE_RENEWAL_BLOCKED : STATE_CAUSE_NONE;
+}
+
+static enum state_cause history_cause(const struct state *state, enum state_event_kind kind, const struct grant *grant) {
+	if (state->downgrading)
+		return STATE_CAUSE_DOWNGRADE;
+	if (!grant || kind == STATE_GRANTED)
+		return STATE_CAUSE_NONE;
+
+	const struct state_terms terms = grant_terms(grant);
+	const enum state_cause cause = history_session_cause(kind, grant->holder);
+
+	if (cause == STATE_CAUSE_SESSION_ENDED)
+		return cause;
+	if (kind == STATE_BROKEN)
+		return STATE_CAUSE_REVOKED;
+	if (terms.seized && terms.overdue && rule_hold_ms(state, grant->holder, lock_name(grant_lock(grant))) > 0)
+		return STATE_CAUSE_RULE_MAX_HOLD;
+	if (terms.seized)
+		return STATE_CAUSE_REVOKED;
+	if (terms.overdue && cause != STATE_CAUSE_RENEWAL_BLOCKED)
+		return STATE_CAUSE_MAX_HOLD;
+	return terms.recalled && kind == STATE_RELEASED ? STATE_CAUSE_RECALLED : cause;
+}
+
 /* The lock has another leader. Of a plain hand-over this is all that is written down: then `ended_token` is that of the
  * grant that ended, and who leads the lock was granted it here. */
-void history_lead(struct state *state, const struct lock *lock, uint64_t ended_token, state_session_id ended_holder) {
+void history_lead(struct state *state, const struct lock *lock, uint64_t ended_token, const struct session *ended_holder) {
 	const struct grant *leader = lock_leader(lock);
 	struct change *change = history_append(state, lock, leader ? leader->value : NULL);
 
@@ -117,15 +167,19 @@ void history_lead(struct state *state, const struct lock *lock, uint64_t ended_t
 	if (lock->touched)
 		return;
 	change->event = leader ? STATE_GRANTED : 0;
-	change->ended = ended_token > 0 ? state->ending : 0;
-	change->ended_token = ended_token;
-	change->ended_holder = ended_holder;
+	if (ended_holder) {
+		change->ended = state->ending;
+		change->cause = history_session_cause(state->ending, ended_holder);
+		change->ended_token = ended_token;
+		change->ended_holder = ended_holder->id;
+	}
 }
 
 void history_note(struct state *state, enum state_event_kind kind, const struct lock *lock, const struct grant *grant) {
 	struct change *change = history_append(state, lock, kind == STATE_GRANTED ? grant->value : NULL);
 
 	change->event = (uint8_t)kind;
+	change->cause = history_cause(state, kind, grant);
 	change->token = grant ? grant->token : 0;
 	change->holder = grant ? grant->holder->id : 0;
 }
@@ -207,6 +261,8 @@ state_event_number state_end_event(const struct state *state) {
 static bool history_tell(const struct change *change, bool ended, struct state_event *ret) {
 	*ret = (struct state_event){
 		.kind = ended ? change->ended : change->event,
+		.cause = ended || !change->ended ? change->cause : STATE_CAUSE_NONE,
+		.applied_us = change->applied_us,
 		.revision = change->revision,
 		.name = {change->text, change->name_n},
 		.token = ended ? change->ended_token : change->token,

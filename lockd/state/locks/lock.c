@@ -158,7 +158,7 @@ void lock_hold(struct state *state, struct lock *lock, struct session *session, 
 }
 
 static void lock_announce(struct state *state, const struct lock *lock, uint64_t ended_token,
-			  state_session_id ended_holder) {
+			  const struct session *ended_holder) {
 	history_lead(state, lock, ended_token, ended_holder);
 	outcome_change(state, lock);
 }
@@ -174,7 +174,7 @@ static void lock_take_back(struct lock *lock) {
 /* Gives the lock to its first waiter; without one it ceases to exist. Nobody but the holder wants to know more of it. */
 static void lock_pass_plainly(struct state *state, struct lock *lock, struct seat *first) {
 	uint64_t token = lock->sole.token;
-	state_session_id holder = lock->sole.holder->id;
+	const struct session *holder = lock->sole.holder;
 	struct session *session;
 	struct result *result;
 
@@ -273,7 +273,7 @@ static void lock_grant(struct state *state, struct session *session, uint64_t se
 	row_add(state, STATE_LOCK, &lock->sole.row);
 	row_place(state, &lock->sole.row, slot);
 	outcome_answer_result(state, result_add(state, session, sequence, digest, LOCKD_OK, lock->sole.token, slot));
-	lock_announce(state, lock, 0, 0);
+	lock_announce(state, lock, 0, NULL);
 }
 
 /* What becomes of an Acquire. A lock that is held or rests may have a queue, another has none: a try that finds the lock

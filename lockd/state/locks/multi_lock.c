@@ -288,6 +288,7 @@ static struct share *grant_downgrade(struct state *state, struct grant *grant) {
 	lock_touch(state, lock);
 	share = lock_bind(state, grant);
 	row_change(state, &share->grant.row);
+	state->downgrading = true;
 	history_note(state, STATE_RELEASED, lock, &share->grant);
 	share->terms.permits = 1;
 	share->terms.of = STATE_OF_MANY;
@@ -296,6 +297,7 @@ static struct share *grant_downgrade(struct state *state, struct grant *grant) {
 	lock->crowd.of = STATE_OF_MANY;
 	lock->crowd.taken = 1;
 	history_note(state, STATE_GRANTED, lock, &share->grant);
+	state->downgrading = false;
 	return share;
 }
 

@@ -8,16 +8,15 @@
 static void order_recall(struct state *state, struct grant *grant, bool seize) {
 	struct share *share = lock_bind(state, grant);
 
-	if (!share->terms.recalled) {
+	seize = seize && !share->terms.seized;
+	if (seize || !share->terms.recalled) {
 		row_change(state, &share->grant.row);
 		share->terms.recalled = true;
+		share->terms.seized |= seize;
 		history_note(state, STATE_RECALLED, share->lock, &share->grant);
 	}
-	if (seize && !share->terms.seized) {
-		row_change(state, &share->grant.row);
-		share->terms.seized = true;
+	if (seize)
 		session_seize(state, share->grant.holder, 1);
-	}
 	outcome_grant(state, STATE_WANTED, &share->grant, 0);
 	/* A detached holder may have crashed, so its lock-delay applies. */
 	state->ending = STATE_LOST;

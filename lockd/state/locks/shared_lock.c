@@ -135,7 +135,7 @@ void lock_review(struct state *state) {
 		struct lock *lock = touched->lock;
 
 		if (touched_has_new_leader(touched)) {
-			history_lead(state, lock, 0, 0);
+			history_lead(state, lock, 0, NULL);
 			outcome_change(state, lock);
 		}
 		lock->touched = false;

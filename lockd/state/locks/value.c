@@ -14,7 +14,7 @@ void grant_set_value(struct state *state, struct grant *grant, struct state_text
 	free(grant->value);
 	grant->value = value_new_changed(value, state->revision);
 	lock_touch(state, lock); /* keeps the history from recording a grant */
-	history_lead(state, lock, 0, 0);
+	history_lead(state, lock, 0, NULL);
 	outcome_change(state, lock);
 }
 

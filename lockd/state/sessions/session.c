@@ -135,6 +135,7 @@ static void session_leave_queues(struct state *state, struct session *session, i
 	struct seat *seat;
 
 	session->ending = true;
+	session->was_seized = session->n_seized > 0;
 	while ((seat = RB_MIN(seat_sequence, &session->seats))) {
 		uint64_t sequence = seat->sequence;
 

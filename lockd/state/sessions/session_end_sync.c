@@ -28,12 +28,19 @@ void termination_block_renewal(struct state *state, struct session *session) {
 
 /* Ends one session or sub-session, or blocks its renewal. A detached session has no lease left to wait for. */
 void termination_end_session(struct state *state, struct session *session, bool immediate) {
+	const bool is_new = !session->evicted;
+	struct grant *grant;
+
 	if (immediate || (session->detached && state->version >= STATE_MACHINE_VERSION_CLOCK)) {
 		state->ending = immediate ? STATE_BROKEN : STATE_LOST;
+		session->terminated = true;
 		session_end_now(state, session);
 		return;
 	}
 	termination_block_renewal(state, session);
+	if (is_new)
+		RB_FOREACH (grant, grant_tree, &session->held)
+			history_note(state, STATE_RECALLED, grant_lock(grant), grant);
 	if (state->version >= STATE_MACHINE_VERSION_CLOSED)
 		session_cancel_waiters(state, session);
 }

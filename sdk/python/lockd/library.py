@@ -53,6 +53,11 @@ class NewsRecord(Structure):
         ("pid", c_uint32),
         ("age_ms", c_uint64),
         ("resume", c_char_p),
+        ("age_is_minimum", c_int),
+        ("label", c_char_p),
+        ("cause", c_char_p),
+        ("revoked", c_int),
+        ("time_ms", c_uint64),
     ]
 
 

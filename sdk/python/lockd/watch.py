@@ -55,6 +55,11 @@ class News:
     host: str
     pid: int
     resume: str  # pass to Client.watch() to resume after this event
+    label: str = ""  # of the session
+    cause: str = ""  # of a recall or an end, such as "revoked" or "max-hold"; see history in lockctl(1)
+    revoked: bool = False  # the recall or the end was a revocation
+    time: float = 0  # on the scale of time.time(); 0 for a gap
+    age_is_minimum: bool = False  # the event may be earlier than `time`, because the node applied it late
 
 
 def _kind(number: int) -> int:
@@ -75,6 +80,11 @@ def _to_news(news: NewsRecord) -> News:
         host=news.host.decode(),
         pid=news.pid,
         resume=news.resume.decode(),
+        label=news.label.decode(),
+        cause=news.cause.decode(),
+        revoked=bool(news.revoked),
+        time=news.time_ms / 1000,
+        age_is_minimum=bool(news.age_is_minimum),
     )
 
 

@@ -138,20 +138,43 @@ eventually sh -c "'$lockctl' why service | grep -q '1. in the queue: .* 10.0.0.2
 kill $leader $standby
 
 # Recall, revocation, max-hold and session termination.
+# Compares the latest events of deploy, the oldest first, as EVENT:CAUSE:REVOKED.
+expect_events() {
+	events() { "$lockctl" history deploy --json --count $# | jq -r '[.history[] | "\(.event):\(.cause):\(.revoked)"] | reverse | join(" ")'; }
+	[ "$(events "$@")" = "$*" ] || fail "expected $*, got $(events "$@")"
+}
 for how in recall revoke "revoke --now"; do
-	"$lockctl" lock deploy -- sleep 600 2>"$folder/deploy" &
+	"$lockctl" lock deploy --label "job $how" -- sleep 600 2>"$folder/deploy" &
 	eventually is_held deploy || fail "deploy is not held"
 	# shellcheck disable=SC2086 # The variable holds several arguments.
 	expect_exit 0 "$lockctl" $how deploy
 	wait $!; [ $? -eq 79 ] || fail "$how: $(cat "$folder/deploy")"
 	expect_text "$folder/deploy" 'stopping sleep'
+	case $how in
+	recall) expect_events granted:null:false recalled:null:false released:recalled:false ;;
+	revoke) expect_events granted:null:false recalled:revoked:true released:revoked:true ;;
+	*) expect_events granted:null:false broken:revoked:true ;;
+	esac
+	expect_exit 0 "$lockctl" history deploy --json
+	jq -e --arg job "job $how" --argjson pid $! '.history[0] | .label == $job and .pid == $pid and
+		(.time | sub("[.][0-9]{3}Z$"; "Z") | now - fromdate | . >= 0 and . < 120)' "$folder/out" >/dev/null || fail "$(cat "$folder/out")"
 done
 expect_exit 79 "$lockctl" lock deploy --max-hold 300ms -- sleep 60
+expect_events recalled:max-hold:false released:max-hold:false
+# A revocation after a recall has its own event, and the holder's end differs from a crash.
+expect_exit 0 "$lockctl" lease acquire deploy --ttl 5m --label 'a lease'
+token=$(cat "$folder/out")
+expect_exit 0 "$lockctl" recall deploy
+expect_exit 0 "$lockctl" revoke deploy
+"$lockctl" lease release deploy "$token"
+expect_events recalled:null:false recalled:revoked:true released:revoked:true
+expect_exit 0 "$lockctl" history deploy --count 1 && expect_text "$folder/out" ' released .*T..:..:..Z +revoked +a lease'
 expect_exit 1 "$lockctl" recall deploy
 "$lockctl" lock deploy >"$folder/holder" &
 eventually is_held deploy || fail "deploy is not held"
 freeze $!
 expect_exit 0 "$lockctl" session end "$("$lockctl" show deploy --json | jq -r .holder.id)" --now
+expect_events broken:session-ended:true
 expect_exit 0 "$lockctl" lock deploy --try -- true
 kill -9 $!
 
