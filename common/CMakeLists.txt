@@ -14,9 +14,9 @@ endfunction()
 add_common_library(common log/*.c net/*.c system/*.c text/*.c)
 # liblockd contains all objects of this one.
 add_common_library(common-discovery discovery/*.c)
-target_link_libraries(common PUBLIC common-discovery)
+target_link_libraries(common PUBLIC common-discovery PkgConfig::JANSSON)
 add_common_library(common-metrics metrics/*.c)
 target_link_libraries(common-metrics PRIVATE PkgConfig::MICROHTTPD)
 # This one calls the public functions of liblockd.
 add_common_library(common-views views/*.c)
-target_link_libraries(common-views PUBLIC common PkgConfig::JANSSON)
+target_link_libraries(common-views PUBLIC common)

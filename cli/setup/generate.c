@@ -301,7 +301,7 @@ static int generate_client(struct generator *generator, const struct setup_user 
 /* A pattern for a missing user refuses its workloads, even those that a shorter pattern has admitted so far. */
 static void warn_of_missing_users(const struct generator *generator) {
 	for (const struct pattern *pattern = generator->inputs.patterns.list; pattern; pattern = pattern->next) {
-		bool is_known = false;
+		bool is_known = pattern->form == PATTERN_IDENTIFY;
 
 		for (size_t i = 0; i < generator->users.n; i++)
 			is_known |= generator->users.users[i].token &&

@@ -33,7 +33,7 @@ static int parse_workloads(const char *path, struct patterns *patterns) {
 	struct contents text;
 	int more = 0, r = contents_read(path, false, &text);
 
-	if (r == 0)
+	if (r == 0 && (r = patterns_check_newlines(text.bytes, path)) == 0)
 		settings_init(&settings, text.bytes, text.n);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
 		r = patterns_add(patterns, &pair, path, settings.line);
@@ -60,8 +60,8 @@ static int add_keys(struct inputs *inputs, const char *directory, const struct i
 
 	if (r || added->contents.n > 0)
 		return r;
-	report("%s/" WORKLOADS_FILE ":%u: %s %s; save the issuer's keys as %s/%s.json and use that name, or give an "
-	       "absolute path on the gateways",
+	report("%s/" WORKLOADS_FILE ":%u: %s %s; write '-' to let the gateways fetch the issuer's keys, save them as "
+	       "%s/%s.json and use that name, or give an absolute path on the gateways",
 	       directory, issuer->line, issuer->keys_file, added->name ? "is missing or empty" : "is an invalid name",
 	       directory, issuer->name);
 	return EXIT_USAGE;
@@ -81,7 +81,7 @@ int inputs_read(const char *directory, struct inputs *ret) {
 		r = files_read_certificates(path, &cas);
 	sk_X509_pop_free(cas, X509_free);
 	for (size_t i = 0; r == 0 && i < ret->patterns.n_issuers; i++)
-		if (*ret->patterns.issuers[i].keys_file != '/')
+		if (*ret->patterns.issuers[i].keys_file != '/' && strcmp(ret->patterns.issuers[i].keys_file, "-") != 0)
 			r = add_keys(ret, directory, &ret->patterns.issuers[i]);
 	return r;
 }

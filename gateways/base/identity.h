@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The result of verifying a client certificate or a signed token. It does not depend on users or patterns. */
+/* The result of verifying a client certificate or a signed token. That of a token depends on the patterns. */
 #ifndef GATEWAYS_BASE_IDENTITY_H
 #define GATEWAYS_BASE_IDENTITY_H
 
@@ -15,6 +15,7 @@ struct identity {
 	char name[LIMIT_PRINCIPAL_BYTES_MAX];   /* the certificate's principal or the token's subject; may be empty */
 	char issuer[ISSUER_NAME_BYTES_MAX + 1]; /* the name of a token's issuer; may be empty */
 	char pod[64];                           /* of a token from Kubernetes; may be empty */
+	struct token_match match;               /* of a token with a name */
 	unsigned char digest[32];               /* see identity_hash() */
 };
 

@@ -264,7 +264,7 @@ static const char *check_claims(const struct jwt_issuer *issuer, json_t *claims,
 	memcpy(ret->issuer, issuer->name, strlen(issuer->name) + 1);
 	memcpy(ret->name, subject, strlen(subject) + 1);
 	if (json_unpack(claims, "{s:{s:{s:s}}}", "kubernetes.io", "pod", "name", &pod) == 0)
-		(void)log_clean(pod, strlen(pod), ret->pod, sizeof ret->pod);
+		(void)claims_mask_separators((char *)log_clean(pod, strlen(pod), ret->pod, sizeof ret->pod));
 	if (!identity_hash(ret, issuer->url, pod))
 		return IDENTITY_NO_MEMORY;
 	if (!is_text(json_object_get(claims, "iss"), issuer->url))
@@ -290,7 +290,8 @@ static const struct jwt_issuer *find_issuer(const struct jwt_issuer *issuers, si
 	return NULL;
 }
 
-struct identity jwt_verify(const struct jwt_issuer *issuers, size_t n, const char *token, int64_t now) {
+struct identity jwt_verify(const struct jwt_issuer *issuers, size_t n, const struct patterns *patterns,
+			   const char *token, int64_t now) {
 	struct identity identity = {.refusal = "the token is longer than 16384 bytes; request one with fewer claims"};
 	const char *dot = strchr(token, '.');
 	const struct jwt_issuer *issuer = NULL;
@@ -319,6 +320,8 @@ struct identity jwt_verify(const struct jwt_issuer *issuers, size_t n, const cha
 		identity.refusal = check_claims(issuer, claims, now, &identity);
 	if (!identity.refusal)
 		identity.refusal = check_purpose(header, claims);
+	if (*identity.name)
+		identity.match = patterns_match_token(patterns, identity.issuer, claims);
 	json_decref(header);
 	json_decref(claims);
 	return identity;

@@ -22,6 +22,7 @@ void jwt_keys_free(struct jwt_keys *keys);
 
 /* Uses only the issuer that the token names. The result has a name only if the signature is valid. `now` is in seconds
  * since the Unix epoch. Calls must not overlap, because they reorder the keys. */
-struct identity jwt_verify(const struct jwt_issuer *issuers, size_t n, const char *token, int64_t now);
+struct identity jwt_verify(const struct jwt_issuer *issuers, size_t n, const struct patterns *patterns,
+			   const char *token, int64_t now);
 
 #endif

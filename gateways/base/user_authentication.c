@@ -56,7 +56,8 @@ static const struct verification *verify(const struct users *users, enum identit
 	*entry = (struct verification){.kind = kind, .made = now};
 	memcpy(entry->digest, digest, sizeof digest);
 	if (kind == IDENTITY_TOKEN) {
-		entry->identity = jwt_verify(users->issuers.at, users->issuers.n, (const char *)parts->data, now);
+		entry->identity = jwt_verify(users->issuers.at, users->issuers.n, &users->patterns,
+					     (const char *)parts->data, now);
 	} else {
 		entry->identity = client_trust_verify(users->trust, parts, n, now);
 		entry->certificate = tls_summarize_der(parts->data, parts->size);
@@ -102,22 +103,27 @@ struct user_record *users_find_by_name(const struct users *users, const char *na
 	return record;
 }
 
+/* The name gets the space that the other parts leave. */
 static void name_workload(const struct identity *identity, char ret[WORKLOAD_BYTES_MAX]) {
 	const size_t n = *identity->issuer ? (size_t)snprintf(ret, WORKLOAD_BYTES_MAX, "%s:", identity->issuer) : 0;
+	const char *before_pod = *identity->pod ? " pod " : "", *notes = identity->match.notes;
+	const size_t room = WORKLOAD_BYTES_MAX - strlen(before_pod) - strlen(identity->pod) - strlen(notes);
 	char name[WORKLOAD_BYTES_MAX - sizeof identity->pod - 4];
 
-	(void)snprintf(ret + n, WORKLOAD_BYTES_MAX - n, "%s%s%s",
-		       log_quote(identity->name, strlen(identity->name), sizeof name - n, name),
-		       *identity->pod ? " pod " : "", identity->pod);
+	static_assert(sizeof name > sizeof identity->issuer + sizeof identity->match.notes);
+	(void)log_quote(identity->name, strlen(identity->name), MIN(sizeof name, room) - n, name);
+	(void)snprintf(ret + n, WORKLOAD_BYTES_MAX - n, "%s%s%s%s", *notes ? claims_mask_separators(name) : name,
+		       before_pod, identity->pod, notes);
 }
 
 static struct user_record *find_verified(const struct users *users, const struct verification *entry,
 					 struct sign_in *ret) {
 	const struct identity *identity = &entry->identity;
 	struct user_record *record = find_listed(users, &entry->certificate);
-	const struct pattern *pattern =
-		record ? NULL : patterns_match(&users->patterns, entry->kind, identity->issuer, identity->name);
+	const struct pattern *pattern = identity->match.pattern;
 
+	if (!record && entry->kind == IDENTITY_CERTIFICATE)
+		pattern = patterns_match(&users->patterns, entry->kind, "", identity->name);
 	ret->refusal = identity->refusal;
 	ret->until = identity->until;
 	ret->is_premature = identity->is_premature;
@@ -131,6 +137,10 @@ static struct user_record *find_verified(const struct users *users, const struct
 		ret->refusal = "the client certificate is not listed, and lacks a name or the key usage clientAuth";
 	else if (!pattern)
 		ret->refusal = "no line of the gateway's user file matches this identity; add a pattern for it";
+	else if (identity->match.is_ambiguous)
+		ret->refusal =
+			"the token matches equally specific lines of two users in the gateway's user file; add a "
+			"line with the conditions of both";
 	else if (!(record = users_find_by_name(users, pattern->user)))
 		ret->refusal = "the pattern for this identity names a missing or disabled user; correct the user file";
 	return record;

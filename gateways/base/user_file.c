@@ -139,7 +139,8 @@ static int refuse_key(const char *path, unsigned line, const char *key) {
 	return refuse(path, line, strlen(key) < USER_FILE_TOKEN_BYTES_MIN ? key : "the text before '='",
 		      ": unknown key; expected 'user = NAME BEARER_TOKEN [CERT KEY]', "
 		      "'certificate = NAME PATTERN', 'subject = NAME PATTERN', "
-		      "'issuer = NAME URL KEYS-FILE [AUDIENCE]' or 'jwt = USER NAME PATTERN'");
+		      "'issuer = NAME URL KEYS-FILE [AUDIENCE]', 'jwt = USER NAME PATTERN', "
+		      "'claims = USER NAME JSON' or 'identify = NAME CLAIM...'");
 }
 
 /* Moves the entry into the file. If it is a user's second line, the remains of the first take its place. */
@@ -232,6 +233,8 @@ int user_file_read(const char *path, struct user_file *ret) {
 	r = check_mode(path);
 	ret->ends_in_newline = n > 0 && text[n - 1] == '\n';
 	settings_init(&settings, text, n);
+	if (r == 0)
+		r = patterns_check_newlines(text, path);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0) {
 		ret->ends_in_issuer = !strcmp(pair.key, "issuer");
 		if (!is_user_key(pair.key))

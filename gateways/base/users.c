@@ -82,6 +82,7 @@ static void apply_change(struct users *users, struct change *change, struct patt
 	(void)pthread_mutex_lock(&users->mutex);
 	users->patterns = *patterns;
 	*patterns = previous;
+	users_forget_verifications(IDENTITY_TOKEN); /* they point to the previous patterns */
 	users_swap_issuers(users, &change->issuers);
 	for (size_t i = 0; i < change->n_known; i++) {
 		struct user_credentials old = change->known[i]->credentials;
@@ -164,7 +165,7 @@ static void warn_of_unused_patterns(const struct users *users) {
 
 	for (const struct pattern *pattern = users->patterns.list; pattern; pattern = pattern->next) {
 		has_kind[pattern->kind] |= !*pattern->issuer;
-		if (!users_find_by_name(users, pattern->user))
+		if (pattern->form != PATTERN_IDENTIFY && !users_find_by_name(users, pattern->user))
 			gateway_log(
 				LOG_LEVEL_WARNING,
 				"%s:%u: the pattern has no effect but to refuse its workloads, because its user is missing or "
@@ -175,7 +176,8 @@ static void warn_of_unused_patterns(const struct users *users) {
 		gateway_log(LOG_LEVEL_WARNING, "%s: 'certificate' lines need --%s-ca", options->user_file,
 			    program.tls_prefix);
 	if (has_kind[IDENTITY_TOKEN] && !options->jwt_keys && program.verifies_tokens)
-		gateway_log(LOG_LEVEL_WARNING, "%s: 'subject' lines need --jwt-keys", options->user_file);
+		gateway_log(LOG_LEVEL_WARNING, "%s: 'subject' lines need --jwt-keys, as do lines for the issuer '-'",
+			    options->user_file);
 }
 
 static int read_users(struct users *users, enum read_cause cause) {

@@ -49,7 +49,7 @@ static struct jwt_keys *read_keys(const char *text) {
 static struct identity verify(struct jwt_keys *keys, size_t n, const char *token) {
 	const struct jwt_issuer issuers[] = {{"", "issuer", "lockd", keys}, {"keyless", "other", "lockd", NULL}};
 
-	return jwt_verify(issuers, n, token, NOW);
+	return jwt_verify(issuers, n, &(struct patterns){}, token, NOW);
 }
 
 static void require_refusal(struct jwt_keys *keys, const char *token) {

@@ -54,7 +54,7 @@ static struct identity verify_claims(int key, const char *id, const char *claims
 	assert_true(!id || cjose_header_set(header, "kid", id, NULL));
 	jws = cjose_jws_sign(keys[key], header, (const uint8_t *)claims, strlen(claims), NULL);
 	assert_true(cjose_jws_export(jws, &token, NULL));
-	identity = jwt_verify(issuers, 2, token, now);
+	identity = jwt_verify(issuers, 2, &(struct patterns){}, token, now);
 	cjose_jws_release(jws);
 	cjose_header_release(header);
 	return identity;

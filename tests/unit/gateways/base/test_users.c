@@ -140,6 +140,8 @@ static void test_users__reject_incomplete_and_invalid_files(void **state) {
 		{"user = ann " OLD "\nuser = bob " BOB, "newline"},
 		{"user = ann " NEW "\nsubject = ann pay:ap", "newline"},
 		{"user = ann " OLD "\nuser = ann " NEW, "newline"},
+		{"user = ann " NEW "\nidentify = - run", "newline"},
+		{"user = ann " NEW "\nsubject = ann a:bsubject = ann a:c\n", "users:2: two lines"},
 		{"user = ann " NEW "\nuser = bob\n", "users:2: expected"},
 		{"user = ann " NEW "\ruser = bob " BOB "\r", "CR line endings"},
 	};
