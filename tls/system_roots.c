@@ -1,22 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* OpenSSL's own defaults are those of the system that built it, which the static lockctl may not run on. Reading a
- * bundle takes 75 ms, whereas a hashed directory is read only as far as a chain needs it. */
+/* Reading a bundle takes 75 ms, whereas a hashed directory is read only as far as a chain needs it. */
 #include "system_roots.h"
+#include "system_paths.h"
 
 #include <openssl/err.h>
-#include <stdlib.h>
 
 static void load_bundle(X509_STORE *store) {
-	static const char *const usual[] = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
-					    "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"};
-	const char *named = secure_getenv("SSL_CERT_FILE");
-	bool is_done = named && *named;
+	const char *path = system_ca_file();
 
 	(void)ERR_set_mark();
-	if (is_done)
-		(void)X509_STORE_load_file(store, named);
-	for (size_t i = 0; !is_done && i < sizeof usual / sizeof *usual; i++)
-		is_done = X509_STORE_load_file(store, usual[i]) == 1;
+	if (path)
+		(void)X509_STORE_load_file(store, path);
 	(void)ERR_pop_to_mark();
 }
 
@@ -35,8 +29,6 @@ static int verify(X509_STORE_CTX *verification, void *context) {
 }
 
 void system_roots_use(SSL_CTX *context) {
-	const char *directories = secure_getenv("SSL_CERT_DIR");
-
-	(void)SSL_CTX_load_verify_dir(context, directories && *directories ? directories : "/etc/ssl/certs");
+	(void)SSL_CTX_load_verify_dir(context, system_ca_directory());
 	SSL_CTX_set_cert_verify_callback(context, verify, context);
 }

@@ -161,7 +161,9 @@ static const char *parse_issuer(struct issuer_line *issuer) {
 	if (n == 0 || n > ISSUER_NAME_BYTES_MAX || strspn(issuer->name, NAME_CHARACTERS) < n)
 		return "the issuer's name is invalid; use at most 32 letters, digits, '-' and '_'";
 	if (strstr(issuer->keys_file, "://"))
-		return "the gateway does not download keys; save the document at the issuer's jwks_uri, and name that file";
+		return "KEYS-FILE is a URL; write '-' to let the gateway find and fetch the issuer's keys";
+	if (!strcmp(issuer->keys_file, ISSUER_KEYS_DISCOVERED) && strncmp(issuer->url, "https://", 8) != 0)
+		return "the gateway fetches keys only over HTTPS; give the issuer an https:// URL, or a key file";
 	if (patterns_audience_is_shared(issuer->url, issuer->audience))
 		return "tokens for other services would be accepted; choose an audience that only lockd uses";
 	return NULL;

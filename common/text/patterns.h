@@ -14,6 +14,7 @@
 #include "common/text/claims.h"
 
 #define ISSUER_AUDIENCE_DEFAULT "lockd"
+#define ISSUER_KEYS_DISCOVERED "-" /* as a KEYS-FILE: the gateway fetches the keys */
 
 enum { ISSUER_LINES_MAX = 32, ISSUER_NAME_BYTES_MAX = 32 };
 

@@ -19,7 +19,7 @@ static int check_users(const struct options *options) {
 
 	if (r)
 		return r;
-	r = users_reload_trust(users) ? 0 : EXIT_USAGE;
+	r = users_reload_trust(users) && !users_file_is_rejected() ? 0 : EXIT_USAGE;
 	users_close(users);
 	return r;
 }

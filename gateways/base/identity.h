@@ -10,7 +10,7 @@
 
 struct identity {
 	const char *refusal; /* a static text with the cause and the remedy; NULL: the credential is valid */
-	bool is_revoked, is_premature;
+	bool is_revoked, is_premature, lacks_key;
 	int64_t until; /* without a refusal: when it may cease to be valid, in seconds since the Unix epoch */
 	char name[LIMIT_PRINCIPAL_BYTES_MAX];   /* the certificate's principal or the token's subject; may be empty */
 	char issuer[ISSUER_NAME_BYTES_MAX + 1]; /* the name of a token's issuer; may be empty */

@@ -3,6 +3,7 @@
 #include "api/text.h"
 #include "common/report.h"
 #include "common/text/text_file.h"
+#include "gateways/base/key_fetcher.h"
 #include "gateways/base/log.h"
 
 #include <assert.h>
@@ -105,7 +106,7 @@ static void add_key(struct jwt_keys *keys, json_t *jwk, size_t number, const cha
 	char name[128];
 
 	keys->n += !fault;
-	if (fault)
+	if (fault && path)
 		gateway_log(LOG_LEVEL_WARNING,
 			    "%s: skipped key %zu (kid \"%s\"), because %s; replace it if it signs tokens", path, number,
 			    id ? log_clean(id, strlen(id), name, sizeof name) : "", fault);
@@ -118,29 +119,38 @@ static json_t *parse_key_set(const char *text, size_t n) {
 }
 
 /* An empty set is deliberate: it removes the last key. A set of unusable keys is a mistake. */
-struct jwt_keys *jwt_keys_read(const char *path) {
-	struct jwt_keys *keys = calloc(1, sizeof *keys);
-	size_t n;
-	char *text = keys ? text_file_read(path, &n) : NULL;
-	json_t *set = text ? parse_key_set(text, n) : NULL, *list = json_object_get(set, "keys");
-	const char *fault = text ? NULL : strerror(errno);
+const char *jwt_keys_import(const json_t *list, const char *source, struct jwt_keys **ret) {
+	struct jwt_keys *keys;
 
-	if (!fault && (!json_is_array(list) || json_array_size(list) > JWT_KEYS_MAX))
-		fault = "expected a JSON Web Key Set in UTF-8 with at most 64 keys; save the document at the issuer's "
-			"jwks_uri";
-	for (size_t i = 0; text && !fault && i < json_array_size(list); i++)
-		add_key(keys, json_array_get(list, i), i + 1, path);
-	if (!fault && json_array_size(list) == 0)
-		gateway_log(LOG_LEVEL_WARNING, "%s has no keys, so all tokens of its issuer are refused", path);
-	else if (text && !fault && keys->n == 0)
-		fault = "it has no usable signing key; add one for ES256, or for RS256 with 2048 bits or more";
+	if (!json_is_array(list) || json_array_size(list) > JWT_KEYS_MAX)
+		return "expected a JSON Web Key Set in UTF-8 with at most 64 keys, as at an issuer's jwks_uri";
+	keys = calloc(1, sizeof *keys);
+	if (!keys)
+		return IDENTITY_NO_MEMORY;
+	for (size_t i = 0; i < json_array_size(list); i++)
+		add_key(keys, json_array_get(list, i), i + 1, source);
+	if (keys->n == 0 && json_array_size(list) > 0) {
+		free(keys);
+		return "it has no usable signing key; add one for ES256, or for RS256 with 2048 bits or more";
+	}
+	if (keys->n == 0 && source)
+		gateway_log(LOG_LEVEL_WARNING, "%s has no keys, so all tokens of its issuer are refused", source);
+	*ret = keys;
+	return NULL;
+}
+
+struct jwt_keys *jwt_keys_read(const char *path) {
+	struct jwt_keys *keys = NULL;
+	size_t n;
+	char *text = text_file_read(path, &n);
+	json_t *set = text ? parse_key_set(text, n) : NULL;
+	const char *fault = text ? jwt_keys_import(json_object_get(set, "keys"), path, &keys) : strerror(errno);
+
+	if (fault)
+		report("cannot load %s: %s", path, fault);
 	json_decref(set);
 	free(text);
-	if (!fault)
-		return keys;
-	report("cannot load %s: %s", path, fault);
-	free(keys);
-	return NULL;
+	return keys;
 }
 
 void jwt_keys_free(struct jwt_keys *keys) {
@@ -160,6 +170,15 @@ static json_t *decode_part(const char *text) {
 		free(bytes);
 	}
 	return part;
+}
+
+bool jwt_has_issuer(const char *token, const char *issuer_url) {
+	const char *dot = token[strspn(token, BASE64URL ".")] ? NULL : strchr(token, '.');
+	json_t *claims = dot ? decode_part(dot + 1) : NULL;
+	const bool is_same = is_text(json_object_get(claims, "iss"), issuer_url);
+
+	json_decref(claims);
+	return is_same;
 }
 
 enum search { VERIFIED, NO_KEY, NAMED_KEY_FAILED, POSTPONED };
@@ -210,15 +229,19 @@ static const char *check_signature(const struct jwt_issuer *issuer, const char *
 		return NULL;
 	if (6 * strlen(strrchr(token, '.') + 1) < (is_rsa ? RSA_BITS_MIN : ES256_BITS))
 		return DAMAGED;
-	if (result == NAMED_KEY_FAILED)
-		return "the token's signature does not match the key with its ID (kid); the token is damaged, or the "
-		       "issuer has reused the ID and the file of its keys needs an update";
-	ret->is_premature = result == POSTPONED;
+	key_fetcher_request(issuer->fetcher);
+	ret->is_premature = result == POSTPONED || !issuer->keys;
+	ret->lacks_key = !ret->is_premature;
 	if (result == POSTPONED)
 		return "too many tokens without a key ID (kid) are being refused; try again, or request one with an ID";
-	return *issuer->name
-		       ? "no key of its issuer has signed the token; if the issuer has a new key, update its file"
-		       : "no key in --jwt-keys has signed the token; if the issuer has a new key, update that file";
+	if (!issuer->keys)
+		return "the gateway has no keys of the token's issuer yet; see the gateway's log";
+	if (result == NAMED_KEY_FAILED)
+		return "the token's signature does not match the key with its ID (kid); the token is damaged, or the "
+		       "issuer has reused the ID for a key that has not reached the gateway yet";
+	return issuer->fetcher
+		       ? "no key of its issuer has signed the token; if the key is new, the gateway is fetching it"
+		       : "no key of its issuer has signed the token; if the key is new, update the gateway's key file";
 }
 
 /* The type is an optional media type, whose prefix may be omitted (RFC 7515). JOSE is for SPIFFE. */
@@ -322,6 +345,8 @@ struct identity jwt_verify(const struct jwt_issuer *issuers, size_t n, const str
 		identity.refusal = check_purpose(header, claims);
 	if (*identity.name)
 		identity.match = patterns_match_token(patterns, identity.issuer, claims);
+	/* A key that arrives later cannot help an expired token. */
+	identity.lacks_key &= json_number_value(json_object_get(claims, "exp")) > (double)now;
 	json_decref(header);
 	json_decref(claims);
 	return identity;

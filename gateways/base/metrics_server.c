@@ -35,8 +35,7 @@ static void write_process(FILE *out) {
 			 "Start time of the process, in seconds since the Unix epoch.", (double)started);
 }
 
-static bool write_metrics(void *arg, FILE *out) {
-	(void)arg;
+static bool write_metrics(void *users, FILE *out) {
 	prometheus_begin(out, "lockd_gateway_build_info", "gauge", "Always 1; the labels identify the build.");
 	(void)fprintf(out, "lockd_gateway_build_info{program=\"%s\",version=\"%s\"} 1\n", program.name,
 		      gateway_version);
@@ -46,13 +45,14 @@ static bool write_metrics(void *arg, FILE *out) {
 			 (double)refusal_log_failed_sign_ins);
 	limits_write_metrics(out);
 	tls_status_write_metrics(out);
+	users_write_metrics(users, out);
 	prometheus_write(out, "lockd_config_reload_failed", "gauge", "1 while the changed user file is rejected.",
 			 users_file_is_rejected());
 	write_process(out);
 	return true;
 }
 
-int metrics_server_start(const char *address, struct page_server **ret) {
+int metrics_server_start(const char *address, struct users *users, struct page_server **ret) {
 	static const struct page pages[] = {{"/metrics", write_metrics}, {0}};
 	char url[NI_MAXHOST + 24];
 	int fd, r;
@@ -65,7 +65,7 @@ int metrics_server_start(const char *address, struct page_server **ret) {
 		return r;
 	started = time(NULL);
 	listen_socket_url(fd, "http", url, sizeof url);
-	r = page_server_start(fd, pages, NULL, ret);
+	r = page_server_start(fd, pages, users, ret);
 	if (r < 0) {
 		(void)close(fd);
 		report("cannot serve metrics: %s", strerror(-r));

@@ -5,7 +5,9 @@
 
 #include "common/metrics/page_server.h"
 
+struct users;
+
 /* Returns 0, or an exit status after printing an error. *ret is NULL if `address` is NULL. */
-int metrics_server_start(const char *address, struct page_server **ret);
+int metrics_server_start(const char *address, struct users *users, struct page_server **ret);
 
 #endif

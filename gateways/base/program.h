@@ -6,8 +6,12 @@
 #include "gateways/base/options.h"
 
 #include <signal.h>
+#include <stdatomic.h>
 
+struct json_t;
 struct limit;
+
+enum { KEY_FAULT_BYTES = 512 };
 
 struct program {
 	const char *name;
@@ -22,6 +26,10 @@ struct program {
 		*rows; /* the options besides those of struct options; ends with a row without a name */
 	/* If set, checks the combination of the options. Returns 0, or an exit status after printing an error. */
 	int (*check)(const struct options *options);
+	/* With `verifies_tokens`. Returns the issuer's key set as a new, unchecked document, or describes the fault and
+	 * returns NULL. It blocks for a bounded time, or until *stopping is true. */
+	struct json_t *(*download_keys)(const char *issuer_url, const atomic_bool *stopping,
+					char fault[KEY_FAULT_BYTES]);
 };
 
 /* Each gateway defines this object. */

@@ -127,6 +127,7 @@ static struct user_record *find_verified(const struct users *users, const struct
 	ret->refusal = identity->refusal;
 	ret->until = identity->until;
 	ret->is_premature = identity->is_premature;
+	ret->lacks_key = identity->lacks_key;
 	ret->is_final |= pattern || (record && identity->is_revoked);
 	if (!record)
 		name_workload(identity, ret->workload);

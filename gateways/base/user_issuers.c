@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The issuers whose tokens the user table accepts, and the reloads of their keys. */
 #include "common/report.h"
+#include "gateways/base/key_fetcher.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
+#include "gateways/base/prometheus.h"
 #include "gateways/base/user_record.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,7 +27,7 @@ int issuers_init(struct issuers *issuers, const struct options *options, const s
 	int r = 0;
 
 	if (options->jwt_keys)
-		r = add(issuers, (struct jwt_issuer){"", options->jwt_issuer, audience, NULL},
+		r = add(issuers, (struct jwt_issuer){"", options->jwt_issuer, audience, NULL, NULL},
 			strdup(options->jwt_keys));
 	for (size_t i = 0; r == 0 && program.verifies_tokens && i < patterns->n_issuers; i++) {
 		const struct issuer_line *line = &patterns->issuers[i];
@@ -34,14 +37,17 @@ int issuers_init(struct issuers *issuers, const struct options *options, const s
 			       options->user_file, line->line);
 			return EXIT_USAGE;
 		}
-		r = add(issuers, (struct jwt_issuer){line->name, line->url, line->audience, NULL},
-			user_file_resolve_path(options->user_file, line->keys_file));
+		r = add(issuers, (struct jwt_issuer){line->name, line->url, line->audience, NULL, NULL},
+			strcmp(line->keys_file, ISSUER_KEYS_DISCOVERED)
+				? user_file_resolve_path(options->user_file, line->keys_file)
+				: strdup(line->keys_file));
 	}
 	return r;
 }
 
 void issuers_deinit(struct issuers *issuers) {
 	for (size_t i = 0; i < issuers->n; i++) {
+		key_fetcher_stop(issuers->at[i].fetcher);
 		jwt_keys_free(issuers->at[i].keys);
 		free(issuers->key_files[i]);
 	}
@@ -60,8 +66,11 @@ void users_swap_issuers(struct users *users, struct issuers *next) {
 			continue;
 		next->at[i].keys = old.at[k].keys;
 		old.at[k].keys = NULL;
-		if (!strcmp(old.key_files[k], next->key_files[i]))
+		if (!strcmp(old.key_files[k], next->key_files[i])) {
 			next->states[i] = old.states[k];
+			next->at[i].fetcher = old.at[k].fetcher;
+			old.at[k].fetcher = NULL;
+		}
 		n_same +=
 			!strcmp(old.at[k].name, next->at[i].name) && !strcmp(old.at[k].audience, next->at[i].audience);
 	}
@@ -71,20 +80,43 @@ void users_swap_issuers(struct users *users, struct issuers *next) {
 	*next = old;
 }
 
-static bool read_keys(struct users *users, struct jwt_issuer *issuer, const char *path) {
-	struct jwt_keys *keys = jwt_keys_read(path), *old = issuer->keys;
+static void install_keys(struct users *users, struct jwt_issuer *issuer, struct jwt_keys *keys, const char *source) {
+	struct jwt_keys *old = issuer->keys;
 
-	if (!keys && old)
-		report("the previous keys for tokens stay valid until you correct the file");
-	if (!keys)
-		return false;
 	(void)pthread_mutex_lock(&users->mutex);
 	issuer->keys = keys;
 	users_forget_verifications(IDENTITY_TOKEN);
 	(void)pthread_mutex_unlock(&users->mutex);
 	jwt_keys_free(old);
-	gateway_log(LOG_LEVEL_INFO, "loaded the keys for tokens from %s", path);
-	return true;
+	gateway_log(LOG_LEVEL_INFO, "loaded the keys for tokens from %s", source);
+}
+
+static bool read_keys(struct users *users, struct jwt_issuer *issuer, const char *path) {
+	struct jwt_keys *keys = jwt_keys_read(path);
+
+	if (keys)
+		install_keys(users, issuer, keys, path);
+	else
+		report("%s until you correct the file",
+		       issuer->keys ? "the previous keys for tokens stay valid" : "its issuer's tokens are refused");
+	return keys != NULL;
+}
+
+/* Returns false if the fetcher cannot start, which the next call tries again. */
+static bool take_fetched_keys(struct users *users, struct jwt_issuer *issuer, enum check_scope scope) {
+	struct key_fetcher *fetcher = issuer->fetcher ? issuer->fetcher : key_fetcher_start(issuer->url);
+	struct jwt_keys *keys = fetcher ? key_fetcher_take(fetcher) : NULL;
+
+	if (scope == CHECK_ALL)
+		key_fetcher_request(issuer->fetcher);
+	(void)pthread_mutex_lock(&users->mutex);
+	issuer->fetcher = fetcher;
+	(void)pthread_mutex_unlock(&users->mutex);
+	if (keys)
+		install_keys(users, issuer, keys, issuer->url);
+	if (!fetcher)
+		report("cannot fetch the keys of %s: out of memory or threads", issuer->url);
+	return fetcher != NULL;
 }
 
 bool users_reload_keys(struct users *users, enum check_scope scope) {
@@ -94,7 +126,11 @@ bool users_reload_keys(struct users *users, enum check_scope scope) {
 		struct key_state *state = &users->issuers.states[i];
 		const char *path = users->issuers.key_files[i];
 
-		if (scope == CHECK_ALL || !state->is_read || file_watch_poll(&state->watch, &path, 1)) {
+		if (!strcmp(path, ISSUER_KEYS_DISCOVERED)) {
+			/* An issuer's outage must not fail the check, and with it an installation or upgrade. */
+			state->is_rejected = !users->options->check_config &&
+					     !take_fetched_keys(users, &users->issuers.at[i], scope);
+		} else if (scope == CHECK_ALL || !state->is_read || file_watch_poll(&state->watch, &path, 1)) {
 			file_watch_reset(&state->watch, &path, 1);
 			state->is_read = true;
 			state->is_rejected = !read_keys(users, &users->issuers.at[i], path);
@@ -102,4 +138,19 @@ bool users_reload_keys(struct users *users, enum check_scope scope) {
 		loaded = loaded && !state->is_rejected;
 	}
 	return loaded;
+}
+
+void users_write_metrics(struct users *users, FILE *out) {
+	static const char name[] = "lockd_gateway_keys_age_seconds";
+
+	if (program.verifies_tokens)
+		prometheus_begin(out, name, "gauge", "Time since an issuer's keys were last fetched and saved.");
+	(void)pthread_mutex_lock(&users->mutex);
+	for (const struct jwt_issuer *issuer = users->issuers.at; issuer < users->issuers.at + users->issuers.n;
+	     issuer++)
+		if (issuer->fetcher)
+			(void)fprintf(out, "%s{issuer=\"%s\"} %" PRId64 "\n", name,
+				      *issuer->name ? issuer->name : "--jwt-issuer",
+				      time(NULL) - key_fetcher_saved_at(issuer->fetcher));
+	(void)pthread_mutex_unlock(&users->mutex);
 }

@@ -48,7 +48,7 @@ TAILQ_HEAD(user_record_list, user_record);
 /* Starts zeroed. Borrows the texts in `at` from the options and the patterns. */
 struct issuers {
 	struct jwt_issuer at[ISSUER_LINES_MAX + 1];
-	char *key_files[ISSUER_LINES_MAX + 1];
+	char *key_files[ISSUER_LINES_MAX + 1]; /* or ISSUER_KEYS_DISCOVERED */
 	struct key_state {
 		struct file_watch watch;
 		bool is_read, is_rejected;
@@ -84,7 +84,7 @@ int issuers_init(struct issuers *issuers, const struct options *options, const s
 void issuers_deinit(struct issuers *issuers);
 /* Call with the mutex. Exchanges the table's issuers with `next`. A URL that remains keeps its keys. */
 void users_swap_issuers(struct users *users, struct issuers *next);
-/* Reads key files. Returns false while any is rejected, whose previous keys then stay in effect. */
+/* Reads key files and takes fetched keys. Returns false while a file is rejected, whose previous keys then stay in effect. */
 bool users_reload_keys(struct users *users, enum check_scope scope);
 
 /* Takes the entry's tokens. Returns 0, or an exit status after printing an error. */

@@ -302,7 +302,7 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 
 bool users_reload_trust(struct users *users) {
 	keys_are_rejected = !users_reload_keys(users, CHECK_ALL);
-	return users_reload_cas(users) && !keys_are_rejected;
+	return users_reload_cas(users);
 }
 
 /* The CA and the CRLs are loaded separately, so that a revocation takes effect even if another file is wrong. */
@@ -310,7 +310,7 @@ bool users_reload(struct users *users) {
 	bool loaded = !users->options->user_file || read_users(users, READ_AT_START_OR_SIGNAL) == 0;
 
 	loaded = users_check_files(users, CHECK_ALL) && loaded;
-	return users_reload_trust(users) && loaded;
+	return users_reload_trust(users) && loaded && !keys_are_rejected;
 }
 
 static bool needs_reload(struct users *users, const char *path) {

@@ -9,6 +9,7 @@
 #include <gnutls/gnutls.h>
 #include <lockd/lockd.h>
 #include <stdatomic.h>
+#include <stdio.h>
 
 struct options;
 struct users;
@@ -53,9 +54,11 @@ bool users_reload(struct users *users);
 bool users_file_is_rejected(void);
 /* Logs the result of a reload of all files. */
 void users_report_reload(bool complete);
-/* Loads the users' CA and CRLs, and the keys for tokens. Returns false after printing an error about either, whose
- * previous contents then stay in effect. */
+/* Loads the users' CA and CRLs, and the keys for tokens. After an error, which it prints, the previous contents
+ * stay in effect. Returns false only for the CA and CRLs; see users_file_is_rejected() for the keys. */
 bool users_reload_trust(struct users *users);
+/* Writes the age of the fetched keys. Any thread may call it. */
+void users_write_metrics(struct users *users, FILE *out);
 /* Reloads the user file and the TLS files if they have changed, and warns about expiry. Call it twice a second. */
 void users_poll_files(struct users *users);
 /* Gives each user whose cluster was replaced by a restore or forced recovery a new struct user with a new client
@@ -95,6 +98,7 @@ struct sign_in {
 	const char *refusal; /* a static text; NULL: the credential is accepted, or there is none */
 	bool is_final;       /* after a refusal, the client may not continue anonymously */
 	bool is_premature;   /* the credential is not valid yet, or not verified yet; a retry can succeed */
+	bool lacks_key;      /* the token's key was withdrawn, or has not arrived yet */
 	int64_t until;       /* when the credential is verified again, in seconds since the Unix epoch; 0: never */
 	char workload[WORKLOAD_BYTES_MAX]; /* its name, escaped by log_quote(); empty for a listed credential */
 	/* Equal for accepted credentials of the same issuer, subject and pod. Zero for a listed credential, or none. */

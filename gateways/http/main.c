@@ -18,6 +18,8 @@
 #include "gateways/http/server.h"
 #include "gateways/http/tunnel/tunnels.h"
 
+#include <curl/curl.h>
+
 static bool attach_viewer(void *cache, struct user *user) {
 	user->data = lock_viewer_new(cache, user->client,
 				     user->has_two_principals ? LOCK_VIEWER_PRIVATE : LOCK_VIEWER_SHARED);
@@ -92,7 +94,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 
 	user_offer_page_token(web);
 	if (start_components(web))
-		r = metrics_server_start(web->options->listen_metrics, &metrics);
+		r = metrics_server_start(web->options->listen_metrics, web->users, &metrics);
 	else
 		report("cannot start the background threads: out of memory or threads");
 	if (r == 0)
@@ -134,5 +136,6 @@ static int run(const struct options *options, const sigset_t *signals) {
 int main(int argc, char **argv) {
 	struct web_options options = {0};
 
+	(void)curl_global_init(CURL_GLOBAL_DEFAULT); /* before there are threads; after a failure, downloads fail */
 	return program_run(argc, argv, &options.common, run);
 }

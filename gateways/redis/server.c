@@ -196,7 +196,7 @@ static int start(struct server *server, const sigset_t *signals) {
 	if (r == 0 && !users_reload_trust(server->gateway.users))
 		r = EXIT_USAGE;
 	if (r == 0)
-		r = metrics_server_start(server->options->listen_metrics, &server->metrics);
+		r = metrics_server_start(server->options->listen_metrics, server->gateway.users, &server->metrics);
 	return r ? r : listen_socket_open("listen", server->options->listen, &server->listen_fd);
 }
 

@@ -4,6 +4,7 @@
 
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
+#include "gateways/http/base/key_download.h"
 #include "gateways/http/base/options.h"
 
 #include <getopt.h>
@@ -16,6 +17,10 @@ void record_report(const char *format, ...) __asm__("__wrap_report");
 void record_report(const char *format, ...) {
 	(void)format;
 	reported = true;
+}
+
+struct json_t *key_download(const char *, const atomic_bool *, char[KEY_FAULT_BYTES]) {
+	return NULL;
 }
 
 /* A rejected command line must produce an error message. */

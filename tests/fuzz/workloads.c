@@ -8,6 +8,7 @@
 #include "cli/base/report.h"
 #include "common/text/patterns.h"
 #include "gateways/base/jwt.h"
+#include "gateways/base/key_fetcher.h"
 #include "gateways/base/log.h"
 
 #include <cjose/cjose.h>
@@ -31,6 +32,8 @@ void gateway_log(enum log_level level, const char *format, ...) {
 	(void)format;
 }
 
+void key_fetcher_request(struct key_fetcher *) {}
+
 static struct jwt_keys *read_keys(const char *text) {
 	char path[64];
 	const int file = memfd_create("keys", MFD_CLOEXEC);
@@ -47,7 +50,8 @@ static struct jwt_keys *read_keys(const char *text) {
 
 /* With n == 1, only the issuer of the options is trusted. */
 static struct identity verify(struct jwt_keys *keys, size_t n, const char *token) {
-	const struct jwt_issuer issuers[] = {{"", "issuer", "lockd", keys}, {"keyless", "other", "lockd", NULL}};
+	const struct jwt_issuer issuers[] = {{"", "issuer", "lockd", keys, NULL},
+					     {"keyless", "other", "lockd", NULL, NULL}};
 
 	return jwt_verify(issuers, n, &(struct patterns){}, token, NOW);
 }

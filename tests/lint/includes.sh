@@ -48,7 +48,7 @@ gateway='api/(buffer|limits|log_quote|permits|settings|share|text)\.h|common/|ga
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
 check gateways/base "$gateway|tls/(tls|expiry_warning|rwlock|summary)\.h" 'nng|sqlite3|protobuf-c|lua|openssl'
 tunnel='api/(arena|client\.pb-c|command\.pb-c|frame|websocket)\.h|tls/tls\.h'
-check gateways/http "$gateway|$tunnel|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
+check gateways/http "$gateway|$tunnel|tls/system_paths\.h|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
 check gateways/redis "$gateway|gateways/redis/" 'nng|sqlite3|protobuf-c|microhttpd'
 check examples   'lockd/(lockd|admin|fence|lease|status)\.h'                              'nng|sqlite3|protobuf-c'
 

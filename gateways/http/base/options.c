@@ -4,6 +4,7 @@
 #include "common/text/duration.h"
 #include "common/text/patterns.h"
 #include "gateways/base/program.h"
+#include "gateways/http/base/key_download.h"
 
 #include <string.h>
 
@@ -54,6 +55,9 @@ static int check_access(const struct options *common) {
 	else if ((common->jwt_keys || common->jwt_issuer || common->jwt_audience) &&
 		 !(common->jwt_keys && common->jwt_issuer && *common->jwt_issuer && common->user_file))
 		report("signed tokens need --jwt-keys, --jwt-issuer and --users; add the missing options");
+	else if (common->jwt_keys && !strcmp(common->jwt_keys, ISSUER_KEYS_DISCOVERED) &&
+		 strncmp(common->jwt_issuer, "https://", 8) != 0)
+		report("--jwt-keys: keys are fetched only over HTTPS; give --jwt-issuer an https:// URL, or name a file");
 	else if (common->jwt_audience && patterns_audience_is_shared(common->jwt_issuer, common->jwt_audience))
 		report("--jwt-audience: tokens for other services would be accepted; choose a name that only lockd uses");
 	else
@@ -74,7 +78,7 @@ static const struct gateway_option rows[] = {
 	{"https-key", "FILE", "private key for --https-cert", MEMBER(common.server_key)},
 	{"https-ca", "FILE", "CA that verifies users' client certificates", MEMBER(common.server_ca)},
 	{"https-crl", "FILE", "revocation lists for users' client certificates", MEMBER(common.server_crl)},
-	{"jwt-keys", "FILE", "JWKS with the keys that verify signed tokens", MEMBER(common.jwt_keys)},
+	{"jwt-keys", "FILE", "JWKS that verifies signed tokens; - fetches it", MEMBER(common.jwt_keys)},
 	{"jwt-issuer", "ISSUER", "required issuer of signed tokens", MEMBER(common.jwt_issuer)},
 	{"jwt-audience", "NAME", "required audience of signed tokens (default lockd)", MEMBER(common.jwt_audience)},
 	{"host", "NAME", "also accept this Host header; may be repeated", .take = take_host, .repeatable = true},
@@ -96,4 +100,5 @@ const struct program program = {
 	.verifies_tokens = true,
 	.rows = rows,
 	.check = check_access,
+	.download_keys = key_download,
 };

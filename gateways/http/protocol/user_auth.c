@@ -54,9 +54,10 @@ static gnutls_session_t tls_session(struct MHD_Connection *connection) {
 	return info ? info->tls_session : NULL;
 }
 
-/* `why` applies if the client has sent no credentials. */
+/* `why` applies if the client has sent no credentials. A token without a known key gets this status too, because it makes
+ * clients try their previous or next token. The field tells them that they can also wait for the key. */
 static bool refuse(struct request *request, const char *why) {
-	request_refuse(request, MHD_HTTP_UNAUTHORIZED, NULL, "%s%s",
+	request_refuse(request, MHD_HTTP_UNAUTHORIZED, request->sign_in.lacks_key ? "kid" : NULL, "%s%s",
 		       request->sign_in.refusal ? "authentication failed: " : "",
 		       request->sign_in.refusal ? request->sign_in.refusal : why);
 	if (request->response)

@@ -52,6 +52,10 @@ bool lockd__response_has_header(const struct lockd__response *response, const ch
 	return found && strcspn(found, " \t\r") == strlen(value) && strncmp(found, value, strlen(value)) == 0;
 }
 
+bool lockd__response_lacks_key(const struct lockd__response *response) {
+	return response->status == 401 && strstr(response->text + response->n_head, "\"field\":\"kid\"");
+}
+
 bool lockd__response_describe(const struct lockd__response *response, char *text, size_t n) {
 	static const char key[] = "\"message\":";
 	const char *message = strstr(response->text + response->n_head, key);

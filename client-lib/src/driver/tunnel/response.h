@@ -21,6 +21,8 @@ struct lockd__response {
 size_t lockd__response_take(struct lockd__response *response, int success, const uint8_t *bytes, size_t n);
 /* Whether the header has exactly this value. */
 bool lockd__response_has_header(const struct lockd__response *response, const char *name, const char *value);
+/* Whether lockd-web has refused a token whose key may still arrive. */
+bool lockd__response_lacks_key(const struct lockd__response *response);
 /* Stores the message of an error of lockd-web and returns true, or stores the status line. */
 bool lockd__response_describe(const struct lockd__response *response, char *text, size_t n);
 

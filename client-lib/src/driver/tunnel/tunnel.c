@@ -131,7 +131,8 @@ static void take_refusal(struct lockd__tunnel *tunnel) {
 	struct lockd__gateways *gateways = tunnel->gateways;
 	struct lockd__connection *connection = tunnel->connection;
 	const int status = tunnel->response->status;
-	const bool is_lasting = status >= 200 && status < 500 && status != 408 && status != 429;
+	const bool is_lasting = status >= 200 && status < 500 && status != 408 && status != 429 &&
+				!lockd__response_lacks_key(tunnel->response);
 	char text[LOCKD__ERROR_BYTES_MAX];
 	const bool is_gateway = lockd__response_describe(tunnel->response, text, sizeof text);
 	enum lockd__failure failure;

@@ -15,7 +15,7 @@
 enum { NOW = 100 * JWT_KEYS_MAX, UNKNOWN_KEY = JWT_KEYS_MAX };
 
 static cjose_jwk_t *keys[JWT_KEYS_MAX + 1];
-static struct jwt_issuer issuers[] = {{"a", "https://a", "lockd", NULL}, {"b", "https://b", "lockd", NULL}};
+static struct jwt_issuer issuers[] = {{"a", "https://a", "lockd", NULL, NULL}, {"b", "https://b", "lockd", NULL, NULL}};
 static unsigned n_checks;
 
 typeof(text_file_read) fake_read __asm__("__wrap_text_file_read");
