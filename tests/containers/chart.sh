@@ -154,8 +154,10 @@ expect "{$managed, initialRules: ['a see \$b']}" "$rules == [\"a see \$\$b\"]"
 expect 'certManager: {enabled: true, users: [a, b], workloads: [subject = a c*]}' \
 	"$rules"' == ["user:a see,lock", "user:b see,lock"] and .Service.spec.ports[1].appProtocol == "https" and
 	(.Secret.data.users | @base64d | endswith("user = b - lockd-user-b/tls.crt lockd-user-b/tls.key\nsubject = a c*\n"))'
-expect 'certManager: {enabled: true, workloads: [issuer = a b /c, jwt = app a d, claims = app a e=f, identify = a e]}' \
-	'.Secret.data.users | @base64d | endswith("\nissuer = a b /c\njwt = app a d\nclaims = app a e=f\nidentify = a e\n")'
+expect 'certManager: {enabled: true, workloads: [issuer = a b /c, jwt = app a d]}' \
+	'.Secret.data.users | @base64d | endswith("\nissuer = a b /c\njwt = app a d\n")'
+expect 'certManager: {enabled: true, workloads: ["claims = app a {\"b\": \"c\"}", identify = a b]}' \
+	'.Secret.data.users | @base64d | endswith("\nclaims = app a {\"b\": \"c\"}\nidentify = a b\n")'
 if [ -n "$modules" ]; then
 	render "$managed" | tests/containers/cert_manager_schemas.sh "$modules"
 else

@@ -65,6 +65,7 @@ def check_users(shell: Shell, client: Client, add_user: str) -> None:
     for service, keys in ("lockd-0", {"node.key"}), ("web-0", {"gateway.key", "user-app.key"}):
         found = shell.run(f"docker compose exec {service} find /etc /var/lib/lockd -name '*.key' -printf '%f '", None)
         assert {word for word in found.split() if word.endswith(".key")} == keys, found
+    shell.run("docker compose exec web-0 sh -c 'test -w $XDG_STATE_HOME'")
     shell.run(f"old=$LOCKD_BEARER_TOKEN; docker compose run --rm setup lockctl cert revoke user:app\n{add_user}"
               "docker compose cp setup:/setup/lockd-certs/users/ci $HOME")
     client.use_certificate("$HOME/ci", "user")

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the image alone on Podman."""
 import re
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from client import ELECTIONS, PRINT_TOKEN, Client
 from shell import FILES, SOURCE, Shell, blocks, confirm
@@ -45,6 +47,34 @@ def check_laptop(options: str, stop: str) -> None:
             container.result()
 
 
+def check_issuer_keys(endpoint: str) -> None:
+    """With any user ID and a read-only root, lockd-web fetches keys, and keeps them for the next container."""
+    shell = Shell(Path("issuer").resolve())
+    shell.directory.mkdir()
+    shell.run("docker run --rm --entrypoint grep lockd -q CERTIFICATE /etc/ssl/certs/ca-certificates.crt")
+    shell.run("install -m 640 /dev/stdin users",
+              text="user = app 0123456789abcdef\nissuer = ci https://issuer.test -\njwt = app ci job\n")
+
+    def serves(what: str) -> None:
+        shell.run("docker run -d --name web --user 54321:0 --read-only --read-only-tmpfs=false --cap-drop ALL "
+                  "--network host --add-host issuer.test:127.0.0.1 -v web:/var/lib/lockd -v $PWD/users:/users:ro "
+                  "-v $PWD/ca.crt:/etc/ssl/certs/ca-certificates.crt:ro --entrypoint lockd-web lockd "
+                  f"--users /users --listen 127.0.0.1:7780 --endpoints {endpoint}")
+        request = 'curl -s -m 30 -H "Authorization: Bearer $(cat token)" http://127.0.0.1:7780/v1/visitor'
+        confirm(what, lambda: "ci:job" in shell.run(request, None))
+        shell.run("docker kill web; docker rm web")
+
+    issuer = subprocess.Popen(["python3", "-B", SOURCE / "tests/integration/packaging/issuer.py", shell.directory])
+    try:
+        confirm("the issuer has started", (shell.directory / "token").exists)
+        shell.run("chmod 644 ca.crt")
+        serves("lockd-web has fetched the keys")
+    finally:
+        issuer.kill()
+        issuer.wait()
+    serves("a new container has the keys while the issuer is down")
+
+
 def image() -> None:
     shell = Shell(FILES / "source")
     shell.expect(blocks("The image")[0].split("\n", 1)[1], "my turn")  # images.py has run the first line.
@@ -60,6 +90,7 @@ def image() -> None:
     shell.run("docker run -d --name other --user 54321:0 --read-only --cap-drop ALL -p 127.0.0.1:7700:7600 "
               "--sysctl net.ipv6.conf.all.disable_ipv6=1 -v other:/var/lib/lockd -e LOCKD_CONF_TLS=off lockd")
     Client(shell, "127.0.0.1:7700").take()
+    check_issuer_keys("127.0.0.1:7700")
     shell.run("docker rm --force other lockd")
     check_laptop("", "kill --signal INT")
     check_laptop("--user 54321:0 --read-only --read-only-tmpfs=false --tmpfs /tmp --cap-drop ALL "

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # archive_bare.sh DIST: runs the binary archive of DIST as an unprivileged user, in a root directory that has only
-# BusyBox and glibc 2.34. Three nodes with TLS and both gateways keep their locks through a failover.
+# BusyBox and glibc 2.34. Three nodes with TLS and both gateways keep their locks through a failover, and lockd-web
+# fetches an issuer's keys.
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 dist=$(realpath "${1:?usage: archive_bare.sh DIST}")
@@ -52,7 +53,7 @@ for file in "$root$prefix"/lib/*.so* "$root$prefix"/lib/lockd/*.so*; do
 	readelf --dynamic "$file" | grep -qE 'soname: \[(liblockd|.*-lockd\.so)' || fail "$file can shadow a library"
 done
 notice=$root$prefix/lib/lockd/NOTICE
-for package in libssl3 libgnutls30 libcjose0 libsqlite3-0 libnng1 libprotobuf-c-dev libc6; do
+for package in libssl3 libgnutls30 libcjose0 libcurl3-gnutls libsqlite3-0 libnng1 libprotobuf-c-dev libc6; do
 	expect_text "$notice" "^$package [0-9]"
 	expect_text "$notice" "^======== /usr/share/doc/$package/copyright$"
 done
@@ -101,4 +102,31 @@ expect_exit 0 post lease/renew "{\"name\": \"web\", \"token\": \"$web_token\"}"
 redis_answers mine GET job || fail "the Redis lock is lost"
 touch "$root/home/done"
 wait "${node_pid[holder]}" || fail "lockctl has lost its lock"
+
+# The issuer is trusted only through the host's CA bundle, whose path differs between Debian and RHEL.
+mkdir "$folder/issuer"
+python3 -B "$(dirname "$0")/issuer.py" "$folder/issuer" 2>"$folder/node-issuer.log" &
+eventually test -e "$folder/issuer/token" || fail "the issuer does not start"
+echo '127.0.0.1 issuer.test' >"$root/etc/hosts"
+printf '%s\n' 'issuer = ci https://issuer.test -' 'jwt = app ci job' >>"$root/home/lockd-certs/hosts/127.0.0.1/web/users"
+restart_without_keys() {
+	kill -KILL "${node_pid[web]}"
+	wait "${node_pid[web]}" 2>/dev/null
+	rm -rf "$root/home/.local/state/lockd-web"
+	start_gateway web https
+}
+accepts_token() {
+	curl -sSf --max-time "$patience" --noproxy '*' --cacert "$user/ca.crt" \
+		-H "Authorization: Bearer $(<"$folder/issuer/token")" https://127.0.0.1:7680/v1/visitor
+}
+for bundle in /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/certs/ca-certificates.crt; do
+	install -D -m 644 "$folder/issuer/ca.crt" "$root$bundle"
+	restart_without_keys
+	eventually accepts_token || fail "lockd-web fetches no keys with the CA in $bundle"
+	install -m 644 "$user/ca.crt" "$root$bundle"
+	restart_without_keys
+	eventually grep -q 'issuer.test.*certificate' "$folder/node-web.log" || fail "lockd-web reports no untrusted issuer"
+	! accepts_token 2>/dev/null || fail "lockd-web trusts a CA that is not in $bundle"
+	rm -r "${root:?}${bundle%/certs/*}"
+done
 echo ok
