@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How tokens prolong and end the tunnels of lockd-web, and lockctl's token command."""
+import json
 import os
 import re
 import select
@@ -64,6 +65,40 @@ def test_rotation_and_expiry():
         for job in jobs.values():
             job.await_output("missed")
             job.kill()
+    write_users(cluster)
+
+
+def test_claims():
+    """Claims neither widen nor narrow the tokens that prolong a tunnel. A new session has those of the latest token."""
+    def token(subject=JOB, team="app", run=1, pod="a"):
+        return KEY.token(subject, team=team, run=run, **{"kubernetes.io": {"pod": {"name": pod}}})
+
+    def shows_second_run():
+        holders = json.loads(cluster.attempt("why", "claims", "--json").stdout).get("holders")
+        if holders and "run=2" not in holders[0]["host"]:
+            cluster.attempt("session", "end", str(holders[0]["session"]), "--now")
+        return holders and holders[0]["host"].endswith(f" [{JOB} pod a run=2]")
+
+    lines = [f'claims = {user} - {{"team": "{user}"}}' for user in ("app", "operator")]
+    write_users(cluster, [*lines, "identify = - run"])
+    with Gateway(cluster) as web:
+        for successor, cause in ((token("other"), "issuer or workload"), (token(pod="b"), "issuer or workload"),
+                                 (token(team="operator"), "user")):
+            client = Client(web.settings, token())
+            job = watch(client)
+            replace(client.file, successor)
+            job.await_output(f"{REFUSED}: the token belongs to another {cause}")
+            job.kill()
+        client = Client(web.settings, token())
+        job = client.start("campaign", "claims", "me", "--forever", "--", "sh", "-c", "echo holding; exec sleep 600")
+        job.await_output("holding")
+        connections = sockets(job)
+        replace(client.file, token(run=2))
+        eventually(shows_second_run, job.output, interval=0.5)
+        assert connections & sockets(job) and REFUSED not in job.output(), job.output()
+        write_users(cluster, lines[1:])
+        await_end(web, f"{JOB} pod a run=2", "no line")
+        job.kill()
     write_users(cluster)
 
 

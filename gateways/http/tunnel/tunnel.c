@@ -35,8 +35,11 @@ static void end(struct tunnel *tunnel, const char *reason) {
 
 /* ---- The user ---------------------------------------------------------------------------------------------------- */
 
-/* Returns NULL if the token belongs to the issuer, workload and user of the tunnel, or else a static reason. */
-static const char *verify(const struct request *request, const char *token) {
+/* Returns NULL if the token belongs to the issuer, workload and user of the tunnel, or else a static reason. The
+ * tunnel then takes the token's identifying claims, so that new sessions do not name an earlier run or person. */
+static const char *verify(struct tunnel *tunnel, const char *token) {
+	struct request *request = tunnel->request;
+	char *host = tunnel->filter.host, *shown = strstr(host, " [");
 	struct sign_in sign_in;
 	struct user *user = users_find(request->web->users, token, NULL, &sign_in);
 	bool is_same_user;
@@ -47,7 +50,12 @@ static const char *verify(const struct request *request, const char *token) {
 	user_unref(user);
 	if (memcmp(sign_in.identity, request->sign_in.identity, sizeof sign_in.identity) != 0)
 		return "the token belongs to another issuer or workload than the tunnel";
-	return is_same_user ? NULL : "the token belongs to another user than the tunnel";
+	if (!is_same_user)
+		return "the token belongs to another user than the tunnel";
+	memcpy(request->sign_in.workload, sign_in.workload, sizeof sign_in.workload);
+	if (shown)
+		(void)snprintf(shown, sizeof tunnel->filter.host - (size_t)(shown - host), " [%s]", sign_in.workload);
+	return NULL;
 }
 
 static void log_refusal(const struct request *request, const char *event, const char *reason) {
@@ -56,7 +64,7 @@ static void log_refusal(const struct request *request, const char *event, const 
 
 static const char *take_token(struct filter *filter, const char *token) {
 	struct tunnel *tunnel = (struct tunnel *)filter;
-	const char *refusal = verify(tunnel->request, token);
+	const char *refusal = verify(tunnel, token);
 	char *copy = refusal ? NULL : strdup(token);
 
 	if (refusal)
@@ -276,7 +284,7 @@ void tunnel_detach(struct tunnel *tunnel) {
 
 static void check_credentials(struct tunnel *tunnel) {
 	const struct request *request = tunnel->request;
-	const char *refusal = verify(request, tunnel->token);
+	const char *refusal = verify(tunnel, tunnel->token);
 	bool is_renewed;
 
 	if (refusal) {
