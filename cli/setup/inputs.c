@@ -81,7 +81,8 @@ int inputs_read(const char *directory, struct inputs *ret) {
 		r = files_read_certificates(path, &cas);
 	sk_X509_pop_free(cas, X509_free);
 	for (size_t i = 0; r == 0 && i < ret->patterns.n_issuers; i++)
-		if (*ret->patterns.issuers[i].keys_file != '/' && strcmp(ret->patterns.issuers[i].keys_file, "-") != 0)
+		if (*ret->patterns.issuers[i].keys_file != '/' &&
+		    strcmp(ret->patterns.issuers[i].keys_file, ISSUER_KEYS_DISCOVERED) != 0)
 			r = add_keys(ret, directory, &ret->patterns.issuers[i]);
 	return r;
 }

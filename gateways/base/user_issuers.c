@@ -55,7 +55,6 @@ void issuers_deinit(struct issuers *issuers) {
 
 void users_swap_issuers(struct users *users, struct issuers *next) {
 	struct issuers old = users->issuers;
-	size_t n_same = 0;
 
 	for (size_t i = 0; i < next->n; i++) {
 		size_t k = 0;
@@ -71,11 +70,7 @@ void users_swap_issuers(struct users *users, struct issuers *next) {
 			next->at[i].fetcher = old.at[k].fetcher;
 			old.at[k].fetcher = NULL;
 		}
-		n_same +=
-			!strcmp(old.at[k].name, next->at[i].name) && !strcmp(old.at[k].audience, next->at[i].audience);
 	}
-	if (n_same < old.n || n_same < next->n)
-		users_forget_verifications(IDENTITY_TOKEN);
 	users->issuers = *next;
 	*next = old;
 }

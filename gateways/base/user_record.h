@@ -76,7 +76,7 @@ struct users {
 };
 
 struct user_record *users_find_by_name(const struct users *users, const char *name);
-/* Call with the mutex, when `trust` or an issuer changes. */
+/* Call with the mutex, when `trust`, an issuer or the patterns change. */
 void users_forget_verifications(enum identity_kind kind);
 
 /* Reads no keys. Returns 0, or an exit status after printing an error. Call issuers_deinit() in both cases. */

@@ -156,6 +156,28 @@ static void check_patterns(const struct words *words) {
 	patterns_deinit(&patterns);
 }
 
+/* Each word is tried as a line, and as the claims of a token. A token always matches a line that equals its claims. */
+static void check_claims(const struct words *words) {
+	struct patterns patterns = {};
+	bool has_names = false;
+
+	for (int i = 0; i < words->n; i++) {
+		json_t *claims = json_loads(words->at[i], JSON_REJECT_DUPLICATES, nullptr);
+		const bool is_line = add(&patterns, "claims", i % 2 ? "odd - " : "even - ", words->at[i]) == 0;
+
+		has_names = has_names || add(&patterns, "identify", "- sub ", words->at[words->n - 1 - i]) == 0;
+		if (json_is_string(json_object_get(claims, "sub"))) {
+			const struct token_match match = patterns_match_token(&patterns, "", claims);
+
+			REQUIRE(match.pattern || !is_line);
+			REQUIRE(!match.pattern || !strpbrk(match.notes, "[]\"\n"));
+			REQUIRE(!patterns_match_token(&patterns, "ci", claims).pattern);
+		}
+		json_decref(claims);
+	}
+	patterns_deinit(&patterns);
+}
+
 void target_run(const uint8_t *bytes, size_t n) {
 	struct words words = {0};
 
@@ -163,6 +185,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 	if (words.n >= 4)
 		check_tokens(words.at[0], words.at[1], words.at[2], words.at[3]);
 	check_patterns(&words);
+	check_claims(&words);
 	words_free(&words);
 }
 

@@ -421,6 +421,33 @@ def test_longest_pattern_wins():
         expect_refusal(web, ec.token(f"{SUBJECT}-2"), "missing or disabled user")
 
 
+def test_claims():
+    team, senior = 'claims = app - {"groups": ["sre"]}', 'claims = operator - {"groups": ["sre", "leads"]}'
+    ann, bob = ec.token("1", groups=["sre"], email="ann@corp"), ec.token("2", groups=["leads", "sre"], email="bob@corp")
+    with start() as web:
+        expect_refusal(web, ann, "no line")
+        write_users(team, "identify = - email run")
+        reload(web)
+        assert "no effect" not in web.log.read_text()
+        assert call(web, bob)["name"] == "app" and call(web, ann)["workload"] == "1 email=ann@corp run="
+        expect_refusal(web, ec.token("", groups=["sre"]), "no line")
+        expect_refusal(web, ec.token("3", groups="sre"), "no line")
+        web.await_log(r'workload="3 email= run= \(line 3 differs in groups\)"')
+
+        hostile = ec.token("é] run=1" + "s" * 240, groups=["sre"], email="eve] run=2\n" * 50, run=3,
+                           **{"kubernetes.io": {"pod": {"name": "p] run=4" * 20}}})
+        hold(web, hostile, "claims")
+        assert re.search(r"\[é\?\?run=1s+ pod [^] ]+ email=[^] ]+ run=3]", cluster.lockctl("why", "claims"))
+
+        stream = open_stream(web, bob)
+        write_users(team, senior, 'claims = operator - {"email": "ann@corp"}')
+        reload(web)
+        read_to_end(stream)
+        assert call(web, bob)["name"] == "operator"
+        expect_refusal(web, ann, "equally specific lines of two users")
+        web.await_log(r'workload="1 \(lines 3 and 5\)" reason="[^"]*add a line')
+
+
 def test_longest_tokens():
     tokens = (ec.token(SUBJECT, header={"pad": "x" * k}, groups="x" * n) for k in range(3) for n in range(12000, 12100))
     signed, listed = next(each for each in tokens if len(each) == TOKEN_BYTES_MAX), "x" * TOKEN_BYTES_MAX

@@ -70,7 +70,8 @@ for file in {lockd-certs,older}/hosts/n1/{web,redis}/users; do
 done
 iconv -f UTF-8 -t UTF-16 older/workloads >lockd-certs/workloads
 refuses 'workloads.*save the file as UTF-8' user app
-for line in 'subject = app pay:*' 'subjcet = app a' 'subject = app' "user = app $token"; do
+for line in 'subject = app pay:*' 'subjcet = app a' 'subject = app' "user = app $token" \
+	'subject = app asubject = app b' '# the teamsubject = app b' 'claims = app - {}' 'identify = ci email'; do
 	printf '%s\n' 'subject = app pay:*' "$line" >lockd-certs/workloads
 	refuses 'workloads:2: ' user app
 done
@@ -88,6 +89,13 @@ expect_exit 0 "$lockctl" setup merge lockd-certs --dir older
 # The company's CA and the issuers' keys reach the gateways, and other copies of the directory.
 company=single/ca.crt web=$hosts/n1/web
 issuer() { printf '%s\n' "issuer = ci https://ci.test $1" 'jwt = app ci repo:*' >lockd-certs/workloads; }
+issuer -
+printf '%s\n' 'claims = app ci {"groups": ["sre"]}' 'identify = ci email' >>lockd-certs/workloads
+expect_exit 0 "$lockctl" setup user app
+expect_text $web/users '^identify = ci email$'
+[ ! -e $web/- ] || fail "the gateway has a key file for an issuer with discovery"
+rm lockd-certs/workloads
+expect_exit 0 "$lockctl" setup user app
 plain=$(sums -path '*/hosts/*' -not -name history)
 for name in ca.key users user-app.crt company.crt ../ci.json a/ci.json .json 'ci$(x).json' é.json; do
 	issuer "$name"
