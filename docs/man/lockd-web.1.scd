@@ -302,13 +302,17 @@ Further lines of the user file let applications act as a user, with credentials 
 ```
 certificate = deploy spiffe://corp/ns/ci/*
 subject = deploy system:serviceaccount:ci:*
-issuer = github https://token.actions.githubusercontent.com github.json
-jwt = deploy github repo:acme/*
+issuer = sso https://sso.example -
+jwt = deploy sso release-bot
+claims = oncall sso {"groups": ["sre"], "email_verified": true}
+identify = sso email
 ```
 
-The rest of the line is one name, or a non-empty prefix followed by an asterisk. The longest match wins, and
-equal patterns are an error. If the winning pattern's user is missing, the client is refused. A new pattern can move running workloads to
-another user, who cannot renew their leases.
+A pattern is the rest of its line: one name, or a non-empty prefix followed by an asterisk. The longest matching
+pattern counts as one condition, and the matching line with the most conditions wins, in any order. A client is refused
+if equally specific lines name two users, or if the winning line's user is missing. A new line can move running
+workloads to another user, who cannot renew their leases. Equal lines are an error, and so are two lines without a
+newline between them.
 
 _certificate_
 	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA
@@ -326,11 +330,26 @@ _subject_
 
 _issuer_ = _NAME URL KEYS-FILE_ [_AUDIENCE_]
 	Trusts one of up to 32 further issuers, and needs no options. _NAME_ has up to 32 letters, digits, hyphens and
-	underscores, and _URL_ is the exact claim _iss_. The path of the JWKS is relative to the user file. The audience
-	is _lockd_ by default.
+	underscores, and _URL_ is the exact claim _iss_. _KEYS-FILE_ is _-_ for OpenID discovery (see KEYS), or the path of
+	a JWKS, relative to the user file. The audience is _lockd_ by default.
 
 _jwt_ = _USER NAME PATTERN_
 	Works like _subject_, but only for the issuer _NAME_. The workload is called _NAME:SUBJECT_.
+
+_claims_ = _USER NAME JSON-OBJECT_
+	Matches a token of the issuer _NAME_ whose claims contain the object. Here and in _identify_, the name _-_ is
+	the issuer of the *--jwt* options. Each string, integer and boolean is one condition, and needs an equal value of
+	the same type. A string can be a prefix with an asterisk. A list needs a list with each of its members, and an
+	object needs an object with each of its claims. For alternatives, write several lines. After a space, write # as
+	_\\u0023_ and ; as _\\u003b_. If a token is refused, the log names the tied lines, or the nearest line and its
+	first claim that differs.
+
+	Each new token is compared with all lines of its issuer while other requests wait. 1,000 lines take about 0.2 ms,
+	or 8 ms if each searches a list of 200 groups, so keep such lines below that number.
+
+_identify_ = _NAME CLAIM_...
+	Adds _CLAIM=VALUE_ to the workload's name for up to four top-level claims, which share 99 bytes. Only strings
+	and numbers have a value. Spaces, brackets, quotes and bytes outside ASCII become question marks.
 
 A JWKS can have 64 keys, or none. Those for other algorithms or purposes (_use_, _key_ops_), and RSA keys below 2048
 bits or with the exponent 1, are skipped with a warning. If a file becomes unusable, its previous keys stay valid. While
@@ -338,8 +357,8 @@ many tokens without _kid_ are refused, a valid one can get status 503 unless its
 be revoked: it works until it expires, or its key or pattern is removed.
 
 Leases and sessions belong to the user, so any valid credential of that user can renew them. A workload's locks have the
-host _ADDRESS [WORKLOAD]_, with up to 136 bytes of its name and, for a token from Kubernetes, its pod. The nodes' log
-shows that host when a lease expires.
+host _ADDRESS [WORKLOAD]_, with up to 136 bytes of its name, the pod of a token from Kubernetes, and the identifying
+claims. A session keeps the host with which it was opened. The nodes' log shows that host when a lease expires.
 
 # TUNNELS
 
@@ -352,7 +371,8 @@ permit, such as recalls and switchovers. Whatever the rules say, it denies backu
 the leadership and the slots, and reading or changing rules. Unlike an HTTP session, a session in a tunnel has no secret
 ID, so the workloads of one user can renew, use and close each other's sessions.
 
-The client sends each new bearer token through its open tunnels. The gateway accepts it only if it has the same issuer, workload and user. Otherwise the previous token stays in
+The client sends each new bearer token through its open tunnels. The gateway accepts it only if it has the same issuer,
+subject, pod and user, and then shows its claims with new sessions and leases. Otherwise the previous token stays in
 force. A tunnel ends within a second when its token expires, loses its key or pattern, or maps to another user.
 
 A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds. It must not

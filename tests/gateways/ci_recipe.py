@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs docs/recipes/ci-pipeline.md as printed, after the setup in docs/IDENTITIES.md. Only the addresses differ."""
 import contextlib
-import http.server
 import json
 import os
 import re
@@ -9,14 +8,13 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
 from ci_runner import Step
 from fixture import BUILD, FOLDER, PORTS, SELECTED, start_web
-from identities import SigningKey, key_set
+from local_issuer import AUTHORITY, Handler, Issuer
 from processes import eventually, run_tests
 from secured import SecuredCluster
 
@@ -26,6 +24,12 @@ SETUP = (DOCS / "IDENTITIES.md").read_text().split("## CI jobs\n")[1].split("\n#
 BRANCH = "main$(false);'\""
 ORIGIN, JOURNAL = FOLDER / "origin", FOLDER / "journal"
 TOKEN_SECONDS = 12
+# The claims of a job, with the types that GitHub and GitLab document.
+SUBJECT = "repo:acme@123/app@456:environment:prod"
+GITHUB_CLAIMS = {"repository": "acme/app", "repository_id": "456", "ref": "refs/heads/main", "environment": "prod",
+                 "event_name": "push", "run_id": "789"}
+GITLAB_CLAIMS = {"project_id": "20", "ref": "main", "ref_path": "refs/heads/main", "ref_protected": "true",
+                 "job_id": "302"}
 # The user's script. Files in the workspace make it wait, ignore signals or fail.
 WORK = f"""#!/bin/sh
 note() {{ echo "$1 $(cat version)" >>'{JOURNAL}'; }}
@@ -48,16 +52,10 @@ GITHUB, GITLAB = map(parse_yaml, re.findall(r"```yaml\n(.*?)```", RECIPE, re.S))
 ACQUIRE, STEP_SCRIPT, STEPS, CLEAN_UP = re.findall(r"```sh\n(.*?)```", RECIPE, re.S)
 
 
-class Issuer(http.server.BaseHTTPRequestHandler):
-    failures = 0
-
-    def do_GET(self) -> None:
-        status, body = 200, key_set(key)
-        if self.path != "/.well-known/jwks":
-            assert (self.path, self.headers["Authorization"]) == ("/token?v=2&audience=lockd", "Bearer runner")
-            body = json.dumps({"value": key.token("repo:acme/app:environment:prod", TOKEN_SECONDS, iss=issuer)})
-            status, Issuer.failures = 503 if Issuer.failures else 200, 0
-        self.wfile.write(f"HTTP/1.0 {status} -\r\n\r\n{body}".encode())
+def issue_token(handler: Handler) -> None:
+    assert handler.headers["Authorization"] == "Bearer runner"
+    token = github.key.token(SUBJECT, TOKEN_SECONDS, iss=github.url, **GITHUB_CLAIMS)
+    handler.reply(failures.pop() if failures else 200, json.dumps({"value": token}))
 
 
 def git(*arguments: str | Path) -> str:
@@ -99,16 +97,17 @@ class Run:
         given = {name: re.sub(r"\$\{\{ github\.(\w+) }}", lambda match: context[match[1]], value)
                  for name, value in GITHUB["jobs"]["deploy"]["env"].items()}
         return {**given, "GITHUB_REF": f"refs/heads/{BRANCH}", "GITHUB_SHA": self.commit,
-                "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "runner", "ACTIONS_ID_TOKEN_REQUEST_URL": f"{issuer}/token?v=2"}
+                "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "runner", "ACTIONS_ID_TOKEN_REQUEST_URL": f"{github.url}/token?v=2"}
 
     def on_github(self) -> Step:
         return self.step(GITHUB["jobs"]["deploy"]["steps"][-1]["run"], self.github_variables())
 
-    def on_gitlab(self, project: str = "app") -> Step:
+    def on_gitlab(self) -> Step:
         job = GITLAB["deploy"]
         (variable, claims), = job["id_tokens"].items()
         given = {name: text.replace("$CI_PROJECT_DIR", str(self.workspace)) for name, text in job["variables"].items()}
-        token = key.token(f"project_path:acme/{project}:ref_type:branch:ref:main", iss=issuer, **claims)
+        token = gitlab.key.token("project_path:acme/app:ref_type:branch:ref:main", iss=gitlab.url,
+                                 **GITLAB_CLAIMS, **claims)
         return self.step("\n".join(job["script"]), {**given, variable: token, "CI_COMMIT_BRANCH": BRANCH,
                                                     "CI_COMMIT_SHA": self.commit, "CI_JOB_URL": self.url})
 
@@ -155,16 +154,34 @@ def journal(expected: str) -> Iterator[None]:
 
 def test_tokens() -> None:
     """The first request for a token fails, and the job outlasts the next token."""
-    Issuer.failures = 1
+    failures.append(503)
     with journal("deploy 1, done 1"):
         run = Run("1", "slow")
         step = run.on_github()
         await_entry("deploy 1")
         time.sleep(TOKEN_SECONDS + 10)
-        assert "github:repo:acme/app:" in cluster.lockctl("why", "deploy")
+        assert f"[github:{SUBJECT} run_id=789]" in cluster.lockctl("why", "deploy")
         run.resume()
         step.expect()
-        Run("2").on_gitlab("other").expect(succeeds=False)
+
+
+def test_only_production_jobs_sign_in() -> None:
+    def user_of(issuer: Issuer, subject: str, claims: dict) -> str | None:
+        token = issuer.key.token(subject, iss=issuer.url, **claims)
+        return json.loads(subprocess.check_output(["curl", "-s", "--cacert", cluster.ca, "--oauth2-bearer", token,
+                                                   f"https://127.0.0.1:{web.port}/v1/visitor"])).get("name")
+
+    for subject in SUBJECT, "repo:acme/app:environment:prod":
+        eventually(lambda: user_of(github, subject, GITHUB_CLAIMS) == "deploy", web.log.read_text)
+        for change in ({"repository_id": "4567"}, {"repository_id": "457", "repository": "acme-x/app"},
+                       {"ref": "refs/heads/main2"}, {"ref": "refs/tags/main"}, {"environment": None},
+                       {"environment": "production"}, {"ref": "refs/pull/1/merge", "event_name": "pull_request"},
+                       {"event_name": "pull_request_target"}, {"event_name": "workflow_run"}):
+            assert user_of(github, subject, {**GITHUB_CLAIMS, **change}) is None, change
+    eventually(lambda: user_of(gitlab, "job", GITLAB_CLAIMS) == "deploy", web.log.read_text)
+    for change in {"project_id": "200"}, {"ref_path": "refs/tags/main"}, {"ref_protected": "false"}:
+        assert user_of(gitlab, "job", {**GITLAB_CLAIMS, **change}) is None, change
+    assert user_of(gitlab, SUBJECT, GITHUB_CLAIMS) is None
 
 
 def test_older_run_after_newer() -> None:
@@ -282,16 +299,21 @@ def test_steps_that_may_still_work() -> None:
         cluster.lockctl("wake", "deploy")
 
 
-for inherited in [name for name in os.environ if re.match("(?i)GIT_|.*_PROXY$", name)]:
+for inherited in [name for name in os.environ if name.startswith("GIT_")]:
     del os.environ[inherited]
-os.environ.update(PATH=f"{BUILD}/cli:{os.environ['PATH']}", GIT_CONFIG_GLOBAL="/dev/null")
+os.environ.update(PATH=f"{BUILD}/cli:{os.environ['PATH']}", GIT_CONFIG_GLOBAL="/dev/null",
+                  CURL_CA_BUNDLE=str(AUTHORITY.certificate))
 cluster = SecuredCluster(BUILD, FOLDER, PORTS, 1)
 Path("lockd-certs").symlink_to(cluster.files)
-key, server = SigningKey(FOLDER, "RS256"), http.server.ThreadingHTTPServer(("127.0.0.1", 0), Issuer)
-issuer = f"http://127.0.0.1:{server.server_port}"
-threading.Thread(target=server.serve_forever, daemon=True).start()
-commands = re.findall(r"```sh\n(.*?)```", SETUP, re.S)[0].replace("https://token.actions.githubusercontent.com", issuer)
-commands += "echo 'jwt = deploy github project_path:acme/app:*' >>lockd-certs/workloads; lockctl setup hosts"
+github, gitlab = Issuer(), Issuer()
+github.answers["/token?v=2&audience=lockd"] = issue_token
+failures: list[int] = []
+commands, gitlab_lines = re.findall(r"```\w+\n(.*?)```", SETUP, re.S)
+commands = f"""gh() {{ [ "$*" = 'api repos/acme/app --jq .id' ] && echo 456; }}
+{commands}echo '{gitlab_lines.replace("PROJECT-ID", "20")}' >>lockd-certs/workloads; lockctl setup hosts"""
+commands = commands.replace("https://token.actions.githubusercontent.com", github.url)
+commands = commands.replace("https://gitlab.com", gitlab.url)
+assert set(re.findall(r"https?://\S+", commands)) == {github.url, gitlab.url}, commands
 subprocess.run([*cluster.as_user("admin"), "bash", "-ec", commands], check=True)
 port, = re.findall(r"--listen \S*:(\d+)", (cluster.files / "hosts/n1.test/web/options").read_text())
 

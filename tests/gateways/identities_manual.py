@@ -12,6 +12,7 @@ from pathlib import Path
 
 from fixture import BUILD, FOLDER, PORTS, SELECTED, start_redis, start_web
 from identities import ISSUER, Authority, SigningKey, key_set, replace
+from local_issuer import Issuer
 from processes import Server, eventually, run_tests
 from secured import SecuredCluster
 
@@ -79,6 +80,23 @@ def test_setup():
     with start_web(*cluster.gateway_options("web")) as web:
         assert sign_in(*workload) is sign_in(*job) is None
         assert sign_in(*own, *bearer(cluster.bearer_token())) == "app"
+
+
+def test_people():
+    def sign_in(**changes):
+        claims = {"aud": "lockd", "groups": ["dev", "sre"], "email": "ann@corp", "email_verified": True, **changes}
+        return json.loads(run(shlex.join(["curl", "--cacert", str(cluster.ca), "--oauth2-bearer", sso.token(**claims),
+                                          f"https://127.0.0.1:{web.port}/v1/visitor"])))
+
+    sso = Issuer()
+    run(blocks("People")[0].replace("https://sso.example", sso.url))
+    assert re.findall(r"https://\S+", Path("lockd-certs/workloads").read_text()) == [sso.url]
+    run("lockctl rule test user:oncall see,revoke payments/june")
+    with start_web(*cluster.gateway_options("web")) as web:
+        eventually(lambda: sign_in().get("name") == "oncall", web.log.read_text)
+        assert sign_in()["workload"].endswith(" email=ann@corp")
+        assert "name" not in sign_in(groups=["dev"]) and "name" not in sign_in(email_verified=False)
+    run("rm lockd-certs/workloads; lockctl setup hosts")
 
 
 def test_vault():
