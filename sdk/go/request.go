@@ -219,7 +219,7 @@ func isMisconfiguration(err error) bool {
 	var network *net.OpError
 	switch {
 	case errors.As(err, &e):
-		return isClientError(e)
+		return isClientError(e) && e.Field != "kid" // the key of a new token may still reach the gateway
 	case errors.As(err, &network) && network.Op == "remote error": // a TLS alert; Go 1.19 has no type for it
 		return strings.Contains(network.Err.Error(), "certificate")
 	}

@@ -199,6 +199,21 @@ def refused_token(run: Run) -> None:
     expect(candidates, "started")
 
 
+@scenario("rotation", OVER_HTTP)
+def late_key(run: Run) -> None:
+    """The issuer signs with a key that the gateway lacks. Holders use their previous token, and new clients wait."""
+    gateway, key = CompanyGateway(run), SigningKey(run.directory)
+    team = Team(run, gateway.urls, "", ca=gateway.ca, token=gateway.signing_key.token(SUBJECT))
+    team.volume.update(token=key.token(SUBJECT))
+    newcomers = run.lock(urls=gateway.urls, files=team.volume.paths, suffix="/new", log=True)
+    for driver in newcomers:
+        eventually(lambda: "no key of its issuer" in driver.errors.read_text(), f"{driver.id} waits in silence")
+    team.verify("previous token")
+    gateway.update(keys=key_set(key))
+    expect(newcomers, "started")
+    team.verify("new token")
+
+
 class TokenProxy(BatchProxy):
     """Accepts the tokens in `valid`, for one driver. It ends polls and streams early, so that they are repeated."""
 

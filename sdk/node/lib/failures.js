@@ -19,10 +19,11 @@ const isCertificateError = error => /alert .*(certificate|unknown ca)/.test(erro
   /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA|INVALID_CA|INVALID_PURPOSE|CRL/.test(error.code);
 
 /**
- * Whether the error shows a wrong URL, certificate or agent, as opposed to an outage.
+ * Whether the error shows a wrong URL, certificate or agent, as opposed to an outage or a signing key that may still
+ * reach the gateway.
  * @param {any} error
  */
-const isMisconfiguration = error => error instanceof LockdError ? isClientError(error) :
+const isMisconfiguration = error => error instanceof LockdError ? isClientError(error) && error.field !== 'kid' :
   isCertificateError(error) || error.code === 'ERR_INVALID_PROTOCOL' || /wrong version number/.test(error.message);
 
 /**

@@ -50,7 +50,8 @@ def of_response(http_status: int, document: Document | None) -> Failure:
     elif status == "MISUSE" and error.get("field") == "ttl_ms":
         status, message = "INVALID", f"the TTL is out of range; in milliseconds, {message}"
     failure = Failure(message, status, http_status)
-    failure.is_misconfiguration, failure.is_verdict = is_refusal, is_verdict
+    # The key of a new token may still reach the gateway.
+    failure.is_misconfiguration, failure.is_verdict = is_refusal and error.get("field") != "kid", is_verdict
     if status:
         failure.rank = REFUSAL if 400 <= http_status < 500 or status in ("LIMIT", "BUSY") else STATUS
     failure.is_unrouted = http_status == 404 and not status

@@ -45,7 +45,7 @@ final class Failures {
             return;
         }
         last = reply;
-        if (reply.misconfigured() && !mayPass(target, reply)) {
+        if (reply.misconfigured() && !reply.lacksKey() && !mayPass(target, reply)) {
             misconfigured.put(target.gateway(), credentialsVersion);
         } else {
             misconfigured.remove(target.gateway());

@@ -84,7 +84,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
             // The gateway is read-only, or does not know the user yet.
             boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
-            boolean isOutage = !isClientError(code) && !s.equals("TOO_OLD");
+            boolean isOutage = !isClientError(code) && !s.equals("TOO_OLD") || "kid".equals(error.get("field"));
             return new Reply(sentMs, code, Map.of(),
                     new LockdException(s, target + ": " + Json.text(error, "message"), null, null, isOutage),
                     refusedByGateway ? Fault.of(code) : Fault.NONE);
@@ -144,6 +144,11 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
 
     boolean misconfigured() {
         return fault == Fault.MISCONFIGURED || fault == Fault.UNAUTHENTICATED || fault == Fault.UNROUTED;
+    }
+
+    /** Returns whether the gateway has refused a token whose key may still reach it. */
+    boolean lacksKey() {
+        return code == UNAUTHORIZED && error.isUnavailable();
     }
 
     boolean isCertificateError() {
