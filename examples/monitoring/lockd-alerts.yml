@@ -355,6 +355,15 @@ groups:
           summary: "{{ $labels.instance }} keeps refusing tokens or certificates"
           description: Its log gives the reason in event=sign-in-failed. If the issuer has a new key, update the JWKS.
 
+      # The gateway fetches the keys every five minutes. Keys that it has never fetched count as old.
+      - alert: LockdGatewayKeysOld
+        expr: lockd_gateway_keys_age_seconds > 1800
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch or save the keys of the issuer {{ $labels.issuer }}"
+          description: Its log gives the reason. It would refuse a new key, and still accept a withdrawn one.
+
       # Some Redis libraries hide REFUSED from the program. A caller that gives up has the code 499.
       - alert: LockdGatewayRequestsFail
         expr: >-

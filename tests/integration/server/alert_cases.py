@@ -90,6 +90,8 @@ CASES: dict[str, tuple[str, Series, Series]] = {
     "GatewayLimitReached": ("a restart", *contrast("g gateway_limit_reached_total", "0 1x19", "7 7 0x18")),
     "GatewaySignInsFail": ("a new key arrives within a minute",
                            *contrast("g gateway_sign_ins_failed_total", "0+60x20", "0 0 60x18")),
+    "GatewayKeysOld": ("a first start, and a short outage of the issuer",
+                       *contrast("g gateway_keys_age_seconds issuer=ci", "1500+60x20", "1800000000 0+60x15 0+60x3")),
     "GatewayRequestsFail": ("try-locks, long polls, and callers that give up",
                             {"g gateway_requests_total code=504": "0+9x20"},
                             {f"g gateway_requests_total code={code}": "0+9x20" for code in (202, 409, 499)}),
