@@ -12,7 +12,7 @@ from tunnel_fixture import HERE, JOB, Client, Gateway, start_cluster, write_user
 
 COMMAND = (f"PYTHONPATH='{HERE}' python3 -B -c \"import pickle; key, url = pickle.load(open('signer', 'rb')); "
            f"print(key.token('{JOB}', 20, iss=url))\"")
-WORK = 'n=0; while [ ! -e done ]; do n=$((n + 1)); echo $n $LOCKD_TOKEN >>"$0.data"; sleep 0.5; done; echo end >>"$0.data"'
+WORK = 'exec >"$0.data"; n=0; until [ -e done ]; do n=$((n + 1)); echo $n $LOCKD_TOKEN; sleep 0.5; done; echo end'
 
 
 def sign_with_current_key():
