@@ -62,8 +62,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 	and the root, is listed. Include the list of every CA in the chain.
 
 *--jwt-keys* _FILE_, *--jwt-issuer* _ISSUER_, *--jwt-audience* _NAME_
-	Accepts signed tokens of this issuer, whose JSON Web Key Set (JWKS) is in _FILE_. No other service may use the
-	audience, which is _lockd_ by default. See *WORKLOADS*.
+	Accepts signed tokens of this issuer, whose JSON Web Key Set (JWKS) is in _FILE_, or is fetched if _FILE_ is _-_.
+	No other service may use the audience, which is _lockd_ by default. See *WORKLOADS* and *KEYS*.
 
 *--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_, *--tls-crl* _FILE_
 	The CA, client certificate, private key and CRLs for connections to the cluster. The defaults are those of
@@ -86,7 +86,7 @@ several instances can run at once. By default, it is read-only and listens on 12
 
 *--check-config*
 	Checks the options, the user file, the JWKS and all TLS files, and exits. It opens no port, so the gateway may
-	be running. See *TLS FILES*.
+	be running, and it contacts no issuer. See *TLS FILES*.
 
 *-h*, *--help*
 	Prints a summary of the options.
@@ -259,7 +259,7 @@ The body of an error response is a JSON object whose *error* member has these fi
 	Whether the request took effect: _DONE_, _NOT_DONE_ or _UNKNOWN_.
 
 *field*
-	The request field that caused the error, or null.
+	The request field that caused the error, or null. With status 401, it can be _kid_; see *KEYS*.
 
 *message*
 	A human-readable description.
@@ -380,6 +380,31 @@ refuse requests when all gateways have failed recently, as nginx does by default
 _/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS. Each client has a tunnel for each node, and
 nginx needs two of its _worker_connections_ for each.
 
+# KEYS
+
+With _-_ as the key file, the gateway reads _URL/.well-known/openid-configuration_, whose _issuer_ must equal the URL,
+and fetches its _jwks_uri_. It requires verified HTTPS, follows no redirect, and allows each answer 10 seconds and 1 MiB.
+In a pod, the keys of the issuer of the pod's own token come directly from the API server, with that token and its CA.
+
+[[ *Event*
+:< *Time*
+|  Regular fetch
+:  at startup, every 5 minutes, and 30 seconds after a failure
+|  Fetch for a token without a known key, or on SIGHUP
+:  at once, but at most every 5 seconds
+|  A withdrawn key stops working
+:  2 minutes after the fetch, so at most 8 minutes after a reachable issuer withdraws it
+|  An empty key set, or a changed key file, applies
+:  without these 2 minutes
+
+The 2 minutes let running jobs get a token of the new key. While an issuer is down or its answer is invalid, the last
+good keys stay in force. They are saved in _STATE_DIRECTORY_ for the next start, and used only if the gateway's account
+owns the file.
+
+A bad key file or issuer affects only its own tokens, which get status 503 until the gateway has keys for it. A token
+that no known key has signed gets status 401 and, until it expires, the _field_ _kid_. *lockctl* and the libraries then
+use their previous token if they have one, and otherwise wait as in an outage.
+
 # AUDIT LOG
 
 _event=audit_
@@ -496,6 +521,10 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 *lockd_gateway_sign_ins_failed_total*
 	Refused tokens and certificates.
+
+*lockd_gateway_keys_age_seconds*{_issuer_}
+	The time since the keys of an issuer were last fetched and saved, or since 1970 if they never were. _issuer_ is
+	its name, or _--jwt-issuer_. Key files have no series.
 
 *lockd_gateway_limit_used*, *lockd_gateway_limit_max*{_limit_}
 	The use and the capacity of each limit under *LIMITS* that applies to the whole instance, such as _connections_.
@@ -614,6 +643,15 @@ _LOCKD_WEB_ANONYMOUS=local_
 
 _LOCKD_ALLOW_PLAINTEXT=1_
 	Accepts bearer tokens from the network without HTTPS.
+
+_STATE_DIRECTORY_
+	Stores fetched keys. The default is _$XDG_STATE_HOME/lockd-web_, or _~/.local/state/lockd-web_.
+
+_HTTPS_PROXY_, _NO_PROXY_
+	Select the proxy for fetching keys, as in *curl*(1).
+
+_SSL_CERT_FILE_, _SSL_CERT_DIR_
+	Replace the host's bundle and directory of CAs, which verify an issuer.
 
 # EXIT STATUS
 
