@@ -13,8 +13,13 @@ lockd-web - status page and HTTP gateway for a lockd cluster
 *lockd-web* serves a live page that shows a cluster's nodes, locks, waiters, sessions and lock history. It also provides
 a JSON API, through which any HTTP client can read this data and use leases, sessions and elections.
 
-On the page, a user with write access can recall and revoke locks, and end cooldowns and sessions. _held_ counts each
-lock once, and _grants_ once per holder.
+On the page, _held_ counts each lock once, and _grants_ once per holder. Data that has not been updated for 4 seconds is
+dimmed, and shown with its age. When the user signs out or the credential is refused, the page removes all data.
+
+A user with write access can recall and revoke locks, and end cooldowns and sessions, as far as the access rules allow.
+Each action names its target and asks for confirmation. The request carries the fencing token or the session's ID, so it
+never affects a later holder. A cooldown has no token, and the holders of a shared lock have the same one. For these, the
+page checks just before its request that the cooldown is the same, and that no holder has joined.
 
 *lockd-web* is an ordinary client of the cluster and stores no data. It can run on any host that reaches the nodes, and
 several instances can run at once. By default, it is read-only and listens on 127.0.0.1:7680.
@@ -587,8 +592,9 @@ the proxy's name to *--host*.
 A holder on another host is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. Like the host
 name that a native client reports, this address is not verified and never grants access.
 
-The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. The page displays lock names and
-values as plain text.
+The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. The page cannot be framed, and
+displays lock names and values as plain text. With a client certificate, or behind a proxy that adds the bearer token,
+it offers no sign-out.
 
 # LIMITS
 
