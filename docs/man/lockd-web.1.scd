@@ -388,7 +388,7 @@ nginx needs two of its _worker_connections_ for each.
 # KEYS
 
 With _-_ as the key file, the gateway reads _URL/.well-known/openid-configuration_, whose _issuer_ must equal the URL,
-and fetches its _jwks_uri_. It requires verified HTTPS, follows no redirect, and allows each answer 10 seconds and 1 MiB.
+and fetches its _jwks_uri_. It requires verified HTTPS, follows no redirect, and gives each answer 10 seconds and 1 MiB.
 In a pod, the keys of the issuer of the pod's own token come directly from the API server, with that token and its CA.
 
 [[ *Event*

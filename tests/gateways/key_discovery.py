@@ -23,6 +23,7 @@ from processes import PATIENCE, GatewayProcess, eventually, run_tests
 from tunnel_fixture import Client, Gateway, start_cluster, write_users
 
 INTERVAL = 5  # seconds; the minimum between two fetches
+RULES = Path(__file__).parents[2] / "examples/monitoring/lockd-alerts.yml"
 AGE = 'keys_age_seconds{issuer="%s"}'
 
 
@@ -144,6 +145,7 @@ def test_new_keys_and_floods():
             issuer.answers[KEYS] = key_set(issuer.key).replace('"kid": null, ', "")
             await_result(web, issuer.token())
         assert scrape(web)[AGE % "--jwt-issuer"] < PATIENCE
+        assert f"expr: lockd_gateway_{AGE.split('{')[0]} >" in RULES.read_text()
 
 
 def test_saved_keys_and_withdrawal():

@@ -18,7 +18,8 @@ RULES = Path(__file__).parents[2] / "examples/monitoring/lockd-alerts.yml"
 
 def check_exposition(gateway: GatewayProcess) -> None:
     text = fetch(gateway)[1]
-    for name in re.findall(r"lockd_gateway_\w+", RULES.read_text()):
+    # Only an issuer gives the age of keys a series; see key_discovery.py.
+    for name in set(re.findall(r"lockd_gateway_\w+", RULES.read_text())) - {"lockd_gateway_keys_age_seconds"}:
         assert re.search(f"^{name}[ {{]", text, re.M), f"the alerts use {name}"
     assert (fetch(gateway, "/")[0], fetch(gateway, method="POST")[0]) == (404, 405)
     if shutil.which("promtool"):
