@@ -125,6 +125,8 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 :  a page of sessions
 |  /v1/visitor
 :  the caller's user, workload and write access
+|  /v1/permissions
+:  whether the access rules let the caller revoke a lock
 |  /v1/tunnel
 :  a WebSocket to a node; see *TUNNELS*
 |  /readyz

@@ -33,7 +33,7 @@ static const struct field locks_fields[] = {{"prefix", FIELD_TEXT, false, 0, LIM
 static const struct field name_fields[] = {NAME};
 static const struct field lock_fields[] = {NAME, {"waits", FIELD_FLAG, false, 0, 0}};
 static const struct field election_fields[] = {NAME, {"leader", FIELD_TEXT, false, 1, LIMIT_VALUE_BYTES_MAX}};
-static const struct field terms_fields[] = {{"name", FIELD_TEXT, false, 1, LIMIT_NAME_BYTES_MAX}};
+static const struct field optional_name_fields[] = {{"name", FIELD_TEXT, false, 1, LIMIT_NAME_BYTES_MAX}};
 static const struct field history_fields[] = {NAME, {"count", FIELD_NUMBER, false, 1, WEB_ROWS_MAX}};
 static const struct field sessions_fields[] = {FIND, WINDOW, PARTIAL};
 static const struct field watch_fields[] = {{"prefix", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX},
@@ -111,8 +111,9 @@ static void post_lease_batch(struct request *request);
 
 static const struct route routes[] = {
 	{"/v1/nodes", ROUTE_READ, get_nodes, NULL, 0, ROUTE_BLOCKING},
-	GET("/v1/terms", get_terms, terms_fields),
+	GET("/v1/terms", get_terms, optional_name_fields),
 	{"/v1/visitor", ROUTE_READ, get_user, NULL, 0, ROUTE_BLOCKING},
+	GET("/v1/permissions", get_permissions, optional_name_fields),
 	GET("/v1/locks", get_locks, locks_fields),
 	GET("/v1/lock", get_lock, lock_fields),
 	GET("/v1/history", get_history, history_fields),

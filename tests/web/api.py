@@ -174,6 +174,7 @@ def test_looking() -> None:
     assert len(nodes["nodes"]) == 3 and nodes["leader"] in (1, 2, 3)
     assert ask("/v1/terms")["terms"][0]["leader"] == nodes["leader"]
     assert ask("/v1/visitor")["may_act"]
+    assert ask("/v1/permissions") == {"principal": "anybody", "has_rules": False, "revoke": True, "admin": True}
     refused("/v1/lock", 404, "NOT_FOUND", "name", "no such lock", name="nobody has it")
 
 

@@ -13,6 +13,7 @@
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/protocol/user_auth.h"
 
+#include <lockd/admin.h>
 #include <lockd/groups.h>
 #include <string.h>
 
@@ -41,6 +42,22 @@ void get_user(struct request *request) {
 					 "has_visitors", users_configured(request->web->users), "may_act", !why_not,
 					 "why_not", to_json_text(why_not), "version", gateway_version, "workload",
 					 *request->sign_in.workload ? request->sign_in.workload : NULL));
+}
+
+void get_permissions(struct request *request) {
+	const char *name = request_text(request, "name");
+	struct lockd_decision *decision;
+	enum lockd_status status = lockd_get_decision(request->user->client, nullptr, name ? name : "",
+						      request->web->options->timeout_ms, &decision);
+
+	if (status) {
+		request_fail(request, status, nullptr);
+		return;
+	}
+	request_reply(request, json_pack("{s:s, s:b, s:b, s:b}", "principal", decision->principal, "has_rules",
+					 decision->ruled, "revoke", decision->rights & LOCKD_MAY_REVOKE, "admin",
+					 decision->rights & LOCKD_MAY_ADMINISTER));
+	lockd_decision_free(decision);
 }
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */

@@ -14,5 +14,6 @@ void get_election(struct request *request);
 void get_sessions(struct request *request);
 /* Reports the caller's identity and write access. */
 void get_user(struct request *request);
+void get_permissions(struct request *request);
 
 #endif

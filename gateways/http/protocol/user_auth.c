@@ -61,7 +61,9 @@ static bool refuse(struct request *request, const char *why) {
 		       request->sign_in.refusal ? "authentication failed: " : "",
 		       request->sign_in.refusal ? request->sign_in.refusal : why);
 	if (request->response)
-		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
+		/* From this error of RFC 6750, the page learns that a proxy has added a token. */
+		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
+					      user_bearer_token(request) ? "Bearer error=\"invalid_token\"" : "Bearer");
 	return false;
 }
 
