@@ -37,7 +37,7 @@ case ${1:-} in
 	packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
-	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
+	packages+=(python3-gevent python3-eventlet chromium chromium-driver libnss3-tools) ;&
 quick | services | coverage) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 site) packages+=("${site[@]}") ;;
 build) ;;

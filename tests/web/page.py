@@ -176,6 +176,7 @@ def test_orders(browser: Browser) -> None:
         eventually(lambda: browser.text("#visitor") == sign, lambda: browser.text("header"))
     eventually(lambda: "Recall" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
     browser.click("#lock .actions button")
+    browser.click("#ask button.danger")
     eventually(lambda: "recalled" in browser.text("#lock .state"), lambda: browser.text("#lock"))
     browser.click("#visitor")
     eventually(lambda: browser.text("#visitor") == "Sign in", lambda: browser.text("header"))
@@ -201,9 +202,7 @@ try:
         test(browser)
     test_orders(browser)
     test_required_sign_in(browser)
-    faults = [each for each in browser.complaints()
-              if "Failed to load resource" not in each and not each.startswith("chrome://")]
-    assert not faults, faults  # no Content Security Policy violations and no script errors
+    assert not (faults := browser.faults()), faults
 except AssertionError:  # set KEEP_FOLDER=1 to keep the screenshot
     browser.screenshot(folder / "failed.png")
     raise

@@ -102,7 +102,7 @@ def test_semaphore() -> None:
     await_text("#ask", "The other 2 holders are not affected")
     browser.screenshot(pictures / "revoke.png")
     browser.click("#ask .danger")
-    await_text("#lock .said", "were revoked. The other 2 holders are not affected")
+    await_text("#lock .said", "The other 2 holders are not affected")
     assert [each["session"] for each in ask("lock?name=pool")["holders"]] == [first, third]
 
 
@@ -120,11 +120,13 @@ def test_session_links_and_ends() -> None:
     browser.screenshot(pictures / "session-locks.png")
     browser.run("location.hash = '#sessions'")
     await_count("#sessions:not([hidden])", 1)
+    await_count(f"tr:has(a[href='#session={last}']) button", 1)
     browser.click(f"tr:has(a[href='#session={last}']) button")
     await_text("#ask", f"Session {last} of ")
     browser.screenshot(pictures / "end-session.png")
     browser.click("#ask button[value='End now']")
-    await_text("#session-said", f"Session {last} has ended")
+    await_text("#session-said", f"Session {last} of ")
+    await_text("#session-said", "has ended")
     await_count(link, 0)
 
 
@@ -186,8 +188,6 @@ try:
     browser.scheme("light")
     browser.open(url)
     run_tests(globals())
-    faults = [each for each in browser.complaints()
-              if "Failed to load resource" not in each and not each.startswith("chrome://")]
-    assert not faults, faults
+    assert not (faults := browser.faults()), faults
 finally:
     browser.close()

@@ -2,6 +2,7 @@
 """Controls a headless Chromium through the WebDriver protocol."""
 import base64
 import json
+import os
 import re
 import subprocess
 import urllib.request
@@ -14,17 +15,24 @@ ENTER, ESCAPE, DOWN = "\ue007", "\ue00c", "\ue015"
 
 
 class Browser:
+    """`folder` is its home directory. It accepts every server certificate, and presents a client certificate from
+    .pki/nssdb without asking."""
+
     def __init__(self, folder: Path) -> None:
         log = folder / "chromedriver.log"
         with log.open("wb") as out:
-            self.driver = subprocess.Popen(["chromedriver", "--port=0"], stdout=out, stderr=out)
+            self.driver = subprocess.Popen(["chromedriver", "--port=0"], stdout=out, stderr=out,
+                                           env={**os.environ, "HOME": str(folder)})
         found = eventually(lambda: re.search(r"successfully on port (\d+)", log.read_text()), log.read_text)
         self.at = f"http://127.0.0.1:{found[1]}/session"
         arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars",
                      "--disable-background-networking", "--disable-component-update", "--no-first-run",
                      f"--user-data-dir={folder / 'chromium'}"]
-        options = {"args": arguments}
-        wanted = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"}}
+        selection: dict[str, Any] = {"https://*:*,*": {"setting": {"filters": [{}]}}}
+        options = {"args": arguments,
+                   "prefs": {"profile.content_settings.exceptions.auto_select_certificate": selection}}
+        wanted = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"},
+                  "acceptInsecureCerts": True}
         self.at += "/" + self.call("POST", "", {"capabilities": {"alwaysMatch": wanted}})["sessionId"]
 
     def call(self, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
@@ -78,9 +86,19 @@ class Browser:
         actions = [{"type": "keyDown", "value": key}, {"type": "keyUp", "value": key}]
         self.call("POST", "/actions", {"actions": [{"type": "key", "id": "keys", "actions": actions}]})
 
+    def click_at(self, x: float, y: float, count: int = 1) -> None:
+        """`count` is 2 for the second half of a double click."""
+        for kind in "mousePressed", "mouseReleased":
+            self.devtools("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=count)
+
     def text(self, selector: str) -> str:
         return self.run("return document.querySelector(arguments[0])?.textContent ?? ''", selector)
 
     def complaints(self) -> list[str]:
         """Returns the messages in the browser's console."""
         return [each["message"] for each in self.call("POST", "/se/log", {"type": "browser"})]
+
+    def faults(self) -> list[str]:
+        """Returns the script errors and violations of the Content Security Policy since the last call."""
+        return [each for each in self.complaints()
+                if "Failed to load resource" not in each and not each.startswith("chrome://")]

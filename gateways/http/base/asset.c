@@ -11,6 +11,7 @@ EMBEDDED(main_js);
 EMBEDDED(admin_js);
 EMBEDDED(api_js);
 EMBEDDED(dom_js);
+EMBEDDED(freshness_js);
 EMBEDDED(lock_js);
 EMBEDDED(locks_js);
 EMBEDDED(nodes_js);
@@ -29,6 +30,7 @@ static const struct asset assets[] = {
 	{"/admin.js", script, admin_js_begin, admin_js_end},
 	{"/api.js", script, api_js_begin, api_js_end},
 	{"/dom.js", script, dom_js_begin, dom_js_end},
+	{"/freshness.js", script, freshness_js_begin, freshness_js_end},
 	{"/lock.js", script, lock_js_begin, lock_js_end},
 	{"/locks.js", script, locks_js_begin, locks_js_end},
 	{"/nodes.js", script, nodes_js_begin, nodes_js_end},

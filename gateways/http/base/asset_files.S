@@ -16,6 +16,7 @@
 	embed admin_js, "page/admin.js"
 	embed api_js, "page/api.js"
 	embed dom_js, "page/dom.js"
+	embed freshness_js, "page/freshness.js"
 	embed lock_js, "page/lock.js"
 	embed locks_js, "page/locks.js"
 	embed nodes_js, "page/nodes.js"

@@ -3,12 +3,14 @@
 
 const HIDDEN = /[\p{Default_Ignorable_Code_Point}\p{Control}\u2028\u2029\ufff9-\ufffb]/gu;
 const SHAPERS = /\u200c|\u200d|[\ufe00-\ufe0f]|[\u{e0100}-\u{e01ef}]/u; // Persian words and emoji need them
+const KEYCAP = /^[\d#*]\ufe0f\u20e3$/u; // the only emoji that begins with an ASCII character
 
 /** Escapes invisible and bidirectional control characters as \xNN per byte, like lockctl.
  * @param {string} text */
 export function visible(text) {
 	return text.replace(HIDDEN, (character, at) => {
 		const before = text.slice(0, at);
+		if (KEYCAP.test(text.slice(at - 1, at + 2))) return character;
 		if (SHAPERS.test(character) && /[^\0-\x7f]$/u.test(before) && !before.endsWith(character)) return character;
 		return [...new TextEncoder().encode(character)].map((byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("");
 	});
@@ -90,6 +92,7 @@ export function roughly(ms) {
 	return ms < 1000 ? "now" : ms < 60000 ? `${Math.floor(ms / 1000)} s` : duration(ms).replace(/ \d+ s$/, "");
 }
 
+export const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 export const number = (n) => n.toLocaleString("en");
 export const plural = (n, one, many) => `${number(n)} ${n === 1 ? one : many}`;
 
@@ -120,6 +123,12 @@ export function who(person) {
 	const labelled = labelledProcess(person);
 	if (labelled) return `${labelled.program} on ${labelled.host}`;
 	return person.host ? `${person.owner ?? "unknown"} on ${person.host}` : person.owner ?? "unknown";
+}
+
+/** Tells the jobs of one host apart: "alice on build-1 (deploy 17, pid 4242)". */
+export function identify(person) {
+	const details = labelledProcess(person) ? [labelText(person)] : [person.label, pidText(person)];
+	return `${who(person)} (${details.filter(Boolean).join(", ")})`;
 }
 
 /** Creates a radio group that is operated by mouse or arrow keys.

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The detail panel of one lock: holders, queue, history and admin operations.
 import { endCooldown, hasSeveralTokens, recall, revoke } from "./admin.js";
-import { Refusal, look, repeat } from "./api.js";
-import { arrange, bar, button, duration, elapsed, element, explain, fill, find, labelText, number, pidText, plural, radio, roughly, sessionLink, who, write } from "./dom.js";
+import { look, lookAtLock, repeat } from "./api.js";
+import { arrange, bar, button, duration, elapsed, element, fill, find, identify, labelText, number, pidText, plural, radio, roughly, sessionLink, who, write } from "./dom.js";
+import { Freshness } from "./freshness.js";
 import { Palette, SPANS, draw, holdsOf, spanOf } from "./timeline.js";
 import { visitor } from "./user.js";
 
 const LOOK_MS = 500;
 const WAITS_MS = 2000; // the pause between searches for waits, each of which reads all Raft groups
+const PERMISSIONS_MS = 2000;
 const EVENTS = 300;
 const EVENTS_LISTED = 12;
 const QUEUE_LISTED = 50;
@@ -18,12 +20,16 @@ const words = {
 	resting: "cooldown started", woken: "cooldown ended",
 };
 
-/** Renders the value published by a holder or waiter. */
-function carried(value) {
-	if (!value) return [];
-	const made = element("span", "carries", value);
-	explain(made, value);
-	return [made];
+const revokedWords = {
+	recalled: "had the lock revoked", released: "released the lock (revoked)", lost: "lost the lock (revoked)",
+};
+
+function eventItem(event) {
+	const what = (event.revoked && revokedWords[event.event]) || (words[event.event] ?? event.event);
+	const said = event.session ? `${identify(event)} ${what}${event.token ? `, token ${event.token}` : ""}` : what;
+	const ago = event.age_ms < 1000 && !event.age_is_minimum ? "now" : `${event.age_is_minimum ? ">" : ""}${roughly(event.age_ms)} ago`;
+	const clock = event.time ? element("small", "", event.age_is_minimum ? "before " : "", new Date(event.time).toLocaleTimeString()) : "";
+	return element("li", event.revoked ? "broken" : event.event, element("time", "", ago, clock), element("span", "", said));
 }
 
 function person(one, palette, ...more) {
@@ -41,14 +47,14 @@ function newHolder(first, palette, newButtons) {
 	const item = person(first, palette, value, element("div", "lease", lease, left),
 		element("small", "", `${first.pid === 0 ? "lease" : `pid ${first.pid}`} · `, session, notes));
 
-	function update(ofLock, holder) {
+	/** @param {boolean} mayAct */
+	function update(ofLock, holder, mayAct) {
 		[lock, one] = [ofLock, holder];
 		const known = one.lease_ms !== null, more = [], separate = hasSeveralTokens(lock) && one.token !== null;
 		fill(lease, known ? one.lease_ms / one.ttl_ms : null, known ? duration(one.lease_ms) : "unknown");
 		write(left, known ? `lease ${duration(one.lease_ms)} of ${duration(one.ttl_ms).replace(".0", "")}` : "lease unknown");
 		const published = one.token === lock.token ? lock.value ?? "" : ""; // a lock reports the value of its first holder
 		write(value, published);
-		explain(value, published);
 		if (separate) more.push(`token ${one.token}`);
 		if (one.principal) more.push(`authenticated as ${one.principal}`);
 		if (one.connection_closed) more.push("connection closed");
@@ -56,7 +62,7 @@ function newHolder(first, palette, newButtons) {
 		if (one.detached) more.push("ended, awaiting handover");
 		if (one.waits_for.length > 0) more.push(`waiting for ${one.waits_for.join(", ")}`);
 		write(notes, more.map((note) => ` · ${note}`).join(""));
-		if (!separate || !visitor.may_act) actions.remove();
+		if (!separate || !mayAct) actions.remove();
 		else if (!actions.parentNode) item.lastElementChild.append(actions);
 	}
 	return { item, update };
@@ -92,10 +98,15 @@ function tokenText(lock) {
 }
 
 /** Creates the content of the panel for one lock. No element is reused for another lock, so a late response cannot
- * appear under the wrong name. @param {string} name @param {() => void} leave @param {() => void} refresh */
-function newDetails(name, leave, refresh) {
+ * appear under the wrong name. @param {string} name @param {() => void} leave @param {() => void} refresh
+ * @param {Freshness} freshness @param {HTMLElement} age the notice of `freshness` */
+function newDetails(name, leave, refresh, freshness, age) {
 	const palette = new Palette();
-	let chosenSpan = null, lock = null, holders = new Map(), waitsDue = 0;
+	let chosenSpan = null, lock = null, holders = new Map(), events = [], waitsDue = 0, permissionsDue = 0;
+	/** @type {import("./user.js").Permissions|null} */
+	let permissions = null;
+	let permissionsNote = "", isOpen = true;
+	const mayAct = () => visitor.may_act && permissions?.revoke === true;
 
 	const parts = {
 		close: element("button", "close", "✕"), title: element("h2", "", name), state: element("p", "state", "Loading …"), token: element("p", "token"),
@@ -107,12 +118,14 @@ function newDetails(name, leave, refresh) {
 	parts.close.addEventListener("click", leave);
 	parts.said.setAttribute("role", "status");
 	parts.timeline.setAttribute("role", "img");
-	const data = element("div", "", parts.token, parts.holders, parts.actions, parts.said, parts.waits, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events);
-	data.hidden = true;
+	parts.said.tabIndex = -1;
+	const data = element("div", "data", parts.token, parts.holders, parts.actions, parts.said, parts.waits, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events);
 
 	/** @param {Promise<string|null>} operation */
 	async function report(operation) {
-		write(parts.said, (await operation) ?? "");
+		const result = await operation;
+		write(parts.said, result ?? "");
+		if (result !== null) parts.said.focus(); // the button may be about to be removed
 		refresh();
 	}
 
@@ -122,12 +135,13 @@ function newDetails(name, leave, refresh) {
 		button("Revoke now", "danger", () => report(revoke(ofLock(), holder(), true))),
 	];
 	const heldButtons = newButtons(() => lock, () => lock.holders[0]);
-	const cooldownButton = button("End cooldown", "", () => report(endCooldown(name)));
-	const readOnly = element("small", "", `Read-only: ${visitor.why_not}`);
+	const cooldownButton = button("End cooldown", "", () => report(endCooldown(lock, events)));
+	const readOnly = element("small");
 
 	function offeredActions() {
 		if (!lock) return [];
-		if (!visitor.may_act) return [readOnly];
+		write(readOnly, visitor.may_act ? permissionsNote : `Read-only: ${visitor.why_not}`);
+		if (!mayAct()) return [readOnly];
 		if (lock.grants === 0) return [cooldownButton];
 		return hasSeveralTokens(lock) ? [] : heldButtons;
 	}
@@ -137,7 +151,7 @@ function newDetails(name, leave, refresh) {
 		holders = new Map();
 		for (const one of (lock?.holders ?? []).slice(0, QUEUE_LISTED)) {
 			const key = `${one.session} ${one.token}`, entry = before.get(key) ?? newHolder(one, palette, newButtons);
-			entry.update(lock, one);
+			entry.update(lock, one, mayAct());
 			holders.set(key, entry);
 		}
 		const unlisted = (lock?.grants ?? 0) - holders.size;
@@ -153,7 +167,7 @@ function newDetails(name, leave, refresh) {
 		const waiting = found?.waiting ?? 0;
 		write(parts.queueTitle, waiting > 0 ? plural(waiting, "waiter", "waiters") : "No waiters");
 		const listed = (found?.waiters ?? []).slice(0, QUEUE_LISTED);
-		parts.queue.replaceChildren(...listed.map((one) => person(one, palette, ...carried(one.value), element("small", "", waitedText(one), one.connection_closed ? " · connection closed" : ""))));
+		parts.queue.replaceChildren(...listed.map((one) => person(one, palette, element("span", "carries", one.value ?? ""), element("small", "", waitedText(one), one.connection_closed ? " · connection closed" : ""))));
 		if (waiting > listed.length) parts.queue.append(element("li", "more", `and ${number(waiting - listed.length)} more`));
 		arrange(parts.actions, offeredActions());
 	}
@@ -170,13 +184,8 @@ function newDetails(name, leave, refresh) {
 		write(parts.time.firstElementChild, document.body.classList.contains("sharded") ? `Holders and leaders of group ${terms.group}` : "Holders and Raft leaders");
 		draw(parts.timeline, past, terms.terms, span, palette);
 		parts.timeline.setAttribute("aria-label", `${plural(past.length, "hold", "holds")} in the last ${duration(span)}; listed below`);
-		parts.events.replaceChildren(...history.events.slice(0, EVENTS_LISTED).map((event) => {
-			const token = event.event === "granted" && event.token ? ` with token ${event.token}` : "";
-			const said = event.session ? `${who(event)} ${words[event.event] ?? event.event}${token}` : words[event.event] ?? event.event;
-			const ago = `${event.age_is_minimum ? ">" : ""}${roughly(event.age_ms)} ago`;
-			const age = event.age_ms < 1000 && !event.age_is_minimum ? "now" : ago;
-			return element("li", event.event, element("time", "", age), element("span", "", said));
-		}));
+		events = history.events;
+		parts.events.replaceChildren(...events.slice(0, EVENTS_LISTED).map(eventItem));
 		if (history.incomplete && history.events.length <= EVENTS_LISTED) parts.events.append(element("li", "note", `Older events may be missing: node ${history.node} keeps only recent events.`));
 		else if (history.events.length === 0) parts.events.append(element("li", "note", `Node ${history.node} has no recorded events for this lock.`));
 	}
@@ -188,33 +197,45 @@ function newDetails(name, leave, refresh) {
 		waitsDue = performance.now() + WAITS_MS;
 	}
 
-	async function load() {
+	/** After a failure, the last known permissions stay in use. */
+	async function loadPermissions() {
+		permissionsDue = Infinity;
 		try {
-			const [found, history, terms] = await Promise.all([
-				look("lock", { name }).catch((error) => {
-					if (error instanceof Refusal && error.status === "NOT_FOUND") return null;
-					throw error;
-				}),
-				look("history", { name, count: EVENTS }), look("terms", { name }),
-			]);
-			data.hidden = false;
-			data.classList.remove("stale");
+			permissions = await look("permissions", { name });
+			permissionsNote = "Read-only: the access rules do not give you the permission “revoke” for this lock";
+		} catch (error) {
+			if (!permissions) permissionsNote = `Read-only: cannot read your permissions (${error.message})`;
+		}
+		permissionsDue = performance.now() + PERMISSIONS_MS;
+	}
+
+	async function load() {
+		if (performance.now() >= permissionsDue) loadPermissions(); // not awaited, because group 1 may be down
+		try {
+			const [found, history, terms] = await Promise.all([lookAtLock(name), look("history", { name, count: EVENTS }), look("terms", { name })]);
+			if (!isOpen) return;
+			if (!data.isConnected) age.after(data);
+			freshness.loaded();
 			showState(found);
 			showHistory(history, terms);
 			if (!found) parts.waits.replaceChildren();
 			else if (performance.now() >= waitsDue) loadWaits(); // not awaited, because another group may be down
 		} catch (error) {
-			data.classList.add("stale");
-			write(parts.state, `Cannot read the lock: ${error.message}.${data.hidden ? "" : " The details below may be out of date."}`);
+			if (!isOpen) return;
+			write(parts.state, `Cannot read the lock: ${error.message}.`);
+			freshness.failed();
+			if (error.status !== "DENIED") return;
+			data.remove();
+			freshness.emptied();
 		}
 	}
 
-	return { name, load, elements: [parts.close, parts.title, parts.state, data] };
+	return { name, load, close: () => (isOpen = false), elements: [parts.close, parts.title, parts.state, age] };
 }
 
 /** @param {() => void} leave */
 export function showLock(leave) {
-	const panel = find("lock");
+	const panel = find("lock"), age = element("p", "age"), freshness = new Freshness(panel, age);
 	let details = null, stopWaiting = () => {};
 	// A slow request for the previous lock must not delay the first one for the next.
 	const refresh = repeat(LOOK_MS, () => new Promise((resolve) => {
@@ -226,7 +247,9 @@ export function showLock(leave) {
 		/** @param {string|null} name */
 		show(name) {
 			if (name === (details?.name ?? null)) return;
-			details = name === null ? null : newDetails(name, leave, refresh);
+			details?.close();
+			freshness.emptied();
+			details = name === null ? null : newDetails(name, leave, refresh, freshness, age);
 			panel.replaceChildren(...(details?.elements ?? []));
 			panel.scrollTop = 0;
 			stopWaiting();

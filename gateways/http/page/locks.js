@@ -2,6 +2,8 @@
 // The list of locks. It can be very long, so only the visible rows are fetched and rendered.
 import { look, repeat } from "./api.js";
 import { bar, duration, element, explain, fill, find, labelText, number, plural, radio, roughly, visible, who, write } from "./dom.js";
+import { Freshness } from "./freshness.js";
+import { globalPermissions } from "./user.js";
 
 const LOOK_MS = 1000;
 const OLD_MS = 30000; // show the age of the cached list when it is older than this
@@ -39,6 +41,14 @@ function countText(answer) {
 	return `${number(held)} held${grants}${answer.in_cooldown > 0 ? ` · ${number(answer.in_cooldown)}\u00a0in\u00a0cooldown` : ""}`;
 }
 
+/** Depends only on whether the cluster has rules, so it does not reveal whether a hidden lock exists. */
+function emptyText(word, session) {
+	const seesAll = globalPermissions?.has_rules === false;
+	if (word) return `Nothing ${seesAll ? "" : "that you may see "}matches “${word}”`;
+	if (session) return `The session neither holds nor waits for a lock${seesAll ? "" : " that you may see"}`;
+	return seesAll ? "No lock is held" : "No locks that you may see";
+}
+
 /** Splits a name so that the style sheet shortens its middle, because long names often differ only at the end. */
 function writeName(at, name) {
 	const characters = visible(name).match(/\P{M}\p{M}*|\p{M}+/gu) ?? [];
@@ -73,6 +83,26 @@ export function showLocks(choose) {
 	/** Rows by position. @type {Map<number, ReturnType<typeof newRow> & {lock?: any}>} */
 	const shown = new Map();
 	let order = "hot", total = 0, marked = null, at = 0, session = null;
+	let word = ""; // the search that the rows belong to
+	let opensResult = false; // Enter was pressed before the result of the search had arrived
+	const isCurrent = () => word === search.value.trim();
+	const freshness = new Freshness(find("locks"), find("locks-age"), () => isCurrent() || clear("Searching …"));
+
+	/** @param {string} text is shown in place of the rows */
+	function clear(text) {
+		rows.replaceChildren();
+		rows.style.setProperty("--n", "0");
+		shown.clear();
+		freshness.emptied();
+		write(count, "");
+		write(empty, text);
+		empty.hidden = false;
+	}
+
+	function open() {
+		opensResult = !isCurrent();
+		if (!opensResult && shown.get(at)?.lock) choose(shown.get(at).lock.name);
+	}
 
 	const height = () => parseFloat(getComputedStyle(list).getPropertyValue("--row")) || 56;
 
@@ -119,15 +149,15 @@ export function showLocks(choose) {
 				parts.row.remove();
 				shown.delete(position);
 			}
-		const word = search.value.trim();
 		const old = answer.age_ms > OLD_MS ? `, ${roughly(answer.age_ms)} ago` : "";
 		const groups = answer.missing_groups;
 		const missing = groups.length ? ` (incomplete: no response from group ${groups.join(", ")})` : answer.incomplete ? " (may be incomplete)" : "";
 		const counted = word || session ? `${number(answer.total)} of ${number(answer.held)}` : countText(answer);
 		write(count, counted + old + missing);
 		empty.hidden = answer.total > 0;
+		if (answer.total === 0 && document.activeElement === list) search.focus();
 		list.hidden = answer.total === 0;
-		if (answer.total === 0) write(empty, `${word ? `Nothing matches “${word}”` : session ? "The session neither holds nor waits for a lock" : "No lock is held"}${missing}.`);
+		if (answer.total === 0) write(empty, `${emptyText(word, session)}${missing}.`);
 		mark(marked);
 	}
 
@@ -138,15 +168,14 @@ export function showLocks(choose) {
 			const query = { order, find: search.value.trim(), offset: first, limit: n, partial: true, ...(asked && { session: asked }) };
 			const answer = await look("locks", query);
 			if (asked !== session) return;
+			word = query.find;
 			show(answer, first);
-			list.classList.remove("stale");
+			freshness.loaded();
+			if (opensResult) open();
 		} catch (error) {
-			list.classList.add("stale");
-			if (shown.size === 0) {
-				empty.hidden = false;
-				write(count, "");
-				write(empty, error.status === "DEADLINE" ? "Loading locks …" : error.message);
-			}
+			opensResult = false;
+			freshness.failed();
+			if (shown.size === 0 || !isCurrent()) clear(error.status === "DEADLINE" ? "Loading locks …" : `Cannot list the locks: ${error.message}.`);
 		}
 	});
 
@@ -170,6 +199,7 @@ export function showLocks(choose) {
 		fromTop();
 	}
 	search.addEventListener("input", () => {
+		opensResult = false;
 		clearTimeout(typing);
 		typing = setTimeout(applySearch, 120);
 	});
@@ -177,6 +207,7 @@ export function showLocks(choose) {
 		if (event.key !== "ArrowDown" && event.key !== "Enter") return;
 		// A search that is applied later would reset the position that the next keys select.
 		if (typing) applySearch();
+		if (!isCurrent()) list.hidden = false; // the previous search may have found nothing
 		list.focus();
 	});
 
@@ -198,7 +229,7 @@ export function showLocks(choose) {
 			mark(marked);
 		} else if (event.key === "Enter" || event.key === " ") {
 			event.preventDefault();
-			if (shown.get(at)?.lock) choose(shown.get(at).lock.name);
+			open();
 		}
 	});
 
@@ -209,10 +240,7 @@ export function showLocks(choose) {
 		if (id !== null) search.value = ""; // the search for the session would hide its locks
 		find("filter").hidden = id === null;
 		write(find("filter").firstChild, id === null ? "" : `Locks that session ${id} holds or waits for`);
-		rows.replaceChildren();
-		shown.clear();
-		write(count, "Loading …");
-		empty.hidden = true;
+		clear("Loading …");
 		fromTop();
 	}
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Entry point of the page. The view and the selected lock are stored in the URL fragment, so that they can be linked.
+import { access } from "./api.js";
 import { find, sessionLink, visible } from "./dom.js";
 import { showLock } from "./lock.js";
 import { showLocks } from "./locks.js";
@@ -25,9 +26,14 @@ function choose(name) {
 	location.hash = [session && sessionLink(session), name && `lock=${encodeURIComponent(name)}`].filter(Boolean).join("&");
 }
 
-await greet().catch(() => {}); // the views below report connection errors
+function close() {
+	choose(null);
+	find(find("list").hidden ? "find" : "list").focus();
+}
+
+await greet();
 const list = showLocks(choose);
-const lock = showLock(() => choose(null));
+const lock = showLock(close);
 const sessions = showSessions();
 
 function follow() {
@@ -43,7 +49,7 @@ function follow() {
 }
 
 showNodes();
-addEventListener("hashchange", follow);
+addEventListener("hashchange", follow, { signal: access.signal });
 follow();
 
 addEventListener("keydown", (event) => {
@@ -52,7 +58,6 @@ addEventListener("keydown", (event) => {
 		event.preventDefault();
 		find("find").focus();
 	} else if (event.key === "Escape" && !typing && !find("ask").open && chosen().name !== null) {
-		choose(null);
-		find("list").focus();
+		close();
 	}
-});
+}, { signal: access.signal });

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The state of the cluster: its health, one card per node, and the Raft groups.
 import { look, repeat } from "./api.js";
-import { bar, duration, element, fill, find, number, plural, roughly, write } from "./dom.js";
+import { bar, capitalize, duration, element, fill, find, number, plural, roughly, write } from "./dom.js";
+import { Freshness } from "./freshness.js";
 
 const LOOK_MS = 250;
+const NO_ANSWER = "lockd-web has not answered yet";
 const OUTAGE_MS = 1500; // an election is usually over by then, and does not need the outage notice
-
-const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Describes the node's problem, or returns null if it is healthy. */
 function ailment(node) {
@@ -93,7 +93,25 @@ export function showNodes() {
 	/** @type {Map<string, ReturnType<typeof newCard>>} */
 	const cards = new Map();
 	const state = find("state"), place = find("nodes");
-	let leaseMax = 1, availableAt = performance.now();
+	let leaseMax = 1, availableAt = performance.now(), failure = NO_ANSWER;
+
+	/** @param {string} classes @param {string} role @param {string} text */
+	function markCards(classes, role, text) {
+		for (const parts of cards.values()) {
+			parts.card.className = classes;
+			write(parts.role, role);
+			write(parts.near, text);
+			parts.lease.hidden = true;
+		}
+	}
+
+	function showFailure() {
+		write(state, `Cannot get the status (${failure}); retrying`);
+		state.className = "gone";
+		markCards("node", "unknown", "no current data");
+	}
+
+	const freshness = new Freshness(document.body, find("nodes-age"), showFailure);
 
 	function show(cluster) {
 		const available = cluster.health !== "unavailable", well = cluster.health === "ok" && cluster.nodes.every((node) => !ailment(node));
@@ -112,12 +130,8 @@ export function showNodes() {
 		}
 		/* If no node responds, keep the existing cards and mark them unreachable. */
 		if (cluster.nodes.length === 0) {
-			for (const parts of cards.values()) {
-				parts.card.className = "node gone";
-				write(parts.role, cluster.health === "unknown" ? "unknown" : "unreachable");
-				write(parts.near, cluster.health === "unknown" ? "not polled" : "not responding");
-				parts.lease.hidden = true;
-			}
+			if (cluster.health === "unknown") markCards("node gone", "unknown", "not polled");
+			else markCards("node gone", "unreachable", "not responding");
 			return;
 		}
 		for (const [endpoint, parts] of cards)
@@ -132,9 +146,12 @@ export function showNodes() {
 	repeat(LOOK_MS, async () => {
 		try {
 			show(await look("nodes"));
+			failure = NO_ANSWER;
+			freshness.loaded();
 		} catch (error) {
-			write(state, `Cannot get the status from lockd-web (${error.message}); retrying`);
-			state.className = "gone";
+			failure = error.message;
+			freshness.failed();
+			showFailure();
 		}
 	});
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A timeline of one lock's holders, with the Raft leaders below them on the same axis.
-import { duration, elapsed, element, explain, labelledProcess, who } from "./dom.js";
+import { duration, elapsed, element, explain, identify, labelledProcess, who } from "./dom.js";
 
 export const SPANS = new Map([["30 s", 30e3], ["2 min", 120e3], ["10 min", 600e3], ["1 h", 3600e3], ["1 day", 86400e3]]);
 const HOLDS_SEEN = 10; // holds that the default time range should cover
@@ -20,7 +20,7 @@ export function holdsOf(events, lock) {
 			open.set(key, hold);
 			holds.push(hold);
 		} else if (open.has(key) && event.event in endings) {
-			Object.assign(open.get(key), { to: event.age_ms, endIsMinimum: event.age_is_minimum, end: event.event });
+			Object.assign(open.get(key), { to: event.age_ms, endIsMinimum: event.age_is_minimum, end: event.revoked ? "broken" : event.event });
 			open.delete(key);
 		}
 	}
@@ -71,7 +71,7 @@ function segment(hold, span, palette) {
 	// The host comes first, because a narrow bar cuts off the end and holders often have the same user name.
 	if (part > 0.09) made.append(element("span", "", [host, program].filter(Boolean).join(" · ") || "unknown"));
 	const length = hold.endIsMinimum ? "an unknown time" : elapsed(hold.from - hold.to, hold.isMinimum);
-	explain(made, `${who(hold.person)} for ${length}${hold.end ? `; ${endings[hold.end]} ${elapsed(hold.to, hold.endIsMinimum)} ago` : ", still held"}`);
+	explain(made, `${identify(hold.person)} for ${length}${hold.end ? `; ${endings[hold.end]} ${elapsed(hold.to, hold.endIsMinimum)} ago` : ", still held"}`);
 	return made;
 }
 
