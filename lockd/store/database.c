@@ -28,6 +28,7 @@ static const struct {
 	{"PRAGMA temp_store=MEMORY", "PRAGMA temp_store", "2"},
 	{"PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys", "0"},
 	{"PRAGMA trusted_schema=OFF", "PRAGMA trusted_schema", "0"},
+	{"PRAGMA cache_size=-8192", "PRAGMA cache_size", "-8192"},
 };
 
 /* What SQLite did when it failed, where that is not what it was asked for. */
@@ -77,6 +78,15 @@ int database_prepare(struct database *database, const char *sql, sqlite3_stmt **
 	if (sqlite3_prepare_v3(database->sqlite, sql, -1, SQLITE_PREPARE_PERSISTENT, ret, NULL) != SQLITE_OK)
 		return database_fail(database, "use", error);
 	return 0;
+}
+
+int database_prepare_all(struct database *database, const struct database_statement *statements, size_t n,
+			 struct store_error *error) {
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < n; i++)
+		r = database_prepare(database, statements[i].sql, statements[i].ret, error);
+	return r;
 }
 
 int database_step(struct database *database, sqlite3_stmt *statement, struct store_error *error) {
@@ -179,8 +189,7 @@ static int database_set(struct database *database, const char *set, const char *
 	return r;
 }
 
-static int database_configure(struct database *database, const struct database_kind *kind, struct store_error *error) {
-	char set[64], wanted[32];
+static int database_configure(struct database *database, struct store_error *error) {
 	int one = 1, r;
 
 	for (size_t i = 0; i < sizeof pragmas / sizeof *pragmas; i++) {
@@ -188,11 +197,6 @@ static int database_configure(struct database *database, const struct database_k
 		if (r != 0)
 			return r;
 	}
-	(void)snprintf(set, sizeof set, "PRAGMA cache_size=-%d", kind->cache_kib);
-	(void)snprintf(wanted, sizeof wanted, "-%d", kind->cache_kib);
-	r = database_set(database, set, "PRAGMA cache_size", wanted, error);
-	if (r != 0)
-		return r;
 	if (sqlite3_file_control(database->sqlite, "main", SQLITE_FCNTL_PERSIST_WAL, &one) != SQLITE_OK)
 		return database_fail(database, "keep the WAL of", error);
 	(void)sqlite3_wal_hook(database->sqlite, database_count_frames, database);
@@ -258,7 +262,7 @@ static int database_try_open(struct database *database, const struct database_ki
 	if (r == 0 && !create)
 		r = database_identify(database, kind, error);
 	if (r == 0)
-		r = database_configure(database, kind, error);
+		r = database_configure(database, error);
 	if (r == 0)
 		r = database_prepare(database, "BEGIN IMMEDIATE", &database->begin, error);
 	if (r == 0)
@@ -298,13 +302,13 @@ sqlite3 *database_peek(const char *path) {
 }
 
 void database_close(struct database *database, bool tidy) {
+	sqlite3_stmt *statement;
 	int r;
 
 	if (!tidy && database->sqlite)
 		(void)sqlite3_db_config(database->sqlite, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
-	(void)sqlite3_finalize(database->begin);
-	(void)sqlite3_finalize(database->commit);
-	(void)sqlite3_finalize(database->rollback);
+	while (database->sqlite && (statement = sqlite3_next_stmt(database->sqlite, NULL)))
+		(void)sqlite3_finalize(statement);
 	r = sqlite3_close(database->sqlite);
 	assert(r == SQLITE_OK); /* SQLITE_BUSY: a statement was not finalized */
 	free(database->path);

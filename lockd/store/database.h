@@ -24,7 +24,11 @@ struct database_kind {
 	int32_t application_id;
 	const char *noun;   /* "log", … */
 	const char *schema; /* statements that create the tables */
-	int cache_kib;
+};
+
+struct database_statement {
+	const char *sql;
+	sqlite3_stmt **ret;
 };
 
 /* Takes over `path` (malloc'd), in success and failure. With `create` the file must not exist, otherwise it must, in the
@@ -34,10 +38,12 @@ int database_open(struct database *database, char *path, const struct database_k
 /* The file is no empty one. For reading alone, and without a word about what is wrong: a database that may be damaged. NULL: not even that. The WAL is
  * heeded, no file is changed. To be closed by sqlite3_close(). */
 sqlite3 *database_peek(const char *path);
-/* Statements must be finalized before. Without `tidy` the files stay as a crash would leave them. A zeroed struct is fine. */
+/* Finalizes the statements. Without `tidy` the files stay as a crash would leave them. A zeroed struct is fine. */
 void database_close(struct database *database, bool tidy);
 
 int database_prepare(struct database *database, const char *sql, sqlite3_stmt **ret, struct store_error *error);
+int database_prepare_all(struct database *database, const struct database_statement *statements, size_t n,
+			 struct store_error *error);
 /* Names the file, what was attempted and SQLite's message. SQLITE_FULL becomes STORE_FULL, anything else is negative;
  * -EBADMSG: what is in the file is wrong, or the disk does not give it back. */
 int database_fail(struct database *database, const char *what, struct store_error *error);

@@ -29,7 +29,6 @@ static const struct database_kind kind = {
 		  " base_chain INTEGER NOT NULL, sum INTEGER NOT NULL);"
 		  "CREATE TABLE meta (id INTEGER PRIMARY KEY, store BLOB NOT NULL, incarnation BLOB NOT NULL,"
 		  " epoch INTEGER NOT NULL, boot_count INTEGER NOT NULL, sum INTEGER NOT NULL);",
-	.cache_kib = 8192,
 };
 
 static uint64_t key(uint32_t group, raft_index index) {
@@ -293,10 +292,7 @@ static int logdb_survey(struct logdb *log, struct store_error *error) {
 }
 
 static int logdb_prepare(struct logdb *log, struct store_error *error) {
-	const struct {
-		const char *sql;
-		sqlite3_stmt **ret;
-	} statements[] = {
+	const struct database_statement statements[] = {
 		{"INSERT INTO log (id, term, type, checksum, chain, data) VALUES (?, ?, ?, ?, ?, ?)", &log->insert},
 		{"DELETE FROM log WHERE id >= ? AND id <= ?", &log->delete},
 		{"SELECT term, chain FROM log WHERE id = ?", &log->select_one},
@@ -310,12 +306,7 @@ static int logdb_prepare(struct logdb *log, struct store_error *error) {
 		 &log->put_meta},
 	};
 
-	for (size_t i = 0; i < sizeof statements / sizeof *statements; i++) {
-		int r = database_prepare(&log->database, statements[i].sql, statements[i].ret, error);
-		if (r != 0)
-			return r;
-	}
-	return 0;
+	return database_prepare_all(&log->database, statements, sizeof statements / sizeof *statements, error);
 }
 
 static int logdb_try_open(struct logdb *log, bool create, const struct logdb_identity *identity,
@@ -336,9 +327,8 @@ static int logdb_try_open(struct logdb *log, bool create, const struct logdb_ide
 	return r;
 }
 
-static int logdb_open_file(struct logdb *log, const struct folder *folder, bool create,
-			   const struct logdb_identity *identity, const struct audit *audit,
-			   struct store_error *error) {
+int logdb_open(struct logdb *log, const struct folder *folder, bool create, const struct logdb_identity *identity,
+	       const struct audit *audit, struct store_error *error) {
 	int r = create ? 0 : folder_require(folder, "raft.db", error);
 
 	*log = (struct logdb){.audit = audit};
@@ -353,22 +343,7 @@ static int logdb_open_file(struct logdb *log, const struct folder *folder, bool 
 	return r;
 }
 
-int logdb_open(struct logdb *log, const struct folder *folder, bool create, const struct logdb_identity *identity,
-	       struct store_error *error) {
-	return logdb_open_file(log, folder, create, identity, NULL, error);
-}
-
-int logdb_open_audited(struct logdb *log, const struct folder *folder, const struct audit *audit,
-		       struct store_error *error) {
-	return logdb_open_file(log, folder, false, NULL, audit, error);
-}
-
 void logdb_close(struct logdb *log, bool tidy) {
-	sqlite3_stmt *statements[] = {log->insert,     log->delete,    log->select_one,
-				      log->select_log, log->put_group, log->put_meta};
-
-	for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
-		(void)sqlite3_finalize(statements[i]);
 	database_close(&log->database, tidy);
 	*log = (struct logdb){0};
 }

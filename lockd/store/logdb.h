@@ -46,13 +46,11 @@ struct logdb {
 	size_t n_groups;
 };
 
-/* `identity` is written into a file to be created, and read from an existing one. */
+/* `identity` is written into a file to be created, and read from an existing one.
+ * With an audit, opens an existing file however damaged: what cannot be believed is told to the audit, by logdb_load()
+ * as well, and passed over. Nothing may then be written to it. */
 int logdb_open(struct logdb *log, const struct folder *folder, bool create, const struct logdb_identity *identity,
-               struct store_error *error);
-/* Opens an existing file however damaged: what cannot be believed is told to the audit, by logdb_load() as well, and passed
- * over. Nothing may be written to it. */
-int logdb_open_audited(struct logdb *log, const struct folder *folder, const struct audit *audit,
-                       struct store_error *error);
+               const struct audit *audit, struct store_error *error);
 void logdb_close(struct logdb *log, bool tidy);
 /* Who the store is, of a file that need not be whole. false: it does not say. What it says may be old. */
 bool logdb_salvage(const struct folder *folder, struct logdb_identity *ret);

@@ -23,7 +23,6 @@ static const struct database_kind kind = {
 		  " log_term INTEGER NOT NULL, rows INTEGER NOT NULL, sums INTEGER NOT NULL, record BLOB NOT NULL,"
 		  " sum INTEGER NOT NULL);"
 		  "CREATE TABLE meta (id INTEGER PRIMARY KEY, store BLOB NOT NULL);",
-	.cache_kib = 8192,
 };
 
 static uint64_t key(uint32_t group, uint64_t id) {
@@ -58,10 +57,7 @@ static int statedb_damaged(const struct statedb *state, uint32_t group, const ch
  */
 
 static int statedb_prepare(struct statedb *state, struct store_error *error) {
-	const struct {
-		const char *sql;
-		sqlite3_stmt **ret;
-	} statements[] = {
+	const struct database_statement statements[] = {
 		{"SELECT sum FROM row WHERE id = ?", &state->select_sum},
 		{"INSERT OR REPLACE INTO row (id, record, sum) VALUES (?, ?, ?)", &state->put_row},
 		{"DELETE FROM row WHERE id = ?", &state->delete_row},
@@ -73,12 +69,7 @@ static int statedb_prepare(struct statedb *state, struct store_error *error) {
 		{"SELECT record FROM header WHERE id = ?", &state->select_header},
 	};
 
-	for (size_t i = 0; i < sizeof statements / sizeof *statements; i++) {
-		int r = database_prepare(&state->database, statements[i].sql, statements[i].ret, error);
-		if (r != 0)
-			return r;
-	}
-	return 0;
+	return database_prepare_all(&state->database, statements, sizeof statements / sizeof *statements, error);
 }
 
 static int statedb_put_uuid(struct statedb *state, const struct node_uuid *uuid, struct store_error *error) {
@@ -163,8 +154,8 @@ static int statedb_try_open(struct statedb *state, bool create, const struct nod
 	return r;
 }
 
-static int statedb_open_file(struct statedb *state, const struct folder *folder, bool create,
-			     const struct node_uuid *uuid, const struct audit *audit, struct store_error *error) {
+int statedb_open(struct statedb *state, const struct folder *folder, bool create, const struct node_uuid *uuid,
+		 const struct audit *audit, struct store_error *error) {
 	int r = create ? 0 : folder_require(folder, "state.db", error);
 
 	*state = (struct statedb){.audit = audit};
@@ -179,22 +170,7 @@ static int statedb_open_file(struct statedb *state, const struct folder *folder,
 	return r;
 }
 
-int statedb_open(struct statedb *state, const struct folder *folder, bool create, const struct node_uuid *uuid,
-		 struct store_error *error) {
-	return statedb_open_file(state, folder, create, uuid, NULL, error);
-}
-
-int statedb_open_audited(struct statedb *state, const struct folder *folder, const struct node_uuid *uuid,
-			 const struct audit *audit, struct store_error *error) {
-	return statedb_open_file(state, folder, false, uuid, audit, error);
-}
-
 void statedb_close(struct statedb *state, bool tidy) {
-	sqlite3_stmt *statements[] = {state->select_sum,  state->put_row,    state->delete_row,   state->delete_rows,
-				      state->select_rows, state->put_header, state->select_header};
-
-	for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
-		(void)sqlite3_finalize(statements[i]);
 	database_close(&state->database, tidy);
 	*state = (struct statedb){0};
 }

@@ -36,12 +36,10 @@ struct statedb {
 	size_t n_groups;
 };
 
+/* With an audit, opens an existing file however damaged: what cannot be believed is told to the audit, by
+ * statedb_walk() as well, and passed over. Nothing may then be written to it. `uuid` NULL: it may be of any folder. */
 int statedb_open(struct statedb *state, const struct folder *folder, bool create, const struct node_uuid *uuid,
-                 struct store_error *error);
-/* Opens an existing file however damaged: what cannot be believed is told to the audit, by statedb_walk() as well, and passed
- * over. Nothing may be written to it. `uuid` NULL: it may be of any folder. */
-int statedb_open_audited(struct statedb *state, const struct folder *folder, const struct node_uuid *uuid,
-                         const struct audit *audit, struct store_error *error);
+                 const struct audit *audit, struct store_error *error);
 void statedb_close(struct statedb *state, bool tidy);
 
 /* NULL: no checkpoint. */

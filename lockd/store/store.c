@@ -107,9 +107,9 @@ static int store_create_databases(struct store *store, struct store_error *error
 		r = folder_remove(&store->folder, names[i], error);
 	if (r != 0)
 		return r;
-	r = logdb_open(&store->log, &store->folder, true, &identity, error);
+	r = logdb_open(&store->log, &store->folder, true, &identity, NULL, error);
 	if (r == 0)
-		r = statedb_open(&store->state, &store->folder, true, &identity.uuid, error);
+		r = statedb_open(&store->state, &store->folder, true, &identity.uuid, NULL, error);
 	if (r == 0)
 		r = folder_sync(&store->folder, error);
 	if (r == 0)
@@ -137,11 +137,11 @@ static int store_open_databases(struct store *store, struct store_error *error) 
 	if (r == 0 && !store->superblock.clean)
 		r = renewal_write_wal(&store->folder, "state.db-wal", error);
 	if (r == 0)
-		r = logdb_open(&store->log, &store->folder, false, NULL, error);
+		r = logdb_open(&store->log, &store->folder, false, NULL, NULL, error);
 	if (r == 0)
 		r = relations_check_identity(&relations, error);
 	if (r == 0)
-		r = statedb_open(&store->state, &store->folder, false, &store->superblock.uuid, error);
+		r = statedb_open(&store->state, &store->folder, false, &store->superblock.uuid, NULL, error);
 	return r;
 }
 

@@ -247,7 +247,7 @@ static bool examine_log(struct examiner *examiner, const struct audit *audit) {
 	result->log.exists = folder_has(&examiner->folder, "raft.db");
 	result->log.bytes = bytes_of(examiner, "raft.db");
 	result->log.open =
-		is_usable(examiner, logdb_open_audited(&examiner->log, &examiner->folder, audit, &error), &error);
+		is_usable(examiner, logdb_open(&examiner->log, &examiner->folder, false, NULL, audit, &error), &error);
 	if (!result->log.open)
 		return false;
 	result->log_identity = examiner->log.identity;
@@ -290,7 +290,7 @@ static bool examine_state(struct examiner *examiner, const struct audit *audit) 
 	result->state.exists = folder_has(&examiner->folder, "state.db");
 	result->state.bytes = bytes_of(examiner, "state.db");
 	result->state.open = is_usable(
-		examiner, statedb_open_audited(&examiner->state, &examiner->folder, uuid, audit, &error), &error);
+		examiner, statedb_open(&examiner->state, &examiner->folder, false, uuid, audit, &error), &error);
 	if (!result->state.open)
 		return false;
 	result->n_state_groups = examiner->state.n_groups;
