@@ -3,7 +3,6 @@
 
 #include "failure.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -188,20 +187,25 @@ bool folder_is_previous(const char *name) {
 	return strncmp(name, FOLDER_PREVIOUS_PREFIX, strlen(FOLDER_PREVIOUS_PREFIX)) == 0;
 }
 
+DIR *folder_list(int directory, const char *path) {
+	int fd = openat(directory, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *names = fd < 0 ? NULL : fdopendir(fd);
+
+	if (fd >= 0 && !names)
+		close(fd); /* succeeds, so errno stays */
+	return names;
+}
+
 /* One pass over the names. A name that is moved while they are read may hide another one: hence more passes. */
 static int folder_move_some(const struct folder *folder, int into, bool (*is_moved)(const char *name), bool *ret_any,
 			    struct store_error *error) {
-	int fd = openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
-	DIR *names = fd < 0 ? NULL : fdopendir(fd);
+	DIR *names = folder_list(folder->fd, ".");
 	struct dirent *entry;
+	int r = 0;
 
 	*ret_any = false;
-	if (!names) {
-		r = failure_errno(error, "list the data directory", folder->path);
-		if (fd >= 0)
-			close(fd);
-		return r;
-	}
+	if (!names)
+		return failure_errno(error, "list the data directory", folder->path);
 	while (r == 0 && (errno = 0, entry = readdir(names))) {
 		if (!is_moved(entry->d_name))
 			continue;
@@ -242,18 +246,12 @@ static bool folder_is_part(const char *name, const char *mark) {
 	return strcmp(name, mark) == 0 || folder_is_previous(name);
 }
 
-/* A name of something else; malloc'd, NULL: there is nothing else. Takes the descriptor. */
-static int folder_find_other(int fd, const char *path, const char *mark, char **ret, struct store_error *error) {
-	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+/* A name of something else; malloc'd, NULL: there is nothing else. Closes `dir`. */
+static int folder_find_other(DIR *dir, const char *path, const char *mark, char **ret, struct store_error *error) {
 	const struct dirent *entry;
 
-	if (!dir) {
-		int r = failure_errno(error, "list the directory", path);
-
-		if (fd >= 0)
-			close(fd);
-		return r;
-	}
+	if (!dir)
+		return failure_errno(error, "list the directory", path);
 	do
 		entry = readdir(dir);
 	while (entry && folder_is_part(entry->d_name, mark));
@@ -274,22 +272,18 @@ static int folder_refuse_other(const char *path, const char *name, struct store_
 }
 
 int folder_check_claim(const char *path, const char *mark, struct store_error *error) {
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
-	bool marked = fd >= 0 && faccessat(fd, mark, F_OK, 0) == 0;
+	DIR *dir = folder_list(AT_FDCWD, path);
+	bool marked = dir && faccessat(dirfd(dir), mark, F_OK, 0) == 0;
 	char *other = NULL;
+	int r;
 
-	if (fd < 0 && errno == ENOENT)
+	if (!dir && errno == ENOENT)
 		return 0;
-	r = folder_find_other(fd, path, mark, &other, error);
+	r = folder_find_other(dir, path, mark, &other, error);
 	if (r == 0 && other && !marked)
 		r = folder_refuse_other(path, other, error);
 	free(other);
 	return r;
-}
-
-/* Of the folder itself, for a list of its names from the first one on. */
-static int folder_reopen(const struct folder *folder) {
-	return openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 static int folder_empty(const struct folder *folder, const char *mark, struct store_error *error) {
@@ -299,7 +293,7 @@ static int folder_empty(const struct folder *folder, const char *mark, struct st
 	do {
 		free(other);
 		other = NULL;
-		r = folder_find_other(folder_reopen(folder), folder->path, mark, &other, error);
+		r = folder_find_other(folder_list(folder->fd, "."), folder->path, mark, &other, error);
 		if (r == 0 && other)
 			r = folder_remove(folder, other, error);
 	} while (r == 0 && other);
@@ -315,7 +309,7 @@ int folder_claim(const struct folder *folder, const char *mark, struct store_err
 		r = folder_sync(folder, error); /* whoever has put it there may have died before */
 		return r == 0 ? folder_empty(folder, mark, error) : r;
 	}
-	r = folder_find_other(folder_reopen(folder), folder->path, mark, &other, error);
+	r = folder_find_other(folder_list(folder->fd, "."), folder->path, mark, &other, error);
 	if (r == 0 && other)
 		r = folder_refuse_other(folder->path, other, error);
 	free(other);

@@ -5,6 +5,8 @@
 
 #include "lockd/store/store.h"
 
+#include <dirent.h>
+
 enum {
 	/* Of every file in the folder together: a build reads exactly one. */
 	FOLDER_FORMAT = 1,
@@ -57,6 +59,8 @@ int folder_write_line(const struct folder *folder, const char *name, const char 
 void folder_read_line(const struct folder *folder, const char *name, char *ret, size_t ret_bytes);
 int folder_remove(const struct folder *folder, const char *name, struct store_error *error);
 
+/* Like opendir(), with a path that is relative to `directory`. */
+DIR *folder_list(int directory, const char *path);
 /* Whether a file or subdirectory of this name is part of a node's current data. */
 bool folder_is_node_file(const char *name);
 /* Whether the name is that of a subdirectory with the data from before a reset. */

@@ -45,22 +45,18 @@ static bool is_in_use(int directory, const char *name) {
 
 /* Returns 0 if there are files to move and no process uses a subdirectory among them. */
 static int check_contents(const char *path, struct store_error *error) {
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
-	DIR *names = fd < 0 ? NULL : fdopendir(fd);
+	DIR *names = folder_list(AT_FDCWD, path);
 	bool has_data = false, was_reset = false;
 	const struct dirent *entry;
+	int r = 0;
 
-	if (!names) {
-		r = failure_errno(error, "open the data directory", path);
-		if (fd >= 0)
-			close(fd);
-		return r;
-	}
+	if (!names)
+		return failure_errno(error, "open the data directory", path);
 	while (r == 0 && (errno = 0, entry = readdir(names))) {
 		has_data = has_data || is_moved(entry->d_name) || strcmp(entry->d_name, staging) == 0;
 		was_reset =
 			was_reset || folder_is_previous(entry->d_name) || strcmp(entry->d_name, FOLDER_JOIN_ONLY) == 0;
-		if (is_moved(entry->d_name) && is_in_use(fd, entry->d_name))
+		if (is_moved(entry->d_name) && is_in_use(dirfd(names), entry->d_name))
 			r = failure(error, -EBUSY, "the subdirectory %s/%s is in use: stop the process that uses it",
 				    path, entry->d_name);
 	}

@@ -243,31 +243,19 @@ static int past_choose_folder(const struct folder *folder, uint32_t number, uint
 	return r;
 }
 
-static int past_count_kept(const struct folder *folder, int *ret, struct store_error *error) {
-	int fd = openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *names = fd < 0 ? NULL : fdopendir(fd);
+static int past_check_kept(const struct folder *folder, struct store_error *error) {
+	DIR *names = folder_list(folder->fd, ".");
 	const struct dirent *entry;
 	uint32_t number;
+	int n = 0;
 
-	*ret = 0;
-	if (!names) {
-		int r = failure_errno(error, "list the data directory", folder->path);
-
-		if (fd >= 0)
-			close(fd);
-		return r;
-	}
+	if (!names)
+		return failure_errno(error, "list the data directory", folder->path);
 	while ((entry = readdir(names)))
-		*ret += sscanf(entry->d_name, "damaged-%u", &number) == 1;
+		n += sscanf(entry->d_name, "damaged-%u", &number) == 1;
 	closedir(names);
-	return 0;
-}
-
-static int past_check_kept(const struct folder *folder, struct store_error *error) {
-	int n, r = past_count_kept(folder, &n, error);
-
-	if (r != 0 || n < PAST_KEPT_MAX)
-		return r;
+	if (n < PAST_KEPT_MAX)
+		return 0;
 	return failure(error, -EDQUOT,
 		       "no repair was started, because %s already contains the corrupt files of %d earlier repairs. "
 		       "The disk may be failing: replace the disk or run `lockd reset`, then remove the node from the "
