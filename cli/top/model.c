@@ -3,22 +3,8 @@
 
 #include <string.h>
 
-/* If several nodes claim to be the leader, returns the one with the highest term. */
-static const struct lockd_node_info *find_leader(const struct answer *answer) {
-	const struct lockd_node_info *found = NULL;
-
-	for (size_t i = 0; answer && i < answer->nodes->n; i++) {
-		const struct lockd_node_info *node = &answer->nodes->nodes[i];
-
-		if (node->status == LOCKD_OK && node->leader != 0 && node->leader == node->node &&
-		    (!found || node->term > found->term))
-			found = node;
-	}
-	return found;
-}
-
 const struct lockd_node_info *model_leader(const struct model *model) {
-	return model->nodes_status == LOCKD_OK ? find_leader(model->nodes) : NULL;
+	return model->nodes_status == LOCKD_OK && model->nodes ? cluster_find_leader(model->nodes->nodes) : NULL;
 }
 
 void model_take_nodes(struct model *model, struct answer *answer) {

@@ -49,10 +49,6 @@ static const struct column candidate_columns[] = {
 static const struct sheet candidate_sheet = {"candidates", candidate_columns,
 					     sizeof candidate_columns / sizeof *candidate_columns};
 
-static bool leads(const struct lockd_node_info *node) {
-	return node->status == LOCKD_OK && node->leader != 0 && node->node == node->leader;
-}
-
 /* The node that knows most: the leader, the one of the latest term if several say so; else who answered with the latest
  * term. NULL: nobody answered. */
 static const struct lockd_node_info *best_view(const struct lockd_node_list *list) {
@@ -63,7 +59,8 @@ static const struct lockd_node_info *best_view(const struct lockd_node_list *lis
 
 		if (node->status != LOCKD_OK || node->n_peers == 0)
 			continue;
-		if (!best || leads(node) > leads(best) || (leads(node) == leads(best) && node->term > best->term))
+		if (!best || cluster_node_leads(node) > cluster_node_leads(best) ||
+		    (cluster_node_leads(node) == cluster_node_leads(best) && node->term > best->term))
 			best = node;
 	}
 	return best;
@@ -86,7 +83,7 @@ static const char *role_of(const struct lockd_node_info *view, const struct lock
 
 /* What only a leader knows of the others, and what it does not measure of itself. */
 static void put_following(struct table *table, const struct lockd_node_info *view, const struct lockd_peer_info *peer) {
-	bool itself = peer->node == view->node, known = leads(view);
+	bool itself = peer->node == view->node, known = cluster_node_leads(view);
 
 	if (known && (itself || peer->contact_ms >= 0))
 		table_put_number(table, itself || peer->match > view->log_last ? 0 : view->log_last - peer->match);
@@ -204,7 +201,7 @@ static int print_view(const struct lockd_node_list *list, const struct lockd_nod
 		r = print_candidates(view);
 	if (r)
 		return r;
-	if (!leads(view)) {
+	if (!cluster_node_leads(view)) {
 		report("cluster members: no leader responded; showing the view of node %" PRIu32 ", which may be stale",
 		       view->node);
 		cluster_summarize(list, &summary);
@@ -272,7 +269,8 @@ static uint32_t find_dead_voter(const struct lockd_node_list *list, const struct
 static void warn_of_dead_voter(const struct lockd_node_list *list, const struct lockd_node_info *view,
 			       const struct arguments *arguments, uint32_t added) {
 	const struct lockd_peer_info *member = cluster_find_member(view, added);
-	uint32_t dead = leads(view) && !(member && member->voter) ? find_dead_voter(list, view) : 0, voters = 1;
+	uint32_t dead = cluster_node_leads(view) && !(member && member->voter) ? find_dead_voter(list, view) : 0;
+	uint32_t voters = 1;
 
 	for (size_t i = 0; dead && i < view->n_peers; i++)
 		voters += view->peers[i].voter != 0;

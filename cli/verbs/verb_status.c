@@ -53,14 +53,10 @@ static void put_log(struct table *table, const struct lockd_node_info *node) {
 	table_put_text(table, text);
 }
 
-static bool leads(const struct lockd_node_info *node) {
-	return node->status == LOCKD_OK && node->leader != 0 && node->node == node->leader;
-}
-
 /* How long the leader's heartbeats to this node take there and back; 0: nobody knows. */
 static uint32_t rtt_us(const struct lockd_node_list *list, uint32_t node) {
 	for (size_t i = 0; i < list->n; i++)
-		for (size_t j = 0; leads(&list->nodes[i]) && j < list->nodes[i].n_peers; j++)
+		for (size_t j = 0; cluster_node_leads(&list->nodes[i]) && j < list->nodes[i].n_peers; j++)
 			if (list->nodes[i].peers[j].node == node && list->nodes[i].node != node)
 				return list->nodes[i].peers[j].rtt_us;
 	return 0;
@@ -70,7 +66,7 @@ static uint32_t rtt_us(const struct lockd_node_list *list, uint32_t node) {
 static void put_nearness(struct table *table, const struct lockd_node_list *list, const struct lockd_node_info *node) {
 	uint32_t rtt = rtt_us(list, node->node);
 
-	if (!leads(node))
+	if (!cluster_node_leads(node))
 		table_put_text(table, NULL);
 	else if (node->lease_ms == UINT32_MAX)
 		table_put_text(table, "endless");

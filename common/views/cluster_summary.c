@@ -616,6 +616,19 @@ uint64_t cluster_node_locks(const struct lockd_node_list *list, size_t row, cons
 	return locks;
 }
 
+bool cluster_node_leads(const struct lockd_node_info *node) {
+	return node->status == LOCKD_OK && node->leader != 0 && node->leader == node->node;
+}
+
+const struct lockd_node_info *cluster_find_leader(const struct lockd_node_list *list) {
+	const struct lockd_node_info *leader = NULL;
+
+	for (size_t i = 0; i < list->n; i++)
+		if (cluster_node_leads(&list->nodes[i]) && (!leader || list->nodes[i].term > leader->term))
+			leader = &list->nodes[i];
+	return leader;
+}
+
 const struct lockd_peer_info *cluster_find_member(const struct lockd_node_info *view, uint32_t node) {
 	for (size_t i = 0; view && i < view->n_peers; i++)
 		if (view->peers[i].node == node)

@@ -67,6 +67,12 @@ void cluster_summarize_failure(const char *reason, struct cluster_summary *ret);
 /* Returns the locks in one node's replicas of all groups. For a standby replica, the group's count is used. */
 uint64_t cluster_node_locks(const struct lockd_node_list *list, size_t row, const struct cluster_summary *summary);
 
+/* Whether the node has responded, and claims to lead group 1. */
+bool cluster_node_leads(const struct lockd_node_info *node);
+
+/* Returns the node that claims to lead group 1 in the highest term, or NULL. */
+const struct lockd_node_info *cluster_find_leader(const struct lockd_node_list *list);
+
 /* Returns the member as the node `view` reports it, or NULL. `view` may be NULL. */
 const struct lockd_peer_info *cluster_find_member(const struct lockd_node_info *view, uint32_t node);
 

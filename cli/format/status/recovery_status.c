@@ -3,12 +3,9 @@
 
 #include "cli/base/report.h"
 #include "common/text/duration.h"
+#include "common/views/cluster_summary.h"
 
 #include <stdio.h>
-
-static bool leads(const struct lockd_node_info *node) {
-	return node->status == LOCKD_OK && node->leader != 0 && node->leader == node->node;
-}
 
 static size_t best_row(const struct lockd_node_list *list) {
 	size_t best = 0;
@@ -16,14 +13,15 @@ static size_t best_row(const struct lockd_node_list *list) {
 	for (size_t i = 1; i < list->n; i++) {
 		const struct lockd_node_info *node = &list->nodes[i], *other = &list->nodes[best];
 
-		if (leads(node) != leads(other) ? leads(node) : node->applied > other->applied)
+		if (cluster_node_leads(node) != cluster_node_leads(other) ? cluster_node_leads(node)
+									  : node->applied > other->applied)
 			best = i;
 	}
 	return best;
 }
 
 bool recovery_status_is_current(const struct lockd_node_list *list) {
-	return list->n > 0 && leads(&list->nodes[best_row(list)]);
+	return list->n > 0 && cluster_node_leads(&list->nodes[best_row(list)]);
 }
 
 bool recovery_status_find(const struct lockd_node_list *list, uint32_t group, struct lockd_recovery *ret) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/status/spare_status.h"
+#include "common/views/cluster_summary.h"
 
 #include <lockd/groups.h>
 
@@ -33,18 +34,13 @@ bool spare_status_has_any(const struct lockd_node_list *list) {
 }
 
 const char *spare_status_describe(const struct lockd_node_list *list, uint32_t node) {
-	const struct lockd_node_info *view = find_view(list);
+	const struct lockd_peer_info *member = cluster_find_member(find_view(list), node);
 
-	for (size_t i = 0; view && i < view->n_peers; i++) {
-		const struct lockd_peer_info *member = &view->peers[i];
-
-		if (member->node != node || !(member->roles & LOCKD_ROLE_SPARE))
-			continue;
-		if (member->roles & LOCKD_ROLE_REPLACED)
-			return is_ready(list, node) ? "ready, was a voter" : "not ready, was a voter";
-		return is_ready(list, node) ? "ready" : "not ready";
-	}
-	return NULL;
+	if (!member || !(member->roles & LOCKD_ROLE_SPARE))
+		return NULL;
+	if (member->roles & LOCKD_ROLE_REPLACED)
+		return is_ready(list, node) ? "ready, was a voter" : "not ready, was a voter";
+	return is_ready(list, node) ? "ready" : "not ready";
 }
 
 json_t *spare_status_add_to(json_t *document, const struct lockd_node_list *list) {

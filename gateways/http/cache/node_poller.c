@@ -57,28 +57,6 @@ struct node_poller {
 
 /* ---- Polling ----------------------------------------------------------------------------------------------------- */
 
-/* If two nodes claim leadership, the one with the lower term is out of date. */
-static const struct lockd_node_info *find_leader(const struct lockd_node_list *list) {
-	const struct lockd_node_info *leader = NULL;
-
-	for (size_t i = 0; i < list->n; i++) {
-		const struct lockd_node_info *node = &list->nodes[i];
-
-		if (node->status == LOCKD_OK && node->leader && node->leader == node->node &&
-		    (!leader || node->term > leader->term))
-			leader = node;
-	}
-	return leader;
-}
-
-/* Returns the leader's record of a node. */
-static const struct lockd_peer_info *find_peer(const struct lockd_node_info *leader, uint32_t node) {
-	for (size_t i = 0; leader && i < leader->n_peers; i++)
-		if (leader->peers[i].node == node)
-			return &leader->peers[i];
-	return NULL;
-}
-
 static json_t *lag_document(const struct lockd_node_info *leader, const struct lockd_node_info *node,
 			    const struct lockd_peer_info *peer) {
 	if (!leader || !peer)
@@ -97,7 +75,7 @@ static const char *membership(const struct lockd_peer_info *peer) {
 static const struct lockd_node_info no_node = {.version = "", .damage = ""};
 
 static json_t *node_document(const struct lockd_node_info *leader, const struct lockd_node_info *node) {
-	const struct lockd_peer_info *peer = find_peer(leader, node->node);
+	const struct lockd_peer_info *peer = cluster_find_member(leader, node->node);
 	bool answered = node->status == LOCKD_OK, leads = answered && leader && leader->node == node->node;
 	json_t *document = json_pack(
 		"{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "endpoint", to_json_text(node->endpoint), "status",
@@ -120,7 +98,7 @@ static json_t *node_document(const struct lockd_node_info *leader, const struct 
 }
 
 static json_t *list_document(const struct lockd_node_list *list, const struct cluster_summary *summary) {
-	const struct lockd_node_info *leader = find_leader(list);
+	const struct lockd_node_info *leader = cluster_find_leader(list);
 	json_t *nodes = json_array();
 	bool changing = false;
 
@@ -178,7 +156,7 @@ static bool reaches_cluster(const struct cluster_summary *summary) {
 }
 
 static void update_members(const struct lockd_node_list *list) {
-	const struct lockd_node_info *from = find_leader(list);
+	const struct lockd_node_info *from = cluster_find_leader(list);
 
 	for (size_t i = 0; i < list->n && !from; i++)
 		if (list->nodes[i].status == LOCKD_OK && list->nodes[i].n_peers > 0)
