@@ -27,42 +27,27 @@ static bool is_number(const struct column *column) {
 	return column->kind != COLUMN_TEXT && column->kind != COLUMN_BOOL;
 }
 
-static void add_column(struct table *table, const struct column *column) {
-	struct libscols_column *made;
-
-	made = scols_table_new_column(table->scols, table->json ? column->key : column->title, 0,
-				      is_number(column) ? SCOLS_FL_RIGHT : 0);
-	table->columns[column - table->sheet->columns] = made;
-	if (!made) {
-		table->failed = true;
+void table_init(struct table *table, const struct sheet *sheet, const char *output, bool json) {
+	*table = (struct table){.sheet = sheet, .output = output, .json = json};
+	if (json) {
+		table->rows = json_array();
 		return;
 	}
-	switch (column->kind) {
-	case COLUMN_COUNT:
-	case COLUMN_DURATION:
-	case COLUMN_LATENCY:
-	/* Numbers are printed as they are put, and null when they are not known; smartcols' booleans would be false. */
-	case COLUMN_BOOL: (void)scols_column_set_json_type(made, SCOLS_JSON_NUMBER); break;
-	case COLUMN_TEXT:
-	case COLUMN_ID: break;
-	}
-}
-
-void table_init(struct table *table, const struct sheet *sheet, const char *output, bool json) {
-	*table = (struct table){.sheet = sheet, .output = output, .json = json, .scols = scols_new_table()};
+	table->scols = scols_new_table();
 	if (!table->scols) {
 		table->failed = true;
 		return;
 	}
-	(void)scols_table_set_name(table->scols, sheet->name);
-	(void)scols_table_enable_json(table->scols, json);
-	/* JSON is UTF-8 whatever the locale; the bytes were validated by the cluster. Where the terminal shows UTF-8, put() knows better
-	 * than smartcols what is invisible; elsewhere smartcols writes \xNN for all that is not ASCII. */
-	(void)scols_table_enable_noencoding(table->scols, json || terminal_is_utf8());
+	/* Where the terminal shows UTF-8, put() knows better than smartcols what is invisible; elsewhere smartcols
+	 * writes \xNN for all that is not ASCII. */
+	(void)scols_table_enable_noencoding(table->scols, terminal_is_utf8());
 	/* Nothing is cut before fit() has seen how wide the table is. */
 	(void)scols_table_set_termforce(table->scols, SCOLS_TERMFORCE_NEVER);
-	for (size_t i = 0; i < sheet->n; i++)
-		add_column(table, &sheet->columns[i]);
+	for (size_t i = 0; i < sheet->n; i++) {
+		table->columns[i] = scols_table_new_column(table->scols, sheet->columns[i].title, 0,
+							   is_number(&sheet->columns[i]) ? SCOLS_FL_RIGHT : 0);
+		table->failed = table->failed || !table->columns[i];
+	}
 }
 
 void table_deinit(struct table *table) {
@@ -72,17 +57,20 @@ void table_deinit(struct table *table) {
 	table->rest = NULL;
 	json_decref(table->row);
 	table->row = NULL;
+	json_decref(table->rows);
+	table->rows = NULL;
 }
 
 void table_stream(struct table *table) {
 	table->streamed = true;
 }
 
-/* Prints the current line in the layout of document_print(). */
-static void print_row(struct table *table) {
-	char *text = table->row && !table->failed ? json_dumps(table->row, JSON_INDENT(2)) : NULL;
+/* Stores the current line, or prints it in the layout of document_print() if the table is streamed. */
+static void end_row(struct table *table) {
+	char *text = table->row && table->streamed && !table->failed ? json_dumps(table->row, JSON_INDENT(2)) : NULL;
 
-	table->failed = table->failed || (table->row && !text);
+	if (table->row && (table->streamed ? !text : json_array_append(table->rows, table->row) < 0))
+		table->failed = true;
 	json_decref(table->row);
 	table->row = NULL;
 	if (!text)
@@ -107,14 +95,14 @@ static void put_json(struct table *table, json_t *value) {
 
 void table_begin_line(struct table *table) {
 	assert(table->filled == 0 || table->filled == table->sheet->n);
-	if (table->streamed && table->json)
-		print_row(table);
+	if (table->json)
+		end_row(table);
 	else if (table->streamed && !table->failed && scols_table_get_nlines(table->scols) == BATCH_LINES)
 		print_batch(table);
 	table->filled = 0;
 	if (table->failed)
 		return;
-	if (table->streamed && table->json) {
+	if (table->json) {
 		table->row = json_object();
 		return;
 	}
@@ -138,16 +126,12 @@ static void put_visible(struct table *table, const char *text) {
 }
 
 void table_put_text(struct table *table, const char *text) {
-	if (table->streamed && table->json) {
+	if (table->json)
 		put_json(table, document_text(text));
-		return;
-	}
-	if (!text || !*text)
-		text = table->json ? NULL : "-";
-	if (table->json || !terminal_is_utf8())
-		put(table, text);
-	else
+	else if (text && *text && terminal_is_utf8())
 		put_visible(table, text);
+	else
+		put(table, text && *text ? text : "-");
 }
 
 void table_put_number(struct table *table, uint64_t number) {
@@ -155,13 +139,13 @@ void table_put_number(struct table *table, uint64_t number) {
 	char text[32];
 
 	assert(table->filled < table->sheet->n);
-	if (table->streamed && table->json) {
+	if (table->json) {
 		put_json(table, kind == COLUMN_ID ? document_id(number) : json_integer((json_int_t)number));
 		return;
 	}
-	if (kind == COLUMN_DURATION && !table->json)
+	if (kind == COLUMN_DURATION)
 		duration_format(number, text, sizeof text);
-	else if (kind == COLUMN_LATENCY && !table->json)
+	else if (kind == COLUMN_LATENCY)
 		(void)snprintf(text, sizeof text, "%.2fms", (double)number / 1000);
 	else
 		(void)snprintf(text, sizeof text, "%" PRIu64, number);
@@ -192,10 +176,8 @@ void table_put_elapsed(struct table *table, uint64_t ms, bool is_minimum) {
 }
 
 void table_put_bool(struct table *table, bool value) {
-	if (table->streamed && table->json)
+	if (table->json)
 		put_json(table, json_boolean(value));
-	else if (table->json)
-		put(table, value ? "true" : "false");
 	else
 		put(table, value ? "yes" : "no");
 }
@@ -210,18 +192,6 @@ void table_set_rest(struct table *table, json_t *rest) {
 	if (!rest)
 		table->failed = true;
 	table->rest = rest;
-}
-
-/* Prints smartcols' object with the further members in front. */
-static int print_with_rest(const char *text, json_t *rest) {
-	json_t *document = json_loads(text, 0, NULL);
-
-	if (!document || json_object_update(rest, document) < 0) {
-		json_decref(document);
-		return document_print(NULL, DOCUMENT_INDENTED);
-	}
-	json_decref(document);
-	return document_print(json_incref(rest), DOCUMENT_INDENTED);
 }
 
 static bool is_hidden(const struct table *table, size_t i) {
@@ -369,7 +339,7 @@ static void print_batch(struct table *table) {
 static int end_json_stream(struct table *table) {
 	char *rest = json_object_size(table->rest) > 0 ? json_dumps(table->rest, JSON_INDENT(2)) : strdup("{\n}");
 
-	print_row(table);
+	end_row(table);
 	table->failed = table->failed || !rest;
 	if (!table->failed) {
 		if (table->printed == 0)
@@ -383,33 +353,31 @@ static int end_json_stream(struct table *table) {
 	return table->failed ? report_resource_error("format the table", ENOMEM) : 0;
 }
 
+/* The further members stand in front of the array. */
+static int print_json(struct table *table) {
+	json_t *document = table->rest ? json_incref(table->rest) : json_object();
+
+	end_row(table);
+	table->failed = table->failed || json_object_set(document, table->sheet->name, table->rows) < 0;
+	table_deinit(table);
+	if (!table->failed)
+		return document_print(document, DOCUMENT_INDENTED);
+	json_decref(document);
+	return report_resource_error("format the table", ENOMEM);
+}
+
 int table_print(struct table *table) {
-	char *text = NULL;
-	json_t *rest;
-	int r = 0;
+	char *text;
 
 	assert(table->filled == 0 || table->filled == table->sheet->n);
-	if (table->streamed && table->json)
-		return end_json_stream(table);
-	rest = json_incref(table->rest);
-	if (!table->failed && table->json && scols_print_table_to_string(table->scols, &text) != 0)
-		table->failed = true;
-	if (!table->failed && !table->json) {
-		text = print_for_people(table);
-		table->failed = !text;
-	}
+	if (table->json)
+		return table->streamed ? end_json_stream(table) : print_json(table);
+	text = table->failed ? NULL : print_for_people(table);
 	table_deinit(table);
-	if (table->failed) {
-		r = report_resource_error("format the table", ENOMEM);
-	} else if (rest) {
-		r = print_with_rest(text, rest);
-	} else if (text && *text) {
-		(void)fputs(text, stdout);
-		/* smartcols ends JSON with a newline, and a table without. */
-		if (text[strlen(text) - 1] != '\n')
-			(void)putchar('\n');
-	}
+	if (!text)
+		return report_resource_error("format the table", ENOMEM);
+	if (*text)
+		printf("%s%s", text, text[strlen(text) - 1] == '\n' ? "" : "\n");
 	free(text);
-	json_decref(rest);
-	return r;
+	return 0;
 }

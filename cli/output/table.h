@@ -29,7 +29,8 @@ struct table {
 	bool streamed; /* see table_stream() */
 	size_t printed; /* lines of a streamed table that are already printed */
 	size_t wrap_width; /* of text columns on a narrow terminal; 0: no wrapping */
-	json_t *row;    /* the current line of a streamed JSON table */
+	json_t *row;    /* the current line of a JSON table */
+	json_t *rows;   /* its earlier lines, unless it is streamed */
 };
 
 /* `output` was understood by sheet_choose(), or is NULL. table_print() or table_deinit() ends it. */
