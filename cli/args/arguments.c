@@ -4,6 +4,7 @@
  * known. */
 #include "cli/args/arguments.h"
 #include "api/duration.h"
+#include "common/net/address.h"
 #include "common/text/duration.h"
 #include "cli/base/report.h"
 #include "cli/base/stop_signal.h"
@@ -678,16 +679,10 @@ static int take_read(struct parse *parse) {
 
 /* "host:port" or "[v6]:port", as nodes and clients dial it. */
 static bool is_address(const char *text, uint64_t port_min) {
-	static const char host_bytes[] = "%:._-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-	const char *colon = strrchr(text, ':');
-	bool bracketed = *text == '[';
+	char host[ARGUMENT_ADDRESS_BYTES_MAX + 1];
 	uint64_t port;
-	size_t n;
 
-	if (!colon || !parse_number(colon + 1, port_min, UINT16_MAX, &port))
-		return false;
-	n = strspn(text + bracketed, bracketed ? host_bytes : host_bytes + 2);
-	return n > 0 && (!bracketed || text[1 + n] == ']') && text + n + (bracketed ? 2 : 0) == colon;
+	return parse_number(address_split(text, host, sizeof host), port_min, UINT16_MAX, &port) && !strchr(host, '*');
 }
 
 static int take_address(const struct parse *parse, enum option_id id, const char **ret) {

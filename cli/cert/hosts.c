@@ -3,6 +3,7 @@
 
 #include "api/settings.h"
 #include "cli/base/report.h"
+#include "common/text/plain.h"
 #include "common/text/text_file.h"
 
 #include <errno.h>
@@ -108,23 +109,16 @@ static const char *add_address(struct hosts *hosts, const char *address) {
 	return colon ? hosts_add(hosts, address, (size_t)(colon - address)) : "expected HOST:PORT";
 }
 
-/* Returns 0 if `text` is not a valid node ID. */
-static uint32_t id_of(const char *text) {
-	char *end;
-	unsigned long id = strtoul(text, &end, 10);
-
-	return *text < '0' || *text > '9' || *end != '\0' || id > UINT16_MAX ? 0 : (uint32_t)id;
-}
-
 static const char *add_node(struct nodes *nodes, const char *id, const char *peer_address, const char *client_address) {
 	struct node *node = &nodes->nodes[nodes->n];
 	const char *fault;
+	uint64_t number;
 
 	if (nodes->n == NODES_MAX)
 		return "too many nodes for one cluster";
-	*node = (struct node){.id = id_of(id)};
-	if (node->id == 0)
+	if (!parse_number(id, 1, UINT16_MAX, &number))
 		return "invalid node ID; expected a number from 1 to 65535";
+	*node = (struct node){.id = (uint32_t)number};
 	for (size_t i = 0; i < nodes->n; i++)
 		if (nodes->nodes[i].id == node->id)
 			return "duplicate node ID";
