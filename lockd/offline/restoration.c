@@ -40,42 +40,26 @@ static int fail_file(struct restoration *restoration, const char *what) {
 			     strerror(errno));
 }
 
-static int read_bytes(struct restoration *restoration, int fd) {
-	size_t done = 0;
-
-	while (done < restoration->bytes) {
-		ssize_t n = read(fd, restoration->file + done, restoration->bytes - done);
-
-		if (n < 0 && errno != EINTR)
-			return fail_file(restoration, "read");
-		if (n == 0)
-			break; /* shorter than it was: the check finds that */
-		if (n > 0)
-			done += (size_t)n;
-	}
-	restoration->bytes = done;
-	return 0;
-}
-
 static int read_file(struct restoration *restoration) {
 	/* A FIFO is refused, not waited for. */
-	int fd = open(restoration->backup, O_RDONLY | O_CLOEXEC | O_NONBLOCK), r;
+	int fd = open(restoration->backup, O_RDONLY | O_CLOEXEC | O_NONBLOCK), r = 0;
+	FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
 	struct stat stat;
 
 	if (fd < 0)
 		return fail_file(restoration, "open");
-	if (fstat(fd, &stat) < 0) {
+	if (!file || fstat(fd, &stat) < 0) {
 		r = fail_file(restoration, "read");
 	} else if (!S_ISREG(stat.st_mode)) {
 		r = recovery_fail(restoration->error, EX_NOINPUT, "%s is not a file", restoration->backup);
+	} else if (!(restoration->file = malloc((size_t)stat.st_size + 1))) {
+		r = recovery_fail(restoration->error, EX_OSERR, "not enough memory to read the backup");
 	} else {
-		restoration->bytes = (size_t)stat.st_size;
-		restoration->file = malloc(restoration->bytes + 1);
-		r = restoration->file
-			    ? read_bytes(restoration, fd)
-			    : recovery_fail(restoration->error, EX_OSERR, "not enough memory to read the backup");
+		/* The check finds a file that is shorter than it was. */
+		restoration->bytes = fread(restoration->file, 1, (size_t)stat.st_size, file);
+		r = ferror(file) ? fail_file(restoration, "read") : 0;
 	}
-	close(fd);
+	(void)(file ? fclose(file) : close(fd));
 	return r;
 }
 
