@@ -12,6 +12,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -207,16 +208,12 @@ static int inspect(struct recovery *recovery) {
 /* ---- What becomes of it -------------------------------------------------------------------------------------------
  */
 
-static uint32_t largest(uint32_t a, uint32_t b) {
-	return a > b ? a : b;
-}
-
 /* Tokens of the recovered cluster must be larger than all that were ever given: those of entries that are lost too, and
  * those of a cluster that was restored elsewhere. Hence the day counts as well. */
 static uint32_t choose_epoch(const struct recovery *recovery, raft_usec wall) {
-	uint32_t least = largest(recovery->epoch, recovery->spent) + 1;
+	uint32_t least = MAX(recovery->epoch, recovery->spent) + 1;
 
-	return recovery->config->epoch > 0 ? recovery->config->epoch : largest(least, clock_epoch_at(wall));
+	return recovery->config->epoch > 0 ? recovery->config->epoch : MAX(least, clock_epoch_at(wall));
 }
 
 int recovery_write(const struct recovery_config *config, struct store *store, const struct node_save *saves, size_t n,

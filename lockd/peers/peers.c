@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 /* ---- Table --------------------------------------------------------------------------------------------------------
@@ -429,27 +430,23 @@ void peers_tick(struct peers *peers, raft_usec now, struct events *events) {
 	}
 }
 
-static raft_usec earlier(raft_usec a, raft_usec b) {
-	return a < b ? a : b;
-}
-
 raft_usec peers_deadline(const struct peers *peers) {
 	raft_usec deadline = peer_snapshots_deadline(peers);
 	const struct link *link;
 	const struct peer *peer;
 
 	if (peers_are_full(peers))
-		deadline = earlier(deadline, peers_after_ms(peers, PEERS_QUIET_MS_MAX / 4));
+		deadline = MIN(deadline, peers_after_ms(peers, PEERS_QUIET_MS_MAX / 4));
 
 	LIST_FOREACH (link, &peers->links, next)
-		deadline = earlier(deadline, link->deadline);
+		deadline = MIN(deadline, link->deadline);
 	TAILQ_FOREACH (peer, &peers->table.all, next) {
 		if (doubt_is_due(peer))
 			deadline = peers->now;
 		if (peer->standing == PEER_LEAVING)
-			deadline = earlier(deadline, peer->leave_at);
+			deadline = MIN(deadline, peer->leave_at);
 		else if (!peers->finishing && is_wanted(peer) && !peer->attempt && (!peer->outbound || peer->moved))
-			deadline = earlier(deadline, peer->moved ? peers->now : peer->dial_at);
+			deadline = MIN(deadline, peer->moved ? peers->now : peer->dial_at);
 	}
 	return deadline;
 }
