@@ -14,8 +14,8 @@ int ca_create(const char *directory) {
 
 	signer.cert = certificate_new_authority(signer.key, AUTHORITY_DAYS);
 	list = crl_new(NULL, NULL, NULL, &signer);
-	if ((r = files_write_key(directory, "ca.key", signer.key)) == 0 &&
-	    (r = files_write_certificate(directory, "ca.crt", signer.cert, NULL)) == 0)
+	if ((r = files_replace_key(directory, "ca.key", signer.key)) == 0 &&
+	    (r = files_replace_certificate(directory, "ca.crt", signer.cert, NULL)) == 0)
 		r = files_replace_list(directory, "ca.crl", list, NULL);
 	X509_CRL_free(list);
 	X509_free(signer.cert);

@@ -113,20 +113,6 @@ static BIO *key_text(EVP_PKEY *key) {
 	return bio;
 }
 
-int files_write_key(const char *directory, const char *name, EVP_PKEY *key) {
-	char path[PATH_BYTES_MAX];
-	int r = files_path(path, directory, name, NULL);
-
-	return r ? r : write_new(path, MODE_SECRET, key_text(key));
-}
-
-int files_write_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
-	char path[PATH_BYTES_MAX];
-	int r = files_path(path, directory, name, NULL);
-
-	return r ? r : write_new(path, MODE_PUBLIC, certificate_text(cert, chain));
-}
-
 int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
 	return replace(directory, name, MODE_PUBLIC, certificate_text(cert, chain));
 }

@@ -16,12 +16,8 @@ bool files_are_there(const char *path);
 bool files_are_in(const char *directory, const char *name);
 bool files_name_ends_with(const char *name, const char *end);
 
-/* The files_write functions fail if the file exists. A key file is readable only by its owner. */
-int files_write_key(const char *directory, const char *name, EVP_PKEY *key);
-/* `chain` is appended to the certificate, and may be NULL. */
-int files_write_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain);
-
-/* The files_replace functions replace any existing file atomically. */
+/* The files_replace functions create the file, or replace it atomically. A key file is readable only by its owner.
+ * `chain` is appended to the certificate, and may be NULL. */
 int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain);
 /* `second` is appended to the list, and may be NULL. */
 int files_replace_list(const char *directory, const char *name, X509_CRL *list, X509_CRL *second);

@@ -36,7 +36,7 @@ static int export_ca(const struct part *node, const char *directory) {
 		/* What follows the node's certificate and its signer are the CAs above an intermediate CA. */
 		X509_free(sk_X509_shift(chain));
 		X509_free(sk_X509_shift(chain));
-		if ((r = files_write_certificate(directory, "ca.crt", signer, chain)) == 0)
+		if ((r = files_replace_certificate(directory, "ca.crt", signer, chain)) == 0)
 			r = files_replace_list(directory, "ca.crl", list, NULL);
 	} else if (r == 0) {
 		report("setup export: %s lacks the certificate or the CRL of the node's CA; export another host",
