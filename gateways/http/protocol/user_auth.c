@@ -39,11 +39,10 @@ void user_offer_page_token(struct web *web) {
 
 	if (web->options->user_file || serves_local(web))
 		return;
-	if (!isatty(STDERR_FILENO)) {
+	if (!isatty(STDERR_FILENO) || getentropy(random, sizeof random) < 0) {
 		gateway_log(LOG_LEVEL_WARNING, NO_USERS);
 		return;
 	}
-	arc4random_buf(random, sizeof random);
 	(void)snprintf(web->page_token, sizeof web->page_token, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
 	gateway_log(LOG_LEVEL_INFO, "to read from this host, sign in with the bearer token %s", web->page_token);
 }

@@ -58,6 +58,11 @@ expect_text "$prefix/lib/systemd/system/lockd-web.service" '^StateDirectoryMode=
 # Only lockd-web depends on libcurl.
 expect_exit 0 ldd "$prefix"/{sbin/lockd,bin/lockctl,bin/lockd-redis} "$(find "$prefix" -name liblockd.so)"
 ! grep libcurl "$folder/out" || fail "a file other than lockd-web loads libcurl"
+# The binary archive is built on Debian 12, and must run on glibc 2.34.
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+	expect_exit 0 nm --dynamic --print-file-name "$prefix"/{bin,sbin}/* "$(find "$prefix" -name liblockd.so)"
+	! grep -E '@GLIBC_2\.3[56]$' "$folder/out" || fail "these symbols need a later glibc than 2.34"
+fi
 echo 'log-level = debug' >>"$prefix/etc/lockd/lockd.conf"
 lib=$(dirname "$(find "$prefix" -name 'liblockd.so')")
 touch "$lib"/liblockd{,-tls}.so.0.{1.0,99.0} "$lib/liblockdev.so.0.1.0"
