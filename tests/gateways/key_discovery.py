@@ -20,7 +20,7 @@ from harness import Instance, receive
 from identities import Authority, SigningKey, key_set, replace
 from local_issuer import AUTHORITY, DISCOVERY, KEYS, STATE, Issuer
 from processes import PATIENCE, GatewayProcess, eventually, run_tests
-from tunnel_fixture import Client, Gateway, start_cluster, write_users
+from tunnel_fixture import LOCKCTL, Client, Gateway, Job, start_cluster, write_users
 
 INTERVAL = 5  # seconds; the minimum between two fetches
 RULES = Path(__file__).parents[2] / "examples/monitoring/lockd-alerts.yml"
@@ -286,7 +286,7 @@ def test_jobs_wait_for_a_key():
     write_users(cluster, ["subject = app repo:*", *issuer.lines()])
     with Gateway(cluster) as web:
         tokens = {"update the gateway's key file": key.token("repo:a"), "has no keys of the token's": issuer.token()}
-        jobs = [(cause, Client(web.settings, token).start(*command.format(i).split()))
+        jobs = [(cause, Job([LOCKCTL, *command.format(i).split()], Client(web.settings, token).environment))
                 for i, (cause, token) in enumerate(tokens.items())
                 for command in ("lock a{} --wait=1h -- true", "lease acquire b{} --wait=1h")]
         for cause, job in jobs:
@@ -296,6 +296,27 @@ def test_jobs_wait_for_a_key():
         issuer.is_down = False
         for _, job in jobs:
             job.finish()
+
+
+def test_key_file_replaced_under_a_holder():
+    """The next token arrives before its key, and that key's arrival withdraws the current token's key at once."""
+    old, new = SigningKey(FOLDER), SigningKey(FOLDER)
+    replace("jwks", key_set(old))
+    write_users(cluster)
+    with Gateway(cluster) as web:
+        client = Client(web.settings, old.token("repo:a"))
+        holder, token = client.hold("kept"), cluster.show("kept")["token"]
+        replace(client.file, new.token("repo:a"))
+        holder.await_output("refused the new bearer token")
+        replace("jwks", key_set(new))
+        end = time.monotonic() + 12  # beyond the default TTL
+        # Without its key, a job waits only until its token expires.
+        hopeless = Client(web.settings, SigningKey(FOLDER).token("repo:b", 5))
+        job = Job([LOCKCTL, "lock", "x", "--wait=1h", "--", "true"], hopeless.environment)
+        assert job.process.wait(PATIENCE) == 69 and "no key of its issuer" in job.output(), job.output()
+        time.sleep(max(0, end - time.monotonic()))
+        assert cluster.show("kept")["token"] == token
+        holder.finish()
 
 
 cluster = start_cluster()
