@@ -25,6 +25,7 @@ probe_of() {
 	netavark | aardvark-dns | containernetworking-plugins) echo optional "$1" ;; # Their programs are outside PATH.
 	dnsmasq-base) echo program dnsmasq ;;
 	chromium-driver) echo program chromedriver ;;
+	libnss3-tools) echo program certutil ;;
 	golang-go) echo program go ;;
 	golang-*-dev) echo optional "$1" ;; # Only Debian has these sources in /usr/share/gocode.
 	go-staticcheck) echo program 'staticcheck|go-staticcheck' ;;
