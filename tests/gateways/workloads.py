@@ -441,7 +441,7 @@ def test_claims():
 
         stream = open_stream(web, bob)
         write_users(team, senior, 'claims = operator - {"email": "ann@corp"}')
-        reload(web)
+        web.await_log("reloaded the user file after a change")  # unlike a signal, this reloads no keys
         read_to_end(stream)
         assert call(web, bob)["name"] == "operator"
         expect_refusal(web, ann, "equally specific lines of two users")
