@@ -68,6 +68,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 		 "limits per principal: sessions=N,locks=N,waiters=N\n"
 		 "(only without PREFIX; locks=N counts both held and awaited locks; lock and waiter limits apply per Raft group)"},
 	[OPTION_RECURSIVE] = {"recursive", 0, NULL, "also apply the rule where a longer prefix has rules"},
+	[OPTION_LOG] = {"log", 0, NULL, "log every grant under PREFIX, and its end"},
 	[OPTION_LEARNER] = {"learner", 0, NULL, "add the node as a non-voting member"},
 	[OPTION_PRIORITY] = {"priority", 0, "N",
 			     "leadership priority, 0 to 255\n"

@@ -851,7 +851,8 @@ const struct verb verbs[] = {
 		.name = "rule set",
 		.operands = {"PRINCIPAL", "PERMISSIONS", "PREFIX"},
 		.operands_min = 2,
-		.options = {OPTIONS_CHANGING, [OPTION_LIMIT] = true, [OPTION_RECURSIVE] = true, [OPTION_MAX_HOLD] = true},
+		.options = {OPTIONS_CHANGING, [OPTION_LIMIT] = true, [OPTION_RECURSIVE] = true, [OPTION_LOG] = true,
+			    [OPTION_MAX_HOLD] = true},
 		.summary = "create or replace an access rule",
 		.description = "PRINCIPAL is a client identity such as user:NAME, taken from its certificate or\n"
 			       "its Unix socket connection. A trailing * matches any suffix, and 'anybody'\n"

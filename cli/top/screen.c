@@ -492,8 +492,8 @@ static void draw_history(int y, const struct lockd_history *history, int64_t age
 		(void)put(y, 10, 5, A_NORMAL, "ago");
 		(void)put(y, 15, COLS - 15, color_of_event(news->kind), event_kind_term(news->kind));
 		if (*news->owner) {
-			(void)snprintf(text, sizeof text, "%s%s%s, token %" PRIu64, news->cause, *news->cause ? ": " : "",
-				       holder_process(HOLDER_OF(news)).full, news->token);
+			(void)snprintf(text, sizeof text, "%s%s%s, token %" PRIu64, news->cause,
+				       *news->cause ? ": " : "", holder_process(HOLDER_OF(news)).full, news->token);
 			(void)put(y, 25, COLS - 25, A_NORMAL, text);
 		}
 		y++;

@@ -97,8 +97,8 @@ static bool has_limits(const struct lockd_rule *rule) {
 /* Rules only add permissions, so a rule that grants less than a broader one restricts nothing. */
 static bool report_no_effect(const char *lead, const struct lockd_rule *rule, const struct lockd_rule *other) {
 	const char *prefix = prefix_of(rule);
-	const bool grants_less =
-		!has_limits(rule) && rights_of(rule) != rights_of(other) && (rule->rights & ~other->rights) == 0;
+	const bool grants_less = !has_limits(rule) && rights_of(rule) != rights_of(other) &&
+				 (rule->rights & ~other->rights) == 0 && !(rule->rights & LOCKD_RULE_LOG);
 
 	if (has_same_key(rule, other) || !covers(other, rule))
 		return false;
@@ -206,12 +206,23 @@ static bool report_loss(const char *verb, const char *prefix, const struct lockd
 	return lost;
 }
 
+static bool is_logged(const char *prefix, const struct lockd_rules *stored) {
+	for (size_t i = 0; i < stored->n; i++)
+		if (stored->rules[i]->rights & LOCKD_RULE_LOG &&
+		    starts_with(prefix, stored->rules[i]->prefix, strlen(stored->rules[i]->prefix)))
+			return true;
+	return false;
+}
+
 void rule_advice_warn_of_losses(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *before,
 				const struct lockd_rules *after) {
 	const bool removed = strcmp(verb, "rule remove") == 0;
 	const char *prefix = prefix_of(rule);
 	bool displaces = false;
 
+	if (is_logged(prefix, before) && !is_logged(prefix, after))
+		report("%s: warning: grants%s%s are no longer logged; to log them, set a rule with --log", verb,
+		       *prefix ? " under " : "", prefix);
 	if (before->n == 0)
 		(void)report_loss(verb, prefix, &(struct lockd_rule){.principal = "anybody"}, before, after);
 	for (size_t i = 0; i < before->n; i++) {

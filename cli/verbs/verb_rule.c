@@ -103,6 +103,7 @@ int verb_rule_set(const struct arguments *arguments) {
 	if (!parse_rights(arguments, &rule.rights))
 		return EXIT_USAGE;
 	rule.rights |= arguments_given(arguments, OPTION_RECURSIVE) ? LOCKD_RULE_RECURSIVE : 0;
+	rule.rights |= arguments_given(arguments, OPTION_LOG) ? LOCKD_RULE_LOG : 0;
 	if (strcmp(rule.principal, "*") == 0) {
 		report("%s: '*' is not a principal; use 'anybody' to match all clients", arguments->verb->name);
 		return EXIT_USAGE;
@@ -124,10 +125,15 @@ int verb_rule_remove(const struct arguments *arguments) {
 /* ---- Listing and testing ---- */
 
 static const struct column columns[] = {
-	{"PREFIX", "prefix", COLUMN_TEXT, 0},        {"PRINCIPAL", "principal", COLUMN_TEXT, 0},
-	{"PERMISSIONS", "rights", COLUMN_TEXT, 0},   {"SESSIONS", "sessions", COLUMN_COUNT, 1},
-	{"LOCKS", "locks", COLUMN_COUNT, 1},         {"WAITERS", "waiters", COLUMN_COUNT, 1},
-	{"HOLD", "max_hold_ms", COLUMN_DURATION, 1}, {"RECURSIVE", "recursive", COLUMN_BOOL, 0},
+	{"PREFIX", "prefix", COLUMN_TEXT, 0},
+	{"PRINCIPAL", "principal", COLUMN_TEXT, 0},
+	{"PERMISSIONS", "rights", COLUMN_TEXT, 0},
+	{"SESSIONS", "sessions", COLUMN_COUNT, 1},
+	{"LOCKS", "locks", COLUMN_COUNT, 1},
+	{"WAITERS", "waiters", COLUMN_COUNT, 1},
+	{"HOLD", "max_hold_ms", COLUMN_DURATION, 1},
+	{"RECURSIVE", "recursive", COLUMN_BOOL, 0},
+	{"LOG", "log", COLUMN_BOOL, 0},
 };
 
 const struct sheet rule_sheet = {"rules", columns, sizeof columns / sizeof *columns};
@@ -142,7 +148,7 @@ static void put_limit(struct table *table, uint32_t limit) {
 
 static int print_rules(const struct lockd_rules *rules, const char *output, bool json) {
 	char text[RULE_RIGHTS_TEXT_BYTES];
-	bool any_recursive = false;
+	unsigned flags = 0;
 	struct table table;
 
 	table_init(&table, &rule_sheet, output, json);
@@ -158,9 +164,12 @@ static int print_rules(const struct lockd_rules *rules, const char *output, bool
 		put_limit(&table, rule->waiters);
 		put_limit(&table, rule->hold_ms);
 		table_put_bool(&table, rule->rights & LOCKD_RULE_RECURSIVE);
-		any_recursive |= rule->rights & LOCKD_RULE_RECURSIVE;
+		table_put_bool(&table, rule->rights & LOCKD_RULE_LOG);
+		flags |= rule->rights;
 	}
-	if (!any_recursive)
+	if (!(flags & LOCKD_RULE_LOG))
+		table_hide(&table, "log");
+	if (!(flags & LOCKD_RULE_RECURSIVE))
 		table_hide(&table, "recursive");
 	return table_print(&table);
 }

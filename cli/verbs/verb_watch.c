@@ -37,8 +37,9 @@ static char *make_line(const struct lockd_news *news, bool terminal) {
 	else if (!*news->owner)
 		n = asprintf(&line, "%s %s %s%s", news->resume, event_kind_name(news->kind), news->name, details);
 	else
-		n = asprintf(&line, "%s %s %s %" PRIu64 " %s %s %" PRIu32 "%s", news->resume, event_kind_name(news->kind),
-			     news->name, news->token, news->owner, news->host, news->pid, details);
+		n = asprintf(&line, "%s %s %s %" PRIu64 " %s %s %" PRIu32 "%s", news->resume,
+			     event_kind_name(news->kind), news->name, news->token, news->owner, news->host, news->pid,
+			     details);
 	if (n < 0)
 		return NULL;
 	shown = visible_text(line);
@@ -59,7 +60,8 @@ static char *make_document(const struct lockd_news *news) {
 static void on_news(void *user, const struct lockd_news *news) {
 	struct watch *watch = user;
 
-	line_queue_add(&watch->lines, watch->json ? make_document(news) : make_line(news, watch->terminal), news->resume);
+	line_queue_add(&watch->lines, watch->json ? make_document(news) : make_line(news, watch->terminal),
+		       news->resume);
 }
 
 static void on_refused(void *user, enum lockd_status status) {

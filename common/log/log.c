@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LINE_BYTES_MAX = 2047, TIME_BYTES_MAX = 40 }; /* with the terminator */
+enum { LINE_BYTES_MAX = 4095, TIME_BYTES_MAX = 40 }; /* with the terminator */
 
 static struct {
 	_Atomic enum log_level level;
@@ -129,7 +129,8 @@ int log_start_queue(void) {
 }
 
 static enum log_class class_of(enum log_level level, const char *line) {
-	if (strncmp(line, "event=audit ", strlen("event=audit ")) == 0)
+	if (strncmp(line, "event=audit ", strlen("event=audit ")) == 0 ||
+	    strncmp(line, "event=grant", strlen("event=grant")) == 0)
 		return LOG_CLASS_AUDIT;
 	return level == LOG_LEVEL_ERROR ? LOG_CLASS_ERROR : LOG_CLASS_ORDINARY;
 }

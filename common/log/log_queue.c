@@ -186,6 +186,15 @@ void log_queue_wait(void) {
 	pthread_mutex_unlock(&lock);
 }
 
+bool log_queue_is_idle(void) {
+	bool idle;
+
+	pthread_mutex_lock(&lock);
+	idle = !writing && filling->n == 0;
+	pthread_mutex_unlock(&lock);
+	return idle;
+}
+
 void log_queue_flush(void) {
 	const int64_t end_ms = clock_read_ms(CLOCK_MONOTONIC) + LOG_QUEUE_FLUSH_MS;
 

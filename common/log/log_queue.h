@@ -8,6 +8,7 @@
 #ifndef COMMON_LOG_LOG_QUEUE_H
 #define COMMON_LOG_LOG_QUEUE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -40,6 +41,8 @@ void log_queue_put(enum log_class class, const char *line, size_t n);
 /* Waits until the queued lines are written, for at most LOG_QUEUE_WAIT_MS. After a timeout, further calls return at
  * once until the thread has caught up. */
 void log_queue_wait(void);
+
+bool log_queue_is_idle(void);
 
 /* Waits until everything is written. Gives up after LOG_QUEUE_FLUSH_IDLE_MS without progress, or after
  * LOG_QUEUE_FLUSH_MS in total. */

@@ -607,7 +607,7 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 
 *rule ls*
 	Lists the rules that apply to you or that you may change. A limit that is not set appears as "-" in the table
-	and as 0 in JSON. The column RECURSIVE appears if some rule is recursive.
+	and as 0 in JSON. The columns RECURSIVE and LOG appear if some rule has that option.
 
 *rule test* _PRINCIPAL_ _PERMISSIONS_ _NAME_
 	Reports whether the principal has these permissions on the lock, and shows the deciding rules. To test your own
@@ -1114,6 +1114,10 @@ JSON output always includes this information, in the field "answer".
 *--recursive*
 	Also apply the rule's permissions and *--max-hold* where a longer prefix has rules. Those can add permissions
 	and set another maximum hold time. Refused with status 70 while a node runs release 0.9.0.
+
+*--log*
+	Log every grant under _PREFIX_ and its end, for all principals and longer prefixes; see LOGGING in *lockd*(8). A
+	change that ends the logging of a prefix prints a warning. Refused like *--recursive*.
 
 *--limit* _LIST_
 	Quotas for each matching principal, such as _sessions=200,locks=200,waiters=50_. Requires a rule without a

@@ -665,6 +665,44 @@ A node or gateway whose timer fires at least 250 ms late logs *this process was 
 _paused_ms_. The pause can have begun up to a second before the timer was due. Look for a CPU limit, swapping or a
 suspended machine.
 
+## Grants
+
+At the levels *info* and *debug*, the leader of a Raft group logs each grant under the prefix of a rule with *--log*,
+and its end. These audit records have no rate limit. Wrapped here, they look like this:
+
+```
+event=grant lock="deploy" token=266240 session=7.1.196608 who="user:deploy" owner="ci"
+  host="10.0.0.7 [repo:acme/app]" pid=4711 label="run 7" number=41 revision=524288 age_ms=0
+event=grant-end lock="deploy" token=266240 cause=revoked released=yes session=7.1.196608 ...
+```
+
+_cause_, _released_
+	_released_, _expired_, _handover_, or a cause of *history* in *lockctl*(1); and whether the holder gave the
+	lock up itself. A downgrade or handover ends one grant and begins another. A slot move does neither, but can
+	change the _session_ of a lease by name. A cached lock is one grant however often it is used, and can end with a
+	higher token.
+
+_session_, _who_, _owner_, _host_, _pid_, _label_
+	The holder, as in *Expired holders*. A gateway adds the workload to _host_.
+
+_age_ms_, _min_age_ms_
+	How long before the line the event happened. It is a minimum if the node replayed the event or received it late.
+
+_number_, _repeated_
+	Each group numbers its records consecutively. A new leader writes those that its predecessor may not have written,
+	with _repeated=yes_.
+
+Requests never wait for these lines. Each node keeps the latest 16,384 records of a group in memory. A leader that lacks
+a record that may be unwritten reports the numbers:
+
+```
+event=grant-gap first=1 last=40 cause=restart-or-snapshot
+```
+
+This is normal after all nodes have restarted; look for these numbers in the earlier logs. With _cause=overflow_, the
+log was read too slowly. With _cause=recovery_, a recovery or restore may have lost grants from _first_ on, and their
+numbers are used again. Grants that a recovery discards have no _grant-end_.
+
 ## Expired holders
 
 At the levels *info* and *debug*, the leader of a Raft group logs one line when a session or lease expires while it
@@ -680,8 +718,8 @@ _lock_, _token_, _locks_, _lock2_ to _lock5_
 	The first lock with its fencing token, the number of locks, and up to four more names if they fit into the line.
 
 _kind_, _session_, _who_, _owner_, _host_, _pid_, _label_
-	The holder, which is a _session_ or a _lease_. _who_ is its authenticated principal. Empty fields are omitted, and
-	long ones are shortened. Values are never logged.
+	The holder, which is a _session_ or a _lease_. _who_ is its authenticated principal. Empty fields are omitted.
+	Values are never logged.
 
 _ttl_ms_, _renewed_ms_ago_
 	The TTL, and the age of the last accepted renewal or of the request that began the session or lease. The age is

@@ -49,8 +49,8 @@ _rights_
 	*LOCKD_MAY_REVOKE* (recall, revoke and end cooldowns) and *LOCKD_MAY_ADMINISTER* (change rules). On the empty
 	prefix, *LOCKD_MAY_ADMINISTER* also covers membership, backups and other clients' sessions.
 
-	Add *LOCKD_RULE_RECURSIVE* to make the rule apply also where a longer prefix has rules. Rules that the library
-	returns can have this flag too.
+	Add *LOCKD_RULE_RECURSIVE* to make the rule apply also where a longer prefix has rules, and *LOCKD_RULE_LOG* to
+	have all grants under the prefix logged. Rules that the library returns can have these flags too.
 
 _sessions_, _locks_, _waiters_
 	The maximum that each matching principal may have at one time; 0 sets no limit. These require an empty prefix.
@@ -95,7 +95,7 @@ entry.
 	The cluster already has the maximum of 1024 rules.
 
 *TOO_OLD*
-	The rule is recursive, and some node runs release 0.9.0. Upgrade all nodes.
+	The rule has a flag, and some node runs release 0.9.0. Upgrade all nodes.
 
 *MISUSE*
 	An argument is missing or out of range.

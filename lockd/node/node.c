@@ -279,6 +279,7 @@ static void node_handle(struct node *node, const struct node_event *event) {
 		node_step_down(node);
 		break;
 	case NODE_SAVE_UNBLOCKED: node->blocked = false; break;
+	case NODE_LOG_WRITTEN: node->log_pending = false; break;
 	case NODE_DISK_PROBED: health_note_probed(node); break;
 	case NODE_DISK_CONDITION: node->health.fault = event->condition == QUORUM_OK ? 0 : event->condition; break;
 	case NODE_PEER_MET: candidate_meet(node, event->met); break;
@@ -344,9 +345,10 @@ static void node_fill_effects(struct node *node, struct node_effects *effects) {
 		.apply_work = turn->apply_work,
 		.paused_ms = node->expiries.paused_ms,
 		.probe_disk = node->health.probe,
+		.log_pending = node->log_pending,
 		.staged_done = node->staged_done,
 		.members_changed = node->members_changed,
-		.deadline = UINT64_MAX,
+		.deadline = node->log_pending ? node->clocks.mono + GRANT_LOG_POLL_US : UINT64_MAX,
 		.stopped = node->stopping && node_is_idle(node),
 		.fatal = node->fatal,
 	};
@@ -392,6 +394,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	health_advance(node);
 	spares_watch(node);
 	hello_repeat(node);
+	grant_log_advance(node);
 	if (node->expiries.period_end > 0)
 		expiry_log_advance(node);
 	if (node->clocks.mono >= node->census.weigh_at)

@@ -164,6 +164,7 @@ enum node_event_kind {
 	NODE_FOUND, /* blank node: found a cluster from `configuration` (packed command.Configuration), `incarnation`,
 		       `epoch` */
 	NODE_STOP,  /* graceful stop: give up leadership, admit nothing more */
+	NODE_LOG_WRITTEN, /* all traces so far have left the process; see effects.log_pending */
 };
 
 struct node_bytes {
@@ -350,6 +351,7 @@ struct node_effects {
 	size_t read_work, apply_work; /* as in struct turn */
 	uint32_t paused_ms;           /* the total time by which steps were overdue; wraps around */
 	bool probe_disk;      /* write and sync a few bytes in the data directory, then report NODE_DISK_PROBED */
+	bool log_pending;     /* grant records are on their way to the log: report NODE_LOG_WRITTEN in a later step */
 	bool staged_done;     /* the rows of SNAPSHOT_STAGED are not needed any more */
 	bool members_changed; /* node_get_member() says something else than before the step */
 	raft_usec deadline;   /* call again by then (monotonic clock), even without events */

@@ -469,6 +469,7 @@ static void replica_take_over(struct replica *replica) {
 
 	leases_take_over(replica);
 	seats_take_over(replica);
+	grant_log_take_over(replica);
 	replica->ready = true;
 	while (state_next_crowded(replica->state, &at, &name))
 		replica_settle(replica, name);

@@ -43,6 +43,7 @@
 #include "lockd/node/serve/tls_status.h"
 #include "lockd/node/log/snapshot.h"
 #include "lockd/node/write/expiry_log.h"
+#include "lockd/node/write/grant_log.h"
 #include "lockd/node/write/group_clock.h"
 #include "lockd/node/write/group_sync.h"
 #include "lockd/node/write/lock_timers.h"
@@ -124,6 +125,7 @@ struct replica {
 	raft_usec catch_up_until; /* boot clock; entries that arrive before this time count as late */
 	struct upgrade upgrade;
 	struct audit audit;
+	struct grant_log grant_log;
 };
 
 struct node {
@@ -161,6 +163,7 @@ struct node {
 	bool stalled; /* a save of some group is outstanding, and none has become durable for config.stall */
 	raft_usec saved_at; /* mono: when a save of any group last became durable */
 	bool stopping;
+	bool log_pending; /* as in struct node_effects */
 
 	struct raft_clocks clocks; /* of this turn */
 	raft_usec started;

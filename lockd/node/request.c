@@ -444,7 +444,7 @@ static void request_transfer_leader(const struct request *request) {
  * compiler reports a new request. */
 static bool request_is_ahead(const struct request *request) {
 	if (request->body->body_case == CLIENT__REQUEST__BODY_SET_RULE &&
-	    request->body->set_rule->rule->rights & STATE_RECURSIVE &&
+	    request->body->set_rule->rule->rights & STATE_RULE_FLAGS &&
 	    state_get_version(request->replica->state).current < STATE_MACHINE_VERSION_CLOSED)
 		return true;
 	switch (request->body->body_case) {

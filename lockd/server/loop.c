@@ -230,6 +230,8 @@ static void send_to_client(struct loop *loop, const struct node_client_frame *fr
 
 /* Saves go first: our own disk works while the peers get the entries. Each connection is flushed once. */
 static void execute(struct loop *loop, const struct node_effects *effects) {
+	bool awaits_log = false;
+
 	if (effects->fatal)
 		fatal_stop("reason=\"%s\"", effects->fatal);
 
@@ -240,15 +242,18 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 		peers_send(&loop->peers, &effects->peer_frames[i]);
 	peers_flush(&loop->peers);
 
-	/* Before the answers: a node that is killed in between must not have confirmed what its audit trail lacks. */
+	/* Before the answers: a node that is killed in between must not have confirmed what its audit trail lacks.
+	 * Grant records need no wait, because the next leader repeats them. */
 	for (size_t i = 0; i < effects->n_traces; i++) {
+		awaits_log |= strncmp(effects->traces[i].text, "event=grant", strlen("event=grant")) != 0;
 		if (effects->traces[i].group <= NODE_GROUP_MEMBERS)
 			log_event("%s", effects->traces[i].text);
 		else
 			log_event("%s group=%u", effects->traces[i].text, effects->traces[i].group);
 	}
-	if (effects->n_traces > 0)
+	if (awaits_log)
 		log_queue_wait();
+	loop->log_pending = effects->log_pending;
 	for (size_t i = 0; i < effects->n_client_frames; i++)
 		send_to_client(loop, &effects->client_frames[i]);
 	client_connections_flush(&loop->clients);
@@ -339,6 +344,8 @@ static void turn(struct loop *loop) {
 	founding_tick(&loop->founding, &loop->peers, &loop->events);
 
 	tell_cover(loop);
+	if (loop->log_pending && log_queue_is_idle())
+		events_add(&loop->events, NODE_LOG_WRITTEN);
 
 	node_step(loop->node, &node_clocks, loop->events.all, loop->events.n, &effects);
 	execute(loop, &effects);

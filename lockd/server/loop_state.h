@@ -66,7 +66,8 @@ struct loop {
 	raft_usec stage_until;
 	raft_usec proxies_due; /* when to check that proxying nodes are still members; 0: no check is pending */
 	bool node_stopped;
-	bool superseded; /* the node has stopped serving for good (superseded.h) */
+	bool log_pending; /* as in struct node_effects */
+	bool superseded;  /* the node has stopped serving for good (superseded.h) */
 	bool ready;
 	bool restoring;        /* the store replaces a corrupt one and has not caught up yet */
 	raft_usec full_since;  /* when the log's disk became full; 0: it has space */

@@ -14,6 +14,7 @@
 #include "lockd/state/sessions/roster.h"
 #include "state.h"
 #include "lockd/state/sessions/session_end_sync.h"
+#include "lockd/state/locks/grant_record.h"
 #include "lockd/state/locks/timer.h"
 #include "lockd/state/locks/value.h"
 
@@ -441,6 +442,7 @@ struct state {
 	struct pool results_pool, locks_pools[STATE_POOLED_NAME_BYTES_MAX + 1];
 
 	struct history history;
+	struct grant_records grant_records;
 	struct outcome_list outcomes;
 	struct arena arena;
 	struct recovery_row recoveries[LIMIT_GROUPS_MAX + 1]; /* by group */
@@ -810,6 +812,27 @@ static inline int text_compare(struct state_text a, struct state_text b) {
 	int order = n > 0 ? memcmp(a.bytes, b.bytes, n) : 0;
 
 	return order != 0 ? order : (a.n > b.n) - (a.n < b.n);
+}
+
+/* Copies the text to *at, which advances. */
+static inline struct state_text text_copy(uint8_t **at, struct state_text text) {
+	struct state_text copy = {.bytes = *at, .n = text.n};
+
+	if (text.n > 0)
+		memcpy(*at, text.bytes, text.n);
+	*at += text.n;
+	return copy;
+}
+
+static inline uint64_t state_clock_us(const struct state *state) {
+	return state->config.clock_us ? *state->config.clock_us : 0;
+}
+
+static inline void grant_record_note(struct state *state, enum state_event_kind kind, enum state_cause cause,
+				     const struct lock *lock, uint64_t token, state_session_id holder) {
+	if (state->grant_records.n_prefixes > 0 && grant_records_cover(&state->grant_records, lock_name(lock)))
+		grant_records_add(state, (struct state_event){.kind = kind, .cause = cause, .name = lock_name(lock),
+							       .token = token, .session = holder});
 }
 
 /* Borrowed text of a decoded field. */

@@ -61,6 +61,7 @@ struct state *state_free(struct state *state) {
 	for (uint32_t group = 0; group <= LIMIT_GROUPS_MAX; group++)
 		free(state->added[group]);
 	history_deinit(&state->history);
+	grant_records_deinit(&state->grant_records);
 	outcome_deinit(&state->outcomes);
 	chunk_deinit(&state->cut_records);
 	arena_deinit(&state->arena);

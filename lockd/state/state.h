@@ -334,6 +334,8 @@ enum state_right {
 	STATE_MAY_ADMINISTER = 8, /* rules below the prefix; where that is empty members, backups and the sessions of others */
 	STATE_MAY_ALL = 15,
 	STATE_RECURSIVE = 16, /* no permission: the rule also applies where a longer prefix has rules. Version 15 */
+	STATE_LOGGED = 32,    /* no permission: all grants under the prefix are logged. Version 15 */
+	STATE_RULE_FLAGS = STATE_RECURSIVE | STATE_LOGGED,
 };
 
 /* One row: see record.Rule. */

@@ -330,6 +330,8 @@ class Watches(Cluster):
                 (lockd.NewsKind.GRANTED, lock.name, "a value", lock.token, self.session.id, os.getpid()),
             )
             self.assertEqual((released.kind, released.name), (lockd.NewsKind.RELEASED, lock.name))
+            self.assertEqual((released.cause, released.revoked, released.age_is_minimum), ("", False, False))
+            self.assertAlmostEqual(released.time, time.time(), delta=60)
             self.assertIsNone(watch.next_event(timeout=0))
         with self.client.watch(self.name, resume=granted.resume) as watch:
             # A cursor also has the positions of the other Raft groups, which can differ between two watches.

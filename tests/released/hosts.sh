@@ -125,7 +125,7 @@ facts() {
 	for name in direct socket leased redis/0/nightly; do
 		here 1 lockctl show $name --json | jq -c '{name, token, value, holder: .holder.id}'
 	done
-	here 1 lockctl rule ls --json | jq -c '.rules[] | del(.recursive | select(not))'
+	here 1 lockctl rule ls --json | jq -c '.rules[] | del(.recursive, .log | select(not))'
 }
 
 is_unchanged() {

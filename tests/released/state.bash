@@ -61,7 +61,7 @@ lock_facts() {
 	for name in {held,shared,permits}/\{g{1,2,3}\} multi/\{g{2,3}\} migrated; do
 		"$1" show "$name" --json | jq -c '{name, token, sessions: [.holder, .waiters[] | {id, pid, ttl_ms}]}'
 	done
-	"$1" rule ls --json | jq -c '.rules[] | del(.recursive | select(not))'
+	"$1" rule ls --json | jq -c '.rules[] | del(.recursive, .log | select(not))'
 	"$1" cluster groups --output group,ranges
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/sim.h"
 
+#include "tests/sim/checkers/checker_grant_log.h"
 #include "tests/sim/checkers/checker_settling.h"
 #include "tests/sim/clients/client_move.h"
 #include "tests/sim/util/memory.h"
@@ -124,6 +125,7 @@ void sim_run(uint64_t seed, const struct plan *plan, char *const *replay, struct
 	while (!liveness_is_reached(sim))
 		sim_step(sim);
 	checker_settling_run(sim);
+	checker_grant_log_finish(sim);
 	sim->totals.seeds = 1;
 	sim->totals.covered_runs = sim->plan.covered;
 	sim->totals.virtual_us = sim->now;

@@ -159,6 +159,7 @@ enum lockd_right {
 	LOCKD_MAY_ADMINISTER = 8, /* change rules of that prefix and longer ones; where it is empty also members, backups and the
 				     sessions of others */
 	LOCKD_RULE_RECURSIVE = 16, /* no permission: makes a rule apply also where a longer prefix has rules */
+	LOCKD_RULE_LOG = 32,       /* no permission: the nodes log all grants under the prefix */
 };
 
 /* The rules of the longest prefix that has any apply to a name, and so do the recursive rules of shorter prefixes. A

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RIGHTS_ALL = LOCKD_MAY_SEE | LOCKD_MAY_LOCK | LOCKD_MAY_REVOKE | LOCKD_MAY_ADMINISTER | LOCKD_RULE_RECURSIVE };
+enum { RIGHTS_ALL = 2 * LOCKD_RULE_LOG - 1 };
 
 static bool is_rule(const struct lockd_rule *rule) {
 	return LOCKD__IS_SUPPORTED(rule, sizeof *rule) && text_fits(rule->prefix, LIMIT_NAME_BYTES_MAX) &&
@@ -49,7 +49,7 @@ static enum lockd_status change(struct lockd_client *client, const struct lockd_
 	if (status != LOCKD_OK)
 		return status;
 	status = send_change(client, rule, remove, deadline_us);
-	/* A node of 0.9.0 takes LOCKD_RULE_RECURSIVE for a permission that is out of range. */
+	/* A node of 0.9.0 takes a rule's flag for a permission that is out of range. */
 	if (status == LOCKD_INVALID && strstr(client->error, "rights: "))
 		status = LOCKD_TOO_OLD;
 	lockd__client_leave_blocking(client);

@@ -41,8 +41,10 @@ static void peer_pack_state(struct replica *replica, Peer__Message *out, uint8_t
 		out->followed = following_find(replica->node);
 		survivor_pack(replica->node, out);
 	}
-	if (out->type == RAFT_HEARTBEAT)
+	if (out->type == RAFT_HEARTBEAT) {
 		out->state_index = replica->audit.question;
+		out->grants_logged = replica->grant_log.written;
+	}
 	if (out->type == RAFT_HEARTBEAT_REPLY && audit_answer(replica, &out->state_index, &hash)) {
 		replica_pack_hash(hash, hash_bytes);
 		out->state_hash = (ProtobufCBinaryData){.len = AUDIT_HASH_BYTES, .data = hash_bytes};
@@ -205,6 +207,8 @@ static void peer_take_state(struct replica *replica, const struct node_event *fr
 		bystander_hear(replica, in);
 	else if (in->n_log_ends > 0)
 		survivor_hear(replica->node, in);
+	if (in->type == RAFT_HEARTBEAT && in->term >= replica->status.term)
+		replica->grant_log.written = in->grants_logged;
 	if (in->type == RAFT_HEARTBEAT)
 		audit_hear_question(replica, in->state_index);
 	else if (in->type == RAFT_HEARTBEAT_REPLY && in->state_hash.len == AUDIT_HASH_BYTES)

@@ -122,7 +122,7 @@ bool upgrade_lags_rules(const struct replica *replica) {
 	    state_get_version(first).current < STATE_MACHINE_VERSION_CLOSED)
 		return false;
 	for (bool more = state_next_rule(first, NULL, &rule); more; more = state_next_rule(first, &rule, &rule))
-		if (rule.rights & STATE_RECURSIVE)
+		if (rule.rights & STATE_RULE_FLAGS)
 			return true;
 	return false;
 }

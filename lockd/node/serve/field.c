@@ -251,8 +251,8 @@ static bool field_rule(const Record__Rule *rule, struct field_fault *ret) {
 		return true;
 	if (rule->principal.len == 1 && rule->principal.data[0] == '*')
 		return FIELD_FAULT(ret, "principal: '*' is not allowed; use 'anybody' to match all clients");
-	if (rule->rights > (STATE_MAY_ALL | STATE_RECURSIVE))
-		return FIELD_FAULT(ret, "rights: %u is out of range; expected 0 to 31", rule->rights);
+	if (rule->rights > (STATE_MAY_ALL | STATE_RULE_FLAGS))
+		return FIELD_FAULT(ret, "rights: %u is out of range; expected 0 to 63", rule->rights);
 	return rule->prefix.len > 0 && (rule->sessions > 0 || rule->locks > 0 || rule->waiters > 0) &&
 	       FIELD_FAULT(ret, "sessions, locks, waiters: these limits apply per principal, so a rule that sets them "
 				"must have an empty prefix");

@@ -5,6 +5,7 @@
 #include "lockd/node/replica.h"
 
 #include "api/admin_operation.h"
+#include "api/log_quote.h"
 
 #include <assert.h>
 #include <lockd/status.h>
@@ -41,13 +42,36 @@ static void audit_log_add_value(struct deed *record, const char *key, ProtobufCB
 	audit_log_add_text(record, key, value.data, n);
 }
 
-void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id) {
+static void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id) {
 	struct state_session session;
 
 	/* Its sub-sessions in other groups can outlive a session. */
 	if (!state_get_session(replica->state, id, &session))
 		session = (struct state_session){.epoch = replica->node->epoch, .group = replica->group};
 	audit_log_add(record, " session=%u.%u.%llu", session.epoch, session.group, (unsigned long long)id);
+}
+
+void audit_log_add_field(struct deed *record, const char *key, struct state_text text) {
+	char quoted[2 * LIMIT_NAME_BYTES_MAX + 5];
+	size_t n = strlen(log_quote(text.bytes, text.n, sizeof quoted, quoted));
+
+	if (n > 0 && record->n + strlen(key) + n + sizeof " =\"\"" <= sizeof record->text)
+		audit_log_add(record, " %s=\"%s\"", key, quoted);
+}
+
+/* A sub-session appears under the ID of its session, as in the replies to reads. */
+void audit_log_add_holder(const struct replica *replica, struct deed *record, const struct state_session *session) {
+	if (session->parent > 0)
+		audit_log_add_session(replica->node->replicas[0], record, session->parent);
+	else
+		audit_log_add(record, " session=%u.%u.%llu", session->epoch, session->group,
+			      (unsigned long long)session->id);
+	audit_log_add_field(record, "who", session->principal);
+	audit_log_add_field(record, "owner", session->owner);
+	audit_log_add_field(record, "host", session->host);
+	if (session->pid > 0)
+		audit_log_add(record, " pid=%u", session->pid);
+	audit_log_add_field(record, "label", session->label);
 }
 
 static void audit_log_add_admin_operation(const struct replica *replica, struct deed *record,
@@ -72,7 +96,7 @@ static void audit_log_add_admin_operation(const struct replica *replica, struct 
 }
 
 static void audit_log_add_rule(struct deed *record, const char *action, const Record__Rule *rule, bool key_only) {
-	static const char *const names[] = {"see", "lock", "break", "admin", "recursive"};
+	static const char *const names[] = {"see", "lock", "break", "admin", "recursive", "log"};
 
 	audit_log_add(record, " did=%s", action);
 	audit_log_add_text(record, "prefix", rule->prefix.data, rule->prefix.len);

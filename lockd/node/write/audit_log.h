@@ -12,7 +12,8 @@
 struct client;
 struct replica;
 
-enum { AUDIT_LOG_BYTES_MAX = 1792 }; /* fits into one log line; longer records are truncated */
+/* Fits into one log line. It has room for a lock name and a holder in which every byte is escaped. */
+enum { AUDIT_LOG_BYTES_MAX = 3584 };
 
 struct deed {
 	char text[AUDIT_LOG_BYTES_MAX];
@@ -21,7 +22,9 @@ struct deed {
 
 /* Appends to the record, and truncates what does not fit. */
 void audit_log_add(struct deed *record, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id);
+/* Quotes the text. Omits it if it is empty or does not fit. */
+void audit_log_add_field(struct deed *record, const char *key, struct state_text text);
+void audit_log_add_holder(const struct replica *replica, struct deed *record, const struct state_session *session);
 
 /* Logs an authorized request that writes no log entry, before its result is known. */
 void audit_log_action(struct replica *replica, const struct client *client, const char *action);

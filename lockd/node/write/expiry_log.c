@@ -1,15 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/write/expiry_log.h"
 
-#include "api/log_quote.h"
 #include "lockd/node/replica.h"
 #include "lockd/state/sessions/expiry.h"
 
 #include <inttypes.h>
 #include <string.h>
-
-/* With these sizes, all fields except the further lock names always fit into a record. */
-enum { QUOTED_NAME_BYTES = LIMIT_NAME_BYTES_MAX + 5, QUOTED_HOLDER_BYTES = 165 };
 
 static_assert((int)EXPIRY_CLASSES == USAGE_EXPIRY_CLASSES, "each class is a resource");
 
@@ -34,31 +30,8 @@ static enum expiry_class classify(const struct state_expiry *expiry, const struc
 	return (lease && lease->observed.renewed) || !expiry->has_value ? EXPIRY_LEASE : EXPIRY_LEASE_OR_KEY;
 }
 
-/* Omits a text that is empty or does not fit into the line. */
-static void add_text(struct deed *line, const char *key, struct state_text text, size_t size) {
-	char quoted[QUOTED_NAME_BYTES];
-	size_t n = strlen(log_quote(text.bytes, text.n, size, quoted));
-
-	if (n > 0 && line->n + strlen(key) + n + sizeof " =\"\"" <= sizeof line->text)
-		audit_log_add(line, " %s=\"%s\"", key, quoted);
-}
-
 static void add_age(struct deed *line, const char *key, const struct node *node, raft_usec at) {
 	audit_log_add(line, " %s=%" PRIu64, key, (node->clocks.boot - at) / 1000);
-}
-
-/* A sub-session appears under the ID of its session, as in the replies to reads. */
-static void add_holder(struct deed *line, const struct replica *replica, const struct state_session *session) {
-	if (session->parent > 0)
-		audit_log_add_session(replica->node->replicas[0], line, session->parent);
-	else
-		audit_log_add(line, " session=%u.%u.%" PRIu64, session->epoch, session->group, session->id);
-	add_text(line, "who", session->principal, QUOTED_HOLDER_BYTES);
-	add_text(line, "owner", session->owner, QUOTED_HOLDER_BYTES);
-	add_text(line, "host", session->host, QUOTED_HOLDER_BYTES);
-	if (session->pid > 0)
-		audit_log_add(line, " pid=%u", session->pid);
-	add_text(line, "label", session->label, QUOTED_HOLDER_BYTES);
 }
 
 static void add_connection(struct deed *line, struct node *node, node_connection connection) {
@@ -99,10 +72,10 @@ static void write_line(struct replica *replica, const struct state_expiry *expir
 	struct deed line = {0};
 
 	audit_log_add(&line, "event=%s", expiry->max_hold_ms > 0 ? "max-hold" : "expired");
-	add_text(&line, keys[0], expiry->names[0], QUOTED_NAME_BYTES);
+	audit_log_add_field(&line, keys[0], expiry->names[0]);
 	audit_log_add(&line, " token=%" PRIu64 " locks=%u kind=%s", expiry->token, expiry->locks,
 		      expiry->named_lease ? "lease" : "session");
-	add_holder(&line, replica, session);
+	audit_log_add_holder(replica, &line, session);
 	if (expiry->max_hold_ms > 0) {
 		audit_log_add(&line, " max_hold_ms=%u", expiry->max_hold_ms);
 	} else if (session->detached) {
@@ -118,7 +91,7 @@ static void write_line(struct replica *replica, const struct state_expiry *expir
 	}
 	audit_log_add(&line, " revision=%" PRIu64, expiry->revision);
 	for (size_t i = 1; i < STATE_EXPIRY_NAMES_MAX; i++)
-		add_text(&line, keys[i], expiry->names[i], QUOTED_NAME_BYTES);
+		audit_log_add_field(&line, keys[i], expiry->names[i]);
 	turn_trace(&replica->node->turn, replica->group, line.text);
 }
 

@@ -36,7 +36,7 @@ static const char *take_option(const char *name, const char *value, Record__Rule
 	if (value && strcmp(name, "--limit") == 0)
 		return rule_limits_parse(value, limits) ? NULL : "--limit: " RULE_LIMITS_EXPECTED;
 	if (!value || strcmp(name, "--max-hold") != 0)
-		return "the options are --recursive, --limit LIST and --max-hold DURATION";
+		return "the options are --recursive, --log, --limit LIST and --max-hold DURATION";
 	if (duration_parse_up_to(value, LIMIT_COOLDOWN_MS_MAX, &ms) < 0 || ms == 0)
 		return "--max-hold: expected a duration of less than 31 days, such as 1h";
 	rule->hold_ms = (uint32_t)ms;
@@ -62,8 +62,8 @@ const char *config_add_rule(struct config *config, const char *value) {
 			operands[n++] = word;
 			continue;
 		}
-		if (strcmp(word, "--recursive") == 0) {
-			flags = LOCKD_RULE_RECURSIVE;
+		if (strcmp(word, "--recursive") == 0 || strcmp(word, "--log") == 0) {
+			flags |= strcmp(word, "--log") == 0 ? LOCKD_RULE_LOG : LOCKD_RULE_RECURSIVE;
 			continue;
 		}
 		(void)strsep(&argument, "=");

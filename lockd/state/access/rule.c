@@ -231,7 +231,7 @@ bool rule_is_valid(const Record__Rule *rule) {
 	bool counts = rule->sessions > 0 || rule->locks > 0 || rule->waiters > 0;
 
 	return rule->prefix.len <= LIMIT_NAME_BYTES_MAX && rule->principal.len > 0 &&
-	       rule->principal.len <= LIMIT_PRINCIPAL_BYTES_MAX && rule->rights <= (STATE_MAY_ALL | STATE_RECURSIVE) &&
+	       rule->principal.len <= LIMIT_PRINCIPAL_BYTES_MAX && rule->rights <= (STATE_MAY_ALL | STATE_RULE_FLAGS) &&
 	       (!counts || rule->prefix.len == 0) && rule->hold_ms / (24 * 60 * 60 * 1000) < LIMIT_REST_DAYS_MAX;
 }
 
@@ -283,7 +283,7 @@ static int rule_change(struct state *state, struct state_text principal, const C
 	struct rule *old, *new = NULL;
 
 	if (!set->rule || !rule_is_valid(set->rule) ||
-	    (set->rule->rights & STATE_RECURSIVE && state->version < STATE_MACHINE_VERSION_CLOSED))
+	    (set->rule->rights & STATE_RULE_FLAGS && state->version < STATE_MACHINE_VERSION_CLOSED))
 		return LOCKD_INVALID;
 	to = rule_of(set->rule);
 	old = rule_find(state, to.prefix, to.principal);
@@ -309,6 +309,7 @@ static int rule_change(struct state *state, struct state_text principal, const C
 	free(old);
 	if (new)
 		row_add(state, STATE_RULE, &new->row);
+	grant_records_find_prefixes(state);
 	return LOCKD_OK;
 }
 
@@ -337,6 +338,7 @@ void state_add_first_rule(struct state *state, const Record__Rule *rule) {
 		free(old);
 	}
 	row_add(state, STATE_RULE, &rule_insert(&state->rules, &from)->row);
+	grant_records_find_prefixes(state);
 }
 
 void rules_free_all(struct rules *rules) {

@@ -47,6 +47,7 @@ void rules_sync(struct state *state, const Command__SyncRules *sync) {
 		row_add(state, STATE_RULE, &rule->row);
 	}
 	group_change(state)->rules_version = sync->version;
+	grant_records_find_prefixes(state);
 	outcome_rule(state);
 }
 

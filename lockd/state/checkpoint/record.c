@@ -87,7 +87,8 @@ static uint8_t *record_of_group(const struct state_group *group, uint8_t *out) {
 	out = varint_put_field(out, 3, group->rules_version);
 	out = varint_put_field(out, 4, group->terminations);
 	out = varint_put_field(out, 5, group->longest_lease_ms);
-	return varint_put_field(out, 6, group->longest_holder_ms);
+	out = varint_put_field(out, 6, group->longest_holder_ms);
+	return varint_put_field(out, 7, group->grant_records);
 }
 
 static uint8_t *record_of_termination(const struct state_termination *termination, uint8_t *out) {

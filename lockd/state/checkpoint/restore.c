@@ -63,7 +63,8 @@ static int restore_group(struct state *state, state_row_id id, const Record__Gro
 	if (state->group.row.id || r->clock_us > INT64_MAX)
 		return -EBADMSG;
 	state->group.values = (struct state_group){r->clock_us,     r->tick,             r->rules_version,
-						   r->terminations, r->longest_lease_ms, r->longest_holder_ms};
+						   r->terminations, r->longest_lease_ms, r->longest_holder_ms,
+						   r->grant_records};
 	*ret_row = &state->group.row;
 	return row_restore(state, STATE_GROUP, id, *ret_row);
 }
@@ -469,6 +470,7 @@ int state_restored(struct state *state, const struct state_cut *cut) {
 
 	row_restored(state);
 	lock_find_unsettled(state);
+	grant_records_find_prefixes(state);
 	state->index = cut->index;
 	state->term = cut->term;
 	state->version = cut->machine_version;

@@ -97,7 +97,7 @@ static struct change *history_append(struct state *state, const struct lock *loc
 	change = history_at(history, history->n++);
 	*change = (struct change){
 		.revision = state->revision,
-		.applied_us = state->config.clock_us ? *state->config.clock_us : 0,
+		.applied_us = state_clock_us(state),
 		.name_hash = XXH3_64bits(lock->name, lock->name_n),
 		.text = text,
 		.name_n = lock->name_n,
@@ -172,7 +172,10 @@ void history_lead(struct state *state, const struct lock *lock, uint64_t ended_t
 		change->cause = history_session_cause(state->ending, ended_holder);
 		change->ended_token = ended_token;
 		change->ended_holder = ended_holder->id;
+		grant_record_note(state, change->ended, change->cause, lock, ended_token, ended_holder->id);
 	}
+	if (leader)
+		grant_record_note(state, STATE_GRANTED, STATE_CAUSE_NONE, lock, change->token, change->holder);
 }
 
 void history_note(struct state *state, enum state_event_kind kind, const struct lock *lock, const struct grant *grant) {
@@ -182,6 +185,8 @@ void history_note(struct state *state, enum state_event_kind kind, const struct 
 	change->cause = history_cause(state, kind, grant);
 	change->token = grant ? grant->token : 0;
 	change->holder = grant ? grant->holder->id : 0;
+	if (kind < STATE_RECALLED)
+		grant_record_note(state, kind, change->cause, lock, change->token, change->holder);
 }
 
 void history_move(struct state *state, enum state_event_kind kind, struct state_event_move move) {

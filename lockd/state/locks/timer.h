@@ -15,6 +15,7 @@ struct state_group {
 	uint64_t clock_us, tick;
 	uint64_t rules_version, terminations;
 	uint32_t longest_lease_ms, longest_holder_ms;
+	uint64_t grant_records;
 };
 
 const struct state_group *state_get_group(const struct state *state);

@@ -84,7 +84,11 @@ static void handover_take_over(struct state *state, struct session *from, struct
 		successor->floor = grant->sequence + 1;
 		lock_touch(state, grant_lock(grant));
 		row_change(state, &grant->row);
+		grant_record_note(state, STATE_RELEASED, STATE_CAUSE_HANDOVER, grant_lock(grant), grant->token,
+				  from->id);
 		grant_move(state, grant, successor);
+		grant_record_note(state, STATE_GRANTED, STATE_CAUSE_HANDOVER, grant_lock(grant), grant->token,
+				  successor->id);
 		if (hold_ms > 0) {
 			/* A client must not evade the max-hold of an access rule by handing over to itself. */
 			if (rule_hold_ms(state, successor, lock_name(grant_lock(grant))) == 0)

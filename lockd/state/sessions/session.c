@@ -35,15 +35,6 @@ struct session *session_find_nonce(const struct state *state, const uint8_t *non
 	return RB_FIND(session_nonces, (struct session_nonces *)&state->nonces, &key);
 }
 
-static struct state_text session_text(uint8_t **at, struct state_text text) {
-	struct state_text copy = {.bytes = *at, .n = text.n};
-
-	if (text.n > 0)
-		memcpy(*at, text.bytes, text.n);
-	*at += text.n;
-	return copy;
-}
-
 /* With copies of the texts, in no tree yet. */
 struct session *session_new(const uint8_t *nonce, struct state_text owner, struct state_text host,
 			    struct state_text label) {
@@ -51,9 +42,9 @@ struct session *session_new(const uint8_t *nonce, struct state_text owner, struc
 	uint8_t *texts = (uint8_t *)(session + 1);
 
 	memcpy(session->nonce, nonce, sizeof(session->nonce));
-	session->owner = session_text(&texts, owner);
-	session->host = session_text(&texts, host);
-	session->label = session_text(&texts, label);
+	session->owner = text_copy(&texts, owner);
+	session->host = text_copy(&texts, host);
+	session->label = text_copy(&texts, label);
 	RB_INIT(&session->results);
 	RB_INIT(&session->seats);
 	RB_INIT(&session->held);

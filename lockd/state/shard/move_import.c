@@ -186,6 +186,7 @@ static void import_commit(struct state *state, struct slot_import *incoming, uin
 	unpacked = import_unpack(state, incoming);
 	assert(unpacked);
 	state->arriving = false;
+	grant_records_find_prefixes(state);
 	for (uint32_t i = 0; i < incoming->n_rows; i++)
 		import_announce(state, incoming->rows[i]);
 }

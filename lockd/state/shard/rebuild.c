@@ -98,6 +98,8 @@ struct state *state_rebuild(const struct state *first, const struct state *survi
 				      .group = plan->group, .generation = plan->generation, .wait_ms = plan->wait_ms});
 	rebuild_slots(state, first);
 	rebuild_rules(state, first);
+	grant_records_find_prefixes(state);
+	group_change(state)->grant_records = survivor->group.values.grant_records;
 	rebuild_cooldowns(state, survivor, dealt);
 	state_raise_tokens(state, plan->token);
 	state_raise_tokens(state, state_highest_token(survivor));

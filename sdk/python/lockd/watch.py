@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import ctypes
 import enum
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -58,7 +58,7 @@ class News:
     label: str = ""  # of the session
     cause: str = ""  # of a recall or an end, such as "revoked" or "max-hold"; see history in lockctl(1)
     revoked: bool = False  # the recall or the end was a revocation
-    time: float = 0  # on the scale of time.time(); 0 for a gap
+    time: float = field(default=0, compare=False)  # an estimate on the scale of time.time(); 0 for a gap
     age_is_minimum: bool = False  # the event may be earlier than `time`, because the node applied it late
 
 

@@ -100,7 +100,7 @@ runs() {
 	kill -0 "$holder" || fail "the holder has lost its lock"
 	on 4 lockctl lease renew leased "$lease_token"
 	on 4 lockctl rule ls --json
-	jq -c '.rules[] | del(.recursive | select(not))' "$out" | cmp -s - "$work/rules" || fail "the access rules have changed"
+	jq -c '.rules[] | del(.recursive, .log | select(not))' "$out" | cmp -s - "$work/rules" || fail "the access rules have changed"
 	on 4 lockctl lock counter --quiet -- printenv LOCKD_TOKEN
 	next=$(<"$out")
 	[ "$next" -gt "$token" ] || fail "the fencing token $next follows $token"
@@ -159,7 +159,7 @@ on 4 lockctl lease acquire leased --ttl 1h
 lease_token=$(<"$out") token=0
 on 4 lockctl rule ls --json
 printed user:app
-jq -c '.rules[] | del(.recursive | select(not))' "$out" >"$work/rules"
+jq -c '.rules[] | del(.recursive, .log | select(not))' "$out" >"$work/rules"
 runs old
 
 echo "Upgrading to ${version[new]}"

@@ -15,9 +15,9 @@ static void check_version(const struct state *state, uint32_t node, uint32_t gro
 	if (state_get_version(state).current != STATE_MACHINE_VERSION_CLOSED - 1)
 		return;
 	for (bool more = state_next_rule(state, NULL, &rule); more; more = state_next_rule(state, &rule, &rule))
-		if (rule.rights & STATE_RECURSIVE)
+		if (rule.rights & STATE_RULE_FLAGS)
 			verdict_fail(VERDICT_SAFETY, "P15 rule-before-its-version",
-				     "n%u has a recursive rule in group %u at version 14", node, group);
+				     "n%u has a rule with a flag in group %u at version 14", node, group);
 }
 
 void checker_rules_applied(struct sim *sim, uint32_t node) {

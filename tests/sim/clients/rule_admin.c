@@ -86,6 +86,7 @@ static void draw(struct sim *sim) {
 	rule.principal = text(principals[prng_range(prng, 0, sizeof(principals) / sizeof(*principals) - 1)]);
 	rule.rights = prng_chance(prng, 700000) ? STATE_MAY_ALL : (uint32_t)prng_range(prng, 0, STATE_MAY_ALL);
 	rule.rights |= prng_chance(prng, 250000) ? STATE_RECURSIVE : 0;
+	rule.rights |= prng_chance(prng, 400000) ? STATE_LOGGED : 0;
 	rule.hold_ms = sometimes(prng, 2000);
 	if (rule.prefix.len == 0) {
 		rule.sessions = sometimes(prng, 4);

@@ -38,6 +38,12 @@ struct host_progress {
 
 struct host {
 	raft_usec elected_at[SIM_GROUPS_MAX]; /* on its boot clock */
+	struct host_line {
+		uint32_t group;
+		uint64_t first, last;
+	} *lines; /* the numbers of the grant records that wait in its log queue */
+	size_t n_lines, lines_size;
+	sim_usec lines_written_at;
 	raft_usec connection_closed_at;       /* the latest of a client, on the same clock */
 	uint32_t id;
 	uint32_t group; /* that the world has turned to (groups.h) */

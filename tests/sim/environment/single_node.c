@@ -22,7 +22,7 @@ void single_node_start(struct single_node *single, const struct node_config *con
 
 /* Delivers the completed saves and `event`, which may be NULL. If there are none, skips to the node's deadline. */
 static void step(struct single_node *single, const struct node_event *event) {
-	struct node_event events[SIM_GROUPS_MAX + 1];
+	struct node_event events[SIM_GROUPS_MAX + 2];
 	struct node_effects effects = {0};
 	size_t n = 0;
 
@@ -31,6 +31,8 @@ static void step(struct single_node *single, const struct node_event *event) {
 			events[n++] = (struct node_event){.kind = NODE_SAVED, .group = i + 1, .seq = single->saved[i]};
 		single->saved[i] = 0;
 	}
+	if (single->log_pending)
+		events[n++] = (struct node_event){.kind = NODE_LOG_WRITTEN};
 	if (event)
 		events[n++] = *event;
 	if (n == 0 && single->deadline > single->clocks.mono)
@@ -39,6 +41,7 @@ static void step(struct single_node *single, const struct node_event *event) {
 	if (effects.fatal)
 		verdict_fail(VERDICT_SAFETY, "P13 fatal", "single node: %s", effects.fatal);
 	single->deadline = effects.deadline;
+	single->log_pending = effects.log_pending;
 	for (size_t i = 0; i < effects.n_saves; i++)
 		single->saved[effects.saves[i].group - 1] = effects.saves[i].seq;
 	for (size_t i = 0; i < effects.n_client_frames; i++) {

@@ -9,6 +9,7 @@ struct single_node {
 	struct node *node;
 	struct raft_clocks clocks;
 	raft_usec deadline;
+	bool log_pending;
 	uint64_t saved[SIM_GROUPS_MAX]; /* sequence number of a save to report in the next step; 0: none */
 	int status;                     /* of the last reply */
 };

@@ -166,7 +166,18 @@ struct model_lock {
 	size_t n_changes, changes_size;
 };
 
+/* A grant under a logged prefix, or its end. */
+struct model_record {
+	uint64_t revision, token, session;
+	uint32_t lock;
+	bool ends;
+	uint64_t number; /* of the line that shows it; 0: none yet */
+	bool covered;    /* some log has a line or a gap record whose number is this record's position, from 1 */
+};
+
 struct model {
+	struct model_record *records;
+	size_t n_records, records_size;
 	uint64_t applied;
 	uint64_t configured; /* the latest entry that names members */
 	uint32_t copies;     /* as that says */

@@ -81,6 +81,7 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 	else
 		new->token = draw(sim, want->lock, seat->terms.keep ? LIMIT_TOKENS_PER_KEEP : 1);
 	lock->n_grants++;
+	model_note_record(model, want->lock, new, false);
 	library_note_grant(sim, want->lock);
 	sim->totals.grants++;
 	sim->totals.grants_shared += want->of > 0;
@@ -103,6 +104,7 @@ static void let_go(struct sim *sim, uint32_t at, const struct model_session *ses
 	for (size_t i = 0; i < lock->n_grants; i++) {
 		if (lock->grants[i].session != session || lock->grants[i].sequence != sequence)
 			continue;
+		model_note_record(&sim->model, at, &lock->grants[i], true);
 		lock->grants[i] = lock->grants[--lock->n_grants];
 		if (rest_ms > 0)
 			rest(sim, at, rest_ms);
@@ -472,7 +474,9 @@ void model_downgrade(struct sim *sim, struct model_session *session, uint64_t se
 	held->terms.permits = 1;
 	held->terms.of = UINT32_MAX;
 	held->terms.keep = held->terms.used = false;
+	model_note_record(&sim->model, lock, held, true);
 	held->token = draw(sim, lock, 1);
+	model_note_record(&sim->model, lock, held, false);
 	model_answer(&sim->model, model_result(session, sequence), LOCKD_OK, held->token);
 	disturb(&sim->model, lock);
 }
@@ -600,7 +604,9 @@ void model_inherit(struct model *model, struct model_session *from, struct model
 			struct model_grant *held = &model->locks[l].grants[i];
 			if (held->session != from)
 				continue;
+			model_note_record(model, l, held, true);
 			held->session = heir;
+			model_note_record(model, l, held, false);
 			heir->was_barred = heir->was_barred || held->terms.seized;
 			if (heir->floor <= held->sequence)
 				heir->floor = held->sequence + 1;

@@ -273,6 +273,29 @@ bool model_was_limited(const struct sim *sim, sim_usec since) {
 	return model_was_denied(sim, 0, 0, since);
 }
 
+void model_note_record(struct model *model, uint32_t lock, const struct model_grant *grant, bool ends) {
+	const struct model_rules *rules = model_rules(model);
+	const struct model_session *session = grant->session;
+	char name[64];
+
+	for (size_t i = 0; i < rules->n; i++) {
+		if (!(rules->rules[i].rights & STATE_LOGGED))
+			continue;
+		(void)model_name_of(lock, name, sizeof name);
+		if (strncmp(name, rules->rules[i].prefix, strlen(rules->rules[i].prefix)) != 0)
+			continue;
+		model->records =
+			memory_fit(model->records, &model->records_size, model->n_records + 1, sizeof(*model->records));
+		model->records[model->n_records++] =
+			(struct model_record){.revision = model->revision,
+					      .token = grant->token,
+					      .session = session->parent ? session->parent : session->id,
+					      .lock = lock,
+					      .ends = ends};
+		return;
+	}
+}
+
 /* ---- Changes ---- */
 
 static void copy_text(char ret[MODEL_PRINCIPAL_BYTES], ProtobufCBinaryData text) {

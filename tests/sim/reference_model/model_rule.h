@@ -36,6 +36,9 @@ void model_use_rules(struct sim *sim, uint64_t first, uint64_t last);
 bool model_was_denied(const struct sim *sim, uint32_t right, uint32_t locks, sim_usec since);
 bool model_was_limited(const struct sim *sim, sim_usec since);
 
+/* Adds a record if the lock is under a logged prefix. */
+void model_note_record(struct model *model, uint32_t lock, const struct model_grant *grant, bool ends);
+
 /* Applies the rule of the bootstrap entry, if the plan has one. */
 void model_found_rules(struct sim *sim);
 void model_set_rule(struct sim *sim, const char *principal, const Command__SetRule *set);

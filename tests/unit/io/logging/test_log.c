@@ -62,7 +62,7 @@ static void test_log__cuts_a_line_that_is_too_long(void **state) {
 	text[sizeof text - 1] = '\0';
 	log_init(LOG_LEVEL_INFO);
 	log_info("%s", text);
-	assert_int_equal(strlen(written()), 2047);
+	assert_int_equal(strlen(written()), 4095);
 	log_info("next");
 	assert_string_equal(written(), "next\n");
 }

@@ -688,6 +688,8 @@ static void carry_out(struct cluster *cluster, struct cluster_node *at, const st
 	if (effects->staged_done)
 		staged_drop(cluster);
 	keep_traces(at, effects);
+	if (effects->log_pending && !at->hold_log)
+		cluster_post(cluster, at->id, &(struct node_event){.kind = NODE_LOG_WRITTEN});
 	at->probing = at->probing || effects->probe_disk;
 	at->deadline = effects->deadline;
 	at->stopped = at->stopped || effects->stopped;

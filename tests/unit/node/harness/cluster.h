@@ -83,6 +83,7 @@ struct cluster_node {
 	raft_usec deadline;
 	raft_usec suspended;                      /* so far the machine slept: only the boot clock went on */
 	bool hold_saves;                          /* the disk is slow */
+	bool hold_log;                            /* nothing reads the log */
 	bool probing;                             /* a disk probe waits like a save */
 	bool refuse_snapshots;                    /* transfers to this node fail */
 	bool calling;                             /* while it is blank it dials all others */

@@ -4,6 +4,7 @@
 #include "api/slot.h"
 #include "lockd/state/shard/move.h"
 
+#include <fnmatch.h>
 #include <sha2.h>
 #include <stdio.h>
 #include <string.h>
@@ -205,4 +206,21 @@ struct state_lock lock_of(const char *name) {
 	struct state_lock lock;
 
 	return state_get_lock(state_of(group_of(name)), name, strlen(name), &lock) ? lock : (struct state_lock){0};
+}
+
+void expect_lines(int expected, const char *pattern) {
+	int n = 0;
+
+	for (uint32_t node = 1; node <= cluster.n; node++) {
+		char copy[sizeof cluster.nodes[0].traces];
+
+		memcpy(copy, cluster_node(&cluster, node)->traces, sizeof copy);
+		for (char *line = copy, *end; (end = strchr(line, '\n')); line = end + 1) {
+			*end = '\0';
+			n += fnmatch(pattern, line, FNM_NOESCAPE) == 0;
+		}
+	}
+	if (n != expected)
+		fail_msg("%d lines match %s:\n%s%s%s", n, pattern, cluster.nodes[0].traces, cluster.nodes[1].traces,
+			 cluster.nodes[2].traces);
 }

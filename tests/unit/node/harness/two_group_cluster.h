@@ -52,5 +52,7 @@ void detach(struct test_session *session);
 void move(const char *name);
 /* All fields are 0 if the lock is free. */
 struct state_lock lock_of(const char *name);
+/* Counts the log lines of all nodes that match the shell pattern. */
+void expect_lines(int expected, const char *pattern);
 
 #endif

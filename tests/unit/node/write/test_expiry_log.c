@@ -3,7 +3,6 @@
 
 #include "lockd/node/write/expiry_log.h"
 
-#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,24 +10,6 @@ enum { TTL_MS = 4000, HOLDER = 100000 };
 
 static void wait_s(raft_usec seconds) {
 	cluster_advance(&cluster, seconds * SECOND);
-}
-
-/* Counts the lines of all nodes that match the shell pattern. */
-static void expect_lines(int expected, const char *pattern) {
-	int n = 0;
-
-	for (uint32_t node = 1; node <= cluster.n; node++) {
-		char copy[sizeof cluster.nodes[0].traces];
-
-		memcpy(copy, cluster_node(&cluster, node)->traces, sizeof copy);
-		for (char *line = copy, *end; (end = strchr(line, '\n')); line = end + 1) {
-			*end = '\0';
-			n += fnmatch(pattern, line, FNM_NOESCAPE) == 0;
-		}
-	}
-	if (n != expected)
-		fail_msg("%d lines match %s:\n%s%s%s", n, pattern, cluster.nodes[0].traces, cluster.nodes[1].traces,
-			 cluster.nodes[2].traces);
 }
 
 static void expect_counted_holders(uint64_t expected) {
@@ -188,7 +169,7 @@ static void test_expiry_log__reports_a_handover_without_successor(void **unused)
 	expect_lines(1, "event=expired * handover=expired linger_ms=5000 *");
 }
 
-static void test_expiry_log__escapes_and_shortens_texts(void **unused) {
+static void test_expiry_log__escapes_texts(void **unused) {
 	char quotes[LIMIT_OWNER_BYTES_MAX + 1] = "";
 
 	(void)unused;
@@ -297,7 +278,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_expiry_log__new_group_knows_no_renewal, start, halt),
 		cmocka_unit_test_setup_teardown(test_expiry_log__reports_max_hold, start, halt),
 		cmocka_unit_test_setup_teardown(test_expiry_log__reports_a_handover_without_successor, start, halt),
-		cmocka_unit_test_setup_teardown(test_expiry_log__escapes_and_shortens_texts, start, halt),
+		cmocka_unit_test_setup_teardown(test_expiry_log__escapes_texts, start, halt),
 		cmocka_unit_test_setup_teardown(test_expiry_log__redis_keys_hide_no_other_lease, start, halt),
 		cmocka_unit_test_setup_teardown(test_expiry_log__reports_the_claim_period_of_an_unclaimed_grant, start,
 						halt),

@@ -294,7 +294,7 @@ static void test_rule__a_recursive_rule_needs_version_15(void **unused) {
 	assert_false(state_has_rules(replica.state));
 	script_version(&script, replica.term, STATE_MACHINE_VERSION_CLOSED);
 	replica_apply(&replica, &script, 1);
-	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL | STATE_RECURSIVE << 1), LOCKD_INVALID);
+	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL | STATE_LOGGED << 1), LOCKD_INVALID);
 	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL | STATE_RECURSIVE), LOCKD_OK);
 	replica_deinit(&replica);
 }
