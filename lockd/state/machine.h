@@ -830,7 +830,7 @@ static inline uint64_t state_clock_us(const struct state *state) {
 
 static inline void grant_record_note(struct state *state, enum state_event_kind kind, enum state_cause cause,
 				     const struct lock *lock, uint64_t token, state_session_id holder) {
-	if (state->grant_records.n_prefixes > 0 && grant_records_cover(&state->grant_records, lock_name(lock)))
+	if (state->grant_records.initials[lock->name[0]] && grant_records_cover(&state->grant_records, lock_name(lock)))
 		grant_records_add(state, (struct state_event){.kind = kind, .cause = cause, .name = lock_name(lock),
 							       .token = token, .session = holder});
 }

@@ -23,6 +23,9 @@ void grant_records_find_prefixes(struct state *state) {
 		records->prefixes[n++] = rule->rule.prefix;
 	}
 	records->n_prefixes = n;
+	memset(records->initials, n > 0 && records->prefixes[0].n == 0, sizeof records->initials);
+	for (size_t i = 0; i < n && records->prefixes[i].n > 0; i++)
+		records->initials[records->prefixes[i].bytes[0]] = true;
 }
 
 bool grant_records_cover(const struct grant_records *records, struct state_text name) {

@@ -17,7 +17,8 @@ struct grant_record {
 struct grant_records {
 	struct state_text *prefixes; /* borrowed from the rules; sorted, and none begins with another */
 	size_t n_prefixes;
-	struct grant_record **ring; /* by number; NULL until the first record */
+	bool initials[UINT8_MAX + 1]; /* the first bytes that a logged name can have */
+	struct grant_record **ring;   /* by number; NULL until the first record */
 	size_t kept;
 };
 
