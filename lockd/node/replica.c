@@ -350,7 +350,6 @@ void replica_saved(struct replica *replica, uint64_t seq) {
 /* The lock has room for more waiters than one command lets in. */
 static void replica_settle(struct replica *replica, struct state_text name) {
 	ProtobufCBinaryData names[] = {{.len = name.n, .data = (uint8_t *)name.bytes}};
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Settle settle = COMMAND__SETTLE__INIT;
 
 	if (!replica->ready)
@@ -358,9 +357,7 @@ static void replica_settle(struct replica *replica, struct state_text name) {
 	settle.term = replica->status.term;
 	settle.n_names = 1;
 	settle.names = names;
-	command.body_case = COMMAND__COMMAND__BODY_SETTLE;
-	command.settle = &settle;
-	(void)pending_push_own(replica, &command);
+	(void)pending_push_own(replica, OWN_COMMAND(SETTLE, .settle = &settle));
 }
 
 /* The leaders of other groups wait for this entry, so all nodes must learn of its commit without delay. */

@@ -159,7 +159,6 @@ static bool audit_answers_differ(const struct audit *audit) {
 }
 
 static void audit_propose(struct replica *replica, struct state_hash hash) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Verdict verdict = COMMAND__VERDICT__INIT;
 	uint8_t bytes[AUDIT_HASH_BYTES];
 
@@ -167,9 +166,7 @@ static void audit_propose(struct replica *replica, struct state_hash hash) {
 	verdict.term = replica->status.term;
 	verdict.index = replica->audit.question;
 	verdict.hash = (ProtobufCBinaryData){.len = sizeof bytes, .data = bytes};
-	command.body_case = COMMAND__COMMAND__BODY_VERDICT;
-	command.verdict = &verdict;
-	(void)pending_push_own(replica, &command);
+	(void)pending_push_own(replica, OWN_COMMAND(VERDICT, .verdict = &verdict));
 }
 
 /* Whether some hash has a majority; if so, it is proposed. */

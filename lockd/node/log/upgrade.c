@@ -87,14 +87,11 @@ static uint32_t upgrade_find_common(struct replica *replica) {
  */
 
 static void upgrade_propose(struct replica *replica, uint32_t version) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Version raise = COMMAND__VERSION__INIT;
 
 	raise.term = replica->status.term;
 	raise.version = version;
-	command.body_case = COMMAND__COMMAND__BODY_VERSION;
-	command.version = &raise;
-	(void)pending_push_own(replica, &command);
+	(void)pending_push_own(replica, OWN_COMMAND(VERSION, .version = &raise));
 	replica->upgrade.proposed = version;
 }
 

@@ -76,7 +76,6 @@ bool access_owns(const struct replica *replica, node_connection connection, stat
  * principal that uses it. The leader's own commands are proposed first, so the Claim precedes the client's request. */
 static void access_claim(struct replica *replica, const struct client *client, state_session_id id) {
 	struct state_text principal = access_name_of(client);
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Claim claim = COMMAND__CLAIM__INIT;
 	Command__As as = COMMAND__AS__INIT;
 	struct state_session session;
@@ -87,9 +86,7 @@ static void access_claim(struct replica *replica, const struct client *client, s
 	as.principal = read_text(principal);
 	as.body_case = COMMAND__AS__BODY_CLAIM;
 	as.claim = &claim;
-	command.body_case = COMMAND__COMMAND__BODY_AS;
-	command.as = &as;
-	(void)pending_push_own(replica, &command);
+	(void)pending_push_own(replica, OWN_COMMAND(AS, .as = &as));
 }
 
 static bool access_is_administration(const Command__Command *command) {

@@ -63,15 +63,12 @@ static void keepalive_reply_renewed(struct replica *replica, const struct query 
 }
 
 static uint64_t keepalive_propose_renewed(struct replica *replica, uint64_t *opened, size_t n) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Renewed renewed = COMMAND__RENEWED__INIT;
 
 	renewed.term = replica->status.term;
 	renewed.n_opened = n;
 	renewed.opened = opened;
-	command.body_case = COMMAND__COMMAND__BODY_RENEWED;
-	command.renewed = &renewed;
-	return pending_push_own(replica, &command);
+	return pending_push_own(replica, OWN_COMMAND(RENEWED, .renewed = &renewed));
 }
 
 /* Sessions that need a RENEWED, gathered until a command is full. */

@@ -26,11 +26,7 @@ static bool recovery_is_fencing(const struct node *node, uint32_t group) {
 }
 
 static void recovery_propose(struct replica *replica, Command__Recover *step) {
-	Command__Command command = COMMAND__COMMAND__INIT;
-
-	command.body_case = COMMAND__COMMAND__BODY_RECOVER;
-	command.recover = step;
-	replica->recovery.ticket = pending_push_own(replica, &command);
+	replica->recovery.ticket = pending_push_own(replica, OWN_COMMAND(RECOVER, .recover = step));
 }
 
 /* ---- The leader of group 1 ---- */

@@ -45,14 +45,10 @@ void mover_stepped(struct replica *replica, const struct state_outcome *outcome)
 }
 
 uint64_t migration_propose(struct replica *replica, Command__Move *move) {
-	Command__Command command = COMMAND__COMMAND__INIT;
-
 	/* The export calculates the remaining time of each timer from the last Tick. */
 	if (move->step == COMMAND__MOVE__STEP__DEPART)
 		group_clock_tick(replica);
-	command.body_case = COMMAND__COMMAND__BODY_MOVE;
-	command.move = move;
-	return pending_push_own(replica, &command);
+	return pending_push_own(replica, OWN_COMMAND(MOVE, .move = move));
 }
 
 /* The node that takes the next step is usually a follower of this group and would learn of the commit only from the

@@ -63,7 +63,6 @@ void group_clock_applied(struct replica *replica, raft_term term) {
 }
 
 void group_clock_tick(struct replica *replica) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Tick tick = COMMAND__TICK__INIT;
 
 	if (state_count_timers(replica->state) == 0)
@@ -72,9 +71,7 @@ void group_clock_tick(struct replica *replica) {
 	tick.clock_us = group_clock_read(replica);
 	assert(tick.clock_us >= state_get_group(replica->state)->clock_us); /* or the Tick would be ignored */
 	tick.applied = state_applied(replica->state);
-	command.body_case = COMMAND__COMMAND__BODY_TICK;
-	command.tick = &tick;
-	replica->clock.ticket = pending_push_own(replica, &command);
+	replica->clock.ticket = pending_push_own(replica, OWN_COMMAND(TICK, .tick = &tick));
 	replica->clock.proposed_us = tick.clock_us;
 }
 

@@ -84,15 +84,12 @@ static void sync_log_difference(struct replica *replica, const struct state *sta
 static void sync_rules(struct replica *replica) {
 	const struct state *source = sync_source(replica);
 	Record__Rule records[SYNC_RULES_PER_COMMAND], *pointers[SYNC_RULES_PER_COMMAND];
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__SyncRules part = COMMAND__SYNC_RULES__INIT;
 	struct state_rule rule;
 	bool more = state_next_rule(source, NULL, &rule);
 
 	part.version = state_get_group(source)->rules_version;
 	part.rules = pointers;
-	command.body_case = COMMAND__COMMAND__BODY_SYNC_RULES;
-	command.sync_rules = &part;
 	/* The first copy after an upgrade replaces the rules that clients wrote to this group. */
 	if (state_get_group(replica->state)->rules_version == 0 && groups_serves(replica) &&
 	    (part.version == 1 || state_has_rules(replica->state))) {
@@ -106,7 +103,7 @@ static void sync_rules(struct replica *replica) {
 			more = state_next_rule(source, &rule, &rule);
 		}
 		part.last = !more;
-		replica->sync.ticket = pending_push_own(replica, &command);
+		replica->sync.ticket = pending_push_own(replica, OWN_COMMAND(SYNC_RULES, .sync_rules = &part));
 	} while (more);
 }
 
@@ -119,7 +116,6 @@ static void sync_terminations(struct replica *replica) {
 
 	while ((next = state_next_termination(source, replica->sync.checked))) {
 		Record__Termination termination = RECORD__TERMINATION__INIT;
-		Command__Command command = COMMAND__COMMAND__INIT;
 		bool acknowledges = next->number == state_get_group(source)->terminations &&
 				    next->number > state_get_group(replica->state)->terminations;
 
@@ -129,9 +125,7 @@ static void sync_terminations(struct replica *replica) {
 		termination.number = next->number;
 		termination.session = next->session;
 		termination.immediate = next->immediate;
-		command.body_case = COMMAND__COMMAND__BODY_TERMINATE;
-		command.terminate = &termination;
-		replica->sync.ticket = pending_push_own(replica, &command);
+		replica->sync.ticket = pending_push_own(replica, OWN_COMMAND(TERMINATE, .terminate = &termination));
 	}
 }
 

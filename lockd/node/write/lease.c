@@ -277,7 +277,6 @@ struct lease_marks {
 };
 
 static void lease_propose_expire(struct replica *replica, struct lease_marks *marks) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Expire expire = COMMAND__EXPIRE__INIT;
 
 	if (marks->n_expired == 0)
@@ -285,13 +284,10 @@ static void lease_propose_expire(struct replica *replica, struct lease_marks *ma
 	expire.term = replica->status.term;
 	expire.n_opened = marks->n_expired;
 	expire.opened = marks->expired;
-	command.body_case = COMMAND__COMMAND__BODY_EXPIRE;
-	command.expire = &expire;
-	replica->leases.marking = pending_push_own(replica, &command);
+	replica->leases.marking = pending_push_own(replica, OWN_COMMAND(EXPIRE, .expire = &expire));
 }
 
 static void lease_propose_late(struct replica *replica, struct lease_marks *marks) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Late late = COMMAND__LATE__INIT;
 
 	if (marks->n_late == 0)
@@ -300,14 +296,11 @@ static void lease_propose_late(struct replica *replica, struct lease_marks *mark
 	late.n_opened = late.n_quarters = marks->n_late;
 	late.opened = marks->late;
 	late.quarters = marks->quarters;
-	command.body_case = COMMAND__COMMAND__BODY_LATE;
-	command.late = &late;
-	replica->leases.marking = pending_push_own(replica, &command);
+	replica->leases.marking = pending_push_own(replica, OWN_COMMAND(LATE, .late = &late));
 }
 
 /* Of sessions that are over. What was said of their last silence may still be on its way, so they have words of their own. */
 static void lease_propose_linger(struct replica *replica, struct lease_marks *marks) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Linger linger = COMMAND__LINGER__INIT;
 
 	if (marks->n_lingering == 0)
@@ -316,9 +309,7 @@ static void lease_propose_linger(struct replica *replica, struct lease_marks *ma
 	linger.n_opened = linger.n_quarters = marks->n_lingering;
 	linger.opened = marks->lingering;
 	linger.quarters = marks->lingering_quarters;
-	command.body_case = COMMAND__COMMAND__BODY_LINGER;
-	command.linger = &linger;
-	replica->leases.marking = pending_push_own(replica, &command);
+	replica->leases.marking = pending_push_own(replica, OWN_COMMAND(LINGER, .linger = &linger));
 }
 
 static bool lease_marks_are_full(const struct lease_marks *marks) {

@@ -8,28 +8,22 @@
 enum { LOCK_TIMERS_PER_BATCH = 256 };
 
 static uint64_t lock_timers_propose_cooldown(struct replica *replica, struct state_text name, state_revision began) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Rested rested = COMMAND__RESTED__INIT;
 
 	rested.term = replica->status.term;
 	rested.name = read_text(name);
 	rested.began = began;
 	rested.sixteenths = STATE_REST_PARTS;
-	command.body_case = COMMAND__COMMAND__BODY_RESTED;
-	command.rested = &rested;
-	return pending_push_own(replica, &command);
+	return pending_push_own(replica, OWN_COMMAND(RESTED, .rested = &rested));
 }
 
 static uint64_t lock_timers_propose_overdue(struct replica *replica, state_session_id session, uint64_t sequence) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Overdue overdue = COMMAND__OVERDUE__INIT;
 
 	overdue.term = replica->status.term;
 	overdue.opened = session;
 	overdue.sequence = sequence;
-	command.body_case = COMMAND__COMMAND__BODY_OVERDUE;
-	command.overdue = &overdue;
-	return pending_push_own(replica, &command);
+	return pending_push_own(replica, OWN_COMMAND(OVERDUE, .overdue = &overdue));
 }
 
 void lock_timers_advance(struct replica *replica) {

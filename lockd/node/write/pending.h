@@ -113,6 +113,10 @@ void pending_push_request(struct replica *replica, enum pending_kind kind, const
 			  struct node_bytes batch, struct node_bytes note);
 /* Queues one that nobody waits for; the ticket. */
 uint64_t pending_push_own(struct replica *replica, const Command__Command *command);
+/* Its argument, as in OWN_COMMAND(TICK, .tick = &tick). The other fields of a Command default to 0. */
+#define OWN_COMMAND(KIND, ...) \
+	(&(Command__Command){PROTOBUF_C_MESSAGE_INIT(&command__command__descriptor), \
+			     .body_case = COMMAND__COMMAND__BODY_##KIND, __VA_ARGS__})
 
 /* Leader: proposes the next entry, unless a save of its own is still on its way to the disk, or the entry before on its
  * way to be applied. What is patient waits for company. */

@@ -193,15 +193,12 @@ void seats_forget_client(struct client *client) {
  */
 
 static uint64_t seat_propose_timer(struct replica *replica, const struct seat *seat) {
-	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__Timer timer = COMMAND__TIMER__INIT;
 
 	timer.term = replica->status.term;
 	timer.opened = seat->session;
 	timer.sequence = seat->sequence;
-	command.body_case = COMMAND__COMMAND__BODY_TIMER;
-	command.timer = &timer;
-	return pending_push_own(replica, &command);
+	return pending_push_own(replica, OWN_COMMAND(TIMER, .timer = &timer));
 }
 
 void seats_expire(struct replica *replica) {
