@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct node;
 
@@ -29,6 +30,14 @@ enum { NODE_GROUP_MEMBERS = 1 };
 struct node_uuid {
 	uint8_t bytes[16];
 };
+
+static inline bool node_uuid_equals(const struct node_uuid *a, const struct node_uuid *b) {
+	return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
+}
+
+static inline bool node_uuid_is_set(const struct node_uuid *uuid) {
+	return !node_uuid_equals(uuid, &(const struct node_uuid){0});
+}
 
 /* A client connection, numbered by the driver; never reused within a process. */
 typedef uint64_t node_connection;

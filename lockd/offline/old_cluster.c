@@ -4,10 +4,6 @@
 #include <string.h>
 #include <sysexits.h>
 
-static bool is_same_uuid(const struct node_uuid *a, const struct node_uuid *b) {
-	return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
-}
-
 static bool has_address(const struct node_member *member, const char *peer_address, const char *client_address) {
 	return (member->peer_address && strcmp(member->peer_address, peer_address) == 0) ||
 	       (member->client_address && strcmp(member->client_address, client_address) == 0);
@@ -36,7 +32,7 @@ static bool takes_place_of_member(const struct recovery_config *config, const st
 	if (is_elsewhere(config, node))
 		return false;
 	for (size_t i = 0; node_get_member(node, i, &member); i++)
-		if ((store && is_same_uuid(store, &member.store)) ||
+		if ((store && node_uuid_equals(store, &member.store)) ||
 		    (member.peer_address && strcmp(member.peer_address, config->peer_address) == 0))
 			return true;
 	return false;
@@ -74,7 +70,7 @@ void old_cluster_ask(struct old_cluster *old, const struct recovery_config *conf
 	leader_probe_run(config->probe, &cluster, old->targets, old->n, old->tls_fault);
 	for (size_t i = 0; i < old->n; i++)
 		old->replaced[i] = old->targets[i].outcome == LEADER_PROBE_ANSWERED &&
-				   (is_same_uuid(&old->targets[i].cluster, &cluster) ||
+				   (node_uuid_equals(&old->targets[i].cluster, &cluster) ||
 				    node_replaces(node, &old->targets[i].cluster));
 }
 
@@ -84,7 +80,7 @@ static void describe_target(const struct leader_probe_target *target, bool repla
 		fprintf(out, "no answer: %s\n", target->reason);
 	else if (target->outcome == LEADER_PROBE_REJECTED)
 		fprintf(out, "CANNOT BE ASKED: %s\n", target->reason);
-	else if (is_same_uuid(&target->cluster, &(struct node_uuid){0}))
+	else if (!node_uuid_is_set(&target->cluster))
 		fprintf(out, "belongs to no cluster\n");
 	else if (!replaced)
 		fprintf(out, "belongs to ANOTHER CLUSTER, which will not stop and may grant the same locks\n");

@@ -191,14 +191,8 @@ static ProtobufCBinaryData text_of(const char *text) {
 	return binary(text, strlen(text));
 }
 
-static bool is_set(const struct node_uuid *uuid) {
-	static const struct node_uuid zero;
-
-	return memcmp(uuid, &zero, sizeof zero) != 0;
-}
-
 bool hello_waits_for_its_cluster(const struct hello *hello) {
-	return hello->blank && is_set(&hello->past_incarnation);
+	return hello->blank && node_uuid_is_set(&hello->past_incarnation);
 }
 
 size_t hello_pack(const struct hello *hello, uint8_t *out) {

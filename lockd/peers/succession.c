@@ -4,10 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is_same_uuid(const struct node_uuid *a, const struct node_uuid *b) {
-	return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
-}
-
 static bool has_address(const struct node_member *member, const char *address) {
 	return member->peer_address && *address && strcmp(member->peer_address, address) == 0;
 }
@@ -22,7 +18,7 @@ static const struct node_member *find_member(const struct node_member *members, 
 /* An outdated DNS record or `peer` line can lead to a restored copy, which has another address and another store. A
  * recovered node keeps its store, and is recognized even if its address was recorded differently, as behind NAT. */
 static bool is_in_place_of(const struct node_member *member, const char *address, const struct hello *reply) {
-	return is_same_uuid(&member->store, &reply->store) ||
+	return node_uuid_equals(&member->store, &reply->store) ||
 	       (has_address(member, address) && has_address(member, reply->peer_address));
 }
 
@@ -32,11 +28,11 @@ const char *succession_find(const struct hello *own, const struct node_member *m
 	const struct node_member *member = find_member(members, n_members, dialled);
 
 	/* A joining node passes through earlier configurations, whose addresses may have been given away since. */
-	if (own->blank || reply->blank || !self || !is_same_uuid(&self->store, &own->store))
+	if (own->blank || reply->blank || !self || !node_uuid_equals(&self->store, &own->store))
 		return NULL;
 	if (!member || !is_in_place_of(member, address, reply))
 		return NULL;
-	if (!is_same_uuid(&own->incarnation, &reply->incarnation))
+	if (!node_uuid_equals(&own->incarnation, &reply->incarnation))
 		return reply->supersedes ? member->peer_address : NULL;
 
 	/* A peer that has missed the removal of a member may have met a copy there. It must not stop the others. */
@@ -51,7 +47,7 @@ static uint32_t find_round(const struct successors *undone, const struct node_uu
 	uint32_t round = 0;
 
 	for (size_t i = 0; i < undone->n; i++)
-		if (is_same_uuid(&undone->all[i].cluster, cluster) && undone->all[i].round > round)
+		if (node_uuid_equals(&undone->all[i].cluster, cluster) && undone->all[i].round > round)
 			round = undone->all[i].round;
 	return round;
 }

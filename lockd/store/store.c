@@ -68,12 +68,6 @@ struct store {
 static const char old_copy[] = "old-copy", found_damaged[] = "found-damaged", restoring[] = "restoring";
 static const char superseded[] = FOLDER_SUPERSEDED;
 
-static bool is_set(const struct node_uuid *uuid) {
-	static const struct node_uuid zero;
-
-	return memcmp(uuid, &zero, sizeof zero) != 0;
-}
-
 static struct relations store_get_relations(const struct store *store) {
 	return (struct relations){.superblock = &store->superblock, .log = &store->log, .state = &store->state};
 }
@@ -90,7 +84,7 @@ static int no_space_is_fatal(int r) {
 static int store_check_unused(struct store *store, struct store_error *error) {
 	struct logdb_identity log;
 
-	if (!logdb_salvage(&store->folder, &log) || (log.boot_count <= 1 && !is_set(&log.incarnation)))
+	if (!logdb_salvage(&store->folder, &log) || (log.boot_count <= 1 && !node_uuid_is_set(&log.incarnation)))
 		return 0;
 	return failure(error, -EBADMSG,
 		       "%s is corrupt: it records that the node has never started, but raft.db has been used",
@@ -457,7 +451,8 @@ static int store_finish_install(struct store *store, const struct statedb_group 
 		.keep_suffix = state->install == STATEDB_INSTALL_SUFFIX,
 		.base = state->index,
 		.base_term = state->term,
-		.identity = is_set(&store->superblock.incarnation), /* that of a recovery is in the superblock alone */
+		/* That of a recovery is in the superblock alone. */
+		.identity = node_uuid_is_set(&store->superblock.incarnation),
 		.incarnation = store->superblock.incarnation,
 		.epoch = store->superblock.epoch,
 	};
@@ -586,7 +581,7 @@ static int store_load_all(struct store *store, struct node *node, struct store_e
 
 	if (r == STORE_FULL && store->reserve.whole && store_give_up_reserve(store, error) == 0)
 		r = store_check(store, error);
-	if (r == 0 && is_set(&superblock->incarnation))
+	if (r == 0 && node_uuid_is_set(&superblock->incarnation))
 		r = refused_by_node(node, node_restore_identity(node, &superblock->incarnation, superblock->epoch),
 				    "identity", 0, error);
 	for (size_t i = 0; r == 0 && i < superblock->n_groups; i++)
@@ -629,7 +624,7 @@ static void store_set_hard(struct store *store, const struct node_save *save, co
 static void store_set_identity(struct store *store, const struct node_save *save) {
 	const struct logdb_identity *log = &store->log.identity;
 
-	if (!is_set(&log->incarnation) && save->epoch < store->superblock.epoch)
+	if (!node_uuid_is_set(&log->incarnation) && save->epoch < store->superblock.epoch)
 		superblock_take_back_identity(&store->superblock, &log->incarnation, log->epoch);
 	superblock_set_identity(&store->superblock, &save->incarnation, save->epoch);
 }

@@ -17,9 +17,7 @@ __attribute__((format(printf, 3, 4))) static void row(FILE *out, const char *nam
 }
 
 static void row_uuid(FILE *out, const char *name, const struct node_uuid *uuid) {
-	static const struct node_uuid zero;
-
-	if (memcmp(uuid, &zero, sizeof zero) == 0) {
+	if (!node_uuid_is_set(uuid)) {
 		row(out, name, "none");
 		return;
 	}

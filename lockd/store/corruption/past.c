@@ -38,16 +38,6 @@ _Static_assert(sizeof((struct store_past *)0)->reason == REASON_BYTES, "the reas
 static const uint64_t past_magic = 0x3174736170636b6c; /* "lkcpast1" */
 static const char past_name[] = "past", past_new_name[] = "past.new";
 
-static bool is_set(const struct node_uuid *uuid) {
-	static const struct node_uuid zero;
-
-	return memcmp(uuid, &zero, sizeof zero) != 0;
-}
-
-static bool is_same(const struct node_uuid *a, const struct node_uuid *b) {
-	return memcmp(a, b, sizeof *a) == 0;
-}
-
 /* ---- The file -----------------------------------------------------------------------------------------------------
  */
 
@@ -184,7 +174,7 @@ int past_open(const struct folder *folder, struct store_past *ret, struct store_
 /* Without room the last but one gives way: the very last is the one that was a member. */
 static void past_add(struct store_past *past, const struct node_uuid *uuid) {
 	for (size_t i = 0; i < past->n; i++)
-		if (is_same(&past->stores[i], uuid))
+		if (node_uuid_equals(&past->stores[i], uuid))
 			return;
 	if (past->n == STORE_PAST_MAX)
 		past->n--;
@@ -192,7 +182,7 @@ static void past_add(struct store_past *past, const struct node_uuid *uuid) {
 }
 
 static void past_belong(struct store_past *past, const struct node_uuid *incarnation, uint32_t epoch) {
-	if (!is_set(incarnation) || (is_set(&past->incarnation) && epoch <= past->epoch))
+	if (!node_uuid_is_set(incarnation) || (node_uuid_is_set(&past->incarnation) && epoch <= past->epoch))
 		return;
 	past->incarnation = *incarnation;
 	past->epoch = epoch;
@@ -211,17 +201,17 @@ static int past_identify(const struct folder *folder, const struct store_past *b
 		past_add(past, &superblock.uuid);
 		past_belong(past, &superblock.incarnation, superblock.epoch);
 	}
-	if (logged && (slots == 0 || is_same(&log.uuid, &superblock.uuid))) {
+	if (logged && (slots == 0 || node_uuid_equals(&log.uuid, &superblock.uuid))) {
 		past_add(past, &log.uuid);
 		past_belong(past, &log.incarnation, log.epoch);
 	}
 	/* Whom it stands in for has left the configuration when it was let in. */
-	if (past->n > 0 && !is_set(&past->incarnation)) {
+	if (past->n > 0 && !node_uuid_is_set(&past->incarnation)) {
 		past_belong(past, &before->incarnation, before->epoch);
 		for (size_t i = 0; i < before->n; i++)
 			past_add(past, &before->stores[i]);
 	}
-	if (past->n == 0 || (!is_set(&past->incarnation) && !(sure && slots == 2)))
+	if (past->n == 0 || (!node_uuid_is_set(&past->incarnation) && !(sure && slots == 2)))
 		return failure(
 			error, -ENODATA,
 			"cannot repair %s automatically, because its UUID or cluster ID is unreadable: run "

@@ -7,12 +7,6 @@
 #include <errno.h>
 #include <string.h>
 
-static bool is_set(const struct node_uuid *uuid) {
-	static const struct node_uuid zero;
-
-	return memcmp(uuid, &zero, sizeof zero) != 0;
-}
-
 #define RECOVERABLE "the node must not vote (if no quorum of other nodes has the data, run `lockd recover`)"
 
 int relations_check_wal(const struct folder *folder, const struct superblock *superblock, bool *ret_missing,
@@ -46,7 +40,7 @@ int relations_check_identity(const struct relations *relations, struct store_err
 			       superblock->path, path, (unsigned long long)superblock->boot_count,
 			       (unsigned long long)log->boot_count);
 	if (log->epoch > superblock->epoch ||
-	    (is_set(&log->incarnation) && log->epoch == superblock->epoch &&
+	    (node_uuid_is_set(&log->incarnation) && log->epoch == superblock->epoch &&
 	     memcmp(&log->incarnation, &superblock->incarnation, sizeof log->incarnation) != 0))
 		return failure(error, -EBADMSG, "%s is corrupt: its cluster ID differs from that in %s",
 			       superblock->path, path);
@@ -126,5 +120,5 @@ int relations_check_log(const struct relations *relations, const struct statedb_
 bool relations_are_half_recovered(const struct relations *relations) {
 	const struct node_uuid *log = &relations->log->identity.incarnation;
 
-	return is_set(log) && memcmp(log, &relations->superblock->incarnation, sizeof *log) != 0;
+	return node_uuid_is_set(log) && memcmp(log, &relations->superblock->incarnation, sizeof *log) != 0;
 }
