@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/report_queue.h"
 #include "common/system/clock.h"
+#include "common/system/files.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -38,18 +38,7 @@ bool output_is_blocked(int fd) {
 
 /* Does not use stdio, because exit() could wait for the lock of a stream that is blocked. */
 static void write_line(const char *line) {
-	struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
-
-	while (*line) {
-		ssize_t n = write(STDERR_FILENO, line, strlen(line));
-
-		if (n > 0)
-			line += n;
-		else if (n < 0 && (errno == EAGAIN || errno == EINTR)) /* the command may have set O_NONBLOCK */
-			(void)poll(&output, 1, -1);
-		else
-			return;
-	}
+	(void)file_write_all(STDERR_FILENO, line, strlen(line));
 }
 
 static void write_dropped(size_t count) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cert/directory.h"
+#include "common/system/files.h"
 
 #include <errno.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,16 +52,6 @@ int directory_make_temporary(const char *parent, char ret[PATH_BYTES_MAX]) {
 	return r || mkdtemp(ret) ? r : files_fail(ret);
 }
 
-static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *place) {
-	(void)status;
-	(void)type;
-	(void)place;
-	(void)remove(path); /* A remainder is hidden, and harms nothing. */
-	return 0;
-}
-
 void directory_remove(const char *path) {
-	enum { DESCRIPTORS_MAX = 8 };
-
-	(void)nftw(path, remove_entry, DESCRIPTORS_MAX, FTW_DEPTH | FTW_PHYS);
+	(void)file_remove_tree(path); /* A remainder is hidden, and harms nothing. */
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/dev/directory.h"
 #include "cli/base/report.h"
+#include "common/system/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,17 +24,6 @@ static int open_lock(const char *directory, int flags) {
 	return open(path, flags | O_RDWR | O_CLOEXEC | O_NOFOLLOW, 0600);
 }
 
-static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *position) {
-	(void)status;
-	(void)kind;
-	(void)position;
-	return remove(path) == 0 || errno == ENOENT ? 0 : -1;
-}
-
-static int remove_tree(const char *path) {
-	return nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT ? 0 : -errno;
-}
-
 /* Its own session protects the cleaner from a SIGKILL to the process group. */
 [[noreturn]] static void run_cleaner(const struct dev_directory *directory) {
 	int fd = open_lock(directory->path, 0);
@@ -42,7 +31,7 @@ static int remove_tree(const char *path) {
 	(void)setsid();
 	(void)close(directory->lock_fd);
 	if (fd >= 0 && flock(fd, LOCK_EX) == 0)
-		(void)remove_tree(directory->path);
+		(void)file_remove_tree(directory->path);
 	_exit(0);
 }
 
@@ -98,7 +87,7 @@ int dev_directory_add_user(const struct dev_directory *directory, char token[DEV
 }
 
 void dev_directory_remove(struct dev_directory *directory) {
-	int r = remove_tree(directory->path);
+	int r = file_remove_tree(directory->path);
 
 	if (r < 0)
 		report("dev: cannot remove %s: %s; remove it by hand", directory->path, strerror(-r));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Process IDs in this file are those of /proc, which can belong to an outer PID namespace. */
 #include "cli/run/descendants.h"
+#include "common/system/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -66,19 +67,10 @@ static bool parse_stat(const char *text, struct process *ret) {
 	return true;
 }
 
-static void read_text(int directory_fd, const char *path, char *text, size_t size) {
-	int fd = openat(directory_fd, path, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd < 0 ? 0 : read(fd, text, size - 1);
-
-	if (fd >= 0)
-		(void)close(fd);
-	text[n > 0 ? n : 0] = '\0';
-}
-
 static bool read_stat(int directory_fd, const char *path, struct process *ret) {
 	char text[1024];
 
-	read_text(directory_fd, path, text, sizeof text);
+	(void)file_read_small(directory_fd, path, text, sizeof text);
 	return parse_stat(text, ret);
 }
 
@@ -86,7 +78,7 @@ void descendants_read_file(pid_t pid, const char *name, char *text, size_t n) {
 	char path[64];
 
 	(void)snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
-	read_text(AT_FDCWD, path, text, n);
+	(void)file_read_small(AT_FDCWD, path, text, n);
 }
 
 size_t descendants_list_children(pid_t parent, pid_t *children, size_t n_max) {

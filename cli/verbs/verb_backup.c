@@ -5,6 +5,7 @@
 #include "cli/output/document.h"
 #include "cli/base/report.h"
 #include "common/system/clock.h"
+#include "common/system/files.h"
 #include "common/text/escape.h"
 
 #include <errno.h>
@@ -129,21 +130,15 @@ static int rewind_target(struct target *target) {
 
 static int write_part(void *user, const struct lockd_backup_part *part) {
 	struct target *target = user;
-	const char *bytes = part->bytes;
-	size_t left = part->n;
+	int r;
 
 	if (part->offset == 0 && target->begun && rewind_target(target))
 		return -1;
 	target->begun = true;
-	while (left > 0) {
-		ssize_t n = write(target->fd, bytes, left);
-
-		if (n < 0 && errno != EINTR)
-			return fail(target, "write");
-		if (n > 0) {
-			bytes += n;
-			left -= (size_t)n;
-		}
+	r = file_write_all(target->fd, part->bytes, part->n);
+	if (r < 0) {
+		errno = -r;
+		return fail(target, "write");
 	}
 	show_progress(target, part);
 	return 0;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log_queue.h"
 #include "common/system/clock.h"
+#include "common/system/files.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -33,23 +33,6 @@ static bool writing;
 static bool stalled; /* a wait has timed out, and the thread has not been idle since */
 static struct log_drops total, unreported;
 
-/* Uses one write() if possible, so that the line does not mix with the output of other processes. */
-static bool write_all(const char *bytes, size_t n) {
-	while (n > 0) {
-		ssize_t written = write(STDERR_FILENO, bytes, n);
-
-		if (written > 0) {
-			bytes += written;
-			n -= (size_t)written;
-		} else if (written < 0 && errno == EAGAIN) { /* the parent process has set O_NONBLOCK */
-			(void)poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
-		} else if (written == 0 || errno != EINTR) {
-			return false;
-		}
-	}
-	return true;
-}
-
 static void count_drop(struct log_drops *drops, enum log_class class) {
 	drops->lines++;
 	drops->audit_records += class == LOG_CLASS_AUDIT;
@@ -66,7 +49,7 @@ static void write_lines(const struct buffer *buffer, struct log_drops *drops) {
 
 		memcpy(&header, buffer->bytes + at, sizeof header);
 		pthread_mutex_unlock(&lock);
-		written = write_all(buffer->bytes + at + sizeof header, header.n);
+		written = file_write_all(STDERR_FILENO, buffer->bytes + at + sizeof header, header.n) == 0;
 		pthread_mutex_lock(&lock);
 		if (!written) {
 			count_drop(&total, header.class);
@@ -83,7 +66,7 @@ static void write_notice(const struct log_drops *drops) {
 	bool written;
 
 	pthread_mutex_unlock(&lock);
-	written = write_all(notice, notice_format(drops, notice));
+	written = file_write_all(STDERR_FILENO, notice, notice_format(drops, notice)) == 0;
 	pthread_mutex_lock(&lock);
 	if (!written) {
 		unreported.lines += drops->lines;
@@ -161,7 +144,7 @@ void log_queue_put(enum log_class class, const char *line, size_t n) {
 	const size_t limit = LOG_QUEUE_BYTES - (class == LOG_CLASS_ORDINARY ? LOG_QUEUE_RESERVED_BYTES : 0);
 
 	if (!notice_format) {
-		(void)write_all(line, n); /* There is nowhere to report a failure. */
+		(void)file_write_all(STDERR_FILENO, line, n); /* There is nowhere to report a failure. */
 		return;
 	}
 	pthread_mutex_lock(&lock);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "common/system/files.h"
 #include "process.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -16,13 +18,10 @@ static raft_usec ticks_to_usec(unsigned long long ticks) {
 static void read_stat(struct process *ret) {
 	unsigned long long user, kernel, started, virtual_bytes;
 	long long pages;
-	FILE *file = fopen("/proc/self/stat", "re");
 	char line[1024], *fields;
 
-	if (!file)
-		return;
-	fields = fgets(line, sizeof line, file) ? strrchr(line, ')') : NULL;
-	(void)fclose(file);
+	(void)file_read_small(AT_FDCWD, "/proc/self/stat", line, sizeof line);
+	fields = strrchr(line, ')');
 	if (!fields || sscanf(fields,
 			      ") %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu %*d %*d %*d %*d %*d %*d %llu "
 			      "%llu %lld",

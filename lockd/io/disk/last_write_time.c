@@ -2,6 +2,7 @@
 #include "last_write_time.h"
 
 #include "api/bytes.h"
+#include "common/system/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,31 +18,21 @@ enum {
 
 static const char name[] = "write-time";
 
-/* Returns 0 if the file cannot be read. */
-static size_t read_file(int directory, const char *path, uint8_t *bytes, size_t max) {
-	int fd = openat(directory, path, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd < 0 ? 0 : read(fd, bytes, max);
-
-	if (fd >= 0)
-		(void)close(fd);
-	return n > 0 ? (size_t)n : 0;
-}
-
 static uint64_t read_clock_id(void) {
-	uint8_t text[256];
-	size_t n = read_file(AT_FDCWD, "/proc/sys/kernel/random/boot_id", text, sizeof text);
+	char text[256];
+	size_t n = file_read_small(AT_FDCWD, "/proc/sys/kernel/random/boot_id", text, sizeof text);
 
 	if (n == 0)
 		return 0;
-	n += read_file(AT_FDCWD, "/proc/self/timens_offsets", text + n, sizeof text - n);
+	n += file_read_small(AT_FDCWD, "/proc/self/timens_offsets", text + n, sizeof text - n);
 	return XXH3_64bits(text, n) | 1;
 }
 
 void write_time_load(struct write_time *file, int directory) {
-	uint8_t bytes[WRITE_TIME_BYTES] = {0};
+	uint8_t bytes[WRITE_TIME_BYTES + 1] = {0};
 
 	*file = (struct write_time){.directory = directory, .clock_id = read_clock_id()};
-	if (file->clock_id != 0 && read_file(directory, name, bytes, sizeof bytes) == sizeof bytes &&
+	if (file->clock_id != 0 && file_read_small(directory, name, (char *)bytes, sizeof bytes) == WRITE_TIME_BYTES &&
 	    bytes_get_u64(bytes + sizeof(uint64_t)) == XXH3_64bits_withSeed(bytes, sizeof(uint64_t), file->clock_id))
 		file->until = bytes_get_u64(bytes);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "revocation_file.h"
 
+#include "common/system/files.h"
 #include "lockd/io/logging/fatal.h"
 #include "lockd/store/folder.h"
 
@@ -51,24 +52,15 @@ int revocation_file_read(const char *directory, struct buffer *ret) {
 	return r;
 }
 
-static int write_all(int fd, const struct buffer *pem) {
-	for (size_t at = 0; at < pem->n;) {
-		ssize_t n = write(fd, pem->bytes + at, pem->n - at);
-
-		if (n < 0)
-			return -errno;
-		at += (size_t)n;
-	}
-	return fsync(fd) < 0 ? -errno : 0;
-}
-
 static int replace(int directory, const struct buffer *pem) {
 	int fd = openat(directory, FOLDER_REVOCATIONS_NEW, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	int r;
 
 	if (fd < 0)
 		return -errno;
-	r = write_all(fd, pem);
+	r = file_write_all(fd, pem->bytes, pem->n);
+	if (r == 0 && fsync(fd) < 0)
+		r = -errno;
 	(void)close(fd); /* fsync() has reported any error */
 	if (r == 0 && renameat(directory, FOLDER_REVOCATIONS_NEW, directory, FOLDER_REVOCATIONS) < 0)
 		r = -errno;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "twin.h"
 
+#include "common/system/files.h"
 #include "lockd/store/failure.h"
 #include "lockd/store/folder.h"
 #include "overlay.h"
@@ -208,28 +209,12 @@ int twin_open(struct twin *twin, const char *folder, struct store_error *error) 
 	return r;
 }
 
-static void remove_place(const char *path) {
-	DIR *dir = opendir(path);
-	struct dirent *entry;
-
-	while (dir && (entry = readdir(dir))) {
-		char *inner = join(path, entry->d_name);
-
-		if (inner && strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 && unlink(inner) < 0)
-			remove_place(inner);
-		free(inner);
-	}
-	if (dir)
-		closedir(dir);
-	(void)rmdir(path); /* a name in the folder for temporary files is all that could stay */
-}
-
 void twin_close(struct twin *twin) {
 	if (!twin->of)
 		return;
 	overlay_end();
 	if (twin->path)
-		remove_place(twin->path);
+		(void)file_remove_tree(twin->path); /* only temporary files could stay */
 	if (twin->lock_fd >= 0)
 		close(twin->lock_fd);
 	leave(twin);
