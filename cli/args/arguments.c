@@ -760,7 +760,7 @@ static int take_move(struct parse *parse) {
 	uint64_t to = 0;
 	int r;
 
-	if (arguments->verb->run == verb_recall)
+	if (arguments->verb->run_with_client == verb_recall)
 		return take_switchover(parse);
 	if (!arguments->verb->options[OPTION_TO])
 		return 0;
@@ -835,7 +835,7 @@ static int take_lease(struct parse *parse) {
 	if (verb->run == verb_lease_acquire && !id && arguments_given(arguments, OPTION_SHARED))
 		return usage(verb, "--shared requires --request-id ID, because shared holders have the same token; give "
 				   "the ID to the later commands too");
-	if (verb->run == verb_lease_release && !id && !arguments->token)
+	if (verb->run_with_client == verb_lease_release && !id && !arguments->token)
 		return usage(verb, "TOKEN is missing: give the lease's token, or --request-id ID");
 	arguments->request_id = id;
 	arguments->value = value;

@@ -180,7 +180,7 @@ const struct verb verbs[] = {
 			{OPTION_WAIT,
 			 "repeat the check until it succeeds, for up to DURATION or 'forever'\n"
 			 "(default: wait only briefly, as for an election)"}),
-		.run = verb_health,
+		.run_with_client = verb_health,
 	},
 	{
 		.name = "top",
@@ -318,7 +318,7 @@ const struct verb verbs[] = {
 			       "  lockctl lease release deploy \"$token\"\n",
 		.overrides = OVERRIDES(
 			{OPTION_REQUEST_ID, "request ID of the lease, or of the request to withdraw"}),
-		.run = verb_lease_release,
+		.run_with_client = verb_lease_release,
 	},
 	{
 		.heading = "Elections",
@@ -421,7 +421,7 @@ const struct verb verbs[] = {
 		.overrides = OVERRIDES(
 			{OPTION_TIMEOUT,
 			 "maximum wait for the cluster to respond, and then for the leadership to end"}),
-		.run = verb_resign,
+		.run_with_client = verb_resign,
 	},
 	{
 		.heading = "Lock and session administration",
@@ -448,7 +448,7 @@ const struct verb verbs[] = {
 			 "(default: no limit)"},
 			{OPTION_TO, "value of the waiter that gets the lock next"},
 			{OPTION_JSON, "with --to, print the lock as JSON"}),
-		.run = verb_recall,
+		.run_with_client = verb_recall,
 	},
 	{
 		.name = "revoke",
@@ -467,7 +467,7 @@ const struct verb verbs[] = {
 			       "Examples:\n"
 			       "  lockctl revoke deploy\n"
 			       "  lockctl revoke deploy --now\n",
-		.run = verb_break,
+		.run_with_client = verb_break,
 	},
 	{
 		.name = "wake",
@@ -479,7 +479,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Example:\n"
 			       "  lockctl wake nightly\n",
-		.run = verb_wake,
+		.run_with_client = verb_wake,
 	},
 	{
 		.name = "session end",
@@ -496,7 +496,7 @@ const struct verb verbs[] = {
 			       "  lockctl session end 241913.1.327681 --now\n",
 		.overrides = OVERRIDES(
 			{OPTION_NOW, "end the session immediately, without waiting for its lease to expire"}),
-		.run = verb_session_end,
+		.run_with_client = verb_session_end,
 	},
 	{
 		.name = "session ls",
@@ -755,7 +755,7 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl cluster grow 3 && lockctl cluster balance\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_grow,
+		.run_with_client = verb_cluster_grow,
 	},
 	{
 		.name = "cluster move",
@@ -776,7 +776,7 @@ const struct verb verbs[] = {
 			       "  lockctl cluster move --slots 0-99,512 --to 3\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES,
 				       {OPTION_FORCE, "move even if holders could lose their locks"}),
-		.run = verb_cluster_move,
+		.run_with_client = verb_cluster_move,
 	},
 	{
 		.name = "cluster balance",
@@ -792,7 +792,7 @@ const struct verb verbs[] = {
 			       "  lockctl cluster balance\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_MOVES,
 				       {OPTION_FORCE, "move even if holders could lose their locks"}),
-		.run = verb_cluster_balance,
+		.run_with_client = verb_cluster_balance,
 	},
 	{
 		.name = "cluster copies",
@@ -811,7 +811,7 @@ const struct verb verbs[] = {
 			       "  lockctl cluster copies 3\n"
 			       "  lockctl cluster copies all\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_copies,
+		.run_with_client = verb_cluster_copies,
 	},
 	{
 		.name = "cluster recover",

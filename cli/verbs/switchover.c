@@ -3,7 +3,6 @@
 #include "cli/verbs/switchover.h"
 
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
 #include "common/system/clock.h"
@@ -204,17 +203,14 @@ static int await_result(struct switchover *switchover) {
 	}
 }
 
-int switchover_run(const struct arguments *arguments) {
-	struct switchover switchover = {.arguments = arguments, .target = arguments->to_value};
-	int r = connection_open(arguments, &switchover.client);
+int switchover_run(struct lockd_client *client, const struct arguments *arguments) {
+	struct switchover switchover = {.arguments = arguments, .client = client, .target = arguments->to_value};
+	int r;
 
-	if (r)
-		return r;
 	(void)snprintf(switchover.operation, sizeof switchover.operation, "recall: %s", arguments->operands[0]);
 	r = submit(&switchover);
 	if (r == 0)
 		r = await_result(&switchover);
 	lockd_views_free(switchover.views);
-	lockd_close(switchover.client);
 	return r;
 }

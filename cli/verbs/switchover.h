@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 struct arguments;
+struct lockd_client;
 struct lockd_views;
 
 enum switchover_progress {
@@ -30,6 +31,6 @@ enum switchover_progress switchover_progress_of(const struct lockd_views *views,
 						const char *target, struct switchover_reading *last);
 
 /* Returns the exit status. */
-int switchover_run(const struct arguments *arguments);
+int switchover_run(struct lockd_client *client, const struct arguments *arguments);
 
 #endif

@@ -335,7 +335,7 @@ int verb_complete(const struct arguments *arguments) {
 		offer_columns(&typed);
 	} else if ((typed.value_of == OPTION_NODE || typed.value_of == OPTION_CAN_STOP) && typed.verb) {
 		return offer_from_cluster(&typed, arguments, "ID");
-	} else if (typed.value_of == OPTION_TO && typed.verb && typed.verb->run == verb_recall) {
+	} else if (typed.value_of == OPTION_TO && typed.verb && typed.verb->run_with_client == verb_recall) {
 		return offer_from_cluster(&typed, arguments, "VALUE");
 	} else if (typed.value_of == OPTION_TO) {
 		return offer_from_cluster(&typed, arguments, "GROUP");

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cluster groups, grow, move, balance and copies. The shard controller only records a requested change, so the
  * subcommands then wait until it has taken effect. */
-#include "cli/args/connection.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/format/slot_table.h"
@@ -93,27 +92,22 @@ static enum lockd_status await_layout(struct lockd_client *client, const struct 
 
 /* Requests a change with `ask` and waits for it. `judge`, if not NULL, derives the exit status from the final
  * layout. */
-static int arrange(const struct arguments *arguments, const struct slots *named,
+static int arrange(struct lockd_client *client, const struct arguments *arguments, const struct slots *named,
 		   enum lockd_status (*ask)(struct lockd_client *, const struct arguments *),
 		   int (*judge)(const struct lockd_layout *, const struct arguments *)) {
 	struct delayed_report delayed;
 	const char *verb = arguments->verb->name;
-	struct lockd_client *client;
 	struct lockd_layout *layout;
 	enum lockd_status status;
 	int r;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	status = ask(client, arguments);
 	if (status) {
 		r = report_refusal(client, verb, "cluster groups", status);
 		/* An unavailable group gives the same exit status whether a move is refused or times out. */
-		if (status == LOCKD_NOT_READY &&
-		    (arguments->verb->run == verb_cluster_move || arguments->verb->run == verb_cluster_balance))
+		if (status == LOCKD_NOT_READY && (arguments->verb->run_with_client == verb_cluster_move ||
+						  arguments->verb->run_with_client == verb_cluster_balance))
 			r = EXIT_UNREACHABLE;
-		lockd_close(client);
 		return r;
 	}
 
@@ -125,7 +119,6 @@ static int arrange(const struct arguments *arguments, const struct slots *named,
 		r = report_status(client, verb, status);
 		report("%s: the change was accepted and continues in the background; see 'lockctl cluster groups'",
 		       verb);
-		lockd_close(client);
 		return r;
 	}
 
@@ -144,7 +137,6 @@ static int arrange(const struct arguments *arguments, const struct slots *named,
 	if (!r && judge)
 		r = judge(layout, arguments);
 	lockd_layout_free(layout);
-	lockd_close(client);
 	return r;
 }
 
@@ -152,8 +144,8 @@ static enum lockd_status ask_grow(struct lockd_client *client, const struct argu
 	return lockd_grow(client, arguments->numbers[0], arguments->timeout_ms);
 }
 
-int verb_cluster_grow(const struct arguments *arguments) {
-	return arrange(arguments, NULL, ask_grow, NULL);
+int verb_cluster_grow(struct lockd_client *client, const struct arguments *arguments) {
+	return arrange(client, arguments, NULL, ask_grow, NULL);
 }
 
 static enum lockd_status ask_move(struct lockd_client *client, const struct arguments *arguments) {
@@ -188,10 +180,10 @@ static int judge_move(const struct lockd_layout *layout, const struct arguments 
 	return hindered + n > 0 ? EXIT_NOT_ACQUIRED : 0;
 }
 
-int verb_cluster_move(const struct arguments *arguments) {
+int verb_cluster_move(struct lockd_client *client, const struct arguments *arguments) {
 	const struct slots named = slots_named(arguments);
 
-	return arrange(arguments, &named, ask_move, judge_move);
+	return arrange(client, arguments, &named, ask_move, judge_move);
 }
 
 static enum lockd_status ask_balance(struct lockd_client *client, const struct arguments *arguments) {
@@ -204,8 +196,8 @@ static int judge_balance(const struct lockd_layout *layout, const struct argumen
 	return slot_table_report_hindered(layout, NULL, arguments->verb->name) > 0 ? EXIT_NOT_ACQUIRED : 0;
 }
 
-int verb_cluster_balance(const struct arguments *arguments) {
-	return arrange(arguments, NULL, ask_balance, judge_balance);
+int verb_cluster_balance(struct lockd_client *client, const struct arguments *arguments) {
+	return arrange(client, arguments, NULL, ask_balance, judge_balance);
 }
 
 static enum lockd_status ask_copies(struct lockd_client *client, const struct arguments *arguments) {
@@ -219,6 +211,6 @@ static int judge_copies(const struct lockd_layout *layout, const struct argument
 	return 0;
 }
 
-int verb_cluster_copies(const struct arguments *arguments) {
-	return arrange(arguments, NULL, ask_copies, judge_copies);
+int verb_cluster_copies(struct lockd_client *client, const struct arguments *arguments) {
+	return arrange(client, arguments, NULL, ask_copies, judge_copies);
 }

@@ -2,7 +2,6 @@
 /* health: whether the cluster grants locks and all members take part, or whether a node can be stopped, as
  * an exit status for scripts. */
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
@@ -216,15 +215,12 @@ static int print_result(const struct examination *result, const struct arguments
 	return document_print(document, DOCUMENT_INDENTED) ? EXIT_OTHER : report_stdout();
 }
 
-int verb_health(const struct arguments *arguments) {
+int verb_health(struct lockd_client *client, const struct arguments *arguments) {
 	struct delayed_report delayed;
 	struct examination result;
-	struct lockd_client *client;
 	int64_t began_ms = clock_ms();
-	int exit_status, r = connection_open(arguments, &client);
+	int exit_status, r;
 
-	if (r)
-		return r;
 	delayed_report_begin(&delayed, "health", arguments->wait_ms > 0 ? arguments->wait_ms : -1,
 			     arguments->can_stop ? "confirmation that the node can be stopped" : "a healthy cluster");
 	for (;;) {
@@ -236,7 +232,6 @@ int verb_health(const struct arguments *arguments) {
 		(void)poll(NULL, 0, RETRY_MS);
 	}
 	delayed_report_end(&delayed);
-	lockd_close(client);
 
 	if (exit_status == EXIT_USAGE) {
 		report("health: --can-stop: node %" PRIu64 " is not a member; 'lockctl cluster members' lists the IDs",

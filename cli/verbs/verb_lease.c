@@ -377,7 +377,7 @@ int verb_lease_renew(const struct arguments *arguments) {
 	return r;
 }
 
-int verb_lease_release(const struct arguments *arguments) {
+int verb_lease_release(struct lockd_client *client, const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
 	const struct lockd_lease_change release = {
 		.size = sizeof release,
@@ -387,13 +387,10 @@ int verb_lease_release(const struct arguments *arguments) {
 		.cooldown_ms = (uint32_t)arguments->cooldown_ms,
 		.request_id = arguments->request_id,
 	};
-	struct lockd_client *client;
 	struct lockd_lease unused;
 	enum lockd_status status;
-	int r = connection_open(arguments, &client);
+	int r = 0;
 
-	if (r)
-		return r;
 	if (arguments->token)
 		status = lockd_lease_update(client, &release, arguments->timeout_ms, &unused);
 	else
@@ -405,7 +402,6 @@ int verb_lease_release(const struct arguments *arguments) {
 		report("lease release: %s: the release was not confirmed, so the lock can stay held until the lease's "
 		       "TTL has passed; repeat the command, with a --timeout that outlasts the outage",
 		       name);
-	lockd_close(client);
 	return r;
 }
 

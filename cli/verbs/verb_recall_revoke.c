@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* recall, revoke, wake, session end: admin operations on other clients' locks and sessions. */
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/base/report.h"
 #include "cli/format/holder_text.h"
 #include "cli/verbs/switchover.h"
@@ -17,7 +16,7 @@ static bool may_mean_certificate(const struct arguments *arguments) {
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
 		if (strncmp(arguments->operands[0], kinds[i], strlen(kinds[i])) == 0)
-			return arguments->verb->run == verb_break;
+			return arguments->verb->run_with_client == verb_break;
 	return false;
 }
 
@@ -99,18 +98,15 @@ static void report_result(struct lockd_client *client, const struct lockd_order 
 		       order->kind == LOCKD_ORDER_WAKE ? "cooldown or lock-delay" : "session");
 }
 
-static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
+static int give(struct lockd_client *client, const struct arguments *arguments, enum lockd_order_kind kind) {
 	const char *target = arguments->operands[0];
 	struct lockd_order order = {.size = sizeof order, .kind = kind};
 	bool of_session = kind == LOCKD_ORDER_EVICT || kind == LOCKD_ORDER_END;
 	bool has_waiters = false;
-	struct lockd_client *client;
 	enum lockd_status status;
 	char what[ARGUMENT_NAME_BYTES_MAX + 64];
-	int r = connection_open(arguments, &client);
+	int r = 0;
 
-	if (r)
-		return r;
 	*(of_session ? &order.session : &order.name) = target;
 	if (!of_session && kind != LOCKD_ORDER_WAKE)
 		r = find_token(client, arguments, &order.token, &has_waiters);
@@ -136,22 +132,22 @@ static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
 				report("%s: no standby is waiting to take over the lock", what);
 		}
 	}
-	lockd_close(client);
 	return r;
 }
 
-int verb_recall(const struct arguments *arguments) {
-	return arguments->to_value ? switchover_run(arguments) : give(arguments, LOCKD_ORDER_RECALL);
+int verb_recall(struct lockd_client *client, const struct arguments *arguments) {
+	return arguments->to_value ? switchover_run(client, arguments) : give(client, arguments, LOCKD_ORDER_RECALL);
 }
 
-int verb_break(const struct arguments *arguments) {
-	return give(arguments, arguments_given(arguments, OPTION_NOW) ? LOCKD_ORDER_REVOKE_NOW : LOCKD_ORDER_REVOKE);
+int verb_break(struct lockd_client *client, const struct arguments *arguments) {
+	return give(client, arguments,
+		    arguments_given(arguments, OPTION_NOW) ? LOCKD_ORDER_REVOKE_NOW : LOCKD_ORDER_REVOKE);
 }
 
-int verb_wake(const struct arguments *arguments) {
-	return give(arguments, LOCKD_ORDER_WAKE);
+int verb_wake(struct lockd_client *client, const struct arguments *arguments) {
+	return give(client, arguments, LOCKD_ORDER_WAKE);
 }
 
-int verb_session_end(const struct arguments *arguments) {
-	return give(arguments, arguments_given(arguments, OPTION_NOW) ? LOCKD_ORDER_END : LOCKD_ORDER_EVICT);
+int verb_session_end(struct lockd_client *client, const struct arguments *arguments) {
+	return give(client, arguments, arguments_given(arguments, OPTION_NOW) ? LOCKD_ORDER_END : LOCKD_ORDER_EVICT);
 }

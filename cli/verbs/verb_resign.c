@@ -6,7 +6,6 @@
  * The process is held by a pidfd while it is looked at, so that the signal cannot hit another one that got its number.
  */
 #include "cli/args/arguments.h"
-#include "cli/args/connection.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/run/descendants.h"
@@ -139,15 +138,11 @@ static int ask(const struct arguments *arguments, struct lockd_client *client, c
 	return r;
 }
 
-int verb_resign(const struct arguments *arguments) {
-	struct lockd_client *client;
+int verb_resign(struct lockd_client *client, const struct arguments *arguments) {
 	struct lockd_lock_list *list;
 	enum lockd_status status;
 	int process_fd, r;
 
-	r = connection_open(arguments, &client);
-	if (r)
-		return r;
 	status = lockd_show(client, arguments->operands[0], NULL, arguments->timeout_ms, &list);
 	if (status == LOCKD_NOT_FOUND) {
 		report("resign: %s: the election has no leader", arguments->operands[0]);
@@ -163,6 +158,5 @@ int verb_resign(const struct arguments *arguments) {
 		}
 		lockd_lock_list_free(list);
 	}
-	lockd_close(client);
 	return r;
 }
