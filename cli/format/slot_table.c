@@ -85,10 +85,7 @@ static void put_group(struct table *table, const struct lockd_layout *layout, ui
 	}
 	table_begin_line(table);
 	table_put_number(table, group);
-	if (layout->leaders[group - 1] || table->json)
-		table_put_number(table, layout->leaders[group - 1]);
-	else
-		table_put_text(table, NULL);
+	table_put_number_if(table, layout->leaders[group - 1] || table->json, layout->leaders[group - 1]);
 	table_put_number(table, slots_format(&own, ranges, sizeof ranges));
 	table_put_number(table, locks);
 	table_put_number(table, load);

@@ -152,6 +152,13 @@ void table_put_number(struct table *table, uint64_t number) {
 	put(table, text);
 }
 
+void table_put_number_if(struct table *table, bool is_known, uint64_t number) {
+	if (is_known)
+		table_put_number(table, number);
+	else
+		table_put_text(table, NULL);
+}
+
 void table_put_holder(struct table *table, const struct lockd_person *holder) {
 	struct labelled_process process;
 	const bool labelled = !table->json && !table->output && holder_process_parse(holder, &process);

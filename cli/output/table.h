@@ -51,6 +51,8 @@ static inline bool table_is_for_programs(const struct table *table) {
 void table_begin_line(struct table *table);
 void table_put_text(struct table *table, const char *text);
 void table_put_number(struct table *table, uint64_t number);
+/* Puts missing text unless `is_known`. */
+void table_put_number_if(struct table *table, bool is_known, uint64_t number);
 /* Fills three cells: owner, host and pid. The pid of a lease by name is 0 in JSON, and shows as "lease" otherwise. In text
  * with the default columns, a label that names a process provides the pid (holder_process.h). */
 void table_put_holder(struct table *table, const struct lockd_person *holder);

@@ -85,18 +85,10 @@ static const char *role_of(const struct lockd_node_info *view, const struct lock
 static void put_following(struct table *table, const struct lockd_node_info *view, const struct lockd_peer_info *peer) {
 	bool itself = peer->node == view->node, known = cluster_node_leads(view);
 
-	if (known && (itself || peer->contact_ms >= 0))
-		table_put_number(table, itself || peer->match > view->log_last ? 0 : view->log_last - peer->match);
-	else
-		table_put_text(table, NULL);
-	if (known && !itself && peer->rtt_us)
-		table_put_number(table, peer->rtt_us);
-	else
-		table_put_text(table, NULL);
-	if (known && !itself && peer->contact_ms >= 0)
-		table_put_number(table, (uint64_t)peer->contact_ms);
-	else
-		table_put_text(table, NULL);
+	table_put_number_if(table, known && (itself || peer->contact_ms >= 0),
+			    itself || peer->match > view->log_last ? 0 : view->log_last - peer->match);
+	table_put_number_if(table, known && !itself && peer->rtt_us, peer->rtt_us);
+	table_put_number_if(table, known && !itself && peer->contact_ms >= 0, (uint64_t)peer->contact_ms);
 	if (itself)
 		table_put_bool(table, view->fit);
 	else if (known && peer->contact_ms >= 0) /* of who is silent, what it said last does not hold any more */

@@ -140,10 +140,7 @@ const struct sheet rule_sheet = {"rules", columns, sizeof columns / sizeof *colu
 
 /* A limit of 0 means that there is none. JSON keeps the 0. */
 static void put_limit(struct table *table, uint32_t limit) {
-	if (limit == 0 && !table->json)
-		table_put_text(table, NULL);
-	else
-		table_put_number(table, limit);
+	table_put_number_if(table, limit != 0 || table->json, limit);
 }
 
 static int print_rules(const struct lockd_rules *rules, const char *output, bool json) {

@@ -72,10 +72,7 @@ static void put_nearness(struct table *table, const struct lockd_node_list *list
 		table_put_text(table, "endless");
 	else
 		table_put_number(table, node->lease_ms);
-	if (rtt)
-		table_put_number(table, rtt);
-	else
-		table_put_text(table, NULL);
+	table_put_number_if(table, rtt != 0, rtt);
 }
 
 static void put_node(struct table *table, const struct lockd_node_list *list, const struct lockd_node_info *node,
@@ -83,10 +80,7 @@ static void put_node(struct table *table, const struct lockd_node_list *list, co
 	table_put_number(table, node->node);
 	table_put_text(table, node->role);
 	table_put_number(table, node->term);
-	if (node->leader)
-		table_put_number(table, node->leader);
-	else
-		table_put_text(table, NULL);
+	table_put_number_if(table, node->leader != 0, node->leader);
 	put_nearness(table, list, node);
 	table_put_number(table, node->commit);
 	table_put_number(table, node->applied);
@@ -100,10 +94,7 @@ static void put_node(struct table *table, const struct lockd_node_list *list, co
 
 static void put_silent_node(struct table *table, const struct lockd_node_list *list,
 			    const struct lockd_node_info *node) {
-	if (node->node)
-		table_put_number(table, node->node);
-	else
-		table_put_text(table, NULL);
+	table_put_number_if(table, node->node != 0, node->node);
 	table_put_text(table, "unreachable");
 	while (table->filled < node_sheet.n - 2)
 		table_put_text(table, NULL);

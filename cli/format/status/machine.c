@@ -19,10 +19,7 @@ bool machine_is_settled(const struct lockd_node_list *list) {
 }
 
 static void put_version(struct table *table, uint32_t version) {
-	if (version)
-		table_put_number(table, version);
-	else
-		table_put_text(table, NULL);
+	table_put_number_if(table, version != 0, version);
 }
 
 void machine_put(struct table *table, const struct lockd_node_info *node) {
