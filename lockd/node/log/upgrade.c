@@ -2,6 +2,7 @@
 #include "lockd/node/log/upgrade.h"
 
 #include "lockd/node/base/configuration.h"
+#include "lockd/node/members/membership.h"
 #include "lockd/node/replica.h"
 
 #include <errno.h>
@@ -56,14 +57,6 @@ void upgrade_hear(struct replica *replica, uint32_t node, const struct node_uuid
 	*word = (struct upgrade_word){.node = node, .store = member->store, .version = version};
 }
 
-/* A member that is silent may be about to come back with an older program than it had. */
-static bool upgrade_is_heard(const struct replica *replica, uint32_t node) {
-	struct raft_peer peer;
-
-	return raft_get_peer(replica->raft, node, &peer) && peer.contact > 0 &&
-	       replica->node->clocks.mono - peer.contact <= replica->node->config.timing.election_max;
-}
-
 /* The latest version that every member knows; 0: not all have said. */
 static uint32_t upgrade_find_common(struct replica *replica) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
@@ -75,7 +68,8 @@ static uint32_t upgrade_find_common(struct replica *replica) {
 
 		if (member->node == replica->node->id)
 			continue;
-		if (!word || !upgrade_is_heard(replica, member->node))
+		/* A member that is silent may be about to come back with an older program than it had. */
+		if (!word || !membership_hears(replica, member->node))
 			return 0;
 		if (word->version < common)
 			common = word->version;

@@ -45,24 +45,13 @@ static_assert(SIZE_MAX == UINT32_MAX ||
 	      "the largest state fits into a snapshot");
 static_assert(STATE_OPEN_MOVES_MAX * 32 + 128 <= RECORD_BYTES_MAX, "all open moves fit into one row");
 
-/* Tags take one byte here as well. */
 static uint8_t *record_text(uint8_t *out, unsigned field, struct state_text text) {
 	if (text.n == 0)
 		return out;
-	*out++ = (uint8_t)(field << VARINT_KIND_BITS | VARINT_KIND_SIZED);
+	out = varint_put(out, field << VARINT_KIND_BITS | VARINT_KIND_SIZED);
 	out = varint_put(out, text.n);
 	memcpy(out, text.bytes, text.n);
 	return out + text.n;
-}
-
-/* Field 16 of a session, whose tag takes two bytes. */
-static uint8_t *record_principal(uint8_t *out, struct state_text principal) {
-	if (principal.n == 0)
-		return out;
-	out = varint_put(out, 16 << VARINT_KIND_BITS | VARINT_KIND_SIZED);
-	out = varint_put(out, principal.n);
-	memcpy(out, principal.bytes, principal.n);
-	return out + principal.n;
 }
 
 /* A number behind it. */
@@ -157,7 +146,7 @@ static uint8_t *record_of_session(const struct session *session, uint8_t *out) {
 	}
 	out = varint_put_field(out, 14, session->detached);
 	out = varint_put_field(out, 15, session->evicted);
-	out = record_principal(out, principal_name(session->principal));
+	out = record_text(out, 16, principal_name(session->principal));
 	out = record_late_number(out, 17, session->guest);
 	out = record_late_number(out, 18, session->stay);
 	out = record_late_number(out, 19, session->parent);
