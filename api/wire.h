@@ -12,6 +12,12 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
+#include <string.h>
+
+/* A field of bytes that borrows the string. NULL counts as empty. */
+static inline ProtobufCBinaryData wire_text(const char *text) {
+	return (ProtobufCBinaryData){.len = text ? strlen(text) : 0, .data = (uint8_t *)text};
+}
 
 /* Like protobuf_c_message_unpack(), also in what protobuf_c_message_free_unpacked() takes back. */
 ProtobufCMessage *wire_unpack(const ProtobufCMessageDescriptor *schema, ProtobufCAllocator *allocator, size_t n,

@@ -2,6 +2,7 @@
 #include "founding.h"
 
 #include "api/command.pb-c.h"
+#include "api/wire.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
 #include "common/log/log.h"
@@ -95,18 +96,14 @@ static bool report_join_only(struct founding *founding, const struct peers *peer
 	return node != 0;
 }
 
-static ProtobufCBinaryData text_of(const char *text) {
-	return (ProtobufCBinaryData){.data = (uint8_t *)text, .len = strlen(text)};
-}
-
 static void set_member(Command__Member *member, uint32_t node, const struct node_uuid *store, const char *peer_address,
 		       const char *client_address) {
 	command__member__init(member);
 	member->node = node;
 	member->store = (ProtobufCBinaryData){.data = (uint8_t *)store->bytes, .len = sizeof store->bytes};
 	member->roles = RAFT_ROLE_VOTER;
-	member->peer_address = text_of(peer_address);
-	member->client_address = text_of(client_address);
+	member->peer_address = wire_text(peer_address);
+	member->client_address = wire_text(client_address);
 }
 
 static size_t pack_configuration(struct founding *founding, const struct peers *peers, uint64_t token_floor) {

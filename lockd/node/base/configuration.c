@@ -3,6 +3,7 @@
 
 #include "api/command.pb-c.h"
 #include "api/limits.h"
+#include "api/wire.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/replica.h"
 
@@ -212,10 +213,6 @@ int configuration_read(struct node *node, struct node_bytes bytes, struct config
 /* ---- To bytes -----------------------------------------------------------------------------------------------------
  */
 
-static ProtobufCBinaryData configuration_bytes(const char *text) {
-	return (ProtobufCBinaryData){.len = text ? strlen(text) : 0, .data = (uint8_t *)text};
-}
-
 static void configuration_pack_member(const struct configuration *configuration, uint16_t position,
 				      Command__Member *ret) {
 	const struct raft_member *member = &configuration->core.members[position];
@@ -231,8 +228,8 @@ static void configuration_pack_member(const struct configuration *configuration,
 		ret->counterpart = member->counterpart;
 	}
 	ret->store = (ProtobufCBinaryData){.len = sizeof member->store.bytes, .data = (uint8_t *)member->store.bytes};
-	ret->peer_address = configuration_bytes(address->peer_address);
-	ret->client_address = configuration_bytes(address->client_address);
+	ret->peer_address = wire_text(address->peer_address);
+	ret->client_address = wire_text(address->client_address);
 }
 
 struct node_bytes configuration_pack(struct node *node, const struct configuration *configuration) {

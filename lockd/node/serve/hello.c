@@ -2,6 +2,7 @@
 #include "lockd/node/serve/hello.h"
 
 #include "api/frame.h"
+#include "api/wire.h"
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/members/health.h"
 #include "lockd/node/members/members.h"
@@ -14,10 +15,6 @@
 #include <lockd/status.h>
 
 enum { HELLO_TEXT_BYTES_MAX = 128 };
-
-static ProtobufCBinaryData hello_text(const char *text) {
-	return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
-}
 
 /* The members of the cluster, or before it is founded the nodes that this one was told of. */
 static void hello_fill_nodes(struct node *node, Client__HelloReply *reply) {
@@ -35,7 +32,7 @@ static void hello_fill_nodes(struct node *node, Client__HelloReply *reply) {
 			continue;
 		client__node__init(row);
 		row->node = address->node;
-		row->client_address = hello_text(client_address);
+		row->client_address = wire_text(client_address);
 		reply->nodes[reply->n_nodes++] = row;
 	}
 }
@@ -195,15 +192,15 @@ static void hello_answer(struct node *node, struct client *client, uint64_t id, 
 						  "to %d",
 			       hello->protocol_min, hello->protocol_max, PROTOCOL_VERSION_MIN, PROTOCOL_VERSION_MAX);
 		reply.status = LOCKD_PROTOCOL;
-		reply.text = hello_text(text);
+		reply.text = wire_text(text);
 	} else if (!hello->follows) {
 		/* Such a client would list or back up only group 1, and report success. */
 		reply.status = LOCKD_PROTOCOL;
 		reply.text =
-			hello_text("the client is too old for this node: upgrade lockctl or liblockd to 0.9.0 or later");
+			wire_text("the client is too old for this node: upgrade lockctl or liblockd to 0.9.0 or later");
 	} else if (hello_names_another_cluster(node, hello)) {
 		reply.status = LOCKD_WRONG_CLUSTER;
-		reply.text = hello_text(
+		reply.text = wire_text(
 			node_is_blank(node)
 				? "the node belongs to no cluster yet"
 				: "the node belongs to another cluster; a restore or forced recovery changes the "
@@ -232,7 +229,7 @@ static void hello_proxy(struct node *node, struct client *client, const struct n
 	(void)snprintf(text, sizeof text, "node %u cannot be reached from node %u: it does not respond", next_hop,
 		       node->id);
 	refusal.status = LOCKD_UNREACHABLE;
-	refusal.text = hello_text(text);
+	refusal.text = wire_text(text);
 	client_greet(node, client, event->id, &refusal);
 }
 
@@ -241,7 +238,7 @@ static void hello_refuse_at_limit(struct node *node, struct client *client, uint
 	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
 
 	refusal.status = LOCKD_BUSY;
-	refusal.text = hello_text("too many connections; close unused clients (the node's log names the largest user), "
+	refusal.text = wire_text("too many connections; close unused clients (the node's log names the largest user), "
 				  "or raise max-connections");
 	client_greet(node, client, id, &refusal);
 }

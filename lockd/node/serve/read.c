@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/serve/read.h"
 
+#include "api/wire.h"
 #include "lockd/node/serve/access.h"
 #include "api/bytes.h"
 #include "api/limits.h"
@@ -467,10 +468,6 @@ static const char *read_role(const struct replica *replica) {
 	return replica_is_blank(replica) ? "blank" : names[replica->status.role];
 }
 
-static ProtobufCBinaryData read_string(const char *text) {
-	return (ProtobufCBinaryData){.len = text ? strlen(text) : 0, .data = (uint8_t *)text};
-}
-
 static uint32_t read_since_ms(const struct replica *replica, raft_usec at) {
 	raft_usec ms = (replica->node->clocks.mono - at) / 1000;
 
@@ -511,8 +508,8 @@ static void read_fill_peer(const struct replica *replica, const struct raft_memb
 	ret->priority = member->priority;
 	ret->store = (ProtobufCBinaryData){.len = sizeof member->store.bytes, .data = (uint8_t *)member->store.bytes};
 	if (address) {
-		ret->peer_address = read_string(address->peer_address);
-		ret->client_address = read_string(address->client_address);
+		ret->peer_address = wire_text(address->peer_address);
+		ret->client_address = wire_text(address->client_address);
 	}
 	read_fill_progress(replica, ret);
 }
@@ -554,8 +551,8 @@ static void read_fill_candidates(const struct replica *replica, Client__NodeStat
 		row->node = candidate->address.node;
 		row->store = (ProtobufCBinaryData){.len = sizeof candidate->store.bytes,
 						   .data = (uint8_t *)candidate->store.bytes};
-		row->peer_address = read_string(candidate->address.peer_address);
-		row->client_address = read_string(candidate->address.client_address);
+		row->peer_address = wire_text(candidate->address.peer_address);
+		row->client_address = wire_text(candidate->address.client_address);
 		row->age_ms = read_since_ms(replica, candidate->met);
 		ret->candidates[ret->n_candidates++] = row;
 	}
@@ -597,7 +594,7 @@ static void read_fill_counts(const struct replica *replica, Client__NodeStatus *
 static void read_fill_storage(const struct replica *replica, Client__NodeStatus *ret) {
 	ret->disk_full = replica->node->blocked;
 	ret->repairs = replica->node->config.repairs;
-	ret->damage = read_string(replica->node->config.damage);
+	ret->damage = wire_text(replica->node->config.damage);
 	ret->restoring = read_is_restoring(replica);
 }
 
@@ -607,7 +604,7 @@ static void read_fill_group(const struct replica *replica, Client__GroupStatus *
 	(void)node_get_part(replica->node, replica->group, &part);
 	client__group_status__init(ret);
 	ret->group = part.group;
-	ret->role = read_string(read_role(replica));
+	ret->role = wire_text(read_role(replica));
 	ret->term = part.raft.term;
 	ret->leader = part.raft.leader;
 	ret->commit = part.raft.commit;
@@ -642,8 +639,8 @@ void read_status(struct replica *replica, node_connection connection, uint64_t i
 	status.node = node->id;
 	status.group = replica->group;
 	status.epoch = node->epoch;
-	status.role = read_string(read_role(replica));
-	status.version = read_string(node->config.version);
+	status.role = wire_text(read_role(replica));
+	status.version = wire_text(node->config.version);
 	status.uptime_ms = (node->clocks.mono - node->started) / 1000;
 	status.state_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
 	if (!node_is_blank(node))

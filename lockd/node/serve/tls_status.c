@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/serve/tls_status.h"
 
+#include "api/wire.h"
 #include "lockd/node/replica.h"
 
 #include <stdio.h>
@@ -8,18 +9,14 @@
 
 enum { WORK_PER_CLIENT = 10, VALID_US = 1000 * 1000 };
 
-static ProtobufCBinaryData text_of(const char *text) {
-	return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
-}
-
 static void fill_expiring(struct node *node, const struct client_expiry *clients, Client__TlsFiles *ret) {
 	Client__ExpiringClient *rows = turn_alloc(&node->turn, CLIENT_EXPIRY_PRINCIPALS_MAX * sizeof *rows);
 
 	ret->expiring = turn_alloc(&node->turn, CLIENT_EXPIRY_PRINCIPALS_MAX * sizeof(Client__ExpiringClient *));
 	for (size_t i = 0; i < clients->n_expiring; i++) {
 		client__expiring_client__init(&rows[i]);
-		rows[i].principal = text_of(clients->first[i].principal);
-		rows[i].address = text_of(clients->first[i].address);
+		rows[i].principal = wire_text(clients->first[i].principal);
+		rows[i].address = wire_text(clients->first[i].address);
 		rows[i].end = (uint64_t)clients->first[i].end;
 		ret->expiring[ret->n_expiring++] = &rows[i];
 	}
@@ -53,8 +50,8 @@ static void fill_replacement(const struct node *node, bool names_clients, Client
 	ret->trusts_old_ca = node->cover.files->replaced_ca != 0;
 	ret->old_ca_connections = node->cover_clients.n_old_ca;
 	if (names_clients) {
-		ret->old_ca_client = text_of(node->cover_clients.old_ca.principal);
-		ret->old_ca_address = text_of(node->cover_clients.old_ca.address);
+		ret->old_ca_client = wire_text(node->cover_clients.old_ca.principal);
+		ret->old_ca_address = wire_text(node->cover_clients.old_ca.address);
 	}
 }
 
@@ -93,20 +90,20 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 	if (clients->valid_until <= node->clocks.mono)
 		examine_clients(node);
 	client__cover__init(cover);
-	cover->tls = text_of(node->cover.tls);
+	cover->tls = wire_text(node->cover.tls);
 	cover->open = node->cover.open;
 	cover->join_only = node->config.join_only && node_is_blank(node);
 	cover->backup_failed = node->cover.backup_failed;
 	cover->long_iteration_ms = node->cover.long_iteration_ms;
 	if (cover->long_iteration_ms > 0)
-		cover->long_iteration_work = text_of(node->cover.long_iteration_work);
+		cover->long_iteration_work = wire_text(node->cover.long_iteration_work);
 	if (node->cover.ignored_settings)
-		cover->ignored_settings = text_of(node->cover.ignored_settings);
+		cover->ignored_settings = wire_text(node->cover.ignored_settings);
 	cover->plain_nodes = node->cover.plain_nodes;
 	cover->plain_clients = clients->n_plain;
 	cover->plain_addresses = turn_alloc(&node->turn, COVER_ADDRESSES_MAX * sizeof *cover->plain_addresses);
 	for (uint32_t i = 0; i < clients->n_plain && i < COVER_ADDRESSES_MAX; i++)
-		cover->plain_addresses[cover->n_plain_addresses++] = text_of(clients->plain[i]);
+		cover->plain_addresses[cover->n_plain_addresses++] = wire_text(clients->plain[i]);
 	if (node->cover.files)
 		cover->files = describe_files(node, names_clients);
 	ret->cover = cover;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The access rules of a new cluster, from first-rule and first-admin. Each is stored as an encoded Configuration, and
  * protobuf merges concatenated messages, so the founder appends these bytes to the bootstrap entry. */
+#include "api/wire.h"
 #include "config_parse.h"
 
 #include "api/command.pb-c.h"
@@ -11,10 +12,6 @@
 #include <string.h>
 
 enum { RULE_TEXT_BYTES_MAX = 1024 };
-
-static ProtobufCBinaryData bytes_of(const char *text) {
-	return (ProtobufCBinaryData){.data = (uint8_t *)text, .len = strlen(text)};
-}
 
 /* `spare` bytes must remain free. */
 static bool append(struct config *config, Record__Rule *rule, size_t spare) {
@@ -70,8 +67,8 @@ const char *config_add_rule(struct config *config, const char *value) {
 		if ((fault = take_option(word, argument ? argument : strtok_r(NULL, " \t", &rest), &rule, &limits)))
 			return fault;
 	}
-	rule.principal = bytes_of(operands[0]);
-	rule.prefix = bytes_of(operands[2]);
+	rule.principal = wire_text(operands[0]);
+	rule.prefix = wire_text(operands[2]);
 	rule.sessions = limits.sessions;
 	rule.locks = limits.locks;
 	rule.waiters = limits.waiters;
@@ -95,7 +92,7 @@ const char *config_add_rule(struct config *config, const char *value) {
 void config_complete_rules(struct config *config) {
 	Record__Rule rule = RECORD__RULE__INIT;
 
-	rule.principal = bytes_of(*config->node.first_admin ? config->node.first_admin : "user:admin");
+	rule.principal = wire_text(*config->node.first_admin ? config->node.first_admin : "user:admin");
 	rule.rights = RULE_RIGHTS_ALL | LOCKD_RULE_RECURSIVE;
 	if (config->tls == SECURITY_REQUIRE || *config->node.first_admin || config->first_rules_bytes > 0)
 		(void)append(config, &rule, 0); /* config_add_rule() has left room */
