@@ -91,10 +91,9 @@ static void fill_cut(struct backup_file *file, const struct store_snapshot *snap
 	memcpy(report->digest, snapshot->digest, sizeof report->digest);
 }
 
-void backup_files_job(struct backup_files *files, struct checkpointer_job *job, struct events *events) {
+void backup_files_job(struct checkpointer_job *job, struct events *events) {
 	struct backup_file *file = job->owner;
 
-	(void)files;
 	assert(!file->job);
 	file->job = job;
 	file->report = (struct node_backup_report){.number = file->number, .data = job->bytes, .n = job->n};

@@ -24,7 +24,7 @@ struct backup_files {
 void backup_files_init(struct backup_files *files, struct checkpointer *checkpointer);
 void backup_files_execute(struct backup_files *files, const struct node_backup *backup);
 /* Takes the job. */
-void backup_files_job(struct backup_files *files, struct checkpointer_job *job, struct events *events);
+void backup_files_job(struct checkpointer_job *job, struct events *events);
 /* The step that got the reports is over. */
 void backup_files_end_turn(struct backup_files *files);
 /* A job that comes back behind the last turn. */

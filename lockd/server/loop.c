@@ -157,7 +157,7 @@ static void dispatch(struct loop *loop, struct inbox_list *taken) {
 		case INBOX_SNAPSHOT_READ: peers_snapshot_job(&loop->peers, checkpointer_job_of(item)); break;
 		case INBOX_BACKUP_CUT:
 		case INBOX_BACKUP_READ:
-			backup_files_job(&loop->backups, checkpointer_job_of(item), &loop->events);
+			backup_files_job(checkpointer_job_of(item), &loop->events);
 			break;
 		case INBOX_DISK_PROBED: on_disk_probed(loop, (struct disk_report *)item); break;
 		case INBOX_SECURED: on_secured(loop, item); break;

@@ -283,15 +283,6 @@ void dial_close(struct dial *dial) {
 	pthread_mutex_unlock(&dial->lock);
 }
 
-bool dial_is_looking_up(struct dial *dial) {
-	bool looking_up;
-
-	pthread_mutex_lock(&dial->lock);
-	looking_up = dial->looking_up;
-	pthread_mutex_unlock(&dial->lock);
-	return looking_up;
-}
-
 struct dial *dial_free(struct dial *dial) {
 	assert(!dial->result);
 	for (size_t i = 0; i < dial->n_begun; i++) {

@@ -27,9 +27,6 @@ void dial_begin(struct dial *dial, const struct address_hint *hint, nng_aio *aio
  * lookup error if it has had no address to try. */
 void dial_close(struct dial *dial);
 
-/* Whether the name is still being looked up. */
-bool dial_is_looking_up(struct dial *dial);
-
 /* Call after the aio has completed, or before dial_begin(). Must not be called from an nng callback of this dial. */
 struct dial *dial_free(struct dial *dial);
 

@@ -402,12 +402,9 @@ void loop_close(struct loop *loop) {
 		backup_files_deinit(&loop->backups);
 		peers_deinit(&loop->peers);
 	}
-	if (loop->peer_listener.listener)
-		listener_deinit(&loop->peer_listener);
-	if (loop->client_listener.listener)
-		listener_deinit(&loop->client_listener);
-	if (loop->local_listener.listener)
-		listener_deinit(&loop->local_listener);
+	listener_deinit(&loop->peer_listener);
+	listener_deinit(&loop->client_listener);
+	listener_deinit(&loop->local_listener);
 	nng_fini();                       /* Joins nng's threads, which may still be in inbox_serve(). */
 	security_deinit(&loop->security); /* The TLS threads also call inbox_serve(). */
 	shared_revocations_deinit(&loop->revocations);

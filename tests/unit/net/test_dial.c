@@ -224,13 +224,11 @@ static void test_dial__is_given_up_at_once(void **state) {
 	(void)state;
 	fd = listen_in_silence(AF_INET, &port, crowd);
 	dial = begin("127.0.0.1", port, &aio);
-	assert_false(dial_is_looking_up(dial));
 	dial_close(dial);
 	assert_int_equal(end(dial, aio, remote), NNG_ECLOSED);
 
 	fake_resolver_hold();
 	dial = begin("stuck", port, &aio);
-	assert_true(dial_is_looking_up(dial));
 	dial_close(dial);
 	assert_non_null(strstr(error_text(end(dial, aio, remote)), "no DNS server responded"));
 	fake_resolver_release();
