@@ -7,6 +7,7 @@ import os
 import pickle
 import pydoc
 import threading
+import time
 import unittest
 from unittest import mock
 
