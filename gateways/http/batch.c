@@ -125,9 +125,8 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 		resume_lines(batch);
 		if (batch->output.n == 0 && clock_ms() - batch->written_ms >= HEARTBEAT_MS)
 			append_text(batch, " ");
-		if (batch->output.n == 0 &&
-		    suspension_begin(request->web->suspensions, &request->suspension, request->connection,
-				     batch->written_ms + HEARTBEAT_MS, false))
+		if (batch->output.n == 0 && suspension_begin(&request->suspension, request->connection,
+							     batch->written_ms + HEARTBEAT_MS, false))
 			return 0;
 	}
 	if (batch->output.failed)

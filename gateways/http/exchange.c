@@ -58,7 +58,7 @@ static bool admit_method(struct request *request, const char *method) {
 
 /* A draining gateway stays ready, because the load balancer may have no other. */
 static void answer_readiness(struct request *request) {
-	if (!request->web->stopping && node_poller_reaches_cluster(request->web->poller))
+	if (!request->web->stopping && node_poller_reaches_cluster())
 		request_reply(request,
 			      request->web->drain.began_ms ? json_pack("{s:b}", "draining", 1) : json_object());
 	else
@@ -221,7 +221,7 @@ static enum MHD_Result begin(struct web *web, struct MHD_Connection *connection,
 	exchange->unread = announces_large_body(request);
 	if (admit(exchange, path, method) && exchange->unread)
 		refuse_body(request);
-	connections_set_idle(web->connections, connection, request->user); /* marks it as recently used */
+	connections_set_idle(connection, request->user); /* marks it as recently used */
 	return exchange->unread ? respond(exchange) : MHD_YES;
 }
 
@@ -242,8 +242,7 @@ enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection,
 	return respond(exchange);
 }
 
-void exchange_end(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code) {
-	const struct web *web = user;
+void exchange_end(void *, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code) {
 	struct exchange *exchange = *state;
 
 	if (!exchange)
@@ -251,9 +250,9 @@ void exchange_end(void *user, struct MHD_Connection *connection, void **state, e
 	scheduler_end(&exchange->task);
 	if (code != MHD_REQUEST_TERMINATED_COMPLETED_OK && exchange->request->on_unsent)
 		exchange->request->on_unsent(exchange->request);
-	connections_set_idle(web->connections, connection, exchange->request->user);
+	connections_set_idle(connection, exchange->request->user);
 	if (exchange->unread)
-		connections_linger(web->connections, connection);
+		connections_linger(connection);
 	if (exchange->request->response)
 		MHD_destroy_response(exchange->request->response);
 	request_unref(exchange->request);

@@ -20,9 +20,8 @@
 
 #include <curl/curl.h>
 
-static bool attach_viewer(void *cache, struct user *user) {
-	user->data = lock_viewer_new(cache, user->client,
-				     user->has_two_principals ? LOCK_VIEWER_PRIVATE : LOCK_VIEWER_SHARED);
+static bool attach_viewer(void *, struct user *user) {
+	user->data = lock_viewer_new(user->client, user->has_two_principals ? LOCK_VIEWER_PRIVATE : LOCK_VIEWER_SHARED);
 	return user->data != NULL;
 }
 
@@ -30,15 +29,15 @@ static void free_viewer(struct user *user) {
 	lock_viewer_free(user->data);
 }
 
-static void invalidate_viewer(struct user *user) {
-	lock_viewer_invalidate(user->data);
+static void invalidate_caches(struct user *) {
+	lock_cache_invalidate();
 	session_cache_clear();
 }
 
-static void reload(struct web *web, struct server *server) {
+static void reload(struct web *web) {
 	bool users = users_reload(web->users);
 
-	users_report_reload(server_reload(server) && users);
+	users_report_reload(server_reload() && users);
 }
 
 /* Returns whether the gateway must stop. The first SIGTERM begins the drain, if there is one. */
@@ -51,7 +50,7 @@ static bool must_stop(struct web *web, int number) {
 	return number == SIGTERM || number == SIGINT || (web->drain.began_ms && drain_is_over(web));
 }
 
-static void handle_signals(struct web *web, struct server *server, const sigset_t *awaited) {
+static void handle_signals(struct web *web, const sigset_t *awaited) {
 	const struct timespec poll_interval = {.tv_nsec = 500 * 1000 * 1000};
 	int number;
 
@@ -61,13 +60,13 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 		number = sigtimedwait(awaited, NULL, &poll_interval);
 		gateway_log_pause(clock_ms() - due_ms);
 		if (number == SIGHUP)
-			reload(web, server);
+			reload(web);
 		session_cache_sweep();
-		server_poll_files(server);
+		server_poll_files();
 		users_poll_files(web->users);
 		users_follow_cluster(web->users);
-		node_poller_use(web->poller, users_ref_for_polling(web->users));
-		connections_sweep(web->connections);
+		node_poller_use(users_ref_for_polling(web->users));
+		connections_sweep();
 		users_sweep(web->users);
 	} while (!must_stop(web, number));
 }
@@ -76,20 +75,14 @@ static bool start_components(struct web *web) {
 	const bool has_tunnels = web_options_of(web->options)->tunnels;
 
 	web->tunnels = has_tunnels ? tunnels_start() : NULL;
-	web->connections = connections_new(has_tunnels);
-	web->scheduler = scheduler_new();
-	web->feeds = election_feeds_new();
-	web->suspensions = suspensions_start();
-	web->poller = node_poller_start(users_ref_for_polling(web->users), has_tunnels);
 	web->sessions = http_sessions_start();
-	return web->connections && web->feeds && web->scheduler && web->suspensions && web->poller && web->sessions &&
-	       (web->tunnels || !has_tunnels);
+	return web->sessions && (web->tunnels || !has_tunnels) && connections_start(has_tunnels) && scheduler_start() &&
+	       suspensions_start() && node_poller_start(users_ref_for_polling(web->users), has_tunnels);
 }
 
 /* On shutdown, pending requests get a response. Sessions are left to expire, because clients rely on their leases. */
 static int serve(struct web *web, const sigset_t *awaited) {
 	struct page_server *metrics = NULL;
-	struct server *server;
 	int r = EXIT_OTHER;
 
 	user_offer_page_token(web);
@@ -98,28 +91,26 @@ static int serve(struct web *web, const sigset_t *awaited) {
 	else
 		report("cannot start the background threads: out of memory or threads");
 	if (r == 0)
-		r = server_start(web, &server);
-	if (r == 0) {
-		gateway_log(LOG_LEVEL_INFO, "listening on %s", server_address(server));
-		handle_signals(web, server, awaited);
-		server_stop(server);
-	}
+		r = server_start(web);
+	if (r == 0)
+		handle_signals(web, awaited);
+	server_stop();
 	page_server_stop(metrics);
 	tunnels_stop(web->tunnels);
-	election_feeds_free(web->feeds);
+	election_feeds_assert_empty();
 	http_sessions_stop(web->sessions);
-	node_poller_stop(web->poller);
-	scheduler_free(web->scheduler);
-	connections_free(web->connections);
+	node_poller_stop();
+	scheduler_stop();
+	connections_stop();
 	return r;
 }
 
 static int run(const struct options *options, const sigset_t *signals) {
-	const struct user_hooks hooks = {attach_viewer, free_viewer, invalidate_viewer, lock_cache_start()};
+	const struct user_hooks hooks = {attach_viewer, free_viewer, invalidate_caches, NULL};
 	struct web web = {.options = options};
 	int r;
 
-	if (!hooks.arg) {
+	if (!lock_cache_start()) {
 		report("cannot start the lock cache: out of memory or threads");
 		return EXIT_OTHER;
 	}
@@ -127,9 +118,9 @@ static int run(const struct options *options, const sigset_t *signals) {
 	if (r == 0)
 		r = serve(&web, signals);
 	users_close(web.users);
-	lock_cache_stop(hooks.arg);
+	lock_cache_stop();
 	http_sessions_free(web.sessions);
-	suspensions_free(web.suspensions);
+	suspensions_stop();
 	return r;
 }
 

@@ -9,36 +9,25 @@
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/waiters.h"
 
-#include <stdlib.h>
-
 enum { SEND_MS = 1000, DRAIN_POLL_MS = 5 };
 
-struct scheduler {
+static struct {
 	struct workers *workers, *priority_workers;
-	struct waiters *waiters;
 	atomic_uint n_pending, n_tasks;
-};
+} scheduler;
 
-struct scheduler *scheduler_new(void) {
-	struct scheduler *scheduler = calloc(1, sizeof *scheduler);
-
-	if (!scheduler)
-		return NULL;
-	scheduler->waiters = waiters_new();
-	scheduler->workers = workers_new(WEB_WORKERS_MAX);
-	scheduler->priority_workers = workers_new(WEB_WORKERS_MAX);
-	if (scheduler->waiters && scheduler->workers && scheduler->priority_workers)
-		return scheduler;
-	scheduler_free(scheduler);
-	return NULL;
+bool scheduler_start(void) {
+	scheduler.workers = workers_new(WEB_WORKERS_MAX);
+	scheduler.priority_workers = workers_new(WEB_WORKERS_MAX);
+	return scheduler.workers && scheduler.priority_workers;
 }
 
-void scheduler_drain(struct scheduler *scheduler) {
+void scheduler_drain(void) {
 	const struct timespec pause = {.tv_nsec = DRAIN_POLL_MS * 1000000L};
 	int64_t until_ms = clock_ms() + SEND_MS;
 
-	while (scheduler->n_tasks > 0) {
-		if (scheduler->n_pending > 0)
+	while (scheduler.n_tasks > 0) {
+		if (scheduler.n_pending > 0)
 			until_ms = clock_ms() + SEND_MS;
 		else if (clock_ms() >= until_ms)
 			return;
@@ -46,13 +35,9 @@ void scheduler_drain(struct scheduler *scheduler) {
 	}
 }
 
-void scheduler_free(struct scheduler *scheduler) {
-	if (!scheduler)
-		return;
-	workers_free(scheduler->workers);
-	workers_free(scheduler->priority_workers);
-	waiters_free(scheduler->waiters);
-	free(scheduler);
+void scheduler_stop(void) {
+	workers_free(scheduler.workers);
+	workers_free(scheduler.priority_workers);
 }
 
 static void refuse_overload(struct request *request, const char *cause) {
@@ -65,7 +50,7 @@ static void refuse_for_workers(struct request *request, const char *cause) {
 }
 
 /* Returns false after setting an error response. */
-static bool admit(struct scheduler *scheduler, struct task *task) {
+static bool admit(struct task *task) {
 	struct request *request = task->request;
 	enum route_class class = request->route->class;
 	bool waits = class == ROUTE_LONG_POLL && request_number(request, "wait_ms", LOCKD_FOREVER) != LOCKD_TRY;
@@ -80,7 +65,7 @@ static bool admit(struct scheduler *scheduler, struct task *task) {
 	limit = &gateway_limits[waits ? USAGE_WAITERS : class == ROUTE_STREAM ? USAGE_STREAMS : USAGE_REQUESTS];
 	if (class == ROUTE_TUNNEL && request->web->tunnels)
 		limit = &gateway_limits[USAGE_TUNNELS];
-	if (waits ? waiters_add(scheduler->waiters, request) : limit_take(limit, request->user))
+	if (waits ? waiters_add(request) : limit_take(limit, request->user))
 		task->counted = limit;
 	else if (limit == &gateway_limits[USAGE_TUNNELS]) /* proxies eject a gateway for a status of 5xx */
 		request_refuse(request, MHD_HTTP_TOO_MANY_REQUESTS, NULL,
@@ -105,36 +90,35 @@ static void work(void *user) {
 
 /* Returns false if the request must continue at once. A batch suspends its connection for all of its lines. */
 static bool suspend(struct request *request, bool interruptible) {
-	return request->batch || suspension_begin(request->web->suspensions, &request->suspension, request->connection,
-						  request->resume_ms, interruptible);
+	return request->batch ||
+	       suspension_begin(&request->suspension, request->connection, request->resume_ms, interruptible);
 }
 
 /* Returns false if the connection is suspended. */
-static bool start(struct scheduler *scheduler, struct task *task) {
+static bool start(struct task *task) {
 	struct request *request = task->request;
-	struct web *web = request->web;
 	enum route_class class = request->route->class;
 
 	/* Counted before web->stopping is read, so that scheduler_drain() cannot miss an admitted request. */
-	scheduler->n_pending++;
-	scheduler->n_tasks++;
+	scheduler.n_pending++;
+	scheduler.n_tasks++;
 	task->pending = true;
-	if (!admit(scheduler, task))
+	if (!admit(task))
 		return true;
-	connections_set_idle(web->connections, request->connection, NULL);
+	connections_set_idle(request->connection, NULL);
 	if (class == ROUTE_LONG_POLL || class == ROUTE_PRIORITY) {
 		request->suspension.interrupt = &request->user->removed;
 		request->route->answer(request);
 		return !request->resume || !suspend(request, class == ROUTE_LONG_POLL);
 	}
 	/* libmicrohttpd does not close a suspended connection, so the worker can use it. */
-	(void)suspension_begin(web->suspensions, &request->suspension, request->connection, INT64_MAX, false);
+	(void)suspension_begin(&request->suspension, request->connection, INT64_MAX, false);
 	if (class == ROUTE_TUNNEL) {
 		request->route->answer(request);
 		return false;
 	}
 	task->queued_ms = clock_ms();
-	if (!workers_submit(class == ROUTE_PRIORITY_BLOCKING ? scheduler->priority_workers : scheduler->workers,
+	if (!workers_submit(class == ROUTE_PRIORITY_BLOCKING ? scheduler.priority_workers : scheduler.workers,
 			    request->user, work, task)) {
 		refuse_for_workers(request, "a worker thread cannot be started");
 		request_wake(request);
@@ -150,11 +134,9 @@ static void resume(struct request *request) {
 }
 
 bool scheduler_run(struct task *task, struct request *request) {
-	struct web *web = request->web;
-
 	if (!task->request) {
 		task->request = request;
-		if (!start(web->scheduler, task))
+		if (!start(task))
 			return false;
 	}
 	while (request->resume) {
@@ -163,27 +145,25 @@ bool scheduler_run(struct task *task, struct request *request) {
 			return false;
 	}
 	if (task->pending)
-		web->scheduler->n_pending--;
+		scheduler.n_pending--;
 	task->pending = false;
 	return true;
 }
 
 void scheduler_end(struct task *task) {
 	struct request *request = task->request;
-	struct scheduler *scheduler;
 
 	if (!request)
 		return;
-	scheduler = request->web->scheduler;
 	/* libmicrohttpd can close a resumed connection before the handler has continued. */
 	request->abandoned = true;
 	if (request->resume)
 		resume(request);
 	if (task->counted == &gateway_limits[USAGE_WAITERS])
-		waiters_remove(scheduler->waiters, request);
+		waiters_remove(request);
 	else if (task->counted)
 		limit_release(task->counted, request->user);
 	if (task->pending)
-		scheduler->n_pending--;
-	scheduler->n_tasks--;
+		scheduler.n_pending--;
+	scheduler.n_tasks--;
 }

@@ -6,8 +6,6 @@
 
 #include "gateways/http/protocol/request.h"
 
-struct scheduler;
-
 /* The scheduler's record of one request. Starts zeroed. */
 struct task {
 	struct request *request; /* NULL until scheduler_run() is called */
@@ -16,13 +14,13 @@ struct task {
 	bool pending; /* the handler has not finished */
 };
 
-/* Returns NULL if out of memory. */
-struct scheduler *scheduler_new(void);
+/* Returns false if out of memory. */
+bool scheduler_start(void);
 /* Call after setting web->stopping. Returns when all handlers have finished, and their responses have been sent or
  * have had a second to be sent. */
-void scheduler_drain(struct scheduler *scheduler);
-/* NULL is ignored. */
-void scheduler_free(struct scheduler *scheduler);
+void scheduler_drain(void);
+/* Ends the worker threads, if there are any. */
+void scheduler_stop(void);
 
 /* Starts or continues the request. Returns false if the connection is suspended; call it again when libmicrohttpd
  * resumes the connection. For a line of a batch, call it again when the line is woken. */

@@ -5,19 +5,15 @@
 
 #include "gateways/http/protocol/web.h"
 
-struct server;
-
 /* Starts serving on options->listen. Returns 0, or an exit status after printing an error. */
-int server_start(struct web *web, struct server **ret);
+int server_start(struct web *web);
 /* Reloads the HTTPS files for new connections. If a file is invalid, prints an error, keeps its previous contents and
  * returns false. */
-bool server_reload(struct server *server);
+bool server_reload(void);
 /* Reloads the HTTPS files that have changed. Call it periodically. */
-void server_poll_files(struct server *server);
+void server_poll_files(void);
 
-/* Returns the bound address as "http://HOST:PORT". */
-const char *server_address(const struct server *server);
-/* Returns when the last request is answered. */
-void server_stop(struct server *server);
+/* Returns when the last request is answered. Call it after a failed start too. */
+void server_stop(void);
 
 #endif

@@ -7,15 +7,8 @@
 
 #include "gateways/http/protocol/request.h"
 
-struct waiters;
-
-/* Returns NULL if out of memory. */
-struct waiters *waiters_new(void);
-/* NULL is ignored. */
-void waiters_free(struct waiters *waiters);
-
 /* Counts the request for each of its locks. Returns false after setting an error response. */
-bool waiters_add(struct waiters *waiters, struct request *request);
-void waiters_remove(struct waiters *waiters, const struct request *request);
+bool waiters_add(struct request *request);
+void waiters_remove(const struct request *request);
 
 #endif

@@ -10,9 +10,8 @@
 #include <string.h>
 
 struct election_feed {
-	struct election_feeds *feeds;
-	RB_ENTRY(election_feed) node;    /* feeds->active */
-	TAILQ_ENTRY(election_feed) next; /* feeds->ended */
+	RB_ENTRY(election_feed) node;    /* feeds.active */
+	TAILQ_ENTRY(election_feed) next; /* feeds.ended */
 	const char *name;                /* stored after the struct, except in a search key */
 	struct lockd_client *client;
 	uint64_t number; /* in order of creation, from 1 */
@@ -24,14 +23,16 @@ struct election_feed {
 	bool is_refused;
 };
 
-struct election_feeds {
+static struct {
 	/* Held while observations are stopped, so that no client is closed meanwhile. Taken before `mutex`. */
 	pthread_mutex_t sweep_mutex;
 	pthread_mutex_t mutex; /* protects the members below, the feeds and the subscribers */
 	RB_HEAD(active_feeds, election_feed) active;
 	TAILQ_HEAD(, election_feed) ended;
 	uint64_t n_started;
-};
+} feeds = {.sweep_mutex = PTHREAD_MUTEX_INITIALIZER,
+	   .mutex = PTHREAD_MUTEX_INITIALIZER,
+	   .ended = TAILQ_HEAD_INITIALIZER(feeds.ended)};
 
 /* The feeds of one election and one client are adjacent. */
 static int compare(const struct election_feed *a, const struct election_feed *b) {
@@ -45,45 +46,27 @@ static int compare(const struct election_feed *a, const struct election_feed *b)
 
 RB_GENERATE_INTERNAL(active_feeds, election_feed, node, compare, __attribute__((unused)) static)
 
-struct election_feeds *election_feeds_new(void) {
-	struct election_feeds *feeds = calloc(1, sizeof *feeds);
-
-	if (!feeds)
-		return NULL;
-	(void)pthread_mutex_init(&feeds->sweep_mutex, NULL);
-	(void)pthread_mutex_init(&feeds->mutex, NULL);
-	RB_INIT(&feeds->active);
-	TAILQ_INIT(&feeds->ended);
-	return feeds;
-}
-
-void election_feeds_free(struct election_feeds *feeds) {
-	if (!feeds)
-		return;
-	assert(RB_EMPTY(&feeds->active));
-	assert(TAILQ_EMPTY(&feeds->ended));
-	(void)pthread_mutex_destroy(&feeds->sweep_mutex);
-	(void)pthread_mutex_destroy(&feeds->mutex);
-	free(feeds);
+void election_feeds_assert_empty(void) {
+	assert(RB_EMPTY(&feeds.active));
+	assert(TAILQ_EMPTY(&feeds.ended));
 }
 
 /* Returns the next feed of this client and election after `previous`, or the first if that is NULL. Skips refused feeds. */
-static struct election_feed *next_feed(struct election_feeds *feeds, struct lockd_client *client, const char *name,
-				       struct election_feed *previous) {
+static struct election_feed *next_feed(struct lockd_client *client, const char *name, struct election_feed *previous) {
 	struct election_feed key = {.client = client, .name = name};
-	struct election_feed *feed = previous ? RB_NEXT(active_feeds, &feeds->active, previous)
-					      : RB_NFIND(active_feeds, &feeds->active, &key);
+	struct election_feed *feed =
+		previous ? RB_NEXT(active_feeds, &feeds.active, previous) : RB_NFIND(active_feeds, &feeds.active, &key);
 
 	for (; feed && feed->client == client && !strcmp(feed->name, name);
-	     feed = RB_NEXT(active_feeds, &feeds->active, feed))
+	     feed = RB_NEXT(active_feeds, &feeds.active, feed))
 		if (!feed->is_refused)
 			return feed;
 	return NULL;
 }
 
 static void end(struct election_feed *feed) {
-	RB_REMOVE(active_feeds, &feed->feeds->active, feed);
-	TAILQ_INSERT_TAIL(&feed->feeds->ended, feed, next);
+	RB_REMOVE(active_feeds, &feeds.active, feed);
+	TAILQ_INSERT_TAIL(&feeds.ended, feed, next);
 }
 
 /* ---- Events ----------------------------------------------------------------------------------------------------- */
@@ -108,7 +91,7 @@ static struct election_feed *find_twin(const struct election_feed *feed, const s
 	const bool begins_vacant = feed->revision == 0 && event->kind == LOCKD_EVENT_VACANT;
 	struct election_feed *other = NULL;
 
-	while ((other = next_feed(feed->feeds, feed->client, feed->name, other)))
+	while ((other = next_feed(feed->client, feed->name, other)))
 		if (other != feed && other->state &&
 		    ((begins_vacant && other->is_vacant) || !strcmp(other->state->bytes, text->bytes)))
 			return other;
@@ -138,10 +121,10 @@ static void on_event(void *arg, const struct lockd_event *event) {
 	struct election_feed *feed = arg;
 	struct event_text *text = text_of(event);
 
-	(void)pthread_mutex_lock(&feed->feeds->mutex);
+	(void)pthread_mutex_lock(&feeds.mutex);
 	if (!TAILQ_EMPTY(&feed->subscribers))
 		report_event(feed, event, text);
-	(void)pthread_mutex_unlock(&feed->feeds->mutex);
+	(void)pthread_mutex_unlock(&feeds.mutex);
 	event_text_unref(text);
 }
 
@@ -149,18 +132,18 @@ static void on_refused(void *arg, enum lockd_status status) {
 	struct election_feed *feed = arg;
 	struct election_subscriber *subscriber;
 
-	(void)pthread_mutex_lock(&feed->feeds->mutex);
+	(void)pthread_mutex_lock(&feeds.mutex);
 	feed->is_refused = true;
 	TAILQ_FOREACH (subscriber, &feed->subscribers, next)
 		subscriber->on_refused(subscriber->arg, status);
-	(void)pthread_mutex_unlock(&feed->feeds->mutex);
+	(void)pthread_mutex_unlock(&feeds.mutex);
 }
 
 /* ---- Subscriptions ---------------------------------------------------------------------------------------------- */
 
 /* Requires the mutex. */
-static enum lockd_status find_or_start(struct election_feeds *feeds, struct lockd_client *client, const char *name,
-				       uint64_t revision, struct election_feed **ret) {
+static enum lockd_status find_or_start(struct lockd_client *client, const char *name, uint64_t revision,
+				       struct election_feed **ret) {
 	struct lockd_observer observer = {.size = sizeof observer,
 					  .election = name,
 					  .after_revision = revision,
@@ -169,7 +152,7 @@ static enum lockd_status find_or_start(struct election_feeds *feeds, struct lock
 	struct election_feed *feed = NULL;
 	enum lockd_status status;
 
-	while ((feed = next_feed(feeds, client, name, feed))) {
+	while ((feed = next_feed(client, name, feed))) {
 		if (feed->revision == revision && (revision > 0 || !feed->state)) {
 			*ret = feed;
 			return LOCKD_OK;
@@ -178,8 +161,7 @@ static enum lockd_status find_or_start(struct election_feeds *feeds, struct lock
 	observer.user = feed = malloc(sizeof *feed + strlen(name) + 1);
 	if (!feed)
 		return LOCKD_NO_MEMORY;
-	*feed = (struct election_feed){
-		.feeds = feeds, .client = client, .number = ++feeds->n_started, .revision = revision};
+	*feed = (struct election_feed){.client = client, .number = ++feeds.n_started, .revision = revision};
 	feed->name = memcpy(feed + 1, name, strlen(name) + 1);
 	TAILQ_INIT(&feed->subscribers);
 	status = lockd_observe_with(client, &observer, &feed->observation);
@@ -187,51 +169,51 @@ static enum lockd_status find_or_start(struct election_feeds *feeds, struct lock
 		free(feed);
 		return status;
 	}
-	RB_INSERT(active_feeds, &feeds->active, feed);
+	RB_INSERT(active_feeds, &feeds.active, feed);
 	*ret = feed;
 	return LOCKD_OK;
 }
 
-enum lockd_status election_feeds_subscribe(struct election_feeds *feeds, struct lockd_client *client, const char *name,
-					   uint64_t after_revision, struct election_subscriber *subscriber) {
+enum lockd_status election_feeds_subscribe(struct lockd_client *client, const char *name, uint64_t after_revision,
+					   struct election_subscriber *subscriber) {
 	enum lockd_status status;
 
-	(void)pthread_mutex_lock(&feeds->mutex);
-	status = find_or_start(feeds, client, name, after_revision, &subscriber->feed);
+	(void)pthread_mutex_lock(&feeds.mutex);
+	status = find_or_start(client, name, after_revision, &subscriber->feed);
 	if (status == LOCKD_OK)
 		TAILQ_INSERT_TAIL(&subscriber->feed->subscribers, subscriber, next);
-	(void)pthread_mutex_unlock(&feeds->mutex);
+	(void)pthread_mutex_unlock(&feeds.mutex);
 	return status;
 }
 
-void election_feeds_unsubscribe(struct election_feeds *feeds, struct election_subscriber *subscriber) {
+void election_feeds_unsubscribe(struct election_subscriber *subscriber) {
 	struct election_feed *feed;
 
-	(void)pthread_mutex_lock(&feeds->mutex);
+	(void)pthread_mutex_lock(&feeds.mutex);
 	feed = subscriber->feed;
 	subscriber->feed = NULL;
 	if (feed)
 		TAILQ_REMOVE(&feed->subscribers, subscriber, next);
 	if (feed && TAILQ_EMPTY(&feed->subscribers))
 		end(feed);
-	(void)pthread_mutex_unlock(&feeds->mutex);
-	election_feeds_sweep(feeds);
+	(void)pthread_mutex_unlock(&feeds.mutex);
+	election_feeds_sweep();
 }
 
 /* lockd_observe_stop() waits for a running callback, so `mutex` must be free. */
-void election_feeds_sweep(struct election_feeds *feeds) {
+void election_feeds_sweep(void) {
 	struct election_feed *feed, *next;
 
-	(void)pthread_mutex_lock(&feeds->sweep_mutex);
-	(void)pthread_mutex_lock(&feeds->mutex);
-	feed = TAILQ_FIRST(&feeds->ended);
-	TAILQ_INIT(&feeds->ended);
-	(void)pthread_mutex_unlock(&feeds->mutex);
+	(void)pthread_mutex_lock(&feeds.sweep_mutex);
+	(void)pthread_mutex_lock(&feeds.mutex);
+	feed = TAILQ_FIRST(&feeds.ended);
+	TAILQ_INIT(&feeds.ended);
+	(void)pthread_mutex_unlock(&feeds.mutex);
 	for (; feed; feed = next) {
 		next = TAILQ_NEXT(feed, next);
 		lockd_observe_stop(feed->observation);
 		event_text_unref(feed->state);
 		free(feed);
 	}
-	(void)pthread_mutex_unlock(&feeds->sweep_mutex);
+	(void)pthread_mutex_unlock(&feeds.sweep_mutex);
 }

@@ -16,8 +16,6 @@
 #include <bsd/sys/queue.h>
 #include <lockd/lockd.h>
 
-struct election_feeds;
-
 struct election_subscriber {
 	/* Receives a reference, or NULL if out of memory. */
 	void (*on_event)(void *arg, struct event_text *text);
@@ -29,17 +27,15 @@ struct election_subscriber {
 	TAILQ_ENTRY(election_subscriber) next;
 };
 
-/* Returns NULL if out of memory. */
-struct election_feeds *election_feeds_new(void);
-/* There must be no subscribers. NULL is ignored. */
-void election_feeds_free(struct election_feeds *feeds);
+/* For the shutdown, when there must be no subscribers. */
+void election_feeds_assert_empty(void);
 
 /* Like lockd_observe(). The client must stay open until election_feeds_unsubscribe(). */
-enum lockd_status election_feeds_subscribe(struct election_feeds *feeds, struct lockd_client *client, const char *name,
-					   uint64_t after_revision, struct election_subscriber *subscriber);
+enum lockd_status election_feeds_subscribe(struct lockd_client *client, const char *name, uint64_t after_revision,
+					   struct election_subscriber *subscriber);
 /* No callback runs after this. A subscriber that is not subscribed is ignored. */
-void election_feeds_unsubscribe(struct election_feeds *feeds, struct election_subscriber *subscriber);
+void election_feeds_unsubscribe(struct election_subscriber *subscriber);
 /* Ends the observations of merged feeds, which their own callbacks cannot do. Call it soon after an event. */
-void election_feeds_sweep(struct election_feeds *feeds);
+void election_feeds_sweep(void);
 
 #endif

@@ -43,7 +43,6 @@ struct entry {
 static const struct partition all_names = {(char[]){""}, false};
 
 struct lock_viewer {
-	struct lock_cache *cache;
 	struct lockd_client *client;
 	enum lock_viewer_kind kind;
 
@@ -58,7 +57,7 @@ struct lock_viewer {
 	int64_t valid_from_ms; /* older snapshots may have been read under other rules */
 };
 
-struct lock_cache {
+static struct {
 	pthread_t thread;
 	pthread_mutex_t mutex; /* protects the members below, and all entries */
 	pthread_cond_t changed;
@@ -66,8 +65,8 @@ struct lock_cache {
 	RB_HEAD(entry_index, entry) index;
 	struct lock_viewer *reading; /* the viewer whose client the thread is using */
 	int64_t valid_from_ms;       /* when a change of the rules was last noticed */
-	bool stopping;
-};
+	bool running;
+} cache = {.mutex = PTHREAD_MUTEX_INITIALIZER, .entries = TAILQ_HEAD_INITIALIZER(cache.entries)};
 
 /* ---- Entries ----------------------------------------------------------------------------------------------------- */
 
@@ -81,13 +80,13 @@ static int entry_compare(const struct entry *a, const struct entry *b) {
 
 RB_GENERATE_INTERNAL(entry_index, entry, node, entry_compare, __attribute__((unused)) static)
 
-static struct entry *entry_find(struct lock_cache *cache, struct lock_viewer *owner, struct partition partition) {
-	return RB_FIND(entry_index, &cache->index, (&(struct entry){.owner = owner, .partition = partition}));
+static struct entry *entry_find(struct lock_viewer *owner, struct partition partition) {
+	return RB_FIND(entry_index, &cache.index, (&(struct entry){.owner = owner, .partition = partition}));
 }
 
 /* Returns NULL if out of memory. */
-static struct entry *entry_get(struct lock_cache *cache, struct lock_viewer *owner, struct partition partition) {
-	struct entry *entry = entry_find(cache, owner, partition);
+static struct entry *entry_get(struct lock_viewer *owner, struct partition partition) {
+	struct entry *entry = entry_find(owner, partition);
 
 	if (entry)
 		return entry;
@@ -97,14 +96,14 @@ static struct entry *entry_get(struct lock_cache *cache, struct lock_viewer *own
 	entry->owner = owner;
 	partition.prefix = memcpy(entry + 1, partition.prefix, strlen(partition.prefix) + 1);
 	entry->partition = partition;
-	RB_INSERT(entry_index, &cache->index, entry);
-	TAILQ_INSERT_TAIL(&cache->entries, entry, next);
+	RB_INSERT(entry_index, &cache.index, entry);
+	TAILQ_INSERT_TAIL(&cache.entries, entry, next);
 	return entry;
 }
 
-static void entry_free(struct lock_cache *cache, struct entry *entry) {
-	RB_REMOVE(entry_index, &cache->index, entry);
-	TAILQ_REMOVE(&cache->entries, entry, next);
+static void entry_free(struct entry *entry) {
+	RB_REMOVE(entry_index, &cache.index, entry);
+	TAILQ_REMOVE(&cache.entries, entry, next);
 	lock_snapshot_unref(entry->latest);
 	lock_snapshot_unref(entry->complete);
 	free(entry);
@@ -122,7 +121,7 @@ static void adopt(struct lock_viewer *viewer, struct visibility *visibility) {
 	const int64_t now_ms = clock_ms();
 
 	if (viewer->confirmed_ms && visibility->rules_hash != viewer->visibility.rules_hash)
-		viewer->cache->valid_from_ms = now_ms;
+		cache.valid_from_ms = now_ms;
 	else if (!viewer->confirmed_ms && visibility->rules_hash)
 		viewer->valid_from_ms = now_ms;
 	visibility_deinit(&viewer->visibility);
@@ -137,9 +136,9 @@ static enum lockd_status check_connection(struct lock_viewer *viewer) {
 	enum lockd_status status;
 	bool anonymous;
 
-	(void)pthread_mutex_lock(&viewer->cache->mutex);
+	(void)pthread_mutex_lock(&cache.mutex);
 	anonymous = viewer->confirmed_ms && !viewer->visibility.authenticated;
-	(void)pthread_mutex_unlock(&viewer->cache->mutex);
+	(void)pthread_mutex_unlock(&cache.mutex);
 	if (anonymous)
 		return LOCKD_OK;
 	status = lockd_nodes(viewer->client, RULES_MS, &nodes);
@@ -165,9 +164,9 @@ static enum lockd_status check_access(struct lock_viewer *viewer) {
 		viewer->refusal = status ? check_connection(viewer) : LOCKD_OK;
 		viewer->checked_ms = clock_ms();
 		if (!status) {
-			(void)pthread_mutex_lock(&viewer->cache->mutex);
+			(void)pthread_mutex_lock(&cache.mutex);
 			adopt(viewer, &visibility);
-			(void)pthread_mutex_unlock(&viewer->cache->mutex);
+			(void)pthread_mutex_unlock(&cache.mutex);
 		}
 	}
 	status = viewer->refusal;
@@ -202,12 +201,12 @@ static void record_refresh(struct entry *entry, int64_t began_ms, enum lockd_sta
 }
 
 /* Frees other private entries, least recently queried first, until all of them fit the budget. */
-static void limit_private(struct lock_cache *cache, const struct entry *kept) {
+static void limit_private(const struct entry *kept) {
 	for (;;) {
 		struct entry *entry, *oldest = NULL;
 		size_t bytes = 0;
 
-		TAILQ_FOREACH (entry, &cache->entries, next) {
+		TAILQ_FOREACH (entry, &cache.entries, next) {
 			if (!entry->owner || !entry->latest)
 				continue;
 			bytes += entry_bytes(entry);
@@ -216,7 +215,7 @@ static void limit_private(struct lock_cache *cache, const struct entry *kept) {
 		}
 		if (bytes <= PRIVATE_BYTES_MAX || !oldest)
 			return;
-		entry_free(cache, oldest);
+		entry_free(oldest);
 	}
 }
 
@@ -256,9 +255,9 @@ static enum lockd_status read_partitions(struct lock_viewer *reader, struct read
 	status = visibility_read(reader->client, RULES_MS, &after);
 	if (!status) {
 		status = before.rules_hash == after.rules_hash ? LOCKD_OK : LOCKD_BUSY;
-		(void)pthread_mutex_lock(&reader->cache->mutex);
+		(void)pthread_mutex_lock(&cache.mutex);
 		adopt(reader, &after);
-		(void)pthread_mutex_unlock(&reader->cache->mutex);
+		(void)pthread_mutex_unlock(&cache.mutex);
 	}
 	visibility_deinit(&before);
 	for (size_t i = 0; status && i < *n; i++)
@@ -268,8 +267,8 @@ static enum lockd_status read_partitions(struct lock_viewer *reader, struct read
 
 /* The reader's other partitions that are due soon join the refresh, so that the rules are not read for each of them.
  * Unlocks the mutex while it reads. Only this thread changes the snapshots of an entry, or frees a partition. */
-static void refresh(struct lock_cache *cache, struct entry *first) {
-	struct lock_viewer *reader = cache->reading = first->reader;
+static void refresh(struct entry *first) {
+	struct lock_viewer *reader = cache.reading = first->reader;
 	const int64_t began_ms = clock_ms();
 	struct reading batch[BATCH_MAX] = {{.entry = first}};
 	enum lockd_status status;
@@ -277,15 +276,15 @@ static void refresh(struct lock_cache *cache, struct entry *first) {
 	size_t n = 1;
 
 	/* The entries before `first` come last, because a refresh that ended early has just read them. */
-	while ((entry = TAILQ_NEXT(entry, next) ? TAILQ_NEXT(entry, next) : TAILQ_FIRST(&cache->entries)) != first)
+	while ((entry = TAILQ_NEXT(entry, next) ? TAILQ_NEXT(entry, next) : TAILQ_FIRST(&cache.entries)) != first)
 		if (n < BATCH_MAX && !first->owner && !entry->owner && entry->reader == reader &&
 		    began_ms - entry->queried_ms <= IDLE_MS && due_ms(entry) <= began_ms + BATCH_MS)
 			batch[n++].entry = entry;
-	(void)pthread_mutex_unlock(&cache->mutex);
+	(void)pthread_mutex_unlock(&cache.mutex);
 	status = first->owner ? lock_snapshot_read(reader->client, NULL, "", first->latest, &batch->snapshot)
 			      : read_partitions(reader, batch, &n);
-	(void)pthread_mutex_lock(&cache->mutex);
-	cache->reading = NULL;
+	(void)pthread_mutex_lock(&cache.mutex);
+	cache.reading = NULL;
 	for (struct reading *each = batch; each < batch + n; each++) {
 		if (status)
 			*each = (struct reading){.entry = each->entry, .status = status};
@@ -295,23 +294,23 @@ static void refresh(struct lock_cache *cache, struct entry *first) {
 			record_refresh(each->entry, began_ms, each->status, each->snapshot);
 	}
 	if (first->owner)
-		limit_private(cache, first);
-	(void)pthread_cond_broadcast(&cache->changed);
+		limit_private(first);
+	(void)pthread_cond_broadcast(&cache.changed);
 }
 
 /* Frees unused entries, and returns the entry to refresh next or NULL. */
-static struct entry *scan(struct lock_cache *cache) {
+static struct entry *scan(void) {
 	const int64_t now_ms = clock_ms();
 	struct entry *first = NULL, *next;
 
-	for (struct entry *entry = TAILQ_FIRST(&cache->entries); entry; entry = next) {
+	for (struct entry *entry = TAILQ_FIRST(&cache.entries); entry; entry = next) {
 		const struct lock_viewer *owner = entry->owner;
 		const bool superseded =
 			owner && owner->kind == LOCK_VIEWER_SHARED && owner->confirmed_ms > entry->queried_ms;
 
 		next = TAILQ_NEXT(entry, next);
 		if (superseded || now_ms - entry->queried_ms > UNUSED_MS)
-			entry_free(cache, entry);
+			entry_free(entry);
 		else if (entry->reader && now_ms - entry->queried_ms <= IDLE_MS &&
 			 (!first || due_ms(entry) < due_ms(first)))
 			first = entry;
@@ -319,98 +318,82 @@ static struct entry *scan(struct lock_cache *cache) {
 	return first;
 }
 
-static void *run(void *user) {
-	struct lock_cache *cache = user;
+static void *run(void *) {
+	(void)pthread_mutex_lock(&cache.mutex);
+	while (cache.running) {
+		struct entry *entry = scan();
 
-	(void)pthread_mutex_lock(&cache->mutex);
-	while (!cache->stopping) {
-		struct entry *entry = scan(cache);
-
-		if (!clock_wait(&cache->changed, &cache->mutex, entry ? due_ms(entry) : clock_ms() + UNUSED_MS) &&
-		    entry)
-			refresh(cache, entry);
+		if (!clock_wait(&cache.changed, &cache.mutex, entry ? due_ms(entry) : clock_ms() + UNUSED_MS) && entry)
+			refresh(entry);
 	}
-	(void)pthread_mutex_unlock(&cache->mutex);
+	(void)pthread_mutex_unlock(&cache.mutex);
 	return NULL;
 }
 
-struct lock_cache *lock_cache_start(void) {
-	struct lock_cache *cache = calloc(1, sizeof *cache);
-
-	if (!cache)
-		return NULL;
-	TAILQ_INIT(&cache->entries);
-	(void)pthread_mutex_init(&cache->mutex, NULL);
-	clock_cond_init(&cache->changed);
-	if (pthread_create(&cache->thread, NULL, run, cache) == 0)
-		return cache;
-	free(cache);
-	return NULL;
+bool lock_cache_start(void) {
+	clock_cond_init(&cache.changed);
+	cache.running = true;
+	if (pthread_create(&cache.thread, NULL, run, NULL) != 0)
+		cache.running = false;
+	return cache.running;
 }
 
-void lock_cache_stop(struct lock_cache *cache) {
-	if (!cache)
+void lock_cache_stop(void) {
+	if (!cache.running)
 		return;
-	(void)pthread_mutex_lock(&cache->mutex);
-	cache->stopping = true;
-	(void)pthread_cond_broadcast(&cache->changed);
-	(void)pthread_mutex_unlock(&cache->mutex);
-	(void)pthread_join(cache->thread, NULL);
-	for (struct entry *entry = TAILQ_FIRST(&cache->entries), *next; entry; entry = next) {
+	(void)pthread_mutex_lock(&cache.mutex);
+	cache.running = false;
+	(void)pthread_cond_broadcast(&cache.changed);
+	(void)pthread_mutex_unlock(&cache.mutex);
+	(void)pthread_join(cache.thread, NULL);
+	for (struct entry *entry = TAILQ_FIRST(&cache.entries), *next; entry; entry = next) {
 		next = TAILQ_NEXT(entry, next);
-		entry_free(cache, entry);
+		entry_free(entry);
 	}
-	(void)pthread_cond_destroy(&cache->changed);
-	(void)pthread_mutex_destroy(&cache->mutex);
-	free(cache);
 }
 
 /* ---- Viewers ----------------------------------------------------------------------------------------------------- */
 
-struct lock_viewer *lock_viewer_new(struct lock_cache *cache, struct lockd_client *client, enum lock_viewer_kind kind) {
+struct lock_viewer *lock_viewer_new(struct lockd_client *client, enum lock_viewer_kind kind) {
 	struct lock_viewer *viewer = calloc(1, sizeof *viewer);
 
 	if (!viewer)
 		return NULL;
-	*viewer = (struct lock_viewer){.cache = cache, .client = client, .kind = kind, .checked_ms = -CHECK_MS};
+	*viewer = (struct lock_viewer){.client = client, .kind = kind, .checked_ms = -CHECK_MS};
 	(void)pthread_mutex_init(&viewer->check_mutex, NULL);
 	return viewer;
 }
 
 void lock_viewer_free(struct lock_viewer *viewer) {
-	struct lock_cache *cache;
 	struct entry *entry;
 
 	if (!viewer)
 		return;
-	cache = viewer->cache;
-	(void)pthread_mutex_lock(&cache->mutex);
-	TAILQ_FOREACH (entry, &cache->entries, next)
+	(void)pthread_mutex_lock(&cache.mutex);
+	TAILQ_FOREACH (entry, &cache.entries, next)
 		if (entry->reader == viewer)
 			entry->reader = NULL;
-	while (cache->reading == viewer)
-		(void)pthread_cond_wait(&cache->changed, &cache->mutex);
-	entry = entry_find(cache, viewer, all_names);
+	while (cache.reading == viewer)
+		(void)pthread_cond_wait(&cache.changed, &cache.mutex);
+	entry = entry_find(viewer, all_names);
 	if (entry)
-		entry_free(cache, entry);
-	(void)pthread_mutex_unlock(&cache->mutex);
+		entry_free(entry);
+	(void)pthread_mutex_unlock(&cache.mutex);
 	visibility_deinit(&viewer->visibility);
 	(void)pthread_mutex_destroy(&viewer->check_mutex);
 	free(viewer);
 }
 
-void lock_viewer_invalidate(struct lock_viewer *viewer) {
-	(void)pthread_mutex_lock(&viewer->cache->mutex);
-	viewer->cache->valid_from_ms = clock_ms();
-	(void)pthread_mutex_unlock(&viewer->cache->mutex);
+void lock_cache_invalidate(void) {
+	(void)pthread_mutex_lock(&cache.mutex);
+	cache.valid_from_ms = clock_ms();
+	(void)pthread_mutex_unlock(&cache.mutex);
 }
 
 /* ---- Queries ----------------------------------------------------------------------------------------------------- */
 
 static int64_t valid_from_ms(const struct lock_viewer *viewer) {
-	const int64_t shared_ms = viewer->cache->valid_from_ms;
-
-	return viewer->valid_from_ms > shared_ms ? viewer->valid_from_ms : shared_ms;
+	return viewer->valid_from_ms > cache.valid_from_ms ? viewer->valid_from_ms : cache.valid_from_ms;
 }
 
 /* Keeps the entry refreshed. Returns whether the query should wait for a refresh. */
@@ -420,7 +403,7 @@ static bool use_entry(struct lock_viewer *viewer, struct entry *entry) {
 	const int64_t needed_ms = idle ? now_ms : valid_from_ms(viewer);
 
 	if (idle || !entry->reader || needed_ms > entry->needed_ms)
-		(void)pthread_cond_broadcast(&viewer->cache->changed);
+		(void)pthread_cond_broadcast(&cache.changed);
 	if (needed_ms > entry->needed_ms)
 		entry->needed_ms = needed_ms;
 	entry->reader = viewer;
@@ -433,8 +416,8 @@ static bool use_entries(struct lock_viewer *viewer, bool shared) {
 	bool waits = false;
 
 	for (size_t i = 0; i < (shared ? viewer->visibility.n : 1); i++) {
-		struct entry *entry = shared ? entry_get(viewer->cache, NULL, viewer->visibility.partitions[i])
-					     : entry_get(viewer->cache, viewer, all_names);
+		struct entry *entry =
+			shared ? entry_get(NULL, viewer->visibility.partitions[i]) : entry_get(viewer, all_names);
 
 		if (entry && use_entry(viewer, entry))
 			waits = true;
@@ -451,8 +434,8 @@ static enum lockd_status collect(struct lock_viewer *viewer, bool shared, struct
 	if (!page->snapshots)
 		return LOCKD_NO_MEMORY;
 	for (size_t i = 0; i < n; i++) {
-		const struct entry *entry = shared ? entry_find(viewer->cache, NULL, viewer->visibility.partitions[i])
-						   : entry_find(viewer->cache, viewer, all_names);
+		const struct entry *entry =
+			shared ? entry_find(NULL, viewer->visibility.partitions[i]) : entry_find(viewer, all_names);
 		struct lock_snapshot *snapshot;
 
 		if (!entry)
@@ -467,17 +450,16 @@ static enum lockd_status collect(struct lock_viewer *viewer, bool shared, struct
 }
 
 enum lockd_status lock_viewer_query(struct lock_viewer *viewer, struct lock_page *page) {
-	struct lock_cache *cache = viewer->cache;
 	enum lockd_status status = check_access(viewer);
 	const int64_t now_ms = clock_ms();
 	bool may_share, shared;
 
 	if (status)
 		return status;
-	(void)pthread_mutex_lock(&cache->mutex);
+	(void)pthread_mutex_lock(&cache.mutex);
 	may_share = viewer->kind == LOCK_VIEWER_SHARED && viewer->confirmed_ms;
 	shared = may_share && now_ms - viewer->confirmed_ms <= ELECTION_MS;
-	while (use_entries(viewer, shared) && clock_wait(&cache->changed, &cache->mutex, now_ms + WAIT_MS))
+	while (use_entries(viewer, shared) && clock_wait(&cache.changed, &cache.mutex, now_ms + WAIT_MS))
 		;
 	status = collect(viewer, shared, page);
 	if (status && may_share && !shared) { /* the snapshots from before the loss of the quorum may still serve */
@@ -485,6 +467,6 @@ enum lockd_status lock_viewer_query(struct lock_viewer *viewer, struct lock_page
 		if (collect(viewer, true, page) == LOCKD_OK)
 			status = LOCKD_OK;
 	}
-	(void)pthread_mutex_unlock(&cache->mutex);
+	(void)pthread_mutex_unlock(&cache.mutex);
 	return status ? status : lock_page_fill(page);
 }

@@ -13,13 +13,12 @@
 
 #include "gateways/http/cache/lock_snapshot.h"
 
-struct lock_cache;
 struct lock_viewer;
 
-/* Returns NULL if memory or a thread cannot be allocated. */
-struct lock_cache *lock_cache_start(void);
-/* Free all viewers first. NULL is ignored. */
-void lock_cache_stop(struct lock_cache *cache);
+/* Returns false if the thread cannot be started. */
+bool lock_cache_start(void);
+/* Free all viewers first. */
+void lock_cache_stop(void);
 /* Returns how long a list is used whose read has taken `duration_ms`. */
 int64_t lock_cache_interval_ms(int64_t duration_ms);
 
@@ -29,7 +28,7 @@ enum lock_viewer_kind {
 };
 
 /* One user's access to the cache. Borrows `client` until lock_viewer_free(). Returns NULL if out of memory. */
-struct lock_viewer *lock_viewer_new(struct lock_cache *cache, struct lockd_client *client, enum lock_viewer_kind kind);
+struct lock_viewer *lock_viewer_new(struct lockd_client *client, enum lock_viewer_kind kind);
 /* Waits for a refresh that uses the client. NULL is ignored. */
 void lock_viewer_free(struct lock_viewer *viewer);
 
@@ -37,6 +36,6 @@ void lock_viewer_free(struct lock_viewer *viewer);
  * failure. */
 enum lockd_status lock_viewer_query(struct lock_viewer *viewer, struct lock_page *page);
 /* Call when the cluster hides a lock that a query has returned. The existing snapshots are not used again. */
-void lock_viewer_invalidate(struct lock_viewer *viewer);
+void lock_cache_invalidate(void);
 
 #endif

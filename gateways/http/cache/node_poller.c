@@ -37,15 +37,14 @@ struct leader_history {
 	size_t n_terms; /* total seen; the newest is terms[(n_terms - 1) % WEB_TERMS_MAX] */
 };
 
-struct node_poller {
+static struct {
 	pthread_t thread;
-	struct user_warnings *user_warnings;
 	bool updates_members;
 
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
 	struct user *user; /* referenced */
-	bool stopping;
+	bool running;
 	json_t *nodes;    /* NULL before the first poll */
 	bool is_private;  /* `nodes` was obtained with a user's certificate */
 	bool omits_names; /* `nodes` has a warning about clients */
@@ -53,7 +52,7 @@ struct node_poller {
 	uint32_t n_groups;                              /* at the last poll; 0 if it failed */
 	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
 	uint32_t waiting_period_ms[LOCKD_GROUPS_MAX];   /* at the last poll */
-};
+} poller = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 /* ---- Polling ----------------------------------------------------------------------------------------------------- */
 
@@ -165,7 +164,7 @@ static void update_members(const struct lockd_node_list *list) {
 		member_table_update(from);
 }
 
-static void poll_nodes(struct node_poller *poller, const struct user *user) {
+static void poll_nodes(const struct user *user) {
 	struct lockd_node_list *list = NULL;
 	enum lockd_status status = lockd_nodes(user->client, TIMEOUT_MS, &list);
 	struct cluster_summary summary;
@@ -181,7 +180,7 @@ static void poll_nodes(struct node_poller *poller, const struct user *user) {
 		cluster_summarize_failure(reason, &summary);
 	else
 		cluster_summarize(list, &summary);
-	if (!status && poller->updates_members)
+	if (!status && poller.updates_members)
 		update_members(list);
 	/* The other users get this result too, and may not have this user's permission to see the clients. */
 	if (!status)
@@ -193,146 +192,134 @@ static void poll_nodes(struct node_poller *poller, const struct user *user) {
 		(void)json_object_update_new(document, cluster_summary_document(&summary));
 	}
 
-	(void)pthread_mutex_lock(&poller->mutex);
-	json_decref(poller->nodes);
-	poller->nodes = document;
-	poller->polled_ms = clock_ms();
+	(void)pthread_mutex_lock(&poller.mutex);
+	json_decref(poller.nodes);
+	poller.nodes = document;
+	poller.polled_ms = clock_ms();
 	if (reaches_cluster(&summary))
-		poller->reached_until_ms = poller->polled_ms + REACHED_MS;
-	poller->is_private = user->name != NULL;
-	poller->omits_names = summary.warnings.omits_names;
-	poller->n_groups = summary.n_groups;
+		poller.reached_until_ms = poller.polled_ms + REACHED_MS;
+	poller.is_private = user->name != NULL;
+	poller.omits_names = summary.warnings.omits_names;
+	poller.n_groups = summary.n_groups;
 	for (size_t i = 0; i < LOCKD_GROUPS_MAX && !user->replaced; i++) {
-		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
-		poller->waiting_period_ms[i] = summary.groups[i].waiting_period_ms;
+		note_leader(&poller.groups[i], &summary.groups[i], poller.polled_ms);
+		poller.waiting_period_ms[i] = summary.groups[i].waiting_period_ms;
 	}
-	(void)pthread_cond_broadcast(&poller->changed);
-	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_cond_broadcast(&poller.changed);
+	(void)pthread_mutex_unlock(&poller.mutex);
 	lockd_node_list_free(list);
 }
 
 /* ---- Start and stop ---------------------------------------------------------------------------------------------- */
 
-static void *run(void *user) {
-	struct node_poller *poller = user;
-
-	(void)pthread_mutex_lock(&poller->mutex);
-	while (!poller->stopping) {
-		struct user *polling = user_ref(poller->user);
+static void *run(void *) {
+	(void)pthread_mutex_lock(&poller.mutex);
+	while (poller.running) {
+		struct user *polling = user_ref(poller.user);
 		int64_t until_ms;
 
-		(void)pthread_mutex_unlock(&poller->mutex);
-		poll_nodes(poller, polling);
+		(void)pthread_mutex_unlock(&poller.mutex);
+		poll_nodes(polling);
 		user_unref(polling);
-		(void)pthread_mutex_lock(&poller->mutex);
+		(void)pthread_mutex_lock(&poller.mutex);
 		do {
-			bool idle = clock_ms() - poller->queried_ms > IDLE_MS;
+			bool idle = clock_ms() - poller.queried_ms > IDLE_MS;
 
-			until_ms = poller->polled_ms + (idle ? POLL_MS_IDLE : POLL_MS);
-		} while (!poller->stopping && clock_wait(&poller->changed, &poller->mutex, until_ms));
+			until_ms = poller.polled_ms + (idle ? POLL_MS_IDLE : POLL_MS);
+		} while (poller.running && clock_wait(&poller.changed, &poller.mutex, until_ms));
 	}
-	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return NULL;
 }
 
-struct node_poller *node_poller_start(struct user *user, bool updates_members) {
-	struct node_poller *poller = calloc(1, sizeof *poller);
-
-	if (poller) {
-		poller->user = user;
-		poller->updates_members = updates_members;
-		poller->user_warnings = user_warnings_new();
-		(void)pthread_mutex_init(&poller->mutex, NULL);
-		clock_cond_init(&poller->changed);
+bool node_poller_start(struct user *user, bool updates_members) {
+	poller.user = user;
+	poller.updates_members = updates_members;
+	clock_cond_init(&poller.changed);
+	poller.running = true;
+	if (pthread_create(&poller.thread, NULL, run, NULL) != 0) {
+		poller.running = false;
+		user_unref(user);
 	}
-	if (poller && poller->user_warnings && pthread_create(&poller->thread, NULL, run, poller) == 0)
-		return poller;
-	user_unref(user);
-	user_warnings_free(poller ? poller->user_warnings : NULL);
-	free(poller);
-	return NULL;
+	return poller.running;
 }
 
-void node_poller_use(struct node_poller *poller, struct user *user) {
-	(void)pthread_mutex_lock(&poller->mutex);
-	if (poller->user->replaced) {
-		memset(poller->groups, 0, sizeof poller->groups);
-		memset(poller->waiting_period_ms, 0, sizeof poller->waiting_period_ms);
+void node_poller_use(struct user *user) {
+	(void)pthread_mutex_lock(&poller.mutex);
+	if (poller.user->replaced) {
+		memset(poller.groups, 0, sizeof poller.groups);
+		memset(poller.waiting_period_ms, 0, sizeof poller.waiting_period_ms);
 	}
-	user_unref(poller->user);
-	poller->user = user;
-	(void)pthread_mutex_unlock(&poller->mutex);
+	user_unref(poller.user);
+	poller.user = user;
+	(void)pthread_mutex_unlock(&poller.mutex);
 }
 
-void node_poller_stop(struct node_poller *poller) {
-	if (!poller)
+void node_poller_stop(void) {
+	if (!poller.running)
 		return;
-	(void)pthread_mutex_lock(&poller->mutex);
-	poller->stopping = true;
-	(void)pthread_cond_broadcast(&poller->changed);
-	(void)pthread_mutex_unlock(&poller->mutex);
-	(void)pthread_join(poller->thread, NULL);
-	user_unref(poller->user);
-	json_decref(poller->nodes);
-	user_warnings_free(poller->user_warnings);
-	(void)pthread_cond_destroy(&poller->changed);
-	(void)pthread_mutex_destroy(&poller->mutex);
-	free(poller);
+	(void)pthread_mutex_lock(&poller.mutex);
+	poller.running = false;
+	(void)pthread_cond_broadcast(&poller.changed);
+	(void)pthread_mutex_unlock(&poller.mutex);
+	(void)pthread_join(poller.thread, NULL);
+	user_unref(poller.user);
+	json_decref(poller.nodes);
 }
 
 /* ---- Queries ----------------------------------------------------------------------------------------------------- */
 
-json_t *node_poller_nodes(struct node_poller *poller, const struct user *reader) {
+json_t *node_poller_nodes(const struct user *reader) {
 	json_t *document, *warnings;
 	bool omits_names;
 
-	(void)pthread_mutex_lock(&poller->mutex);
-	poller->queried_ms = clock_ms();
-	(void)pthread_cond_broadcast(&poller->changed); /* leave the idle polling interval */
-	while (!poller->nodes && !poller->stopping)
-		(void)pthread_cond_wait(&poller->changed, &poller->mutex);
-	if (poller->is_private && !reader->name)
+	(void)pthread_mutex_lock(&poller.mutex);
+	poller.queried_ms = clock_ms();
+	(void)pthread_cond_broadcast(&poller.changed); /* leave the idle polling interval */
+	while (!poller.nodes && poller.running)
+		(void)pthread_cond_wait(&poller.changed, &poller.mutex);
+	if (poller.is_private && !reader->name)
 		document = unknown_document(LOCKD_DENIED, "lockd-web has no usable certificate of its own; sign in, or "
 							  "start it with --tls-cert and --tls-key");
 	else
-		document = json_deep_copy(poller->nodes);
+		document = json_deep_copy(poller.nodes);
 	if (document)
-		(void)json_object_set_new(document, "age_ms", json_integer(clock_ms() - poller->polled_ms));
-	omits_names = poller->omits_names;
-	(void)pthread_mutex_unlock(&poller->mutex);
+		(void)json_object_set_new(document, "age_ms", json_integer(clock_ms() - poller.polled_ms));
+	omits_names = poller.omits_names;
+	(void)pthread_mutex_unlock(&poller.mutex);
 
-	warnings = omits_names ? user_warnings_get(poller->user_warnings, reader) : NULL;
+	warnings = omits_names ? user_warnings_get(reader) : NULL;
 	if (warnings)
 		(void)json_object_set_new(document, "warnings", warnings);
 	return document;
 }
 
-bool node_poller_reaches_cluster(struct node_poller *poller) {
+bool node_poller_reaches_cluster(void) {
 	bool reaches;
 
-	(void)pthread_mutex_lock(&poller->mutex);
-	poller->queried_ms = clock_ms();
-	reaches = poller->queried_ms < poller->reached_until_ms;
-	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_mutex_lock(&poller.mutex);
+	poller.queried_ms = clock_ms();
+	reaches = poller.queried_ms < poller.reached_until_ms;
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return reaches;
 }
 
-static uint32_t group_of(struct node_poller *poller, const char *name) {
+static uint32_t group_of(const char *name) {
 	uint32_t group;
 
-	(void)pthread_mutex_lock(&poller->mutex);
-	group = lockd_group_of(poller->user->client, name);
-	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_mutex_lock(&poller.mutex);
+	group = lockd_group_of(poller.user->client, name);
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return group ? group : 1;
 }
 
-json_t *node_poller_terms(struct node_poller *poller, const char *name) {
-	uint32_t group = group_of(poller, name);
-	const struct leader_history *history = &poller->groups[group - 1];
+json_t *node_poller_terms(const char *name) {
+	uint32_t group = group_of(name);
+	const struct leader_history *history = &poller.groups[group - 1];
 	json_t *terms = json_array();
 	int64_t now_ms = clock_ms();
 
-	(void)pthread_mutex_lock(&poller->mutex);
+	(void)pthread_mutex_lock(&poller.mutex);
 	for (size_t i = 0; i < history->n_terms && i < WEB_TERMS_MAX; i++) {
 		const struct term *term = &history->terms[(history->n_terms - 1 - i) % WEB_TERMS_MAX];
 
@@ -342,52 +329,52 @@ json_t *node_poller_terms(struct node_poller *poller, const char *name) {
 				  (json_int_t)term->leader, "age_ms", (json_int_t)(now_ms - term->seen_ms), "vacant_ms",
 				  term->vacant_ms < 0 ? json_null() : json_integer(term->vacant_ms)));
 	}
-	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return json_pack("{s:I, s:o}", "group", (json_int_t)group, "terms", terms);
 }
 
-uint32_t node_poller_leader(struct node_poller *poller, const char *name) {
-	uint32_t group = group_of(poller, name), leader;
+uint32_t node_poller_leader(const char *name) {
+	uint32_t group = group_of(name), leader;
 
-	(void)pthread_mutex_lock(&poller->mutex);
-	leader = poller->groups[group - 1].leader;
-	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_mutex_lock(&poller.mutex);
+	leader = poller.groups[group - 1].leader;
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return leader;
 }
 
-const char *node_poller_outage(struct node_poller *poller, const char *name) {
-	uint32_t group = group_of(poller, name);
+const char *node_poller_outage(const char *name) {
+	uint32_t group = group_of(name);
 	const char *cause = NULL;
 
-	(void)pthread_mutex_lock(&poller->mutex);
-	if (poller->groups[group - 1].is_cut_off)
+	(void)pthread_mutex_lock(&poller.mutex);
+	if (poller.groups[group - 1].is_cut_off)
 		cause = "no connection to the leader: it does not answer lockd-web, but other nodes follow it";
-	else if (poller->nodes && !poller->groups[group - 1].leader)
-		cause = poller->n_groups ? "no quorum: none of the nodes that lockd-web reaches is the leader"
-					 : "no connection: lockd-web reaches no node of the cluster";
-	(void)pthread_mutex_unlock(&poller->mutex);
+	else if (poller.nodes && !poller.groups[group - 1].leader)
+		cause = poller.n_groups ? "no quorum: none of the nodes that lockd-web reaches is the leader"
+					: "no connection: lockd-web reaches no node of the cluster";
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return cause;
 }
 
-uint32_t node_poller_waiting_period_ms(struct node_poller *poller, uint32_t group) {
+uint32_t node_poller_waiting_period_ms(uint32_t group) {
 	int64_t left_ms;
 
-	(void)pthread_mutex_lock(&poller->mutex);
-	left_ms = poller->polled_ms + poller->waiting_period_ms[group - 1] - clock_ms();
-	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_mutex_lock(&poller.mutex);
+	left_ms = poller.polled_ms + poller.waiting_period_ms[group - 1] - clock_ms();
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return left_ms > 0 ? (uint32_t)left_ms : 0;
 }
 
-bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms) {
-	uint32_t group = group_of(poller, name);
+bool node_poller_is_leaderless(const char *name, int64_t ms) {
+	uint32_t group = group_of(name);
 	bool leaderless;
 
-	(void)pthread_mutex_lock(&poller->mutex);
+	(void)pthread_mutex_lock(&poller.mutex);
 	do {
-		const struct leader_history *history = &poller->groups[group - 1];
+		const struct leader_history *history = &poller.groups[group - 1];
 
 		leaderless = !history->leader && clock_ms() - history->led_ms >= ms;
-	} while (!leaderless && !name && ++group <= poller->n_groups);
-	(void)pthread_mutex_unlock(&poller->mutex);
+	} while (!leaderless && !name && ++group <= poller.n_groups);
+	(void)pthread_mutex_unlock(&poller.mutex);
 	return leaderless;
 }

@@ -17,42 +17,18 @@ struct entry {
 	int64_t until_ms;
 };
 
-struct user_warnings {
-	pthread_mutex_t mutex;
-	struct entry entries[ENTRIES_MAX];
-};
-
-struct user_warnings *user_warnings_new(void) {
-	struct user_warnings *cache = calloc(1, sizeof *cache);
-
-	if (cache)
-		(void)pthread_mutex_init(&cache->mutex, NULL);
-	return cache;
-}
-
-static void entry_deinit(struct entry *entry) {
-	free(entry->name);
-	json_decref(entry->warnings);
-}
-
-void user_warnings_free(struct user_warnings *cache) {
-	if (!cache)
-		return;
-	for (size_t i = 0; i < ENTRIES_MAX; i++)
-		entry_deinit(&cache->entries[i]);
-	(void)pthread_mutex_destroy(&cache->mutex);
-	free(cache);
-}
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct entry entries[ENTRIES_MAX];
 
 static bool belongs_to(const struct entry *entry, const char *name) {
 	return entry->name && strcmp(entry->name, name) == 0;
 }
 
 /* Returns the user's entry, or else the oldest one. Requires the mutex. */
-static struct entry *find(struct user_warnings *cache, const char *name) {
-	struct entry *oldest = cache->entries;
+static struct entry *find(const char *name) {
+	struct entry *oldest = entries;
 
-	for (struct entry *entry = cache->entries; entry < cache->entries + ENTRIES_MAX; entry++) {
+	for (struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
 		if (belongs_to(entry, name))
 			return entry;
 		if (entry->until_ms < oldest->until_ms)
@@ -72,22 +48,23 @@ static json_t *ask_nodes(const struct user *user) {
 	return warnings_document(&warnings);
 }
 
-json_t *user_warnings_get(struct user_warnings *cache, const struct user *user) {
+json_t *user_warnings_get(const struct user *user) {
 	const char *name = user->name ? user->name : "";
 	struct entry *entry;
 	json_t *warnings;
 
-	(void)pthread_mutex_lock(&cache->mutex);
-	entry = find(cache, name);
+	(void)pthread_mutex_lock(&mutex);
+	entry = find(name);
 	if (!belongs_to(entry, name) || clock_ms() >= entry->until_ms) {
-		(void)pthread_mutex_unlock(&cache->mutex);
+		(void)pthread_mutex_unlock(&mutex);
 		warnings = ask_nodes(user);
-		(void)pthread_mutex_lock(&cache->mutex);
-		entry = find(cache, name);
-		entry_deinit(entry);
+		(void)pthread_mutex_lock(&mutex);
+		entry = find(name);
+		free(entry->name);
+		json_decref(entry->warnings);
 		*entry = (struct entry){.name = strdup(name), .warnings = warnings, .until_ms = clock_ms() + FRESH_MS};
 	}
 	warnings = json_deep_copy(entry->warnings);
-	(void)pthread_mutex_unlock(&cache->mutex);
+	(void)pthread_mutex_unlock(&mutex);
 	return warnings;
 }

@@ -7,14 +7,8 @@
 #include <jansson.h>
 
 struct user;
-struct user_warnings;
-
-/* Returns NULL if out of memory. */
-struct user_warnings *user_warnings_new(void);
-/* NULL is ignored. */
-void user_warnings_free(struct user_warnings *cache);
 
 /* Returns a new array, or NULL if no node has answered the user. Blocks for at most a second. Thread-safe. */
-json_t *user_warnings_get(struct user_warnings *cache, const struct user *user);
+json_t *user_warnings_get(const struct user *user);
 
 #endif

@@ -10,7 +10,7 @@
 /* Returns false, and sets no response, unless the group of lock `name` is in its waiting period. */
 static bool fail_for_waiting_period(struct request *request, enum lockd_status status, const char *name) {
 	const uint32_t group = lockd_group_of(request->user->client, name);
-	const uint32_t left_ms = node_poller_waiting_period_ms(request->web->poller, group ? group : 1);
+	const uint32_t left_ms = node_poller_waiting_period_ms(group ? group : 1);
 	char left[16];
 
 	if (left_ms == 0)

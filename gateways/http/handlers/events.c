@@ -36,7 +36,6 @@ struct queued {
 
 /* Library callbacks must not block, so they queue events for the event thread to write. */
 struct stream {
-	struct web *web;
 	struct request *request; /* counted reference */
 	int64_t written_ms;
 	bool failed; /* the error has been written */
@@ -148,7 +147,7 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 
 /* Returns whether the stream ends once the queued events are written. */
 static bool ends(const struct stream *stream) {
-	return stream->overrun || stream->refusal || stream->web->stopping;
+	return stream->overrun || stream->refusal || stream->request->web->stopping;
 }
 
 static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {
@@ -161,7 +160,7 @@ static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const
 static const char *heartbeat_text(const struct stream *stream) {
 	const char *name = stream->watcher ? NULL : request_text(stream->request, "name");
 
-	if (node_poller_is_leaderless(stream->web->poller, name, LEADERLESS_MS))
+	if (node_poller_is_leaderless(name, LEADERLESS_MS))
 		return ": unavailable: this gateway cannot reach a Raft leader\n\n";
 	return ":\n\n";
 }
@@ -200,7 +199,7 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 		stream->failed = n == 0 && stream->refusal == LOCKD_LIMIT;
 		(void)pthread_mutex_unlock(&stream->mutex);
 		if (n > 0) {
-			election_feeds_sweep(stream->web->feeds);
+			election_feeds_sweep();
 			stream->written_ms = clock_ms();
 			return (ssize_t)n;
 		}
@@ -217,8 +216,7 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 			return write_text(stream, buffer, max, ": error: " REJECTED_TEXT "\n\n");
 		if (clock_ms() - stream->written_ms >= HEARTBEAT_MS)
 			return write_text(stream, buffer, max, heartbeat_text(stream));
-	} while (!suspension_begin(stream->web->suspensions, &request->suspension, request->connection,
-				   clock_ms() + CHECK_MS, true));
+	} while (!suspension_begin(&request->suspension, request->connection, clock_ms() + CHECK_MS, true));
 	return 0;
 }
 
@@ -228,7 +226,7 @@ static void stream_free(void *user) {
 	struct stream *stream = user;
 
 	lockd_watch_stop(stream->watcher);
-	election_feeds_unsubscribe(stream->web->feeds, &stream->subscriber);
+	election_feeds_unsubscribe(&stream->subscriber);
 	while (stream->n > 0)
 		remove_first(stream);
 	if (stream->counts_as_watch)
@@ -252,7 +250,6 @@ static struct stream *stream_new(struct request *request) {
 		request_fail(request, LOCKD_NO_MEMORY, NULL);
 		return NULL;
 	}
-	stream->web = request->web;
 	stream->request = request_ref(request);
 	(void)pthread_mutex_init(&stream->mutex, NULL);
 	clock_cond_init(&stream->changed);
@@ -364,7 +361,6 @@ void events_observe(struct request *request) {
 	if (!stream)
 		return;
 	stream->subscriber = (struct election_subscriber){.on_event = add, .on_refused = on_refused, .arg = stream};
-	begin(request, stream,
-	      election_feeds_subscribe(request->web->feeds, request->user->client, name, revision, &stream->subscriber),
+	begin(request, stream, election_feeds_subscribe(request->user->client, name, revision, &stream->subscriber),
 	      NULL);
 }

@@ -25,14 +25,14 @@ enum {
 };
 
 void get_nodes(struct request *request) {
-	json_t *document = node_poller_nodes(request->web->poller, request->user);
+	json_t *document = node_poller_nodes(request->user);
 
 	file_warnings_append(json_object_get(document, "warnings"), request->user->name);
 	request_reply(request, document);
 }
 
 void get_terms(struct request *request) {
-	request_reply(request, node_poller_terms(request->web->poller, request_text(request, "name")));
+	request_reply(request, node_poller_terms(request_text(request, "name")));
 }
 
 void get_user(struct request *request) {
@@ -63,14 +63,14 @@ void get_permissions(struct request *request) {
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */
 
 /* Only the group's leader knows the remaining lease times. A stale read there avoids a quorum round trip. */
-static struct lockd_read leader_read(const struct request *request, const char *name) {
-	return (struct lockd_read){.level = LOCKD_READ_STALE, .node = node_poller_leader(request->web->poller, name)};
+static struct lockd_read leader_read(const char *name) {
+	return (struct lockd_read){.level = LOCKD_READ_STALE, .node = node_poller_leader(name)};
 }
 
 /* The cache can be several seconds old, so the row is read again if time allows. A lock that has since been released is
  * shown as free. Returns NULL if the access rules now hide the lock. */
 static json_t *row_document(const struct request *request, const struct lock_row *row, int64_t left_ms) {
-	const struct lockd_read read = leader_read(request, row->view.name);
+	const struct lockd_read read = leader_read(row->view.name);
 	const struct lockd_view free_view = {.name = row->view.name, .value = ""};
 	enum lockd_status status = LOCKD_UNREACHABLE;
 	struct lockd_views *views = NULL;
@@ -105,7 +105,7 @@ static bool is_among(const char *session, const struct lockd_person *const *part
 
 static bool has_session(void *user, const char *name) {
 	struct session_search *search = user;
-	const struct lockd_read read = leader_read(search->request, name);
+	const struct lockd_read read = leader_read(name);
 	const int64_t now_ms = clock_ms();
 	enum lockd_status status = LOCKD_DEADLINE;
 	const struct lockd_view *view;
@@ -141,7 +141,7 @@ static enum lockd_status query_locks(const struct request *request, struct lock_
 		if (row) {
 			(void)json_array_append_new(rows, row);
 		} else {
-			lock_viewer_invalidate(request->user->data);
+			lock_cache_invalidate();
 			status = LOCKD_BUSY;
 		}
 	}

@@ -30,8 +30,10 @@ struct connection {
 	struct tls_transport transport;
 };
 
-struct connections {
-	struct limit *limit; /* counts all connections, and the idle ones of each user; changed under the mutex */
+/* Counts all connections, and the idle ones of each user. Changed under the mutex. */
+static struct limit *const limit = &gateway_limits[USAGE_CONNECTIONS];
+
+static struct {
 	struct workers *drainers;
 	atomic_uint n_lingering;
 	_Atomic uint64_t n_opened;
@@ -39,43 +41,28 @@ struct connections {
 	pthread_mutex_t mutex;           /* protects the members below and all connections */
 	TAILQ_HEAD(, connection) idle;   /* least recently used first */
 	struct credentials *credentials; /* counted reference; NULL before the first reload */
-};
+} connections = {.mutex = PTHREAD_MUTEX_INITIALIZER, .idle = TAILQ_HEAD_INITIALIZER(connections.idle)};
 
-struct connections *connections_new(bool has_tunnels) {
-	struct connections *connections = calloc(1, sizeof *connections);
-
-	if (!connections)
-		return NULL;
-	connections->drainers = workers_new(LINGERING_MAX);
-	if (!connections->drainers) {
-		free(connections);
-		return NULL;
-	}
-	connections->limit = &gateway_limits[USAGE_CONNECTIONS];
+bool connections_start(bool has_tunnels) {
 	usage_divide(has_tunnels);
-	(void)pthread_mutex_init(&connections->mutex, NULL);
-	TAILQ_INIT(&connections->idle);
-	return connections;
+	connections.drainers = workers_new(LINGERING_MAX);
+	return connections.drainers != NULL;
 }
 
-void connections_free(struct connections *connections) {
-	if (!connections)
-		return;
-	workers_free(connections->drainers);
-	credentials_unref(connections->credentials);
-	(void)pthread_mutex_destroy(&connections->mutex);
-	free(connections);
+void connections_stop(void) {
+	workers_free(connections.drainers);
+	credentials_unref(connections.credentials);
 }
 
-unsigned connections_max(const struct connections *connections) {
-	return (unsigned)share_capacity(connections->limit->max) - connections->limit->unavailable;
+unsigned connections_max(void) {
+	return (unsigned)share_capacity(limit->max) - limit->unavailable;
 }
 
-void connections_set_credentials(struct connections *connections, struct credentials *credentials) {
-	(void)pthread_mutex_lock(&connections->mutex);
-	credentials_unref(connections->credentials);
-	connections->credentials = credentials;
-	(void)pthread_mutex_unlock(&connections->mutex);
+void connections_set_credentials(struct credentials *credentials) {
+	(void)pthread_mutex_lock(&connections.mutex);
+	credentials_unref(connections.credentials);
+	connections.credentials = credentials;
+	(void)pthread_mutex_unlock(&connections.mutex);
 }
 
 /* libmicrohttpd cannot change a daemon's certificate, but it reports a connection before its handshake. */
@@ -93,25 +80,24 @@ static int socket_of(struct MHD_Connection *handle) {
 	return MHD_get_connection_info(handle, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 }
 
-static void set_idle(struct connections *connections, struct connection *connection, struct user *user) {
+static void set_idle(struct connection *connection, struct user *user) {
 	if (connection->idle_user)
-		TAILQ_REMOVE(&connections->idle, connection, next);
-	limit_assign(connections->limit, &connection->idle_user, user);
+		TAILQ_REMOVE(&connections.idle, connection, next);
+	limit_assign(limit, &connection->idle_user, user);
 	if (user)
-		TAILQ_INSERT_TAIL(&connections->idle, connection, next);
+		TAILQ_INSERT_TAIL(&connections.idle, connection, next);
 }
 
-static void close_idle(struct connections *connections, struct connection *connection) {
-	set_idle(connections, connection, NULL);
+static void close_idle(struct connection *connection) {
+	set_idle(connection, NULL);
 	connection->replaced = true;
-	connections->limit->used--;
+	limit->used--;
 	(void)shutdown(connection->fd, SHUT_RDWR); /* libmicrohttpd then closes it */
 }
 
-static struct connection *add(struct connections *connections, int fd) {
-	struct limit *limit = connections->limit;
+static struct connection *add(int fd) {
 	struct connection *connection = malloc(sizeof *connection);
-	struct connection *oldest = limit->used >= limit->max ? TAILQ_FIRST(&connections->idle) : NULL;
+	struct connection *oldest = limit->used >= limit->max ? TAILQ_FIRST(&connections.idle) : NULL;
 
 	if (!connection)
 		return NULL;
@@ -119,36 +105,34 @@ static struct connection *add(struct connections *connections, int fd) {
 		oldest = TAILQ_NEXT(oldest, next);
 	if (oldest) {
 		limit_note_reached(limit, oldest->idle_user, NULL);
-		close_idle(connections, oldest);
+		close_idle(oldest);
 	}
-	*connection = (struct connection){.fd = fd, .number = ++connections->n_opened};
-	set_idle(connections, connection, &limit_no_user);
-	connections->limit->used++;
+	*connection = (struct connection){.fd = fd, .number = ++connections.n_opened};
+	set_idle(connection, &limit_no_user);
+	limit->used++;
 	return connection;
 }
 
 /* libmicrohttpd reports the end of a connection before it closes the socket, so a listed descriptor is always valid. */
-void connections_notify(void *user, struct MHD_Connection *handle, void **state,
-			enum MHD_ConnectionNotificationCode code) {
-	struct connections *connections = user;
+void connections_notify(void *, struct MHD_Connection *handle, void **state, enum MHD_ConnectionNotificationCode code) {
 	struct connection *connection = *state;
 
-	(void)pthread_mutex_lock(&connections->mutex);
+	(void)pthread_mutex_lock(&connections.mutex);
 	if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-		*state = connection = add(connections, socket_of(handle));
+		*state = connection = add(socket_of(handle));
 		if (connection)
 			tls_transport_attach(&connection->transport, handle);
-		if (connection && connections->credentials)
-			use_credentials(connection, handle, connections->credentials);
+		if (connection && connections.credentials)
+			use_credentials(connection, handle, connections.credentials);
 	} else if (connection) {
-		set_idle(connections, connection, NULL);
+		set_idle(connection, NULL);
 		if (!connection->replaced)
-			connections->limit->used--;
+			limit->used--;
 		credentials_unref(connection->credentials);
 		free(connection);
 		*state = NULL;
 	}
-	(void)pthread_mutex_unlock(&connections->mutex);
+	(void)pthread_mutex_unlock(&connections.mutex);
 }
 
 /* Returns NULL if add() was out of memory. */
@@ -162,63 +146,55 @@ uint64_t connections_number(struct MHD_Connection *handle) {
 	return connection ? connection->number : 0;
 }
 
-uint64_t connections_last_number(const struct connections *connections) {
-	return connections->n_opened;
+uint64_t connections_last_number(void) {
+	return connections.n_opened;
 }
 
-void connections_set_idle(struct connections *connections, struct MHD_Connection *handle, struct user *user) {
+void connections_set_idle(struct MHD_Connection *handle, struct user *user) {
 	struct connection *connection = connection_of(handle);
 
-	(void)pthread_mutex_lock(&connections->mutex);
+	(void)pthread_mutex_lock(&connections.mutex);
 	if (connection && !connection->replaced)
-		set_idle(connections, connection, user);
-	(void)pthread_mutex_unlock(&connections->mutex);
+		set_idle(connection, user);
+	(void)pthread_mutex_unlock(&connections.mutex);
 }
 
-void connections_sweep(struct connections *connections) {
+void connections_sweep(void) {
 	struct connection *connection, *following;
 
-	(void)pthread_mutex_lock(&connections->mutex);
-	TAILQ_FOREACH_SAFE (connection, &connections->idle, next, following)
+	(void)pthread_mutex_lock(&connections.mutex);
+	TAILQ_FOREACH_SAFE (connection, &connections.idle, next, following)
 		if (connection->idle_user->replaced)
-			limit_assign(connections->limit, &connection->idle_user, &limit_no_user);
+			limit_assign(limit, &connection->idle_user, &limit_no_user);
 		else if (connection->idle_user->removed)
-			close_idle(connections, connection);
-	(void)pthread_mutex_unlock(&connections->mutex);
+			close_idle(connection);
+	(void)pthread_mutex_unlock(&connections.mutex);
 }
 
-struct lingering {
-	struct connections *connections;
-	int fd;
-};
-
-static void lingering_free(struct lingering *lingering) {
-	if (lingering->fd >= 0)
-		(void)close(lingering->fd);
-	lingering->connections->n_lingering--;
-	free(lingering);
+static void end_lingering(int *fd) {
+	if (*fd >= 0)
+		(void)close(*fd);
+	connections.n_lingering--;
+	free(fd);
 }
 
-static void drain(void *user) {
-	struct lingering *lingering = user;
-	struct pollfd input = {.fd = lingering->fd, .events = POLLIN};
+static void drain(void *fd) {
+	struct pollfd input = {.fd = *(int *)fd, .events = POLLIN};
 	const int64_t until_ms = clock_ms() + LINGER_MS;
 	char discarded[16 << 10];
 
 	for (int64_t left_ms = LINGER_MS; left_ms > 0; left_ms = until_ms - clock_ms())
 		if (poll(&input, 1, (int)left_ms) <= 0 || read(input.fd, discarded, sizeof discarded) <= 0)
 			break;
-	lingering_free(lingering);
+	end_lingering(fd);
 }
 
-void connections_linger(struct connections *connections, struct MHD_Connection *handle) {
-	struct lingering *lingering = malloc(sizeof *lingering);
+void connections_linger(struct MHD_Connection *handle) {
+	int *fd = malloc(sizeof *fd);
 
-	if (!lingering)
+	if (!fd)
 		return;
-	*lingering = (struct lingering){.connections = connections, .fd = -1};
-	if (connections->n_lingering++ < LINGERING_MAX)
-		lingering->fd = fcntl(socket_of(handle), F_DUPFD_CLOEXEC, 0);
-	if (lingering->fd < 0 || !workers_submit(connections->drainers, &limit_no_user, drain, lingering))
-		lingering_free(lingering);
+	*fd = connections.n_lingering++ < LINGERING_MAX ? fcntl(socket_of(handle), F_DUPFD_CLOEXEC, 0) : -1;
+	if (*fd < 0 || !workers_submit(connections.drainers, &limit_no_user, drain, fd))
+		end_lingering(fd);
 }

@@ -8,34 +8,33 @@
 #include <microhttpd.h>
 #include <stdint.h>
 
-struct connections;
 struct credentials;
 struct user;
 
 /* Logs a warning if the limit on open files allows fewer than WEB_CONNECTIONS_MAX connections.
- * Returns NULL if out of memory. */
-struct connections *connections_new(bool has_tunnels);
-/* NULL is ignored. */
-void connections_free(struct connections *connections);
+ * Returns false if out of memory. */
+bool connections_start(bool has_tunnels);
+/* Also valid if the start has failed or has not happened. */
+void connections_stop(void);
 
 /* Includes the reserve. */
-unsigned connections_max(const struct connections *connections);
+unsigned connections_max(void);
 
 /* New HTTPS connections use these credentials instead of the daemon's. Takes over the reference. */
-void connections_set_credentials(struct connections *connections, struct credentials *credentials);
+void connections_set_credentials(struct credentials *credentials);
 
-/* The callback for MHD_OPTION_NOTIFY_CONNECTION, with the struct connections as `user`. */
+/* The callback for MHD_OPTION_NOTIFY_CONNECTION. */
 void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 			enum MHD_ConnectionNotificationCode code);
 /* Connections are numbered consecutively from 1. Returns 0 if this one could not be recorded for lack of memory. */
 uint64_t connections_number(struct MHD_Connection *handle);
-uint64_t connections_last_number(const struct connections *connections);
+uint64_t connections_last_number(void);
 /* Marks the connection as idle and last used by `user` or, with NULL, as busy. A busy connection is never replaced. */
-void connections_set_idle(struct connections *connections, struct MHD_Connection *handle, struct user *user);
+void connections_set_idle(struct MHD_Connection *handle, struct user *user);
 /* Closes the idle connections of removed users. Call it periodically. */
-void connections_sweep(struct connections *connections);
+void connections_sweep(void);
 /* Call when a connection is about to be closed with unread input. Discards that input for a short time, because the
  * kernel would otherwise reset the connection, and the client could lose the response. */
-void connections_linger(struct connections *connections, struct MHD_Connection *handle);
+void connections_linger(struct MHD_Connection *handle);
 
 #endif

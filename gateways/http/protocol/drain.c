@@ -10,7 +10,7 @@
 enum { TURN_MS = 4000 };
 
 void drain_begin(struct web *web) {
-	web->drain.last_connection = connections_last_number(web->connections);
+	web->drain.last_connection = connections_last_number();
 	web->drain.began_ms = clock_ms();
 }
 

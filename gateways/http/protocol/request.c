@@ -70,7 +70,7 @@ void request_wake(struct request *request) {
 		request->woken = true;
 		request = request->batch;
 	}
-	suspension_wake(request->web->suspensions, &request->suspension);
+	suspension_wake(&request->suspension);
 }
 
 void request_watch_connection(struct request *request) {
@@ -228,7 +228,7 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 	if (status == LOCKD_DEADLINE && request->user->removed && !request->user->replaced)
 		(void)snprintf(why, sizeof why, "the user was removed from the gateway's user file, or has changed");
 	if ((status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE) && name)
-		outage = node_poller_outage(request->web->poller, name);
+		outage = node_poller_outage(name);
 	(void)snprintf(message, sizeof message, "%s%s%s%s%s%s", outage ? outage : "", outage ? "; " : "",
 		       lockd_status_text(status), *why ? " (" : "", why, *why ? ")" : "");
 	refuse(request, http_status_of(status), status, field,

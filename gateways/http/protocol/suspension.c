@@ -6,7 +6,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <stdlib.h>
 
 enum {
 	SCAN_MS_MIN = 10, /* bounds the cost of scanning thousands of deadlines */
@@ -14,20 +13,20 @@ enum {
 	WATCH_MS = 250, /* between two checks of the watched connections */
 };
 
-struct suspensions {
+static struct {
 	pthread_t thread;
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
 	TAILQ_HEAD(, suspension) list;
 	int64_t scan_ms;  /* time of the next scan */
 	int64_t watch_ms; /* earliest time of the next check of the watched connections */
-	bool interrupted, stopping;
-};
+	bool interrupted, running;
+} suspensions = {.mutex = PTHREAD_MUTEX_INITIALIZER, .list = TAILQ_HEAD_INITIALIZER(suspensions.list)};
 
-static void resume(struct suspensions *suspensions, struct suspension *suspension) {
+static void resume(struct suspension *suspension) {
 	struct MHD_Connection *connection = suspension->connection;
 
-	TAILQ_REMOVE(&suspensions->list, suspension, next);
+	TAILQ_REMOVE(&suspensions.list, suspension, next);
 	suspension->connection = NULL;
 	MHD_resume_connection(connection); /* the event thread can free `suspension` from here on */
 }
@@ -51,109 +50,97 @@ int64_t suspension_silent_ms(const struct suspension *suspension) {
 }
 
 /* Returns when the timer thread must next look at the suspension. */
-static int64_t due_ms(const struct suspensions *suspensions, const struct suspension *suspension) {
-	return suspension->watched && suspensions->watch_ms < suspension->until_ms ? suspensions->watch_ms
-										   : suspension->until_ms;
+static int64_t due_ms(const struct suspension *suspension) {
+	return suspension->watched && suspensions.watch_ms < suspension->until_ms ? suspensions.watch_ms
+										  : suspension->until_ms;
 }
 
-static bool is_interrupted(const struct suspensions *suspensions, const struct suspension *suspension) {
+static bool is_interrupted(const struct suspension *suspension) {
 	return suspension->interruptible &&
-	       (suspensions->interrupted || (suspension->interrupt && *suspension->interrupt));
+	       (suspensions.interrupted || (suspension->interrupt && *suspension->interrupt));
 }
 
-static void resume_due(struct suspensions *suspensions) {
+static void resume_due(void) {
 	const int64_t now_ms = clock_ms();
 	int64_t first_ms = now_ms + SCAN_MS_MAX;
-	const bool checks = suspensions->watch_ms <= now_ms;
+	const bool checks = suspensions.watch_ms <= now_ms;
 	struct suspension *next;
 
 	if (checks)
-		suspensions->watch_ms = now_ms + WATCH_MS;
-	for (struct suspension *each = TAILQ_FIRST(&suspensions->list); each; each = next) {
+		suspensions.watch_ms = now_ms + WATCH_MS;
+	for (struct suspension *each = TAILQ_FIRST(&suspensions.list); each; each = next) {
 		next = TAILQ_NEXT(each, next);
-		if (each->until_ms <= now_ms || is_interrupted(suspensions, each) ||
-		    (checks && suspension_is_disconnected(each)))
-			resume(suspensions, each);
-		else if (due_ms(suspensions, each) < first_ms)
-			first_ms = due_ms(suspensions, each);
+		if (each->until_ms <= now_ms || is_interrupted(each) || (checks && suspension_is_disconnected(each)))
+			resume(each);
+		else if (due_ms(each) < first_ms)
+			first_ms = due_ms(each);
 	}
-	suspensions->scan_ms = first_ms > now_ms + SCAN_MS_MIN ? first_ms : now_ms + SCAN_MS_MIN;
+	suspensions.scan_ms = first_ms > now_ms + SCAN_MS_MIN ? first_ms : now_ms + SCAN_MS_MIN;
 }
 
-static void *run(void *user) {
-	struct suspensions *suspensions = user;
-
-	(void)pthread_mutex_lock(&suspensions->mutex);
-	while (!suspensions->stopping)
-		if (!clock_wait(&suspensions->changed, &suspensions->mutex, suspensions->scan_ms))
-			resume_due(suspensions);
-	(void)pthread_mutex_unlock(&suspensions->mutex);
+static void *run(void *) {
+	(void)pthread_mutex_lock(&suspensions.mutex);
+	while (suspensions.running)
+		if (!clock_wait(&suspensions.changed, &suspensions.mutex, suspensions.scan_ms))
+			resume_due();
+	(void)pthread_mutex_unlock(&suspensions.mutex);
 	return NULL;
 }
 
-struct suspensions *suspensions_start(void) {
-	struct suspensions *suspensions = calloc(1, sizeof *suspensions);
-
-	if (!suspensions)
-		return NULL;
-	TAILQ_INIT(&suspensions->list);
-	(void)pthread_mutex_init(&suspensions->mutex, NULL);
-	clock_cond_init(&suspensions->changed);
-	if (pthread_create(&suspensions->thread, NULL, run, suspensions) == 0)
-		return suspensions;
-	free(suspensions);
-	return NULL;
+bool suspensions_start(void) {
+	clock_cond_init(&suspensions.changed);
+	suspensions.running = true;
+	if (pthread_create(&suspensions.thread, NULL, run, NULL) != 0)
+		suspensions.running = false;
+	return suspensions.running;
 }
 
-void suspensions_interrupt(struct suspensions *suspensions) {
-	(void)pthread_mutex_lock(&suspensions->mutex);
-	suspensions->interrupted = true;
-	resume_due(suspensions);
-	(void)pthread_mutex_unlock(&suspensions->mutex);
+void suspensions_interrupt(void) {
+	(void)pthread_mutex_lock(&suspensions.mutex);
+	suspensions.interrupted = true;
+	resume_due();
+	(void)pthread_mutex_unlock(&suspensions.mutex);
 }
 
-void suspensions_free(struct suspensions *suspensions) {
-	if (!suspensions)
+void suspensions_stop(void) {
+	if (!suspensions.running)
 		return;
-	(void)pthread_mutex_lock(&suspensions->mutex);
-	assert(TAILQ_EMPTY(&suspensions->list));
-	suspensions->stopping = true;
-	(void)pthread_cond_signal(&suspensions->changed);
-	(void)pthread_mutex_unlock(&suspensions->mutex);
-	(void)pthread_join(suspensions->thread, NULL);
-	(void)pthread_cond_destroy(&suspensions->changed);
-	(void)pthread_mutex_destroy(&suspensions->mutex);
-	free(suspensions);
+	(void)pthread_mutex_lock(&suspensions.mutex);
+	assert(TAILQ_EMPTY(&suspensions.list));
+	suspensions.running = false;
+	(void)pthread_cond_signal(&suspensions.changed);
+	(void)pthread_mutex_unlock(&suspensions.mutex);
+	(void)pthread_join(suspensions.thread, NULL);
 }
 
-bool suspension_begin(struct suspensions *suspensions, struct suspension *suspension, struct MHD_Connection *connection,
-		      int64_t until_ms, bool interruptible) {
+bool suspension_begin(struct suspension *suspension, struct MHD_Connection *connection, int64_t until_ms,
+		      bool interruptible) {
 	bool begins;
 
-	(void)pthread_mutex_lock(&suspensions->mutex);
+	(void)pthread_mutex_lock(&suspensions.mutex);
 	assert(!suspension->connection);
-	begins = !suspension->woken && !(interruptible && suspensions->interrupted);
+	begins = !suspension->woken && !(interruptible && suspensions.interrupted);
 	suspension->woken = false;
 	if (begins) {
 		MHD_suspend_connection(connection);
 		suspension->connection = connection;
 		suspension->until_ms = until_ms;
 		suspension->interruptible = interruptible;
-		TAILQ_INSERT_TAIL(&suspensions->list, suspension, next);
+		TAILQ_INSERT_TAIL(&suspensions.list, suspension, next);
 	}
-	if (begins && due_ms(suspensions, suspension) < suspensions->scan_ms) {
-		suspensions->scan_ms = due_ms(suspensions, suspension);
-		(void)pthread_cond_signal(&suspensions->changed);
+	if (begins && due_ms(suspension) < suspensions.scan_ms) {
+		suspensions.scan_ms = due_ms(suspension);
+		(void)pthread_cond_signal(&suspensions.changed);
 	}
-	(void)pthread_mutex_unlock(&suspensions->mutex);
+	(void)pthread_mutex_unlock(&suspensions.mutex);
 	return begins;
 }
 
-void suspension_wake(struct suspensions *suspensions, struct suspension *suspension) {
-	(void)pthread_mutex_lock(&suspensions->mutex);
+void suspension_wake(struct suspension *suspension) {
+	(void)pthread_mutex_lock(&suspensions.mutex);
 	if (suspension->connection)
-		resume(suspensions, suspension);
+		resume(suspension);
 	else
 		suspension->woken = true;
-	(void)pthread_mutex_unlock(&suspensions->mutex);
+	(void)pthread_mutex_unlock(&suspensions.mutex);
 }

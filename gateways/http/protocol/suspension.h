@@ -9,9 +9,7 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-struct suspensions;
-
-/* Starts zeroed. All members are protected by the mutex of struct suspensions. */
+/* Starts zeroed. All members are protected by the module's mutex. */
 struct suspension {
 	TAILQ_ENTRY(suspension) next;
 	struct MHD_Connection *connection; /* NULL unless suspended */
@@ -24,17 +22,17 @@ struct suspension {
 	int fd;
 };
 
-/* Starts the timer thread. Returns NULL if memory or a thread cannot be allocated. */
-struct suspensions *suspensions_start(void);
+/* Starts the timer thread. Returns false if that fails. */
+bool suspensions_start(void);
 /* Wakes the interruptible suspensions and prevents further ones. */
-void suspensions_interrupt(struct suspensions *suspensions);
-/* Call when no thread can call suspension_wake() any more. NULL is ignored. */
-void suspensions_free(struct suspensions *suspensions);
+void suspensions_interrupt(void);
+/* Call when no thread can call suspension_wake() any more. Does nothing unless the thread runs. */
+void suspensions_stop(void);
 
 /* Suspends the connection until `until_ms`. Call it only from a libmicrohttpd callback of that connection. Returns
  * false, without suspending, if the suspension has been woken or interrupted already. */
-bool suspension_begin(struct suspensions *suspensions, struct suspension *suspension, struct MHD_Connection *connection,
-		      int64_t until_ms, bool interruptible);
+bool suspension_begin(struct suspension *suspension, struct MHD_Connection *connection, int64_t until_ms,
+		      bool interruptible);
 /* Makes later suspensions end soon after the client has closed the connection. libmicrohttpd ignores a suspended
  * connection, so the timer thread checks its socket. */
 void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection);
@@ -43,6 +41,6 @@ bool suspension_is_disconnected(const struct suspension *suspension);
 /* Returns the time since the kernel last received data on a watched connection, or 0 if that is unknown. */
 int64_t suspension_silent_ms(const struct suspension *suspension);
 /* Ends the current suspension, or else the next one. Thread-safe. */
-void suspension_wake(struct suspensions *suspensions, struct suspension *suspension);
+void suspension_wake(struct suspension *suspension);
 
 #endif

@@ -11,12 +11,7 @@
 struct web {
 	const struct options *options;
 	struct users *users;
-	struct node_poller *poller;
 	struct http_sessions *sessions;
-	struct election_feeds *feeds;
-	struct connections *connections;
-	struct scheduler *scheduler;
-	struct suspensions *suspensions;
 	struct tunnels *tunnels; /* NULL without --tunnels */
 	struct drain drain;
 	char page_token[33];  /* lets a local client read as the anonymous user; empty: none */

@@ -20,7 +20,6 @@ struct lockd_observation {
 };
 
 static struct lockd_client clients[2];
-static struct election_feeds *feeds;
 static struct lockd_observation observations[SUBSCRIBERS_MAX];
 static struct election_subscriber subscribers[SUBSCRIBERS_MAX];
 static unsigned n_events[SUBSCRIBERS_MAX], n_observations, n_subscribers;
@@ -58,7 +57,7 @@ static void subscribe(struct lockd_client *client, const char *name, uint64_t af
 	n_events[i] = 0;
 	subscribers[i] = (struct election_subscriber){
 		.on_event = count_event, .on_refused = ignore_refusal, .arg = &n_events[i]};
-	assert_int_equal(election_feeds_subscribe(feeds, client, name, after, &subscribers[i]), LOCKD_OK);
+	assert_int_equal(election_feeds_subscribe(client, name, after, &subscribers[i]), LOCKD_OK);
 }
 
 static void report_vacancy(unsigned observation, uint64_t revision) {
@@ -67,23 +66,22 @@ static void report_vacancy(unsigned observation, uint64_t revision) {
 	const struct lockd_observer *observer = &observations[observation].observer;
 
 	observer->on_event(observer->user, &event);
-	election_feeds_sweep(feeds);
+	election_feeds_sweep();
 }
 
 static int begin(void **unused) {
 	(void)unused;
 	n_observations = n_subscribers = 0;
-	feeds = election_feeds_new();
 	return 0;
 }
 
 static int end(void **unused) {
 	(void)unused;
 	for (unsigned i = 0; i < n_subscribers; i++)
-		election_feeds_unsubscribe(feeds, &subscribers[i]);
+		election_feeds_unsubscribe(&subscribers[i]);
 	for (unsigned i = 0; i < n_observations; i++)
 		assert_true(observations[i].stopped);
-	election_feeds_free(feeds);
+	election_feeds_assert_empty();
 	return 0;
 }
 
@@ -125,8 +123,8 @@ static void test_election_feed__is_not_joined_after_a_refusal_or_its_end(void **
 	subscribe(&clients[0], "a", 5);
 	subscribe(&clients[0], "a", 5);
 	assert_int_equal(n_observations, 2);
-	election_feeds_unsubscribe(feeds, &subscribers[1]);
-	election_feeds_unsubscribe(feeds, &subscribers[2]);
+	election_feeds_unsubscribe(&subscribers[1]);
+	election_feeds_unsubscribe(&subscribers[2]);
 	subscribe(&clients[0], "a", 5);
 	assert_int_equal(n_observations, 3);
 }

@@ -21,7 +21,6 @@ static atomic_int rules_take_ms, locks_take_ms;
 static atomic_uint partitions = 1, rule_reads, lock_reads;
 static atomic_uint rules_change_at = UINT_MAX; /* a value of lock_reads */
 static atomic_bool is_shared;                  /* the latest snapshot */
-static struct lock_cache *cache;
 static struct lock_viewer *viewer;
 
 int real_clock_gettime(clockid_t clock, struct timespec *ret) __asm__("__real_clock_gettime");
@@ -160,10 +159,10 @@ int main(void) {
 	};
 	int failures;
 
-	cache = lock_cache_start();
-	viewer = lock_viewer_new(cache, NULL, LOCK_VIEWER_SHARED);
+	assert_true(lock_cache_start());
+	viewer = lock_viewer_new(NULL, LOCK_VIEWER_SHARED);
 	failures = cmocka_run_group_tests(tests, NULL, NULL);
 	lock_viewer_free(viewer);
-	lock_cache_stop(cache);
+	lock_cache_stop();
 	return failures;
 }
