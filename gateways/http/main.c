@@ -75,9 +75,9 @@ static bool start_components(struct web *web) {
 	const bool has_tunnels = web_options_of(web->options)->tunnels;
 
 	web->tunnels = has_tunnels ? tunnels_start() : NULL;
-	web->sessions = http_sessions_start();
-	return web->sessions && (web->tunnels || !has_tunnels) && connections_start(has_tunnels) && scheduler_start() &&
-	       suspensions_start() && node_poller_start(users_ref_for_polling(web->users), has_tunnels);
+	return (web->tunnels || !has_tunnels) && http_sessions_start() && connections_start(has_tunnels) &&
+	       scheduler_start() && suspensions_start() &&
+	       node_poller_start(users_ref_for_polling(web->users), has_tunnels);
 }
 
 /* On shutdown, pending requests get a response. Sessions are left to expire, because clients rely on their leases. */
@@ -98,7 +98,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 	page_server_stop(metrics);
 	tunnels_stop(web->tunnels);
 	election_feeds_assert_empty();
-	http_sessions_stop(web->sessions);
+	http_sessions_stop();
 	node_poller_stop();
 	scheduler_stop();
 	connections_stop();
@@ -119,7 +119,7 @@ static int run(const struct options *options, const sigset_t *signals) {
 		r = serve(&web, signals);
 	users_close(web.users);
 	lock_cache_stop();
-	http_sessions_free(web.sessions);
+	http_sessions_free();
 	suspensions_stop();
 	return r;
 }

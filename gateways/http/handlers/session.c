@@ -54,7 +54,6 @@ TAILQ_HEAD(hold_list, hold);
 
 struct http_session {
 	UT_hash_handle hh;
-	struct http_sessions *sessions;
 	char key[2 * (INSTANCE_BYTES + SECRET_BYTES) + 1];
 	struct user *user; /* counted reference */
 	struct lockd_session *handle;
@@ -73,16 +72,16 @@ struct http_session {
 };
 
 /* The mutex protects all sessions and holds. It must not be held during a library call that waits for callbacks. */
-struct http_sessions {
+static struct {
 	pthread_mutex_t mutex;
 	pthread_cond_t changed;
 	pthread_t thread;
-	bool stopping;
+	bool running;
 	char instance[2 * INSTANCE_BYTES + 1];
 	struct session_log log;
 	struct http_session *table;
 	LIST_HEAD(, http_session) expired; /* out of the table, but still open in the cluster */
-};
+} sessions = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 /* ---- Holds ------------------------------------------------------------------------------------------------------ */
 
@@ -126,9 +125,8 @@ static void hold_drop(struct hold *hold) {
 
 static void on_done(void *user, enum lockd_status status, struct lockd_hold *held) {
 	struct hold *hold = user;
-	struct http_sessions *sessions = hold->session->sessions;
 
-	(void)pthread_mutex_lock(&sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	hold->state = status == LOCKD_OK && hold->listed ? HOLD_HELD : HOLD_REFUSED;
 	hold->status = status ? status : LOCKD_CANCELLED;
 	hold->held = held;
@@ -140,7 +138,7 @@ static void on_done(void *user, enum lockd_status status, struct lockd_hold *hel
 		hold_unlist(hold);
 	hold_wake(hold);
 	hold_free_if_unused(hold);
-	(void)pthread_mutex_unlock(&sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 }
 
 /* Responses report recalls. Without a callback, the library would let the whole session expire after a revocation. */
@@ -224,11 +222,10 @@ static bool is_repetition(const struct hold *hold, const struct lockd_with *with
 
 enum lockd_status http_session_acquire(struct http_session *session, const struct lockd_with *with,
 				       struct hold_poll *poll) {
-	struct http_sessions *sessions = session->sessions;
 	enum lockd_status status;
 	struct hold *hold;
 
-	(void)pthread_mutex_lock(&sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	hold = *poll->key ? find_hold(session, poll->key) : NULL;
 	if (session->closing)
 		status = LOCKD_SESSION_EXPIRED;
@@ -252,7 +249,7 @@ enum lockd_status http_session_acquire(struct http_session *session, const struc
 		if (hold->state != HOLD_WAITS)
 			request_wake(poll->request);
 	}
-	(void)pthread_mutex_unlock(&sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return status;
 }
 
@@ -270,7 +267,7 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 	enum lockd_status status;
 	bool is_ending;
 
-	(void)pthread_mutex_lock(&session->sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	hold->polled_ms = clock_ms();
 	if (!session->closing && hold->listed && hold->state == HOLD_WAITS && hold->polled_ms >= hold->give_up_ms) {
 		hold->timed_out = true;
@@ -295,7 +292,7 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 	if (hold->listed && hold->state == HOLD_REFUSED && LIST_EMPTY(&hold->polls))
 		hold_unlist(hold);
 	hold_free_if_unused(hold);
-	(void)pthread_mutex_unlock(&session->sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return status;
 }
 
@@ -313,11 +310,10 @@ static enum lockd_status hold_release(struct hold *hold, uint32_t cooldown_ms, l
 
 enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t cooldown_ms,
 				       lockd_grant_fn *done, void *user) {
-	struct http_sessions *sessions = session->sessions;
 	enum lockd_status status = LOCKD_NOT_HOLDER;
 	struct hold *hold;
 
-	(void)pthread_mutex_lock(&sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	hold = find_hold(session, key);
 	if (hold && hold->downgrading) {
 		status = LOCKD_BUSY;
@@ -328,16 +324,15 @@ enum lockd_status http_session_release(struct http_session *session, const char 
 		status = hold->state == HOLD_WAITS ? LOCKD_OK : LOCKD_NOT_HOLDER;
 		hold_drop(hold);
 	}
-	(void)pthread_mutex_unlock(&sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return status;
 }
 
 enum lockd_status http_session_share(struct http_session *session, const char *key, int timeout_ms) {
-	struct http_sessions *sessions = session->sessions;
 	enum lockd_status status;
 	struct hold *hold;
 
-	(void)pthread_mutex_lock(&sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	hold = find_hold(session, key);
 	if (!hold || hold->state != HOLD_HELD) {
 		status = LOCKD_NOT_HOLDER;
@@ -347,14 +342,14 @@ enum lockd_status http_session_share(struct http_session *session, const char *k
 		const bool was_shared = hold->shared;
 
 		hold->downgrading = hold->shared = true;
-		(void)pthread_mutex_unlock(&sessions->mutex);
+		(void)pthread_mutex_unlock(&sessions.mutex);
 		status = lockd_hold_share(hold->held, timeout_ms);
-		(void)pthread_mutex_lock(&sessions->mutex);
+		(void)pthread_mutex_lock(&sessions.mutex);
 		hold->downgrading = false;
 		if (lockd_status_outcome(status) == LOCKD_OUTCOME_NOT_DONE)
 			hold->shared = was_shared;
 	}
-	(void)pthread_mutex_unlock(&sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return status;
 }
 
@@ -367,7 +362,7 @@ enum lockd_status http_session_set_value(struct http_session *session, const cha
 	size_t n = 0;
 
 	/* Another request may release the hold during the calls, so they work on a copy. */
-	(void)pthread_mutex_lock(&session->sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	hold = find_hold(session, key);
 	if (!hold || hold->state != HOLD_HELD)
 		status = LOCKD_NOT_HOLDER;
@@ -375,7 +370,7 @@ enum lockd_status http_session_set_value(struct http_session *session, const cha
 		status = LOCKD_NO_MEMORY;
 	for (; !status && n < json_array_size(names); n++)
 		tokens[n] = lockd_hold_token(hold->held, json_string_value(json_array_get(names, n)));
-	(void)pthread_mutex_unlock(&session->sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 
 	for (size_t i = 0; i < n && !status; i++)
 		status = lockd_set_value(session->handle, json_string_value(json_array_get(names, i)), tokens[i], value,
@@ -410,11 +405,11 @@ json_t *http_session_document(struct http_session *session) {
 	json_t *holds = json_array();
 	struct hold *hold;
 
-	(void)pthread_mutex_lock(&session->sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	TAILQ_FOREACH (hold, &session->holds, next)
 		if (hold->state == HOLD_HELD)
 			(void)json_array_append_new(holds, hold_document(hold));
-	(void)pthread_mutex_unlock(&session->sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return json_pack("{s:s, s:o, s:I, s:I, s:b, s:o}", "session", session->key, "id",
 			 to_json_text(lockd_session_id(session->handle)), "ttl_ms", (json_int_t)session->ttl_ms,
 			 "lease_ms", (json_int_t)http_session_lease_ms(session), "jeopardy",
@@ -425,11 +420,11 @@ json_t *http_session_hold_document(struct http_session *session, const char *key
 	json_t *document = NULL;
 	struct hold *hold;
 
-	(void)pthread_mutex_lock(&session->sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	hold = find_hold(session, key);
 	if (hold && hold->state == HOLD_HELD)
 		document = hold_document(hold);
-	(void)pthread_mutex_unlock(&session->sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	if (document)
 		(void)json_object_set_new(document, "lease_ms", json_integer(http_session_lease_ms(session)));
 	return document;
@@ -449,19 +444,18 @@ static bool write_random(char *text, size_t n) {
 	return true;
 }
 
-bool http_sessions_issued(const struct http_sessions *sessions, const char *key) {
-	return !strncmp(key, sessions->instance, strlen(sessions->instance));
+bool http_sessions_issued(const char *key) {
+	return !strncmp(key, sessions.instance, strlen(sessions.instance));
 }
 
-enum lockd_status http_session_add(struct http_sessions *sessions, struct user *user, struct lockd_session *handle,
-				   const char *host, const char *label, struct http_session **ret) {
+enum lockd_status http_session_add(struct user *user, struct lockd_session *handle, const char *host, const char *label,
+				   struct http_session **ret) {
 	struct http_session *session = calloc(1, sizeof *session);
 
-	if (!session || !write_random(stpcpy(session->key, sessions->instance), SECRET_BYTES)) {
+	if (!session || !write_random(stpcpy(session->key, sessions.instance), SECRET_BYTES)) {
 		free(session);
 		return LOCKD_NO_MEMORY;
 	}
-	session->sessions = sessions;
 	session->user = user;
 	session->handle = handle;
 	session->ttl_ms = lockd_session_ttl_ms(handle);
@@ -470,42 +464,40 @@ enum lockd_status http_session_add(struct http_sessions *sessions, struct user *
 	session->pins = 1;
 	TAILQ_INIT(&session->holds);
 
-	(void)pthread_mutex_lock(&sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	if (!limit_take(&gateway_limits[USAGE_SESSIONS], user)) {
-		(void)pthread_mutex_unlock(&sessions->mutex);
+		(void)pthread_mutex_unlock(&sessions.mutex);
 		free(session);
 		return LOCKD_LIMIT;
 	}
-	HASH_ADD_STR(sessions->table, key, session);
+	HASH_ADD_STR(sessions.table, key, session);
 	(void)user_ref(user);
-	(void)pthread_mutex_unlock(&sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	*ret = session;
 	return LOCKD_OK;
 }
 
-struct http_session *http_session_find(struct http_sessions *sessions, const struct user *user, const char *key) {
+struct http_session *http_session_find(const struct user *user, const char *key) {
 	struct http_session *session;
 
-	(void)pthread_mutex_lock(&sessions->mutex);
-	HASH_FIND_STR(sessions->table, key, session);
+	(void)pthread_mutex_lock(&sessions.mutex);
+	HASH_FIND_STR(sessions.table, key, session);
 	if (session && (session->user != user || session->closing || lockd_session_remaining_ms(session->handle) == 0))
 		session = NULL;
 	if (session)
 		session->pins++;
-	(void)pthread_mutex_unlock(&sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return session;
 }
 
 void http_session_unpin(struct http_session *session) {
-	struct http_sessions *sessions = session->sessions;
-
-	(void)pthread_mutex_lock(&sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	assert(session->pins > 0);
 	session->pins--;
 	session->last_request_ms = clock_ms();
 	if (session->closing)
-		(void)pthread_cond_broadcast(&sessions->changed);
-	(void)pthread_mutex_unlock(&sessions->mutex);
+		(void)pthread_cond_broadcast(&sessions.changed);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 }
 
 /* Call after the library has closed the session and freed its hold handles. */
@@ -530,23 +522,22 @@ static enum lockd_status http_session_free(struct http_session *session, int tim
 }
 
 enum lockd_status http_session_close(struct http_session *session, int timeout_ms) {
-	struct http_sessions *sessions = session->sessions;
 	struct hold *hold;
 
-	(void)pthread_mutex_lock(&sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	if (session->closing) { /* another request is closing it */
-		(void)pthread_mutex_unlock(&sessions->mutex);
+		(void)pthread_mutex_unlock(&sessions.mutex);
 		http_session_unpin(session);
 		return LOCKD_SESSION_EXPIRED;
 	}
 	session->closing = true;
-	HASH_DEL(sessions->table, session);
+	HASH_DEL(sessions.table, session);
 	limit_release(&gateway_limits[USAGE_SESSIONS], session->user);
 	TAILQ_FOREACH (hold, &session->holds, next)
 		hold_wake(hold);
 	while (session->pins > 1)
-		(void)pthread_cond_wait(&sessions->changed, &sessions->mutex);
-	(void)pthread_mutex_unlock(&sessions->mutex);
+		(void)pthread_cond_wait(&sessions.changed, &sessions.mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return http_session_free(session, timeout_ms);
 }
 
@@ -576,10 +567,10 @@ static void on_delay_started(void *user, enum lockd_status status, const struct 
 	struct http_session *session = user;
 
 	(void)grant;
-	(void)pthread_mutex_lock(&session->sessions->mutex);
+	(void)pthread_mutex_lock(&sessions.mutex);
 	if (status == LOCKD_OK || status == LOCKD_NOT_HOLDER)
 		session->n_unconfirmed--;
-	(void)pthread_mutex_unlock(&session->sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 }
 
 static void log_expiry(const struct http_session *session, int64_t now_ms) {
@@ -601,7 +592,7 @@ static void log_expiry(const struct http_session *session, int64_t now_ms) {
 		}
 	}
 	if (expiry.locks > 0)
-		session_log_write(&session->sessions->log, &expiry, now_ms);
+		session_log_write(&sessions.log, &expiry, now_ms);
 }
 
 /* The cluster applies no lock-delay when a session is closed. Each hold that has one is therefore released first, with
@@ -610,9 +601,9 @@ static void expire(struct http_session *session, int64_t now_ms) {
 	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
 
 	log_expiry(session, now_ms);
-	HASH_DEL(session->sessions->table, session);
+	HASH_DEL(sessions.table, session);
 	limit_release(&gateway_limits[USAGE_SESSIONS], session->user);
-	LIST_INSERT_HEAD(&session->sessions->expired, session, next_expired);
+	LIST_INSERT_HEAD(&sessions.expired, session, next_expired);
 	for (; hold; hold = next) {
 		next = TAILQ_NEXT(hold, next);
 		if (hold->state != HOLD_HELD || hold->delay_ms == 0) {
@@ -627,29 +618,27 @@ static void expire(struct http_session *session, int64_t now_ms) {
 }
 
 /* Only this thread changes the list of expired sessions, so it can unlock the mutex while it iterates. */
-static void close_expired(struct http_sessions *sessions, int64_t now_ms) {
-	struct http_session *session = LIST_FIRST(&sessions->expired), *next;
+static void close_expired(int64_t now_ms) {
+	struct http_session *session = LIST_FIRST(&sessions.expired), *next;
 
 	for (; session; session = next) {
 		next = LIST_NEXT(session, next_expired);
 		if (session->n_unconfirmed > 0 && now_ms < session->delayed_ms)
 			continue;
 		LIST_REMOVE(session, next_expired);
-		(void)pthread_mutex_unlock(&sessions->mutex);
+		(void)pthread_mutex_unlock(&sessions.mutex);
 		(void)http_session_free(session, 0); /* the library sends the close in the background */
-		(void)pthread_mutex_lock(&sessions->mutex);
+		(void)pthread_mutex_lock(&sessions.mutex);
 	}
 }
 
-static void *run(void *user) {
-	struct http_sessions *sessions = user;
-
-	(void)pthread_mutex_lock(&sessions->mutex);
-	while (!sessions->stopping) {
+static void *run(void *) {
+	(void)pthread_mutex_lock(&sessions.mutex);
+	while (sessions.running) {
 		struct http_session *session, *next;
 		int64_t now_ms = clock_ms();
 
-		HASH_ITER (hh, sessions->table, session, next) {
+		HASH_ITER (hh, sessions.table, session, next) {
 			/* A removed user can still rely on the last lease that was reported for its locks. */
 			const bool is_unused = session->user->removed && session->n_holds == 0;
 
@@ -658,57 +647,48 @@ static void *run(void *user) {
 			else
 				end_abandoned(session, now_ms);
 		}
-		close_expired(sessions, now_ms);
-		session_log_advance(&sessions->log, now_ms);
-		while (!sessions->stopping && clock_wait(&sessions->changed, &sessions->mutex, now_ms + TICK_MS))
+		close_expired(now_ms);
+		session_log_advance(&sessions.log, now_ms);
+		while (sessions.running && clock_wait(&sessions.changed, &sessions.mutex, now_ms + TICK_MS))
 			;
 	}
-	(void)pthread_mutex_unlock(&sessions->mutex);
+	(void)pthread_mutex_unlock(&sessions.mutex);
 	return NULL;
 }
 
-struct http_sessions *http_sessions_start(void) {
-	struct http_sessions *sessions = calloc(1, sizeof *sessions);
-
-	if (!sessions)
-		return NULL;
-	(void)pthread_mutex_init(&sessions->mutex, NULL);
-	clock_cond_init(&sessions->changed);
-	if (write_random(sessions->instance, INSTANCE_BYTES) &&
-	    pthread_create(&sessions->thread, NULL, run, sessions) == 0)
-		return sessions;
-	free(sessions);
-	return NULL;
+bool http_sessions_start(void) {
+	if (!write_random(sessions.instance, INSTANCE_BYTES))
+		return false;
+	clock_cond_init(&sessions.changed);
+	sessions.running = true;
+	if (pthread_create(&sessions.thread, NULL, run, NULL) != 0)
+		sessions.running = false;
+	return sessions.running;
 }
 
-void http_sessions_stop(struct http_sessions *sessions) {
-	if (!sessions)
+void http_sessions_stop(void) {
+	if (!sessions.running)
 		return;
-	(void)pthread_mutex_lock(&sessions->mutex);
-	sessions->stopping = true;
-	(void)pthread_cond_broadcast(&sessions->changed);
-	(void)pthread_mutex_unlock(&sessions->mutex);
-	(void)pthread_join(sessions->thread, NULL);
-	session_log_advance(&sessions->log, INT64_MAX);
+	(void)pthread_mutex_lock(&sessions.mutex);
+	sessions.running = false;
+	(void)pthread_cond_broadcast(&sessions.changed);
+	(void)pthread_mutex_unlock(&sessions.mutex);
+	(void)pthread_join(sessions.thread, NULL);
+	session_log_advance(&sessions.log, INT64_MAX);
 }
 
-void http_sessions_free(struct http_sessions *sessions) {
+void http_sessions_free(void) {
 	struct http_session *session, *next;
 
-	if (!sessions)
-		return;
-	HASH_ITER (hh, sessions->table, session, next) {
+	HASH_ITER (hh, sessions.table, session, next) {
 		assert(session->pins == 0);
-		HASH_DEL(sessions->table, session);
+		HASH_DEL(sessions.table, session);
 		drop_holds(session);
 		free(session);
 	}
-	while ((session = LIST_FIRST(&sessions->expired))) {
+	while ((session = LIST_FIRST(&sessions.expired))) {
 		LIST_REMOVE(session, next_expired);
 		drop_holds(session);
 		free(session);
 	}
-	(void)pthread_cond_destroy(&sessions->changed);
-	(void)pthread_mutex_destroy(&sessions->mutex);
-	free(sessions);
 }

@@ -22,27 +22,26 @@
 #include <jansson.h>
 #include <lockd/lockd.h>
 
-struct http_sessions;
 struct http_session;
 struct request;
 struct user;
 
-struct http_sessions *http_sessions_start(void);
+bool http_sessions_start(void);
 /* Stops the expiry thread. The sessions stay open. */
-void http_sessions_stop(struct http_sessions *sessions);
+void http_sessions_stop(void);
 /* Call after lockd_close(), when no callback can run. */
-void http_sessions_free(struct http_sessions *sessions);
+void http_sessions_free(void);
 
 /* Returns whether the key has this instance's prefix. Sessions opened by other instances are unknown here. */
-bool http_sessions_issued(const struct http_sessions *sessions, const char *key);
+bool http_sessions_issued(const char *key);
 
 /* Takes ownership of `handle` and stores a pinned session in *ret. On failure (LIMIT if the table is full), the caller
  * still owns `handle`. */
-enum lockd_status http_session_add(struct http_sessions *sessions, struct user *user, struct lockd_session *handle,
-				   const char *host, const char *label, struct http_session **ret);
+enum lockd_status http_session_add(struct user *user, struct lockd_session *handle, const char *host, const char *label,
+				   struct http_session **ret);
 /* Finds a session and pins it, so that it is not freed during the request. Returns NULL if the key is unknown, the
  * lease has expired, or the session belongs to another user or to a cluster that was replaced. */
-struct http_session *http_session_find(struct http_sessions *sessions, const struct user *user, const char *key);
+struct http_session *http_session_find(const struct user *user, const char *key);
 /* Drops the pin and restarts the session's TTL. */
 void http_session_unpin(struct http_session *session);
 /* Ends the session's other requests, then closes it. Consumes the pin. */

@@ -21,9 +21,9 @@
 /* Returns NULL after setting an error response. */
 static struct http_session *find_session(struct request *request) {
 	const char *key = request_text(request, "session");
-	struct http_session *session = http_session_find(request->web->sessions, request->user, key);
+	struct http_session *session = http_session_find(request->user, key);
 
-	if (!session && http_sessions_issued(request->web->sessions, key))
+	if (!session && http_sessions_issued(key))
 		request_fail(request, LOCKD_SESSION_EXPIRED, "session");
 	else if (!session)
 		request_fail_with(request, LOCKD_NOT_FOUND, "session",
@@ -59,7 +59,7 @@ void post_open(struct request *request) {
 		request_fail(request, status, NULL);
 		return;
 	}
-	status = http_session_add(request->web->sessions, request->user, handle, host, options.label, &session);
+	status = http_session_add(request->user, handle, host, options.label, &session);
 	if (status) {
 		(void)lockd_session_close(handle, 0);
 		(void)snprintf(request->limit, sizeof request->limit, "lockd-web has too many sessions; close one");
