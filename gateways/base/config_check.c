@@ -7,15 +7,9 @@
 #include "gateways/base/tls_status.h"
 #include "gateways/base/users.h"
 
-static bool attach_nothing(void *arg, struct user *user) {
-	(void)arg;
-	(void)user;
-	return true;
-}
-
 static int check_users(const struct options *options) {
 	struct users *users;
-	int r = users_open(options, &(struct user_hooks){.attach = attach_nothing}, &users);
+	int r = users_open(options, &(struct user_hooks){0}, &users);
 
 	if (r)
 		return r;

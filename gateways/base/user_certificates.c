@@ -47,7 +47,7 @@ bool users_can_serve(const struct users *users) {
 	TAILQ_FOREACH (record, &users->active, next)
 		if (!record->user->lacks_files)
 			return true;
-	return !users->anonymous->user->lacks_files || (users->endpoints && strchr(users->endpoints, '/'));
+	return !users->anonymous->user->lacks_files || strchr(users->endpoints, '/');
 }
 
 #define TRUST_FILES(options) (const char *[]){(options)->server_ca, (options)->server_crl}, 2

@@ -75,16 +75,16 @@ static int open_client(const struct users *users, const struct user_file_entry *
 	const struct lockd_access access = access_of(users, entry);
 	enum lockd_status status;
 
-	if (entry->name && users->endpoints && *users->endpoints && !*users->tcp_endpoints) {
+	if (entry->name && *users->endpoints && !*users->tcp_endpoints) {
 		report("--users requires a TCP endpoint, because over a Unix socket every user would get the "
 		       "permissions of %s's own account; add the nodes' HOST:PORT addresses to --endpoints",
 		       program.name);
 		return EXIT_USAGE;
 	}
 	/* The library would take URLs, and all users would then share the token of the environment. */
-	status = users->endpoints && strstr(users->endpoints, "://") ? LOCKD_MISUSE : lockd_open_with(&access, ret);
+	status = strstr(users->endpoints, "://") ? LOCKD_MISUSE : lockd_open_with(&access, ret);
 	if (status == LOCKD_MISUSE) {
-		const char *list = users->endpoints ? users->endpoints : "";
+		const char *list = users->endpoints;
 		const char *stray = settings_find_stray_text(list);
 		char hint[IPV6_HINT_BYTES];
 
@@ -110,11 +110,10 @@ int user_handle_new(const struct users *users, struct user_record *record, struc
 	record->n_handles++;
 	user = &handle->user;
 	user->name = record->entry.name;
-	user->has_two_principals =
-		!user->name && users->endpoints && strchr(users->endpoints, '/') && *users->tcp_endpoints;
+	user->has_two_principals = !user->name && strchr(users->endpoints, '/') && *users->tcp_endpoints;
 	user->lacks_files = true; /* until check_files() */
 	r = open_client(users, &record->entry, &user->client);
-	if (r == 0 && !users->hooks.attach(users->hooks.arg, user))
+	if (r == 0 && users->hooks.attach && !users->hooks.attach(users->hooks.arg, user))
 		r = report_no_memory();
 	if (r) {
 		user_handle_free(user);

@@ -60,9 +60,9 @@ struct users {
 	const struct options *options;
 	struct user_hooks hooks;
 	struct file_watch trust_watch, file_watch;
-	struct watched_line *lines;    /* of the user file that was read last */
-	unsigned polls;                /* calls of users_poll_files() */
-	char *endpoints;               /* NULL: the library's default */
+	struct watched_line *lines; /* of the user file that was read last */
+	unsigned polls;             /* calls of users_poll_files() */
+	char *endpoints;
 	char *tcp_endpoints;           /* `endpoints` without Unix sockets; can be empty */
 	struct user_record *anonymous; /* not in `active` */
 	const char *own_certificate;   /* the path of the anonymous user's; NULL: none */

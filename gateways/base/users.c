@@ -251,22 +251,18 @@ static int open_at(const struct options *options, const struct user_hooks *hooks
 	struct users *users = calloc(1, sizeof *users);
 	int r;
 
-	if (users && endpoints) {
+	if (users) {
+		(void)pthread_mutex_init(&users->mutex, NULL);
+		TAILQ_INIT(&users->active);
 		users->endpoints = strdup(endpoints);
 		users->tcp_endpoints = remove_sockets(endpoints);
 	}
-	if (!users || (endpoints && (!users->endpoints || !users->tcp_endpoints))) {
+	if (!users || !users->endpoints || !users->tcp_endpoints) {
 		report("cannot create the user table: out of memory");
-		if (users) {
-			free(users->endpoints);
-			free(users->tcp_endpoints);
-		}
-		free(users);
+		users_close(users);
 		return EXIT_OTHER;
 	}
 	users->options = options;
-	(void)pthread_mutex_init(&users->mutex, NULL);
-	TAILQ_INIT(&users->active);
 	users->hooks = *hooks;
 	r = user_record_new(users, NULL, &users->anonymous);
 	if (r == 0) {

@@ -31,7 +31,7 @@ struct user {
 };
 
 struct user_hooks {
-	/* Called for each new client handle. Returns false if out of memory. */
+	/* Called for each new client handle. Returns false if out of memory. May be NULL. */
 	bool (*attach)(void *arg, struct user *user);
 	/* Called before the handle is closed. May be NULL. */
 	void (*detach)(struct user *user);
