@@ -133,7 +133,7 @@ static void tick(struct server *server) {
 		file_watch_report(reload_credentials(server), "certificate");
 	users_poll_files(users);
 	users_follow_cluster(users);
-	scripts_sweep(server->gateway.scripts);
+	scripts_sweep();
 	users_sweep(users);
 	reachability_probe(&server->gateway);
 	connections_report_cut_off(&server->connections);
@@ -180,8 +180,7 @@ static int start(struct server *server, const sigset_t *signals) {
 
 	server->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
 	server->signal_fd = signalfd(-1, signals, SFD_NONBLOCK | SFD_CLOEXEC);
-	server->gateway.scripts = scripts_new();
-	if (!server->gateway.scripts || !watcher_set(server->epoll_fd, server->signal_fd, &server->signals, EPOLLIN)) {
+	if (!scripts_start() || !watcher_set(server->epoll_fd, server->signal_fd, &server->signals, EPOLLIN)) {
 		report("cannot start the event loop: out of memory or file descriptors");
 		return EXIT_OTHER;
 	}
@@ -216,7 +215,7 @@ int server_run(const struct options *options, const sigset_t *signals) {
 	}
 	page_server_stop(server.metrics);
 	server.gateway.probe.user = NULL; /* closing the users' handles can still deliver the result of a probe */
-	scripts_free(server.gateway.scripts);
+	scripts_stop();
 	users_close(server.gateway.users);
 	credentials_unref(server.credentials);
 	(void)close(server.signal_fd);

@@ -136,11 +136,12 @@ static void run_request(struct gateway *gateway, struct client *client, const st
 
 void target_run(const uint8_t *bytes, size_t n) {
 	static const struct redis_options options = {.prefix = "redis/", .master_name = "mymaster"};
-	struct gateway gateway = {.options = &options, .scripts = scripts_new()};
+	struct gateway gateway = {.options = &options};
 	struct slice input = {(const char *)bytes, n};
 	struct client client = {.user = &limit_no_user};
 	struct request request, partial;
 
+	REQUIRE(scripts_start());
 	while (!client.closing && request_parse(input, &request) == REQUEST_COMPLETE) {
 		REQUIRE(request.bytes > 0 && request.bytes <= input.n);
 		REQUIRE(request_parse((struct slice){input.bytes, request.bytes - 1}, &partial) == REQUEST_INCOMPLETE);
@@ -151,7 +152,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 			run_request(&gateway, &client, &request);
 		input = (struct slice){input.bytes + request.bytes, input.n - request.bytes};
 	}
-	scripts_free(gateway.scripts);
+	scripts_stop();
 	multi_deinit(&client.multi);
 	free(client.token);
 	free(client.name);

@@ -26,7 +26,6 @@ struct redis_options {
 struct gateway {
 	const struct redis_options *options;
 	struct users *users;
-	struct scripts *scripts;
 	unsigned n_connections;
 	bool cut_off;                   /* the last read got no answer from the cluster */
 	TAILQ_HEAD(, execution) paused; /* in the order in which their pauses end */

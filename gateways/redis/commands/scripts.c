@@ -5,7 +5,6 @@
 #include "gateways/redis/protocol/usage.h"
 
 #include <sha1.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum eviction_group { GROUP_EVAL, GROUP_CALLER, GROUP_ALL };
@@ -20,17 +19,16 @@ struct script {
 };
 
 /* The function of cached[i] is the element i + 1 of Lua's registry. */
-struct scripts {
+static struct {
 	struct sandbox *sandbox;
 	struct script cached[REDIS_SCRIPTS_MAX];
 	size_t n;
 	uint64_t n_uses;
-};
+} scripts;
 
 /* One use of the sandbox. */
 struct job {
 	struct script_run run; /* must be first */
-	struct scripts *scripts;
 	struct slice source;
 	char hash[SHA1_DIGEST_STRING_LENGTH];
 	struct script *script; /* NULL: not cached */
@@ -41,28 +39,21 @@ static void set_owner(struct script *script, struct user *user) {
 	limit_assign(&gateway_limits[USAGE_SCRIPT_CACHE], &script->owner, user);
 }
 
-struct scripts *scripts_new(void) {
-	struct scripts *scripts = calloc(1, sizeof *scripts);
-
-	if (scripts && (scripts->sandbox = sandbox_new(script_library)))
-		return scripts;
-	free(scripts);
-	return NULL;
+bool scripts_start(void) {
+	scripts = (typeof(scripts)){.sandbox = sandbox_new(script_library)};
+	return scripts.sandbox != NULL;
 }
 
-void scripts_free(struct scripts *scripts) {
-	if (!scripts)
-		return;
-	for (size_t i = 0; i < scripts->n; i++)
-		set_owner(&scripts->cached[i], NULL);
-	sandbox_free(scripts->sandbox);
-	free(scripts);
+void scripts_stop(void) {
+	for (size_t i = 0; i < scripts.n; i++)
+		set_owner(&scripts.cached[i], NULL);
+	sandbox_free(scripts.sandbox);
 }
 
-void scripts_sweep(struct scripts *scripts) {
-	for (size_t i = 0; i < scripts->n; i++)
-		if (scripts->cached[i].owner->removed)
-			set_owner(&scripts->cached[i], &limit_no_user);
+void scripts_sweep(void) {
+	for (size_t i = 0; i < scripts.n; i++)
+		if (scripts.cached[i].owner->removed)
+			set_owner(&scripts.cached[i], &limit_no_user);
 }
 
 static unsigned count_of(const struct user *user) {
@@ -72,35 +63,33 @@ static unsigned count_of(const struct user *user) {
 static struct script *use(const struct call *call, struct script *script) {
 	if (!script->owner || count_of(call->client->user) < count_of(script->owner))
 		set_owner(script, call->client->user);
-	script->use = ++call->gateway->scripts->n_uses;
+	script->use = ++scripts.n_uses;
 	script->client_id = call->client->id;
 	script->used_ms = clock_ms();
 	return script;
 }
 
 static struct script *find(const struct call *call, struct slice hash) {
-	struct scripts *scripts = call->gateway->scripts;
-
-	for (size_t i = 0; i < scripts->n; i++)
-		if (slice_is(hash, scripts->cached[i].hash))
-			return use(call, &scripts->cached[i]);
+	for (size_t i = 0; i < scripts.n; i++)
+		if (slice_is(hash, scripts.cached[i].hash))
+			return use(call, &scripts.cached[i]);
 	return NULL;
 }
 
 /* Chooses the least recently used script of the largest user. As in Redis, the scripts of EVAL go first, because their
  * clients can send them again. Those of the calling connection follow, in case it generates scripts for SCRIPT LOAD.
  * A group with at most an eighth of the user's scripts has no precedence, or its newest ones would be evicted. */
-static struct script *choose_eviction(struct scripts *scripts, const struct client *client) {
+static struct script *choose_eviction(const struct client *client) {
 	const struct user *largest = client->user;
 
-	for (size_t i = 0; i < scripts->n; i++)
-		if (count_of(scripts->cached[i].owner) > count_of(largest))
-			largest = scripts->cached[i].owner;
+	for (size_t i = 0; i < scripts.n; i++)
+		if (count_of(scripts.cached[i].owner) > count_of(largest))
+			largest = scripts.cached[i].owner;
 	for (enum eviction_group group = GROUP_EVAL;; group++) {
 		struct script *oldest = NULL;
 		unsigned n = 0;
 
-		for (struct script *script = scripts->cached; script < scripts->cached + scripts->n; script++) {
+		for (struct script *script = scripts.cached; script < scripts.cached + scripts.n; script++) {
 			if (script->owner != largest || (group == GROUP_EVAL && script->is_loaded) ||
 			    (group == GROUP_CALLER && script->client_id != client->id))
 				continue;
@@ -114,16 +103,15 @@ static struct script *choose_eviction(struct scripts *scripts, const struct clie
 }
 
 static void compile(lua_State *lua, struct job *job) {
-	struct scripts *scripts = job->scripts;
-	const bool is_full = scripts->n == REDIS_SCRIPTS_MAX;
-	struct script *room = is_full ? choose_eviction(scripts, job->run.call->client) : &scripts->cached[scripts->n];
+	const bool is_full = scripts.n == REDIS_SCRIPTS_MAX;
+	struct script *room = is_full ? choose_eviction(job->run.call->client) : &scripts.cached[scripts.n];
 
 	sandbox_load(lua, job->source);
 	lua_pushvalue(lua, -1);
-	lua_rawseti(lua, LUA_REGISTRYINDEX, (int)(room - scripts->cached) + 1);
+	lua_rawseti(lua, LUA_REGISTRYINDEX, (int)(room - scripts.cached) + 1);
 	if (is_full && clock_ms() - room->used_ms < REDIS_SCRIPT_IDLE_MS)
 		limit_note_reached(&gateway_limits[USAGE_SCRIPT_CACHE], room->owner, NULL);
-	scripts->n += !is_full;
+	scripts.n += !is_full;
 	set_owner(room, NULL);
 	memcpy(room->hash, job->hash, sizeof room->hash);
 	room->is_loaded = room->is_slow = false;
@@ -134,7 +122,7 @@ static int run_job(lua_State *lua) {
 	struct job *job = sandbox_arg(lua);
 
 	if (job->script)
-		lua_rawgeti(lua, LUA_REGISTRYINDEX, (int)(job->script - job->scripts->cached) + 1);
+		lua_rawgeti(lua, LUA_REGISTRYINDEX, (int)(job->script - scripts.cached) + 1);
 	else
 		compile(lua, job);
 	if (job->calls)
@@ -161,8 +149,7 @@ static bool run(const struct call *call, struct job *job) {
 		return false;
 	}
 	job->run.call = call;
-	job->scripts = call->gateway->scripts;
-	error = sandbox_run(job->scripts->sandbox, run_job, job, &budget, &refused);
+	error = sandbox_run(scripts.sandbox, run_job, job, &budget, &refused);
 	buffer_deinit(&job->run.nested.buffer);
 	transaction->database = database;
 	/* A run that stops at an unread key does not show how long the script takes. */

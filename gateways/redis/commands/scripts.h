@@ -3,13 +3,11 @@
 #ifndef GATEWAYS_REDIS_COMMANDS_SCRIPTS_H
 #define GATEWAYS_REDIS_COMMANDS_SCRIPTS_H
 
-struct scripts;
-
-/* Returns NULL if out of memory. */
-struct scripts *scripts_new(void);
-/* NULL is ignored. */
-void scripts_free(struct scripts *scripts);
+/* Returns false if out of memory. */
+bool scripts_start(void);
+/* Call once after each start, even a failed one. */
+void scripts_stop(void);
 /* Drops the references to removed users. Their scripts stay, because other users may need them. */
-void scripts_sweep(struct scripts *scripts);
+void scripts_sweep(void);
 
 #endif

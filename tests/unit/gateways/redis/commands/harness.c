@@ -25,17 +25,16 @@ int fake_clock_gettime(clockid_t clock, struct timespec *ret) {
 }
 
 int fixture_setup(void **state) {
-	current = (struct fixture){.gateway = {.options = &current.options, .scripts = scripts_new()},
-				   .client.user = &limit_no_user,
-				   .authorized = true};
+	current = (struct fixture){
+		.gateway = {.options = &current.options}, .client.user = &limit_no_user, .authorized = true};
 	*state = &current;
-	return current.gateway.scripts ? 0 : -1;
+	return scripts_start() ? 0 : -1;
 }
 
 int fixture_teardown(void **state) {
 	struct fixture *fixture = *state;
 
-	scripts_free(fixture->gateway.scripts);
+	scripts_stop();
 	multi_deinit(&fixture->client.multi);
 	free(fixture->client.name);
 	return 0;
