@@ -55,19 +55,6 @@ static const char *openssl_reason(void) {
 	return text ? text : "unknown reason";
 }
 
-static int open_file(const struct reading *reading, const char *path, BIO **ret) {
-	FILE *file = fopen(path, "re");
-
-	if (!file)
-		return fail(reading, "%s: %s", path, strerror(errno));
-	*ret = BIO_new_fp(file, BIO_CLOSE);
-	if (!*ret) {
-		(void)fclose(file);
-		return fail(reading, "%s: out of memory", path);
-	}
-	return 0;
-}
-
 /* `n` objects were read. */
 static int check_pem(const struct reading *reading, const char *path, const char *what, bool is_complete, int n) {
 	ERR_clear_error();
@@ -314,12 +301,10 @@ static int give_no_passphrase(char *text, int n, int writing, void *asked) {
 	return -1;
 }
 
-static int check_secrecy(const struct reading *reading, BIO *file) {
+static int check_secrecy(const struct reading *reading, FILE *file) {
 	struct stat stat;
-	FILE *stream;
 
-	BIO_get_fp(file, &stream);
-	if (fstat(fileno(stream), &stat) == 0 && stat.st_mode & (S_IROTH | S_IWOTH))
+	if (fstat(fileno(file), &stat) == 0 && stat.st_mode & (S_IROTH | S_IWOTH))
 		return fail(reading, "%s: the private key is accessible to all users; run 'chmod o=' on the file",
 			    reading->files->key);
 	return 0;
@@ -329,18 +314,18 @@ static int use_key(const struct reading *reading) {
 	const char *path = reading->files->key;
 	bool asked = false;
 	EVP_PKEY *key;
-	BIO *file;
-	int r = open_file(reading, path, &file);
+	FILE *file = fopen(path, "re");
+	int r;
 
-	if (r < 0)
-		return r;
+	if (!file)
+		return fail(reading, "%s: %s", path, strerror(errno));
 	r = check_secrecy(reading, file);
 	if (r < 0) {
-		BIO_free(file);
+		(void)fclose(file);
 		return r;
 	}
-	key = PEM_read_bio_PrivateKey(file, NULL, give_no_passphrase, &asked);
-	BIO_free(file);
+	key = PEM_read_PrivateKey(file, NULL, give_no_passphrase, &asked);
+	(void)fclose(file);
 	if (!key && asked)
 		return fail(reading, "%s: keys with a passphrase are not supported; decrypt the key with openssl pkey",
 			    path);
