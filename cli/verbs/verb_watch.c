@@ -10,7 +10,6 @@
 #include "common/views/event_name.h"
 #include "common/views/lock_json.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,23 +104,20 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 }
 
 int verb_watch(const struct arguments *arguments) {
-	struct watch *watch = calloc(1, sizeof *watch); /* too large for the stack */
+	static struct watch watch; /* too large for the stack */
 	struct signals signals = {0};
 	int r;
 
-	if (!watch)
-		return report_resource_error("create a buffer for events", ENOMEM);
-	watch->json = arguments_given(arguments, OPTION_JSON);
-	watch->terminal = isatty(STDOUT_FILENO);
-	r = line_queue_init(&watch->lines);
+	watch.json = arguments_given(arguments, OPTION_JSON);
+	watch.terminal = isatty(STDOUT_FILENO);
+	r = line_queue_init(&watch.lines);
 	if (r == 0) {
 		r = signals_block(&signals);
 		if (r == 0) {
-			r = follow(arguments, watch, &signals);
+			r = follow(arguments, &watch, &signals);
 			signals_unblock(&signals);
 		}
-		line_queue_deinit(&watch->lines);
+		line_queue_deinit(&watch.lines);
 	}
-	free(watch);
 	return r;
 }
