@@ -9,6 +9,7 @@
 #include "gateways/redis/pipeline.h"
 #include "gateways/redis/protocol/usage.h"
 
+#include <bsd/sys/queue.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -28,7 +29,6 @@ enum {
 struct connection {
 	struct origin origin; /* must be first */
 	struct pipeline pipeline;
-	struct connections *connections;
 	TAILQ_ENTRY(connection) in_all, in_ready;
 	struct watcher watcher;
 	char host[INET6_ADDRSTRLEN];
@@ -41,9 +41,20 @@ struct connection {
 	bool broken; /* it is freed when no call of the library refers to it */
 };
 
+TAILQ_HEAD(connection_list, connection);
+
+static struct {
+	struct gateway *gateway;
+	int epoll_fd;
+	uint64_t last_id;
+	struct connection_list all;   /* oldest first */
+	struct connection_list ready; /* have work that needs no event, or can be freed */
+	int64_t down_event_ms;        /* the earliest time for the next one */
+} connections;
+
 static void make_ready(struct connection *connection) {
 	if (!connection->ready)
-		TAILQ_INSERT_TAIL(&connection->connections->ready, connection, in_ready);
+		TAILQ_INSERT_TAIL(&connections.ready, connection, in_ready);
 	connection->ready = true;
 }
 
@@ -52,14 +63,13 @@ static void set_user(struct connection *connection, struct user *user) {
 }
 
 static void fail(struct connection *connection) {
-	(void)watcher_set(connection->connections->epoll_fd, connection->origin.stream.fd, &connection->watcher, 0);
+	(void)watcher_set(connections.epoll_fd, connection->origin.stream.fd, &connection->watcher, 0);
 	connection->broken = true;
 	make_ready(connection);
 }
 
 static void connection_free(struct connection *connection) {
-	TAILQ_REMOVE(&connection->connections->all, connection, in_all);
-	connection->connections->gateway->n_connections--;
+	TAILQ_REMOVE(&connections.all, connection, in_all);
 	gateway_limits[USAGE_CONNECTIONS].used--;
 	set_user(connection, NULL);
 	pipeline_deinit(&connection->pipeline);
@@ -203,7 +213,7 @@ static void advance(struct connection *connection) {
 	if (!connection->reset && (connection->output.n > 0 || stream_awaits_output(&connection->origin.stream)))
 		events |= EPOLLOUT;
 	if (connection->broken ||
-	    !watcher_set(connection->connections->epoll_fd, connection->origin.stream.fd, &connection->watcher, events))
+	    !watcher_set(connections.epoll_fd, connection->origin.stream.fd, &connection->watcher, events))
 		fail(connection);
 	else if ((more && has_room_for_output(connection)) ||
 		 (wants_input(connection) && stream_has_input(&connection->origin.stream)))
@@ -227,11 +237,11 @@ static void resume(struct origin *origin) {
 	make_ready((struct connection *)origin);
 }
 
-bool connections_run_ready(struct connections *connections) {
+bool connections_run_ready(void) {
 	struct connection_list batch = TAILQ_HEAD_INITIALIZER(batch);
 	struct connection *connection;
 
-	TAILQ_CONCAT(&batch, &connections->ready, in_ready);
+	TAILQ_CONCAT(&batch, &connections.ready, in_ready);
 	while ((connection = TAILQ_FIRST(&batch))) {
 		TAILQ_REMOVE(&batch, connection, in_ready);
 		connection->ready = false;
@@ -240,16 +250,16 @@ bool connections_run_ready(struct connections *connections) {
 		else if (!pipeline_is_waiting(&connection->pipeline))
 			connection_free(connection);
 	}
-	return !TAILQ_EMPTY(&connections->ready);
+	return !TAILQ_EMPTY(&connections.ready);
 }
 
 /* ---- Opening and closing ---------------------------------------------------------------------------------------- */
 
-void connections_init(struct connections *connections, struct gateway *gateway, int epoll_fd) {
-	*connections = (struct connections){.gateway = gateway, .epoll_fd = epoll_fd};
+void connections_init(struct gateway *gateway, int epoll_fd) {
+	connections = (typeof(connections)){.gateway = gateway, .epoll_fd = epoll_fd};
 	program_limit_connections(&gateway_limits[USAGE_CONNECTIONS], REDIS_CONNECTIONS_MAX);
-	TAILQ_INIT(&connections->all);
-	TAILQ_INIT(&connections->ready);
+	TAILQ_INIT(&connections.all);
+	TAILQ_INIT(&connections.ready);
 }
 
 /* Counts the connection for its present user, without a check of the limit. Returns false if it has none. */
@@ -263,17 +273,17 @@ static bool identify(struct connection *connection) {
 }
 
 /* Clients without credentials must not be able to lock out the users. The reserve gives a client time to log in. */
-static bool make_room(struct connections *connections) {
+static bool make_room(void) {
 	struct limit *limit = &gateway_limits[USAGE_CONNECTIONS];
 	struct connection *connection;
 
 	if (limit->used < limit->max ||
-	    (connections->gateway->options->common.user_file && limit_admits(limit, &limit_no_user, limit->used, 1)))
+	    (connections.gateway->options->common.user_file && limit_admits(limit, &limit_no_user, limit->used, 1)))
 		return true;
 	limit_note_reached(limit, &limit_no_user, NULL);
 	if (limit_used_by(limit, &limit_no_user) == 0)
 		return false;
-	TAILQ_FOREACH (connection, &connections->all, in_all) {
+	TAILQ_FOREACH (connection, &connections.all, in_all) {
 		if (connection->origin.client.user == &limit_no_user && !connection->broken) {
 			fail(connection);
 			return true;
@@ -309,22 +319,19 @@ static void set_up_socket(struct connection *connection, int fd, const struct so
 	connection->origin.host = ip_address_holder_host(fd, &client->address, connection->host);
 }
 
-void connections_add(struct connections *connections, int fd, const struct sockaddr *address,
-		     struct credentials *credentials) {
-	struct connection *connection = make_room(connections) ? calloc(1, sizeof *connection) : NULL;
+void connections_add(int fd, const struct sockaddr *address, struct credentials *credentials) {
+	struct connection *connection = make_room() ? calloc(1, sizeof *connection) : NULL;
 
 	if (!connection) {
 		refuse(fd, credentials != NULL);
 		return;
 	}
-	connection->connections = connections;
-	connection->origin = (struct origin){.gateway = connections->gateway, .resume = resume};
+	connection->origin = (struct origin){.gateway = connections.gateway, .resume = resume};
 	pipeline_init(&connection->pipeline);
 	connection->watcher = (struct watcher){.on_event = on_event, .arg = connection};
-	connection->origin.client.id = ++connections->last_id;
+	connection->origin.client.id = ++connections.last_id;
 	connection->deadline_ms = credentials ? clock_ms() + HANDSHAKE_MS : 0;
-	TAILQ_INSERT_TAIL(&connections->all, connection, in_all);
-	connections->gateway->n_connections++;
+	TAILQ_INSERT_TAIL(&connections.all, connection, in_all);
 	gateway_limits[USAGE_CONNECTIONS].used++;
 	set_up_socket(connection, fd, address);
 	set_user(connection, &limit_no_user);
@@ -335,11 +342,11 @@ void connections_add(struct connections *connections, int fd, const struct socka
 	advance(connection);
 }
 
-void connections_expire(struct connections *connections) {
+void connections_expire(void) {
 	const int64_t now_ms = clock_ms();
 	struct connection *connection;
 
-	TAILQ_FOREACH (connection, &connections->all, in_all) {
+	TAILQ_FOREACH (connection, &connections.all, in_all) {
 		const struct client *client = &connection->origin.client;
 		/* Only a new connection can present a renewed certificate. */
 		const bool is_due = client->user != &limit_no_user && client->user->name && client->sign_in.until &&
@@ -355,29 +362,29 @@ void connections_expire(struct connections *connections) {
 	}
 }
 
-void connections_report_cut_off(struct connections *connections) {
+void connections_report_cut_off(void) {
 	struct connection *connection;
 
-	if (!connections->gateway->cut_off || clock_ms() < connections->down_event_ms)
+	if (!connections.gateway->cut_off || clock_ms() < connections.down_event_ms)
 		return;
-	connections->down_event_ms = clock_ms() + DOWN_EVENT_INTERVAL_MS;
-	TAILQ_FOREACH (connection, &connections->all, in_all) {
+	connections.down_event_ms = clock_ms() + DOWN_EVENT_INTERVAL_MS;
+	TAILQ_FOREACH (connection, &connections.all, in_all) {
 		struct client *client = &connection->origin.client;
 		struct reply reply = {.buffer = connection->output, .resp3 = client->resp3};
 
 		if (!client->wants_down_events || client->closing || connection->pipeline.n > 0 || reply.buffer.n > 0)
 			continue;
 		sentinel_write_down_event(
-			&(struct call){.gateway = connections->gateway, .client = client, .reply = &reply});
+			&(struct call){.gateway = connections.gateway, .client = client, .reply = &reply});
 		connection->output = reply.buffer;
 		make_ready(connection);
 	}
 }
 
-void connections_stop(struct connections *connections) {
+void connections_stop(void) {
 	struct connection *connection;
 
-	TAILQ_FOREACH (connection, &connections->all, in_all) {
+	TAILQ_FOREACH (connection, &connections.all, in_all) {
 		connection->origin.client.closing = connection->input_ended = true;
 		make_ready(connection);
 	}

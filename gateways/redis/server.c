@@ -11,6 +11,7 @@
 #include "gateways/redis/connections.h"
 #include "gateways/redis/event_loop.h"
 #include "gateways/redis/execution.h"
+#include "gateways/redis/protocol/usage.h"
 #include "gateways/redis/reachability.h"
 #include "gateways/redis/slow_queue.h"
 
@@ -27,7 +28,6 @@ enum { TICK_MS = 500, EVENTS_MAX = 256, ACCEPTS_MAX = 64 };
 struct server {
 	const struct options *options;
 	struct gateway gateway;
-	struct connections connections;
 	struct credentials *credentials; /* NULL: no TLS */
 	struct file_watch credentials_watch;
 	struct page_server *metrics;
@@ -94,7 +94,7 @@ static void on_acceptable(void *arg, uint32_t events) {
 		int fd = accept4(server->listen_fd, (struct sockaddr *)&address, &n, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
 		if (fd >= 0) {
-			connections_add(&server->connections, fd, (struct sockaddr *)&address, server->credentials);
+			connections_add(fd, (struct sockaddr *)&address, server->credentials);
 			continue;
 		}
 		/* Without descriptors or memory, the socket stays readable. The next tick tries again. */
@@ -121,7 +121,7 @@ static void on_signal(void *arg, uint32_t events) {
 	server->stopping = true;
 	(void)close(server->listen_fd);
 	server->listen_fd = -1;
-	connections_stop(&server->connections);
+	connections_stop();
 }
 
 static void tick(struct server *server) {
@@ -136,8 +136,8 @@ static void tick(struct server *server) {
 	scripts_sweep();
 	users_sweep(users);
 	reachability_probe(&server->gateway);
-	connections_report_cut_off(&server->connections);
-	connections_expire(&server->connections);
+	connections_report_cut_off();
+	connections_expire();
 }
 
 static void serve(struct server *server) {
@@ -157,9 +157,9 @@ static void serve(struct server *server) {
 		}
 		executions_end_pauses(&server->gateway, now_ms);
 		slow_queue_advance(&server->gateway, now_ms);
-		ready = connections_run_ready(&server->connections);
+		ready = connections_run_ready();
 		executions_flush(&server->gateway);
-		if (server->stopping && server->gateway.n_connections == 0)
+		if (server->stopping && gateway_limits[USAGE_CONNECTIONS].used == 0)
 			return;
 		due_ms = executions_next_pause_end(&server->gateway);
 		due_ms = MIN(due_ms, slow_queue_due_ms(&server->gateway));
@@ -191,7 +191,7 @@ static int start(struct server *server, const sigset_t *signals) {
 	if (r)
 		return r;
 	r = users_open(server->options, &hooks, &server->gateway.users);
-	connections_init(&server->connections, &server->gateway, server->epoll_fd);
+	connections_init(&server->gateway, server->epoll_fd);
 	if (r == 0 && !users_reload_trust(server->gateway.users))
 		r = EXIT_USAGE;
 	if (r == 0)

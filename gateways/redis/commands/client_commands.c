@@ -212,7 +212,7 @@ static void info(const struct call *call) {
 		       "# Persistence\r\nloading:0\r\n\r\n"
 		       "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n"
 		       "# Cluster\r\ncluster_enabled:0\r\n",
-		       gateway_version, call->gateway->n_connections);
+		       gateway_version, gateway_limits[USAGE_CONNECTIONS].used);
 	reply_text(call->reply, text);
 }
 

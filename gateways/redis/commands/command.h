@@ -26,7 +26,6 @@ struct redis_options {
 struct gateway {
 	const struct redis_options *options;
 	struct users *users;
-	unsigned n_connections;
 	bool cut_off;                   /* the last read got no answer from the cluster */
 	TAILQ_HEAD(, execution) paused; /* in the order in which their pauses end */
 	struct user *writer;            /* counted reference, or NULL; see executions_flush() */
