@@ -261,18 +261,16 @@ static bool is_led_by(const struct lockd_views *views, const char *value) {
 /* The holder of the lock is the leader. An election without a leader is not an error. */
 void get_election(struct request *request) {
 	const char *name = request_text(request, "name"), *expected = request_text(request, "leader");
-	json_t *leader = json_null(), *candidates = json_array();
+	json_t *leader = json_null(), *candidates;
 	struct lockd_views *views = NULL;
 	enum lockd_status status =
 		lockd_look(request->user->client, name, NULL, request->web->options->timeout_ms, &views);
 
 	if (status && status != LOCKD_NOT_FOUND) {
-		json_decref(candidates);
 		request_fail(request, status, NULL);
 		return;
 	}
 	if (expected && !is_led_by(views, expected)) {
-		json_decref(candidates);
 		lockd_views_free(views);
 		request_fail_with(request, LOCKD_NOT_HOLDER, "leader",
 				  "the election has no leader, or the leader's value differs from the 'leader' "
@@ -284,6 +282,7 @@ void get_election(struct request *request) {
 		(void)json_object_set_new(leader, "value", to_json_text(views->views[0]->value));
 		(void)json_object_set_new(leader, "token", to_json_id(views->views[0]->token));
 	}
+	candidates = json_array();
 	for (size_t i = 0; views && i < views->views[0]->n_waiters; i++)
 		(void)json_array_append_new(candidates,
 					    lock_json_participant(views->views[0]->waiters[i], UNKNOWN_LEASE_NULL));

@@ -253,35 +253,30 @@ void post_release(struct request *request) {
 	request_unref(request);
 }
 
-void post_share(struct request *request) {
-	const char *key = request_text(request, "hold");
-	struct http_session *session = find_session(request);
-	enum lockd_status status;
-
-	if (!session)
-		return;
-	status = http_session_share(session, key, request->web->options->timeout_ms);
+/* Responds to a change of a hold, and unpins the session. */
+static void finish_change(struct request *request, struct http_session *session, enum lockd_status status) {
 	if (status)
 		request_fail(request, status, "hold");
 	else
-		reply_hold(request, session, key);
+		reply_hold(request, session, request_text(request, "hold"));
 	http_session_unpin(session);
 }
 
-void post_value(struct request *request) {
-	const char *key = request_text(request, "hold");
+void post_share(struct request *request) {
+	const int timeout_ms = request->web->options->timeout_ms;
 	struct http_session *session = find_session(request);
-	enum lockd_status status;
 
-	if (!session)
-		return;
-	status =
-		http_session_set_value(session, key, request_text(request, "value"), request->web->options->timeout_ms);
-	if (status)
-		request_fail(request, status, "hold");
-	else
-		reply_hold(request, session, key);
-	http_session_unpin(session);
+	if (session)
+		finish_change(request, session, http_session_share(session, request_text(request, "hold"), timeout_ms));
+}
+
+void post_value(struct request *request) {
+	const char *key = request_text(request, "hold"), *value = request_text(request, "value");
+	const int timeout_ms = request->web->options->timeout_ms;
+	struct http_session *session = find_session(request);
+
+	if (session)
+		finish_change(request, session, http_session_set_value(session, key, value, timeout_ms));
 }
 
 /* ---- Admin operations -------------------------------------------------------------------------------------------- */
