@@ -102,14 +102,9 @@ static void fill_lock(struct lockd__pool *pool, const Client__Lock *lock, struct
 		fill_session(pool, lock->waiters[i], &waiters[i]);
 }
 
-/* Makes room for `more` rows of `bytes` each behind the first n. */
-static void *extend(void *rows, size_t n, size_t more, size_t bytes) {
-	return realloc(rows, (n + more) * bytes + 1);
-}
-
 static enum lockd_status add_locks(void *user, const Client__Reply *reply) {
 	struct lock_list *list = user;
-	struct lockd_lock_info *rows = extend(list->rows, list->list.n, reply->n_locks, sizeof *rows);
+	struct lockd_lock_info *rows = realloc(list->rows, (list->list.n + reply->n_locks + 1) * sizeof *rows);
 
 	if (!rows)
 		return LOCKD_NO_MEMORY;
@@ -122,7 +117,7 @@ static enum lockd_status add_locks(void *user, const Client__Reply *reply) {
 }
 
 static enum lockd_status add_sessions(struct session_list *list, const Client__Reply *reply) {
-	struct lockd_session_info *rows = extend(list->rows, list->list.n, reply->n_sessions, sizeof *rows);
+	struct lockd_session_info *rows = realloc(list->rows, (list->list.n + reply->n_sessions + 1) * sizeof *rows);
 
 	if (!rows)
 		return LOCKD_NO_MEMORY;
