@@ -38,9 +38,7 @@ struct reading {
 	STACK_OF(X509) * issuers;     /* borrowed from both: all but the identity's own certificate */
 };
 
-static int fail(const struct reading *reading, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static int fail(const struct reading *reading, const char *format, ...) {
+__attribute__((format(printf, 2, 3))) static int fail(const struct reading *reading, const char *format, ...) {
 	va_list arguments;
 
 	va_start(arguments, format);

@@ -21,11 +21,8 @@ enum {
 	RELEASE_SUPPORTED_MIN = 9,
 };
 
-static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
-			const char *format, ...) __attribute__((format(printf, 4, 5)));
-
-static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
-			const char *format, ...) {
+__attribute__((format(printf, 4, 5))) static void
+add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node, const char *format, ...) {
 	enum cluster_health health =
 		kind == PROBLEM_MEMBER || kind == PROBLEM_CLUSTERS ? CLUSTER_DEGRADED : CLUSTER_UNAVAILABLE;
 	struct cluster_problem *problem = &summary->problems[summary->n_problems];
