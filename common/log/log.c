@@ -128,9 +128,12 @@ int log_start_queue(void) {
 	return log_queue_start(format_notice);
 }
 
+bool log_is_grant_record(const char *line) {
+	return strncmp(line, "event=grant", strlen("event=grant")) == 0;
+}
+
 static enum log_class class_of(enum log_level level, const char *line) {
-	if (strncmp(line, "event=audit ", strlen("event=audit ")) == 0 ||
-	    strncmp(line, "event=grant", strlen("event=grant")) == 0)
+	if (strncmp(line, "event=audit ", strlen("event=audit ")) == 0 || log_is_grant_record(line))
 		return LOG_CLASS_AUDIT;
 	return level == LOG_LEVEL_ERROR ? LOG_CLASS_ERROR : LOG_CLASS_ORDINARY;
 }
@@ -138,9 +141,10 @@ static enum log_class class_of(enum log_level level, const char *line) {
 /* Returns false if the level is disabled. */
 __attribute__((format(printf, 2, 0))) static bool put_line(enum log_level level, const char *format, va_list args) {
 	char line[LINE_BYTES_MAX], out[LOG_JSON_GROWTH * LINE_BYTES_MAX + LOG_JSON_OVERHEAD];
+	const bool is_enabled = level <= atomic_load_explicit(&log_state.level, memory_order_relaxed);
 
-	if (level > atomic_load_explicit(&log_state.level, memory_order_relaxed) ||
-	    vsnprintf(line, sizeof line, format, args) < 0)
+	if ((!is_enabled && level != LOG_LEVEL_INFO) || vsnprintf(line, sizeof line, format, args) < 0 ||
+	    !(is_enabled || log_is_grant_record(line)))
 		return false;
 	log_queue_put(class_of(level, line), out, format_line(level, line, out, sizeof out));
 	return true;

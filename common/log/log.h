@@ -49,6 +49,8 @@ enum { LOG_PAUSE_MS = 250 };
 
 /* Queues an event of the node at the level info. Call log_queue_wait() after the last one. */
 void log_event(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* A rule has asked for such a line, so it is written at every level. */
+bool log_is_grant_record(const char *line);
 
 /* Text of a stranger, fit to stand between quotes in a line: control characters, quotes and bytes above ASCII become
  * '?', what does not fit is cut. Returns `out`. */

@@ -667,8 +667,8 @@ suspended machine.
 
 ## Grants
 
-At the levels *info* and *debug*, the leader of a Raft group logs each grant under the prefix of a rule with *--log*,
-and its end. These audit records have no rate limit. Wrapped here, they look like this:
+At every log level, the leader of a Raft group logs each grant under the prefix of a rule with *--log*, and its
+end. These audit records have no rate limit. Wrapped here, they look like this:
 
 ```
 event=grant lock="deploy" token=266240 session=7.1.196608 who="user:deploy" owner="ci"
@@ -686,7 +686,7 @@ _session_, _who_, _owner_, _host_, _pid_, _label_
 	The holder, as in *Expired holders*. A gateway adds the workload to _host_.
 
 _age_ms_, _min_age_ms_
-	How long before the line the event happened. It is a minimum if the node replayed the event or received it late.
+	How long before the line the event happened. It is a minimum if the event precedes this leader's term.
 
 _number_, _repeated_
 	Each group numbers its records consecutively. A new leader writes those that its predecessor may not have written,

@@ -245,7 +245,7 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 	/* Before the answers: a node that is killed in between must not have confirmed what its audit trail lacks.
 	 * Grant records need no wait, because the next leader repeats them. */
 	for (size_t i = 0; i < effects->n_traces; i++) {
-		awaits_log |= strncmp(effects->traces[i].text, "event=grant", strlen("event=grant")) != 0;
+		awaits_log |= !log_is_grant_record(effects->traces[i].text);
 		if (effects->traces[i].group <= NODE_GROUP_MEMBERS)
 			log_event("%s", effects->traces[i].text);
 		else

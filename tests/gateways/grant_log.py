@@ -4,10 +4,11 @@ import os
 import re
 import shlex
 import signal
+import socket
 import subprocess
 from pathlib import Path
 
-from fixture import FOLDER, SELECTED
+from fixture import FOLDER, SELECTED, start_redis
 from processes import PATIENCE, eventually, killed, run_tests
 from tunnel_fixture import JOB, KEY, LOCKCTL, Gateway, start_cluster
 
@@ -67,6 +68,22 @@ def test_restart_of_all_nodes_reports_a_gap():
     for node in cluster.nodes:
         node.start()
     await_record("grant-gap", first="1", last="3", cause="restart-or-snapshot")
+
+
+def test_first_rule_at_a_quiet_level_with_a_redis_key_and_a_recovery():
+    global cluster
+    cluster = start_cluster(1, "--log-level=error", "--first-rule=user:app see,lock deploy --log")
+    node = cluster.nodes[0]
+    with start_redis(*cluster.gateway_options("redis", serves_tls=False), "--prefix=deploy/") as gateway:
+        with socket.create_connection(("127.0.0.1", gateway.port), PATIENCE) as connection:
+            connection.sendall(f"AUTH {cluster.bearer_token()}\r\nSET web v NX PX 3000\r\n".encode())
+            grant = await_record("grant", lock="deploy/0/web", who="user:app", label="Redis client")
+    await_record("grant-end", token=grant["token"], cause="expired", released="no")
+    assert not records("audit")
+    node.kill()
+    subprocess.run([node.command[0], "recover", *node.command[1:], "--yes"], check=True, capture_output=True)
+    node.start()
+    await_record("grant-gap", first="3", cause="recovery")
 
 
 cluster = start_cluster(3)

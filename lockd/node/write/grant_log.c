@@ -10,6 +10,7 @@
 static void write_record(struct replica *replica, uint64_t number, const struct grant_record *record) {
 	const struct state_event *event = &record->event;
 	const bool released = event->kind == STATE_RELEASED;
+	const bool is_repeated = number <= replica->grant_log.inherited; /* and perhaps applied only at the takeover */
 	struct deed line;
 
 	line.n = 0;
@@ -24,9 +25,8 @@ static void write_record(struct replica *replica, uint64_t number, const struct 
 		audit_log_add(&line, " released=%s", released ? "yes" : "no");
 	audit_log_add_holder(replica, &line, &record->holder);
 	audit_log_add(&line, " number=%" PRIu64 " revision=%" PRIu64 " %s=%" PRIu64 "%s", number, event->revision,
-		      event->revision >> 16 <= replica->replayed_to ? "min_age_ms" : "age_ms",
-		      (replica->node->clocks.boot - event->applied_us) / 1000,
-		      number <= replica->grant_log.inherited ? " repeated=yes" : "");
+		      is_repeated || event->revision >> 16 <= replica->replayed_to ? "min_age_ms" : "age_ms",
+		      (replica->node->clocks.boot - event->applied_us) / 1000, is_repeated ? " repeated=yes" : "");
 	turn_trace(&replica->node->turn, replica->group, line.text);
 }
 

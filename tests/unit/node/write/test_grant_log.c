@@ -89,7 +89,7 @@ static void test_grant_log__new_leader_repeats_only_what_was_not_written(void **
 	cluster_advance(&cluster, 3 * SECOND);
 	cluster_stop(&cluster, leader);
 	cluster_advance(&cluster, 5 * SECOND);
-	expect_lines(1, "event=grant * number=2 revision=* age_ms=[34]??? repeated=yes");
+	expect_lines(1, "event=grant * number=2 revision=* min_age_ms=[34]??? repeated=yes");
 	expect_lines(1, "*repeated=*");
 	expect_lines(0, "event=grant-gap*");
 }
