@@ -5,6 +5,7 @@
 
 #include <regex.h>
 #include <search.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +19,8 @@
 #define JOINED_TO_VALUE "^[^#;=:]*[=:][^#;]*" KEY "[[:blank:]]*(=|:[[:blank:]])" WORDS
 #define JOINED_TO_COMMENT "[#;].*[^[:space:]#;'\"`(]" KEY " = " WORDS
 
-enum { HINT_BYTES = 56 };
+enum { HINT_BYTES = 56, FAULT_BYTES = 200 };
+enum { LIST_LINES_MAX = 1000 }; /* requests wait while each of these lines searches a new token */
 
 static int compare(const void *left, const void *right) {
 	const struct pattern *a = left, *b = right;
@@ -66,18 +68,26 @@ static const char *take_issuer(char **rest) {
 }
 
 /* Returns NULL, or the fault. The text becomes the object's sorted form, which is not longer and reveals equal lines. */
-static const char *parse_claims(struct pattern *pattern) {
+static const char *parse_claims(struct pattern *pattern, char fault[FAULT_BYTES]) {
 	char *rest = pattern->user;
 	const char *user = take_word(&rest);
+	json_error_t error = {};
 	json_t *claims;
 
 	pattern->form = PATTERN_CLAIMS;
 	pattern->issuer = take_issuer(&rest);
 	pattern->text = rest;
-	pattern->claims = claims = json_loads(rest, JSON_REJECT_DUPLICATES, nullptr);
-	if (is_empty_or_quoted(user) || !json_is_object(claims))
-		return "expected 'claims = USER ISSUER-NAME' and one JSON object without duplicate names; after a space, "
-		       "write # as \\u0023 and ; as \\u003b";
+	pattern->claims = claims = json_loads(rest, JSON_REJECT_DUPLICATES, &error);
+	if (is_empty_or_quoted(user) || *rest != '{')
+		return "expected 'claims = USER ISSUER-NAME' and one JSON object";
+	if (!claims) {
+		(void)snprintf(
+			fault, FAULT_BYTES,
+			"the JSON is invalid at its character %d; write one JSON object without duplicate names, "
+			"and after a space, write # as \\u0023 and ; as \\u003b",
+			error.column);
+		return fault;
+	}
 	pattern->n_conditions = claims_count_conditions(claims);
 	if (pattern->n_conditions == 0)
 		return "a condition is invalid; use strings, integers, booleans, and non-empty lists and objects, and put "
@@ -104,9 +114,9 @@ static const char *parse_identify(struct pattern *pattern) {
 	return nullptr;
 }
 
-static const char *parse_line(struct pattern *pattern, const char *key) {
+static const char *parse_line(struct pattern *pattern, const char *key, char fault[FAULT_BYTES]) {
 	if (!strcmp(key, "claims"))
-		return parse_claims(pattern);
+		return parse_claims(pattern, fault);
 	if (!strcmp(key, "identify"))
 		return parse_identify(pattern);
 	if (patterns_have_key(key) && parse_pattern(pattern, key))
@@ -124,12 +134,16 @@ static void free_pattern(void *pattern) {
 static int add_pattern(struct patterns *patterns, const struct settings_pair *pair, const char *path, unsigned line) {
 	struct pattern *pattern = malloc(sizeof *pattern + strlen(pair->value) + 1), **found;
 	const char *fault = NO_MEMORY;
+	char text[FAULT_BYTES];
 
 	if (pattern) {
 		*pattern = (struct pattern){.next = patterns->list, .kind = IDENTITY_TOKEN, .line = line};
 		memcpy(pattern->user, pair->value, strlen(pair->value) + 1);
-		fault = parse_line(pattern, pair->key);
+		fault = parse_line(pattern, pair->key, text);
 	}
+	if (!fault && pattern->form == PATTERN_CLAIMS && strchr(pair->value, '[') &&
+	    ++patterns->n_list_lines > LIST_LINES_MAX)
+		fault = "more than 1000 lines search a list; put the members of a team into one group";
 	if (fault || !(found = tsearch(pattern, &patterns->tree, compare))) {
 		report("%s:%u: %s", path, line, fault ? fault : NO_MEMORY);
 	} else if (*found != pattern) {

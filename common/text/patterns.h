@@ -52,7 +52,7 @@ struct patterns {
 	struct pattern *list; /* the latest first */
 	void *tree;           /* of tsearch(3) */
 	struct issuer_line issuers[ISSUER_LINES_MAX];
-	size_t n_issuers;
+	size_t n_issuers, n_list_lines;
 };
 
 /* Checks the whole text of a user file for lines that a missing newline has joined. Returns like patterns_add(). */

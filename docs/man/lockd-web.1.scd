@@ -351,8 +351,7 @@ _claims_ = _USER NAME JSON-OBJECT_
 	_\\u0023_ and ; as _\\u003b_. If a token is refused, the log names the tied lines, or the nearest line and its
 	first claim that differs.
 
-	Each new token is compared with all lines of its issuer while other requests wait. 1,000 lines take about 0.2 ms,
-	or 8 ms if each searches a list of 200 groups, so keep such lines below that number.
+	At most 1,000 lines can have a list, because each searches every new token while other requests wait.
 
 _identify_ = _NAME CLAIM_...
 	Adds _CLAIM=VALUE_ to the workload's name for up to four top-level claims, which share 99 bytes. Only strings

@@ -137,7 +137,7 @@ static struct user_record *find_verified(const struct users *users, const struct
 	if (!*identity->name && entry->kind == IDENTITY_CERTIFICATE)
 		ret->refusal = "the client certificate is not listed, and lacks a name or the key usage clientAuth";
 	else if (!pattern)
-		ret->refusal = "no line of the gateway's user file matches this identity; add a pattern for it";
+		ret->refusal = "no line of the gateway's user file matches this identity; its log has the details";
 	else if (identity->match.is_ambiguous)
 		ret->refusal =
 			"the token matches equally specific lines of two users in the gateway's user file; add a "

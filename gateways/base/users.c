@@ -125,14 +125,14 @@ static void free_lines(struct users *users) {
 
 /* A line that is cut in or after its token is valid. It would shorten the token, or omit the user's
  * certificate. Neither can happen if the line has all four fields, or is in effect already. A pattern that is cut names
- * another workload, and an issuer that is cut has another audience. */
+ * another workload, and an issuer that is cut has another audience. A JSON object that is cut is invalid. */
 static bool may_be_cut(const struct users *users, const struct user_file *file) {
 	const struct pattern *pattern = file->patterns.list;
 	const struct user_file_entry *entry = file->last;
 	const struct user_record *record = entry ? find(users, entry) : NULL;
 
 	if (!entry)
-		return file->ends_in_issuer || !strchr(pattern->text, '*');
+		return file->ends_in_issuer || (pattern->form == PATTERN_NAME && !strchr(pattern->text, '*'));
 	return !entry->key &&
 	       !(record && user_credentials_have(&record->credentials, entry->tokens[0], strlen(entry->tokens[0])));
 }

@@ -447,6 +447,10 @@ def test_claims():
         expect_refusal(web, ann, "equally specific lines of two users")
         web.await_log(r'workload="1 \(lines 3 and 5\)" reason="[^"]*add a line')
 
+        replace("users", Path("users").read_text().replace(team + "\n", "").rstrip())  # JSON shows its own end
+        web.await_log("reloaded the user file after a change", 2)
+        assert call(web, ann)["name"] == "operator"
+
 
 def test_longest_tokens():
     tokens = (ec.token(SUBJECT, header={"pad": "x" * k}, groups="x" * n) for k in range(3) for n in range(12000, 12100))

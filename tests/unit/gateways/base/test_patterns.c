@@ -68,6 +68,7 @@ static void test_patterns__reject_faulty_lines(void **state) {
 		{"claims = app - {\"a\": 1} b", "one JSON object"},
 		{"claims = app - {\"a\": 1, \"a\": 2}", "without duplicate names"},
 		{"claims = app - {\"a\": \"b #c\"}", "write # as \\u0023"},
+		{"claims = app - {\"a\": 1,}", "invalid at its character 9"},
 		{"claims = app - {}", "condition is invalid"},
 		{"claims = app - {\"a\": 1, \"b\": []}", "condition is invalid"},
 		{"claims = app - {\"a\": 1, \"b\": [1, {}]}", "condition is invalid"},
@@ -91,6 +92,20 @@ static void test_patterns__reject_faulty_lines(void **state) {
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
 		if (parse(cases[i][0]) == 0 || !strstr(error, cases[i][1]))
 			fail_msg("expected '%s' in '%s'", cases[i][1], error);
+}
+
+static void test_patterns__limit_the_lines_with_lists(void **) {
+	char value[64];
+	const struct settings_pair pair = {.key = "claims", .value = value};
+
+	assert_int_equal(parse(""), 0);
+	for (unsigned line = 1; line <= 1001; line++) {
+		(void)snprintf(value, sizeof value, "app - {\"groups\": [%u]}", line);
+		assert_int_equal(patterns_add(&patterns, &pair, "users", line) == 0, line <= 1000);
+	}
+	assert_non_null(strstr(error, "users:1001: more than 1000 lines search a list"));
+	(void)snprintf(value, sizeof value, "app - {\"team\": 1}");
+	assert_int_equal(patterns_add(&patterns, &pair, "users", 1002), 0);
 }
 
 static void test_patterns__limit_the_issuers(void **state) {
@@ -272,6 +287,7 @@ static void test_patterns__reject_joined_lines(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_patterns__reject_faulty_lines),
+		cmocka_unit_test(test_patterns__limit_the_lines_with_lists),
 		cmocka_unit_test(test_patterns__limit_the_issuers),
 		cmocka_unit_test(test_patterns__prefer_the_longest_match),
 		cmocka_unit_test(test_patterns__belong_to_one_issuer),
