@@ -20,9 +20,8 @@
 #include <unistd.h>
 
 enum key_kind {
-	/* Whole numbers, and what their fields hold: uint32_t, … */
+	/* Whole numbers, and what their fields hold: uint32_t or size_t, … */
 	KEY_NUMBER,
-	KEY_SIZE,         /* … size_t, … */
 	KEY_MILLISECONDS, /* … raft_usec, … */
 	KEY_MEBIBYTES,    /* … bytes in a uint64_t */
 	KEY_FOLDER,
@@ -44,48 +43,48 @@ enum key_kind {
 struct key {
 	const char *name;
 	enum key_kind kind;
-	size_t offset; /* of the field in struct config */
+	size_t offset, size; /* of the field in struct config */
 	uint32_t min, max, standard;
 	const char *standard_text;
 	const char *help;
 };
 
-static const char *const tls_names[] = {
-	[SECURITY_OFF] = "off", [SECURITY_ACCEPT] = "accept", [SECURITY_DIAL] = "dial", [SECURITY_REQUIRE] = "require"};
-static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] = "wan"};
+static const char *const tls_names[] = {[SECURITY_OFF] = "off", [SECURITY_ACCEPT] = "accept", [SECURITY_DIAL] = "dial",
+					[SECURITY_REQUIRE] = "require", NULL};
+static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] = "wan", NULL};
+static const char *const switch_names[] = {[false] = "no", [true] = "yes", NULL};
 
-#define ROW(name, kind, field, min, max, standard, help)                                                               \
-	{ name, kind, offsetof(struct config, field), min, max, standard, NULL, help }
+#define FIELD(field) offsetof(struct config, field), sizeof(((struct config *)0)->field)
+#define ROW(name, kind, field, min, max, standard, help) {name, kind, FIELD(field), min, max, standard, NULL, help}
 #define NUMBER(name, field, min, max, standard, help) ROW(name, KEY_NUMBER, field, min, max, standard, help)
-#define SIZE(name, field, min, max, standard, help) ROW(name, KEY_SIZE, field, min, max, standard, help)
 #define MILLISECONDS(name, field, min, max, standard, help) ROW(name, KEY_MILLISECONDS, field, min, max, standard, help)
 #define MEBIBYTES(name, field, min, max, standard, help) ROW(name, KEY_MEBIBYTES, field, min, max, standard, help)
 
 static const struct key keys[] = {
 	NUMBER("node", node.node, 1, 65535, 1,
 	       "unique ID of this node; 'ordinal' means 1 on host NAME-0, 2 on NAME-1, etc."),
-	{"data", KEY_FOLDER, offsetof(struct config, data), 0, 0, 0,
+	{"data", KEY_FOLDER, FIELD(data), 0, 0, 0,
 	 "$STATE_DIRECTORY, an existing ./lockd-data, or ~/.local/state/lockd",
 	 "data directory for the Raft log and the state"},
-	{"listen-client", KEY_ADDRESS, offsetof(struct config, listen_client), 0, 0, 0,
+	{"listen-client", KEY_ADDRESS, FIELD(listen_client), 0, 0, 0,
 	 "the address in this node's peer line, or 127.0.0.1:7600",
 	 "host:port for clients; port 0 selects a free port"},
-	{"listen-peer", KEY_ADDRESS, offsetof(struct config, listen_peer), 0, 0, 0,
+	{"listen-peer", KEY_ADDRESS, FIELD(listen_peer), 0, 0, 0,
 	 "the address in this node's peer line, or 127.0.0.1:7601", "host:port for the other nodes"},
-	{"listen-local", KEY_SOCKET_OR_OFF, offsetof(struct config, listen_local), 0, 0, 0,
+	{"listen-local", KEY_SOCKET_OR_OFF, FIELD(listen_local), 0, 0, 0,
 	 "$RUNTIME_DIRECTORY/socket unless TLS is required, or off",
 	 "Unix socket for local clients, which are identified by user ID; or off"},
-	{"listen-metrics", KEY_ADDRESS_OR_OFF, offsetof(struct config, listen_metrics), 0, 0, 0, "off",
+	{"listen-metrics", KEY_ADDRESS_OR_OFF, FIELD(listen_metrics), 0, 0, 0, "off",
 	 "host:port for /metrics and the health checks (unauthenticated); or off"},
-	{"metrics-principals", KEY_SWITCH, offsetof(struct config, metrics_principals), 0, 0, false, "no",
+	{"metrics-principals", KEY_SWITCH, FIELD(metrics_principals), 0, 0, false, "no",
 	 "whether metrics label principals by name instead of by number (yes or no)"},
-	SIZE("max-connections", node.connections_max, 16, LIMIT_CONNECTIONS_MAX, LIMIT_CONNECTIONS_DEFAULT,
-	     "maximum number of client connections to this node"),
-	{"peer", KEY_PEER, 0, 0, 0, 0, "none (a single-node cluster)",
+	NUMBER("max-connections", node.connections_max, 16, LIMIT_CONNECTIONS_MAX, LIMIT_CONNECTIONS_DEFAULT,
+	       "maximum number of client connections to this node"),
+	{"peer", KEY_PEER, 0, 0, 0, 0, 0, "none (a single-node cluster)",
 	 "\"ID PEER_ADDRESS CLIENT_ADDRESS\"; repeat for each node, including this one"},
 	NUMBER("groups", groups, 1, LIMIT_GROUPS_MAX, 1,
 	       "number of Raft groups at bootstrap; add more with lockctl cluster grow"),
-	{"profile", KEY_PROFILE, offsetof(struct config, profile), 0, 0, CONFIG_LAN, "lan",
+	{"profile", KEY_PROFILE, FIELD(profile), 0, 0, CONFIG_LAN, "lan",
 	 "timing preset: lan, or wan for round trips of 50 ms or more"},
 	MILLISECONDS("heartbeat-ms", node.timing.heartbeat, 1, 60000, 50, "interval between the leader's heartbeats"),
 	NUMBER("promise-ms", promise_ms, 2, 120000, 200,
@@ -98,45 +97,45 @@ static const struct key keys[] = {
 		     "write latency at which a leader transfers leadership; 0 uses election-ms-max"),
 	MILLISECONDS("spare-after-ms", node.spare_after, 1000, 86400000, 300000,
 		     "time for which a voter must be unreachable before a spare replaces it"),
-	{"leader-lease", KEY_SWITCH, offsetof(struct config, node.leader_lease), 0, 0, true, "yes",
+	{"leader-lease", KEY_SWITCH, FIELD(node.leader_lease), 0, 0, true, "yes",
 	 "whether the leader may serve reads without contacting a quorum (yes or no)"},
 	MEBIBYTES("reserve-mib", reserve_bytes, 0, 1024, 16,
 		  "disk space reserved for use when the disk is full; 0 disables the reserve"),
-	{"repair", KEY_SWITCH, offsetof(struct config, repair), 0, 0, true, "yes",
+	{"repair", KEY_SWITCH, FIELD(repair), 0, 0, true, "yes",
 	 "whether to repair a corrupt data directory from other nodes (yes or no)"},
 	NUMBER("drift-ppm", drift_ppm, 0, 300000, LIMIT_DRIFT_PPM_DEFAULT,
 	       "maximum clock drift in parts per million; fixed at bootstrap"),
-	SIZE("checkpoint-log-bytes", node.checkpoint_log_bytes, 4096, LIMIT_RETAINED_LOG_BYTES_MAX / 2,
-	     LIMIT_CHECKPOINT_LOG_BYTES, "log growth that triggers a checkpoint"),
-	SIZE("checkpoint-log-entries", node.checkpoint_log_entries, 16, 1 << 20, LIMIT_CHECKPOINT_LOG_ENTRIES,
-	     "number of new log entries that triggers a checkpoint"),
-	SIZE("trailing-log-bytes", node.trailing_log_bytes, 1, LIMIT_RETAINED_LOG_BYTES_MAX / 2,
-	     LIMIT_TRAILING_LOG_BYTES, "amount of log retained after a checkpoint, for lagging nodes"),
-	SIZE("trailing-log-entries", node.trailing_log_entries, 1, 1 << 20, LIMIT_TRAILING_LOG_ENTRIES,
-	     "maximum number of log entries retained after a checkpoint"),
-	{"tls", KEY_TLS, offsetof(struct config, tls), 0, 0, SECURITY_OFF,
+	NUMBER("checkpoint-log-bytes", node.checkpoint_log_bytes, 4096, LIMIT_RETAINED_LOG_BYTES_MAX / 2,
+	       LIMIT_CHECKPOINT_LOG_BYTES, "log growth that triggers a checkpoint"),
+	NUMBER("checkpoint-log-entries", node.checkpoint_log_entries, 16, 1 << 20, LIMIT_CHECKPOINT_LOG_ENTRIES,
+	       "number of new log entries that triggers a checkpoint"),
+	NUMBER("trailing-log-bytes", node.trailing_log_bytes, 1, LIMIT_RETAINED_LOG_BYTES_MAX / 2,
+	       LIMIT_TRAILING_LOG_BYTES, "amount of log retained after a checkpoint, for lagging nodes"),
+	NUMBER("trailing-log-entries", node.trailing_log_entries, 1, 1 << 20, LIMIT_TRAILING_LOG_ENTRIES,
+	       "maximum number of log entries retained after a checkpoint"),
+	{"tls", KEY_TLS, FIELD(tls), 0, 0, SECURITY_OFF,
 	 "require with TLS files; otherwise off, for loopback addresses only",
 	 "off, accept (TLS optional), dial (also use TLS to peers) or require"},
-	{"tls-ca", KEY_FILE, offsetof(struct config, tls_ca), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crt or none",
+	{"tls-ca", KEY_FILE, FIELD(tls_ca), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crt or none",
 	 "CA certificates for verifying nodes and users"},
-	{"tls-cert", KEY_FILE, offsetof(struct config, tls_cert), 0, 0, 0,
+	{"tls-cert", KEY_FILE, FIELD(tls_cert), 0, 0, 0,
 	 "$CREDENTIALS_DIRECTORY/lockd.node.crt or none", "certificate of this node"},
-	{"tls-key", KEY_FILE, offsetof(struct config, tls_key), 0, 0, 0,
+	{"tls-key", KEY_FILE, FIELD(tls_key), 0, 0, 0,
 	 "$CREDENTIALS_DIRECTORY/lockd.node.key or none", "private key of this node"},
-	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none",
+	{"tls-crl", KEY_FILE, FIELD(tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none",
 	 "certificate revocation lists"},
-	{"node-principal", KEY_PRINCIPALS, offsetof(struct config, node_principals), 0, 0, 0, "none",
+	{"node-principal", KEY_PRINCIPALS, FIELD(node_principals), 0, 0, 0, "none",
 	 "principal of the nodes' certificates, or a prefix and *; repeat for more"},
-	{"first-admin", KEY_PRINCIPAL, offsetof(struct config, node.first_admin), 0, 0, 0,
+	{"first-admin", KEY_PRINCIPAL, FIELD(node.first_admin), 0, 0, 0,
 	 "user:admin if a cluster is bootstrapped with TLS",
 	 "administrator of a new cluster, or of one without access rules"},
-	{"first-rule", KEY_RULE, 0, 0, 0, 0, "none",
+	{"first-rule", KEY_RULE, 0, 0, 0, 0, 0, "none",
 	 "access rule of a new cluster, as for lockctl rule set; repeat for more"},
-	{"share-revocations", KEY_SWITCH, offsetof(struct config, share_revocations), 0, 0, true, "yes",
+	{"share-revocations", KEY_SWITCH, FIELD(share_revocations), 0, 0, true, "yes",
 	 "whether to exchange and keep revocation lists (yes or no)"},
-	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
+	{"log-level", KEY_LEVEL, FIELD(log_level), 0, 0, LOG_LEVEL_INFO, "info",
 	 "error, warning, info or debug"},
-	{"log-format", KEY_LOG_FORMAT, offsetof(struct config, log_format), 0, 0, LOG_FORMAT_TEXT, "text",
+	{"log-format", KEY_LOG_FORMAT, FIELD(log_format), 0, 0, LOG_FORMAT_TEXT, "text",
 	 "text (with time and level), plain (without them) or json"},
 };
 
@@ -245,25 +244,27 @@ static uint64_t unit_of(const struct key *key) {
 	return key->kind == KEY_MILLISECONDS ? 1000 : key->kind == KEY_MEBIBYTES ? 1 << 20 : 1;
 }
 
+/* Also for the keys whose values are the constants of an enum, or yes and no. */
 static void put_number(struct config *config, const struct key *key, uint32_t n) {
-	uint64_t scaled = n * unit_of(key);
-	size_t size = n;
+	const uint64_t scaled = n * unit_of(key);
+	const bool yes = n;
 
-	if (key->kind == KEY_NUMBER)
+	assert(key->size == sizeof yes || key->size == sizeof n || key->size == sizeof scaled);
+	if (key->size == sizeof yes)
+		memcpy(field_of(config, key), &yes, sizeof yes);
+	else if (key->size == sizeof n)
 		memcpy(field_of(config, key), &n, sizeof n);
-	else if (key->kind == KEY_SIZE)
-		memcpy(field_of(config, key), &size, sizeof size);
 	else
 		memcpy(field_of(config, key), &scaled, sizeof scaled);
 }
 
-/* Only numbers that other numbers are compared with are read back: none of them is a size. */
+/* Only numbers that other numbers are compared with are read back. */
 static uint32_t get_number(struct config *config, const struct key *key) {
 	uint64_t scaled;
 	uint32_t n;
 
-	assert(key->kind != KEY_SIZE);
-	if (key->kind == KEY_NUMBER) {
+	assert(is_number(key));
+	if (key->size == sizeof n) {
 		memcpy(&n, field_of(config, key), sizeof n);
 		return n;
 	}
@@ -356,45 +357,16 @@ static int set_socket_or_off(struct parse *parse, const struct key *key, const c
 	return 0;
 }
 
-static int set_level(struct parse *parse, const struct key *key, const char *value) {
-	if (!log_level_parse(value, &parse->config->log_level))
-		return fail_value(parse, key, value, "must be error, warning, info or debug");
-	return 0;
-}
-
-static int set_log_format(struct parse *parse, const struct key *key, const char *value) {
-	if (log_format_parse(value, &parse->config->log_format))
-		return 0;
-	return fail_value(parse, key, value, "must be text, plain or json");
-}
-
-static int set_switch(struct parse *parse, const struct key *key, const char *value) {
-	bool yes = strcmp(value, "yes") == 0;
-
-	if (!yes && strcmp(value, "no") != 0)
-		return fail_value(parse, key, value, "must be yes or no");
-	memcpy(field_of(parse->config, key), &yes, sizeof yes);
-	return 0;
-}
-
-static int set_profile(struct parse *parse, const struct key *key, const char *value) {
-	for (int i = CONFIG_LAN; i <= CONFIG_WAN; i++) {
-		if (strcmp(value, profile_names[i]) == 0) {
-			parse->config->profile = (enum config_profile)i;
+/* The key gets the position of its value among `names`, which ends with NULL. */
+static int set_choice(struct parse *parse, const struct key *key, const char *value, const char *const *names,
+		      const char *allowed) {
+	for (uint32_t i = 0; names[i]; i++) {
+		if (strcmp(value, names[i]) == 0) {
+			put_number(parse->config, key, i);
 			return 0;
 		}
 	}
-	return fail_value(parse, key, value, "must be lan or wan");
-}
-
-static int set_tls(struct parse *parse, const struct key *key, const char *value) {
-	for (int i = SECURITY_OFF; i <= SECURITY_REQUIRE; i++) {
-		if (strcmp(value, tls_names[i]) == 0) {
-			parse->config->tls = (enum security_mode)i;
-			return 0;
-		}
-	}
-	return fail_value(parse, key, value, "must be one of: off, accept, dial, require");
+	return fail_value(parse, key, value, allowed);
 }
 
 static int add_peer(struct parse *parse, const struct key *key, const char *value) {
@@ -467,7 +439,6 @@ static int add_first_rule(struct parse *parse, const struct key *key, const char
 static int set_value(struct parse *parse, const struct key *key, const char *value) {
 	switch (key->kind) {
 	case KEY_NUMBER:
-	case KEY_SIZE:
 	case KEY_MILLISECONDS:
 	case KEY_MEBIBYTES: return set_number(parse, key, value);
 	case KEY_FILE: return set_file(parse, key, value);
@@ -475,12 +446,18 @@ static int set_value(struct parse *parse, const struct key *key, const char *val
 	case KEY_ADDRESS: return set_text(parse, key, value);
 	case KEY_ADDRESS_OR_OFF: return set_address_or_off(parse, key, value);
 	case KEY_SOCKET_OR_OFF: return set_socket_or_off(parse, key, value);
-	case KEY_LEVEL: return set_level(parse, key, value);
-	case KEY_LOG_FORMAT: return set_log_format(parse, key, value);
-	case KEY_SWITCH: return set_switch(parse, key, value);
-	case KEY_PROFILE: return set_profile(parse, key, value);
+	case KEY_LEVEL:
+		return log_level_parse(value, &parse->config->log_level)
+			       ? 0
+			       : fail_value(parse, key, value, "must be error, warning, info or debug");
+	case KEY_LOG_FORMAT:
+		return log_format_parse(value, &parse->config->log_format)
+			       ? 0
+			       : fail_value(parse, key, value, "must be text, plain or json");
+	case KEY_SWITCH: return set_choice(parse, key, value, switch_names, "must be yes or no");
+	case KEY_PROFILE: return set_choice(parse, key, value, profile_names, "must be lan or wan");
 	case KEY_PEER: return add_peer(parse, key, value);
-	case KEY_TLS: return set_tls(parse, key, value);
+	case KEY_TLS: return set_choice(parse, key, value, tls_names, "must be one of: off, accept, dial, require");
 	case KEY_PRINCIPAL: return set_first_admin(parse, key, value);
 	case KEY_PRINCIPALS: return add_node_principal(parse, key, value);
 	case KEY_RULE: return add_first_rule(parse, key, value);
@@ -532,42 +509,16 @@ const struct key *config_find_key(const char *name) {
 /* ---- Defaults and relations ---------------------------------------------------------------------------------------
  */
 
-/* The switch has no default, so the compiler reports a new kind. */
-static void put_default(struct config *config, const struct key *key) {
-	const bool yes = key->standard;
-
-	switch (key->kind) {
-	case KEY_NUMBER:
-	case KEY_SIZE:
-	case KEY_MILLISECONDS:
-	case KEY_MEBIBYTES: put_number(config, key, key->standard); break;
-	case KEY_SWITCH:
-		assert(strcmp(key->standard_text, yes ? "yes" : "no") == 0);
-		memcpy(field_of(config, key), &yes, sizeof yes);
-		break;
-	case KEY_LEVEL: config->log_level = (enum log_level)key->standard; break;
-	case KEY_LOG_FORMAT: config->log_format = (enum log_format)key->standard; break;
-	case KEY_PROFILE: config->profile = (enum config_profile)key->standard; break;
-	case KEY_TLS: config->tls = (enum security_mode)key->standard; break;
-	/* These start empty. For some, the environment or another key gives a value. */
-	case KEY_FOLDER:
-	case KEY_ADDRESS:
-	case KEY_ADDRESS_OR_OFF:
-	case KEY_SOCKET_OR_OFF:
-	case KEY_PEER:
-	case KEY_FILE:
-	case KEY_PRINCIPAL:
-	case KEY_RULE:
-	case KEY_PRINCIPALS: assert(key->standard == 0); break;
-	}
-}
-
 static void set_defaults(struct config *config) {
 	const char *state = getenv("STATE_DIRECTORY"), *runtime = getenv("RUNTIME_DIRECTORY");
 
 	*config = (struct config){0};
-	for (int i = 0; i < N_KEYS; i++)
-		put_default(config, &keys[i]);
+	for (const struct key *key = keys; key < keys + N_KEYS; key++) {
+		assert(key->kind != KEY_SWITCH || strcmp(key->standard_text, switch_names[key->standard]) == 0);
+		/* The others start empty. For some, the environment or another key gives a value. */
+		if (key->standard != 0)
+			put_number(config, key, key->standard);
+	}
 	/* systemd separates several directories by colons; the unit names one of each. */
 	config->data_is_default = !state || !*state;
 	if (config->data_is_default)
@@ -778,27 +729,10 @@ static bool peers_are_equal(const struct config *a, const struct config *b) {
 static bool is_equal(const struct key *key, const struct config *a, const struct config *b) {
 	const char *x = (const char *)a + key->offset, *y = (const char *)b + key->offset;
 
-	switch (key->kind) {
-	case KEY_NUMBER: return memcmp(x, y, sizeof(uint32_t)) == 0;
-	case KEY_SIZE: return memcmp(x, y, sizeof(size_t)) == 0;
-	case KEY_MILLISECONDS:
-	case KEY_MEBIBYTES: return memcmp(x, y, sizeof(uint64_t)) == 0;
-	case KEY_FOLDER:
-	case KEY_FILE:
-	case KEY_ADDRESS:
-	case KEY_ADDRESS_OR_OFF:
-	case KEY_PRINCIPAL:
-	case KEY_PRINCIPALS:
-	case KEY_SOCKET_OR_OFF: return strcmp(x, y) == 0;
-	case KEY_LEVEL: return a->log_level == b->log_level;
-	case KEY_LOG_FORMAT: return a->log_format == b->log_format;
-	case KEY_SWITCH: return memcmp(x, y, sizeof(bool)) == 0;
-	case KEY_PROFILE: return a->profile == b->profile;
-	case KEY_PEER: return peers_are_equal(a, b);
-	case KEY_TLS: return a->tls == b->tls;
-	case KEY_RULE: break; /* it applies only at bootstrap */
-	}
-	return true;
+	if (key->kind == KEY_PEER)
+		return peers_are_equal(a, b);
+	/* A larger field is a string. first-rule has no field to compare, because it applies only at bootstrap. */
+	return (key->size > sizeof(uint64_t) ? strcmp(x, y) : memcmp(x, y, key->size)) == 0;
 }
 
 int config_list_changes(const struct config *a, const struct config *b, char *out, size_t out_bytes) {
