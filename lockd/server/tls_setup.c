@@ -31,13 +31,6 @@ static int load(const struct config *config, char *ret_why, struct tls_identity 
 	return -1;
 }
 
-static const struct config_peer *find_self(const struct config *config) {
-	for (uint32_t i = 0; i < config->n_peers; i++)
-		if (config->peers[i].node == config->node.node)
-			return &config->peers[i];
-	return NULL;
-}
-
 static int fail_host(const struct config *config, const struct tls_identity *identity, const char *wanted,
 		     char *ret_why) {
 	const char *hosts = tls_identity_hosts(identity);
@@ -53,7 +46,7 @@ static int fail_host(const struct config *config, const struct tls_identity *ide
 /* If `current` is not NULL, only the hosts that it is valid for are required. */
 static int check_hosts(const struct config *config, const struct tls_identity *identity,
 		       const struct tls_identity *current, char *ret_why) {
-	const struct config_peer *self = find_self(config);
+	const struct config_peer *self = config_find_peer(config, config->node.node);
 	const char *const addresses[] = {self ? self->peer_address : config->listen_peer,
 					 self ? self->client_address : config->listen_client};
 	bool verified = false;

@@ -617,13 +617,9 @@ static int apply_ordinal(struct parse *parse) {
 /* What this node listens on follows from its own entry, unless it is given. */
 static int check_peers(struct parse *parse) {
 	struct config *config = parse->config;
-	const struct config_peer *self = NULL;
+	const struct config_peer *self = config_find_peer(config, config->node.node);
 	char node[32];
 
-	for (uint32_t i = 0; i < config->n_peers; i++) {
-		if (config->peers[i].node == config->node.node)
-			self = &config->peers[i];
-	}
 	if (config->n_peers > 0 && !self) {
 		snprintf(node, sizeof node, parse->node_from_ordinal ? "ordinal (ID %u)" : "%u", config->node.node);
 		return fail_value(
@@ -710,6 +706,13 @@ int config_parse(int argc, char *const argv[], struct config *ret, struct config
 	config.sets_drift_ppm = origins[config_find_key("drift-ppm") - keys].source != SOURCE_DEFAULT;
 	*ret = config;
 	return outcome;
+}
+
+const struct config_peer *config_find_peer(const struct config *config, uint32_t node) {
+	for (uint32_t i = 0; i < config->n_peers; i++)
+		if (config->peers[i].node == node)
+			return &config->peers[i];
+	return NULL;
 }
 
 const char *config_tls_name(enum security_mode mode) {

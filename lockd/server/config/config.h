@@ -82,6 +82,8 @@ enum {
 /* 0, one of the outcomes above, or -1 with *ret_error filled in. */
 int config_parse(int argc, char *const argv[], struct config *ret, struct config_error *ret_error);
 
+/* Returns NULL if the node has no peer line. */
+const struct config_peer *config_find_peer(const struct config *config, uint32_t node);
 /* "off", "accept", … */
 const char *config_tls_name(enum security_mode mode);
 

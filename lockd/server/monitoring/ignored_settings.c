@@ -60,11 +60,9 @@ static void check_timing(struct ignored_settings *settings, const struct raft_co
 
 /* A wildcard has its own warning, and must not be recorded. */
 static void check_own_line(struct ignored_settings *settings, const struct node_member *self, bool is_cut_off) {
-	const struct config_peer *line = settings->config.peers, *end = line + settings->config.n_peers;
+	const struct config_peer *line = config_find_peer(&settings->config, self->node);
 
-	while (line < end && line->node != self->node)
-		line++;
-	if (line == end || !self->peer_address || !self->client_address || address_is_wildcard(line->peer_address) ||
+	if (!line || !self->peer_address || !self->client_address || address_is_wildcard(line->peer_address) ||
 	    address_is_wildcard(line->client_address))
 		return;
 	if (strcmp(line->client_address, self->client_address) != 0 ||

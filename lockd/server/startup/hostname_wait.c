@@ -22,14 +22,12 @@ static bool has_host(const char *address, const char *host) {
 
 static bool is_own_name(const struct config *config, const char *address) {
 	char host[LOOKUP_HOST_BYTES_MAX], port[URL_PORT_BYTES_MAX];
+	const struct config_peer *self = config_find_peer(config, config->node.node);
 	struct in_addr number;
 
 	if (*address == '[' || !url_split(address, host, port) || inet_pton(AF_INET, host, &number) == 1)
 		return false;
-	for (const struct config_peer *peer = config->peers; peer < config->peers + config->n_peers; peer++)
-		if (peer->node == config->node.node)
-			return has_host(peer->peer_address, host) || has_host(peer->client_address, host);
-	return false;
+	return self && (has_host(self->peer_address, host) || has_host(self->client_address, host));
 }
 
 /* Returns false if a stop signal interrupted the pause. SIGHUP stays pending for the running node. */

@@ -6,17 +6,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-static bool knows_others(const struct config *config) {
-	for (uint32_t i = 0; i < config->n_peers; i++) {
-		if (config->peers[i].node != config->node.node)
-			return true;
-	}
-	return false;
-}
-
 /* NULL: it may be set aside. */
 static const char *why_not(const struct config *config) {
-	if (!knows_others(config))
+	if (config->n_peers < 2) /* a peer list includes this node, and no ID twice */
 		return "the data directory was left unchanged, because a repair needs another node and no peer is "
 		       "configured. If the cluster has other members, add `peer` lines for them and restart the node. "
 		       "Without a usable copy of the data, run `lockd reset` and restore a backup with `lockd restore`";
