@@ -84,6 +84,7 @@ int config_parse(int argc, char *const argv[], struct config *ret, struct config
 
 /* Returns NULL if the node has no peer line. */
 const struct config_peer *config_find_peer(const struct config *config, uint32_t node);
+bool config_directory_has(const char *directory, const char *name);
 /* "off", "accept", … */
 const char *config_tls_name(enum security_mode mode);
 

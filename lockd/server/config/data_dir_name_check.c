@@ -43,11 +43,11 @@ static bool is_blank(char c) {
 	return c == ' ' || c == '\t';
 }
 
-static bool holds_data(const char *folder) {
+bool config_directory_has(const char *directory, const char *name) {
 	char path[2 * CONFIG_TEXT_BYTES_MAX];
 	struct stat st;
 
-	snprintf(path, sizeof path, "%s/superblock", folder);
+	snprintf(path, sizeof path, "%s/%s", directory, name);
 	return stat(path, &st) == 0;
 }
 
@@ -67,7 +67,7 @@ const char *config_find_stray_text_in_path(const char *path) {
 const char *config_find_stray_text_in_data(const char *path) {
 	const char *stray = config_find_stray_text_in_path(path);
 
-	return stray && !holds_data(path) ? stray : NULL;
+	return stray && !config_directory_has(path, "superblock") ? stray : NULL;
 }
 
 const char *config_find_folder_fault(struct parse *parse, const char *name) {
@@ -76,7 +76,7 @@ const char *config_find_folder_fault(struct parse *parse, const char *name) {
 	*parse->former = '\0';
 	if (!slip)
 		return config_find_stray_text_in_data(name);
-	if (!holds_data(name))
+	if (!config_directory_has(name, "superblock"))
 		return slip;
 	snprintf(parse->advice, sizeof parse->advice,
 		 "%s. An earlier version of lockd used this value literally and stored a node's data there. Move that "
@@ -103,9 +103,9 @@ void config_note_comment(struct parse *parse, const struct settings_pair *pair) 
 int config_check_former_folder(struct parse *parse) {
 	const char *data = parse->config->data;
 
-	if (!*parse->former || strcmp(parse->former, data) == 0 || !holds_data(parse->former))
+	if (!*parse->former || strcmp(parse->former, data) == 0 || !config_directory_has(parse->former, "superblock"))
 		return 0;
-	if (holds_data(data))
+	if (config_directory_has(data, "superblock"))
 		return config_fail(
 			parse,
 			"there is data in both %s and '%s', because an earlier version treated the comment after 'data "

@@ -38,13 +38,6 @@ void default_data_choose(char ret[CONFIG_TEXT_BYTES_MAX]) {
 		find_state_directory(ret);
 }
 
-static bool was_used(const char *directory) {
-	char path[PATH_MAX];
-
-	(void)snprintf(path, sizeof path, "%s/lock", directory);
-	return access(path, F_OK) == 0;
-}
-
 /* Opening the data directory reports a failure. */
 static void create_parents(char *path) {
 	for (char *slash = path; (slash = strchr(slash + 1, '/'));) {
@@ -71,7 +64,7 @@ int default_data_prepare(struct config *config, bool writes, struct config_error
 			      "link to start an empty cluster",
 			      target, state);
 	/* Several nodes can each have their own ./lockd-data, and only the first one gets the link. */
-	if (is_local && was_used(state) && !(is_link && was_used(local)))
+	if (is_local && config_directory_has(state, "lock") && !(is_link && config_directory_has(local, "lock")))
 		return REFUSE(error, "%s exists, but a node has also used %s: specify one of them with --data", local,
 			      state);
 	if (writes)

@@ -28,17 +28,10 @@ static bool stays_on_loopback(const char *address) {
 	return stays;
 }
 
-static bool has_file(const struct config *config, const char *name) {
-	char path[2 * CONFIG_TEXT_BYTES_MAX];
-
-	(void)snprintf(path, sizeof path, "%s/%s", config->data, name);
-	return access(path, F_OK) == 0;
-}
-
 int exposure_check(const struct config *config, struct config_error *error) {
 	const char *const addresses[] = {config->listen_client, config->listen_peer};
-	const bool changes = config->tls == SECURITY_REQUIRE && has_file(config, "superblock") &&
-			     !has_file(config, FOLDER_TLS_REQUIRED);
+	const bool changes = config->tls == SECURITY_REQUIRE && config_directory_has(config->data, "superblock") &&
+			     !config_directory_has(config->data, FOLDER_TLS_REQUIRED);
 
 	*error->text = '\0';
 	if (changes && !config->sets_tls)
@@ -75,7 +68,7 @@ void exposure_record(const struct config *config) {
 		return;
 	if (config->tls != SECURITY_REQUIRE)
 		(void)folder_remove(&folder, FOLDER_TLS_REQUIRED, &unused);
-	else if (!has_file(config, FOLDER_TLS_REQUIRED))
+	else if (!config_directory_has(config->data, FOLDER_TLS_REQUIRED))
 		(void)folder_write_line(&folder, FOLDER_TLS_REQUIRED, "the node has last run with tls = require",
 					&unused);
 	(void)close(folder.fd);
