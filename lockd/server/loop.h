@@ -27,19 +27,9 @@ void loop_start(struct loop *loop);
 /* Takes over the keys tls… of this configuration and reads their files again, from the thread that started the loop. 0, or -1
  * with a sentence, and the node goes on as it was. */
 int loop_secure(struct loop *loop, const struct config *config, struct loop_error *error);
-/* For any thread. Compares the bootstrap keys of `config` with the log from now on. Returns false if the node belongs
- * to no cluster yet, so that a restart could still apply them. */
-bool loop_check_bootstrap_keys(struct loop *loop, const struct config *config);
-/* Changes share-revocations, from the same thread. Call loop_update_revocations() afterwards. */
-void loop_share_revocations(struct loop *loop, bool enabled);
 /* From the same thread: enforces, passes on and stores the revocations that have changed. Call it after
  * CRL_EXCHANGE_SIGNAL, after each reload, and regularly to repeat a failed write. */
 void loop_update_revocations(struct loop *loop);
-/* For any thread. Records for the metrics whether the last reload has rejected the configuration, and for the status
- * why the node cannot restart. `obstacle` is a static text, or NULL. */
-void loop_report_reload(struct loop *loop, bool rejected, const char *obstacle);
-/* For any thread. Returns false if TLS is off. */
-bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret);
 /* Any thread, once: leadership is given up, what is admitted is answered within LOOP_STOP_MS_MAX. */
 void loop_stop(struct loop *loop);
 /* Waits for the end of a stopped loop, and frees everything. Without loop_start(): only frees. */

@@ -5,6 +5,7 @@
 #include "lockd/io/system/clock.h"
 #include "lockd/server/startup/exposure.h"
 #include "lockd/server/tls_setup.h"
+#include "loop_state.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +55,10 @@ static const char *find_restart_obstacle(const struct reload *reload) {
 }
 
 static void report_result(const struct reload *reload, struct loop *loop) {
-	loop_report_reload(loop, reload->rejected, find_restart_obstacle(reload));
+	const char *obstacle = find_restart_obstacle(reload);
+
+	loop->config_rejected = reload->rejected;
+	ignored_settings_set_obstacle(&loop->ignored_settings, obstacle);
 }
 
 /* A retry logs an error only if its cause has changed. */
@@ -116,16 +120,16 @@ void reload_config(struct reload *reload, int argc, char *const argv[], struct l
 	running->log_level = config.log_level;
 	/* Sharing starts after the files are loaded, so that a CRL file that is being replaced is not shared. */
 	if (!config.share_revocations)
-		loop_share_revocations(loop, false);
+		shared_revocations_enable(&loop->revocations, &loop->security, false);
 	if (config.tls != SECURITY_OFF || reload_polls(reload)) {
 		copy_tls(&reload->wanted, &config);
 		load_tls(reload, loop, "signal", false);
 		warn_of_credentials(&config);
 		copy_tls(&config, running); /* a restart is not the remedy for rejected TLS settings */
 	}
-	loop_share_revocations(loop, config.share_revocations);
+	shared_revocations_enable(&loop->revocations, &loop->security, config.share_revocations);
 	running->share_revocations = config.share_revocations;
-	if (loop_check_bootstrap_keys(loop, &config)) { /* a restart would not apply them either */
+	if (ignored_settings_reload(&loop->ignored_settings, &config)) { /* a restart would not apply them either */
 		running->promise_ms = config.promise_ms;
 		running->drift_ppm = config.drift_ppm;
 		running->groups = config.groups;
@@ -153,6 +157,6 @@ void reload_poll(struct reload *reload, struct loop *loop) {
 			load_tls(reload, loop, "retry", true);
 	}
 	memcpy(reload->seen, files, sizeof files);
-	if (loop_get_tls_validity(loop, &validity))
+	if (security_get_validity(&loop->security, &validity))
 		tls_expiry_warn(&reload->expiry, reload->running, &validity, (int64_t)(clock_wall() / 1000000));
 }

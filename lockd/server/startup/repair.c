@@ -4,7 +4,6 @@
 #include "common/log/log.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 /* NULL: it may be set aside. */
 static const char *why_not(const struct config *config) {
@@ -19,11 +18,6 @@ static const char *why_not(const struct config *config) {
 	return NULL;
 }
 
-static int refuse(struct loop_error *error, const char *found, const char *advice) {
-	(void)snprintf(error->text, sizeof error->text, "%s; %s", found, advice);
-	return -1;
-}
-
 int repair_folder(const struct config *config, const char *found, struct store **ret, struct loop_error *error) {
 	const char *obstacle = why_not(config);
 	struct store_error cause;
@@ -31,16 +25,17 @@ int repair_folder(const struct config *config, const char *found, struct store *
 	int r;
 
 	if (obstacle)
-		return refuse(error, found, obstacle);
+		return loop_fail(error, "%s; %s", found, obstacle);
 	log_error("damaged: node=%u data=%s reason=\"%s\"", config->node.node, config->data, found);
 	r = store_set_aside(config->data, found, &cause);
 	if (r != 0)
-		return refuse(error,
-			      r == -ENODATA || r == -EDQUOT ? found : "the corrupt data directory could not be set aside",
-			      cause.text);
+		return loop_fail(error, "%s; %s",
+				 r == -ENODATA || r == -EDQUOT ? found : "the corrupt data directory could not be set aside",
+				 cause.text);
 	r = store_open(config->data, ret, &cause);
 	if (r < 0)
-		return refuse(error, "the corrupt data directory was set aside, but a new one could not be created", cause.text);
+		return loop_fail(error, "the corrupt data directory was set aside, but a new one could not be created; %s",
+				 cause.text);
 	store_get_past(*ret, &past);
 	log_warning("set aside: node=%u files=%s/damaged-%u next=\"the corrupt files were moved away; the node now "
 		    "restores its data from its peers\"",

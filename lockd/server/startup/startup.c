@@ -345,28 +345,11 @@ int loop_secure(struct loop *loop, const struct config *config, struct loop_erro
 	return r < 0 ? loop_fail(error, "%s", why) : 0;
 }
 
-bool loop_check_bootstrap_keys(struct loop *loop, const struct config *config) {
-	return ignored_settings_reload(&loop->ignored_settings, config);
-}
-
-void loop_share_revocations(struct loop *loop, bool enabled) {
-	shared_revocations_enable(&loop->revocations, &loop->security, enabled);
-}
-
 /* The write comes last, because a slow disk must not delay the enforcement. */
 void loop_update_revocations(struct loop *loop) {
 	if (shared_revocations_update(&loop->revocations, &loop->security))
 		post_secured(loop);
 	shared_revocations_store(&loop->revocations);
-}
-
-void loop_report_reload(struct loop *loop, bool rejected, const char *obstacle) {
-	loop->config_rejected = rejected;
-	ignored_settings_set_obstacle(&loop->ignored_settings, obstacle);
-}
-
-bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret) {
-	return security_get_validity(&loop->security, ret);
 }
 
 void loop_stop(struct loop *loop) {
@@ -414,7 +397,7 @@ void loop_close(struct loop *loop) {
 	client_connections_deinit(&loop->clients);
 	events_deinit(&loop->events);
 	inbox_deinit(&loop->inbox);
-	loop->node = loop->node ? node_free(loop->node) : NULL;
+	loop->node = node_free(loop->node);
 	if (loop->store)
 		store_close(loop->store, clean);
 	pthread_mutex_destroy(&loop->state_db);
