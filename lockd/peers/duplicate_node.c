@@ -88,7 +88,3 @@ void doubt_tick(struct peers *peers, struct peer *peer, struct events *events) {
 	if (more && peer->doubt == DOUBT_NONE)
 		start_probe(peers, peer);
 }
-
-bool doubt_is_due(const struct peer *peer) {
-	return peer->doubt == DOUBT_ANSWERED;
-}

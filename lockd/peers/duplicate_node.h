@@ -17,7 +17,5 @@ void doubt_answer(struct peer *peer, uint64_t boot);
 /* Called in each loop iteration. Resolves the handshakes that a completed probe covers, and starts a new probe for
  * any others. */
 void doubt_tick(struct peers *peers, struct peer *peer, struct events *events);
-/* Whether a probe result is waiting for doubt_tick(). */
-bool doubt_is_due(const struct peer *peer);
 
 #endif

@@ -305,11 +305,8 @@ static void welcome(struct peers *peers, struct link *link, struct peer *peer, c
 static bool is_another_machine(const struct peers *peers, const struct hello *hello) {
 	struct node_member member;
 
-	for (size_t i = 0; node_get_member(peers->node, i, &member); i++) {
-		if (member.node == hello->node)
-			return memcmp(member.store.bytes, hello->store.bytes, sizeof member.store.bytes) != 0;
-	}
-	return false;
+	return peer_table_find_member(peers->node, hello->node, &member) &&
+	       !node_uuid_equals(&member.store, &hello->store);
 }
 
 /* The peer that it claims to be; somebody whom the table does not have becomes a guest. NULL: not possible. */

@@ -6,6 +6,7 @@
 #include "api/limits.h"
 #include "api/peer.pb-c.h"
 #include "api/text.h"
+#include "api/wire.h"
 #include "common/log/log.h"
 
 #include <arpa/inet.h>
@@ -187,10 +188,6 @@ static ProtobufCBinaryData binary(const void *bytes, size_t n) {
 	return (ProtobufCBinaryData){.data = (uint8_t *)bytes, .len = n};
 }
 
-static ProtobufCBinaryData text_of(const char *text) {
-	return binary(text, strlen(text));
-}
-
 bool hello_waits_for_its_cluster(const struct hello *hello) {
 	return hello->blank && node_uuid_is_set(&hello->past_incarnation);
 }
@@ -218,30 +215,30 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.further = further;
 	packed.to = hello->to;
 	packed.purpose = hello->purpose;
-	packed.peer_address = text_of(hello->peer_address);
-	packed.client_address = text_of(hello->client_address);
-	packed.resolved_address = text_of(hello->resolved_address.number);
+	packed.peer_address = wire_text(hello->peer_address);
+	packed.client_address = wire_text(hello->client_address);
+	packed.resolved_address = wire_text(hello->resolved_address.number);
 	packed.n_relayed = hello->n_relayed;
 	packed.relayed = relayed_list;
 	for (size_t i = 0; i < hello->n_relayed; i++) {
 		relayed[i] = (Peer__RelayedAddress)PEER__RELAYED_ADDRESS__INIT;
 		relayed[i].node = hello->relayed[i].node;
-		relayed[i].address = text_of(hello->relayed[i].address.number);
+		relayed[i].address = wire_text(hello->relayed[i].address.number);
 		relayed_list[i] = &relayed[i];
 	}
 	packed.status = hello->status;
 	packed.forgetful = hello->forgetful;
 	packed.copied = hello->copied;
-	packed.text = text_of(hello->text);
+	packed.text = wire_text(hello->text);
 	packed.snapshot_digest = binary(hello->snapshot.bytes, hello->snapshot_offset > 0 ? SNAPSHOT_DIGEST_BYTES : 0);
 	packed.snapshot_offset = hello->snapshot_offset;
 	packed.leader = hello->leader;
-	packed.leader_address = text_of(hello->leader_address);
+	packed.leader_address = wire_text(hello->leader_address);
 	packed.supersedes = hello->supersedes;
 	packed.revocations = hello->revocations;
 	packed.unheard = hello->unheard;
 	packed.join_only = hello->join_only;
-	packed.superseded_at = text_of(hello->superseded_at);
+	packed.superseded_at = wire_text(hello->superseded_at);
 	packed.successor = binary(hello->successor.bytes, hello->successor_round > 0 ? LIMIT_UUID_BYTES : 0);
 	packed.successor_round = hello->successor_round;
 	packed.undone = binary(undone, pack_undone(&hello->undone, undone));
@@ -252,8 +249,8 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.past_incarnation =
 		binary(hello->past_incarnation.bytes, hello_waits_for_its_cluster(hello) ? LIMIT_UUID_BYTES : 0);
 	if (hello->purpose == PEER_PURPOSE_CLIENT) {
-		visitor.principal = text_of(hello->visitor.principal);
-		visitor.address = text_of(hello->visitor.address);
+		visitor.principal = wire_text(hello->visitor.principal);
+		visitor.address = wire_text(hello->visitor.address);
 		visitor.plain = hello->visitor.plain;
 		packed.visitor = &visitor;
 	}
@@ -267,10 +264,6 @@ static const struct raft_member *member_of(const struct raft_configuration *memb
 			return &members->members[i];
 	}
 	return NULL;
-}
-
-static bool same_cluster(const struct hello *own, const struct hello *theirs) {
-	return memcmp(own->incarnation.bytes, theirs->incarnation.bytes, LIMIT_UUID_BYTES) == 0;
 }
 
 /* The cluster that it belongs to, or will only belong to; NULL: any. */
@@ -304,7 +297,7 @@ static int judge_basics(const struct hello *own, const struct hello *theirs, cha
 	else if (theirs->to != 0 && theirs->to != own->node)
 		snprintf(text, 160, "node %u answers at the address of node %u: check the peer addresses", own->node,
 			 theirs->to);
-	else if (!own->blank && !theirs->blank && !same_cluster(own, theirs))
+	else if (!own->blank && !theirs->blank && !node_uuid_equals(&own->incarnation, &theirs->incarnation))
 		snprintf(text, 160,
 			 "node %u and node %u belong to different clusters: one of the data directories is wrong or "
 			 "predates a forced recovery",

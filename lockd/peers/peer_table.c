@@ -112,7 +112,7 @@ void peer_table_leave(struct peer *peer, raft_usec now) {
 	peer->leave_at = now + PEER_TABLE_LEAVE_MS * 1000;
 }
 
-static bool is_member(const struct node *node, uint32_t id, struct node_member *ret) {
+bool peer_table_find_member(const struct node *node, uint32_t id, struct node_member *ret) {
 	for (size_t i = 0; node_get_member(node, i, ret); i++) {
 		if (ret->node == id)
 			return true;
@@ -125,7 +125,7 @@ void peer_table_follow(struct peer_table *table, const struct node *node, uint32
 	struct peer *peer;
 
 	TAILQ_FOREACH (peer, &table->all, next) {
-		if (!is_member(node, peer->node, &member)) {
+		if (!peer_table_find_member(node, peer->node, &member)) {
 			peer_table_leave(peer, now);
 			continue;
 		}

@@ -90,6 +90,7 @@ const char *peer_table_address(const struct peer *peer);
 void peer_table_miss(struct peer *peer, raft_usec now);
 void peer_table_reach(struct peer *peer);
 void peer_table_leave(struct peer *peer, raft_usec now);
+bool peer_table_find_member(const struct node *node, uint32_t id, struct node_member *ret);
 /* The node is founded: its configuration says who is a member; everybody else is leaving. */
 void peer_table_follow(struct peer_table *table, const struct node *node, uint32_t self, raft_usec now);
 

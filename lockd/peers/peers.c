@@ -441,7 +441,7 @@ raft_usec peers_deadline(const struct peers *peers) {
 	LIST_FOREACH (link, &peers->links, next)
 		deadline = MIN(deadline, link->deadline);
 	TAILQ_FOREACH (peer, &peers->table.all, next) {
-		if (doubt_is_due(peer))
+		if (peer->doubt == DOUBT_ANSWERED) /* a result waits for doubt_tick() */
 			deadline = peers->now;
 		if (peer->standing == PEER_LEAVING)
 			deadline = MIN(deadline, peer->leave_at);

@@ -11,20 +11,15 @@ bool proxy_is_member(const struct peers *peers, const struct proxy *proxy) {
 	const struct peer *peer = peer_table_find(&peers->table, proxy->node);
 	struct node_member member;
 
-	for (size_t i = 0; node_get_member(peers->node, i, &member); i++)
-		if (member.node == proxy->node)
-			return memcmp(member.store.bytes, proxy->store.bytes, sizeof member.store.bytes) == 0;
+	if (peer_table_find_member(peers->node, proxy->node, &member))
+		return node_uuid_equals(&member.store, &proxy->store);
 	return peer && peer->standing == PEER_LISTED;
-}
-
-static void queue_result(struct peers *peers, struct passage *passage) {
-	STAILQ_INSERT_TAIL(&peers->passages, passage, next);
 }
 
 static void queue_failure(struct peers *peers, struct passage *passage, uint32_t node, const char *why) {
 	snprintf(passage->why, sizeof passage->why, "node %u cannot be reached from node %u: %s", node, peers->own.node,
 		 why);
-	queue_result(peers, passage);
+	STAILQ_INSERT_TAIL(&peers->passages, passage, next);
 }
 
 void passing_begin(struct peers *peers, uint32_t target, node_connection client, const struct node_visitor *visitor) {
@@ -58,7 +53,7 @@ void passing_arrive(struct peers *peers, struct link *link) {
 	link->passage = NULL;
 	passage->link = link;
 	passage->connection = link->connection;
-	queue_result(peers, passage);
+	STAILQ_INSERT_TAIL(&peers->passages, passage, next);
 }
 
 void passing_welcome(struct peers *peers, struct link *link, const struct hello_visitor *visitor) {
