@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "recovery.h"
 
+#include "lockd/offline/check/examination.h"
 #include "lockd/offline/check/list_admins.h"
 #include "lockd/offline/dry_run/twin.h"
 #include "lockd/offline/old_cluster.h"
@@ -112,18 +113,12 @@ static int check_member(struct recovery *recovery, const struct node *node) {
 		config->data);
 }
 
-static const char *role_of(const struct node_member *member) {
-	if (member->roles & RAFT_ROLE_LEARNER)
-		return "learner";
-	return member->roles & RAFT_ROLE_VOTER ? "voter" : "voter, being removed";
-}
-
 static void describe_members(const struct recovery *recovery, const struct node *node) {
 	struct node_member member;
 
 	fprintf(recovery->out, "members\n");
 	for (size_t i = 0; node_get_member(node, i, &member); i++)
-		fprintf(recovery->out, "  node %-5u %s, %s%s\n", member.node, role_of(&member),
+		fprintf(recovery->out, "  node %-5u %s, %s%s\n", member.node, member_role_name(&member),
 			member.peer_address ? member.peer_address : "address not known",
 			member.node == recovery->config->node ? ", this node" : "");
 }
@@ -161,18 +156,15 @@ static void describe_missing_entries(const struct recovery *recovery) {
 
 static int start_node(struct recovery *recovery, struct node *node) {
 	struct raft_clocks clocks = {0};
-	int r;
 
 	if (node_start(node, &clocks) < 0)
-		r = recovery_fail(recovery->error, EX_DATAERR, "data directory %s: %s", recovery->config->data,
-				  node_error(node));
-	else if (node_is_blank(node))
-		r = recovery_fail(recovery->error, EX_DATAERR,
-				  "data directory %s belongs to no cluster: there is nothing to recover",
-				  recovery->config->data);
-	else
-		r = check_member(recovery, node);
-	return r;
+		return recovery_fail(recovery->error, EX_DATAERR, "data directory %s: %s", recovery->config->data,
+				     node_error(node));
+	if (node_is_blank(node))
+		return recovery_fail(recovery->error, EX_DATAERR,
+				     "data directory %s belongs to no cluster: there is nothing to recover",
+				     recovery->config->data);
+	return check_member(recovery, node);
 }
 
 static int inspect(struct recovery *recovery) {
@@ -357,8 +349,7 @@ static int check_old_cluster(struct recovery *recovery) {
 	twin_close(&twin);
 	if (started)
 		old_cluster_ask(&recovery->old, recovery->config, node, &store);
-	if (node)
-		node_free(node);
+	node_free(node);
 	r = old_cluster_check(&recovery->old, recovery->config, recovery->error);
 	if (r != 0)
 		old_cluster_describe(&recovery->old, recovery->out);

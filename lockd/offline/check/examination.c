@@ -239,7 +239,7 @@ static void examine_entries(struct examiner *examiner, const struct logdb_group 
 			&error);
 }
 
-static bool examine_log(struct examiner *examiner, const struct audit *audit) {
+static void examine_log(struct examiner *examiner, const struct audit *audit) {
 	struct examination *result = examiner->result;
 	struct store_error error;
 
@@ -249,13 +249,12 @@ static bool examine_log(struct examiner *examiner, const struct audit *audit) {
 	result->log.open =
 		is_usable(examiner, logdb_open(&examiner->log, &examiner->folder, false, NULL, audit, &error), &error);
 	if (!result->log.open)
-		return false;
+		return;
 	result->log_identity = examiner->log.identity;
 	result->n_log_groups = examiner->log.n_groups;
 	memcpy(result->log_groups, examiner->log.groups, sizeof result->log_groups);
 	for (size_t i = 0; i < examiner->log.n_groups; i++)
 		examine_entries(examiner, &examiner->log.groups[i]);
-	return true;
 }
 
 static int count_row(void *context, uint64_t id, const void *record, size_t n, struct store_error *error) {
@@ -281,7 +280,7 @@ static void examine_rows(struct examiner *examiner, size_t i) {
 			&error);
 }
 
-static bool examine_state(struct examiner *examiner, const struct audit *audit) {
+static void examine_state(struct examiner *examiner, const struct audit *audit) {
 	struct examination *result = examiner->result;
 	const struct node_uuid *uuid = examiner->superblock.path ? &examiner->superblock.uuid : NULL;
 	struct store_error error;
@@ -292,12 +291,11 @@ static bool examine_state(struct examiner *examiner, const struct audit *audit) 
 	result->state.open = is_usable(
 		examiner, statedb_open(&examiner->state, &examiner->folder, false, uuid, audit, &error), &error);
 	if (!result->state.open)
-		return false;
+		return;
 	result->n_state_groups = examiner->state.n_groups;
 	memcpy(result->state_groups, examiner->state.groups, sizeof result->state_groups);
 	for (size_t i = 0; i < examiner->state.n_groups; i++)
 		examine_rows(examiner, i);
-	return true;
 }
 
 /* ---- Between the parts --------------------------------------------------------------------------------------------
@@ -371,10 +369,10 @@ static void examine_parts(struct examiner *examiner) {
 		return;
 	examine_log_wal(examiner, has_superblock);
 	before = examiner->result->n_damages;
-	(void)examine_log(examiner, &audit);
+	examine_log(examiner, &audit);
 	before = examiner->result->n_damages - before;
 	examine_state_wal(examiner);
-	(void)examine_state(examiner, &audit);
+	examine_state(examiner, &audit);
 	examine_relations(examiner, before);
 	logdb_close(&examiner->log, false);
 	statedb_close(&examiner->state, false);

@@ -88,5 +88,6 @@ int examination_print_json(const struct examination *examination, FILE *out);
 
 /* The whole command: exit status 0, EX_DATAERR, EX_NOINPUT or EX_IOERR; a failure is said on stderr. */
 int examination_main(const char *folder, bool json);
+const char *member_role_name(const struct node_member *member);
 
 #endif

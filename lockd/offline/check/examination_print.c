@@ -192,7 +192,7 @@ static void print_findings(const struct examination *examination, bool damage, c
 		row(out, "…", "%llu more", number(examination->n_damages - examination->n_findings));
 }
 
-static const char *role_of(const struct node_member *member) {
+const char *member_role_name(const struct node_member *member) {
 	if (member->roles & RAFT_ROLE_LEARNER)
 		return "learner";
 	return member->roles & RAFT_ROLE_VOTER ? "voter" : "voter, being removed";
@@ -220,7 +220,7 @@ static void print_content(const struct examination *examination, FILE *out) {
 		char name[16];
 
 		(void)snprintf(name, sizeof name, "node %u", member->node);
-		row(out, name, "%s, %s%s", role_of(member),
+		row(out, name, "%s, %s%s", member_role_name(member),
 		    member->peer_address ? member->peer_address : "address not known",
 		    examination->members[i].self ? ", this directory" : "");
 	}

@@ -160,19 +160,13 @@ static int overlay_truncate(sqlite3_file *base, sqlite3_int64 bytes) {
 	return SQLITE_OK;
 }
 
-static int overlay_sync(sqlite3_file *base, int flags) {
-	(void)base;
-	(void)flags;
-	return SQLITE_OK;
-}
-
 static int overlay_size(sqlite3_file *base, sqlite3_int64 *ret) {
 	*ret = file_of(base)->bytes;
 	return SQLITE_OK;
 }
 
-/* Whoever examines a folder holds its lock; there is nobody else. */
-static int overlay_lock(sqlite3_file *base, int level) {
+/* For syncs and locks. Nothing reaches the disk, and whoever examines a folder holds its lock. */
+static int overlay_ignore(sqlite3_file *base, int level) {
 	(void)base;
 	(void)level;
 	return SQLITE_OK;
@@ -208,10 +202,10 @@ static const sqlite3_io_methods methods = {
 	.xRead = overlay_read,
 	.xWrite = overlay_write,
 	.xTruncate = overlay_truncate,
-	.xSync = overlay_sync,
+	.xSync = overlay_ignore,
 	.xFileSize = overlay_size,
-	.xLock = overlay_lock,
-	.xUnlock = overlay_lock,
+	.xLock = overlay_ignore,
+	.xUnlock = overlay_ignore,
 	.xCheckReservedLock = overlay_is_reserved,
 	.xFileControl = overlay_control,
 	.xSectorSize = overlay_sector_bytes,
