@@ -147,13 +147,14 @@ static int remove_files(struct generator *generator, enum removal removal) {
 	for (size_t i = 0; r == 0 && i < listing.n; i++) {
 		const char *name = listing.entries[i]->d_name;
 		struct place place;
-		bool edited, recorded = false;
+		enum managed_state state;
+		bool recorded = false;
 
 		if (listing.entries[i]->d_type == DT_DIR ||
 		    (removal != REMOVE_ALL && !is_of_former_user(generator, name) && !is_former_input(generator, name)))
 			continue;
 		if ((r = locate(generator->authority, generator->directory, name, &place)) == 0 &&
-		    (r = managed_file_is_edited(&place.file, &edited, &recorded)) == 0 && recorded)
+		    (r = managed_file_state(&place.file, &state, &recorded)) == 0 && recorded)
 			r = managed_file_remove(&place.file);
 	}
 	listing_free(&listing);
@@ -366,16 +367,17 @@ static int locate_settings(const struct authority *authority, const struct setup
 static int adopt_edit(const struct authority *authority, const struct authority *other, const struct setup_host *host,
 		      const char *part, const char *name) {
 	char directory[PATH_BYTES_MAX], hosts[PATH_BYTES_MAX], parent[PATH_BYTES_MAX];
-	bool is_edited, is_recorded, is_own_edited, is_own_recorded;
+	enum managed_state state, own_state;
+	bool is_recorded, is_own_recorded;
 	struct place own, theirs;
 	int r;
 
 	if ((r = locate_settings(other, host, part, name, directory, &theirs)) ||
 	    (r = locate_settings(authority, host, part, name, directory, &own)) ||
-	    (r = managed_file_is_edited(&theirs.file, &is_edited, &is_recorded)) ||
-	    (r = managed_file_is_edited(&own.file, &is_own_edited, &is_own_recorded)))
+	    (r = managed_file_state(&theirs.file, &state, &is_recorded)) ||
+	    (r = managed_file_state(&own.file, &own_state, &is_own_recorded)))
 		return r;
-	if (!is_edited || is_own_edited || (!is_recorded && files_are_there(own.path)))
+	if (state < MANAGED_EDITED || own_state >= MANAGED_EDITED || (!is_recorded && files_are_there(own.path)))
 		return 0;
 	/* Without a record, the next run offers its own version as NAME.new, in case the edited one is out of date. */
 	if ((r = managed_file_remove(&own.file)) || (r = directory_enter(authority->directory, "hosts", hosts)) ||

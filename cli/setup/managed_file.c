@@ -189,21 +189,12 @@ static enum managed_state state_of(const struct versions *versions) {
 	return *versions->recorded ? MANAGED_EDITED : MANAGED_FOREIGN;
 }
 
-int managed_file_state(const struct managed_file *file, enum managed_state *ret) {
-	struct versions versions;
+int managed_file_state(const struct managed_file *file, enum managed_state *ret, bool *ret_recorded) {
+	struct versions versions = {0};
 	int r = read_versions(file, &versions);
 
-	if (r == 0)
-		*ret = state_of(&versions);
-	return r;
-}
-
-int managed_file_is_edited(const struct managed_file *file, bool *ret_edited, bool *ret_recorded) {
-	struct versions versions;
-	int r = read_versions(file, &versions);
-
-	*ret_edited = r == 0 && *versions.present && strcmp(versions.present, versions.recorded) != 0;
-	*ret_recorded = r == 0 && *versions.recorded;
+	*ret = state_of(&versions);
+	*ret_recorded = *versions.recorded;
 	return r;
 }
 
@@ -261,10 +252,12 @@ int managed_file_write(const struct managed_file *file, bool *changed) {
 
 int managed_file_remove(const struct managed_file *file) {
 	char record[PATH_BYTES_MAX];
-	bool edited, recorded;
-	int r = managed_file_is_edited(file, &edited, &recorded);
+	enum managed_state state;
+	bool recorded;
+	int r = managed_file_state(file, &state, &recorded);
 
-	if (r || (edited && !files_name_ends_with(file->path, ".key")) || (r = record_path(file, record)))
+	if (r || (state >= MANAGED_EDITED && !files_name_ends_with(file->path, ".key")) ||
+	    (r = record_path(file, record)))
 		return r;
 	if (unlink(file->path) < 0 && errno != ENOENT)
 		return setup_fail("remove", file->path);

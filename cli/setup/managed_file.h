@@ -36,8 +36,8 @@ enum managed_state {
 	MANAGED_ABSENT,
 	MANAGED_CURRENT,  /* it has the wanted contents */
 	MANAGED_OUTDATED, /* it has the contents that were provided earlier */
-	MANAGED_EDITED,
-	MANAGED_FOREIGN, /* it has other contents, and no record */
+	MANAGED_EDITED,   /* a file in this state or the next is never replaced */
+	MANAGED_FOREIGN,  /* it has other contents, and no record */
 };
 
 /* Leaves ret->bytes NULL if `optional` is set and the file does not exist. */
@@ -46,13 +46,12 @@ void contents_hash(const char *bytes, size_t n, char ret[HASH_TEXT_BYTES]);
 /* Replaces the file atomically, whatever it contains. It uses only the path, the contents, the mode and the owner. */
 int managed_file_replace(const struct managed_file *file);
 
-int managed_file_state(const struct managed_file *file, enum managed_state *ret);
+/* A file that is given without contents is never current. */
+int managed_file_state(const struct managed_file *file, enum managed_state *ret, bool *ret_recorded);
 /* Brings the file up to date unless it was edited. Sets *changed if it writes the file, and otherwise leaves it. */
 int managed_file_write(const struct managed_file *file, bool *changed);
 /* Removes the file and its record, unless it was edited. A key is removed in any case. Does not use the contents. */
 int managed_file_remove(const struct managed_file *file);
-/* Whether the file exists, and differs from the contents that were last provided. Does not use the contents. */
-int managed_file_is_edited(const struct managed_file *file, bool *ret_edited, bool *ret_recorded);
 
 /* Whether the file is a certificate, key, key set, CRL or user file. */
 bool managed_file_grants_access(const char *path);

@@ -110,7 +110,6 @@ static bool has_no_settings(const char *path) {
 static int read_file(const struct part *part, const char *name, struct part_file *ret) {
 	const bool is_settings = strcmp(name, part->settings_name) == 0, is_key = files_name_ends_with(name, ".key");
 	struct managed_file *file = &ret->file;
-	bool is_edited;
 	int r;
 
 	*file = (struct managed_file){.path = ret->path,
@@ -133,9 +132,7 @@ static int read_file(const struct part *part, const char *name, struct part_file
 		file->mode = MODE_GROUP_FILE;
 		file->group = part->group;
 	}
-	r = managed_file_state(file, &ret->state);
-	if (r == 0)
-		r = managed_file_is_edited(file, &is_edited, &ret->was_provided);
+	r = managed_file_state(file, &ret->state, &ret->was_provided);
 	if (r == 0 && is_settings && ret->state == MANAGED_FOREIGN && has_no_settings(ret->path))
 		ret->state = MANAGED_ABSENT;
 	return r;
