@@ -113,7 +113,9 @@ void authority_close(struct authority *authority) {
 }
 
 int authority_record(struct authority *authority, const char *subject, const char *property, const char *value) {
-	return history_set(&authority->history, authority->directory, subject, property, value);
+	if (history_is(&authority->history, subject, property, value))
+		return 0;
+	return history_add(&authority->history, authority->directory, subject, property, value);
 }
 
 /* ---- Issued certificates ---------------------------------------------------------------------------------------- */

@@ -38,7 +38,7 @@ void authority_close(struct authority *authority);
 /* Loads the CAs again after their files have changed. */
 int authority_load_cas(struct authority *authority);
 
-/* Like history_set(). */
+/* Adds a line to the history, unless `value` is the latest one. */
 int authority_record(struct authority *authority, const char *subject, const char *property, const char *value);
 
 /* Adds the certificate to issued/, unless it is there. */

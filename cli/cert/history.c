@@ -203,13 +203,6 @@ int history_add(struct history *history, const char *directory, const char *subj
 	return r ? r : store(history, directory);
 }
 
-int history_set(struct history *history, const char *directory, const char *subject, const char *property,
-		const char *value) {
-	return history_is(history, subject, property, value)
-		       ? 0
-		       : history_add(history, directory, subject, property, value);
-}
-
 int history_merge(struct history *history, const char *directory, const struct history *other) {
 	int r = 0;
 

@@ -41,10 +41,8 @@ size_t history_count_missing(const struct history *history, const struct history
 /* Prints the latest of those lines to standard error. */
 void history_print_missing(const struct history *history, const struct history *other);
 
-/* These also write the file in `directory`. history_set() does nothing if `value` is the latest one. */
+/* These also write the file in `directory`. */
 int history_add(struct history *history, const char *directory, const char *subject, const char *property,
-		const char *value);
-int history_set(struct history *history, const char *directory, const char *subject, const char *property,
 		const char *value);
 int history_merge(struct history *history, const char *directory, const struct history *other);
 

@@ -94,7 +94,7 @@ static int replace(const char *directory, const char *name, mode_t mode, BIO *bi
 	return r;
 }
 
-static BIO *certificate_text(X509 *cert, const STACK_OF(X509) * chain) {
+int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
 	BIO *bio = memory();
 
 	if (PEM_write_bio_X509(bio, cert) != 1)
@@ -102,19 +102,7 @@ static BIO *certificate_text(X509 *cert, const STACK_OF(X509) * chain) {
 	for (int i = 0; i < sk_X509_num(chain); i++)
 		if (PEM_write_bio_X509(bio, sk_X509_value(chain, i)) != 1)
 			certificate_fail("cannot encode a certificate");
-	return bio;
-}
-
-static BIO *key_text(EVP_PKEY *key) {
-	BIO *bio = memory();
-
-	if (PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) != 1)
-		certificate_fail("cannot encode a key");
-	return bio;
-}
-
-int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
-	return replace(directory, name, MODE_PUBLIC, certificate_text(cert, chain));
+	return replace(directory, name, MODE_PUBLIC, bio);
 }
 
 int files_replace_list(const char *directory, const char *name, X509_CRL *list, X509_CRL *second) {
@@ -126,7 +114,11 @@ int files_replace_list(const char *directory, const char *name, X509_CRL *list, 
 }
 
 int files_replace_key(const char *directory, const char *name, EVP_PKEY *key) {
-	return replace(directory, name, MODE_SECRET, key_text(key));
+	BIO *bio = memory();
+
+	if (PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) != 1)
+		certificate_fail("cannot encode a key");
+	return replace(directory, name, MODE_SECRET, bio);
 }
 
 static void append(BIO *bio, const char *text, size_t n) {

@@ -4,6 +4,7 @@
 #include "cli/base/report.h"
 #include "cli/cert/directory.h"
 #include "cli/setup/inputs.h"
+#include "cli/setup/parts.h"
 #include "cli/setup/templates.h"
 #include "cli/setup/user_file.h"
 #include "cli/setup/user_list.h"
@@ -60,13 +61,6 @@ static int put(struct generator *generator, const char *name, struct contents co
 	return r;
 }
 
-static int remove_file(struct generator *generator, const char *name) {
-	struct place place;
-	int r = locate(generator->authority, generator->directory, name, &place);
-
-	return r ? r : managed_file_remove(&place.file);
-}
-
 /* Writes the text that has been printed to generator->out since the previous call. */
 static int put_text(struct generator *generator, const char *name, mode_t mode) {
 	int r;
@@ -102,16 +96,17 @@ static int put_copies(struct generator *generator, const char *who, const char *
 	return r;
 }
 
-/* Makes hosts/HOST/PART the directory that is being filled, or hosts/HOST if `part` is NULL. */
-static int select_directory(struct generator *generator, const struct setup_host *host, const char *part) {
+/* Gets the path of hosts/HOST/PART, or of hosts/HOST if `part` is NULL. */
+static int host_directory(const struct authority *authority, const struct setup_host *host, const char *part,
+			  char ret[PATH_BYTES_MAX]) {
 	char hosts[PATH_BYTES_MAX];
-	int r = files_path(hosts, generator->authority->directory, "hosts", NULL);
+	int r = files_path(hosts, authority->directory, "hosts", NULL);
 
-	return r ? r : files_path(generator->directory, hosts, host->name, part);
+	return r ? r : files_path(ret, hosts, host->name, part);
 }
 
 static int enter(struct generator *generator, const struct setup_host *host, const char *part) {
-	int r = select_directory(generator, host, part);
+	int r = host_directory(generator->authority, host, part, generator->directory);
 
 	return r ? r : directory_make(generator->directory, 0700);
 }
@@ -120,8 +115,7 @@ static int enter(struct generator *generator, const struct setup_host *host, con
 static bool is_of_former_user(const struct generator *generator, const char *name) {
 	const size_t n = strlen(name) - strlen("user-.crt");
 
-	if (strncmp(name, "user-", strlen("user-")) != 0 ||
-	    (!files_name_ends_with(name, ".crt") && !files_name_ends_with(name, ".key")))
+	if (!part_is_user_file(name))
 		return false;
 	for (const struct setup_user *user = generator->users.users; user < generator->users.users + generator->users.n;
 	     user++)
@@ -164,7 +158,7 @@ static int remove_files(struct generator *generator, enum removal removal) {
 }
 
 static int remove_part(struct generator *generator, const struct setup_host *host, const char *part) {
-	int r = select_directory(generator, host, part);
+	int r = host_directory(generator->authority, host, part, generator->directory);
 
 	return r ? r : remove_files(generator, REMOVE_ALL);
 }
@@ -280,9 +274,12 @@ static int generate_host(struct generator *generator, const struct setup_host *h
 /* ---- Clients ---------------------------------------------------------------------------------------------------- */
 
 static int generate_prometheus(struct generator *generator) {
+	struct place place;
+	int r = locate(generator->authority, generator->authority->directory, "prometheus.yml", &place);
+
+	if (r || !generator->hosts.has_metrics)
+		return r ? r : managed_file_remove(&place.file);
 	memcpy(generator->directory, generator->authority->directory, PATH_BYTES_MAX);
-	if (!generator->hosts.has_metrics)
-		return remove_file(generator, "prometheus.yml");
 	template_prometheus(generator->out, &generator->hosts);
 	return put_text(generator, "prometheus.yml", MODE_PUBLIC_FILE);
 }
@@ -352,17 +349,6 @@ int setup_generate(struct authority *authority, bool *ret_changed) {
 
 /* ---- Edits in another copy -------------------------------------------------------------------------------------- */
 
-static int locate_settings(const struct authority *authority, const struct setup_host *host, const char *part,
-			   const char *name, char ret_directory[PATH_BYTES_MAX], struct place *ret) {
-	char hosts[PATH_BYTES_MAX];
-	int r;
-
-	if ((r = files_path(hosts, authority->directory, "hosts", NULL)) ||
-	    (r = files_path(ret_directory, hosts, host->name, part)))
-		return r;
-	return locate(authority, ret_directory, name, ret);
-}
-
 /* An export has no records, so its settings may just be older. They are used only where this copy has none. */
 static int adopt_edit(const struct authority *authority, const struct authority *other, const struct setup_host *host,
 		      const char *part, const char *name) {
@@ -372,8 +358,8 @@ static int adopt_edit(const struct authority *authority, const struct authority 
 	struct place own, theirs;
 	int r;
 
-	if ((r = locate_settings(other, host, part, name, directory, &theirs)) ||
-	    (r = locate_settings(authority, host, part, name, directory, &own)) ||
+	if ((r = host_directory(other, host, part, directory)) || (r = locate(other, directory, name, &theirs)) ||
+	    (r = host_directory(authority, host, part, directory)) || (r = locate(authority, directory, name, &own)) ||
 	    (r = managed_file_state(&theirs.file, &state, &is_recorded)) ||
 	    (r = managed_file_state(&own.file, &own_state, &is_own_recorded)))
 		return r;
