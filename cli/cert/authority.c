@@ -158,7 +158,7 @@ static int take(STACK_OF(X509) * issued, const char *path, const char *who) {
 
 int authority_issued(const struct authority *authority, const char *who, STACK_OF(X509) * *ret) {
 	char directory[PATH_BYTES_MAX], path[PATH_BYTES_MAX];
-	struct listing listing = {0};
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = files_path(directory, authority->directory, "issued", NULL);
 
 	*ret = sk_X509_new_null();
@@ -170,6 +170,5 @@ int authority_issued(const struct authority *authority, const char *who, STACK_O
 		if (files_name_ends_with(name, ".crt") && (r = files_path(path, directory, name, NULL)) == 0)
 			r = take(*ret, path, who);
 	}
-	listing_free(&listing);
 	return r;
 }

@@ -30,6 +30,9 @@ struct authority {
 	struct history history;
 };
 
+/* Declares an authority that is closed at the end of the block, whether or not it has been opened. */
+#define AUTHORITY_SCOPED(name) struct authority name __attribute__((cleanup(authority_close))) = {.lock = -1}
+
 bool authority_exists(const char *directory);
 int authority_open(const char *directory, struct authority *ret);
 /* Creates the directory atomically, with a copy of the CA in `source`, or with a new CA if that is NULL. */

@@ -64,7 +64,7 @@ static int say_where_nodes_go(const struct authority *authority, const struct no
 
 int cert_nodes(const struct arguments *arguments) {
 	struct issuing_choices choices;
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	bool changed[NODES_MAX] = {0}, any = false;
 	struct nodes nodes;
 	int r;
@@ -81,7 +81,6 @@ int cert_nodes(const struct arguments *arguments) {
 	}
 	if (r == 0 && any)
 		r = say_where_nodes_go(&authority, &nodes, changed);
-	authority_close(&authority);
 	return r;
 }
 
@@ -100,18 +99,15 @@ static int issue_user(struct authority *authority, const char *name, int days) {
 }
 
 int cert_user(const struct arguments *arguments) {
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
 		r = issuing_check_user(arguments, arguments->names[i]);
 	if (r == 0)
 		r = authority_open(arguments->dir, &authority);
-	if (r)
-		return r;
 	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
 		r = issue_user(&authority, arguments->names[i], (int)arguments->days);
-	authority_close(&authority);
 	if (r == 0)
 		puts("\nCopy the files to the user's ~/.config/lockd, and keep user.key private.\n"
 		     "Add to lockctl.conf in that directory:\n"
@@ -126,7 +122,7 @@ int cert_user(const struct arguments *arguments) {
 
 int cert_gateway(const struct arguments *arguments) {
 	struct issuing_choices choices;
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	struct hosts own;
 	bool any = false;
 	int r = issuing_parse_choices(arguments, &choices);
@@ -146,7 +142,6 @@ int cert_gateway(const struct arguments *arguments) {
 		holder_format(HOLDER_GATEWAY, own.names[0], who);
 		r = certify_server(&authority, who, &own, &choices, &any);
 	}
-	authority_close(&authority);
 	if (r == 0 && any)
 		puts("\nCopy each gateway's files to its host, and keep gateway.key private. Options:\n"
 		     "  lockd-web:    --https-cert gateway.crt --https-key gateway.key --host HOST\n"

@@ -91,7 +91,7 @@ static int print_rows(const struct authority *authority, const STACK_OF(X509) * 
 
 int cert_ls(const struct arguments *arguments) {
 	STACK_OF(X509) * issued;
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	int r = authority_open(arguments->dir, &authority);
 
 	if (r)
@@ -106,6 +106,5 @@ int cert_ls(const struct arguments *arguments) {
 		report("cert ls: warning: the old CA is still trusted; the next step is 'lockctl cert replace-ca %s'",
 		       authority.next.signer.cert ? "switch" : "finish");
 	sk_X509_pop_free(issued, X509_free);
-	authority_close(&authority);
 	return r;
 }

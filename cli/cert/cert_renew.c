@@ -89,7 +89,7 @@ static int renew_named(struct authority *authority, const struct arguments *argu
 }
 
 int cert_renew(const struct arguments *arguments) {
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	size_t n = arguments->n_names;
 	int r = 0;
 
@@ -100,7 +100,6 @@ int cert_renew(const struct arguments *arguments) {
 	if (r)
 		return r;
 	r = n > 0 ? renew_named(&authority, arguments) : renew_due(&authority, (int)arguments->days, &n);
-	authority_close(&authority);
 	if (r == 0 && n > 0 && host_list_exists(arguments->dir))
 		instructions_for_clients(arguments->dir);
 	else if (r == 0 && n > 0)

@@ -50,7 +50,7 @@ static int revoke(struct authority *authority, const char *who) {
 int cert_revoke(const struct arguments *arguments) {
 	bool revoked[ARGUMENT_NAMES_MAX] = {0}, any = false;
 	char root[WHO_BYTES_MAX];
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	struct host_list hosts;
 	int r = open_for_holders(arguments, &authority, &hosts);
 
@@ -76,7 +76,6 @@ int cert_revoke(const struct arguments *arguments) {
 	else if (any &&
 		 instructions_after_revocation(&authority, &hosts, arguments->names, revoked, arguments->n_names))
 		r = EXIT_OTHER;
-	authority_close(&authority);
 	return r;
 }
 
@@ -105,7 +104,7 @@ static int reinstate_root(struct authority *authority, const struct host_list *h
 }
 
 int cert_reinstate(const struct arguments *arguments) {
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	struct host_list hosts;
 	size_t n = 0;
 	int r = open_for_holders(arguments, &authority, &hosts);
@@ -119,7 +118,6 @@ int cert_reinstate(const struct arguments *arguments) {
 	for (size_t i = 0; i < n; i++)
 		if (reinstate_root(&authority, &hosts, arguments->names[i]) != 0)
 			r = EXIT_OTHER;
-	authority_close(&authority);
 	if (n > 0)
 		puts("\nThe old certificates stay revoked, so copy the new files to wherever the old\n"
 		     "ones are used. Bearer tokens are unchanged.");

@@ -80,7 +80,7 @@ static int read_own_certificate(const char *directory, const char *who, X509 **r
 
 static int list_kind(const struct authority *authority, enum holder_kind kind, struct holder_list *list) {
 	char path[PATH_BYTES_MAX], directory[PATH_BYTES_MAX];
-	struct listing listing = {0};
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	void *more;
 	int r;
 
@@ -101,7 +101,6 @@ static int list_kind(const struct authority *authority, enum holder_kind kind, s
 		list->n += cert != NULL;
 		X509_free(cert);
 	}
-	listing_free(&listing);
 	return r;
 }
 
@@ -142,7 +141,7 @@ static bool was_revoked_later(const struct authority *authority, const char *who
 static int find_revoked(const struct authority *authority, const char *who, char ret_directory[PATH_BYTES_MAX],
 			X509 **ret) {
 	char revoked[PATH_BYTES_MAX], directory[PATH_BYTES_MAX], prefix[WHO_BYTES_MAX + 1];
-	struct listing listing = {0};
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = files_path(revoked, authority->directory, "revoked", NULL);
 
 	(void)snprintf(prefix, sizeof prefix, "%s.", who);
@@ -163,7 +162,6 @@ static int find_revoked(const struct authority *authority, const char *who, char
 			X509_free(cert);
 		}
 	}
-	listing_free(&listing);
 	return r;
 }
 

@@ -274,7 +274,7 @@ static int set_revoked_aside(struct merge *merge) {
 /* Copies what a reinstatement needs. The directories of replaced CAs stay where they are. */
 static int copy_revoked(const char *source, const char *revoked, const char *name) {
 	char from[PATH_BYTES_MAX], to[PATH_BYTES_MAX], temporary[PATH_BYTES_MAX], path[PATH_BYTES_MAX];
-	struct listing files = {0};
+	struct listing files __attribute__((cleanup(listing_free))) = {};
 	int r;
 
 	if ((r = files_path(from, source, name, NULL)) || (r = files_path(to, revoked, name, NULL)) ||
@@ -290,20 +290,18 @@ static int copy_revoked(const char *source, const char *revoked, const char *nam
 		r = files_fail(to);
 	if (r)
 		directory_remove(temporary);
-	listing_free(&files);
 	return r;
 }
 
 static int merge_revoked(const struct merge *merge) {
 	char source[PATH_BYTES_MAX], revoked[PATH_BYTES_MAX];
-	struct listing listing = {0};
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = files_path(source, merge->other->directory, "revoked", NULL);
 
 	if (r == 0 && (r = directory_list(source, &listing)) == 0 && listing.n > 0)
 		r = directory_enter(merge->own->directory, "revoked", revoked);
 	for (size_t i = 0; r == 0 && i < listing.n; i++)
 		r = copy_revoked(source, revoked, listing.entries[i]->d_name);
-	listing_free(&listing);
 	return r;
 }
 

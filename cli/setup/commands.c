@@ -14,20 +14,17 @@ int setup_require_hosts(const struct arguments *arguments) {
 }
 
 int setup_refresh(const char *directory) {
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	struct host_list list;
 	bool changed = false;
 	int r;
 
 	if (!host_list_exists(directory))
 		return 0;
-	if ((r = authority_open(directory, &authority)))
+	if ((r = authority_open(directory, &authority)) || (r = host_list_read(&authority, &list)) ||
+	    (r = setup_generate(&authority, &changed)))
 		return r;
-	r = host_list_read(&authority, &list);
-	if (r == 0)
-		r = setup_generate(&authority, &changed);
-	if (r == 0 && changed)
+	if (changed)
 		instructions_to_install(authority.directory, &list);
-	authority_close(&authority);
-	return r;
+	return 0;
 }

@@ -80,7 +80,7 @@ static int stage_file(const struct part *part, const struct part_file *file, con
 /* Links the other files of `directory`, which edited settings may name. */
 static int link_others(const char *directory, const char *prefix, const char *stage) {
 	char path[PATH_BYTES_MAX], link[PATH_BYTES_MAX];
-	struct listing listing;
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = directory_list(directory, &listing);
 
 	for (size_t i = 0; r == 0 && i < listing.n; i++) {
@@ -90,7 +90,6 @@ static int link_others(const char *directory, const char *prefix, const char *st
 		    (r = files_path(link, stage, name, NULL)) == 0 && symlink(path, link) < 0 && errno != EEXIST)
 			r = setup_fail("create", link);
 	}
-	listing_free(&listing);
 	return r;
 }
 

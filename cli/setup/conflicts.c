@@ -65,7 +65,7 @@ static bool names_certificate(const char *users, const char *name) {
 /* Prints each user whom the gateway would lose, and adds their number to *n. */
 static int print_dropped_users(const struct delivery *delivery, const struct part *part, size_t *n) {
 	const struct part_file *users = part_find(part, USER_FILE);
-	struct listing listing = {0};
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	struct contents present = {0};
 	int r = 0;
 
@@ -82,7 +82,6 @@ static int print_dropped_users(const struct delivery *delivery, const struct par
 		       (int)(strlen(name) - strlen("user-.crt")), name + strlen("user-"));
 		++*n;
 	}
-	listing_free(&listing);
 	free(present.bytes);
 	return r;
 }

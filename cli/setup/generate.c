@@ -135,7 +135,7 @@ enum removal { REMOVE_FORMER, REMOVE_ALL };
 
 /* Files that the operator has added or edited stay, and with them the directory. */
 static int remove_files(struct generator *generator, enum removal removal) {
-	struct listing listing;
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = directory_list(generator->directory, &listing);
 
 	for (size_t i = 0; r == 0 && i < listing.n; i++) {
@@ -151,7 +151,6 @@ static int remove_files(struct generator *generator, enum removal removal) {
 		    (r = managed_file_state(&place.file, &state, &recorded)) == 0 && recorded)
 			r = managed_file_remove(&place.file);
 	}
-	listing_free(&listing);
 	if (removal == REMOVE_ALL)
 		(void)rmdir(generator->directory);
 	return r;

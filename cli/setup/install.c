@@ -25,7 +25,7 @@ static int remove_installed(const char *path) {
 /* The key goes first, because the certificate is needed to recognize it. */
 static int remove_former_users(const struct delivery *delivery, const char *directory, bool is_installed) {
 	char path[PATH_BYTES_MAX];
-	struct listing listing;
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = directory_list(directory, &listing);
 
 	for (size_t i = listing.n; r == 0 && i > 0; i--) {
@@ -39,14 +39,13 @@ static int remove_former_users(const struct delivery *delivery, const char *dire
 		else
 			(void)unlink(path); /* The source can be read-only. */
 	}
-	listing_free(&listing);
 	return r;
 }
 
 /* A revoked gateway would go on serving with its users' keys. */
 static int withdraw(const struct part *part) {
 	char path[PATH_BYTES_MAX];
-	struct listing listing = {0};
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	bool was_disabled;
 	int r = service_deactivate(part->unit, &was_disabled);
 
@@ -62,7 +61,6 @@ static int withdraw(const struct part *part) {
 		if (listing.entries[i - 1]->d_type != DT_DIR &&
 		    (r = files_path(path, part->directory, listing.entries[i - 1]->d_name, NULL)) == 0)
 			r = remove_installed(path);
-	listing_free(&listing);
 	if (r == 0)
 		print_status(part, "stopped and disabled, because its certificate is revoked");
 	return r;
@@ -201,7 +199,7 @@ static int install_all(const struct delivery *delivery) {
 int setup_install(const struct arguments *arguments) {
 	const char *directory = arguments->operands[0];
 	char path[PATH_BYTES_MAX];
-	struct delivery delivery;
+	struct delivery delivery __attribute__((cleanup(delivery_free))) = {};
 	int r = files_path(path, directory, "node", "lockd.conf");
 
 	if (r)
@@ -217,9 +215,8 @@ int setup_install(const struct arguments *arguments) {
 		return EXIT_USAGE;
 	}
 	(void)setvbuf(stdout, NULL, _IOLBF, 0); /* Errors then appear beside the service that they concern. */
-	r = delivery_read(directory, &delivery);
-	if (r == 0 && (r = conflicts_check(&delivery, arguments_given(arguments, OPTION_FORCE))) == 0)
-		r = install_all(&delivery);
-	delivery_free(&delivery);
-	return r;
+	if ((r = delivery_read(directory, &delivery)) ||
+	    (r = conflicts_check(&delivery, arguments_given(arguments, OPTION_FORCE))))
+		return r;
+	return install_all(&delivery);
 }

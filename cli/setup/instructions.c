@@ -129,7 +129,7 @@ static void print_directory_option(const struct authority *authority) {
 static int name_exposed_users(const struct authority *authority) {
 	const char *heading = "\nThat host still has the keys and bearer tokens of these users, and they stay valid.\n"
 			      "Unless you erase its disk, replace each user, and give its clients the new files:\n";
-	struct user_list list;
+	struct user_list list __attribute__((cleanup(user_list_free))) = {};
 	int r = user_list_read(authority, &list);
 
 	for (size_t i = 0; r == 0 && i < list.n; i++) {
@@ -142,7 +142,6 @@ static int name_exposed_users(const struct authority *authority) {
 		putchar('\n');
 		heading = "";
 	}
-	user_list_free(&list);
 	return r;
 }
 

@@ -151,7 +151,7 @@ static bool is_wanted(const struct delivery *delivery, const struct part *part, 
 
 static int read_part(const struct delivery *delivery, struct part *part) {
 	char path[PATH_BYTES_MAX];
-	struct listing listing = {0};
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = files_path(part->source, delivery->directory, part->name, NULL);
 
 	/* Edited settings outlast the other files of a revoked part. */
@@ -170,7 +170,6 @@ static int read_part(const struct delivery *delivery, struct part *part) {
 	for (size_t i = 0; r == 0 && part->files && i < listing.n; i++)
 		if (is_wanted(delivery, part, listing.entries[i]->d_name))
 			r = read_file(part, listing.entries[i]->d_name, &part->files[part->n_files++]);
-	listing_free(&listing);
 	return r;
 }
 

@@ -90,7 +90,7 @@ static int export_holder(struct authority *authority, const struct part *part, c
 /* The host keeps its copy of a removed file, because a gateway reads it until its restart. */
 static int export_inputs(const struct authority *authority, const struct part *part) {
 	char path[PATH_BYTES_MAX];
-	struct listing listing;
+	struct listing listing __attribute__((cleanup(listing_free))) = {};
 	int r = directory_list(part->directory, &listing);
 
 	for (size_t i = 0; r == 0 && i < listing.n; i++) {
@@ -100,7 +100,6 @@ static int export_inputs(const struct authority *authority, const struct part *p
 		    (r = files_path(path, part->directory, name, NULL)) == 0)
 			r = files_copy(path, authority->directory, name);
 	}
-	listing_free(&listing);
 	return r;
 }
 
@@ -173,16 +172,14 @@ static int export_parts(struct authority *authority, const struct part parts[N_P
 }
 
 static int export_all(const struct part parts[N_PARTS], const char *directory) {
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	int r;
 
 	if ((r = export_ca(&parts[PART_NODE], directory)) ||
 	    (files_are_there(INSTALLED_HISTORY) && (r = files_copy(INSTALLED_HISTORY, directory, HISTORY_FILE))) ||
 	    (r = authority_open(directory, &authority)))
 		return r;
-	r = export_parts(&authority, parts);
-	authority_close(&authority);
-	return r;
+	return export_parts(&authority, parts);
 }
 
 int setup_export(const struct arguments *arguments) {

@@ -355,14 +355,12 @@ static int add_hosts(struct authority *authority, const struct request *request)
 }
 
 int setup_hosts(const struct arguments *arguments) {
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	struct request request;
 	int r;
 
 	if ((r = parse_request(arguments, &request)) || (request.selects_all && (r = setup_require_hosts(arguments))) ||
 	    (r = issuing_open(arguments->dir, &authority)))
 		return r;
-	r = add_hosts(&authority, &request);
-	authority_close(&authority);
-	return r;
+	return add_hosts(&authority, &request);
 }

@@ -61,7 +61,7 @@ static int check_input(const struct authority *authority, const struct authority
 /* The files are copied last, so that a directory with another CA adds no trust. */
 static int merge_holders_and_inputs(struct authority *authority, const struct authority *other) {
 	const char *directory = authority->directory;
-	struct inputs theirs;
+	struct inputs theirs __attribute__((cleanup(inputs_free))) = {};
 	int r = inputs_read(other->directory, &theirs);
 
 	for (size_t i = 0; r == 0 && i < theirs.n; i++)
@@ -70,7 +70,6 @@ static int merge_holders_and_inputs(struct authority *authority, const struct au
 	for (const struct input *file = theirs.files; r == 0 && file < theirs.files + theirs.n; file++)
 		if (file->contents.n > 0 && !files_are_in(directory, file->name))
 			r = files_replace_text(directory, file->name, file->contents.bytes, file->contents.n);
-	inputs_free(&theirs);
 	return r;
 }
 
@@ -88,15 +87,11 @@ static int merge_setup(struct authority *authority, const struct authority *othe
 }
 
 static int merge_one(struct authority *authority, const char *source) {
-	struct authority other;
+	AUTHORITY_SCOPED(other);
 	int r = authority_open(source, &other);
 
-	if (r)
-		return r;
-	r = merge_setup(authority, &other);
-	if (r == 0)
+	if (r == 0 && (r = merge_setup(authority, &other)) == 0)
 		printf("Merged %s into %s.\n", other.directory, authority->directory);
-	authority_close(&other);
 	return r;
 }
 
@@ -133,7 +128,7 @@ static int update_hosts(struct authority *authority) {
 }
 
 int setup_merge(const struct arguments *arguments) {
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	size_t n_merged = 0;
 	int r = 0;
 
@@ -151,6 +146,5 @@ int setup_merge(const struct arguments *arguments) {
 		     "  lockctl cert replace-ca begin");
 	else if (r == 0)
 		puts("\nReplace the other copies with this directory, or merge it into them.");
-	authority_close(&authority);
 	return r;
 }

@@ -11,13 +11,12 @@
 #include <string.h>
 
 static int check_capacity(const struct authority *authority, const char *name) {
-	struct user_list list;
+	struct user_list list __attribute__((cleanup(user_list_free))) = {};
 	size_t others = 0;
 	int r = user_list_read(authority, &list);
 
 	for (size_t i = 0; i < list.n; i++)
 		others += list.users[i].token && strcmp(list.users[i].name, name) != 0;
-	user_list_free(&list);
 	if (r || others < LIMIT_GATEWAY_USERS_MAX)
 		return r;
 	report("setup user: cannot add %s: a gateway has at most %d users; remove one with 'lockctl cert revoke "
@@ -49,7 +48,7 @@ static int add_user(struct authority *authority, const char *name, int days, enu
 
 int setup_user(const struct arguments *arguments) {
 	static const char *const features[] = {FEATURE_TOKEN, NULL};
-	struct authority authority;
+	AUTHORITY_SCOPED(authority);
 	enum feature_choice token;
 	int r;
 
@@ -61,7 +60,5 @@ int setup_user(const struct arguments *arguments) {
 	    (r = features_parse(arguments, features, &token)) || (r = setup_require_hosts(arguments)) ||
 	    (r = authority_open(arguments->dir, &authority)))
 		return r;
-	r = add_user(&authority, arguments->operands[0], (int)arguments->days, token);
-	authority_close(&authority);
-	return r;
+	return add_user(&authority, arguments->operands[0], (int)arguments->days, token);
 }
