@@ -90,18 +90,15 @@ static enum lockd_status await_layout(struct lockd_client *client, const struct 
 	}
 }
 
-/* Requests a change with `ask` and waits for it. `judge`, if not NULL, derives the exit status from the final
+/* Waits for a change whose request has returned `status`. `judge`, if not NULL, derives the exit status from the final
  * layout. */
 static int arrange(struct lockd_client *client, const struct arguments *arguments, const struct slots *named,
-		   enum lockd_status (*ask)(struct lockd_client *, const struct arguments *),
-		   int (*judge)(const struct lockd_layout *, const struct arguments *)) {
+		   enum lockd_status status, int (*judge)(const struct lockd_layout *, const struct arguments *)) {
 	struct delayed_report delayed;
 	const char *verb = arguments->verb->name;
 	struct lockd_layout *layout;
-	enum lockd_status status;
 	int r;
 
-	status = ask(client, arguments);
 	if (status) {
 		r = report_refusal(client, verb, "cluster groups", status);
 		/* An unavailable group gives the same exit status whether a move is refused or times out. */
@@ -140,25 +137,10 @@ static int arrange(struct lockd_client *client, const struct arguments *argument
 	return r;
 }
 
-static enum lockd_status ask_grow(struct lockd_client *client, const struct arguments *arguments) {
-	return lockd_grow(client, arguments->numbers[0], arguments->timeout_ms);
-}
-
 int verb_cluster_grow(struct lockd_client *client, const struct arguments *arguments) {
-	return arrange(client, arguments, NULL, ask_grow, NULL);
-}
+	enum lockd_status status = lockd_grow(client, arguments->numbers[0], arguments->timeout_ms);
 
-static enum lockd_status ask_move(struct lockd_client *client, const struct arguments *arguments) {
-	const struct slots named = slots_named(arguments);
-	uint32_t slots[LOCKD_SLOTS];
-	size_t n = 0;
-
-	for (uint32_t i = 0; i < LOCKD_SLOTS; i++)
-		if (named.has[i])
-			slots[n++] = i;
-	if (arguments_given(arguments, OPTION_FORCE))
-		return lockd_force_move(client, slots, n, arguments->to, arguments->timeout_ms);
-	return lockd_move(client, slots, n, arguments->to, arguments->timeout_ms);
+	return arrange(client, arguments, NULL, status, NULL);
 }
 
 static int judge_move(const struct lockd_layout *layout, const struct arguments *arguments) {
@@ -182,14 +164,18 @@ static int judge_move(const struct lockd_layout *layout, const struct arguments 
 
 int verb_cluster_move(struct lockd_client *client, const struct arguments *arguments) {
 	const struct slots named = slots_named(arguments);
+	uint32_t slots[LOCKD_SLOTS];
+	enum lockd_status status;
+	size_t n = 0;
 
-	return arrange(client, arguments, &named, ask_move, judge_move);
-}
-
-static enum lockd_status ask_balance(struct lockd_client *client, const struct arguments *arguments) {
+	for (uint32_t i = 0; i < LOCKD_SLOTS; i++)
+		if (named.has[i])
+			slots[n++] = i;
 	if (arguments_given(arguments, OPTION_FORCE))
-		return lockd_force_balance(client, arguments->timeout_ms);
-	return lockd_balance(client, arguments->timeout_ms);
+		status = lockd_force_move(client, slots, n, arguments->to, arguments->timeout_ms);
+	else
+		status = lockd_move(client, slots, n, arguments->to, arguments->timeout_ms);
+	return arrange(client, arguments, &named, status, judge_move);
 }
 
 static int judge_balance(const struct lockd_layout *layout, const struct arguments *arguments) {
@@ -197,11 +183,11 @@ static int judge_balance(const struct lockd_layout *layout, const struct argumen
 }
 
 int verb_cluster_balance(struct lockd_client *client, const struct arguments *arguments) {
-	return arrange(client, arguments, NULL, ask_balance, judge_balance);
-}
+	enum lockd_status status = arguments_given(arguments, OPTION_FORCE)
+					   ? lockd_force_balance(client, arguments->timeout_ms)
+					   : lockd_balance(client, arguments->timeout_ms);
 
-static enum lockd_status ask_copies(struct lockd_client *client, const struct arguments *arguments) {
-	return lockd_set_copies(client, arguments->numbers[0], arguments->timeout_ms);
+	return arrange(client, arguments, NULL, status, judge_balance);
 }
 
 static int judge_copies(const struct lockd_layout *layout, const struct arguments *arguments) {
@@ -212,5 +198,7 @@ static int judge_copies(const struct lockd_layout *layout, const struct argument
 }
 
 int verb_cluster_copies(struct lockd_client *client, const struct arguments *arguments) {
-	return arrange(client, arguments, NULL, ask_copies, judge_copies);
+	enum lockd_status status = lockd_set_copies(client, arguments->numbers[0], arguments->timeout_ms);
+
+	return arrange(client, arguments, NULL, status, judge_copies);
 }
