@@ -381,7 +381,7 @@ static int take_number_operand(struct parse *parse, size_t i) {
 		return 0;
 	}
 	if (!strcmp(operand, "ID") || !strcmp(operand, "OLD") || !strcmp(operand, "NEW")) {
-		bool removes = !strcmp(operand, "OLD") || parse->arguments.verb->run == verb_cluster_remove;
+		bool removes = !strcmp(operand, "OLD") || parse->arguments.verb->role == LOCKD_MEMBER_ABSENT;
 
 		if (!parse_node_id(parse->words[i], removes, &number))
 			return refuse_node_id(parse->arguments.verb, "", operand, parse->words[i]);

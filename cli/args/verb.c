@@ -566,7 +566,8 @@ const struct verb verbs[] = {
 			       "  lockctl cluster add 4\n"
 			       "  lockctl cluster add 5 --learner --priority 0\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_add,
+		.run = verb_cluster_set_role,
+		.role = LOCKD_MEMBER_VOTER,
 	},
 	{
 		.name = "cluster remove",
@@ -582,7 +583,8 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl cluster remove 1\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_remove,
+		.run = verb_cluster_set_role,
+		.role = LOCKD_MEMBER_ABSENT,
 	},
 	{
 		.name = "cluster promote",
@@ -596,7 +598,8 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl cluster promote 5\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_promote,
+		.run = verb_cluster_set_role,
+		.role = LOCKD_MEMBER_VOTER,
 	},
 	{
 		.name = "cluster demote",
@@ -611,7 +614,8 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl cluster demote 2\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_demote,
+		.run = verb_cluster_set_role,
+		.role = LOCKD_MEMBER_LEARNER,
 	},
 	{
 		.name = "cluster spare",
@@ -631,7 +635,8 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl cluster spare 4\n",
 		.overrides = OVERRIDES(OVERRIDE_TIMEOUT_CHANGE),
-		.run = verb_cluster_spare,
+		.run = verb_cluster_set_role,
+		.role = LOCKD_MEMBER_SPARE,
 	},
 	{
 		.name = "cluster replace",

@@ -6,12 +6,12 @@
 
 #include "cli/args/option_table.h"
 
+#include <lockd/admin.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct arguments;
-struct lockd_client;
 struct sheet;
 
 enum { OPERANDS_MAX = 3 };
@@ -31,6 +31,7 @@ struct verb {
 	const char *description;              /* paragraphs and examples for --help */
 	int (*run)(const struct arguments *); /* returns the exit status of the process */
 	int (*run_with_client)(struct lockd_client *, const struct arguments *); /* used if `run` is NULL */
+	enum lockd_member_kind role; /* that verb_cluster_set_role() requests */
 	/* The help of the options that mean something else here than in option_rows, or NULL. */
 	const struct option_override *overrides;
 };
@@ -83,11 +84,7 @@ int verb_set_value(const struct arguments *arguments);
 int verb_backup(const struct arguments *arguments);
 int verb_singleton(const struct arguments *arguments);
 int verb_cluster_members(struct lockd_client *client, const struct arguments *arguments);
-int verb_cluster_add(const struct arguments *arguments);
-int verb_cluster_remove(const struct arguments *arguments);
-int verb_cluster_promote(const struct arguments *arguments);
-int verb_cluster_demote(const struct arguments *arguments);
-int verb_cluster_spare(const struct arguments *arguments);
+int verb_cluster_set_role(const struct arguments *arguments);
 int verb_cluster_replace(const struct arguments *arguments);
 int verb_cluster_change(const struct arguments *arguments);
 int verb_cluster_address(const struct arguments *arguments);

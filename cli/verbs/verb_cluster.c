@@ -324,25 +324,9 @@ static int change_one(const struct arguments *arguments, enum lockd_member_kind 
 	return change(arguments, &one, 1);
 }
 
-int verb_cluster_add(const struct arguments *arguments) {
+int verb_cluster_set_role(const struct arguments *arguments) {
 	return change_one(arguments,
-			  arguments_given(arguments, OPTION_LEARNER) ? LOCKD_MEMBER_LEARNER : LOCKD_MEMBER_VOTER);
-}
-
-int verb_cluster_remove(const struct arguments *arguments) {
-	return change_one(arguments, LOCKD_MEMBER_ABSENT);
-}
-
-int verb_cluster_promote(const struct arguments *arguments) {
-	return change_one(arguments, LOCKD_MEMBER_VOTER);
-}
-
-int verb_cluster_demote(const struct arguments *arguments) {
-	return change_one(arguments, LOCKD_MEMBER_LEARNER);
-}
-
-int verb_cluster_spare(const struct arguments *arguments) {
-	return change_one(arguments, LOCKD_MEMBER_SPARE);
+			  arguments_given(arguments, OPTION_LEARNER) ? LOCKD_MEMBER_LEARNER : arguments->verb->role);
 }
 
 /* A spare may already have taken over from the old node. Replacing that node must then not add a voter, even if the
