@@ -2,6 +2,7 @@
 #include "cli/format/refusal.h"
 
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/format/status/recovery_status.h"
 #include "common/text/duration.h"
 #include "common/views/holder_process.h"
@@ -32,7 +33,7 @@ const char *refusal_size_conflict(const struct arguments *arguments, const struc
 
 /* Writes " (held by alice on build1, pid 4242, make, for 3m12s)". Every version of the cluster supports this read. */
 static void describe_holder(struct lockd_client *client, const char *name, bool is_minimum, char *text, size_t n) {
-	struct lockd_lock_list *list;
+	SCOPED(lockd_lock_list, list);
 	char held[16];
 
 	if (lockd_show(client, name, NULL, LOOK_MS, &list))
@@ -44,25 +45,20 @@ static void describe_holder(struct lockd_client *client, const char *name, bool 
 		(void)snprintf(text, n, " (held by %s%s%s, for %s%s)", holder.text, *holder.note ? ", " : "",
 			       holder.note, duration_qualifier(is_minimum), held);
 	}
-	lockd_lock_list_free(list);
 }
 
 static void find_reason(const struct arguments *arguments, struct lockd_client *client, const char *name,
 			struct reason *reason) {
-	struct lockd_views *views;
+	SCOPED(lockd_views, views);
 	enum lockd_status status = lockd_look(client, name, NULL, LOOK_MS, &views);
-	const bool is_minimum = status == LOCKD_OK && views->n > 0 && views->views[0]->held_is_minimum;
+	const struct lockd_view *lock = status == LOCKD_OK && views->n > 0 ? views->views[0] : NULL;
 
-	if (status == LOCKD_OK) {
-		if (views->n > 0 && views->views[0]->rest_ms > 0)
-			duration_format(views->views[0]->rest_left_ms, reason->cooldown_left,
-					sizeof reason->cooldown_left);
-		if (views->n > 0)
-			(void)refusal_size_conflict(arguments, views->views[0], reason->size_conflict);
-		lockd_views_free(views);
-	}
+	if (lock && lock->rest_ms > 0)
+		duration_format(lock->rest_left_ms, reason->cooldown_left, sizeof reason->cooldown_left);
+	if (lock)
+		(void)refusal_size_conflict(arguments, lock, reason->size_conflict);
 	if (!*reason->cooldown_left && exit_status_of(status) != EXIT_UNREACHABLE)
-		describe_holder(client, name, is_minimum, reason->holder, sizeof reason->holder);
+		describe_holder(client, name, lock && lock->held_is_minimum, reason->holder, sizeof reason->holder);
 }
 
 void refusal_report(const struct arguments *arguments, struct lockd_client *client, const char *name,

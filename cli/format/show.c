@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/show.h"
 
+#include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/format/answer.h"
 #include "common/text/duration.h"
-#include "cli/base/report.h"
 
 #include <stdio.h>
 
@@ -20,19 +21,16 @@ static int show_report_free(const struct arguments *arguments, const char *verb,
 
 int show_lock(struct lockd_client *client, const struct arguments *arguments, const char *verb, const char *nobody,
 	      int (*print)(const struct arguments *arguments, const struct lockd_views *list)) {
-	struct lockd_views *views = NULL; /* stays NULL after an error */
+	SCOPED(lockd_views, views);
 	enum lockd_status status;
 	int r;
 
 	status = lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views);
-	if (status && status != LOCKD_NOT_FOUND) {
-		r = report_status(client, verb, status);
-	} else if (status || views->n == 0 || views->views[0]->n_holders == 0) {
-		r = show_report_free(arguments, verb, nobody, views);
-	} else {
-		r = print(arguments, views);
-		answer_report(arguments, &views->answer);
-	}
-	lockd_views_free(views);
+	if (status && status != LOCKD_NOT_FOUND)
+		return report_status(client, verb, status);
+	if (status || views->n == 0 || views->views[0]->n_holders == 0)
+		return show_report_free(arguments, verb, nobody, views);
+	r = print(arguments, views);
+	answer_report(arguments, &views->answer);
 	return r;
 }

@@ -3,6 +3,7 @@
 
 #include "cli/args/mistakes.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/format/holder_text.h"
 #include "cli/format/refusal.h"
 #include "cli/format/status/recovery_status.h"
@@ -152,19 +153,14 @@ static void explain(struct wait_notice *notice, struct lockd_client *client, int
 	size_t n = arguments->n_names > 0 ? arguments->n_names : 1;
 
 	for (size_t i = 0; i < n; i++) {
-		struct lockd_views *views;
+		SCOPED(lockd_views, views);
 		enum lockd_status status = lockd_look(client, names[i], NULL, look_ms, &views);
-		bool explained;
 
 		if (exit_status_of(status) == EXIT_UNREACHABLE) {
 			explain_outage(notice, client, names[i]);
 			return;
 		}
-		if (status != LOCKD_OK)
-			continue;
-		explained = views->n > 0 && explain_lock(notice, names[i], views->views[0]);
-		lockd_views_free(views);
-		if (explained)
+		if (status == LOCKD_OK && views->n > 0 && explain_lock(notice, names[i], views->views[0]))
 			return;
 	}
 	if (notice->reported.kind == WAIT_RECOVERY)
@@ -182,17 +178,14 @@ static bool check_sizes(const struct wait_notice *notice, struct lockd_client *c
 	char sizes[SIZE_CONFLICT_BYTES] = "";
 
 	for (size_t i = 0; !*sizes && (i == 0 || i < arguments->n_names); i++) {
-		struct lockd_views *views;
+		SCOPED(lockd_views, views);
 		enum lockd_status status = lockd_look(client, names[i], NULL, look_ms, &views);
 
 		if (exit_status_of(status) == EXIT_UNREACHABLE)
 			return false;
-		if (status != LOCKD_OK)
-			continue;
-		if (views->n > 0 && *refusal_size_conflict(arguments, views->views[0], sizes))
+		if (status == LOCKD_OK && views->n > 0 && *refusal_size_conflict(arguments, views->views[0], sizes))
 			report("%s: %s: waiting until all permits are released%s", arguments->verb->name, names[i],
 			       sizes);
-		lockd_views_free(views);
 	}
 	return true;
 }

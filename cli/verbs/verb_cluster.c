@@ -2,14 +2,15 @@
 /* cluster …: who the members are, and who leads; looking at both and changing them. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
-#include "cli/output/document.h"
-#include "cli/format/status/machine.h"
-#include "cli/format/status/spare_status.h"
-#include "common/views/cluster_summary.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
-#include "common/views/swaps.h"
+#include "cli/base/scoped.h"
+#include "cli/format/status/machine.h"
+#include "cli/format/status/spare_status.h"
+#include "cli/output/document.h"
 #include "cli/output/table.h"
+#include "common/views/cluster_summary.h"
+#include "common/views/swaps.h"
 
 #include <inttypes.h>
 #include <lockd/admin.h>
@@ -208,23 +209,17 @@ static int print_view(const struct lockd_node_list *list, const struct lockd_nod
 
 int verb_cluster_members(struct lockd_client *client, const struct arguments *arguments) {
 	const struct lockd_node_info *view;
-	struct lockd_node_list *list;
+	SCOPED(lockd_node_list, list);
 	enum lockd_status status;
-	int r;
 
 	status = lockd_nodes(client, arguments->timeout_ms, &list);
 	if (status)
 		return report_status(client, "cluster members", status);
 	view = best_view(list);
-	if (view) {
-		r = print_view(list, view, arguments);
-	} else {
-		report("cluster members: none of the responding nodes is a cluster member; check the "
-		       "endpoints");
-		r = EXIT_UNREACHABLE;
-	}
-	lockd_node_list_free(list);
-	return r;
+	if (view)
+		return print_view(list, view, arguments);
+	report("cluster members: none of the responding nodes is a cluster member; check the endpoints");
+	return EXIT_UNREACHABLE;
 }
 
 /* ---- Changing --------------------------------------------------------------------------------------------------- */
@@ -294,7 +289,7 @@ static int change_and_warn(struct lockd_client *client, const struct arguments *
 static int change(const struct arguments *arguments, const struct lockd_member_change *changes, size_t n) {
 	enum { STATUS_TIMEOUT_MS = 2000 };
 	int timeout_ms = arguments->timeout_ms, r;
-	struct lockd_node_list *before = NULL;
+	SCOPED(lockd_node_list, before);
 	struct lockd_client *client;
 
 	r = connection_open(arguments, &client);
@@ -303,10 +298,9 @@ static int change(const struct arguments *arguments, const struct lockd_member_c
 	if (timeout_ms == LOCKD_FOREVER || timeout_ms > STATUS_TIMEOUT_MS)
 		timeout_ms = STATUS_TIMEOUT_MS;
 	/* The status is only for warnings, so an error does not matter. */
-	if (changes->kind != LOCKD_MEMBER_SAME && lockd_nodes(client, timeout_ms, &before) != LOCKD_OK)
-		before = NULL;
+	if (changes->kind != LOCKD_MEMBER_SAME)
+		(void)lockd_nodes(client, timeout_ms, &before);
 	r = change_and_warn(client, arguments, before, changes, n);
-	lockd_node_list_free(before);
 	lockd_close(client);
 	return r;
 }
@@ -361,18 +355,17 @@ static enum lockd_status read_members(struct lockd_client *client, const struct 
 /* Unlike lockd_nodes(), a read waits for nodes that are still starting. Any answer to it shows that one is up. */
 static enum lockd_status wait_for_members(struct lockd_client *client, const struct arguments *arguments,
 					  struct lockd_node_list **ret) {
-	struct lockd_layout *layout = NULL;
+	SCOPED(lockd_layout, layout);
 	enum lockd_status status = read_members(client, arguments, ret);
 
 	if (status != LOCKD_UNREACHABLE)
 		return status;
 	status = lockd_get_layout(client, arguments->timeout_ms, &layout);
-	lockd_layout_free(layout);
 	return status == LOCKD_UNREACHABLE ? status : read_members(client, arguments, ret);
 }
 
 int verb_cluster_replace(const struct arguments *arguments) {
-	struct lockd_node_list *before = NULL;
+	SCOPED(lockd_node_list, before);
 	struct lockd_client *client;
 	enum lockd_status status;
 	int r;
@@ -396,7 +389,6 @@ int verb_cluster_replace(const struct arguments *arguments) {
 		inherit(best_view(before), both[0].node, &both[1]);
 		r = change_and_warn(client, arguments, before, both, 2);
 	}
-	lockd_node_list_free(before);
 	lockd_close(client);
 	return r;
 }
@@ -428,13 +420,11 @@ int verb_cluster_prefer(const struct arguments *arguments) {
 static void print_new_leader(struct lockd_client *client, uint32_t target) {
 	enum { TIMEOUT_MS = 1000 };
 	struct cluster_summary summary = {0};
-	struct lockd_node_list *list;
+	SCOPED(lockd_node_list, list);
 	const char *group;
 
-	if (lockd_nodes(client, TIMEOUT_MS, &list) == LOCKD_OK) {
+	if (lockd_nodes(client, TIMEOUT_MS, &list) == LOCKD_OK)
 		cluster_summarize(list, &summary);
-		lockd_node_list_free(list);
-	}
 	group = summary.n_groups > 1 ? " of group 1" : "";
 	if (target || summary.groups[0].leader)
 		printf("node %" PRIu32 " is the leader%s\n", target ? target : summary.groups[0].leader, group);
@@ -445,14 +435,12 @@ static void print_new_leader(struct lockd_client *client, uint32_t target) {
 int verb_cluster_transfer(struct lockd_client *client, const struct arguments *arguments) {
 	struct delayed_report delayed;
 	enum lockd_status status;
-	int r = 0;
 
 	delayed_report_begin(&delayed, arguments->verb->name, arguments->timeout_ms, "the new leader to take over");
 	status = lockd_transfer_leader(client, arguments->numbers[0], arguments->timeout_ms);
 	delayed_report_end(&delayed);
 	if (status)
-		r = report_refusal(client, arguments->verb->name, "cluster members", status);
-	else
-		print_new_leader(client, arguments->numbers[0]);
-	return r;
+		return report_refusal(client, arguments->verb->name, "cluster members", status);
+	print_new_leader(client, arguments->numbers[0]);
+	return 0;
 }

@@ -5,6 +5,7 @@
 #include "cli/args/connection.h"
 #include "cli/args/help.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/base/stop_signal.h"
 #include "cli/output/table.h"
 #include "common/text/escape.h"
@@ -210,7 +211,7 @@ static void offer_nodes(const struct typed *typed, struct lockd_client *client, 
 	bool change = !strcmp(operand, "CHANGE"),
 	     coming = !strcmp(operand, "NEW") || !strcmp(typed->verb->name, "cluster add");
 	const struct lockd_node_info *leader = NULL;
-	struct lockd_node_list *list;
+	SCOPED(lockd_node_list, list);
 
 	if (lockd_nodes(client, timeout_ms, &list) != LOCKD_OK)
 		return;
@@ -221,11 +222,10 @@ static void offer_nodes(const struct typed *typed, struct lockd_client *client, 
 		offer_node(typed, change ? "-" : "", leader->peers[i].node, leader->peers[i].client_address);
 	for (size_t i = 0; leader && (change || coming) && i < leader->n_candidates; i++)
 		offer_node(typed, change ? "+" : "", leader->candidates[i].node, leader->candidates[i].client_address);
-	lockd_node_list_free(list);
 }
 
 static void offer_groups(const struct typed *typed, struct lockd_client *client, int timeout_ms) {
-	struct lockd_layout *layout;
+	SCOPED(lockd_layout, layout);
 
 	if (lockd_get_layout(client, timeout_ms, &layout) != LOCKD_OK)
 		return;
@@ -235,13 +235,12 @@ static void offer_groups(const struct typed *typed, struct lockd_client *client,
 		(void)snprintf(word, sizeof word, "%" PRIu32, group);
 		offer(typed, word, NULL);
 	}
-	lockd_layout_free(layout);
 }
 
 /* Offers the values of the waiters of the lock that the last operand names. */
 static void offer_waiters(const struct typed *typed, struct lockd_client *client, int timeout_ms) {
 	const struct lockd_read read = {.level = LOCKD_READ_STALE};
-	struct lockd_views *views;
+	SCOPED(lockd_views, views);
 
 	if (typed->n_operands == 0 ||
 	    lockd_look(client, typed->plain[typed->n_plain - 1], &read, timeout_ms, &views) != LOCKD_OK)
@@ -252,7 +251,6 @@ static void offer_waiters(const struct typed *typed, struct lockd_client *client
 		if (*value && visible_is_whole(value))
 			offer(typed, value, NULL);
 	}
-	lockd_views_free(views);
 }
 
 /* `operand` is the placeholder from the subcommand table, such as "NAME". */

@@ -3,6 +3,7 @@
  * subcommands then wait until it has taken effect. */
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/format/slot_table.h"
 #include "common/system/clock.h"
 
@@ -21,7 +22,7 @@ static struct slots slots_named(const struct arguments *arguments) {
 
 int verb_cluster_groups(struct lockd_client *client, const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
-	struct lockd_layout *layout;
+	SCOPED(lockd_layout, layout);
 	struct slots one = {0};
 	enum lockd_status status;
 	int r;
@@ -37,7 +38,6 @@ int verb_cluster_groups(struct lockd_client *client, const struct arguments *arg
 		report("%s: each reason is from the slot's last move and may no longer apply; to retry, repeat "
 		       "'lockctl cluster balance' or 'lockctl cluster move'",
 		       arguments->verb->name);
-	lockd_layout_free(layout);
 	return r;
 }
 
@@ -96,7 +96,7 @@ static int arrange(struct lockd_client *client, const struct arguments *argument
 		   enum lockd_status status, int (*judge)(const struct lockd_layout *, const struct arguments *)) {
 	struct delayed_report delayed;
 	const char *verb = arguments->verb->name;
-	struct lockd_layout *layout;
+	SCOPED(lockd_layout, layout);
 	int r;
 
 	if (status) {
@@ -131,10 +131,7 @@ static int arrange(struct lockd_client *client, const struct arguments *argument
 		       verb, pending);
 		r = EXIT_UNREACHABLE;
 	}
-	if (!r && judge)
-		r = judge(layout, arguments);
-	lockd_layout_free(layout);
-	return r;
+	return r || !judge ? r : judge(layout, arguments);
 }
 
 int verb_cluster_grow(struct lockd_client *client, const struct arguments *arguments) {

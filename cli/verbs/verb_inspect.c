@@ -2,6 +2,7 @@
 /* why, history, check: subcommands that inspect one lock. */
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/format/status/recovery_status.h"
 #include "cli/output/document.h"
 #include "cli/output/table.h"
@@ -147,17 +148,12 @@ static int explain(const struct arguments *arguments, struct lockd_client *clien
 }
 
 int verb_why(struct lockd_client *client, const struct arguments *arguments) {
-	struct lockd_views *views = NULL; /* stays NULL after an error */
-	enum lockd_status status;
-	int r;
+	SCOPED(lockd_views, views);
+	enum lockd_status status = lockd_look(client, arguments->operands[0], NULL, arguments->timeout_ms, &views);
 
-	status = lockd_look(client, arguments->operands[0], NULL, arguments->timeout_ms, &views);
-	if (status == LOCKD_OK || status == LOCKD_NOT_FOUND)
-		r = explain(arguments, client, views ? views->views[0] : NULL);
-	else
-		r = report_status(client, "why", status);
-	lockd_views_free(views);
-	return r;
+	if (status != LOCKD_OK && status != LOCKD_NOT_FOUND)
+		return report_status(client, "why", status);
+	return explain(arguments, client, views ? views->views[0] : NULL);
 }
 
 /* Returns true if a holder has the token. Otherwise, prints the reason. */
@@ -190,19 +186,14 @@ static bool check_token(const struct lockd_view *view, uint64_t token) {
 
 int verb_check(struct lockd_client *client, const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
-	struct lockd_views *views = NULL; /* stays NULL after an error */
-	enum lockd_status status;
-	int r = 0;
+	SCOPED(lockd_views, views);
+	enum lockd_status status = lockd_look(client, name, NULL, arguments->timeout_ms, &views);
 
-	status = lockd_look(client, name, NULL, arguments->timeout_ms, &views);
 	if (status == LOCKD_NOT_FOUND && !recovery_status_explain(client, "check", &name, 1))
 		report("check: %s: the lock is free", name);
 	if (status != LOCKD_OK && status != LOCKD_NOT_FOUND)
-		r = report_status(client, "check", status);
-	else if (!views || !check_token(views->views[0], arguments->token))
-		r = EXIT_NOTHING;
-	lockd_views_free(views);
-	return r;
+		return report_status(client, "check", status);
+	return views && check_token(views->views[0], arguments->token) ? 0 : EXIT_NOTHING;
 }
 
 static const struct column columns[] = {
@@ -266,7 +257,7 @@ static int report_history_extent(const char *name, const struct lockd_history *h
 int verb_history(struct lockd_client *client, const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
 	bool json = arguments_given(arguments, OPTION_JSON);
-	struct lockd_history *history;
+	SCOPED(lockd_history, history);
 	enum lockd_status status;
 	int r;
 
@@ -274,8 +265,5 @@ int verb_history(struct lockd_client *client, const struct arguments *arguments)
 	if (status)
 		return report_status(client, "history", status);
 	r = print_history(history, arguments);
-	if (r == 0 && !json)
-		r = report_history_extent(name, history);
-	lockd_history_free(history);
-	return r;
+	return r || json ? r : report_history_extent(name, history);
 }

@@ -2,9 +2,10 @@
 /* observe: a line for every change of an election's leader. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
+#include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/output/document.h"
 #include "cli/output/line_queue.h"
-#include "cli/base/report.h"
 #include "common/text/escape.h"
 
 #include <inttypes.h>
@@ -74,7 +75,7 @@ static int observe(struct observer *observer, struct lockd_client *client) {
 					    .on_refused = on_refused,
 					    .user = observer};
 	struct lockd_observation *observation;
-	struct lockd_lock_list *list;
+	SCOPED(lockd_lock_list, list);
 	enum lockd_status status;
 	int r;
 
@@ -83,8 +84,6 @@ static int observe(struct observer *observer, struct lockd_client *client) {
 	status = lockd_show(client, name, NULL, observer->arguments->timeout_ms, &list);
 	if (status && status != LOCKD_NOT_FOUND)
 		return report_status(client, "observe", status);
-	if (!status)
-		lockd_lock_list_free(list);
 
 	(void)snprintf(observer->lines.cursor, sizeof observer->lines.cursor, "%" PRIu64, what.after_revision);
 	status = lockd_observe_with(client, &what, &observation);

@@ -2,6 +2,7 @@
 /* recall, revoke, wake, session end: admin operations on other clients' locks and sessions. */
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/format/holder_text.h"
 #include "cli/verbs/switchover.h"
 #include "common/text/duration.h"
@@ -25,7 +26,7 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 		      bool *ret_has_waiters) {
 	const char *verb = arguments->verb->name, *name = arguments->operands[0];
 	enum lockd_status status;
-	struct lockd_views *views;
+	SCOPED(lockd_views, views);
 
 	status = lockd_look(client, name, NULL, arguments->timeout_ms, &views);
 	if (status && status != LOCKD_NOT_FOUND)
@@ -36,8 +37,6 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 		report("%s: %s: this command affects only the first of the semaphore's %" PRIu32 " holders; to "
 		       "remove another holder, use 'lockctl session end'",
 		       verb, name, views->views[0]->grants);
-	if (!status)
-		lockd_views_free(views);
 	if (*ret_token)
 		return 0;
 	report("%s: %s: not held%s", verb, name,
@@ -49,14 +48,13 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 static void report_revocation(struct lockd_client *client, const struct lockd_order *order, const char *what) {
 	enum { LOOK_MS = 1000 };
 	char holder[HOLDER_TEXT_BYTES] = "", left[16] = "";
-	struct lockd_views *views = NULL; /* stays NULL after an error */
+	SCOPED(lockd_views, views);
 	enum lockd_status status = lockd_look(client, order->name, NULL, LOOK_MS, &views);
 	const struct lockd_view *lock = views && views->n > 0 ? views->views[0] : NULL;
 	uint32_t left_ms = 0;
 
 	if (status == LOCKD_NOT_FOUND || (lock && (lock->n_holders == 0 || lock->token != order->token))) {
 		report("%s: revoked; the holder no longer has the lock", what);
-		lockd_views_free(views);
 		return;
 	}
 	if (lock) {
@@ -76,7 +74,6 @@ static void report_revocation(struct lockd_client *client, const struct lockd_or
 	report("%s: revoked, but still held until it is released or the lease expires%s%s; if the holder%s%s%s has "
 	       "stopped, --now frees the lock immediately",
 	       what, *left ? " in about " : "", left, *holder ? " (" : "", holder, *holder ? ")" : "");
-	lockd_views_free(views);
 }
 
 /* An operation that takes effect later says so everywhere. The others are confirmed only on a terminal. */

@@ -8,6 +8,7 @@
 #include "cli/args/arguments.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/run/descendants.h"
 #include "common/system/clock.h"
 
@@ -139,24 +140,22 @@ static int ask(const struct arguments *arguments, struct lockd_client *client, c
 }
 
 int verb_resign(struct lockd_client *client, const struct arguments *arguments) {
-	struct lockd_lock_list *list;
+	SCOPED(lockd_lock_list, list);
 	enum lockd_status status;
 	int process_fd, r;
 
 	status = lockd_show(client, arguments->operands[0], NULL, arguments->timeout_ms, &list);
 	if (status == LOCKD_NOT_FOUND) {
 		report("resign: %s: the election has no leader", arguments->operands[0]);
-		r = EXIT_NOTHING;
-	} else if (status) {
-		r = report_status(client, "resign", status);
-	} else {
-		assert(list->n == 1);
-		r = find_process(arguments->operands[0], &list->locks->holder, &process_fd);
-		if (r == 0) {
-			r = ask(arguments, client, list->locks, process_fd);
-			(void)close(process_fd);
-		}
-		lockd_lock_list_free(list);
+		return EXIT_NOTHING;
 	}
+	if (status)
+		return report_status(client, "resign", status);
+	assert(list->n == 1);
+	r = find_process(arguments->operands[0], &list->locks->holder, &process_fd);
+	if (r)
+		return r;
+	r = ask(arguments, client, list->locks, process_fd);
+	(void)close(process_fd);
 	return r;
 }

@@ -4,6 +4,7 @@
 #include "cli/args/connection.h"
 #include "cli/args/mistakes.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/output/table.h"
 #include "cli/verbs/rule_advice.h"
 #include "cli/verbs/rule_leftovers.h"
@@ -55,14 +56,13 @@ static int apply(struct lockd_client *client, const struct arguments *arguments,
 		remove ? lockd_remove_rule(client, rule->prefix, rule->principal, arguments->timeout_ms)
 		       : lockd_set_rule(client, rule, arguments->timeout_ms);
 	int r = status ? refuse(client, arguments, status) : 0;
-	struct lockd_rules *after;
+	SCOPED(lockd_rules, after);
 
 	/* The change is in force, so a failure to read the rules is not an error. */
 	if (!status && before && lockd_get_rules(client, arguments->timeout_ms, &after) == LOCKD_OK) {
 		if (!remove)
 			rule_advice_warn(arguments->verb->name, rule, after);
 		rule_advice_warn_of_losses(arguments->verb->name, rule, before, after);
-		lockd_rules_free(after);
 	}
 	if (remove && (status == LOCKD_OK || status == LOCKD_NOT_FOUND) && !(rule->prefix && *rule->prefix))
 		rule_leftovers_warn(client, rule->principal, arguments->timeout_ms);
@@ -70,7 +70,7 @@ static int apply(struct lockd_client *client, const struct arguments *arguments,
 }
 
 static int change(const struct arguments *arguments, const struct lockd_rule *rule, bool remove) {
-	struct lockd_rules *before = NULL;
+	SCOPED(lockd_rules, before);
 	struct lockd_client *client;
 	enum lockd_status status;
 	int r = connection_open(arguments, &client);
@@ -84,7 +84,6 @@ static int change(const struct arguments *arguments, const struct lockd_rule *ru
 		r = mistakes_refuse();
 	else
 		r = apply(client, arguments, rule, remove, before);
-	lockd_rules_free(before);
 	lockd_close(client);
 	return r;
 }
@@ -172,7 +171,7 @@ static int print_rules(const struct lockd_rules *rules, const char *output, bool
 }
 
 int verb_rule_ls(struct lockd_client *client, const struct arguments *arguments) {
-	struct lockd_rules *rules;
+	SCOPED(lockd_rules, rules);
 	enum lockd_status status;
 	int r;
 
@@ -182,7 +181,6 @@ int verb_rule_ls(struct lockd_client *client, const struct arguments *arguments)
 	r = print_rules(rules, arguments->output, arguments_given(arguments, OPTION_JSON));
 	for (size_t i = 0; i < rules->n; i++)
 		rule_advice_warn(arguments->verb->name, rules->rules[i], rules);
-	lockd_rules_free(rules);
 	return r;
 }
 

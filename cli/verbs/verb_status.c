@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status: every node as it sees itself. */
 #include "cli/args/arguments.h"
-#include "cli/format/status/tls_status.h"
+#include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/format/status/disk.h"
-#include "cli/output/document.h"
-#include "cli/format/status/status_groups.h"
 #include "cli/format/status/machine.h"
 #include "cli/format/status/recovery_status.h"
 #include "cli/format/status/spare_status.h"
-#include "common/views/cluster_summary.h"
-#include "cli/base/report.h"
+#include "cli/format/status/status_groups.h"
+#include "cli/format/status/tls_status.h"
+#include "cli/output/document.h"
 #include "cli/output/table.h"
+#include "common/views/cluster_summary.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -263,7 +264,7 @@ static void report_health(const struct cluster_summary *summary) {
 }
 
 int verb_status(struct lockd_client *client, const struct arguments *arguments) {
-	struct lockd_node_list *list;
+	SCOPED(lockd_node_list, list);
 	struct cluster_summary summary;
 	enum lockd_status status;
 	int r;
@@ -278,8 +279,5 @@ int verb_status(struct lockd_client *client, const struct arguments *arguments) 
 		report_health(&summary);
 		recovery_status_report(list, "status");
 	}
-	if (r == 0 && summary.several_clusters)
-		r = EXIT_DEGRADED;
-	lockd_node_list_free(list);
-	return r;
+	return r == 0 && summary.several_clusters ? EXIT_DEGRADED : r;
 }

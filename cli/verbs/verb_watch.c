@@ -4,6 +4,7 @@
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/report.h"
+#include "cli/base/scoped.h"
 #include "cli/output/document.h"
 #include "cli/output/line_queue.h"
 #include "common/text/escape.h"
@@ -77,7 +78,7 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 						    .on_refused = on_refused};
 	struct lockd_client *client;
 	struct lockd_watcher *watcher;
-	struct lockd_views *views;
+	SCOPED(lockd_views, views);
 	enum lockd_status status;
 	int r = connection_open(arguments, &client);
 
@@ -85,8 +86,6 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 		return r;
 	/* A watch retries forever, so check first that the cluster is reachable. */
 	status = lockd_look(client, "-", NULL, arguments->timeout_ms, &views);
-	if (!status)
-		lockd_views_free(views);
 	if (!status || status == LOCKD_NOT_FOUND || status == LOCKD_DENIED)
 		status = lockd_watch_with(client, &options, &watcher);
 	if (status == LOCKD_MISUSE && arguments->resume) {
