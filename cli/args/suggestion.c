@@ -10,45 +10,40 @@
 	": a lock is released when its command exits; 'lockctl show NAME' shows the holder, and "                      \
 	"'lockctl revoke NAME' revokes the lock"
 
+/* The first match counts, and NULL matches any second word. */
 static const struct {
-	const char *word, *says;
+	const char *word, *says, *second;
 } known[] = {
-	{"acquire", ", perhaps you mean 'lock'"},
-	{"run", ", perhaps you mean 'lock'"},
-	{"flock", ", perhaps you mean 'lock'"},
-	{"unlock", GIVEN_BACK},
-	{"release", GIVEN_BACK},
-	{"rm", GIVEN_BACK},
-	{"break", ", perhaps you mean 'revoke'"},
-	{"list", ", perhaps you mean 'ls'"},
-	{"locks", ", perhaps you mean 'ls'"},
-	{"get", ", perhaps you mean 'show'"},
-	{"info", ", perhaps you mean 'show'"},
-	{"who", ", perhaps you mean 'show'"},
-	{"sessions", ", perhaps you mean 'session ls'"},
-	{"elect", ", perhaps you mean 'campaign'"},
-	{"lead", ", perhaps you mean 'campaign'"},
-	{"watch", ", perhaps you mean 'observe'"},
-	{"members", ", perhaps you mean 'cluster members'"},
-	{"nodes", ", perhaps you mean 'status' or 'cluster members'"},
-	{"transfer", ", perhaps you mean 'cluster transfer'"},
-	{"pki", ", perhaps you mean 'cert nodes'"},
-	{"certs", ", perhaps you mean 'cert ls'"},
-};
-
-/* The subcommands of etcdctl. The first match counts, and NULL matches any second word. */
-static const struct {
-	const char *first, *second, *verb;
-} etcdctl_verbs[] = {
-	{"member", "add", "cluster add"},
-	{"member", "remove", "cluster remove"},
-	{"member", "promote", "cluster promote"},
-	{"member", NULL, "cluster members"},
-	{"endpoint", "health", "health"},
-	{"endpoint", NULL, "status"},
-	{"snapshot", "status", "backup --verify FILE"},
-	{"snapshot", "save", "backup FILE"},
-	{"move-leader", NULL, "cluster transfer"},
+	{"acquire", ", perhaps you mean 'lock'", NULL},
+	{"run", ", perhaps you mean 'lock'", NULL},
+	{"flock", ", perhaps you mean 'lock'", NULL},
+	{"unlock", GIVEN_BACK, NULL},
+	{"release", GIVEN_BACK, NULL},
+	{"rm", GIVEN_BACK, NULL},
+	{"break", ", perhaps you mean 'revoke'", NULL},
+	{"list", ", perhaps you mean 'ls'", NULL},
+	{"locks", ", perhaps you mean 'ls'", NULL},
+	{"get", ", perhaps you mean 'show'", NULL},
+	{"info", ", perhaps you mean 'show'", NULL},
+	{"who", ", perhaps you mean 'show'", NULL},
+	{"sessions", ", perhaps you mean 'session ls'", NULL},
+	{"elect", ", perhaps you mean 'campaign'", NULL},
+	{"lead", ", perhaps you mean 'campaign'", NULL},
+	{"members", ", perhaps you mean 'cluster members'", NULL},
+	{"nodes", ", perhaps you mean 'status' or 'cluster members'", NULL},
+	{"transfer", ", perhaps you mean 'cluster transfer'", NULL},
+	{"pki", ", perhaps you mean 'cert nodes'", NULL},
+	{"certs", ", perhaps you mean 'cert ls'", NULL},
+	/* The subcommands of etcdctl. */
+	{"member", ", perhaps you mean 'cluster add'", "add"},
+	{"member", ", perhaps you mean 'cluster remove'", "remove"},
+	{"member", ", perhaps you mean 'cluster promote'", "promote"},
+	{"member", ", perhaps you mean 'cluster members'", NULL},
+	{"endpoint", ", perhaps you mean 'health'", "health"},
+	{"endpoint", ", perhaps you mean 'status'", NULL},
+	{"snapshot", ", perhaps you mean 'backup --verify FILE'", "status"},
+	{"snapshot", ", perhaps you mean 'backup FILE'", "save"},
+	{"move-leader", ", perhaps you mean 'cluster transfer'", NULL},
 };
 
 /* The options of flock, etcdctl and other subcommands. A row applies to the subcommands that have the option
@@ -83,14 +78,8 @@ const char *suggestion_for_option(const struct verb *verb, const char *option) {
 
 void suggestion_for(const char *word, const char *next, char *text, size_t n) {
 	*text = '\0';
-	for (size_t i = 0; i < sizeof etcdctl_verbs / sizeof *etcdctl_verbs; i++)
-		if (!strcmp(word, etcdctl_verbs[i].first) &&
-		    (!etcdctl_verbs[i].second || !strcmp(next, etcdctl_verbs[i].second))) {
-			(void)snprintf(text, n, ", perhaps you mean '%s'", etcdctl_verbs[i].verb);
-			return;
-		}
 	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-		if (!strcmp(word, known[i].word)) {
+		if (!strcmp(word, known[i].word) && (!known[i].second || !strcmp(next, known[i].second))) {
 			(void)snprintf(text, n, "%s", known[i].says);
 			return;
 		}
