@@ -77,6 +77,11 @@ static void offer(const struct typed *typed, const char *text, const char *says)
 	printf("%s%s%s\n", text, says ? "\t" : "", says ? says : "");
 }
 
+static void offer_words(const struct typed *typed, const char *const *words) {
+	while (*words)
+		offer(typed, *words++, NULL);
+}
+
 static void offer_verbs(const struct typed *typed) {
 	const char *first = typed->n_plain > 0 ? typed->plain[0] : NULL, *group = "";
 
@@ -199,11 +204,11 @@ static void offer_sessions(const struct typed *typed, struct lockd_client *clien
 	lockd_session_list_free(list);
 }
 
-static void offer_node(const struct typed *typed, const char *sign, uint32_t node, const char *address) {
+static void offer_number(const struct typed *typed, const char *sign, uint32_t number, const char *says) {
 	char word[16];
 
-	(void)snprintf(word, sizeof word, "%s%" PRIu32, sign, node);
-	offer(typed, word, address);
+	(void)snprintf(word, sizeof word, "%s%" PRIu32, sign, number);
+	offer(typed, word, says);
 }
 
 /* Offers members for an operand that names an existing node, and joining nodes for one that adds a node. */
@@ -219,9 +224,10 @@ static void offer_nodes(const struct typed *typed, struct lockd_client *client, 
 		if (list->nodes[i].status == LOCKD_OK && (!leader || list->nodes[i].node == list->nodes[i].leader))
 			leader = &list->nodes[i];
 	for (size_t i = 0; leader && (change || !coming) && i < leader->n_peers; i++)
-		offer_node(typed, change ? "-" : "", leader->peers[i].node, leader->peers[i].client_address);
+		offer_number(typed, change ? "-" : "", leader->peers[i].node, leader->peers[i].client_address);
 	for (size_t i = 0; leader && (change || coming) && i < leader->n_candidates; i++)
-		offer_node(typed, change ? "+" : "", leader->candidates[i].node, leader->candidates[i].client_address);
+		offer_number(typed, change ? "+" : "", leader->candidates[i].node,
+			     leader->candidates[i].client_address);
 }
 
 static void offer_groups(const struct typed *typed, struct lockd_client *client, int timeout_ms) {
@@ -229,12 +235,8 @@ static void offer_groups(const struct typed *typed, struct lockd_client *client,
 
 	if (lockd_get_layout(client, timeout_ms, &layout) != LOCKD_OK)
 		return;
-	for (uint32_t group = 1; group <= layout->groups; group++) {
-		char word[16];
-
-		(void)snprintf(word, sizeof word, "%" PRIu32, group);
-		offer(typed, word, NULL);
-	}
+	for (uint32_t group = 1; group <= layout->groups; group++)
+		offer_number(typed, "", group, NULL);
 }
 
 /* Offers the values of the waiters of the lock that the last operand names. */
@@ -280,30 +282,18 @@ static int offer_from_cluster(const struct typed *typed, const struct arguments 
 
 static int offer_operands(const struct typed *typed, const struct arguments *arguments) {
 	static const char *const known[] = {"NAME", "PREFIX", "SESSION", "ID", "OLD", "NEW", "CHANGE"};
-	static const char *const steps[] = {"begin", "switch", "finish", "cancel"};
 	const struct verb *verb = typed->verb;
 	size_t i = verb->takes_names || verb->operand_repeats ? 0 : typed->n_operands;
 	const char *operand = i < verb_operands_max(verb) ? verb->operands[i] : "";
 
 	if (!strcmp(operand, "FILE") || !strcmp(operand, "DIRECTORY"))
 		return EXIT_NOTHING; /* the shell completes file names */
-	for (i = 0; !strcmp(operand, "STEP") && i < sizeof steps / sizeof *steps; i++)
-		offer(typed, steps[i], NULL);
+	if (!strcmp(operand, "STEP"))
+		offer_words(typed, (const char *[]){"begin", "switch", "finish", "cancel", NULL});
 	for (i = 0; i < sizeof known / sizeof *known; i++)
 		if (!strcmp(operand, known[i]))
 			return offer_from_cluster(typed, arguments, operand);
 	return 0;
-}
-
-static void offer_features(const struct typed *typed) {
-	if (!strcmp(typed->verb->name, "setup user")) {
-		offer(typed, "token", NULL);
-		return;
-	}
-	offer(typed, "metrics", NULL);
-	offer(typed, "no-anonymous", NULL);
-	offer(typed, "root-access", NULL);
-	offer(typed, "tunnels", NULL);
 }
 
 int verb_complete(const struct arguments *arguments) {
@@ -316,14 +306,15 @@ int verb_complete(const struct arguments *arguments) {
 	if (!take_apart(arguments->command, &typed))
 		return EXIT_NOTHING;
 	if (typed.value_of == OPTION_READ) {
-		offer(&typed, "linearizable", NULL);
-		offer(&typed, "session", NULL);
-		offer(&typed, "stale", NULL);
+		offer_words(&typed, (const char *[]){"linearizable", "session", "stale", NULL});
 	} else if (typed.value_of == OPTION_KILL_MODE) {
-		offer(&typed, "group", NULL);
-		offer(&typed, "mixed", NULL);
+		offer_words(&typed, (const char *[]){"group", "mixed", NULL});
 	} else if ((typed.value_of == OPTION_WITH || typed.value_of == OPTION_WITHOUT) && typed.verb) {
-		offer_features(&typed);
+		if (!strcmp(typed.verb->name, "setup user"))
+			offer(&typed, "token", NULL);
+		else
+			offer_words(&typed,
+				    (const char *[]){"metrics", "no-anonymous", "root-access", "tunnels", NULL});
 	} else if (typed.value_of == OPTION_SIGNAL) {
 		for (const struct stop_signal *row = stop_signals; row->name; row++)
 			offer(&typed, row->name, NULL);
