@@ -52,13 +52,9 @@ void table_init(struct table *table, const struct sheet *sheet, const char *outp
 
 void table_deinit(struct table *table) {
 	scols_unref_table(table->scols);
-	table->scols = NULL;
 	json_decref(table->rest);
-	table->rest = NULL;
 	json_decref(table->row);
-	table->row = NULL;
 	json_decref(table->rows);
-	table->rows = NULL;
 }
 
 void table_stream(struct table *table) {

@@ -4,6 +4,7 @@
  * through cells_of(). */
 #include "cli/top/screen.h"
 #include "cli/base/report.h"
+#include "cli/base/tty_foreground.h"
 #include "cli/output/partial_list.h"
 #include "cli/top/display_text.h"
 #include "common/system/clock.h"
@@ -13,7 +14,6 @@
 #include "common/views/holder_process.h"
 
 #include <inttypes.h>
-#include <langinfo.h>
 #include <ncurses.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,8 +23,6 @@
 enum { GOOD = 1, WARNING, BAD, QUIET };
 
 enum { ROWS_MIN = 4, COLUMNS_MIN = 24 };
-
-static bool has_symbols; /* the locale uses UTF-8 */
 
 int screen_begin(void) {
 	if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
@@ -38,7 +36,6 @@ int screen_begin(void) {
 		       getenv("TERM") ? getenv("TERM") : "");
 		return EXIT_USAGE;
 	}
-	has_symbols = !strcmp(nl_langinfo(CODESET), "UTF-8");
 	(void)cbreak();
 	(void)noecho();
 	(void)keypad(stdscr, true);
@@ -207,7 +204,7 @@ static void draw_node(int y, const struct model *model, const struct lockd_node_
 	attr_t how;
 	const char *health = health_of(model, node, &how);
 
-	(void)put(y, 1, 1, how | A_BOLD, node->status ? "x" : has_symbols ? "●" : "*");
+	(void)put(y, 1, 1, how | A_BOLD, node->status ? "x" : terminal_is_utf8() ? "●" : "*");
 	(void)snprintf(text, sizeof text, "%" PRIu32, node->node);
 	put_right(y, 3, 4, leads ? A_BOLD : A_NORMAL, node->node ? text : "-");
 	(void)put(y, 9, 13, leads ? A_BOLD : A_NORMAL, node->status ? "unreachable" : node->role);
@@ -285,9 +282,9 @@ static void draw_lease(int y, int x, int width, bool chosen, struct lease_times 
 	full = (int)((left * bar + ttl / 2) / ttl);
 	for (int i = 0; i < bar && x + i < COLS; i++)
 		(void)put(y, x + i, 1, i < full ? how : rest,
-			  i < full      ? (has_symbols ? "━" : "#")
-			  : has_symbols ? "─"
-					: "-");
+			  i < full             ? (terminal_is_utf8() ? "━" : "#")
+			  : terminal_is_utf8() ? "─"
+					       : "-");
 	duration_format((uint64_t)left, text, sizeof text);
 	put_right(y, x + bar, 7, how, text);
 }

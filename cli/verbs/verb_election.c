@@ -21,6 +21,8 @@ static int print_leader(const struct arguments *arguments, const struct lockd_vi
 	const struct lockd_view *lock = list->views[0];
 	struct table table;
 
+	if (arguments_given(arguments, OPTION_JSON))
+		return document_print(document_lock(lock), DOCUMENT_LINE);
 	table_init(&table, &leader_sheet, arguments->output, false);
 	table_begin_line(&table);
 	table_put_text(&table, lock->value);
@@ -29,12 +31,6 @@ static int print_leader(const struct arguments *arguments, const struct lockd_vi
 	return table_print(&table);
 }
 
-static int print_leader_document(const struct arguments *arguments, const struct lockd_views *list) {
-	(void)arguments;
-	return document_print(document_lock(list->views[0]), DOCUMENT_LINE);
-}
-
 int verb_leader(struct lockd_client *client, const struct arguments *arguments) {
-	return show_lock(client, arguments, "leader", "the election has no leader",
-			 arguments_given(arguments, OPTION_JSON) ? print_leader_document : print_leader);
+	return show_lock(client, arguments, "the election has no leader", print_leader);
 }

@@ -199,5 +199,5 @@ static int print_shown(const struct arguments *arguments, const struct lockd_vie
 }
 
 int verb_show(struct lockd_client *client, const struct arguments *arguments) {
-	return show_lock(client, arguments, "show", "not held", print_shown);
+	return show_lock(client, arguments, "not held", print_shown);
 }
