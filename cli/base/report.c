@@ -89,10 +89,8 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 		       what);
 		return exit_status_of(status);
 	}
-	if (client && concerns_connection(status))
-		lockd_last_error(client, reason, sizeof reason);
-	/* The cluster's own sentence, with whom it takes us for. */
-	if (client && (status == LOCKD_DENIED || status == LOCKD_LIMIT))
+	/* A denial or a limit has the cluster's own sentence, with whom it takes us for. */
+	if (client && (concerns_connection(status) || status == LOCKD_DENIED || status == LOCKD_LIMIT))
 		lockd_last_error(client, reason, sizeof reason);
 	if (*reason && (status == LOCKD_DENIED || (status == LOCKD_UNREACHABLE && is_specific(reason))))
 		report("%s: %s", what, reason);

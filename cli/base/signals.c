@@ -27,7 +27,7 @@ static void set_default(int signal) {
 	(void)sigaction(signal, &action, NULL);
 }
 
-static void block_one(int how, int signal) {
+void signals_mask_one(int how, int signal) {
 	sigset_t set;
 
 	(void)sigemptyset(&set);
@@ -66,7 +66,7 @@ int signals_block_for_lock(struct signals *signals) {
 
 	if (r)
 		return r;
-	block_one(SIG_BLOCK, SIGPIPE);
+	signals_mask_one(SIG_BLOCK, SIGPIPE);
 	r = report_queue_start();
 	if (r == 0)
 		return 0;
@@ -137,9 +137,9 @@ bool signal_stops(int signal) {
 bool signals_stop(int signal) {
 	sigset_t pending;
 
-	(void)raise(signal);            /* which takes away a SIGCONT that has not been read */
-	block_one(SIG_UNBLOCK, signal); /* stopped here, all threads */
-	block_one(SIG_BLOCK, signal);
+	(void)raise(signal);                   /* which takes away a SIGCONT that has not been read */
+	signals_mask_one(SIG_UNBLOCK, signal); /* stopped here, all threads */
+	signals_mask_one(SIG_BLOCK, signal);
 	(void)sigpending(&pending);
 	return sigismember(&pending, SIGCONT) == 1;
 }
@@ -148,7 +148,7 @@ void signals_die(int signal) {
 	(void)prctl(PR_SET_DUMPABLE, 0);
 	set_default(signal);
 	(void)raise(signal);
-	block_one(SIG_UNBLOCK, signal);
+	signals_mask_one(SIG_UNBLOCK, signal);
 	_exit(EXIT_SIGNALLED + signal);
 }
 

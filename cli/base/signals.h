@@ -24,6 +24,8 @@ struct signals {
 /* 0, or an exit status after a message. */
 int signals_block(struct signals *signals);
 void signals_unblock(struct signals *signals);
+/* `how` is SIG_BLOCK or SIG_UNBLOCK. */
+void signals_mask_one(int how, int signal);
 
 /* Like signals_block(), for a subcommand that holds or awaits a lock. From here on, report() does not wait for standard
  * error, and SIGPIPE stays pending until signals_unblock(). Call signals_flush_reports() before the process ends. */

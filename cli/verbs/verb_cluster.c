@@ -98,14 +98,6 @@ static void put_following(struct table *table, const struct lockd_node_info *vie
 		table_put_text(table, NULL);
 }
 
-/* A node's own words; NULL: it has not answered. */
-static const struct lockd_node_info *node_of(const struct lockd_node_list *list, uint32_t node) {
-	for (size_t i = 0; i < list->n; i++)
-		if (list->nodes[i].node == node && list->nodes[i].status == LOCKD_OK)
-			return &list->nodes[i];
-	return NULL;
-}
-
 static void put_member(struct table *table, const struct lockd_node_list *list, const struct lockd_node_info *view,
 		       const struct lockd_peer_info *peer) {
 	table_begin_line(table);
@@ -115,7 +107,7 @@ static void put_member(struct table *table, const struct lockd_node_list *list, 
 	table_put_text(table, peer->peer_address);
 	table_put_text(table, peer->client_address);
 	put_following(table, view, peer);
-	machine_put(table, node_of(list, peer->node));
+	machine_put(table, cluster_find_responding(list, peer->node));
 	table_put_bool(table, (peer->roles & LOCKD_ROLE_SPARE) != 0);
 	table_put_bool(table, peer->caught_up || peer->node == view->leader);
 	table_put_bool(table, peer->snapshot);
@@ -243,7 +235,7 @@ static uint32_t find_dead_voter(const struct lockd_node_list *list, const struct
 	(void)lockd_group_quorum(list, 1, &quorum); /* On an error, there are no members. */
 	for (size_t i = 0; i < quorum.n_members; i++) {
 		const struct lockd_quorum_member *member = &quorum.members[i];
-		const struct lockd_node_info *node = node_of(list, member->node);
+		const struct lockd_node_info *node = cluster_find_responding(list, member->node);
 
 		if ((member->roles & LOCKD_ROLE_VOTER) && member->condition == LOCKD_CONDITION_UNREACHABLE &&
 		    !(node && node->leader == leader->node))

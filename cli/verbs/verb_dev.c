@@ -174,15 +174,6 @@ static void reserve_standard_streams(void) {
 			(void)open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-/* A closed pipe on standard error must not end the cluster under the command, which gets the earlier mask. */
-static void block_broken_pipe(void) {
-	sigset_t set;
-
-	(void)sigemptyset(&set);
-	(void)sigaddset(&set, SIGPIPE);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
-}
-
 int verb_dev(const struct arguments *arguments) {
 	struct dev dev = {.command = arguments->command, .listen = arguments->listen};
 	int r = 0;
@@ -197,7 +188,8 @@ int verb_dev(const struct arguments *arguments) {
 	r = signals_block(&dev.signals);
 	if (r)
 		return r;
-	block_broken_pipe();
+	/* A closed pipe on standard error must not end the cluster under the command, which gets the earlier mask. */
+	signals_mask_one(SIG_BLOCK, SIGPIPE);
 
 	r = dev_directory_create(&dev.directory);
 	if (r)

@@ -55,11 +55,11 @@ static bool get_replica(const struct lockd_node_list *list, size_t row, uint32_t
 	return node->status == LOCKD_OK && (number == 1 || lockd_node_group(list, row, number - 2, ret) == LOCKD_OK);
 }
 
-static bool responds(const struct lockd_node_list *list, uint32_t id) {
+const struct lockd_node_info *cluster_find_responding(const struct lockd_node_list *list, uint32_t id) {
 	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
 		if (node->node == id && node->status == LOCKD_OK)
-			return true;
-	return false;
+			return node;
+	return NULL;
 }
 
 static bool is_initialised(const struct lockd_node_info *node) {
@@ -83,14 +83,15 @@ static const struct lockd_node_info *summarize_group(const struct lockd_node_lis
 		    (ret->leader ? !leads || replica.term <= ret->term : !leads && replica.applied <= ret->applied))
 			continue;
 		source = &list->nodes[row];
-		*ret = (struct group_summary){.leader = leads ? replica.leader : 0,
-					      .silent_leader = responds(list, replica.leader) ? 0 : replica.leader,
-					      .term = replica.term,
-					      .commit = replica.commit,
-					      .applied = replica.applied,
-					      .sessions = lockd_node_sessions(list, row, number),
-					      .locks = replica.locks,
-					      .waiting = replica.seats};
+		*ret = (struct group_summary){
+			.leader = leads ? replica.leader : 0,
+			.silent_leader = cluster_find_responding(list, replica.leader) ? 0 : replica.leader,
+			.term = replica.term,
+			.commit = replica.commit,
+			.applied = replica.applied,
+			.sessions = lockd_node_sessions(list, row, number),
+			.locks = replica.locks,
+			.waiting = replica.seats};
 	}
 	return source;
 }

@@ -72,6 +72,8 @@ bool cluster_node_leads(const struct lockd_node_info *node);
 
 /* Returns the node that claims to lead group 1 in the highest term, or NULL. */
 const struct lockd_node_info *cluster_find_leader(const struct lockd_node_list *list);
+/* Returns the node's own report, or NULL if it has not responded. */
+const struct lockd_node_info *cluster_find_responding(const struct lockd_node_list *list, uint32_t id);
 
 /* Returns the member as the node `view` reports it, or NULL. `view` may be NULL. */
 const struct lockd_peer_info *cluster_find_member(const struct lockd_node_info *view, uint32_t node);
