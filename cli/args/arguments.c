@@ -895,6 +895,9 @@ static int take_values(struct parse *parse) {
 
 /* What one option, or the command, makes of another. */
 static int check_combinations(const struct arguments *arguments) {
+	static const enum option_id for_command[] = {OPTION_KILL_MODE, OPTION_STOP_TIMEOUT, OPTION_CLEANUP,
+						     OPTION_SIGNAL, OPTION_NOTIFY};
+
 	if (arguments->command && arguments_given(arguments, OPTION_JSON))
 		return usage(arguments->verb,
 			     "--json and a COMMAND cannot be combined: the command uses standard output");
@@ -907,16 +910,10 @@ static int check_combinations(const struct arguments *arguments) {
 		return usage(arguments->verb, "--verify and --force cannot be combined: --verify writes no file");
 	if (!arguments->command && !arguments->listen && arguments_given(arguments, OPTION_KILL_AFTER))
 		return usage(arguments->verb, "--kill-after needs a COMMAND");
-	if (!arguments->command && arguments_given(arguments, OPTION_KILL_MODE))
-		return usage(arguments->verb, "--kill-mode needs a COMMAND");
-	if (!arguments->command && arguments_given(arguments, OPTION_STOP_TIMEOUT))
-		return usage(arguments->verb, "--stop-timeout needs a COMMAND");
-	if (!arguments->command && arguments->cleanup)
-		return usage(arguments->verb, "--cleanup needs a COMMAND, such as -- sleep infinity");
-	if (!arguments->command && arguments_given(arguments, OPTION_SIGNAL))
-		return usage(arguments->verb, "--signal needs a COMMAND");
-	if (!arguments->command && arguments_given(arguments, OPTION_NOTIFY))
-		return usage(arguments->verb, "--notify needs a COMMAND");
+	for (size_t i = 0; !arguments->command && i < sizeof for_command / sizeof *for_command; i++)
+		if (arguments_given(arguments, for_command[i]))
+			return usage(arguments->verb, "--%s needs a COMMAND%s", option_rows[for_command[i]].name,
+				     for_command[i] == OPTION_CLEANUP ? ", such as -- sleep infinity" : "");
 	return 0;
 }
 

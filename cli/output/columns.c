@@ -19,15 +19,9 @@ static bool name_matches(const char *name, const char *word, size_t n) {
 	return i == n && !name[i];
 }
 
-static bool is_chosen(size_t index, const size_t *chosen, size_t n) {
-	for (size_t i = 0; i < n; i++)
-		if (chosen[i] == index)
-			return true;
-	return false;
-}
-
 int sheet_choose(const struct sheet *sheet, const char *list, size_t *ret) {
 	size_t chosen[SHEET_COLUMNS_MAX], n_chosen = 0;
+	bool is_chosen[SHEET_COLUMNS_MAX] = {};
 	bool all = name_matches("all", list, strlen(list));
 
 	assert(sheet->n <= SHEET_COLUMNS_MAX);
@@ -41,8 +35,9 @@ int sheet_choose(const struct sheet *sheet, const char *list, size_t *ret) {
 		while (i < sheet->n && !name_matches(sheet->columns[i].title, word, n) &&
 		       !name_matches(sheet->columns[i].key, word, n))
 			i++;
-		if (i == sheet->n || is_chosen(i, chosen, n_chosen))
+		if (i == sheet->n || is_chosen[i])
 			return -1;
+		is_chosen[i] = true;
 		chosen[n_chosen++] = i;
 		word += n;
 		if (!*word)
