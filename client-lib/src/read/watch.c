@@ -33,13 +33,10 @@ static int compare_frames(const struct lockd__stream *a, const struct lockd__str
 
 RB_GENERATE_INTERNAL(lockd__streams, lockd__stream, node, compare_frames, __attribute__((unused)) static)
 
-static struct lockd__stream *find(struct lockd_client *client, uint64_t frame_id, struct lockd_watcher **ret_watch) {
+static struct lockd__stream *find(struct lockd_client *client, uint64_t frame_id) {
 	struct lockd__stream key = {.frame_id = frame_id};
-	struct lockd__stream *stream = RB_FIND(lockd__streams, &client->streams, &key);
 
-	if (stream)
-		*ret_watch = stream->watch;
-	return stream;
+	return RB_FIND(lockd__streams, &client->streams, &key);
 }
 
 /* ---- Subscriptions ---------------------------------------------------------------------------------------------- */
@@ -174,8 +171,8 @@ static void refuse(struct lockd_watcher *watch, const Client__Reply *reply) {
 
 bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			   const Client__Reply *reply) {
-	struct lockd_watcher *watch;
-	struct lockd__stream *stream = find(client, frame_id, &watch);
+	struct lockd__stream *stream = find(client, frame_id);
+	struct lockd_watcher *watch = stream ? stream->watch : NULL;
 
 	if (!stream || stream->connection != connection)
 		return false;
@@ -429,8 +426,8 @@ static void pass_deferred(struct lockd_watcher *watch) {
 }
 
 bool lockd__watch_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event) {
-	struct lockd_watcher *watch;
-	struct lockd__stream *stream = find(client, frame_id, &watch);
+	struct lockd__stream *stream = find(client, frame_id);
+	struct lockd_watcher *watch = stream ? stream->watch : NULL;
 	bool waits;
 
 	if (!stream)
