@@ -53,13 +53,8 @@ struct backup {
 };
 
 static void hexadecimal(const uint8_t *bytes, size_t n, char *ret) {
-	static const char digits[] = "0123456789abcdef";
-
-	for (size_t i = 0; i < n; i++) {
-		ret[2 * i] = digits[bytes[i] >> 4];
-		ret[2 * i + 1] = digits[bytes[i] & 15];
-	}
-	ret[2 * n] = '\0';
+	for (size_t i = 0; i < n; i++)
+		(void)snprintf(ret + 2 * i, 3, "%02x", bytes[i]);
 }
 
 static void fill_info(const struct archive *archive, struct lockd_backup_info *ret) {
