@@ -21,17 +21,14 @@ static void *run(void *user) {
 }
 
 void delayed_report_begin(struct delayed_report *delayed, const char *verb, int64_t limit_ms, const char *event) {
-	char limit[16];
-
 	delayed->cancel_fd = isatty(STDERR_FILENO) ? eventfd(0, EFD_CLOEXEC) : -1;
 	if (delayed->cancel_fd < 0)
 		return;
-	if (limit_ms < 0) {
+	if (limit_ms < 0)
 		(void)snprintf(delayed->text, sizeof delayed->text, "%s: waiting for %s", verb, event);
-	} else {
-		duration_format((uint64_t)limit_ms, limit, sizeof limit);
-		(void)snprintf(delayed->text, sizeof delayed->text, "%s: waiting up to %s for %s", verb, limit, event);
-	}
+	else
+		(void)snprintf(delayed->text, sizeof delayed->text, "%s: waiting up to %s for %s", verb,
+			       duration_describe((uint64_t)limit_ms).text, event);
 	if (pthread_create(&delayed->thread, NULL, run, delayed) == 0)
 		return;
 	(void)close(delayed->cancel_fd);

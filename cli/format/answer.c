@@ -24,15 +24,15 @@ json_t *answer_document(const struct lockd_answer *answer) {
 
 void answer_report(const struct arguments *arguments, const struct lockd_answer *answer) {
 	const bool *given = arguments->given;
-	char age[64] = "", revision[32] = "", text[32];
+	char age[64] = "", revision[32] = "";
 
 	if (!(given[OPTION_READ] || given[OPTION_AT_LEAST] || given[OPTION_NODE]) || given[OPTION_JSON])
 		return;
 	if (answer->level == LOCKD_READ_STALE && answer->age_ms < 0) {
 		(void)snprintf(age, sizeof age, ", no contact with a leader yet");
 	} else if (answer->level == LOCKD_READ_STALE) {
-		duration_format((uint64_t)answer->age_ms, text, sizeof text);
-		(void)snprintf(age, sizeof age, ", last leader contact %s ago", text);
+		(void)snprintf(age, sizeof age, ", last leader contact %s ago",
+			       duration_describe((uint64_t)answer->age_ms).text);
 	}
 	if (answer->revision > 0)
 		(void)snprintf(revision, sizeof revision, ", revision %" PRIu64, answer->revision);

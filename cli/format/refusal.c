@@ -34,16 +34,15 @@ const char *refusal_size_conflict(const struct arguments *arguments, const struc
 /* Writes " (held by alice on build1, pid 4242, make, for 3m12s)". Every version of the cluster supports this read. */
 static void describe_holder(struct lockd_client *client, const char *name, bool is_minimum, char *text, size_t n) {
 	SCOPED(lockd_lock_list, list);
-	char held[16];
 
 	if (lockd_show(client, name, NULL, LOOK_MS, &list))
 		return;
 	if (list->n > 0) {
 		const struct holder_process holder = holder_process(HOLDER_OF(&list->locks->holder));
 
-		duration_format(list->locks->held_ms, held, sizeof held);
 		(void)snprintf(text, n, " (held by %s%s%s, for %s%s)", holder.text, *holder.note ? ", " : "",
-			       holder.note, duration_qualifier(is_minimum), held);
+			       holder.note, duration_qualifier(is_minimum),
+			       duration_describe(list->locks->held_ms).text);
 	}
 }
 

@@ -221,8 +221,7 @@ static void draw_node(int y, const struct model *model, const struct lockd_node_
 	}
 	if (COLS < 60)
 		return;
-	duration_format(node->uptime_ms, text, sizeof text);
-	put_right(y, 38, 8, A_NORMAL, text);
+	put_right(y, 38, 8, A_NORMAL, duration_describe(node->uptime_ms).text);
 	(void)put(y, 48, COLS > 76 ? 24 : COLS - 49, A_NORMAL, node->endpoint);
 	if (COLS > 76)
 		(void)put(y, 73, COLS - 73, how, health);
@@ -268,7 +267,6 @@ static void draw_lease(int y, int x, int width, bool chosen, struct lease_times 
 	int64_t left = (int64_t)lease.left_ms - age_ms, ttl = lease.ttl_ms;
 	attr_t how = A_REVERSE, rest = A_REVERSE;
 	int bar = width - 7, full;
-	char text[32];
 
 	if (lease.left_ms == 0 || ttl <= 0) {
 		put_right(y, x, width, chosen ? A_REVERSE : A_NORMAL, lease.detached ? "orphaned" : "-");
@@ -285,8 +283,7 @@ static void draw_lease(int y, int x, int width, bool chosen, struct lease_times 
 			  i < full             ? (terminal_is_utf8() ? "━" : "#")
 			  : terminal_is_utf8() ? "─"
 					       : "-");
-	duration_format((uint64_t)left, text, sizeof text);
-	put_right(y, x + bar, 7, how, text);
+	put_right(y, x + bar, 7, how, duration_describe((uint64_t)left).text);
 }
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */

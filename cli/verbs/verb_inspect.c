@@ -15,15 +15,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static const char *in_words(uint64_t ms, char text[16]) {
-	duration_format(ms, text, 16);
-	return text;
-}
-
 /* "alice on build1, pid 4242 (make)" */
 static void print_person(const struct lockd_person *person) {
-	char text[16];
-
 	visible_print("%s", holder_process(person).full);
 	if (*person->principal)
 		visible_print(", authenticated as %s", person->principal);
@@ -31,7 +24,7 @@ static void print_person(const struct lockd_person *person) {
 		printf(", connection closed");
 	if (person->waited_ms > 0)
 		printf(", waiting %s%s", duration_qualifier(person->waited_is_minimum),
-		       in_words(person->waited_ms, text));
+		       duration_describe(person->waited_ms).text);
 }
 
 /* Whether print_person() ends with the word "lease". */
@@ -40,14 +33,12 @@ static bool ends_with_lease(const struct lockd_person *holder) {
 }
 
 static void print_holder(const struct lockd_person *holder, const char *value) {
-	char text[16];
-
 	printf("  held by ");
 	print_person(holder);
 	if (holder->detached)
 		printf(", session handover pending");
 	else if (holder->lease_ms > 0)
-		printf("%s %s%s", ends_with_lease(holder) ? "" : ", lease", in_words(holder->lease_ms, text),
+		printf("%s %s%s", ends_with_lease(holder) ? "" : ", lease", duration_describe(holder->lease_ms).text,
 		       holder->barred ? ", renewal blocked" : "");
 	putchar('\n');
 	if (*value)
@@ -78,25 +69,24 @@ static void print_graph(const struct wait_graph *graph) {
 
 static int print_view(const struct lockd_view *view, const struct wait_graph *graph) {
 	const char *held = view->kept ? "held (cached by its client)" : "held";
-	char text[16];
 
 	if (view->n_holders == 0 && view->rest_ms == 0)
 		visible_print("%s has no holder\n", view->name);
 	else if (view->n_holders == 0)
 		visible_print("%s is in cooldown or lock-delay for another %s\n", view->name,
-			      in_words(view->rest_left_ms, text));
+			      duration_describe(view->rest_left_ms).text);
 	else if (view->of > 0 && !view->shared)
 		visible_print("%s has %" PRIu64 " of %" PRIu32 " permits taken\n", view->name, view->taken, view->of);
 	else
 		visible_print("%s is %s for %s%s, token %" PRIu64 "%s\n", view->name, view->shared ? "shared" : held,
-			      duration_qualifier(view->held_is_minimum), in_words(view->held_ms, text), view->token,
-			      view->recalled ? ", recalled" : "");
+			      duration_qualifier(view->held_is_minimum), duration_describe(view->held_ms).text,
+			      view->token, view->recalled ? ", recalled" : "");
 	for (size_t i = 0; i < view->n_holders; i++)
 		print_holder(view->holders[i], i == 0 ? view->value : "");
 	if (view->grants > view->n_holders && view->n_holders > 0)
 		printf("  and %" PRIu64 " more\n", (uint64_t)view->grants - view->n_holders);
 	if (view->n_holders > 0 && view->rest_ms > 0)
-		printf("  in cooldown or lock-delay for another %s\n", in_words(view->rest_left_ms, text));
+		printf("  in cooldown or lock-delay for another %s\n", duration_describe(view->rest_left_ms).text);
 	else if (view->waiting > 0 && !view->shared && view->taken < view->of)
 		printf("  the first waiter blocks the queue: it wants more permits than are free, another mode, or a size "
 		       "other than %" PRIu32 "\n",

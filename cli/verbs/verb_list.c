@@ -180,10 +180,9 @@ static int print_lock(const struct lockd_view *lock) {
 	print_field("Known as:", holder->principal);
 	print_field("Session:", holder->session);
 	print_field("Label:", holder->label);
-	duration_format(holder->ttl_ms, text, sizeof text);
-	print_field("TTL:", text);
-	duration_format(lock->held_ms, text, sizeof text);
-	printf("%-10s%s%s\n", "Held:", duration_qualifier(lock->held_is_minimum), text);
+	print_field("TTL:", duration_describe(holder->ttl_ms).text);
+	printf("%-10s%s%s\n", "Held:", duration_qualifier(lock->held_is_minimum),
+	       duration_describe(lock->held_ms).text);
 	printf("%-10s%" PRIu64 "\n", "Granted:", lock->revision);
 	printf("%-10s%" PRIu64 "\n", "Waiting:", lock->waiting);
 	if (lock->grants > 1)

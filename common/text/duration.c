@@ -36,6 +36,13 @@ void duration_format(uint64_t ms, char *text, size_t n) {
 		(void)snprintf(text, n, "%" PRIu64 "d%02" PRIu64 "h", d, h % 24);
 }
 
+struct duration_text duration_describe(uint64_t ms) {
+	struct duration_text result;
+
+	duration_format(ms, result.text, sizeof result.text);
+	return result;
+}
+
 void duration_format_exactly(int64_t ms, char *text, size_t n) {
 	size_t i = sizeof units / sizeof *units - 1;
 

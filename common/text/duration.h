@@ -15,6 +15,13 @@ int duration_parse(const char *text, int *ret_ms);
 /* "850ms", "4.2s", "3m12s", "5h03m", "2d04h": two units, never more than 8 characters below a thousand years. */
 void duration_format(uint64_t ms, char *text, size_t n);
 
+struct duration_text {
+	char text[32];
+};
+
+/* The text of duration_format(), for use within one expression. */
+struct duration_text duration_describe(uint64_t ms);
+
 /* The words before a duration that may be only a lower bound. */
 static inline const char *duration_qualifier(int is_minimum) {
 	return is_minimum ? "at least " : "";

@@ -31,13 +31,11 @@ bool recovery_status_find(const struct lockd_node_list *list, uint32_t group, st
 
 void recovery_status_report(const struct lockd_node_list *list, const char *verb) {
 	struct lockd_recovery recovery;
-	char left[16];
 
 	(void)fflush(stdout); /* Print the table first. A write error stays set on the stream. */
 	for (uint32_t group = 1; group <= LOCKD_GROUPS_MAX; group++) {
 		if (!recovery_status_find(list, group, &recovery))
 			continue;
-		duration_format(recovery.wait_ms, left, sizeof left);
 		if (recovery.blocked_by > 0)
 			report("%s: the recovery of group %u is blocked by an unfinished slot move: the other group "
 			       "in the move, group %u, also has no quorum; start its nodes or run 'lockctl cluster "
@@ -48,7 +46,7 @@ void recovery_status_report(const struct lockd_node_list *list, const char *verb
 		else
 			report("%s: group %u grants no locks for another %s (waiting period after a recovery); see "
 			       "'lockctl cluster resume --help'",
-			       verb, group, left);
+			       verb, group, duration_describe(recovery.wait_ms).text);
 	}
 }
 
@@ -72,12 +70,9 @@ uint32_t recovery_status_find_wait(struct lockd_client *client, const char *cons
 }
 
 void recovery_status_report_wait(const char *verb, const char *name, uint32_t wait_ms) {
-	char left[16];
-
-	duration_format(wait_ms, left, sizeof left);
 	report("%s: %s: the lock cannot be granted for another %s (waiting period after a recovery); see "
 	       "'lockctl cluster resume --help'",
-	       verb, name, left);
+	       verb, name, duration_describe(wait_ms).text);
 }
 
 bool recovery_status_explain(struct lockd_client *client, const char *verb, const char *const *names, size_t n) {
