@@ -210,6 +210,14 @@ int configuration_read(struct node *node, struct node_bytes bytes, struct config
 	return 0;
 }
 
+struct configuration *configuration_from_log(struct node *node, struct node_bytes bytes) {
+	struct configuration *configuration = turn_alloc(&node->turn, sizeof *configuration);
+	int r = configuration_read(node, bytes, configuration);
+
+	assert(r == 0);
+	return configuration;
+}
+
 /* ---- To bytes -----------------------------------------------------------------------------------------------------
  */
 

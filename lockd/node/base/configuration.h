@@ -45,6 +45,8 @@ struct node_bytes configuration_get_first_admin(struct node *node, struct node_b
 struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding);
 /* With addresses, which stand in memory of the turn. */
 int configuration_read(struct node *node, struct node_bytes bytes, struct configuration *ret);
+/* The same for an entry of the log, which is known to be valid. The result is in memory of the turn. */
+struct configuration *configuration_from_log(struct node *node, struct node_bytes bytes);
 
 /* An address as it stands in a message, in memory of the turn; NULL: it is empty. */
 const char *configuration_text(struct node *node, ProtobufCBinaryData bytes);

@@ -6,20 +6,15 @@
 #include "lockd/node/members/membership.h"
 #include "lockd/node/replica.h"
 
-#include <assert.h>
-
 /* All groups share the bootstrap entry. */
 enum { MEMBER_SYNC_BOOTSTRAP_INDEX = 1 };
 
 void following_refresh(struct replica *replica) {
-	struct configuration *latest;
-	int r;
+	const struct configuration *latest;
 
 	if (replica->members.n == 0)
 		return;
-	latest = turn_alloc(&replica->node->turn, sizeof *latest);
-	r = configuration_read(replica->node, members_latest(&replica->members), latest);
-	assert(r == 0);
+	latest = configuration_from_log(replica->node, members_latest(&replica->members));
 	replica->following.follows = latest->follows > 0 ? latest->follows : MEMBER_SYNC_BOOTSTRAP_INDEX;
 	replica->following.copies = latest->copies;
 }
@@ -33,7 +28,6 @@ static struct configuration *member_sync_target(struct replica *replica) {
 	const struct members_item *committed;
 	struct configuration *target, *joint;
 	bool narrows;
-	int r;
 
 	if (first->members.n == 0 || first->members.items[0].index > first->status.commit)
 		return NULL;
@@ -44,10 +38,8 @@ static struct configuration *member_sync_target(struct replica *replica) {
 		  committed == members_at(&first->members, UINT64_MAX);
 	if (committed->index <= replica->following.follows && !narrows)
 		return NULL;
-	target = turn_alloc(&replica->node->turn, 2 * sizeof *target);
-	joint = target + 1;
-	r = configuration_read(replica->node, committed->bytes, joint);
-	assert(r == 0);
+	target = turn_alloc(&replica->node->turn, sizeof *target);
+	joint = configuration_from_log(replica->node, committed->bytes);
 	if (raft_configuration_is_joint(&joint->core))
 		configuration_leave(joint, target);
 	else

@@ -541,11 +541,10 @@ static void membership_step(struct replica *replica, const struct configuration 
 /* Nobody can be told why it does not go on, and the first group has decided: who does not catch up is waited for as long
  * as there would be hope, and then let in as it is. */
 void membership_follow(struct replica *replica, const struct configuration *to) {
-	struct configuration *from = turn_alloc(&replica->node->turn, 2 * sizeof *from), *next = from + 1;
+	const struct configuration *from = configuration_from_log(replica->node, members_latest(&replica->members));
+	struct configuration *next = turn_alloc(&replica->node->turn, sizeof *next);
 	struct membership_fault fault = {0};
-	int r = configuration_read(replica->node, members_latest(&replica->members), from);
 
-	assert(r == 0);
 	if (replica->membership.began == 0)
 		replica->membership.began = replica->node->clocks.mono;
 	if (!membership_find_step(replica, from, to, next, &fault)) {
@@ -558,8 +557,7 @@ void membership_follow(struct replica *replica, const struct configuration *to) 
 }
 
 void membership_advance(struct replica *replica) {
-	struct configuration *latest;
-	int r;
+	const struct configuration *latest;
 
 	if (!replica->leading || !members_are_settled(replica))
 		return;
@@ -571,9 +569,7 @@ void membership_advance(struct replica *replica) {
 			following_advance(replica);
 		return;
 	}
-	latest = turn_alloc(&replica->node->turn, sizeof *latest);
-	r = configuration_read(replica->node, members_latest(&replica->members), latest);
-	assert(r == 0);
+	latest = configuration_from_log(replica->node, members_latest(&replica->members));
 	if (raft_configuration_is_joint(&latest->core))
 		membership_leave(replica, latest);
 	else
@@ -589,10 +585,9 @@ static bool membership_is_done(struct replica *replica) {
 	if (raft_configuration_is_joint(raft_members(replica->raft, &index)) || index > replica->status.commit ||
 	    index <= replica->membership.last)
 		return false;
-	latest = turn_alloc(&replica->node->turn, 2 * sizeof *latest);
-	to = latest + 1;
-	return configuration_read(replica->node, members_latest(&replica->members), latest) == 0 &&
-	       membership_aim(replica, latest, to, &fault) && membership_is_there(replica, latest, to);
+	latest = configuration_from_log(replica->node, members_latest(&replica->members));
+	to = turn_alloc(&replica->node->turn, sizeof *to);
+	return membership_aim(replica, latest, to, &fault) && membership_is_there(replica, latest, to);
 }
 
 void membership_resign(struct replica *replica) {

@@ -89,11 +89,10 @@ static void replacement_fill(struct configuration *to, int position, const uint8
 
 static void replacement_propose(struct replica *replica, int position, const uint8_t store[LIMIT_UUID_BYTES],
 				const struct node_address *address) {
-	struct configuration *to = turn_alloc(&replica->node->turn, sizeof *to);
+	struct configuration *to = configuration_from_log(replica->node, members_latest(&replica->members));
 	uint32_t node = raft_members(replica->raft, NULL)->members[position].node;
-	int r = configuration_read(replica->node, members_latest(&replica->members), to);
+	int r;
 
-	assert(r == 0);
 	replacement_fill(to, position, store, address);
 	r = membership_propose(replica, to);
 	assert(r != RAFT_E_MISFIT);

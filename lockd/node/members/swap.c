@@ -51,12 +51,11 @@ static void update_pairs(struct raft_configuration *members, struct raft_member 
 }
 
 bool swap_propose(struct replica *replica, uint32_t voter, uint32_t spare, enum swap_reason reason) {
-	struct configuration *joint = turn_alloc(&replica->node->turn, sizeof *joint);
+	struct configuration *joint = configuration_from_log(replica->node, members_latest(&replica->members));
 	struct raft_configuration *members = &joint->core;
 	struct raft_member *outgoing, *incoming;
-	int r = configuration_read(replica->node, members_latest(&replica->members), joint);
+	int r;
 
-	assert(r == 0);
 	outgoing = &members->members[configuration_position(members, voter)];
 	incoming = &members->members[configuration_position(members, spare)];
 	update_pairs(members, outgoing, incoming);

@@ -59,17 +59,14 @@ static void controller_aim(struct replica *replica, const uint32_t *groups, Comm
 static int controller_grow(struct replica *replica, uint32_t groups, Command__Move *ret,
 			   struct field_fault *ret_fault) {
 	struct node *node = replica->node;
-	struct configuration *members = turn_alloc(&node->turn, sizeof *members);
+	struct configuration *members = configuration_from_log(node, members_latest(&replica->members));
 	struct node_bytes founding;
-	int r;
 
 	if (groups < node->n_replicas)
 		return CONTROLLER_FAULT(ret_fault, LOCKD_INVALID,
 					"the cluster has %zu groups, and groups cannot be removed: to empty a group, "
 					"move its slots to other groups",
 					node->n_replicas);
-	r = configuration_read(node, members_latest(&replica->members), members);
-	assert(r == 0);
 	if (!members_are_settled(replica) || membership_is_busy(replica) || raft_configuration_is_joint(&members->core))
 		return CONTROLLER_FAULT(ret_fault, LOCKD_UNSETTLED,
 					"groups cannot be added during a membership change; retry later");

@@ -32,11 +32,9 @@ static struct state *rebuild_replay(const struct replica *replica) {
 static struct node_bytes rebuild_pack_members(struct node *node) {
 	const struct replica *first = node->replicas[0];
 	const struct members_item *applied = members_at(&first->members, state_applied(first->state));
-	struct configuration *cluster = turn_alloc(&node->turn, 2 * sizeof *cluster), *members = cluster + 1;
-	int r = configuration_read(node, applied->bytes, cluster);
+	struct configuration *members = turn_alloc(&node->turn, sizeof *members);
 
-	assert(r == 0);
-	configuration_leave(cluster, members);
+	configuration_leave(configuration_from_log(node, applied->bytes), members);
 	members->follows = applied->index;
 	return configuration_pack(node, members);
 }
