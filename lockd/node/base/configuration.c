@@ -243,8 +243,6 @@ static void configuration_pack_member(const struct configuration *configuration,
 struct node_bytes configuration_pack(struct node *node, const struct configuration *configuration) {
 	Command__Configuration out = COMMAND__CONFIGURATION__INIT;
 	Command__Member members[RAFT_MEMBERS_MAX], *list[RAFT_MEMBERS_MAX];
-	struct node_bytes bytes;
-	uint8_t *memory;
 
 	for (uint16_t i = 0; i < configuration->core.n; i++) {
 		configuration_pack_member(configuration, i, &members[i]);
@@ -261,8 +259,5 @@ struct node_bytes configuration_pack(struct node *node, const struct configurati
 	out.predecessors = (ProtobufCBinaryData){.len = configuration->predecessors.n,
 						 .data = (uint8_t *)configuration->predecessors.bytes};
 
-	bytes.n = command__configuration__get_packed_size(&out);
-	bytes.bytes = memory = turn_alloc(&node->turn, bytes.n);
-	(void)command__configuration__pack(&out, memory);
-	return bytes;
+	return turn_pack(&node->turn, &out.base);
 }

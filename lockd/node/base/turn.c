@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/base/turn.h"
 
+#include "api/frame.h"
+#include "api/wire.h"
 #include "lockd/node/base/memory.h"
 
 #include <stdalign.h>
@@ -101,6 +103,12 @@ void *turn_scratch(struct turn *turn, size_t bytes) {
 	return turn->scratch;
 }
 
+struct node_bytes turn_pack(struct turn *turn, const ProtobufCMessage *message) {
+	uint8_t *bytes = turn_alloc(turn, wire_size(message));
+
+	return (struct node_bytes){.bytes = bytes, .n = wire_pack(message, bytes)};
+}
+
 void turn_retire(struct turn *turn, void *memory) {
 	turn->retired = memory_grow(turn->retired, &turn->retired_max, turn->n_retired + 1, sizeof *turn->retired);
 	turn->retired[turn->n_retired++] = memory;
@@ -112,11 +120,14 @@ struct node_save *turn_save(struct turn *turn) {
 	return &turn->saves[turn->n_saves++];
 }
 
-struct node_peer_frame *turn_peer_frame(struct turn *turn) {
+void turn_send(struct turn *turn, uint32_t peer, struct node_bytes message, bool append) {
 	turn->peer_frames = memory_grow(turn->peer_frames, &turn->peer_frames_max, turn->n_peer_frames + 1,
 					sizeof *turn->peer_frames);
-	turn->peer_frames[turn->n_peer_frames] = (struct node_peer_frame){0};
-	return &turn->peer_frames[turn->n_peer_frames++];
+	turn->peer_frames[turn->n_peer_frames++] = (struct node_peer_frame){.peer = peer,
+									    .type = FRAME_PEER_MESSAGE,
+									    .body = message.bytes,
+									    .body_bytes = message.n,
+									    .append = append};
 }
 
 struct node_client_frame *turn_client_frame(struct turn *turn) {

@@ -6,6 +6,7 @@
 
 #include "lockd/node/node.h"
 
+#include <protobuf-c/protobuf-c.h>
 #include <stdio.h>
 
 struct turn_chunk;
@@ -48,6 +49,7 @@ static inline bool turn_take_command(struct turn *turn) {
 }
 
 void *turn_alloc(struct turn *turn, size_t bytes);
+struct node_bytes turn_pack(struct turn *turn, const ProtobufCMessage *message);
 /* Good until the next call: for what is packed before anybody else wants some, so that many large answers in a turn
  * cost the room of one. */
 void *turn_scratch(struct turn *turn, size_t bytes);
@@ -56,10 +58,10 @@ void turn_retire(struct turn *turn, void *memory);
 
 /* Each appends one effect. The pointer is good until the next effect of its kind. */
 struct node_save *turn_save(struct turn *turn);
-struct node_peer_frame *turn_peer_frame(struct turn *turn);
 struct node_client_frame *turn_client_frame(struct turn *turn);
 struct node_snapshot *turn_snapshot(struct turn *turn);
 struct node_backup *turn_backup(struct turn *turn);
+void turn_send(struct turn *turn, uint32_t peer, struct node_bytes message, bool append);
 void turn_trace(struct turn *turn, uint32_t group, const char *text);
 
 enum { TURN_TRACE_BYTES_MAX = 256 }; /* a longer text is cut */

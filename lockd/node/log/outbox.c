@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/log/outbox.h"
 
-#include "api/frame.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/log/peer.h"
 #include "lockd/node/log/relay.h"
@@ -41,25 +40,18 @@ static bool outbox_names_own_term(const struct raft_message *message) {
 
 /* The one place where a message leaves a replica: whatever went wrong above, no term is spoken of before it is durable.
  */
-static void outbox_send(struct replica *replica, const struct raft_out *out, const uint8_t *body, size_t n) {
+static void outbox_send(struct replica *replica, const struct raft_out *out, struct node_bytes body) {
 	const struct raft_message *message = &out->message;
 	uint32_t via = route_use(replica->node, message->to);
-	struct node_peer_frame *frame;
 
 	assert(out->after_seq <= replica->saved_seq);
 	if (outbox_names_own_term(message))
 		assert(message->term <= replica->status.durable_term);
 
-	if (via > 0) {
-		relay_send(replica->node, message->to, via, (struct node_bytes){.bytes = body, .n = n});
-		return;
-	}
-	frame = turn_peer_frame(&replica->node->turn);
-	frame->peer = message->to;
-	frame->type = FRAME_PEER_MESSAGE;
-	frame->body = body;
-	frame->body_bytes = n;
-	frame->append = message->type == RAFT_APPEND && message->n > 0;
+	if (via > 0)
+		relay_send(replica->node, message->to, via, body);
+	else
+		turn_send(&replica->node->turn, message->to, body, message->type == RAFT_APPEND && message->n > 0);
 }
 
 /* Whoever cannot write cannot lead: it asks for no votes. */
@@ -78,7 +70,7 @@ void outbox_push(struct replica *replica, const struct raft_out *out) {
 	assessment_note_message(replica, &out->message);
 	body = peer_pack(replica, &out->message);
 	if (out->after_seq <= replica->saved_seq) {
-		outbox_send(replica, out, body.bytes, body.n);
+		outbox_send(replica, out, body);
 		return;
 	}
 
@@ -100,7 +92,7 @@ void outbox_release(struct replica *replica) {
 		uint8_t *body = turn_alloc(&replica->node->turn, frame->n);
 
 		memcpy(body, frame->body, frame->n);
-		outbox_send(replica, &frame->out, body, frame->n);
+		outbox_send(replica, &frame->out, (struct node_bytes){.bytes = body, .n = frame->n});
 		outbox_pop(outbox);
 	}
 }

@@ -54,8 +54,6 @@ static void peer_pack_state(struct replica *replica, Peer__Message *out, uint8_t
 struct node_bytes peer_pack(struct replica *replica, const struct raft_message *message) {
 	Peer__Message out = PEER__MESSAGE__INIT;
 	uint8_t hash[AUDIT_HASH_BYTES];
-	struct node_bytes bytes;
-	uint8_t *body;
 
 	out.group = message->group;
 	out.type = message->type;
@@ -79,10 +77,7 @@ struct node_bytes peer_pack(struct replica *replica, const struct raft_message *
 		out.entries = peer_pack_entries(replica, message);
 	}
 
-	bytes.n = peer__message__get_packed_size(&out);
-	bytes.bytes = body = turn_alloc(&replica->node->turn, bytes.n);
-	(void)peer__message__pack(&out, body);
-	return bytes;
+	return turn_pack(&replica->node->turn, &out.base);
 }
 
 /* NULL, or why the message cannot be what a peer sent to us. */

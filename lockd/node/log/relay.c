@@ -14,19 +14,11 @@ static const struct raft_configuration *relay_members(const struct node *node) {
 /* The frame may be dropped from a full queue. Otherwise it would replace a direct message that must not be lost. */
 static void relay_emit(struct node *node, uint32_t next_hop, Peer__Relay *relay) {
 	Peer__Message out = PEER__MESSAGE__INIT;
-	struct node_peer_frame *frame;
-	uint8_t *body;
 
 	out.from = node->id;
 	out.to = next_hop;
 	out.relay = relay;
-	body = turn_alloc(&node->turn, peer__message__get_packed_size(&out));
-	frame = turn_peer_frame(&node->turn);
-	*frame = (struct node_peer_frame){.peer = next_hop,
-					  .type = FRAME_PEER_MESSAGE,
-					  .body = body,
-					  .body_bytes = peer__message__pack(&out, body),
-					  .append = true};
+	turn_send(&node->turn, next_hop, turn_pack(&node->turn, &out.base), true);
 }
 
 static void relay_originate(struct node *node, Peer__Relay__Kind kind, uint32_t target, uint32_t next_hop,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/members/health.h"
 
-#include "api/frame.h"
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/replica.h"
 
@@ -234,9 +233,8 @@ static void send_report(struct node *node, struct health_peer *to) {
 	Peer__Message message = PEER__MESSAGE__INIT;
 	Peer__Health report = PEER__HEALTH__INIT;
 	raft_usec links_clock = to->clock > silence_limit(node) ? to->clock - silence_limit(node) : 0;
-	uint8_t verdicts[LIMIT_GROUPS_MAX], *body;
+	uint8_t verdicts[LIMIT_GROUPS_MAX];
 	uint32_t hears[RAFT_MEMBERS_MAX];
-	struct node_peer_frame *frame;
 
 	report.condition = node_get_condition(node);
 	report.clock_us = node->clocks.mono;
@@ -259,12 +257,7 @@ static void send_report(struct node *node, struct health_peer *to) {
 	message.health_reports = true;
 	message.health = &report;
 
-	body = turn_alloc(&node->turn, peer__message__get_packed_size(&message));
-	frame = turn_peer_frame(&node->turn);
-	*frame = (struct node_peer_frame){.peer = to->node,
-					  .type = FRAME_PEER_MESSAGE,
-					  .body = body,
-					  .body_bytes = peer__message__pack(&message, body)};
+	turn_send(&node->turn, to->node, turn_pack(&node->turn, &message.base), false);
 }
 
 static void send_reports(struct node *node) {

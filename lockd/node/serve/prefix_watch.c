@@ -18,13 +18,11 @@ struct stream {
 
 static void prefix_watch_send_gap(struct replica *replica, const struct stream *stream, state_revision revision) {
 	Client__Event event = CLIENT__EVENT__INIT;
-	struct node_bytes body;
 
 	event.kind = CLIENT__EVENT__KIND__GAP;
 	event.revision = revision;
 	event.whole = true;
-	body = watch_pack(replica, &event);
-	client_event(replica->node, stream->watch.connection, stream->watch.id, &body);
+	watch_send(replica, stream->watch.connection, stream->watch.id, &event);
 }
 
 static_assert(CLIENT__EVENT__KIND__IMPORTED - CLIENT__EVENT__KIND__GRANTED == (int)STATE_IMPORTED - (int)STATE_GRANTED,
@@ -35,7 +33,6 @@ static void prefix_watch_send_position(struct replica *replica, const struct str
 	Client__Event position = CLIENT__EVENT__INIT;
 	state_event_number at = stream->at;
 	struct state_event event;
-	struct node_bytes body;
 
 	position.kind = CLIENT__EVENT__KIND__POSITION;
 	position.move = state_get_moves(replica->state)->done;
@@ -46,8 +43,7 @@ static void prefix_watch_send_position(struct replica *replica, const struct str
 			position.move = event.move.number - 1;
 			break;
 		}
-	body = watch_pack(replica, &position);
-	client_event(replica->node, stream->watch.connection, stream->watch.id, &body);
+	watch_send(replica, stream->watch.connection, stream->watch.id, &position);
 }
 
 static bool has_prefix(struct state_text name, const uint8_t *prefix, size_t n) {
@@ -82,7 +78,6 @@ static void prefix_watch_send(struct replica *replica, const struct stream *stre
 			      bool whole) {
 	Client__Event message = CLIENT__EVENT__INIT;
 	struct read_session holder;
-	struct node_bytes body;
 
 	read_fill_event(replica, event, &message, &holder);
 	message.whole = whole;
@@ -92,8 +87,7 @@ static void prefix_watch_send(struct replica *replica, const struct stream *stre
 	} else if (event->kind == STATE_EXPORTED) {
 		message.kind = CLIENT__EVENT__KIND__GAP;
 	}
-	body = watch_pack(replica, &message);
-	client_event(replica->node, stream->watch.connection, stream->watch.id, &body);
+	watch_send(replica, stream->watch.connection, stream->watch.id, &message);
 }
 
 /* Examines the next event. A matching one is sent once it is known whether another of its revision follows. That search

@@ -97,10 +97,9 @@ static void subscription_new(struct replica *replica, const struct asker *asker,
 	RB_INSERT(subscriptions_by_connection, &attentions->by_connection, subscription);
 }
 
-static void subscription_notify(struct replica *replica, const struct asker *asker, Client__Event__Kind kind,
-				const struct state_grant *grant) {
+static void subscription_notify(struct replica *replica, const struct subscription *subscription,
+				Client__Event__Kind kind, const struct state_grant *grant) {
 	Client__Event event = CLIENT__EVENT__INIT;
-	struct node_bytes body;
 
 	event.kind = kind;
 	event.revision = replica_revision(replica);
@@ -108,8 +107,7 @@ static void subscription_notify(struct replica *replica, const struct asker *ask
 	event.name = read_text(grant->name);
 	event.sequence = grant->sequence;
 	event.seized = kind == CLIENT__EVENT__KIND__RECALLED && grant->terms.seized;
-	body = watch_pack(replica, &event);
-	client_event(replica->node, asker->connection, asker->id, &body);
+	watch_send(replica, subscription->connection, subscription->id, &event);
 }
 
 void attend_begin(struct replica *replica, const struct asker *asker, const Client__Request *request) {
@@ -152,12 +150,11 @@ static void replay_step(struct read_task *task) {
 	struct recall_replay *replay = (struct recall_replay *)task;
 	struct replica *replica = task->replica;
 	const struct subscription *subscription = replay->subscription;
-	const struct asker asker = {.connection = subscription->connection, .id = subscription->id};
 	struct state_grant grant = {.sequence = replay->sequence, .name = {replay->name, replay->name_n}};
 
 	while (state_next_held(replica->state, subscription->session, grant.sequence, grant.name, &grant)) {
 		if (replay_includes(replica, replay, &grant))
-			subscription_notify(replica, &asker, CLIENT__EVENT__KIND__RECALLED, &grant);
+			subscription_notify(replica, subscription, CLIENT__EVENT__KIND__RECALLED, &grant);
 		replica->node->reads.examined += STATE_WORK_SEARCH;
 		if (!read_queue_may_continue(replica->node)) {
 			replay->sequence = grant.sequence;
@@ -188,12 +185,10 @@ void attend_tell(struct replica *replica, const struct state_outcome *outcome) {
 		.token = outcome->token,
 		.terms.seized = outcome->seized,
 	};
-	struct asker asker;
 
 	if (!subscription)
 		return;
-	asker = (struct asker){.connection = subscription->connection, .id = subscription->id};
-	subscription_notify(replica, &asker,
+	subscription_notify(replica, subscription,
 			    outcome->kind == STATE_TAKEN ? CLIENT__EVENT__KIND__BROKEN : CLIENT__EVENT__KIND__RECALLED,
 			    &grant);
 }

@@ -175,12 +175,10 @@ void watches_resign(struct replica *replica) {
 /* ---- What they see ------------------------------------------------------------------------------------------------
  */
 
-struct node_bytes watch_pack(struct replica *replica, const Client__Event *event) {
-	size_t n = client__event__get_packed_size(event);
-	uint8_t *bytes = turn_alloc(&replica->node->turn, n);
+void watch_send(struct replica *replica, node_connection connection, uint64_t id, const Client__Event *event) {
+	struct node_bytes body = turn_pack(&replica->node->turn, &event->base);
 
-	(void)client__event__pack(event, bytes);
-	return (struct node_bytes){.bytes = bytes, .n = n};
+	client_event(replica->node, connection, id, &body);
 }
 
 static struct node_bytes watch_pack_change(struct replica *replica, const struct state_change *change) {
@@ -194,7 +192,7 @@ static struct node_bytes watch_pack_change(struct replica *replica, const struct
 		event.value = read_text(change->value);
 		event.holder = read_fill_session(replica, change->holder, &holder);
 	}
-	return watch_pack(replica, &event);
+	return turn_pack(&replica->node->turn, &event.base);
 }
 
 static void watch_tell(struct replica *replica, const struct watch *watch, const struct state_change *change) {
@@ -229,14 +227,12 @@ static struct state_change watch_affairs(struct replica *replica, const struct w
 static void watch_gap(struct replica *replica, const struct watch *watch) {
 	struct state_change affairs = watch_affairs(replica, watch);
 	Client__Event gap = CLIENT__EVENT__INIT;
-	struct node_bytes body;
 
 	if (affairs.token > 0 && affairs.revision <= watch->after)
 		return;
 	gap.kind = CLIENT__EVENT__KIND__GAP;
 	gap.revision = affairs.revision;
-	body = watch_pack(replica, &gap);
-	client_event(replica->node, watch->connection, watch->id, &body);
+	watch_send(replica, watch->connection, watch->id, &gap);
 	watch_tell(replica, watch, &affairs);
 }
 

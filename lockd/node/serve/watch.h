@@ -42,8 +42,7 @@ struct watches {
  * The caller sets task.step. */
 struct watch *watch_start(struct replica *replica, const struct asker *asker, ProtobufCBinaryData name, bool is_prefix,
 			  size_t size);
-/* In memory of the turn. */
-struct node_bytes watch_pack(struct replica *replica, const Client__Event *event);
+void watch_send(struct replica *replica, node_connection connection, uint64_t id, const Client__Event *event);
 /* Its proof has come: answers it and begins to push. */
 void watch_observe(struct replica *replica, const struct asker *asker, const Client__Observe *observe);
 /* The lock has another holder. */
