@@ -29,6 +29,13 @@ const struct raft_member *configuration_find(const struct raft_configuration *co
 	return position < 0 ? NULL : &configuration->members[position];
 }
 
+bool configuration_has_store(const struct raft_configuration *configuration, uint32_t node,
+			     const struct node_uuid *store) {
+	const struct raft_member *member = configuration_find(configuration, node);
+
+	return member && memcmp(member->store.bytes, store->bytes, sizeof store->bytes) == 0;
+}
+
 void configuration_add(struct configuration *configuration, const struct raft_member *member) {
 	assert(configuration->core.n < RAFT_MEMBERS_MAX);
 	configuration->addresses[configuration->core.n] = (struct node_address){.node = member->node};

@@ -56,6 +56,9 @@ struct node_bytes configuration_pack(struct node *node, const struct configurati
 
 /* The member with that id, or NULL. */
 const struct raft_member *configuration_find(const struct raft_configuration *configuration, uint32_t node);
+/* Whether the node is a member with this very store. */
+bool configuration_has_store(const struct raft_configuration *configuration, uint32_t node,
+			     const struct node_uuid *store);
 /* Its position; -1: it is no member. */
 int configuration_position(const struct raft_configuration *configuration, uint32_t node);
 /* Appends a member without addresses; there must be room. */

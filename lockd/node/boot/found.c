@@ -18,10 +18,8 @@ static void found_drop(struct node *node, uint32_t peer, const char *fault) {
 
 /* A store that stands in the place of a damaged one joins only the cluster which that one belonged to. */
 static bool found_is_elsewhere(const struct node *node, const struct node_uuid *incarnation) {
-	static const struct node_uuid none;
-
-	return memcmp(&node->config.past_incarnation, &none, sizeof none) != 0 &&
-	       memcmp(&node->config.past_incarnation, incarnation, sizeof *incarnation) != 0;
+	return node_uuid_is_set(&node->config.past_incarnation) &&
+	       !node_uuid_equals(&node->config.past_incarnation, incarnation);
 }
 
 /* As the founding entry of that group, or of one that a later configuration has let this node into. */
@@ -193,9 +191,8 @@ static bool found_may_bring_in(const struct replica *replica, uint32_t peer, con
 	raft_index commit = replica->status.commit, ignored;
 	const struct raft_configuration *committed =
 		raft_configuration_at(replica->raft, commit > 0 ? commit : 1, &ignored);
-	const struct raft_member *member = configuration_find(committed, peer);
 
-	return member && memcmp(member->store.bytes, store->bytes, sizeof store->bytes) == 0;
+	return configuration_has_store(committed, peer, store);
 }
 
 int node_found_body(struct node *node, uint32_t peer, const struct node_uuid *store, struct node_bytes *ret) {

@@ -7,10 +7,6 @@
 
 enum { RELAY_WORDS_PER_GROUP = 3 }; /* term, vote and last index */
 
-static const struct raft_configuration *relay_members(const struct node *node) {
-	return raft_members(node->replicas[0]->raft, NULL);
-}
-
 /* The frame may be dropped from a full queue. Otherwise it would replace a direct message that must not be lost. */
 static void relay_emit(struct node *node, uint32_t next_hop, Peer__Relay *relay) {
 	Peer__Message out = PEER__MESSAGE__INIT;
@@ -37,7 +33,7 @@ void relay_send(struct node *node, uint32_t target, uint32_t via, struct node_by
 }
 
 static void relay_ping(struct node *node, uint32_t peer) {
-	const struct raft_configuration *members = relay_members(node);
+	const struct raft_configuration *members = members_of_cluster(node);
 
 	relay_originate(node, PEER__RELAY__KIND__PING, peer, peer, (struct node_bytes){0});
 	for (uint16_t i = 0; members && i < members->n; i++)
@@ -54,18 +50,13 @@ void relay_advance(struct node *node) {
 
 /* ---- On the relay ---- */
 
-static bool relay_has_store(const struct raft_member *member, const struct node_uuid *store) {
-	return memcmp(member->store.bytes, store->bytes, sizeof store->bytes) == 0;
-}
-
 static void relay_forward(struct node *node, const struct node_event *from, const Peer__Relay *in) {
-	const struct raft_member *origin = configuration_find(relay_members(node), from->peer);
 	const struct node_memory *memory = testimony_find_process(node, from->peer, &from->store);
 	uint64_t words[RELAY_WORDS_PER_GROUP * LIMIT_GROUPS_MAX];
 	Peer__Relay out = PEER__RELAY__INIT;
 
-	if (!origin || !relay_has_store(origin, &from->store) || !memory || in->target == from->peer ||
-	    !configuration_find(relay_members(node), in->target))
+	if (!configuration_has_store(members_of_cluster(node), from->peer, &from->store) || !memory ||
+	    in->target == from->peer || !configuration_find(members_of_cluster(node), in->target))
 		return;
 	out.kind = in->kind;
 	out.origin = from->peer;
@@ -109,12 +100,13 @@ static bool relay_unpack_origin(const Peer__Relay *in, struct node_uuid *ret_sto
 
 /* An origin that this node does not know may have been added by entries that it lacks. A leader lacks none. */
 static bool relay_admits(struct node *node, const Peer__Relay *in, struct node_uuid *ret_store) {
-	const struct raft_member *member = configuration_find(relay_members(node), in->origin);
+	const struct raft_member *member = configuration_find(members_of_cluster(node), in->origin);
 	struct node_memory memory;
 
 	if (in->origin == 0 || in->origin == node->id || !relay_unpack_origin(in, ret_store, &memory))
 		return false;
-	if (member ? !relay_has_store(member, ret_store) : node->replicas[0]->leading)
+	if (member ? !configuration_has_store(members_of_cluster(node), in->origin, ret_store)
+		   : node->replicas[0]->leading)
 		return false;
 	return testimony_meet_relayed(node, in->origin, ret_store, &memory, route_hears_directly(node, in->origin));
 }
@@ -124,7 +116,7 @@ bool relay_recv(struct node *node, const struct node_event *from, const Peer__Me
 	uint32_t via = relay->origin == from->peer ? 0 : from->peer;
 	struct node_uuid store = from->store;
 
-	if (node->n_replicas == 1 || !relay_members(node) || in->from != from->peer || in->to != node->id)
+	if (node->n_replicas == 1 || !members_of_cluster(node) || in->from != from->peer || in->to != node->id)
 		return false;
 	if (relay->target != node->id) {
 		if (via == 0)

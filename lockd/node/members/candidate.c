@@ -32,15 +32,8 @@ bool candidate_replaces(const struct candidate *candidate, const struct raft_mem
 	return false;
 }
 
-static bool candidate_is_member(const struct raft_configuration *configuration, uint32_t node,
-				const struct node_uuid *store) {
-	const struct raft_member *member = configuration_find(configuration, node);
-
-	return member && memcmp(member->store.bytes, store->bytes, sizeof store->bytes) == 0;
-}
-
 bool candidate_is_learner(const struct candidate *candidate, const struct raft_configuration *configuration) {
-	return candidate_is_member(configuration, candidate->address.node, &candidate->store) &&
+	return configuration_has_store(configuration, candidate->address.node, &candidate->store) &&
 	       configuration_find(configuration, candidate->address.node)->roles == RAFT_ROLE_LEARNER;
 }
 
@@ -64,8 +57,7 @@ static size_t candidates_find_oldest(const struct candidates *candidates) {
 /* The driver names no more stores than there is room for. */
 static void candidate_add(struct node *node, const struct node_met *met, const struct node_address *address) {
 	struct candidate *candidate = &node->candidates.items[node->candidates.n++];
-	const struct raft_member *member =
-		configuration_find(raft_members(node_find_replica(node, NODE_GROUP_MEMBERS)->raft, NULL), met->node);
+	const struct raft_member *member = configuration_find(members_of_cluster(node), met->node);
 
 	*candidate = (struct candidate){.address = members_copy_address(address),
 					.store = met->store,
@@ -80,7 +72,7 @@ static void candidate_add(struct node *node, const struct node_met *met, const s
 
 void candidate_meet(struct node *node, const struct node_met *met) {
 	struct candidates *candidates = &node->candidates;
-	const struct raft_configuration *latest = raft_members(node_find_replica(node, NODE_GROUP_MEMBERS)->raft, NULL);
+	const struct raft_configuration *latest = members_of_cluster(node);
 	const struct node_address address = {
 		.node = met->node, .peer_address = met->peer_address, .client_address = met->client_address};
 	const struct candidate *known = candidate_find(candidates, met->node);
@@ -88,7 +80,7 @@ void candidate_meet(struct node *node, const struct node_met *met) {
 	if (!latest || !candidate_has_room(&address))
 		return;
 	if (met->joining ? !candidate_is_learner(&(struct candidate){.address = address, .store = met->store}, latest)
-			 : candidate_is_member(latest, met->node, &met->store))
+			 : configuration_has_store(latest, met->node, &met->store))
 		return;
 	if (known)
 		candidate_forget(candidates, (size_t)(known - candidates->items));
@@ -104,7 +96,7 @@ void candidate_meet(struct node *node, const struct node_met *met) {
 static bool candidate_is_over(const struct candidate *candidate, const struct raft_configuration *configuration) {
 	const struct raft_member *member = configuration_find(configuration, candidate->address.node);
 
-	if (candidate_is_member(configuration, candidate->address.node, &candidate->store) &&
+	if (configuration_has_store(configuration, candidate->address.node, &candidate->store) &&
 	    !candidate_is_learner(candidate, configuration))
 		return true;
 	return member && memcmp(member->store.bytes, candidate->beside.bytes, sizeof member->store.bytes) != 0 &&

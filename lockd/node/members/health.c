@@ -95,12 +95,6 @@ static void watch_disk(struct node *node) {
 
 /* ---- Receiving --------------------------------------------------------------------------------------------------- */
 
-static bool is_member(const struct node *node, uint32_t id) {
-	const struct raft_configuration *members = raft_members(node->replicas[0]->raft, NULL);
-
-	return members && configuration_find(members, id);
-}
-
 const struct health_peer *health_find_peer(const struct node *node, uint32_t id) {
 	for (size_t i = 0; id != 0 && i < RAFT_MEMBERS_MAX; i++)
 		if (node->health.peers[i].node == id)
@@ -112,9 +106,9 @@ const struct health_peer *health_find_peer(const struct node *node, uint32_t id)
 static struct health_peer *get_peer(struct node *node, uint32_t id) {
 	struct health_peer *peer = (struct health_peer *)health_find_peer(node, id);
 
-	if (peer || id == node->id || !is_member(node, id))
+	if (peer || id == node->id || !members_include(node, id))
 		return peer;
-	for (peer = node->health.peers; is_member(node, peer->node); peer++)
+	for (peer = node->health.peers; members_include(node, peer->node); peer++)
 		;
 	*peer = (struct health_peer){.node = id};
 	return peer;

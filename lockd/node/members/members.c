@@ -207,10 +207,16 @@ void members_refresh(struct replica *replica) {
 		replica->checkpoint.wanted = true;
 }
 
-bool members_name_us(const struct node *node, const struct raft_configuration *configuration) {
-	const struct raft_member *member = configuration_find(configuration, node->id);
+const struct raft_configuration *members_of_cluster(const struct node *node) {
+	return raft_members(node->replicas[0]->raft, NULL);
+}
 
-	return member && memcmp(member->store.bytes, node->config.store.bytes, sizeof node->config.store.bytes) == 0;
+bool members_include(const struct node *node, uint32_t id) {
+	return members_of_cluster(node) && configuration_find(members_of_cluster(node), id);
+}
+
+bool members_name_us(const struct node *node, const struct raft_configuration *configuration) {
+	return configuration_has_store(configuration, node->id, &node->config.store);
 }
 
 bool members_have_us(const struct replica *replica) {
@@ -230,7 +236,7 @@ bool members_are_settled(const struct replica *replica) {
 }
 
 bool node_get_member(const struct node *node, size_t position, struct node_member *ret) {
-	const struct raft_configuration *latest = raft_members(node_find_replica(node, NODE_GROUP_MEMBERS)->raft, NULL);
+	const struct raft_configuration *latest = members_of_cluster(node);
 	const struct raft_member *member;
 	const struct node_address *address;
 

@@ -47,6 +47,9 @@ raft_index members_floor(const struct members *members);
 
 /* The latest configuration is another one: addresses and candidates follow. */
 void members_refresh(struct replica *replica);
+/* The latest configuration of group 1; NULL on a blank node. */
+const struct raft_configuration *members_of_cluster(const struct node *node);
+bool members_include(const struct node *node, uint32_t id);
 /* Whether the configuration names this very store under this node's id. */
 bool members_name_us(const struct node *node, const struct raft_configuration *configuration);
 /* Whether the latest committed one does, as far as one is known: a node that was removed answers no clients. */

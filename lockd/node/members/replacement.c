@@ -46,9 +46,9 @@ static bool replacement_can_commit(const struct replica *replica, const struct r
 }
 
 /* A folder that was copied may be somebody else's by now. */
-static bool replacement_is_taken(const struct raft_configuration *members, const struct node_uuid *store) {
+static bool replacement_is_taken(const struct raft_configuration *members, const uint8_t store[LIMIT_UUID_BYTES]) {
 	for (uint16_t i = 0; i < members->n; i++) {
-		if (memcmp(members->members[i].store.bytes, store->bytes, sizeof store->bytes) == 0)
+		if (memcmp(members->members[i].store.bytes, store, LIMIT_UUID_BYTES) == 0)
 			return true;
 	}
 	return false;
@@ -60,7 +60,7 @@ static bool replacement_is_due(const struct replica *replica, const struct raft_
 
 	return candidate && !candidate->too_old && candidate_replaces(candidate, member) &&
 	       replacement_is_silent(replica, member, candidate->met) &&
-	       !replacement_is_taken(members, &candidate->store) &&
+	       !replacement_is_taken(members, candidate->store.bytes) &&
 	       replacement_can_commit(replica, members, member->node);
 }
 
@@ -144,10 +144,9 @@ void replacement_advance(struct replica *replica) {
 /* The first group is committed to it: the old store is not counted there any more, and is not missed here. */
 void replacement_follow(struct replica *replica, const struct raft_member *member, const struct node_address *address) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
-	struct node_uuid store;
 
-	memcpy(store.bytes, member->store.bytes, sizeof store.bytes);
-	if (!replacement_is_taken(members, &store) && replacement_can_commit(replica, members, member->node))
+	if (!replacement_is_taken(members, member->store.bytes) &&
+	    replacement_can_commit(replica, members, member->node))
 		replacement_propose(replica, configuration_position(members, member->node), member->store.bytes,
 				    address);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/members/testimony.h"
 
-#include "lockd/node/base/configuration.h"
 #include "lockd/node/replica.h"
 
 #include <string.h>
@@ -14,10 +13,6 @@ static struct testimony *testimony_find(struct testimonies *testimonies, uint32_
 	return NULL;
 }
 
-static bool testimony_is_of(const struct testimony *testimony, const struct node_uuid *store) {
-	return memcmp(&testimony->store, store, sizeof *store) == 0;
-}
-
 static bool testimony_knows(const struct testimony *testimony, uint64_t boot) {
 	for (int i = 0; i < TESTIMONY_CALLERS; i++) {
 		if (testimony->callers[i] == boot)
@@ -26,19 +21,12 @@ static bool testimony_knows(const struct testimony *testimony, uint64_t boot) {
 	return testimony->boot == boot;
 }
 
-static bool testimony_is_of_member(const struct node *node, const struct testimony *testimony) {
-	const struct raft_configuration *members =
-		raft_members(node_find_replica(node, NODE_GROUP_MEMBERS)->raft, NULL);
-
-	return members && configuration_find(members, testimony->node);
-}
-
 /* A free place, or that of a node which is no member any more. */
 static struct testimony *testimony_place(struct node *node) {
 	struct testimony *place = testimony_find(&node->testimonies, 0);
 
 	for (int i = 0; !place && i < RAFT_MEMBERS_MAX; i++) {
-		if (!testimony_is_of_member(node, &node->testimonies.all[i]))
+		if (!members_include(node, node->testimonies.all[i].node))
 			place = &node->testimonies.all[i];
 	}
 	return place;
@@ -61,7 +49,7 @@ void testimony_hear(struct replica *replica, const struct node_uuid *store, cons
 	const struct testimony *testimony = testimony_find(testimonies, message->from);
 	struct testimony_words *heard;
 
-	if (!testimony || !testimony_is_of(testimony, store) || !testimony_speaks_of_disk(message))
+	if (!testimony || !node_uuid_equals(&testimony->store, store) || !testimony_speaks_of_disk(message))
 		return;
 	heard = &replica->heard[testimony - testimonies->all];
 	if (message->term > heard->term)
@@ -117,7 +105,7 @@ const char *node_judge_memory(const struct node *node, uint32_t peer, const stru
 	const struct testimony *testimony = testimony_find((struct testimonies *)&node->testimonies, peer);
 	const char *loss = NULL;
 
-	if (!testimony || !testimony_is_of(testimony, store) || testimony_knows(testimony, memory->boot))
+	if (!testimony || !node_uuid_equals(&testimony->store, store) || testimony_knows(testimony, memory->boot))
 		return NULL;
 	if (memory->boot_count <= testimony->boot_count)
 		return "the node restarted, but its boot counter did not increase";
@@ -156,7 +144,7 @@ static struct testimony *testimony_meet(struct node *node, uint32_t peer, const 
 		testimony = testimony_place(node);
 	if (!testimony)
 		return NULL;
-	if (testimony->node != peer || !testimony_is_of(testimony, store)) {
+	if (testimony->node != peer || !node_uuid_equals(&testimony->store, store)) {
 		testimony_forget_words(node, testimony);
 		*testimony = (struct testimony){.node = peer, .store = *store};
 	}
@@ -186,8 +174,9 @@ const struct node_memory *testimony_find_process(const struct node *node, uint32
 						 const struct node_uuid *store) {
 	const struct testimony *testimony = testimony_find((struct testimonies *)&node->testimonies, peer);
 
-	return testimony && testimony_is_of(testimony, store) && testimony->greeted.boot != 0 ? &testimony->greeted
-											      : NULL;
+	return testimony && node_uuid_equals(&testimony->store, store) && testimony->greeted.boot != 0
+		       ? &testimony->greeted
+		       : NULL;
 }
 
 /* A copy of the data directory can reach the relay while the member itself is connected to this node, and a message of
@@ -212,7 +201,7 @@ bool testimony_meet_relayed(struct node *node, uint32_t peer, const struct node_
 			   "event=message-dropped peer=%u reason=\"the peer's data directory was rolled back: %s\"",
 			   peer, loss);
 	}
-	if (loss || (testimony && testimony_is_of(testimony, store) &&
+	if (loss || (testimony && node_uuid_equals(&testimony->store, store) &&
 		     testimony_is_superseded(node, testimony, memory, connected)))
 		return false;
 	return testimony_meet(node, peer, store, memory, NODE_HAS_CALLED) != NULL;

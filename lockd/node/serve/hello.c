@@ -19,8 +19,7 @@ enum { HELLO_TEXT_BYTES_MAX = 128 };
 /* The members of the cluster, or before it is founded the nodes that this one was told of. */
 static void hello_fill_nodes(struct node *node, Client__HelloReply *reply) {
 	Client__Node *rows = turn_alloc(&node->turn, node->n_addresses * sizeof *rows);
-	const struct raft_configuration *members =
-		raft_members(node_find_replica(node, NODE_GROUP_MEMBERS)->raft, NULL);
+	const struct raft_configuration *members = members_of_cluster(node);
 
 	reply->nodes = turn_alloc(&node->turn, node->n_addresses * sizeof *reply->nodes);
 	for (size_t i = 0; i < node->n_addresses; i++) {
