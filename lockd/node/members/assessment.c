@@ -156,11 +156,8 @@ static uint16_t find_unheard(const struct node *node, const struct quorum *quoru
 
 	for (uint16_t i = 0; health_hears(node, peer) && i < quorum->n; i++) {
 		uint32_t other = quorum->members[i].node;
-		bool heard = other == id || !health_hears(node, health_find_peer(node, other));
 
-		for (uint16_t j = 0; j < peer->n_hears; j++)
-			heard = heard || peer->hears[j] == other;
-		if (!heard)
+		if (other != id && health_hears(node, health_find_peer(node, other)) && !health_lists(peer, other))
 			unheard |= (uint16_t)(1u << i);
 	}
 	return unheard;

@@ -5,6 +5,7 @@
 #include "lockd/node/replica.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 enum {
 	/* One save can take several syncs, and a disk that needs 600 ms for each is slow but usable. */
@@ -14,16 +15,12 @@ enum {
 	HEALTH_SILENCE_US_MIN = 4 * HEALTH_REPORT_INTERVAL_US,
 };
 
-static raft_usec later(raft_usec a, raft_usec b) {
-	return a > b ? a : b;
-}
-
 raft_usec health_time_limit(const struct node *node) {
-	return later(HEALTH_TIME_LIMIT_US_MIN, node->config.timing.election_max);
+	return MAX(HEALTH_TIME_LIMIT_US_MIN, node->config.timing.election_max);
 }
 
 static raft_usec silence_limit(const struct node *node) {
-	return later(HEALTH_SILENCE_US_MIN, node->config.timing.election_max);
+	return MAX(HEALTH_SILENCE_US_MIN, node->config.timing.election_max);
 }
 
 /* ---- This node --------------------------------------------------------------------------------------------------- */
@@ -88,7 +85,7 @@ static void watch_disk(struct node *node) {
 
 	health->probe = node->config.health_reports && !node->stopping && health->saving_since == 0 &&
 			health->probing_since == 0 &&
-			now - later(health->written_at, node->started) >= HEALTH_PROBE_INTERVAL_US;
+			now - MAX(health->written_at, node->started) >= HEALTH_PROBE_INTERVAL_US;
 	if (health->probe)
 		health->probing_since = now;
 }
@@ -118,7 +115,7 @@ bool health_hears(const struct node *node, const struct health_peer *peer) {
 	return peer && peer->heard_at > 0 && node->clocks.mono - peer->heard_at <= silence_limit(node);
 }
 
-static bool lists(const struct health_peer *peer, uint32_t id) {
+bool health_lists(const struct health_peer *peer, uint32_t id) {
 	for (uint16_t i = 0; i < peer->n_hears; i++)
 		if (peer->hears[i] == id)
 			return true;
@@ -132,7 +129,7 @@ bool health_is_cut_off_from(const struct node *node, uint32_t id) {
 		return false;
 	if (node->clocks.mono - peer->contact_at > silence_limit(node))
 		return true;
-	if (lists(peer, node->id))
+	if (health_lists(peer, node->id))
 		return false;
 	/* A member that has just connected has not had the time to hear this node. */
 	return peer->heard_at - peer->heard_since > silence_limit(node);
@@ -141,7 +138,8 @@ bool health_is_cut_off_from(const struct node *node, uint32_t id) {
 bool health_shows_broken_link(const struct node *node, uint32_t a, uint32_t b) {
 	const struct health_peer *one = health_find_peer(node, a), *other = health_find_peer(node, b);
 
-	return a != b && health_hears(node, one) && health_hears(node, other) && !(lists(one, b) && lists(other, a));
+	return a != b && health_hears(node, one) && health_hears(node, other) &&
+	       !(health_lists(one, b) && health_lists(other, a));
 }
 
 bool health_misses_a_voter(const struct node *node, uint32_t id) {

@@ -59,6 +59,8 @@ raft_usec health_time_limit(const struct node *node);
 const struct health_peer *health_find_peer(const struct node *node, uint32_t id);
 /* Whether the peer's latest report is recent. `peer` may be NULL. */
 bool health_hears(const struct node *node, const struct health_peer *peer);
+/* Whether that report lists the member as heard. */
+bool health_lists(const struct health_peer *peer, uint32_t id);
 /* Whether the reports show that the link to the member is broken in either direction. False if they show nothing. */
 bool health_is_cut_off_from(const struct node *node, uint32_t id);
 

@@ -374,15 +374,13 @@ enum quorum_takeover leadership_get_takeover(const struct replica *replica, uint
 static uint32_t leadership_find_preferred(const struct replica *replica) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 	const struct raft_member *own = configuration_find(members, replica->node->id);
-	raft_usec healthy = LEADERSHIP_HEALTHY_ELECTIONS * replica->node->config.timing.election_max;
 	uint8_t priority = own ? own->priority : 0;
 	uint32_t preferred = 0;
 
 	for (uint16_t i = 0; i < members->n; i++) {
 		const struct leadership_health *health = &replica->leadership.health[i];
 
-		if (members->members[i].priority <= priority || health->since == 0 ||
-		    replica->node->clocks.mono - health->since < healthy ||
+		if (members->members[i].priority <= priority || !leadership_is_steady(replica, health) ||
 		    health_misses_a_voter(replica->node, health->node))
 			continue;
 		priority = members->members[i].priority;
@@ -420,7 +418,6 @@ static bool leadership_is_crowded(const struct replica *replica, uint32_t own) {
 static uint32_t leadership_find_idle(const struct replica *replica) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 	const struct raft_member *own = configuration_find(members, replica->node->id);
-	raft_usec healthy = LEADERSHIP_HEALTHY_ELECTIONS * replica->node->config.timing.election_max;
 	uint32_t least = leadership_count(replica->node, replica->node->id), idle = 0;
 
 	if (!own || !leadership_is_crowded(replica, least))
@@ -430,8 +427,8 @@ static uint32_t leadership_find_idle(const struct replica *replica) {
 		const struct leadership_health *health = &replica->leadership.health[i];
 		uint32_t n = leadership_count(replica->node, members->members[i].node);
 
-		if (members->members[i].priority != own->priority || health->since == 0 ||
-		    replica->node->clocks.mono - health->since < healthy || n >= least)
+		if (members->members[i].priority != own->priority || !leadership_is_steady(replica, health) ||
+		    n >= least)
 			continue;
 		least = n;
 		idle = health->node;
@@ -447,10 +444,9 @@ static uint32_t leadership_find_home(const struct replica *replica) {
 	const struct raft_member *own = configuration_find(members, node->id);
 	uint32_t home = placement_find_home(raft_members(node->replicas[0]->raft, NULL), replica->group);
 	int position = configuration_position(members, home);
-	raft_usec since = position >= 0 ? replica->leadership.health[position].since : 0;
 
-	if (!own || since == 0 || members->members[position].priority != own->priority ||
-	    node->clocks.mono - since < LEADERSHIP_HEALTHY_ELECTIONS * node->config.timing.election_max)
+	if (!own || position < 0 || members->members[position].priority != own->priority ||
+	    !leadership_is_steady(replica, &replica->leadership.health[position]))
 		return 0;
 	if (replica->group == NODE_GROUP_MEMBERS && leadership_count(node, node->id) <= leadership_count(node, home) + 1)
 		return 0;

@@ -49,10 +49,7 @@ static enum link find_link(const struct node *node, uint32_t from, uint32_t to) 
 		return find_own_link(node, to);
 	if (!health_hears(node, peer))
 		return LINK_UNKNOWN;
-	for (uint16_t i = 0; i < peer->n_hears; i++)
-		if (peer->hears[i] == to)
-			return LINK_UP;
-	return LINK_DOWN;
+	return health_lists(peer, to) ? LINK_UP : LINK_DOWN;
 }
 
 /* Counts the voters, other than `except`, whose link to the member is in that state. */
