@@ -24,7 +24,9 @@ static bool found_is_elsewhere(const struct node *node, const struct node_uuid *
 
 /* As the founding entry of that group, or of one that a later configuration has let this node into. */
 static int found_group(struct replica *replica, const struct raft_configuration *configuration,
-		       const struct node_entry *incoming) {
+		       struct node_bytes founding) {
+	struct node_entry incoming = {
+		.index = 1, .term = 1, .type = RAFT_ENTRY_CONFIGURATION, .data = founding.bytes, .n = founding.n};
 	struct raft_entry entry = {.term = 1, .type = RAFT_ENTRY_CONFIGURATION, .configuration = configuration};
 	struct raft_event event = {.kind = RAFT_FOUND, .entries = &entry, .n = 1};
 
@@ -34,12 +36,12 @@ static int found_group(struct replica *replica, const struct raft_configuration 
 		event.kind = RAFT_JOIN;
 	replica->founding_seq = replica->last_seq + 1;
 	replica_found_state(replica);
-	return replica_raft(replica, &event, incoming);
+	return replica_raft(replica, &event, &incoming);
 }
 
 /* NULL, or why the cluster was not founded here. `added`: a later configuration names this node. */
 static const char *found_take(struct node *node, const struct node_uuid *incarnation, uint32_t epoch,
-			      const struct node_entry *incoming, bool added) {
+			      struct node_bytes founding, bool added) {
 	struct replica *first = node_find_replica(node, NODE_GROUP_MEMBERS);
 	struct raft_configuration configuration;
 	uint32_t groups;
@@ -48,7 +50,7 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 		return "this node already belongs to a cluster";
 	if (found_is_elsewhere(node, incarnation))
 		return "this node is being repaired and can only rejoin its original cluster";
-	if (configuration_unpack(node, incoming->data, incoming->n, &configuration) < 0)
+	if (configuration_unpack(node, founding.bytes, founding.n, &configuration) < 0)
 		return "the member list cannot be decoded";
 	if (!added && !members_name_us(node, &configuration))
 		return "the member list omits this node, or lists it with another data directory";
@@ -58,15 +60,15 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 	node->identified = true;
 	node->incarnation = *incarnation;
 	node->epoch = epoch;
-	if (found_group(first, &configuration, incoming) != 0) {
+	if (found_group(first, &configuration, founding) != 0) {
 		node->identified = false;
 		first->founding_seq = 0;
 		return "the Raft core is already initialised";
 	}
-	groups = configuration_count_groups(node, (struct node_bytes){.bytes = incoming->data, .n = incoming->n});
-	node->map.dealt = configuration_count_dealt(node, (struct node_bytes){.bytes = incoming->data, .n = incoming->n});
+	groups = configuration_count_groups(node, founding);
+	node->map.dealt = configuration_count_dealt(node, founding);
 	for (uint32_t group = 2; group <= groups; group++) {
-		int r = found_group(groups_begin(node, group), &configuration, incoming);
+		int r = found_group(groups_begin(node, group), &configuration, founding);
 
 		assert(r == 0);
 	}
@@ -75,8 +77,6 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 
 void found_complete(struct node *node) {
 	struct node_bytes founding = replica_get_founding(node_find_replica(node, NODE_GROUP_MEMBERS));
-	struct node_entry incoming = {
-		.index = 1, .term = 1, .type = RAFT_ENTRY_CONFIGURATION, .data = founding.bytes, .n = founding.n};
 	struct raft_configuration configuration;
 	int r = configuration_unpack(node, founding.bytes, founding.n, &configuration);
 
@@ -84,7 +84,7 @@ void found_complete(struct node *node) {
 	for (size_t i = 0, n = configuration_count_groups(node, founding); i < n; i++) {
 		if (!replica_is_blank(node->replicas[i]))
 			continue;
-		r = found_group(node->replicas[i], &configuration, &incoming);
+		r = found_group(node->replicas[i], &configuration, founding);
 		assert(r == 0);
 		TURN_TRACE(&node->turn, node->replicas[i]->group, "event=founding-completed node=%u", node->id);
 	}
@@ -96,8 +96,6 @@ void found_added(struct node *node) {
 
 	for (uint32_t group = 2; group <= node->n_replicas + 1; group++) {
 		struct state_text founding = state_get_added(first->state, group);
-		struct node_entry incoming = {
-			.index = 1, .term = 1, .type = RAFT_ENTRY_CONFIGURATION, .data = founding.bytes, .n = founding.n};
 		struct replica *replica = node_find_replica(node, group);
 		struct raft_configuration configuration;
 
@@ -106,7 +104,7 @@ void found_added(struct node *node) {
 		if (!replica)
 			replica = groups_begin(node, group);
 		if (configuration_unpack(node, founding.bytes, founding.n, &configuration) < 0 ||
-		    found_group(replica, &configuration, &incoming) != 0) {
+		    found_group(replica, &configuration, (struct node_bytes){founding.bytes, founding.n}) != 0) {
 			node_fail(node, "this version cannot read the member list of a new group: upgrade this node");
 			return;
 		}
@@ -116,9 +114,8 @@ void found_added(struct node *node) {
 }
 
 void found_begin(struct node *node, const struct node_event *event) {
-	struct node_entry incoming = {
-		.index = 1, .term = 1, .type = RAFT_ENTRY_CONFIGURATION, .data = event->body, .n = event->body_bytes};
-	const char *fault = found_take(node, event->incarnation, event->epoch, &incoming, false);
+	struct node_bytes founding = {.bytes = event->body, .n = event->body_bytes};
+	const char *fault = found_take(node, event->incarnation, event->epoch, founding, false);
 
 	if (fault) {
 		found_drop(node, node->id, fault);
@@ -151,7 +148,7 @@ static const char *found_find_fault(const struct node *node, const Peer__Found *
 
 void found_recv(struct node *node, uint32_t peer, const uint8_t *body, size_t n) {
 	struct node_uuid incarnation;
-	struct node_entry incoming = {.index = 1, .term = 1, .type = RAFT_ENTRY_CONFIGURATION};
+	struct node_bytes founding;
 	const char *fault;
 	Peer__Found *found;
 
@@ -163,9 +160,9 @@ void found_recv(struct node *node, uint32_t peer, const uint8_t *body, size_t n)
 		/* The founder repeats itself until it has heard from everybody. */
 		if (node->identified && memcmp(&incarnation, &node->incarnation, sizeof incarnation) == 0)
 			return;
-		incoming.data = found_get_entry(found)->data.data;
-		incoming.n = found_get_entry(found)->data.len;
-		fault = found_take(node, &incarnation, found->epoch, &incoming, true);
+		founding.bytes = found_get_entry(found)->data.data;
+		founding.n = found_get_entry(found)->data.len;
+		fault = found_take(node, &incarnation, found->epoch, founding, true);
 	}
 	if (fault)
 		found_drop(node, peer, fault);

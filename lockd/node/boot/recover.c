@@ -107,28 +107,22 @@ static int recover_command(struct replica *replica, Command__Command *command, r
 
 static int recover_expire(struct replica *replica, uint64_t *opened, size_t n, raft_term term) {
 	Command__Expire expire = COMMAND__EXPIRE__INIT;
-	Command__Command command = COMMAND__COMMAND__INIT;
 
 	expire.term = term;
 	expire.opened = opened;
 	expire.n_opened = n;
-	command.body_case = COMMAND__COMMAND__BODY_EXPIRE;
-	command.expire = &expire;
-	return recover_command(replica, &command, term);
+	return recover_command(replica, OWN_COMMAND(EXPIRE, .expire = &expire), term);
 }
 
 static int recover_disinherit(struct replica *replica, uint64_t opened, raft_term term) {
 	Command__Linger linger = COMMAND__LINGER__INIT;
-	Command__Command command = COMMAND__COMMAND__INIT;
 	uint32_t quarters = 4; /* of the time that the heir had */
 
 	linger.term = term;
 	linger.opened = &opened;
 	linger.quarters = &quarters;
 	linger.n_opened = linger.n_quarters = 1;
-	command.body_case = COMMAND__COMMAND__BODY_LINGER;
-	command.linger = &linger;
-	return recover_command(replica, &command, term);
+	return recover_command(replica, OWN_COMMAND(LINGER, .linger = &linger), term);
 }
 
 static int recover_end_sessions(struct replica *replica) {
