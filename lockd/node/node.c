@@ -79,10 +79,6 @@ static void clients_deinit(struct node *node) {
 /* ---- Life ---------------------------------------------------------------------------------------------------------
  */
 
-static char *node_copy_text(const char *text) {
-	return text ? memory_copy(text, strlen(text) + 1) : NULL;
-}
-
 static void node_copy_addresses(struct node *node, const struct node_config *config) {
 	node->configured = memory_new(config->n_addresses * sizeof *node->configured);
 	node->preferred = memory_new(config->n_addresses * sizeof *node->preferred);
@@ -137,8 +133,8 @@ int node_new(const struct node_config *config, struct node **ret) {
 
 	node->id = config->node;
 	node->config = *config;
-	node->config.version = node_copy_text(config->version);
-	node->config.damage = node_copy_text(config->damage);
+	node->config.version = memory_copy_text(config->version);
+	node->config.damage = memory_copy_text(config->damage);
 	node_fill_limits(&node->config);
 	node->map.dealt = 1;
 	TAILQ_INIT(&node->reads.principals);

@@ -5,6 +5,7 @@
 #include "api/limits.h"
 #include "api/text.h"
 #include "api/varint.h"
+#include "api/wire.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/base/reply_padding.h"
 #include "lockd/node/replica.h"
@@ -171,7 +172,7 @@ void client_reply_outcome(struct node *node, const struct asker *asker, const st
 
 		reply.status = LOCKD_LIMIT;
 		reply.revision = outcome->revision;
-		reply.text = (ProtobufCBinaryData){.len = strlen(outcome->limit), .data = (uint8_t *)outcome->limit};
+		reply.text = wire_text(outcome->limit);
 		client_reply(node, asker->connection, asker->id, &reply);
 		return;
 	}
@@ -188,8 +189,7 @@ void client_reply_status(struct node *node, node_connection connection, uint64_t
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
 	reply.status = (uint32_t)status;
-	if (text)
-		reply.text = (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
+	reply.text = wire_text(text);
 	client_reply(node, connection, id, &reply);
 }
 
@@ -199,8 +199,7 @@ void client_redirect(struct replica *replica, node_connection connection, uint64
 	reply.status = LOCKD_NOT_LEADER;
 	/* A node that gives up leadership must not send its clients back to itself. */
 	reply.leader = replica->status.leader == replica->node->id ? 0 : replica->status.leader;
-	if (text)
-		reply.text = (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
+	reply.text = wire_text(text);
 	client_reply(replica->node, connection, id, &reply);
 }
 

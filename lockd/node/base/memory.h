@@ -29,6 +29,10 @@ static inline void *memory_copy(const void *from, size_t bytes) {
 	return p;
 }
 
+static inline char *memory_copy_text(const char *text) {
+	return text ? memory_copy(text, strlen(text) + 1) : NULL;
+}
+
 /* Room for `need` items: the capacity doubles. */
 static inline void *memory_grow(void *items, size_t *capacity, size_t need, size_t item_bytes) {
 	size_t grown = *capacity ? *capacity : 16;

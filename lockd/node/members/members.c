@@ -107,14 +107,10 @@ void members_free_address(struct node_address *address) {
 	free((char *)address->client_address);
 }
 
-static char *members_copy_text(const char *text) {
-	return text ? memory_copy(text, strlen(text) + 1) : NULL;
-}
-
 struct node_address members_copy_address(const struct node_address *from) {
 	return (struct node_address){.node = from->node,
-				     .peer_address = members_copy_text(from->peer_address),
-				     .client_address = members_copy_text(from->client_address)};
+				     .peer_address = memory_copy_text(from->peer_address),
+				     .client_address = memory_copy_text(from->client_address)};
 }
 
 /* What is known already knows better: only gaps are filled. */
@@ -128,9 +124,9 @@ static void members_add_address(struct node *node, const struct node_address *fr
 		return;
 	}
 	if (!known->peer_address)
-		known->peer_address = members_copy_text(from->peer_address);
+		known->peer_address = memory_copy_text(from->peer_address);
 	if (!known->client_address)
-		known->client_address = members_copy_text(from->client_address);
+		known->client_address = memory_copy_text(from->client_address);
 }
 
 void members_collect_addresses(struct node *node) {

@@ -152,13 +152,6 @@ static bool field_target(const Client__Request *request, uint64_t target, struct
 		FIELD_FAULT(ret, "target: must be the sequence number of another request, not of this one"));
 }
 
-static int field_compare(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b) {
-	size_t n = a->len < b->len ? a->len : b->len;
-	int order = memcmp(a->data, b->data, n);
-
-	return order != 0 ? order : (a->len > b->len) - (a->len < b->len);
-}
-
 static bool field_permits(uint32_t permits, uint32_t of, struct field_fault *ret) {
 	return (permits > of || (permits == 0 && of > 0)) &&
 	       FIELD_FAULT(ret, "permits: %u is out of range; expected 1 to the semaphore's size (%u)", permits, of);
@@ -167,7 +160,7 @@ static bool field_permits(uint32_t permits, uint32_t of, struct field_fault *ret
 static bool field_part(const Command__Part *part, const Command__Part *before, struct field_fault *ret) {
 	if (field_name(&part->name, ret) || field_permits(part->permits, part->of, ret))
 		return true;
-	if (!before || field_compare(&before->name, &part->name) < 0)
+	if (!before || field_compare(before->name, part->name) < 0)
 		return false;
 	return FIELD_FAULT(ret, "parts: the lock names of a request must be sorted and distinct");
 }

@@ -7,6 +7,15 @@
 
 #include <raft/raft.h>
 #include <stdbool.h>
+#include <string.h>
+
+/* In byte order; a prefix comes first. */
+static inline int field_compare(ProtobufCBinaryData a, ProtobufCBinaryData b) {
+	size_t n = a.len < b.len ? a.len : b.len;
+	int order = n > 0 ? memcmp(a.data, b.data, n) : 0;
+
+	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
+}
 
 /* The smallest TTL that leaves time to miss an election and ask anew, three times over. */
 uint32_t field_ttl_ms_min(const struct raft_timing *timing);

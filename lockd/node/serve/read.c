@@ -156,19 +156,12 @@ static bool read_has_prefix(const struct state_lock *lock, const Client__List *l
 	       (list->prefix.len == 0 || memcmp(lock->name.bytes, list->prefix.data, list->prefix.len) == 0);
 }
 
-static bool read_is_before(ProtobufCBinaryData a, ProtobufCBinaryData b) {
-	size_t n = a.len < b.len ? a.len : b.len;
-	int order = n > 0 ? memcmp(a.data, b.data, n) : 0;
-
-	return order < 0 || (order == 0 && a.len < b.len);
-}
-
 /* First lock of the page: the prefix itself is a name, too. */
 static bool read_first_lock(const struct state *state, struct state_text reader, const Client__List *list,
 			    struct state_lock *ret) {
 	const struct state_text prefix = {.bytes = list->prefix.data, .n = (uint32_t)list->prefix.len};
 
-	if (!read_is_before(list->after, list->prefix))
+	if (field_compare(list->after, list->prefix) >= 0)
 		return state_next_seen_lock(state, reader, list->resting, list->after.len > 0 ? list->after.data : NULL,
 					    list->after.len, ret);
 	return (state_may(state, reader, STATE_MAY_SEE, prefix) &&
@@ -344,15 +337,13 @@ _Static_assert(CLIENT__EVENT__KIND__WOKEN - CLIENT__EVENT__KIND__GRANTED == (int
 
 void read_fill_event(struct replica *replica, const struct state_event *event, Client__Event *ret,
 		     struct read_session *holder) {
-	const char *cause = state_cause_name(event->cause);
-
 	client__event__init(ret);
 	ret->kind = read_event_kind(event->kind);
 	ret->revision = event->revision;
 	ret->name = read_text(event->name);
 	ret->value = read_text(event->value);
 	ret->token = event->token;
-	ret->cause = (ProtobufCBinaryData){.len = strlen(cause), .data = (uint8_t *)cause};
+	ret->cause = wire_text(state_cause_name(event->cause));
 	ret->seized = event->cause >= STATE_CAUSE_REVOKED;
 	if (event->name.n > 0) {
 		ret->age_ms = (replica->node->clocks.boot - event->applied_us) / 1000;

@@ -97,8 +97,7 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 	cover->long_iteration_ms = node->cover.long_iteration_ms;
 	if (cover->long_iteration_ms > 0)
 		cover->long_iteration_work = wire_text(node->cover.long_iteration_work);
-	if (node->cover.ignored_settings)
-		cover->ignored_settings = wire_text(node->cover.ignored_settings);
+	cover->ignored_settings = wire_text(node->cover.ignored_settings);
 	cover->plain_nodes = node->cover.plain_nodes;
 	cover->plain_clients = clients->n_plain;
 	cover->plain_addresses = turn_alloc(&node->turn, COVER_ADDRESSES_MAX * sizeof *cover->plain_addresses);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/serve/watch.h"
 
+#include "lockd/node/serve/field.h"
 #include "lockd/node/serve/access.h"
 #include "api/limits.h"
 #include "api/slot.h"
@@ -17,14 +18,9 @@ static int watch_compare_id(const struct watch *a, const struct watch *b) {
 }
 
 static int watch_compare_name(const struct watch *a, const struct watch *b) {
-	size_t n = a->n < b->n ? a->n : b->n;
-	int order = n > 0 ? memcmp(a->name, b->name, n) : 0;
+	int order = field_compare((ProtobufCBinaryData){a->n, a->name}, (ProtobufCBinaryData){b->n, b->name});
 
-	if (order != 0)
-		return order;
-	if (a->n != b->n)
-		return a->n < b->n ? -1 : 1;
-	return watch_compare_id(a, b);
+	return order != 0 ? order : watch_compare_id(a, b);
 }
 
 RB_GENERATE_INTERNAL(watches_by_name, watch, by_name, watch_compare_name, __attribute__((unused)) static)
