@@ -117,16 +117,6 @@ void backup_begin(struct replica *replica, const struct query *query) {
 /* ---- The driver's work --------------------------------------------------------------------------------------------
  */
 
-static const char *backup_find_failure(enum node_backup_result result, int *ret_status) {
-	if (result == NODE_BACKUP_FULL) {
-		*ret_status = LOCKD_DISK_FULL;
-		return NULL;
-	}
-	/* Another node can do it, or this one later; its log says what is wrong. */
-	*ret_status = LOCKD_BUSY;
-	return "the node could not write or read its temporary backup file";
-}
-
 static void backup_describe(const struct backup *backup, const struct node_backup_report *report) {
 	struct node *node = backup->replica->node;
 	Client__Reply reply = CLIENT__REPLY__INIT;
@@ -177,11 +167,11 @@ static void backup_take_part(struct backup *backup, const struct node_backup_rep
 }
 
 static void backup_take_failure(struct backup *backup, enum node_backup_result result) {
-	int status;
-	const char *text = backup_find_failure(result, &status);
-
-	if (!backup->given_up)
-		backup_answer(backup, status, text);
+	/* After BUSY, another node can do it, or this one later; its log says what is wrong. */
+	if (!backup->given_up && result == NODE_BACKUP_FULL)
+		backup_answer(backup, LOCKD_DISK_FULL, NULL);
+	else if (!backup->given_up)
+		backup_answer(backup, LOCKD_BUSY, "the node could not write or read its temporary backup file");
 	/* Of a cut that was not made the driver has nothing. */
 	if (backup->phase == BACKUP_CUTTING)
 		backup_end(backup);

@@ -2,6 +2,7 @@
 #include "lockd/node/members/membership.h"
 
 #include "api/limits.h"
+#include "api/wire.h"
 #include "lockd/node/members/candidate.h"
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/members/members.h"
@@ -48,27 +49,19 @@ bool membership_is_busy(const struct replica *replica) {
 	return replica->membership.body != NULL;
 }
 
-static void membership_reply(struct replica *replica, int status, const char *text) {
+static void membership_end(struct replica *replica, int status, const char *text) {
 	const struct asker *asker = &replica->membership.asker;
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	raft_index index = 0;
 
 	(void)raft_members(replica->raft, &index);
+	deed_tell(replica, replica->membership.deed, index << 16 | 0xffff, status);
+	asker_settle(replica->node, asker);
 	reply.status = (uint32_t)status;
 	if (status == LOCKD_OK)
 		reply.revision = index << 16 | 0xffff;
-	if (text)
-		reply.text = (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
+	reply.text = wire_text(text);
 	client_reply(replica->node, asker->connection, asker->id, &reply);
-}
-
-static void membership_end(struct replica *replica, int status, const char *text) {
-	raft_index index = 0;
-
-	(void)raft_members(replica->raft, &index);
-	deed_tell(replica, replica->membership.deed, index << 16 | 0xffff, status);
-	asker_settle(replica->node, &replica->membership.asker);
-	membership_reply(replica, status, text);
 	membership_deinit(replica);
 }
 

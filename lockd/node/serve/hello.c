@@ -208,6 +208,15 @@ static void hello_answer(struct node *node, struct client *client, uint64_t id, 
 	hello_send(node, client, id, &reply);
 }
 
+/* The reply omits the node's ID, because a library skips its back-off for an address that it knows as the leader's. */
+static void hello_refuse(struct node *node, struct client *client, uint64_t id, uint32_t status, const char *text) {
+	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
+
+	refusal.status = status;
+	refusal.text = wire_text(text);
+	client_greet(node, client, id, &refusal);
+}
+
 /* Only the first proxy may choose a relay, so that the connection cannot loop. */
 static uint32_t hello_next_hop(const struct node *node, const struct client *client, uint32_t target) {
 	uint32_t relay = client->proxied ? 0 : route_find_relay(node, target);
@@ -217,7 +226,6 @@ static uint32_t hello_next_hop(const struct node *node, const struct client *cli
 
 /* Dialling across a broken link would only time out, while the client's lease runs and another node could serve it. */
 static void hello_proxy(struct node *node, struct client *client, const struct node_event *event, uint32_t target) {
-	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
 	uint32_t next_hop = hello_next_hop(node, client, target);
 	char text[HELLO_TEXT_BYTES_MAX];
 
@@ -227,19 +235,7 @@ static void hello_proxy(struct node *node, struct client *client, const struct n
 	}
 	(void)snprintf(text, sizeof text, "node %u cannot be reached from node %u: it does not respond", next_hop,
 		       node->id);
-	refusal.status = LOCKD_UNREACHABLE;
-	refusal.text = wire_text(text);
-	client_greet(node, client, event->id, &refusal);
-}
-
-/* The reply omits the node's ID, because a library skips its back-off for an address that it knows as the leader's. */
-static void hello_refuse_at_limit(struct node *node, struct client *client, uint64_t id) {
-	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
-
-	refusal.status = LOCKD_BUSY;
-	refusal.text = wire_text("too many connections; close unused clients (the node's log names the largest user), "
-				  "or raise max-connections");
-	client_greet(node, client, id, &refusal);
+	hello_refuse(node, client, event->id, LOCKD_UNREACHABLE, text);
 }
 
 void hello_recv(struct node *node, struct client *client, const struct node_event *event) {
@@ -254,7 +250,9 @@ void hello_recv(struct node *node, struct client *client, const struct node_even
 	hello = client__hello__unpack(&node->arena.allocator, event->body_bytes, event->body);
 	proxies = hello && hello->toward != 0 && hello->toward != node->id;
 	if (!admission_admit_connection(node, client, proxies ? 2 : 1))
-		hello_refuse_at_limit(node, client, event->id);
+		hello_refuse(node, client, event->id, LOCKD_BUSY,
+			     "too many connections; close unused clients (the node's log names the largest user), "
+			     "or raise max-connections");
 	else if (proxies)
 		hello_proxy(node, client, event, hello->toward);
 	else if (hello)
