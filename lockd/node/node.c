@@ -71,11 +71,6 @@ static void client_stall(struct node *node, node_connection connection, bool sta
 	read_queue_update(node, client);
 }
 
-static void clients_deinit(struct node *node) {
-	while (node->clients)
-		client_remove(node, node->clients);
-}
-
 /* ---- Life ---------------------------------------------------------------------------------------------------------
  */
 
@@ -152,7 +147,8 @@ int node_new(const struct node_config *config, struct node **ret) {
 struct node *node_free(struct node *node) {
 	if (!node)
 		return NULL;
-	clients_deinit(node);
+	while (node->clients)
+		client_remove(node, node->clients);
 	for (size_t i = 0; i < node->n_replicas; i++)
 		(void)replica_free(node->replicas[i]);
 	usages_deinit(node);
@@ -205,9 +201,7 @@ const Client__Request *node_unpack_request(struct node *node, const uint8_t *bod
 /* ---- Step ---------------------------------------------------------------------------------------------------------
  */
 
-static void node_step_down(struct node *node) {
-	struct raft_event event = {.kind = RAFT_STEP_DOWN};
-
+static void node_tell_groups(struct node *node, struct raft_event event) {
 	for (size_t i = 0; i < node->n_replicas; i++)
 		(void)replica_raft(node->replicas[i], &event, NULL);
 }
@@ -219,11 +213,8 @@ static void node_tell_fitness(struct node *node) {
 }
 
 static void node_peer_down(struct node *node, uint32_t peer) {
-	struct raft_event event = {.kind = RAFT_PEER_DOWN, .peer = peer};
-
 	health_note_peer_down(node, peer);
-	for (size_t i = 0; i < node->n_replicas; i++)
-		(void)replica_raft(node->replicas[i], &event, NULL);
+	node_tell_groups(node, (struct raft_event){.kind = RAFT_PEER_DOWN, .peer = peer});
 }
 
 static void node_recv_peer(struct node *node, const struct node_event *event) {
@@ -272,7 +263,7 @@ static void node_handle(struct node *node, const struct node_event *event) {
 	case NODE_SAVE_BLOCKED:
 		node->blocked = true;
 		node_tell_fitness(node);
-		node_step_down(node);
+		node_tell_groups(node, (struct raft_event){.kind = RAFT_STEP_DOWN});
 		break;
 	case NODE_SAVE_UNBLOCKED: node->blocked = false; break;
 	case NODE_LOG_WRITTEN: node->log_pending = false; break;

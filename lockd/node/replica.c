@@ -34,7 +34,7 @@ struct replica *replica_new(struct node *node, uint32_t group) {
 
 	replica->node = node;
 	replica->group = group;
-	replica->boot = boot_new();
+	replica->boot = memory_new(sizeof *replica->boot);
 	replica->state = replica_new_state(replica);
 	outbox_init(&replica->outbox);
 	pendings_init(&replica->pendings);
@@ -57,7 +57,7 @@ struct replica *replica_free(struct replica *replica) {
 	snapshot_deinit(&replica->snapshot);
 	checkpoint_deinit(&replica->checkpoint);
 	cache_deinit(&replica->cache);
-	(void)boot_free(replica->boot);
+	free(replica->boot);
 	(void)state_free(replica->state);
 	free((void *)replica->founding.bytes);
 	free(replica->raft);

@@ -17,15 +17,6 @@ enum {
 	BOOT_CONFIGURATIONS = 64,
 };
 
-struct boot *boot_new(void) {
-	return memory_new(sizeof(struct boot));
-}
-
-struct boot *boot_free(struct boot *boot) {
-	free(boot);
-	return NULL;
-}
-
 #define BOOT_FAIL(node, ...) (snprintf((node)->error, sizeof(node)->error, __VA_ARGS__), -EBADMSG)
 
 /* It has been read as it was written: not damage. */
@@ -303,7 +294,8 @@ int boot_start(struct replica *replica) {
 	replica->rules_index = boot_find_rule_change(replica);
 	members_refresh(replica);
 	group_clock_start(replica);
-	replica->boot = boot_free(replica->boot);
+	free(replica->boot);
+	replica->boot = NULL;
 	return 0;
 }
 

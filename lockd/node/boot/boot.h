@@ -18,8 +18,6 @@ struct boot {
 	raft_term last_term;
 };
 
-struct boot *boot_new(void);
-struct boot *boot_free(struct boot *boot);
 /* Makes the core out of what was gathered. 0, or as node_start(). */
 int boot_start(struct replica *replica);
 

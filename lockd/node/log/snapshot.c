@@ -138,15 +138,6 @@ raft_index snapshot_hold(struct replica *replica) {
 /* ---- Receiving ----------------------------------------------------------------------------------------------------
  */
 
-static const char *snapshot_find_fault(const struct replica *replica, const struct checkpoint_header *header) {
-	const struct node *node = replica->node;
-
-	if (memcmp(header->incarnation.bytes, node->incarnation.bytes, sizeof node->incarnation.bytes) != 0 ||
-	    header->epoch != node->epoch || header->group != replica->group)
-		return "the snapshot belongs to another cluster, epoch or group";
-	return NULL;
-}
-
 /* Builds the state that the rows describe. */
 static const char *snapshot_build(struct replica *replica, struct staged *staged) {
 	staged->state = replica_new_state(replica);
@@ -177,9 +168,9 @@ static const char *snapshot_unpack(struct replica *replica, const struct node_ev
 	}
 	if (r < 0)
 		return fault;
-	fault = snapshot_find_fault(replica, &staged->header);
-	if (fault)
-		return fault;
+	if (!node_uuid_equals(&staged->header.incarnation, &replica->node->incarnation) ||
+	    staged->header.epoch != replica->node->epoch || staged->header.group != replica->group)
+		return "the snapshot belongs to another cluster, epoch or group";
 	/* The cluster has gone where this node cannot follow. */
 	if (!upgrade_check_checkpoint(replica, staged->header.cut.machine_version, text, sizeof text)) {
 		node_fail(replica->node, text);

@@ -143,24 +143,16 @@ int access_check_read(const struct replica *replica, node_connection connection,
 	return allowed ? LOCKD_OK : LOCKD_DENIED;
 }
 
-void access_refuse(const struct replica *replica, node_connection connection, uint64_t id) {
-	reply_denied(replica->node, connection, id);
-}
-
 void access_deny(struct replica *replica, node_connection connection, uint64_t id, const Client__Request *request) {
 	if (group_sync_rules_are_stale(replica) || access_awaits_rules(replica, connection)) {
 		client_reply_status(replica->node, connection, id, admission_retry_status(request), NULL);
 		return;
 	}
 	denial_log_request(replica, connection, request);
-	access_refuse(replica, connection, id);
+	reply_denied(replica->node, connection, id);
 }
 
 /* ---- Queries about the rules ---- */
-
-static void access_fill_rule(const struct state_rule *from, Client__Reply *reply, Record__Rule *ret) {
-	reply->rules[reply->n_rules++] = reply_fill_rule(from, ret);
-}
 
 static Record__Rule *access_make_room(struct replica *replica, Client__Reply *reply) {
 	Record__Rule *rows =
@@ -195,8 +187,8 @@ void access_list_rules(struct replica *replica, const struct query *query, const
 			continue;
 		if (!state_rule_is_meant_for(&rule, principal))
 			access_audit_read(replica, client_find(replica->node, query->asker.connection));
-		access_fill_rule(&rule, &reply, &rows[reply.n_rules]);
-		bytes += record__rule__get_packed_size(&rows[reply.n_rules - 1]);
+		reply.rules[reply.n_rules] = reply_fill_rule(&rule, &rows[reply.n_rules]);
+		bytes += record__rule__get_packed_size(&rows[reply.n_rules++]);
 	}
 	reply.more = more;
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
@@ -222,7 +214,7 @@ void access_decide(struct replica *replica, const struct query *query, const Cli
 	if (!access_is(principal, asker) && !state_may_rule(replica->state, asker, found.prefix)) {
 		denial_log_write(replica, query->asker.connection, "access",
 				 (struct node_bytes){.bytes = access->name.data, .n = access->name.len});
-		access_refuse(replica, query->asker.connection, query->asker.id);
+		reply_denied(replica->node, query->asker.connection, query->asker.id);
 		return;
 	}
 	if (!access_is(principal, asker))
@@ -244,8 +236,10 @@ void access_decide(struct replica *replica, const struct query *query, const Cli
 		}
 		if (rule.rights & STATE_RECURSIVE && rule.prefix.n < scope.n)
 			scope.n = rule.prefix.n;
-		if (access_is(rule.prefix, scope) && state_rule_is_meant_for(&rule, principal))
-			access_fill_rule(&rule, &reply, &rows[reply.n_rules]);
+		if (access_is(rule.prefix, scope) && state_rule_is_meant_for(&rule, principal)) {
+			reply.rules[reply.n_rules] = reply_fill_rule(&rule, &rows[reply.n_rules]);
+			reply.n_rules++;
+		}
 	}
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
 }

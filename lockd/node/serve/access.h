@@ -31,8 +31,6 @@ int access_check_command(struct replica *replica, const struct client *client, c
 /* Like access_check_command(), for reads and other requests that the state machine does not check. It uses the rules in
  * force at the time of the reply. */
 int access_check_read(const struct replica *replica, node_connection connection, const Client__Request *request);
-/* Replies with DENIED and the principal as which the node has identified the client. */
-void access_refuse(const struct replica *replica, node_connection connection, uint64_t id);
 /* Logs and refuses a request that has failed its check. If the group has yet to copy newer rules from group 1, the client
  * is told to repeat the request instead. */
 void access_deny(struct replica *replica, node_connection connection, uint64_t id, const Client__Request *request);

@@ -69,10 +69,6 @@ static size_t read_limit(uint32_t asked) {
 	return asked == 0 || asked > LIMIT_LIST_ROWS_MAX ? LIMIT_LIST_ROWS_MAX : asked;
 }
 
-static size_t read_session_bytes(const Client__Session *session) {
-	return client__session__get_packed_size(session);
-}
-
 /* How old the state may be: since the leader was heard of, or a quorum by the leader itself. By the clock that goes on
  * while the machine sleeps. */
 static uint32_t read_age_ms(const struct replica *replica) {
@@ -249,7 +245,7 @@ static void read_fill_waiters(struct replica *replica, const Client__Show *show,
 		Client__Session *waiter = read_fill_waiter(replica, &seat, &rows[lock->n_waiters]);
 
 		waiter->value = read_text(seat.value);
-		bytes += read_session_bytes(waiter) + seat.value.n;
+		bytes += client__session__get_packed_size(waiter) + seat.value.n;
 		lock->waiters[lock->n_waiters++] = waiter;
 	}
 }
@@ -282,7 +278,7 @@ static void read_fill_holders(struct replica *replica, const Client__Show *show,
 			holder->n_waits_for = lock->holder->n_waits_for;
 		}
 		holder->token = lock->terms && lock->terms->of != UINT32_MAX ? grant.token : 0;
-		bytes += read_session_bytes(holder);
+		bytes += client__session__get_packed_size(holder);
 		lock->holders[lock->n_holders++] = holder;
 	}
 }
@@ -384,7 +380,7 @@ static void read_sessions(struct replica *replica, const struct query *query, co
 			break;
 		}
 		read_fill(replica->node, &session, row);
-		bytes += read_session_bytes(&row->session);
+		bytes += client__session__get_packed_size(&row->session);
 		reply.sessions[reply.n_sessions++] = &row->session;
 	}
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);

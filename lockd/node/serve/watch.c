@@ -247,7 +247,7 @@ static void watch_step(struct read_task *task) {
 	if (!access_may_see(replica, watch->connection, (ProtobufCBinaryData){.len = watch->n, .data = watch->name})) {
 		denial_log_write(replica, watch->connection, "observe",
 				 (struct node_bytes){.bytes = watch->name, .n = watch->n});
-		access_refuse(replica, watch->connection, watch->id);
+		reply_denied(replica->node, watch->connection, watch->id);
 		watch_free(&replica->watches, watch);
 		return;
 	}
