@@ -104,7 +104,7 @@ static void on_secured(struct loop *loop, struct inbox_item *item) {
 }
 
 static void on_stop(struct loop *loop) {
-	notify_stopping();
+	notify_send(NOTIFY_STOPPING);
 	events_add(&loop->events, NODE_STOP);
 	loop->stage = STAGE_STOPPING;
 	loop->stage_until = loop->clocks.mono + LOOP_STOP_MS_MAX * 1000;
@@ -388,7 +388,7 @@ static void tell_ready(struct loop *loop) {
 	if (loop->ready || !is_serving(loop))
 		return;
 	loop->ready = true;
-	notify_ready();
+	notify_send(NOTIFY_READY);
 	log_info("ready: node=%u", loop->config.node.node);
 }
 
@@ -411,7 +411,7 @@ static void tell_alive(struct loop *loop) {
 	if (loop->watchdog.allowed == 0)
 		return;
 	if (watchdog_is_due(&loop->watchdog, loop->clocks.mono, storage_waits_since(loop->storage)))
-		notify_alive();
+		notify_send(NOTIFY_ALIVE);
 	loop->deadline = earlier(loop->deadline, watchdog_deadline(&loop->watchdog, loop->clocks.mono));
 }
 

@@ -2,8 +2,6 @@
 #include "notify.h"
 #include "common/system/clock.h"
 
-enum message { READY, STOPPING, ALIVE, MESSAGES };
-
 #if LOCKD_HAVE_SYSTEMD
 #include <pthread.h>
 #include <stdbool.h>
@@ -14,12 +12,13 @@ enum message { READY, STOPPING, ALIVE, MESSAGES };
 static bool started;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* protects the variables below */
 static pthread_cond_t changed;
-static unsigned pending; /* a bit for each enum message, so that repeated messages do not accumulate */
+static unsigned pending; /* a bit for each enum notify_message, so that repeated messages do not accumulate */
 static bool sending;
 
 /* A manager that cannot be told is no reason to stop serving: the results are ignored. */
 static void *run(void *arg) {
-	static const char *const texts[] = {[READY] = "READY=1", [STOPPING] = "STOPPING=1", [ALIVE] = "WATCHDOG=1"};
+	static const char *const texts[] = {
+		[NOTIFY_READY] = "READY=1", [NOTIFY_STOPPING] = "STOPPING=1", [NOTIFY_ALIVE] = "WATCHDOG=1"};
 
 	for (;;) {
 		unsigned taken;
@@ -33,7 +32,7 @@ static void *run(void *arg) {
 		pending = 0;
 		sending = true;
 		pthread_mutex_unlock(&lock);
-		for (int message = 0; message < MESSAGES; message++)
+		for (int message = 0; message < NOTIFY_MESSAGES; message++)
 			if (taken & 1u << message)
 				(void)sd_notify(0, texts[message]);
 	}
@@ -55,7 +54,7 @@ int notify_start(void) {
 	return 0;
 }
 
-static void tell(enum message message) {
+void notify_send(enum notify_message message) {
 	if (!started)
 		return;
 	pthread_mutex_lock(&lock);
@@ -84,7 +83,7 @@ int notify_start(void) {
 	return 0;
 }
 
-static void tell(enum message message) {
+void notify_send(enum notify_message message) {
 	(void)message;
 }
 
@@ -95,13 +94,3 @@ raft_usec notify_watchdog(void) {
 	return 0;
 }
 #endif
-
-void notify_ready(void) {
-	tell(READY);
-}
-void notify_stopping(void) {
-	tell(STOPPING);
-}
-void notify_alive(void) {
-	tell(ALIVE);
-}

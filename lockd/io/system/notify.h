@@ -13,10 +13,10 @@ int notify_start(void);
 /* Waits up to a second for the pending messages. */
 void notify_flush(void);
 
-/* Within which time the manager wants to hear notify_alive(), again and again; 0: no watchdog. */
+/* Within which time the manager wants to hear NOTIFY_ALIVE, again and again; 0: no watchdog. */
 raft_usec notify_watchdog(void);
-void notify_ready(void);
-void notify_stopping(void);
-void notify_alive(void);
+
+enum notify_message { NOTIFY_READY, NOTIFY_STOPPING, NOTIFY_ALIVE, NOTIFY_MESSAGES };
+void notify_send(enum notify_message message);
 
 #endif
