@@ -7,6 +7,7 @@
 #include "common/log/log.h"
 #include "lockd/io/metrics.h"
 #include "last_write_time.h"
+#include "lockd/io/system/mutex.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -147,12 +148,8 @@ static void report_outcome(struct storage *storage, enum storage_outcome outcome
 }
 
 static bool nothing_waits(struct storage *storage) {
-	bool empty;
-
-	pthread_mutex_lock(&storage->lock);
-	empty = STAILQ_EMPTY(&storage->queue);
-	pthread_mutex_unlock(&storage->lock);
-	return empty;
+	MUTEX_LOCK_SCOPED(&storage->lock);
+	return STAILQ_EMPTY(&storage->queue);
 }
 
 /* With nothing to write this thread runs the turn that makes use of what it has written, and most often brings the next
@@ -243,12 +240,8 @@ static bool wait_for_space(struct storage *storage) {
 }
 
 static bool is_state_full(struct storage *storage) {
-	bool full;
-
-	pthread_mutex_lock(&storage->lock);
-	full = storage->state_full;
-	pthread_mutex_unlock(&storage->lock);
-	return full;
+	MUTEX_LOCK_SCOPED(&storage->lock);
+	return storage->state_full;
 }
 
 /* Requests are admitted again when everything fits: what was to be written, and the reserve for the next time. */
@@ -471,12 +464,8 @@ struct storage *storage_start(struct store *store, struct inbox *inbox, pthread_
 }
 
 raft_usec storage_waits_since(struct storage *storage) {
-	raft_usec since;
-
-	pthread_mutex_lock(&storage->lock);
-	since = storage->waits_since;
-	pthread_mutex_unlock(&storage->lock);
-	return since;
+	MUTEX_LOCK_SCOPED(&storage->lock);
+	return storage->waits_since;
 }
 
 bool storage_stop(struct storage *storage) {

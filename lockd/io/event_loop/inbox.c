@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "inbox.h"
 #include "common/system/clock.h"
+#include "lockd/io/system/mutex.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -51,12 +52,8 @@ bool inbox_post(struct inbox *inbox, struct inbox_item *item) {
 }
 
 bool inbox_leave(struct inbox *inbox, struct inbox_item *item) {
-	bool room;
-
-	pthread_mutex_lock(&inbox->lock);
-	room = add(inbox, item);
-	pthread_mutex_unlock(&inbox->lock);
-	return room;
+	MUTEX_LOCK_SCOPED(&inbox->lock);
+	return add(inbox, item);
 }
 
 /* Under the lock, which is released during the turns. */

@@ -6,6 +6,7 @@
 #include "lockd/io/metrics.h"
 #include "lockd/io/network/url.h"
 #include "lockd/io/system/local_user.h"
+#include "lockd/io/system/mutex.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -426,12 +427,8 @@ void connection_flush(struct connection *c) {
 }
 
 size_t connection_output_bytes(struct connection *c) {
-	size_t bytes;
-
-	pthread_mutex_lock(&c->lock);
-	bytes = output_bytes(c);
-	pthread_mutex_unlock(&c->lock);
-	return bytes;
+	MUTEX_LOCK_SCOPED(&c->lock);
+	return output_bytes(c);
 }
 
 void connection_await_drained(struct connection *c, size_t bytes) {
@@ -691,44 +688,27 @@ enum connection_cover connection_cover(const struct connection *c) {
 }
 
 bool connection_may_be_at(struct connection *c, const char *address) {
-	bool may;
-
-	pthread_mutex_lock(&c->lock);
-	may = !c->ready || tls_peer_is_at(c->tls, address);
-	pthread_mutex_unlock(&c->lock);
-	return may;
+	MUTEX_LOCK_SCOPED(&c->lock);
+	return !c->ready || tls_peer_is_at(c->tls, address);
 }
 
 const char *connection_find_fault(struct connection *c) {
-	const char *fault = NULL;
-
 	if (!c->security || c->local)
 		return NULL;
-	pthread_mutex_lock(&c->lock);
+	MUTEX_LOCK_SCOPED(&c->lock);
 	if (c->wire == WIRE_PLAIN && security_get_mode(c->security) == SECURITY_REQUIRE)
-		fault = "this node requires TLS";
-	else if (c->ready)
-		fault = security_find_distrust(c->security, c->tls);
-	pthread_mutex_unlock(&c->lock);
-	return fault;
+		return "this node requires TLS";
+	return c->ready ? security_find_distrust(c->security, c->tls) : NULL;
 }
 
 raft_usec connection_silent_since(struct connection *c) {
-	raft_usec since;
-
-	pthread_mutex_lock(&c->lock);
-	since = c->shaking ? UINT64_MAX : c->heard_at;
-	pthread_mutex_unlock(&c->lock);
-	return since;
+	MUTEX_LOCK_SCOPED(&c->lock);
+	return c->shaking ? UINT64_MAX : c->heard_at;
 }
 
 raft_usec connection_received_at(struct connection *c) {
-	raft_usec at;
-
-	pthread_mutex_lock(&c->lock);
-	at = c->received_at;
-	pthread_mutex_unlock(&c->lock);
-	return at;
+	MUTEX_LOCK_SCOPED(&c->lock);
+	return c->received_at;
 }
 
 const char *connection_reason(const struct connection *c) {

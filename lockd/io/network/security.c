@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "security.h"
 
+#include "lockd/io/system/mutex.h"
+
 #include <assert.h>
 
 void security_init(struct security *security) {
@@ -30,57 +32,33 @@ void security_change(struct security *security, enum security_mode mode, struct 
 }
 
 enum security_mode security_get_mode(struct security *security) {
-	enum security_mode mode;
-
-	pthread_mutex_lock(&security->lock);
-	mode = security->mode;
-	pthread_mutex_unlock(&security->lock);
-	return mode;
+	MUTEX_LOCK_SCOPED(&security->lock);
+	return security->mode;
 }
 
 bool security_get_validity(struct security *security, struct tls_validity *ret) {
-	bool enabled;
-
-	pthread_mutex_lock(&security->lock);
-	enabled = security->identity != NULL;
-	if (enabled)
+	MUTEX_LOCK_SCOPED(&security->lock);
+	if (security->identity)
 		*ret = tls_identity_validity(security->identity);
-	pthread_mutex_unlock(&security->lock);
-	return enabled;
+	return security->identity != NULL;
 }
 
 struct tls *security_accept(struct security *security, enum tls_callers callers) {
-	struct tls *tls;
-
-	pthread_mutex_lock(&security->lock);
-	tls = security->identity ? tls_accept(security->identity, callers) : NULL;
-	pthread_mutex_unlock(&security->lock);
-	return tls;
+	MUTEX_LOCK_SCOPED(&security->lock);
+	return security->identity ? tls_accept(security->identity, callers) : NULL;
 }
 
 struct tls *security_dial(struct security *security, const char *address) {
-	struct tls *tls;
-
-	pthread_mutex_lock(&security->lock);
-	tls = security->identity ? tls_dial(security->identity, address) : NULL;
-	pthread_mutex_unlock(&security->lock);
-	return tls;
+	MUTEX_LOCK_SCOPED(&security->lock);
+	return security->identity ? tls_dial(security->identity, address) : NULL;
 }
 
 bool security_knows_node(struct security *security, const char *principal) {
-	bool knows;
-
-	pthread_mutex_lock(&security->lock);
-	knows = security->identity && principal && tls_identity_knows_node(security->identity, principal);
-	pthread_mutex_unlock(&security->lock);
-	return knows;
+	MUTEX_LOCK_SCOPED(&security->lock);
+	return security->identity && principal && tls_identity_knows_node(security->identity, principal);
 }
 
 const char *security_find_distrust(struct security *security, const struct tls *tls) {
-	const char *reason;
-
-	pthread_mutex_lock(&security->lock);
-	reason = security->identity ? tls_find_distrust(tls, security->identity) : NULL;
-	pthread_mutex_unlock(&security->lock);
-	return reason;
+	MUTEX_LOCK_SCOPED(&security->lock);
+	return security->identity ? tls_find_distrust(tls, security->identity) : NULL;
 }
