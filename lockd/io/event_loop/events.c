@@ -26,12 +26,9 @@ void events_add_visitor(struct events *events, node_connection connection, const
 	struct events_visitor *copy = fatal_alloc(sizeof *copy + principal_bytes + address_bytes);
 	struct node_event *event = events_add(events, NODE_CLIENT_MET);
 
+	copy->visitor = *visitor;
 	copy->visitor.principal = memcpy(copy->texts, visitor->principal, principal_bytes);
 	copy->visitor.address = memcpy(copy->texts + principal_bytes, visitor->address, address_bytes);
-	copy->visitor.plain = visitor->plain;
-	copy->visitor.certificate_end = visitor->certificate_end;
-	copy->visitor.certificate_warning = visitor->certificate_warning;
-	copy->visitor.certificate_issuer = visitor->certificate_issuer;
 	copy->next = events->visitors;
 	events->visitors = copy;
 	event->connection = connection;

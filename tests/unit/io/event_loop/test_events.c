@@ -29,9 +29,18 @@ static void test_events__drops_the_frames_of_one_peer_and_nothing_else(void **st
 	events_deinit(&events);
 }
 
+static void test_events__keep_the_mark_of_a_proxied_client(void **) {
+	struct events events = {0};
+
+	events_add_visitor(&events, 7, &(struct node_visitor){.principal = "user:a", .address = "b", .proxied = true});
+	assert_true(events.all[0].visitor->proxied);
+	events_deinit(&events);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_events__drops_the_frames_of_one_peer_and_nothing_else),
+		cmocka_unit_test(test_events__keep_the_mark_of_a_proxied_client),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
