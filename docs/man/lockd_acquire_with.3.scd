@@ -9,6 +9,9 @@ lockd_acquire_with, lockd_acquire_with_async, lockd_cancel, lockd_hold_release, 
 *#include <lockd/lockd.h>*
 
 ```
+typedef void lockd_recall_fn(void *user, struct lockd_hold *hold, enum lockd_recall recall);
+typedef void lockd_hold_fn(void *user, enum lockd_status status, struct lockd_hold *hold);
+
 struct lockd_with {
 	size_t size;
 	const char *const *names;

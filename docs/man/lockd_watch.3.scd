@@ -9,6 +9,9 @@ lockd_watch, lockd_watch_with, lockd_watch_stop, lockd_get_history, lockd_histor
 *#include <lockd/lockd.h>*
 
 ```
+typedef void lockd_news_fn(void *user, const struct lockd_news *news);
+typedef void lockd_start_fn(void *user, const char *resume);
+
 enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume,
                               lockd_news_fn *on_news, void *user, struct lockd_watcher **ret);
 enum lockd_status lockd_watch_with(struct lockd_client *client,

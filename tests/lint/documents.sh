@@ -61,6 +61,11 @@ for page in $(find docs -name '*.scd' 2>/dev/null); do
 	plain=$(awk '/^[ \t]*```/ {code = !code} !code' "$page" | grep -oE '[[:alnum:]+]+_[[:alnum:]]_')
 	[ -z "$plain" ] || complain "$page: underscores would be printed in $plain"
 done
+# A man page defines each callback type as its public header does, apart from white space.
+pages=$(cat docs/man/*.3.scd 2>/dev/null | tr -d '[:space:]')
+while IFS= read -r -d '' definition; do
+	[[ $pages == *"${definition//[[:space:]]/}"* ]] || complain "no man page defines this callback type: $definition"
+done < <(grep -hozP '(?m)^typedef [^;{]*\([^;]*;' client-lib/include/lockd/*.h)
 secret_argument="(-H|--header) *[\"']Authorization:|--oauth2-bearer|redis-cli.* (-a|--pass) |--from-literal[= ]\\S*(token|password|users)"
 ! grep -rIiE -- "$secret_argument" README.md docs examples sdk containers scripts 2>/dev/null | grep . ||
 	complain "every account can read these arguments; pass the secret in a file, a pipe or a variable"
