@@ -4,10 +4,13 @@
  *
  * lockd_acquire_with() returns a *hold*, a handle for all locks that one request acquired. lockd_hold_release()
  * releases the locks and frees the handle. These requests return TOO_OLD until every cluster member supports them. */
+
+/* Outside the guard, because it includes this file and then <lockd/run.h>, which needs enum lockd_signal. */
+#include <lockd/lockd.h>
+
 #ifndef LOCKD_HOLD_H
 #define LOCKD_HOLD_H
 
-#include <lockd/lockd.h>
 #include <stddef.h>
 #include <stdint.h>
 

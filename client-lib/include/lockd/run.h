@@ -12,10 +12,11 @@
 extern "C" {
 #endif
 
+struct lockd_call;
 struct lockd_hold;
 
-/* Cancels any number of calls of lockd_run() and lockd_lead(), on any clients. Initialise it to zero. It needs no
- * destruction, and must outlive those calls. */
+/* Cancels any number of the calls in this file, on any clients. Initialise it to zero. It needs no destruction, and
+ * must outlive those calls. */
 struct lockd_canceller {
 	int cancelled; /* private */
 };
@@ -32,7 +33,7 @@ struct lockd_run_options {
 	/* Further locks. The function runs when all are held, and its signal fires if any is lost. */
 	const char *const *more_names;
 	size_t n_more_names;
-	unsigned flags;       /* 0 or LOCKD_SHARED */
+	unsigned flags;       /* LOCKD_SHARED and LOCKD_UNLESS_COOLDOWN */
 	uint32_t permits, of; /* acquires `permits` permits of a semaphore of size `of` */
 	/* Runs the function at most once in this period, measured from the grant. It requires lockd_run() with
 	 * LOCKD_TRY and exclusive locks. The result is HELD or COOLDOWN if the function is skipped. The cooldown
@@ -41,6 +42,12 @@ struct lockd_run_options {
 	/* How long the locks stay unavailable if the lease expires, or if a job with once_per_ms loses a lock. */
 	uint32_t lock_delay_ms;
 	uint32_t max_hold_ms; /* LOCKD_SIGNAL_RECALLED fires when all locks have been held this long; 0: never */
+	/* How long the cluster may take to open a session, to answer a try, and to confirm the release or the end of
+	 * the wait. 0: between 1 and 24 s, depending on the request. A longer wait still outlasts outages. */
+	uint32_t timeout_ms;
+	/* Nonzero: an asynchronous call also reports LOCKD_RUN_WAITING and LOCKD_RUN_RETRYING, and writes nothing to
+	 * standard error. */
+	unsigned progress;
 };
 
 /* Runs on the caller's thread and may block. It passes lockd_hold_token() to the protected resource, and stops when
@@ -67,6 +74,69 @@ LOCKD_PUBLIC int lockd_lead(struct lockd_client *client, const char *name, const
 /* Cancels the current and future calls that use `canceller`. A waiting call returns CANCELLED. A running function gets
  * LOCKD_SIGNAL_CANCELLED, and keeps the lock until it returns. Does not block, and is async-signal-safe. */
 LOCKD_PUBLIC void lockd_run_cancel(struct lockd_canceller *canceller);
+
+/* ---- For programs with an event loop ---------------------------------------------------------------------------- */
+
+enum lockd_run_event_kind {
+	/* Start the work. The lock stays held until lockd_run_end() says that the work has stopped. */
+	LOCKD_RUN_GRANTED = 1,
+	/* Stop the work, and then call lockd_run_end(). The event is repeated if the signal becomes more severe. */
+	LOCKD_RUN_STOP = 2,
+	/* The last event, which every call gets exactly once. The handle is freed when the callback returns. */
+	LOCKD_RUN_ENDED = 3,
+	LOCKD_RUN_WAITING = 4, /* With `progress`: the lock has been requested in a session, and is not granted yet. */
+	/* With `progress`: an attempt has failed or the lock was lost, and lockd_last_error() has the cause. The next
+	 * attempt begins after the callback. */
+	LOCKD_RUN_RETRYING = 5,
+};
+
+/* Valid during the callback. Members that do not apply are 0. Later versions may append members. */
+struct lockd_run_event {
+	enum lockd_run_event_kind kind;
+	struct lockd_call *call;
+	/* GRANTED and STOP. It stays valid until the program ends the hold or closes the client. */
+	struct lockd_hold *hold;
+	/* GRANTED and STOP: valid as long as `hold`. WAITING: valid during the callback. The program may query it and
+	 * change its margin and values, but must not close it or acquire locks in it. */
+	struct lockd_session *session;
+	enum lockd_signal signal; /* STOP: the reason */
+	enum lockd_status status; /* ENDED: what the blocking call would return. RETRYING: the failure */
+	/* ENDED: the result of the release, or of leaving the queue. After DEADLINE, UNREACHABLE or SESSION_EXPIRED,
+	 * the lock or the place in the queue may remain until the session expires. */
+	enum lockd_status release_status;
+};
+
+/* Runs like every callback: in lockd_dispatch() or on the client's callback thread. It must not block. */
+typedef void lockd_run_event_fn(void *user, const struct lockd_run_event *event);
+
+/* Like lockd_run() and lockd_lead(), but they return at once and report to `fn`. They copy `name` and `options`, with
+ * its strings. On OK, they store the handle in *ret unless `ret` is NULL. On any other status, `fn` is never called.
+ *
+ * lockd_close() ends the calls with CLOSED. It withdraws waiters and completes releases. A holder gets LOCKD_RUN_STOP
+ * with LOCKD_SIGNAL_LOST first, and its lock is left to expire. */
+LOCKD_PUBLIC enum lockd_status lockd_run_async(struct lockd_client *client, const char *name, int wait_ms,
+					       const struct lockd_run_options *options, lockd_run_event_fn *fn,
+					       void *user, struct lockd_call **ret);
+LOCKD_PUBLIC enum lockd_status lockd_lead_async(struct lockd_client *client, const char *name,
+						const struct lockd_run_options *options, lockd_run_event_fn *fn,
+						void *user, struct lockd_call **ret);
+
+enum lockd_end {
+	/* Like lockd_run_cancel(), for this call. A wait ends with CANCELLED. A holder gets LOCKD_RUN_STOP and keeps the
+	 * lock, so this is safe while another thread is receiving the grant. */
+	LOCKD_END_CANCEL = 1,
+	LOCKD_END_DONE = 2, /* The work has stopped: release the lock and end the call. */
+	/* The work has stopped: release the lock and campaign again, unless the call was cancelled. For
+	 * lockd_run_async(), it is the same as LOCKD_END_DONE. */
+	LOCKD_END_AGAIN = 3,
+};
+
+/* Ends the wait or the hold. Any thread or callback may call it until the callback for LOCKD_RUN_ENDED returns. It does
+ * not block. If the call's callback is running, the release begins when that returns.
+ *
+ * Answer each LOCKD_RUN_GRANTED with one LOCKD_END_DONE or LOCKD_END_AGAIN. Without a hold, these two return MISUSE. A
+ * nonzero `cooldown_ms` starts a cooldown at the release, in place of that of once_per_ms. */
+LOCKD_PUBLIC enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how, uint32_t cooldown_ms);
 
 #ifdef __cplusplus
 }
