@@ -8,6 +8,7 @@ import unittest
 from unittest import mock
 
 from fixtures import Cluster, lockctl
+from forks import ReconnectionTests
 
 # work() cannot wait for a release that must not happen. A slow machine can only make it miss a fault.
 WORK_AT_EXIT = """
@@ -157,7 +158,7 @@ class Exit(Cluster):
         """)
 
 
-class Fork(Cluster):
+class Fork(ReconnectionTests, Cluster):
     def test_child_neither_hangs_nor_releases_the_locks_of_its_parent(self) -> None:
         self.run_program("""
             import asyncio, lockd, lockd.aio, os, sys, unittest, warnings
@@ -168,7 +169,7 @@ class Fork(Cluster):
             with lockd.Client() as client, client.session() as session, client.watch(name) as watch:
                 with session.acquire(name) as lock, session.acquire_with(name + "/hold") as hold:
                     if os.fork() == 0:
-                        for call in (watch.next_event, lock.wait_lost, hold.share, hold.release, client.session):
+                        for call in (watch.next_event, lock.wait_lost, hold.share, hold.release):
                             raises(lockd.Forked, call)
                         raises(lockd.Forked, asyncio.run, async_session.acquire(name))
                         assert (session.state, session.remaining) == (lockd.SessionState.EXPIRED, 0)
@@ -187,8 +188,7 @@ class Fork(Cluster):
             with lockd.Client() as client, client.lock(name) as guard:
                 if os.fork() == 0:
                     assert (guard.valid, guard.stop_reason) == (False, lockd.StopReason.LOST)
-                    for call in (guard.wait_stop, lambda: client.lock(name), lambda: client.lead(name, print)):
-                        raises(lockd.Forked, call)
+                    raises(lockd.Forked, guard.wait_stop)
                     with lockd.Client().lock(name + "/child"):
                         sys.exit()
                 assert os.wait()[1] == 0

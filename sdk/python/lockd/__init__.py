@@ -17,7 +17,7 @@ background thread and must return quickly. A blocking call from a callback raise
 
 Signals: a signal handler may raise an exception or call this package at any point.
 
-Fork: objects inherited through fork() raise Forked. The child process must create its own Client.
+Fork: a Client reconnects in a child process. Inherited guards, sessions, locks, leases and streams raise Forked.
 
 asyncio: use the module lockd.aio.
 

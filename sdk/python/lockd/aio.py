@@ -26,6 +26,7 @@ from typing import Any, Generic, TypeVar
 from lockd import aio_guard
 from lockd.aio_guard import Guard, GuardedBlock, Result
 from lockd.backend import FilePath, SSLContext, WebSettings, open_backend
+from lockd.client_base import ClientBase
 from lockd.core import nesting
 from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
 from lockd.core.engine import GRACE, deadline_after, time_until, with_grace
@@ -88,7 +89,7 @@ class Pending(Coroutine[Any, Any, _Resource]):
         await self._resource._exit(error)
 
 
-class Client(_Scope):
+class Client(ClientBase, _Scope):
     """See lockd.Client. The client attaches to the running event loop when it is first used."""
 
     def __init__(
@@ -108,10 +109,7 @@ class Client(_Scope):
     ) -> None:
         web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways,
                           allow_plaintext)
-        self._backend = open_backend(LoopEngine, endpoints, owner, host, web)
-        self._engine = self._backend.engine
-        self._engine.start()
-        self._engine.close_when_dropped(self)
+        self._start(open_backend(LoopEngine, endpoints, owner, host, web))
 
     def lock(
         self,
@@ -231,7 +229,7 @@ class Client(_Scope):
     async def close(self, timeout: float | None = 10.0) -> None:
         """Close the client and its streams. Sessions that are still open keep their locks until they expire."""
         deadline = deadline_after(timeout)
-        engines = [engine for engine in self._engine.with_successors() if not engine.has_ended()]
+        engines = [engine for engine in self._begin_close() if not engine.has_ended()]
         for engine in engines:
             engine.check_may_wait(engine.closed.doing)
             engine.post(engine.close)

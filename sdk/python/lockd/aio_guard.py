@@ -217,8 +217,9 @@ async def lead(client: Client, options: LockOptions, work: Callable[[Guard], Awa
     """Each term has its own task, so that cancelling the loop is never mistaken for the end of a term."""
     if not callable(work):
         raise TypeError(f"work must be an async function that takes a Guard, not {type(work).__name__}")
+    backend = client._backend  # a child that `work` forks must not continue the campaign
     while True:
-        block = GuardedBlock(client, lambda: client._backend.new_request(options, is_campaign=True), owns_task=True)
+        block = GuardedBlock(client, lambda: backend.new_request(options, is_campaign=True), owns_task=True)
         term = asyncio.ensure_future(_serve(block, work))
         try:
             await asyncio.wait([term])

@@ -57,6 +57,10 @@ class Backend:
     def check_supports(self, method: str) -> None:
         """Called by the methods of Client that need the C library."""
 
+    def reopen(self) -> Backend:
+        """Return a back end with the same settings for a forked child. Its engine has not been started."""
+        raise NotImplementedError
+
 
 class NativeBackend(Backend):
     def __init__(self, engine: Engine) -> None:
@@ -67,6 +71,9 @@ class NativeBackend(Backend):
         self.new_withdrawal = partial(LeaseWithdrawal, engine)
         self.new_holder_read = partial(HolderRead, engine)
         self.new_observation = partial(ElectionSubscription, engine)
+
+    def reopen(self) -> Backend:
+        return NativeBackend(self.engine.reopen())
 
 
 def open_backend(
@@ -83,6 +90,8 @@ def open_backend(
             raise Misuse(_DOING, text="the *_file arguments, bearer_token and ssl_context apply only to lockd-web; "
                                       "pass its URLs as the endpoints, or use variables such as LOCKD_BEARER_TOKEN "
                                       "and LOCKD_TLS_CA")
+        if endpoints is None:  # a later change of the variable must not lead a reopened engine to another cluster
+            endpoints = os.environ.get("LOCKD_ENDPOINTS") or None
         return NativeBackend(native_engine(endpoints, owner, host))
     if owner is not None or host is not None:
         raise Misuse(_DOING, text="lockd-web sets the owner and the host itself; remove them, and give locks a label")

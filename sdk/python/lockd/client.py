@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 
 from lockd import guard
 from lockd.backend import FilePath, SSLContext, WebSettings, open_backend
+from lockd.client_base import ClientBase
 from lockd.core import size_check
 from lockd.core.engine import Engine, deadline_after, time_until, with_grace
 from lockd.core.lock_options import LockOptions, to_names
@@ -21,7 +22,7 @@ from lockd.session import Session, SessionState
 from lockd.watch import Watch
 
 
-class Client(Scope):
+class Client(ClientBase, Scope):
     """Connects to the nodes of a cluster with the C library, or to its lockd-web gateways over HTTP.
 
     The constructor does not wait for a connection. The first call that needs the cluster reports any failure. A
@@ -64,11 +65,9 @@ class Client(Scope):
     ) -> None:
         web = WebSettings(bearer_token, ssl_context, bearer_token_file, ca_file, cert_file, key_file, shuffle_gateways,
                           allow_plaintext)
-        self._backend = open_backend(Engine, endpoints, owner, host, web)
-        self._engine = self._backend.engine
-        super().__init__(self._engine, self._engine.close)
-        self._engine.start()
-        self._engine.close_when_dropped(self)
+        backend = open_backend(Engine, endpoints, owner, host, web)
+        super().__init__(backend.engine, backend.engine.close)
+        self._start(backend)
 
     def lock(
         self,
@@ -203,12 +202,12 @@ class Client(Scope):
             value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown, shared, permits
         )
         acquire = self._backend.new_lease_acquire(name, options)
-        abandon = acquire.abandon
+        jobs, abandon = acquire.engine.jobs, acquire.abandon
         try:
             acquire.run(acquire.send, acquire.patience)
             return Lease(self, acquire.state)
         except BaseException as error:
-            self._engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
+            jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
             size_check.explain(acquire, error)
             raise
 
@@ -274,7 +273,7 @@ class Client(Scope):
         After `timeout` seconds, the call returns and closing continues in the background.
         """
         deadline = deadline_after(timeout)
-        for engine in self._engine.with_successors():
+        for engine in self._begin_close():
             if not engine.has_ended():
                 engine.check_may_release(engine.closed.doing)
                 engine.post(engine.close)

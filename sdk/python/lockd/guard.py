@@ -143,7 +143,7 @@ def acquire(client: Client, request: Request, cancellation: Cancellation) -> Gua
         if cancellation.cancelled:
             raise Cancelled(request.attempt.doing)
 
-    abandon = request.abandon
+    jobs, abandon = client._engine.jobs, request.abandon
     try:
         check_cancellation()
         for step in request.steps(may_block=True):
@@ -152,7 +152,7 @@ def acquire(client: Client, request: Request, cancellation: Cancellation) -> Gua
         check_cancellation()
         return Guard(client, request.attempt, cancellation)
     except BaseException as error:
-        client._engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
+        jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
         if isinstance(error, Cancelled) or not isinstance(error, Error):
             request.attempt.left.wait_for(request.attempt.left.is_done, _WITHDRAWAL_SECONDS)
         size_check.explain(request.attempt, error)
@@ -166,8 +166,9 @@ def lead(
         raise TypeError(f"work must be a function that takes a Guard, not {type(work).__name__}")
     if inspect.iscoroutinefunction(work):
         raise TypeError(_NEEDS_ASYNCIO)
+    backend = client._backend  # a child that `work` forks must not continue the campaign
     while not cancellation.cancelled:
-        request, guard = client._backend.new_request(options, is_campaign=True), None
+        request, guard = backend.new_request(options, is_campaign=True), None
         abandon = request.abandon
         try:
             with acquire(client, request, cancellation) as guard:
@@ -182,7 +183,7 @@ def lead(
             if not request.attempt.was_deposed():
                 return result
         finally:
-            client._engine.jobs.put(abandon)  # a signal handler can raise just outside the `with` statement
+            backend.engine.jobs.put(abandon)  # a signal handler can raise just outside the `with` statement
         if guard:
             request.attempt.log_lost_leadership()
     return None

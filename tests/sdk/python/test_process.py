@@ -6,6 +6,7 @@ import sys
 from unittest import mock
 
 from finalizers import FinalizerTests
+from forks import ReconnectionTests
 from gateway_fixture import LONG_TTL, GatewayTest, plain
 from interrupts import Interrupt, interrupt, tracers
 from suspend import HeldLockTests
@@ -92,7 +93,19 @@ class Exit(GatewayTest):
         """)
 
 
-class Fork(GatewayTest):
+class Fork(ReconnectionTests, GatewayTest):
+    def test_child_keeps_the_credentials_that_it_cannot_read(self):
+        self.run_forking("""
+            import shutil, tempfile
+            with tempfile.TemporaryDirectory() as directory:
+                with open(directory + "/token", "w") as file:
+                    file.write(os.environ.pop("LOCKD_BEARER_TOKEN"))
+                ca_file = shutil.copy(os.environ.pop("LOCKD_TLS_CA"), directory)
+                client = lockd.Client(bearer_token_file=file.name, ca_file=ca_file)
+            with client:
+                in_child(lambda: use(client))
+        """)
+
     def test_child_does_not_affect_its_parent(self):
         self.run_program("""
             import gc, lockd, os, sys, unittest
@@ -102,7 +115,7 @@ class Fork(GatewayTest):
                     events.next_event()
                     if os.fork() == 0:
                         assert (guard.valid, guard.stop_reason) == (False, lockd.StopReason.LOST)
-                        for call in guard.wait_stop, events.next_event, lease.renew, lambda: client.lock(name):
+                        for call in guard.wait_stop, events.next_event, lease.renew:
                             raises(lockd.Forked, call)
                         with lockd.Client() as own, own.lock(name + "/child"):
                             assert f"pid {os.getpid()} " in own.holder(name + "/child").label

@@ -21,6 +21,7 @@ from lockd.core.callbacks import Job, numbers, receivers
 from lockd.core.clock import now
 from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.core.internal_threads import is_internal
+from lockd.core.process import current_process
 from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
 from lockd.errors import (
     Closed,
@@ -267,7 +268,7 @@ class Engine:
         self._arguments = endpoints, owner, host
         self._client: weakref.ref[object] | None = None
         self._is_dropped = False
-        self._pid = os.getpid()
+        self._process = current_process()
         self._workers = 0
         self.open_handle()
 
@@ -275,11 +276,10 @@ class Engine:
         """An engine that does not use the C library overrides this method, and its handle stays NULL."""
         endpoints, owner, host = self._arguments
         options = Options(to_bytes(endpoints, "endpoints"), to_bytes(owner, "owner"), to_bytes(host, "host"))
-        shown = endpoints if endpoints is not None else os.environ.get("LOCKD_ENDPOINTS", "")
         check(
             library.lockd_open(options, self.handle),
-            f"creating a client for {shown!r}" if shown else "creating a client",
-            misuse=("" if shown else "lockctl.conf must be readable and valid (see standard error); ") +
+            f"creating a client for {endpoints!r}" if endpoints else "creating a client",
+            misuse=("" if endpoints else "lockctl.conf must be readable and valid (see standard error); ") +
             'endpoints must be "HOST:PORT,HOST:PORT"; owner is limited to 128 bytes and host to 256',
         )
 
@@ -300,6 +300,10 @@ class Engine:
         finally:
             self.jobs.put(remove)
 
+    def reopen(self) -> Engine:
+        """Return a new engine with the same arguments, which has not been started."""
+        return type(self)(*self._arguments)
+
     def with_successors(self) -> Iterator[Engine]:
         engine: Engine | None = self
         while engine:
@@ -307,7 +311,7 @@ class Engine:
             engine = engine.successor
 
     def is_forked(self) -> bool:
-        return os.getpid() != self._pid
+        return current_process() != self._process
 
     def has_ended(self) -> bool:
         """Whether the engine is closed or forked, so that new jobs might never run."""
@@ -461,7 +465,7 @@ class Engine:
 
     def open_successor(self) -> Engine:
         """A handle never changes its cluster, so following a restore or forced recovery takes another engine."""
-        successor = type(self)(*self._arguments)
+        successor = self.reopen()
         successor.start()
         self.successor = successor
         return successor

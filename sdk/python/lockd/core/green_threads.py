@@ -42,6 +42,7 @@ def _unpatched(name: str, module: str = "_thread") -> Any:
 
 _start_new_thread, _Local = _unpatched("start_new_thread"), _unpatched("_local")
 new_native_lock, native_sleep = _unpatched("allocate_lock"), _unpatched("sleep", "time")
+NativeRLock = _unpatched("RLock")
 get_native_id: Callable[[], int] = _unpatched("get_native_id")
 _ALL_SIGNALS = signal.valid_signals()
 # This function omits the slow conversion to enums. Windows has no signal masks.

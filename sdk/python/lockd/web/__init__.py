@@ -28,14 +28,19 @@ _ALTERNATIVES = {
 
 
 class WebBackend(Backend):
-    def __init__(self, urls: str, settings: WebSettings, *, for_asyncio: bool) -> None:
-        self.engine = engine = WebEngine(Gateways(urls, settings), for_asyncio)
+    def __init__(self, urls: str, settings: WebSettings, *, for_asyncio: bool, parent: Gateways | None = None) -> None:
+        gateways = Gateways(urls, settings, parent)
+        self._reopen = partial(WebBackend, urls, settings, for_asyncio=for_asyncio, parent=gateways)
+        self.engine = engine = WebEngine(gateways, for_asyncio)
         self.new_request = partial(WebLockRequest, engine, Renewals(engine))
         self.new_lease_acquire = partial(WebLeaseAcquire, engine)
         self.new_lease_state = partial(WebLeaseState, engine)
         self.new_withdrawal = partial(WebLeaseWithdrawal, engine)
         self.new_holder_read = partial(WebHolderRead, engine)
         self.new_observation = partial(WebObservation, engine)
+
+    def reopen(self) -> Backend:
+        return self._reopen()
 
     def check_supports(self, method: str) -> None:
         raise Misuse(f"calling {method}()", text=f"it is not available over HTTP; use {_ALTERNATIVES[method]}, or "

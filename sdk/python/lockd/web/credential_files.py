@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import math
 import os
 import re
@@ -31,6 +32,11 @@ class Source:
         self._paths = {setting: Path(path).absolute() for setting, path in paths.items()}
         self._report_at: float | None = None  # None while the files are valid
         self._read()
+
+    def copy(self) -> Source:
+        source = copy.copy(self)
+        source.opened_at = math.inf
+        return source
 
     def update(self) -> str | None:
         """Return a warning, once, if the files have been unusable for a while."""

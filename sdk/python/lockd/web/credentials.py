@@ -14,7 +14,7 @@ from lockd.core import log
 from lockd.core.clock import now
 from lockd.core.internal_threads import allow_waits
 from lockd.errors import Misuse
-from lockd.web.credential_files import ca_source, new_context, pair_source, token_source
+from lockd.web.credential_files import Source, ca_source, new_context, pair_source, token_source
 from lockd.web.failure import Failure
 from lockd.web.workers import Workers
 
@@ -33,21 +33,22 @@ class Snapshot(NamedTuple):
 class Credentials:
     """The methods run on the engine's thread, which never reads a file itself."""
 
-    def __init__(self, settings: WebSettings, uses_tls: bool, workers: Workers) -> None:
-        try:
-            token, token_paths = _choose_token(settings)
-            ca_paths, pair_paths = _choose_tls_files(settings, uses_tls)
-            self._sources = token_source(token_paths), ca_source(ca_paths), pair_source(pair_paths)
-        except ValueError as error:
-            raise Misuse("creating a client", text=str(error)) from None
+    def __init__(self, settings: WebSettings, uses_tls: bool, workers: Workers, parent: Credentials | None) -> None:
+        """A forked child begins with its parent's contents, because it may have lost the right to read the files."""
+        self._sources: list[Source]
+        if parent:
+            token, self._sources = parent.current.token, [source.copy() for source in parent._sources]
+        else:
+            token, self._sources = _open_sources(settings, uses_tls)
         self._workers = workers
-        self.has_identity_files = bool(token_paths or pair_paths)
-        self.has_files = self.has_identity_files or bool(ca_paths)
+        has_token_file, has_ca_file, has_pair = (bool(source.texts) for source in self._sources)
+        self.has_identity_files = has_token_file or has_pair
+        self.has_files = self.has_identity_files or has_ca_file
         self._tls_texts: object = None if uses_tls and not settings.ssl_context else ((), ())  # of current.tls
         self.tls_changed_at = now()
-        self.current = Snapshot(token, settings.ssl_context)
+        self.current: Snapshot = Snapshot(token, settings.ssl_context)
         self._update_snapshot()
-        self._due, self._is_reading = now() + _READ_INTERVAL, False
+        self._due, self._is_reading = now() + (0 if parent else _READ_INTERVAL), False
         self._next_read: asyncio.Future[None] | None = None  # requested, but not yet begun
         self._accepted = self._refused = ""  # the last token that a gateway accepted, and a newer one from the file
         self._next_trial = 0.0
@@ -125,6 +126,16 @@ def _warn(*warnings: str) -> None:
     allow_waits()  # a logging handler may call the client
     for warning in warnings:
         log.warn("%s", warning)
+
+
+def _open_sources(settings: WebSettings, uses_tls: bool) -> tuple[str, list[Source]]:
+    """Return the fixed token, if any, and the sources of the token, the CA and the certificate."""
+    try:
+        token, token_paths = _choose_token(settings)
+        ca_paths, pair_paths = _choose_tls_files(settings, uses_tls)
+        return token, [token_source(token_paths), ca_source(ca_paths), pair_source(pair_paths)]
+    except ValueError as error:
+        raise Misuse("creating a client", text=str(error)) from None
 
 
 def _choose_token(settings: WebSettings) -> tuple[str, dict[str, FilePath]]:

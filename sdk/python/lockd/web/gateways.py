@@ -120,16 +120,19 @@ class Pool:
 
 
 class Gateways:
-    def __init__(self, urls: str, settings: WebSettings) -> None:
+    def __init__(self, urls: str, settings: WebSettings, parent: Gateways | None = None) -> None:
+        """`parent` is the same client's instance in an ancestor of this process."""
         self.workers, self.budget = Workers(), Budget()
         self.all = [Gateway(url, self.workers) for url in urls.strip().strip(",").split(",")]
         if settings.shuffle_gateways:
             SystemRandom().shuffle(self.all)
         self.preferred = Target(self.all[0])
         self._pools: dict[tuple[Target, bool], Pool] = {}
-        self.credentials = Credentials(settings, any(gateway.uses_tls for gateway in self.all), self.workers)
+        uses_tls = any(gateway.uses_tls for gateway in self.all)
+        inherited = parent.credentials if parent else None
+        self.credentials: Credentials = Credentials(settings, uses_tls, self.workers, inherited)
         exposed = [gateway.url for gateway in self.all if not gateway.uses_tls and not gateway.is_loopback()]
-        is_allowed = settings.allow_plaintext or os.environ.get("LOCKD_ALLOW_PLAINTEXT") == "1"
+        is_allowed = parent or settings.allow_plaintext or os.environ.get("LOCKD_ALLOW_PLAINTEXT") == "1"
         if exposed and self.credentials.current.token and not is_allowed:
             raise Misuse(_DOING, text=f"the bearer token would reach {exposed[0]} in clear text; use https://, or set "
                                       "allow_plaintext or LOCKD_ALLOW_PLAINTEXT=1 if the network encrypts the traffic")
