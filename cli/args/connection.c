@@ -100,6 +100,8 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 		r = EXIT_USAGE;
 	} else if (status) {
 		r = report_status(NULL, "client", status);
+	} else if (!r) {
+		(void)lockd_set_async_timeout(*ret, LOCKD_FOREVER); /* lockctl applies --timeout itself */
 	}
 	free(found);
 	return r;

@@ -87,7 +87,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__link_probe_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
 	next_us = earlier(next_us, lockd__leases_tick(client, now_us));
-	next_us = earlier(next_us, lockd__looks_tick(client, now_us));
+	next_us = earlier(next_us, lockd__timeouts_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_flush(client, now_us));
 	next_us = earlier(next_us, lockd__observe_flush(client, now_us));
@@ -247,8 +247,7 @@ static void init_queues(struct lockd_client *client) {
 	RB_INIT(&client->sent);
 	TAILQ_INIT(&client->sent_anywhere);
 	TAILQ_INIT(&client->finished);
-	TAILQ_INIT(&client->looks.pending);
-	client->looks.tick_us = LOCKD__NEVER;
+	client->timeouts.tick_us = LOCKD__NEVER;
 	TAILQ_INIT(&client->nowait.releases);
 	TAILQ_INIT(&client->nowait.closes);
 	RB_INIT(&client->sessions);

@@ -10,13 +10,13 @@
 #include "client-lib/src/rpc/group.h"
 #include "client-lib/src/rpc/link_probe.h"
 #include "client-lib/src/rpc/nowait.h"
+#include "client-lib/src/rpc/timeout.h"
 #include "client-lib/src/session/cooldown_release.h"
 #include "client-lib/src/session/detach.h"
 #include "client-lib/src/session/idle_sessions.h"
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive/keepalive.h"
 #include "client-lib/src/session/named_lease.h"
-#include "client-lib/src/read/look_async.h"
 #include "client-lib/src/read/observe.h"
 #include "client-lib/src/session/subsession.h"
 #include "client-lib/src/rpc/request.h"
@@ -100,7 +100,7 @@ struct lockd_client {
 	int64_t keepalive_us; /* no roll is due before */
 
 	struct lockd__leases leases;
-	struct lockd__looks looks;
+	struct lockd__timeouts timeouts;
 	struct lockd__signals signals;
 	struct lockd__pauses pauses;
 	struct lockd__idle_sessions idle_sessions;

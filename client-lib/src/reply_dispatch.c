@@ -304,6 +304,8 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 	Client__Reply refusal = CLIENT__REPLY__INIT;
 
 	lockd__note_error(client, reply);
+	if (request->session)
+		request->home->served_us = lockd__clock_us();
 	if (type->closes && lockd__cooldown_releases_answered(client, request, reply))
 		return;
 	if (is_unpropagated(client, request, reply)) {

@@ -121,9 +121,11 @@ _flags_ is a bitwise OR of the following:
 
 *lockd_acquire_with_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the hold or an
 error; otherwise it is not called. _ret_sequence_ receives the number that identifies the request within its session.
+A limited _wait_ms_ also ends the call in an outage; see *lockd_set_async_timeout*(3).
 
-*lockd_cancel*() cancels the acquire with that sequence number. If the grant came first, _done_ receives *OK* and the
-lock is held. After any other result, the request neither holds the lock nor waits for it.
+*lockd_cancel*() cancels the acquire with that sequence number, and _done_ is due within 1 s. If the grant came first,
+_done_ receives *OK* and the lock is held. After *DEADLINE*, the library goes on withdrawing the request and releases any
+late grant. After any other result, the request neither holds the lock nor waits for it.
 
 ## Concurrent requests
 

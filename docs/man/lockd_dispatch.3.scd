@@ -2,7 +2,7 @@ lockd_dispatch(3)
 
 # NAME
 
-lockd_dispatch, lockd_poll_fd, lockd_set_batching - use the library in an application's event loop
+lockd_dispatch, lockd_poll_fd, lockd_set_batching, lockd_set_async_timeout - use the library in an application's event loop
 
 # SYNOPSIS
 
@@ -12,6 +12,7 @@ lockd_dispatch, lockd_poll_fd, lockd_set_batching - use the library in an applic
 enum lockd_status lockd_poll_fd(struct lockd_client *client, int *ret_fd);
 enum lockd_status lockd_dispatch(struct lockd_client *client);
 enum lockd_status lockd_set_batching(struct lockd_client *client, int enabled);
+enum lockd_status lockd_set_async_timeout(struct lockd_client *client, int timeout_ms);
 ```
 
 # DESCRIPTION
@@ -36,7 +37,17 @@ afterwards, which saves writes and commits. While batching is enabled, a session
 wait for up to 2 ms if they have a callback, and so do the calls for leases by name. Disabling it sends them, and so does
 any other request, such as a blocking call or a session's keep-alive.
 
-The setting applies to all threads of the client, and calls do not nest. The function never blocks. It may be called
+*lockd_set_async_timeout*() sets the timeout of the later asynchronous calls that have no argument for one: the opening
+of a session, and its acquires, releases and value changes. For an acquire, the timeout begins at the end of _wait_ms_,
+so only *lockd_cancel*(3) ends an unlimited wait. A call that times out has the same result and effect as its blocking
+form. *LOCKD_FOREVER* disables the timeout, and 0 restores the default:
+
+- An acquire times out 1 s after _wait_ms_, but not within 3 s of the call, or of the last result that a session of the
+  client has received from the lock's Raft group. A backlog of requests therefore causes no timeout.
+- An open continues through an outage. It fails within 3 s if the client's TLS files or bearer token cannot be loaded.
+- A release or value change ends with the session's lease.
+
+Both settings apply to all threads of the client, and calls do not nest. The functions never block. They may be called
 from a callback, and without *lockd_poll_fd*().
 
 # RETURN VALUE
@@ -47,7 +58,7 @@ The functions return *OK* on success.
 
 *MISUSE*
 	*lockd_poll_fd*() was first called after a session, observation or watch had been opened. *lockd_dispatch*() was
-	called from a callback or before *lockd_poll_fd*(). An argument is NULL.
+	called from a callback or before *lockd_poll_fd*(). An argument is NULL, or _timeout_ms_ is below -1.
 
 *NO_MEMORY*
 	The file descriptor could not be created.

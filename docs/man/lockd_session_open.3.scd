@@ -63,8 +63,8 @@ _on_state_
 a process ID.
 
 *lockd_session_open_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the session or
-an error. The library keeps retrying while the cluster is unreachable. _done_ may start asynchronous acquires.
-_on_state_ is not called until _done_ has returned.
+an error. By default, the library keeps retrying while the cluster is unreachable; see *lockd_set_async_timeout*(3).
+_done_ may start asynchronous acquires. _on_state_ is not called until _done_ has returned.
 
 *lockd_session_close*() releases the session's locks and cancels its waiting acquires in one request. Pending calls
 return *CLOSED*. Whatever the result, the handle is freed and keep-alives and callbacks stop. The call never blocks past

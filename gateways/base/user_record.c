@@ -96,6 +96,7 @@ static int open_client(const struct users *users, const struct user_file_entry *
 		report("cannot create a cluster client: %s", lockd_status_text(status));
 		return EXIT_OTHER;
 	}
+	(void)lockd_set_async_timeout(*ret, LOCKD_FOREVER); /* each request has a timer of its own */
 	return 0;
 }
 

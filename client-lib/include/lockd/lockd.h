@@ -118,6 +118,10 @@ LOCKD_PUBLIC enum lockd_status lockd_dispatch(struct lockd_client *client);
  * a burst of such calls. Does not block. */
 LOCKD_PUBLIC enum lockd_status lockd_set_batching(struct lockd_client *client, int enabled);
 
+/* Sets the timeout of later asynchronous calls that have no argument for one. For an acquire it begins at the end of
+ * wait_ms. 0 restores the default, which lockd_dispatch(3) describes. Does not block. */
+LOCKD_PUBLIC enum lockd_status lockd_set_async_timeout(struct lockd_client *client, int timeout_ms);
+
 /* ---- Sessions --------------------------------------------------------------------------------------------------- */
 
 enum lockd_session_state {
@@ -151,7 +155,7 @@ LOCKD_PUBLIC enum lockd_status lockd_session_open_for(struct lockd_client *clien
 /* `session` is NULL unless the status is OK. */
 typedef void lockd_session_done_fn(void *user, enum lockd_status status, struct lockd_session *session);
 
-/* The same without waiting: on OK `done` is called exactly once, and not otherwise. It goes on until there is an answer;
+/* The same without waiting: on OK `done` is called exactly once, and not otherwise. See lockd_set_async_timeout();
  * lockd_close() ends it with CLOSED. No other callback of the session comes before `done` has returned. */
 LOCKD_PUBLIC enum lockd_status lockd_session_open_async(struct lockd_client *client,
 							const struct lockd_session_options *options,
@@ -236,8 +240,8 @@ LOCKD_PUBLIC enum lockd_status lockd_set_value(struct lockd_session *session, co
 LOCKD_PUBLIC enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name, uint64_t token,
 						     const char *value, lockd_grant_fn *done, void *user);
 
-/* Gives up an acquire that was started with this sequence: once `done` of the acquire has run (CANCELLED, or any other
- * result that came first) it neither waits nor holds, unless that result was OK. */
+/* Gives up an acquire that was started with this sequence. Its `done` is due within 1 s, with CANCELLED, with a result
+ * that came first, which may be OK, or with DEADLINE if the library has to go on withdrawing the request. */
 LOCKD_PUBLIC enum lockd_status lockd_cancel(struct lockd_session *session, uint64_t sequence);
 
 /* Waits until the request with this sequence has a definite outcome and returns it. After an acquire that ended in

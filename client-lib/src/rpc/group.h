@@ -40,6 +40,7 @@ struct lockd__group {
 	unsigned answers;    /* replies since prompt_max last changed */
 	unsigned observed;   /* observations of the group's locks */
 	uint64_t seen;       /* highest revision in any reply */
+	int64_t served_us;   /* when a request of a session last got its result */
 
 	int64_t limited_until_us; /* when prompt_max returns to UINT_MAX */
 };

@@ -56,6 +56,7 @@ struct lockd__request *lockd__request_new(struct lockd_client *client, struct lo
 		.session = session,
 		.order = client->next_order++,
 		.slot = name && *name && !lockd__request_types[kind].spans_group ? lockd_slot_of(name) : LOCKD__NO_SLOT,
+		.timeout.due_us = LOCKD__NEVER,
 		.name = request->texts,
 		.value = request->texts + name_bytes,
 	};
@@ -641,6 +642,7 @@ static void take_out(struct lockd_client *client, struct lockd__request *request
 	else
 		take_back(client, request);
 	request->state = LOCKD__FINISHED;
+	lockd__timeout_set(client, request, LOCKD__NEVER);
 	count(client, request, -1U);
 	if (client->closing && client->requests == 0)
 		lockd__driver_signal(&client->left);
@@ -814,30 +816,45 @@ static struct lockd__request *take_spare(struct lockd__request *request) {
 	return cancel;
 }
 
-/* Reports `status` to the program, while the request continues under its sequence. A second release could end the grant
- * of another shared hold. Returns false if out of memory. */
-static bool disown(struct lockd_client *client, struct lockd__request *request, enum lockd_status status) {
+/* Moves the request's waiter and callback to an unsubmitted request, for report_result(). NULL: out of memory. */
+static struct lockd__request *split_report(struct lockd_client *client, struct lockd__request *request) {
 	struct lockd__request *report = lockd__request_new(client, request->session, request->kind, NULL, NULL);
 
 	if (!report)
-		return false;
-	report->status = request->status = status;
-	report->grant.sequence = request->grant.sequence = request->number;
-	if (request->number)
-		lockd__session_note(request->session, request);
-	if (request->nowait.registered && status == LOCKD_SESSION_EXPIRED)
-		lockd__nowait_remove(client, request);
+		return NULL;
+	lockd__timeout_set(client, request, LOCKD__NEVER);
 	if (request->kind == LOCKD__RELEASE) {
 		report->as.release = request->as.release;
 		report->on_end = request->on_end;
 		request->as.release.completion = NULL;
 		request->on_end = NULL;
 	}
+	report->grant.sequence = request->number;
 	report->waiter = request->waiter;
 	report->done = request->done;
+	report->hold_done = request->hold_done;
+	report->session_done = request->session_done;
 	report->user = request->user;
 	request->waiter = NULL;
 	request->done = NULL;
+	request->hold_done = NULL;
+	request->session_done = NULL;
+	return report;
+}
+
+/* Reports `status` to the program, while the request continues under its sequence. A second release could end the grant
+ * of another shared hold. Returns false if out of memory. */
+static bool disown(struct lockd_client *client, struct lockd__request *request, enum lockd_status status) {
+	struct lockd__request *report = split_report(client, request);
+
+	if (!report)
+		return false;
+	report->status = request->status = status;
+	request->grant.sequence = request->number;
+	if (request->number)
+		lockd__session_note(request->session, request);
+	if (request->nowait.registered && status == LOCKD_SESSION_EXPIRED)
+		lockd__nowait_remove(client, request);
 	request->number = 0;
 	lockd__driver_signal(&request->session->whole->resolved);
 	report_result(client, report);
@@ -900,6 +917,17 @@ enum lockd_status lockd__request_abandon(struct lockd_client *client, struct loc
 	else if (action == LOCKD__UNDO)
 		lockd__request_cancel(client, request);
 	return status;
+}
+
+bool lockd__request_time_out(struct lockd_client *client, struct lockd__request *request) {
+	struct lockd__request *report = split_report(client, request);
+
+	if (!report)
+		return false;
+	keep_grant(request, &report->grant);
+	report->status = lockd__request_abandon(client, request);
+	report_result(client, report);
+	return true;
 }
 
 /* ---- Waiting ---------------------------------------------------------------------------------------------------- */

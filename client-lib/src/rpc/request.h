@@ -86,6 +86,12 @@ struct lockd__request {
 		TAILQ_ENTRY(lockd__request) in_client, in_session;
 	} nowait;
 
+	struct {
+		int64_t due_us;  /* see timeout.h; LOCKD__NEVER: none */
+		bool is_default; /* the program has not chosen it, so it can be extended */
+		RB_ENTRY(lockd__request) node;
+	} timeout;
+
 	/* Routing, besides `session` and `endpoint`. */
 	uint32_t slot;   /* that it is about, and follows; or LOCKD__NO_SLOT */
 	uint32_t group;  /* of a request without a session or a slot */
@@ -217,6 +223,8 @@ enum lockd_status lockd__request_why_unsent(const struct lockd__request *request
 /* Nobody waits for the answer any more; what gives something back is asked for all the same. Returns what the caller
  * that gave up is to be told. */
 enum lockd_status lockd__request_abandon(struct lockd_client *client, struct lockd__request *request);
+/* The same for an asynchronous call, whose callback receives that status. Returns false if out of memory. */
+bool lockd__request_time_out(struct lockd_client *client, struct lockd__request *request);
 
 /* Whether the request finds a migrated session in its new group. */
 bool lockd__request_is_lookup(const struct lockd__request *request);

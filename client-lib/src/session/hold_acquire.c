@@ -167,10 +167,12 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 		request->user = user;
 		if (ret_sequence)
 			*ret_sequence = request->number;
-		if (cached)
+		if (cached) {
 			finish_from_cache(request, cached);
-		else
+		} else {
+			lockd__timeout_start(session->client, request);
 			lockd__request_submit(session->client, request);
+		}
 	}
 	lockd__client_leave(session->client);
 	return status;

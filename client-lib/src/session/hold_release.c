@@ -187,6 +187,7 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t cooldow
 			request->as.release.completion = completion;
 			request->on_end = end_stage_release;
 			completion->as.release.n_stages++;
+			lockd__timeout_start(client, request);
 		}
 		if (request)
 			lockd__request_submit(client, request);

@@ -137,6 +137,7 @@ static enum lockd_status submit_async(struct lockd_session *session, struct lock
 	request->user = user;
 	if (ret_sequence)
 		*ret_sequence = request->number;
+	lockd__timeout_start(session->client, request);
 	lockd__request_submit(session->client, request);
 	return LOCKD_OK;
 }
@@ -316,10 +317,12 @@ enum lockd_status lockd_cancel(struct lockd_session *session, uint64_t sequence)
 	if (status != LOCKD_OK)
 		return status;
 	request = find(session, sequence);
-	if (sequence == 0 || sequence >= session->next_number || (request && request->kind != LOCKD__ACQUIRE))
+	if (sequence == 0 || sequence >= session->next_number || (request && request->kind != LOCKD__ACQUIRE)) {
 		status = LOCKD_MISUSE;
-	else if (request)
+	} else if (request) {
+		lockd__timeout_start_cancellation(session->client, request);
 		lockd__request_cancel(session->client, request);
+	}
 	lockd__client_leave(session->client);
 	return status;
 }

@@ -602,6 +602,7 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client, const st
 		session->awaited = true;
 		request->session_done = done;
 		request->user = user;
+		lockd__timeout_start(client, request);
 		lockd__request_submit(client, request);
 	} else if (session) {
 		lockd__session_free(session);

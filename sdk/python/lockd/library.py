@@ -269,6 +269,7 @@ def _load(kind: type[ctypes.CDLL]) -> Any:
         "lockd_is_replaced": (c_int, c_void_p),
         "lockd_poll_fd": (c_int, c_void_p, POINTER(c_int)),
         "lockd_set_batching": (c_int, c_void_p, c_int),
+        "lockd_set_async_timeout": (c_int, c_void_p, c_int),
         "lockd_dispatch": (c_int, c_void_p),
         "lockd_session_open": (c_int, c_void_p, POINTER(SessionOptions), c_int, POINTER(c_void_p)),
         "lockd_session_open_async": (c_int, c_void_p, POINTER(SessionOptions), SessionFunction, c_void_p),

@@ -43,9 +43,9 @@ enum lockd_status direct_acquire(struct claim *claim, const char *name, lockd_gr
 	struct lockd_direct call;
 
 	if (!draw_call(claim, &call))
-		return lockd_acquire_async(handle, name, "value", claim->wait_ms, done, claim, &claim->sequence);
+		return lockd_acquire_async(handle, name, claim->value, claim->wait_ms, done, claim, &claim->sequence);
 	call.done = done;
-	if (!lockd_direct_acquire(handle, name, "value", claim->wait_ms, &claim->sequence, &call))
+	if (!lockd_direct_acquire(handle, name, claim->value, claim->wait_ms, &claim->sequence, &call))
 		return LOCKD_CLOSED;
 	finish(claim, &call, finished);
 	return LOCKD_OK;

@@ -73,6 +73,11 @@ static void run_main(void *argument) {
 static void run_startup(void *argument) {
 	struct program *program = argument;
 
+	if (program_chance(program, 50))
+		program->async_timeout_ms =
+			program_chance(program, 40) ? LOCKD_FOREVER : program_draw_timeout_ms(program);
+	checker_status(program, "set timeout",
+		       lockd_set_async_timeout(program->process.client, program->async_timeout_ms), 0);
 	for (uint32_t n = program_draw(program, 1, PROGRAM_SESSIONS_MAX); n > 0; n--)
 		process_start_thread(&program->process, sessions_run, program);
 	while (program->n_sessions == 0)

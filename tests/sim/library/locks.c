@@ -8,6 +8,8 @@
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 enum {
@@ -45,6 +47,8 @@ struct claim *claim_new(struct program_session *session, uint32_t locks) {
 	memcpy(claim->tokens_before, library->tokens, sizeof library->tokens);
 	claim->n_nowait_before = library->n_nowait;
 	claim->first_step = ++library->steps;
+	claim->paused_before = session->program->process.paused_total;
+	(void)snprintf(claim->value, sizeof claim->value, "a%" PRIu64, claim->first_step);
 	LIST_INSERT_HEAD(&library->claims, claim, link);
 	LIST_INSERT_HEAD(&session->claims, claim, in_session);
 	TAILQ_INSERT_TAIL(&library->live, claim, live);
@@ -155,12 +159,11 @@ static void on_hold_acquired(void *user, enum lockd_status status, struct lockd_
 	program_delay_callback(program_of(user));
 }
 
-static void check_duration(const struct claim *claim, enum lockd_status status, int timeout_ms,
-			   sim_usec paused_before) {
+static void check_duration(const struct claim *claim, enum lockd_status status, int timeout_ms) {
 	const struct process *process = &program_of(claim)->process;
 	sim_usec elapsed = sim_of(claim)->now - claim->begun, timeout = process_true_us(process, timeout_ms * 1000L);
 
-	if (elapsed > timeout + (process->paused_total - paused_before) + OVERRUN_US ||
+	if (elapsed > timeout + (process->paused_total - claim->paused_before) + OVERRUN_US ||
 	    (status == LOCKD_DEADLINE && elapsed + 2000 < timeout))
 		verdict_fail(VERDICT_SAFETY, "P16 timeout-missed",
 			     "s%u: an acquire with a timeout of %d ms returns %s after %.3f s", claim->session->number,
@@ -183,7 +186,6 @@ static void resolve(const struct claim *claim, uint64_t sequence) {
 
 static void acquire_plain(struct claim *claim, int timeout_ms) {
 	struct program_session *session = claim->session;
-	sim_usec paused = session->program->process.paused_total;
 	struct lockd_grant grant;
 	enum lockd_status status;
 
@@ -196,7 +198,7 @@ static void acquire_plain(struct claim *claim, int timeout_ms) {
 	}
 	status = lockd_campaign(session->handle, first_name(claim), "value", claim->wait_ms, timeout_ms, &grant);
 	if (timeout_ms != LOCKD_FOREVER)
-		check_duration(claim, status, timeout_ms, paused);
+		check_duration(claim, status, timeout_ms);
 	end_acquire(claim, status, grant.token, NULL);
 	if (status == LOCKD_DEADLINE && session->handle && program_chance(session->program, 30))
 		resolve(claim, grant.sequence);
@@ -231,7 +233,6 @@ static void draw_options(struct claim *claim, struct lockd_with *with) {
 
 static void acquire_with(struct claim *claim, struct lockd_with with, int timeout_ms) {
 	struct program_session *session = claim->session;
-	sim_usec paused = session->program->process.paused_total;
 	const char *names[SIM_LOCKS_MAX];
 	struct lockd_hold *hold = NULL;
 	enum lockd_status status;
@@ -240,6 +241,7 @@ static void acquire_with(struct claim *claim, struct lockd_with with, int timeou
 	names[with.n_names++] = session->program->library->names[lock];
 	with.size = sizeof with;
 	with.names = names;
+	with.value = claim->asynchronous && !claim->cached ? claim->value : NULL;
 	with.wait_ms = claim->wait_ms;
 	with.on_recall = program_chance(session->program, 80) ? on_hold_recall : NULL;
 	with.user = claim;
@@ -250,7 +252,7 @@ static void acquire_with(struct claim *claim, struct lockd_with with, int timeou
 		return;
 	}
 	status = lockd_acquire_with(session->handle, &with, timeout_ms, &hold);
-	check_duration(claim, status, timeout_ms, paused);
+	check_duration(claim, status, timeout_ms);
 	end_acquire(claim, status, 0, hold);
 }
 
@@ -358,6 +360,7 @@ static bool is_cancellable(const struct claim *claim) {
 
 static void cancel(struct claim *claim) {
 	claim->cancelled = true;
+	claim->cancelled_at = sim_of(claim)->now;
 	checker_status(program_of(claim), "cancel", lockd_cancel(claim->session->handle, claim->sequence), 0);
 }
 

@@ -72,6 +72,9 @@ struct claim {
 	int wait_ms;
 	uint64_t sequence; /* of an asynchronous acquire */
 	bool cancelled;
+	sim_usec cancelled_at;
+	sim_usec paused_before;         /* process.paused_total when the acquire began */
+	char value[PROGRAM_NAME_BYTES]; /* identifies an asynchronous acquire in the model, unless it is cached */
 	bool downgrade_in_doubt;
 	/* Value changes are numbered from 1 in the order of the calls (values.c). */
 	uint32_t value_lock, last_change, confirmed_change;
@@ -173,6 +176,7 @@ struct program {
 	bool exiting;       /* no thread may begin another call */
 	/* The spread that the library knew before the current disturbance, whose racers raise it. */
 	sim_usec calm_spread_us;
+	int async_timeout_ms; /* of lockd_set_async_timeout() */
 	bool probed;
 	bool has_cached; /* in PHASE_TRYING */
 	struct lockd_canceller canceller;

@@ -104,7 +104,8 @@ static void on_opened(void *user, enum lockd_status status, struct lockd_session
 	struct opening *opening = user;
 
 	checker_status(opening->session->program, "open", status,
-		       STATUS(SESSION_EXPIRED) | rule_statuses(opening->session));
+		       STATUS(SESSION_EXPIRED) | rule_statuses(opening->session) |
+			       (opening->session->program->async_timeout_ms > 0 ? STATUS_NO_REPLY : 0));
 	if (status == LOCKD_OK)
 		begin(opening->session, handle);
 	opening->done = true;

@@ -16,7 +16,7 @@ from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.engine import Operation
 from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
 from lockd.core.green_threads import get_native_id
-from lockd.errors import Cancelled, Closed, NotHolder, Phrase, SessionExpired, WaitDeadline, about
+from lockd.errors import Cancelled, Closed, Deadline, NotHolder, Phrase, SessionExpired, WaitDeadline, about
 from lockd.library import NAME_RULE, Direct, GrantFunction, atomic, check_timeout, queries, to_bytes, to_ms
 
 _ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wait` is
@@ -226,7 +226,7 @@ class Claim(Operation):
         raise NotImplementedError
 
     def answer(self, status: int) -> None:
-        self.finish(Closed.number if self._exiting and status == Cancelled.number else status)
+        self.finish(Closed.number if self._exiting and status in (Cancelled.number, Deadline.number) else status)
         if self.status != 0:
             self.forget()
             self.left.finish(0)

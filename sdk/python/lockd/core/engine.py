@@ -36,7 +36,7 @@ from lockd.errors import (
     check,
     error_of,
 )
-from lockd.library import Options, check_timeout, library, queries, take, to_bytes
+from lockd.library import FOREVER, Options, check_timeout, library, queries, take, to_bytes
 
 if TYPE_CHECKING:
     from lockd.core.session_state import Lease
@@ -282,6 +282,7 @@ class Engine:
             misuse=("" if endpoints else "lockctl.conf must be readable and valid (see standard error); ") +
             'endpoints must be "HOST:PORT,HOST:PORT"; owner is limited to 128 bytes and host to 256',
         )
+        library.lockd_set_async_timeout(self.handle, FOREVER)  # each operation has a timeout of its own
 
     # ---- For any thread ----
 

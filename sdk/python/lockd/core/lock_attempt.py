@@ -23,7 +23,7 @@ from lockd.core.green_threads import get_native_id
 from lockd.core.lock_options import LockOptions
 from lockd.core.session_pool import Offer, SessionPool
 from lockd.core.session_state import CLOSE_BRIEFLY_MS, Lease
-from lockd.errors import Cancelled, Closed, LockLost, NotHolder, SessionExpired, WrongCluster
+from lockd.errors import Cancelled, Closed, Deadline, LockLost, NotHolder, SessionExpired, WrongCluster
 from lockd.library import queries
 
 _RELEASE_SECONDS = 5.0  # after this time, the release continues in the background
@@ -243,7 +243,8 @@ class LockAttempt(Attempt):
             if now() < returned + remaining_ms / 1000:
                 self._revealed_loss = StopReason.LOST
         may_be_ended = self.claim.status == Cancelled.number and not self.claim.abandoned  # by an operator
-        self._end(is_reusable=status == 0 and not may_be_ended)
+        may_be_queued = self.claim.status == Deadline.number  # its cancellation is unconfirmed
+        self._end(is_reusable=status == 0 and not may_be_ended and not may_be_queued)
 
     def _end(self, *, is_reusable: bool) -> None:
         if is_reusable:
