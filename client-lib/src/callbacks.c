@@ -2,6 +2,7 @@
 /* Runs the program's callbacks: one at a time per client, with the mutex released. This file is compiled without
  * unwind tables, so that a C++ exception in a callback terminates the process; see unwinding.cmake. */
 #include "client-lib/src/client.h"
+#include "client-lib/src/session/campaign.h"
 #include "client-lib/src/session/lock.h"
 
 #include <stdlib.h>
@@ -53,6 +54,18 @@ static void callback_returned(struct lockd_client *client) {
 	lockd__driver_lock(client);
 	client->running = NULL;
 	lockd__driver_signal(&client->left);
+}
+
+static bool call_on_run_event(struct lockd_client *client) {
+	struct lockd_run_event event;
+
+	if (!lockd__calls_begin_event(client, &event))
+		return false;
+	lockd__driver_unlock(client);
+	event.call->fn(event.call->user, &event);
+	callback_returned(client);
+	lockd__calls_end_event(&event);
+	return true;
 }
 
 static bool call_on_state(struct lockd_client *client) {
@@ -167,8 +180,8 @@ static bool call_on_news(struct lockd_client *client) {
 /* The order matters: a program learns that a session has ended before it receives a grant in that session, and
  * receives a grant before its recall. */
 static bool call_one(struct lockd_client *client) {
-	return call_on_state(client) || call_done(client, NULL) || call_on_recall(client) ||
-	       call_on_grant_recall(client) || call_on_event(client) || call_on_news(client);
+	return call_on_state(client) || call_done(client, NULL) || call_on_run_event(client) ||
+	       call_on_recall(client) || call_on_grant_recall(client) || call_on_event(client) || call_on_news(client);
 }
 
 static void begin_batch(struct lockd_client *client) {
@@ -198,7 +211,7 @@ void lockd__callbacks_run(struct lockd_client *client) {
 
 void lockd__callbacks_complete(struct lockd_client *client, const struct lockd_session *session) {
 	begin_batch(client);
-	while (call_done(client, session))
+	while (call_done(client, session) || (!session && call_on_run_event(client)))
 		;
 	end_batch(client, true);
 }

@@ -79,6 +79,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	lockd__loss_note_pause(&client->pauses, now_us);
 	next_us = lockd__session_tick(client, now_us);
 	next_us = earlier(next_us, lockd__signals_tick(client, now_us));
+	next_us = earlier(next_us, lockd__calls_tick(client, now_us));
 	next_us = earlier(next_us, lockd__idle_sessions_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	lockd__detaches_tick(client);
@@ -247,6 +248,7 @@ static void init_queues(struct lockd_client *client) {
 	RB_INIT(&client->sent);
 	TAILQ_INIT(&client->sent_anywhere);
 	TAILQ_INIT(&client->finished);
+	TAILQ_INIT(&client->calls.due);
 	client->timeouts.tick_us = LOCKD__NEVER;
 	TAILQ_INIT(&client->nowait.releases);
 	TAILQ_INIT(&client->nowait.closes);
@@ -331,12 +333,14 @@ void lockd_close(struct lockd_client *client) {
 		return;
 	}
 	deadline_us = lockd__clock_us() + client->close_wait_us;
+	lockd__calls_drain(client, deadline_us);
 	lockd__idle_sessions_close(client);
 	lockd__nowait_drain(client, deadline_us);
 	client->callers--;
 	lockd__drain_withdraw(client);
 	client->closing = true;
 	lockd__signals_update_all(client);
+	lockd__calls_interrupt(client);
 	lockd__drain_begin(client);
 	RB_FOREACH (session, lockd__sessions, &client->sessions)
 		lockd__driver_signal(&session->resolved);
@@ -348,7 +352,7 @@ void lockd_close(struct lockd_client *client) {
 		lockd__connection_fail(connection, "the handle was closed");
 	if (client->polled)
 		lockd__callbacks_complete(client, NULL);
-	while (client->calling || !TAILQ_EMPTY(&client->finished))
+	while (client->calling || !TAILQ_EMPTY(&client->finished) || !LIST_EMPTY(&client->calls.all))
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	free_what_is_left(client);
 	lockd__driver_stop(client);
@@ -410,6 +414,18 @@ static bool is_rejected(const struct lockd_client *client) {
 			n_unknown++;
 	}
 	return revoked || (rejected && n_refusing > n_unknown);
+}
+
+/* One node with the wrong TLS settings must not end a campaign while the others are down. */
+static bool all_nodes_need_other_tls_files(const struct lockd_client *client) {
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && (e->greeted || e->failure != LOCKD__FAILURE_TLS_SETTINGS))
+			return false;
+	return true;
+}
+
+bool lockd__client_is_shut_out(const struct lockd_client *client) {
+	return client->credentials_unusable || all_nodes_need_other_tls_files(client) || is_rejected(client);
 }
 
 int lockd_is_rejected(struct lockd_client *client) {

@@ -17,6 +17,7 @@
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive/keepalive.h"
 #include "client-lib/src/session/named_lease.h"
+#include "client-lib/src/session/run_async.h"
 #include "client-lib/src/read/observe.h"
 #include "client-lib/src/session/subsession.h"
 #include "client-lib/src/rpc/request.h"
@@ -102,6 +103,7 @@ struct lockd_client {
 	struct lockd__leases leases;
 	struct lockd__timeouts timeouts;
 	struct lockd__signals signals;
+	struct lockd__calls calls;
 	struct lockd__pauses pauses;
 	struct lockd__idle_sessions idle_sessions;
 	struct lockd__wait_diagnosis wait_diagnosis;
@@ -136,6 +138,9 @@ int64_t lockd__client_tick(struct lockd_client *client);
 
 /* Appends the current problems of the nodes to the `at` bytes in `text`. */
 void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at);
+
+/* Whether the client's credentials are unusable or rejected, so that waiting for the cluster cannot help. */
+bool lockd__client_is_shut_out(const struct lockd_client *client);
 
 /* Gives the transport the result of session/deadline.h. */
 int64_t lockd__client_deadline_us(struct lockd_client *client, int64_t unknown_us);

@@ -2,7 +2,7 @@ lockd_run(3)
 
 # NAME
 
-lockd_run, lockd_lead, lockd_run_cancel - run a function under a lock, once or whenever elected
+lockd_run, lockd_lead, lockd_run_async, lockd_lead_async, lockd_run_end, lockd_run_cancel - work under a lock, once or whenever elected
 
 # SYNOPSIS
 
@@ -23,6 +23,8 @@ struct lockd_run_options {
 	uint32_t once_per_ms;
 	uint32_t lock_delay_ms;
 	uint32_t max_hold_ms;
+	uint32_t timeout_ms;
+	unsigned progress;
 };
 
 typedef int lockd_run_fn(void *user, struct lockd_hold *hold);
@@ -32,6 +34,27 @@ int lockd_run(struct lockd_client *client, const char *name, int wait_ms,
 int lockd_lead(struct lockd_client *client, const char *name,
                const struct lockd_run_options *options, lockd_run_fn *fn, void *user);
 void lockd_run_cancel(struct lockd_canceller *canceller);
+
+struct lockd_run_event {
+	enum lockd_run_event_kind kind;
+	struct lockd_call *call;
+	struct lockd_hold *hold;
+	struct lockd_session *session;
+	enum lockd_signal signal;
+	enum lockd_status status;
+	enum lockd_status release_status;
+};
+
+typedef void lockd_run_event_fn(void *user, const struct lockd_run_event *event);
+
+enum lockd_status lockd_run_async(struct lockd_client *client, const char *name, int wait_ms,
+                                  const struct lockd_run_options *options,
+                                  lockd_run_event_fn *fn, void *user, struct lockd_call **ret);
+enum lockd_status lockd_lead_async(struct lockd_client *client, const char *name,
+                                   const struct lockd_run_options *options,
+                                   lockd_run_event_fn *fn, void *user, struct lockd_call **ret);
+enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how,
+                                uint32_t cooldown_ms);
 ```
 
 # DESCRIPTION
@@ -43,7 +66,8 @@ respond, the call ends one second after _wait_ms_, but no sooner than 3 s after 
 *lockd_lead*() does the same in a loop, and waits without a limit. It campaigns again whenever _fn_ has stopped because
 of a recall or the loss of the lock. *lockd*(3) has an example of each call.
 
-Both calls manage their own sessions, so they work again after any outage; see *Sessions*.
+*lockd_run_async*() and *lockd_lead_async*() do the same for a program with an event loop; see *Asynchronous calls*.
+All four calls manage their own sessions, so they work again after any outage; see *Sessions*.
 
 _options_ may be NULL. Otherwise set _size_ to _sizeof(struct lockd_run_options)_. The other members may be 0, which
 selects one exclusive lock.
@@ -67,12 +91,14 @@ _more_names_, _n_more_names_
 	lock, and the signal fires if any is lost.
 
 _flags_
-	*LOCKD_SHARED* acquires in shared mode, like a read lock. No other flag is valid. Nested calls for one shared
-	lock or semaphore can deadlock, so each client warns about them once on standard error.
+	*LOCKD_SHARED* acquires in shared mode, like a read lock. Nested blocking calls for one shared lock or semaphore
+	can deadlock, so each client warns about them once on standard error. *LOCKD_UNLESS_COOLDOWN* returns *COOLDOWN*
+	instead of waiting for a cooldown to end. No other flag is valid.
 
 _permits_, _of_
 	Acquires _permits_ permits of a semaphore of size _of_. With *lockd_lead*(), several candidates then lead at once.
-	If the holders use another size, *lockd_last_error*(3) names both sizes after *HELD* or *WAIT_EXPIRED*.
+	If the holders use another size, *lockd_last_error*(3) names both sizes after a blocking call has returned *HELD* or
+	*WAIT_EXPIRED*.
 
 _once_per_ms_
 	See *Once per period*.
@@ -82,6 +108,13 @@ _lock_delay_ms_
 
 _max_hold_ms_
 	*LOCKD_SIGNAL_RECALLED* fires when all locks have been held for this time. It must be shorter than 31 days.
+
+_timeout_ms_
+	How long the cluster may take to open a session, to answer a try, and to confirm the release or the end of the
+	wait. It replaces the limits of 1, 3 and 5 s on this page. A longer _wait_ms_ still outlasts outages.
+
+_progress_
+	If nonzero, an asynchronous call reports two more events, and writes nothing to standard error.
 
 ## The function
 
@@ -94,10 +127,51 @@ _enum lockd_status_. It must not release the hold or use it after returning, and
 
 A C++ exception counts as a failure of _fn_, and ends either call; see C++ EXCEPTIONS in *lockd*(3).
 
+## Asynchronous calls
+
+These calls return at once, and store a handle in \*_ret_ unless _ret_ is NULL. Unless they return *OK*, _fn_ is never
+called. _fn_ is a callback, so it must not block; see *lockd_dispatch*(3). A slow callback delays no renewal. It receives
+these values of _kind_:
+
+*LOCKD_RUN_GRANTED*
+	Start the work. _hold_ has the fencing token. A grant that is lost, revoked or cancelled before this callback is
+	not reported. Events can be late, so call *lockd_hold_signal*(3) before each use of the protected resource.
+
+*LOCKD_RUN_STOP*
+	Stop the work. _signal_ says why, and the event is repeated if the signal becomes more severe.
+
+*LOCKD_RUN_ENDED*
+	The last event, which every call gets once. _status_ is what the blocking call would return if its function
+	returned 0. _release_status_ is the result of the release, or of leaving the queue: after *DEADLINE*,
+	*UNREACHABLE* or *SESSION_EXPIRED*, the lock or the waiter may remain until the session expires.
+
+*LOCKD_RUN_WAITING*
+	With _progress_: the lock has been requested in _session_, and is not granted yet.
+
+*LOCKD_RUN_RETRYING*
+	With _progress_: an attempt has failed with _status_, or the leadership was lost. *lockd_last_error*(3) has the
+	cause. The next attempt begins after the callback.
+
+The lock stays held until the program says that its work has stopped. *lockd_run_end*() does that, and does not block.
+Any thread or callback may call it, with one of these values of _how_:
+
+*LOCKD_END_DONE*
+	Releases the lock and ends the call. A nonzero _cooldown_ms_ starts a cooldown, in place of that of _once_per_ms_.
+
+*LOCKD_END_AGAIN*
+	The same, but *lockd_lead_async*() campaigns again unless it was cancelled.
+
+*LOCKD_END_CANCEL*
+	Acts like *lockd_run_cancel*() on this call. It never releases a lock that the program has received, so it is safe
+	while another thread receives the grant.
+
+Answer each grant with one of the first two values. Without a hold, they return *MISUSE*. Inside the call's own
+callback, the release begins when the callback returns.
+
 ## Once per period
 
 If several hosts schedule the same job, _once_per_ms_ lets only one of them run it, like
-*lockctl lock --try --once-per*. It requires *lockd_run*() with *LOCKD_TRY*, and excludes _flags_ and _of_.
+*lockctl lock --try --once-per*. It requires *lockd_run*() with *LOCKD_TRY*, and excludes *LOCKD_SHARED* and _of_.
 
 The call skips _fn_ and returns *HELD* or *COOLDOWN* if a lock is unavailable. After _fn_ has run, the locks have a
 cooldown for the rest of the period, which must be shorter than 31 days. "Once per period" in _LANGUAGES.md_ explains
@@ -191,22 +265,30 @@ details. An expired wait or a cancellation leaves its text unchanged, except for
 
 *MISUSE*
 	An argument is missing or invalid, a name is given twice, _margin_ms_ exceeds half of the TTL, _permits_ is not
-	between 1 and _of_, or the call came from a callback. Also returned for *LOCKD_SHARED* with _of_, for _once_per_ms_
+	between 1 and _of_, or a blocking call came from a callback. Also returned for *LOCKD_SHARED* with _of_, for _once_per_ms_
 	with either of them or with a wait, and for an option of a later version of the library.
 
 *CLOSED* and *FORKED* can occur before or after _fn_; see *lockd*(3).
 
 # OWNERSHIP
 
-_name_, the array and the strings in _options_, and the canceller must stay valid until the call returns. The first use of a canceller
-opens one file descriptor for the rest of the process's life.
+A blocking call borrows _name_ and the contents of _options_, and an asynchronous one copies them. The canceller must stay
+valid until the call has ended. Its first use opens one file descriptor for the rest of the process's life.
+
+The handle of an asynchronous call is freed when the callback for *LOCKD_RUN_ENDED* returns. _hold_ and _session_ are
+valid from the grant until the program ends the hold or closes the client, and during each callback that receives them.
+The program may query the session and change its margin and values, but must not close it or acquire locks in it.
 
 # THREADS
 
-Any number of threads may run these calls on one client. The calls need no *lockd_dispatch*(3).
+Any number of threads may run these calls on one client. The blocking calls need no *lockd_dispatch*(3).
 
-Cancel the calls and wait for them before *lockd_close*(3). Otherwise *lockd_close*() fires *LOCKD_SIGNAL_LOST*, waits
-for _fn_ to return and leaves the lock to expire. Inside _fn_, it does nothing.
+Cancel the blocking calls and wait for them before *lockd_close*(3). Otherwise *lockd_close*() fires *LOCKD_SIGNAL_LOST*,
+waits for _fn_ to return and leaves the lock to expire. Inside _fn_, it does nothing.
+
+*lockd_close*() ends the asynchronous calls and delivers their last events. It waits up to 3 s for releases that have
+begun, and waiters leave the queue with *CLOSED*. A holder gets *LOCKD_SIGNAL_LOST* and then *CLOSED*, and its lock is
+left to expire.
 
 # EXAMPLES
 

@@ -314,6 +314,7 @@ static void wake_cancelled(struct lockd_client *client) {
 		if (sleeper->link && lockd__is_cancelled(sleeper->cancellation->canceller))
 			lockd__driver_signal(sleeper->condition);
 	lockd__signals_update_all(client);
+	lockd__calls_interrupt(client);
 }
 
 /* ---- Threads ---------------------------------------------------------------------------------------------------- */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
-#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/rpc/direct_wait.h"
 #include "client-lib/src/rpc/message.h"
+#include "client-lib/src/session/campaign.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -708,6 +708,8 @@ static void report_result(struct lockd_client *client, struct lockd__request *re
 		lockd__driver_signal(&waiter->cond);
 		if (waiter->together)
 			lockd__driver_signal(waiter->together);
+		if (waiter->call)
+			lockd__campaign_wake(waiter->call);
 	}
 	if (lockd__request_type(request)->opens && request->session->whole != request->session && status != LOCKD_OK)
 		lockd__part_refused(request->session, status);
@@ -960,7 +962,7 @@ enum lockd_status lockd__request_run_cancellable(struct lockd_client *client, st
 	request->waiter = waiter;
 	waiter->deadline_us = deadline_us;
 	lockd__request_submit(client, request);
-	while (!waiter->done && !lockd__is_cancelled(cancellation->canceller) && lockd__clock_us() < deadline_us)
+	while (!waiter->done && lockd__clock_us() < deadline_us)
 		lockd__driver_wait_cancellable(client, &waiter->cond, deadline_us, cancellation);
 	return waiter->done ? waiter->status : lockd__waiter_wait(client, waiter, request, 0);
 }

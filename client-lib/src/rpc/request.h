@@ -42,6 +42,7 @@ enum lockd__request_state { LOCKD__WAITING, LOCKD__SENT, LOCKD__FINISHED };
 struct lockd__waiter {
 	struct lockd__condition cond;
 	struct lockd__condition *together; /* signalled as well: of a thread that waits for several; NULL: none */
+	struct lockd_call *call;           /* woken as well (session/campaign.h); NULL: none */
 	int64_t deadline_us;               /* for session/deadline.h; 0: not known */
 	bool done;
 	enum lockd_status status;
@@ -248,7 +249,7 @@ enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__
 RB_PROTOTYPE(lockd__waiting, lockd__request, node, lockd__request_compare_waiting)
 RB_PROTOTYPE(lockd__sent, lockd__request, node, lockd__request_compare)
 
-/* Submits the request and waits like lockd__waiter_wait(). A canceller ends the wait like a timeout. */
+/* Submits the request and waits like lockd__waiter_wait(). The wait is a cancellation point. */
 enum lockd_status lockd__request_run_cancellable(struct lockd_client *client, struct lockd__request *request,
 						 struct lockd__waiter *waiter, int64_t deadline_us,
 						 const struct lockd__cancellation *cancellation);

@@ -93,7 +93,7 @@ static enum lockd_status open_successor(struct attempt *attempt) {
 	command = lockd__command_inherit(&target, attempt->secret);
 	if (!command.body)
 		return LOCKD_NO_MEMORY;
-	return lockd__session_open(attempt->client, attempt->options, NULL, NULL, command, attempt->deadline_us,
+	return lockd__session_open(attempt->client, attempt->options, NULL, command, attempt->deadline_us,
 				   &attempt->session);
 }
 

@@ -67,8 +67,9 @@ TAILQ_HEAD(lockd__holds, lockd_hold);
 RB_HEAD(lockd__kept, lockd_hold);
 RB_HEAD(lockd__holds_by_sequence, lockd_hold);
 
-/* Whether lockd_acquire_with() accepts this request. */
-bool lockd__hold_is_valid_request(const struct lockd_with *with);
+/* Copies and validates the caller's struct, which may be of another version, and sorts the names into `names`. Returns
+ * false if it is invalid. */
+bool lockd__hold_read_with(const struct lockd_with *given, struct lockd_with *ret, const char *names[LIMIT_NAMES_MAX]);
 
 /* All further functions require the client's mutex. */
 
@@ -85,6 +86,15 @@ void lockd__hold_free(struct lockd_hold *hold);
 /* Frees the hold and releases its locks in the background. */
 void lockd__hold_release_in_background(struct lockd_hold *hold);
 
+/* Submits the release of every stage. Increments *n_pending for each request, whose end calls `on_end`, which may be
+ * NULL. `completion` is stored in the requests. Returns the first failure of a stage that has no request. */
+enum lockd_status lockd__hold_submit_releases(struct lockd_hold *hold, uint32_t cooldown_ms,
+					      void (*on_end)(struct lockd__request *, enum lockd_status),
+					      struct lockd__request *completion, unsigned *n_pending);
+
+/* Creates an unsubmitted acquire from a result of lockd__hold_read_with(). It does not use the cache. */
+enum lockd_status lockd__hold_new_request(struct lockd_session *whole, const struct lockd_with *with,
+					  struct lockd__request **ret);
 /* Prepares `request` to acquire `with` in the sub-session `part`. Returns false if out of memory. */
 bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_session *part,
 				 const struct lockd_with *with);

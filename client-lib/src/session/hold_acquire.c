@@ -18,9 +18,7 @@ static int compare_texts(const void *a, const void *b) {
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Copies and validates the caller's struct, which may be of another version, and sorts the names into `names`. Returns
- * false if it is invalid. */
-static bool read_with(const struct lockd_with *given, struct lockd_with *ret, const char *names[LIMIT_NAMES_MAX]) {
+bool lockd__hold_read_with(const struct lockd_with *given, struct lockd_with *ret, const char *names[LIMIT_NAMES_MAX]) {
 	size_t bytes = 0;
 
 	if (!LOCKD__IS_SUPPORTED(given, offsetof(struct lockd_with, user) + sizeof given->user) || !given->names ||
@@ -47,13 +45,6 @@ static bool read_with(const struct lockd_with *given, struct lockd_with *ret, co
 		return false;
 	return bytes <= LIMIT_NAMES_BYTES_MAX && text_fits(ret->value, LIMIT_VALUE_BYTES_MAX) &&
 	       ret->wait_ms >= LOCKD_FOREVER && ret->permits <= ret->of && (ret->permits > 0 || ret->of == 0);
-}
-
-bool lockd__hold_is_valid_request(const struct lockd_with *with) {
-	const char *names[LIMIT_NAMES_MAX];
-	struct lockd_with copy;
-
-	return read_with(with, &copy, names);
 }
 
 bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_session *part,
@@ -92,6 +83,18 @@ static struct lockd__request *acquire_new(struct lockd_session *part, const stru
 	return request;
 }
 
+enum lockd_status lockd__hold_new_request(struct lockd_session *whole, const struct lockd_with *with,
+					  struct lockd__request **ret) {
+	enum lockd_status status = lockd__session_status(whole);
+	struct lockd_session *part;
+
+	if (status != LOCKD_OK)
+		return status;
+	part = lockd__part_find(whole, with->names[0]);
+	*ret = part ? acquire_new(part, with) : NULL;
+	return *ret ? LOCKD_OK : LOCKD_NO_MEMORY;
+}
+
 enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct lockd_with *with, int timeout_ms,
 				     struct lockd_hold **ret) {
 	const char *names[LIMIT_NAMES_MAX];
@@ -101,7 +104,7 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 	enum lockd_status status;
 	struct lockd_hold *hold;
 
-	if (!session || !read_with(with, &asked, names) || timeout_ms < LOCKD_FOREVER || !ret)
+	if (!session || !lockd__hold_read_with(with, &asked, names) || timeout_ms < LOCKD_FOREVER || !ret)
 		return LOCKD_MISUSE;
 	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
@@ -147,7 +150,7 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 	struct lockd_with asked;
 	enum lockd_status status;
 
-	if (!session || !read_with(with, &asked, names) || !done)
+	if (!session || !lockd__hold_read_with(with, &asked, names) || !done)
 		return LOCKD_MISUSE;
 	status = lockd__client_enter(session->client);
 	if (status != LOCKD_OK)

@@ -132,9 +132,35 @@ enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t cooldown_
 	if (status != LOCKD_OK)
 		return status;
 	await_callback(whole->client, hold);
-	status = whole->run.thread ? LOCKD_MISUSE : release_stages(hold, cooldown_ms, timeout_ms);
+	status = whole->run.call ? LOCKD_MISUSE : release_stages(hold, cooldown_ms, timeout_ms);
 	lockd__session_leave(whole);
 	return status;
+}
+
+enum lockd_status lockd__hold_submit_releases(struct lockd_hold *hold, uint32_t cooldown_ms,
+					      void (*on_end)(struct lockd__request *, enum lockd_status),
+					      struct lockd__request *completion, unsigned *n_pending) {
+	struct lockd_client *client = hold->client;
+	enum lockd_status first = LOCKD_OK, status;
+	bool has_stages = hold->next_stage != NULL;
+
+	for (struct lockd_hold *next_stage; hold; hold = next_stage) {
+		struct lockd__request *request;
+
+		next_stage = detach_later_stages(hold);
+		request = release_new(hold, has_stages, cooldown_ms, &status);
+		if (!request) {
+			first = first == LOCKD_OK ? status : first;
+			continue;
+		}
+		request->as.release.completion = completion;
+		request->on_end = on_end;
+		++*n_pending;
+		if (completion)
+			lockd__timeout_start(client, request);
+		lockd__request_submit(client, request);
+	}
+	return first;
 }
 
 static void complete_stage(struct lockd__request *completion, enum lockd_status status) {
@@ -152,16 +178,14 @@ static void end_stage_release(struct lockd__request *request, enum lockd_status 
 static enum lockd_status release_async(struct lockd_hold *hold, uint32_t cooldown_ms, lockd_grant_fn *done,
 				       void *user) {
 	struct lockd_client *client = hold->client;
-	enum lockd_status status = lockd__client_enter(client), first = LOCKD_OK;
+	enum lockd_status status = lockd__client_enter(client), first;
 	struct lockd__request *completion = NULL;
 	struct lockd_session *whole;
-	bool has_stages;
 
 	if (status != LOCKD_OK)
 		return status;
 	whole = hold->whole;
-	has_stages = hold->next_stage != NULL;
-	if (whole->run.thread || cooldown_ms > LIMIT_COOLDOWN_MS_MAX) {
+	if (whole->run.call || cooldown_ms > LIMIT_COOLDOWN_MS_MAX) {
 		lockd__client_leave(client);
 		return LOCKD_MISUSE;
 	}
@@ -178,22 +202,8 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t cooldow
 	whole->callers++;
 	client->callers++;
 	await_callback(client, hold);
-	for (struct lockd_hold *next_stage; hold; hold = next_stage) {
-		struct lockd__request *request;
-
-		next_stage = detach_later_stages(hold);
-		request = release_new(hold, has_stages, cooldown_ms, &status);
-		if (request && completion) {
-			request->as.release.completion = completion;
-			request->on_end = end_stage_release;
-			completion->as.release.n_stages++;
-			lockd__timeout_start(client, request);
-		}
-		if (request)
-			lockd__request_submit(client, request);
-		else if (first == LOCKD_OK)
-			first = status;
-	}
+	first = lockd__hold_submit_releases(hold, cooldown_ms, completion ? end_stage_release : NULL, completion,
+					    completion ? &completion->as.release.n_stages : &(unsigned){0});
 	if (completion)
 		complete_stage(completion, first);
 	lockd__session_leave(whole);

@@ -4,6 +4,7 @@
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/session/campaign.h"
 
 enum { MARGINS_PER_TTL = 10 };
 
@@ -42,7 +43,7 @@ static enum lockd_signal compute(const struct lockd_hold *hold, int64_t now_us) 
 		return LOCKD_SIGNAL_REVOKED;
 	if (now_us >= margin_begin_us(hold))
 		return LOCKD_SIGNAL_LOST;
-	if (lockd__is_cancelled(hold->whole->run.canceller))
+	if (hold->whole->run.call && lockd__is_cancelled(hold->whole->run.call->options.canceller))
 		return LOCKD_SIGNAL_CANCELLED;
 	return recall == LOCKD_WANTED ? LOCKD_SIGNAL_RECALLED : LOCKD_SIGNAL_NONE;
 }
@@ -55,13 +56,15 @@ static enum lockd_signal refresh(struct lockd_hold *hold, int64_t now_us) {
 	if (value <= signal->value)
 		return signal->value;
 	signal->value = value;
-	if (value >= LOCKD_SIGNAL_LOST && hold->whole->run.thread && hold->default_name)
+	if (value >= LOCKD_SIGNAL_LOST && hold->whole->run.call && hold->default_name)
 		lockd__loss_publish(hold->client, hold->default_name,
 				    value == LOCKD_SIGNAL_LOST ? lockd__loss_find(hold->whole) : LOCKD__LOSS_REVOKED);
 	LIST_FOREACH (waiter, &signal->waiters, link)
 		lockd__driver_signal(&waiter->changed);
 	if (signal->monitored && signal->fd >= 0)
 		lockd__driver_event_post(signal->fd);
+	if (hold->whole->run.call)
+		lockd__campaign_wake(hold->whole->run.call);
 	return value;
 }
 
@@ -81,9 +84,8 @@ void lockd__signal_monitor(struct lockd_hold *hold) {
 	}
 }
 
-void lockd__signal_update(struct lockd_hold *hold) {
-	if (hold && hold->signal.monitored)
-		(void)refresh(hold, lockd__clock_us());
+enum lockd_signal lockd__signal_update(struct lockd_hold *hold) {
+	return hold && hold->signal.monitored ? refresh(hold, lockd__clock_us()) : LOCKD_SIGNAL_NONE;
 }
 
 void lockd__signal_reset(struct lockd_hold *hold) {

@@ -36,8 +36,8 @@ struct lockd__signals {
 int64_t lockd__signal_margin_us(const struct lockd_session *whole);
 
 void lockd__signal_monitor(struct lockd_hold *hold);
-/* Call after a recall or revocation of the program's hold. */
-void lockd__signal_update(struct lockd_hold *hold);
+/* Call after a recall or revocation of the program's hold. Returns the signal of a monitored hold. */
+enum lockd_signal lockd__signal_update(struct lockd_hold *hold);
 /* Call when the program gives up the hold. Waiting threads get LOCKD_SIGNAL_LOST. */
 void lockd__signal_reset(struct lockd_hold *hold);
 

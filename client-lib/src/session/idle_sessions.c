@@ -13,7 +13,7 @@ int64_t lockd__idle_sessions_reuse_end_us(uint32_t ttl_ms) {
 }
 
 static bool is_reusable(struct lockd_session *whole, int64_t now_us) {
-	if (now_us >= whole->run.reuse_end_us || whole->callers > 0 || whole->left_to_expire)
+	if (now_us >= whole->run.reuse_end_us || lockd__session_is_in_use(whole) || whole->left_to_expire)
 		return false;
 	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
 		if (part->state != LOCKD_SAFE || part->renewal_blocked || part->slot != LOCKD__NO_SLOT ||

@@ -91,8 +91,7 @@ static void unwind_acquire(void *arg) {
 enum lockd_status lockd__acquire_run(struct lockd_session *session, const char *name, struct lockd__request *request,
 				     int timeout_ms, struct lockd_grant *ret_grant, struct lockd_hold **ret_hold) {
 	struct acquire_wait wait = {.request = request, .whole = session->whole, .name = name};
-	const struct lockd__cancellation cancellation = {
-		.canceller = wait.whole->run.canceller, .unwind = unwind_acquire, .arg = &wait};
+	const struct lockd__cancellation cancellation = {.unwind = unwind_acquire, .arg = &wait};
 	enum lockd_status status;
 
 	status = lockd__request_run_cancellable(session->client, request, &wait.waiter,

@@ -5,9 +5,8 @@
 
 #include "client-lib/src/rpc/request.h"
 
-/* Submits an acquire and waits for its result. The session's canceller ends the wait like a timeout. If the thread is
- * cancelled, the function withdraws the request or releases the grant, and calls lockd__session_leave(). `ret_grant`
- * and `ret_hold` may be NULL. */
+/* Submits an acquire and waits for its result. If the thread is cancelled, the function withdraws the request or
+ * releases the grant, and calls lockd__session_leave(). `ret_grant` and `ret_hold` may be NULL. */
 enum lockd_status lockd__acquire_run(struct lockd_session *session, const char *name, struct lockd__request *request,
 				     int timeout_ms, struct lockd_grant *ret_grant, struct lockd_hold **ret_hold);
 

@@ -514,8 +514,7 @@ static enum lockd_status session_open(struct lockd_client *client, struct lockd_
 	struct lockd__request *request =
 		lockd__request_new(client, session, command.body ? LOCKD__INHERIT : LOCKD__OPEN, NULL, NULL);
 	struct open_wait wait = {.request = request, .session = session};
-	const struct lockd__cancellation cancellation = {
-		.canceller = session->run.canceller, .unwind = unwind_open, .arg = &wait};
+	const struct lockd__cancellation cancellation = {.unwind = unwind_open, .arg = &wait};
 
 	if (!request) {
 		free(command.body);
@@ -547,8 +546,8 @@ static enum lockd_status open_within_quota(struct lockd_client *client, struct l
 }
 
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
-				      const char *host, const struct lockd__run_settings *run,
-				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret) {
+				      const char *host, struct lockd__command command, int64_t deadline_us,
+				      struct lockd_session **ret) {
 	static const struct lockd_session_options none = {0};
 	struct lockd_session *session;
 	enum lockd_status status;
@@ -560,8 +559,6 @@ enum lockd_status lockd__session_open(struct lockd_client *client, const struct 
 	}
 	session = lockd__session_new(client, options ? options : &none);
 	status = LOCKD_NO_MEMORY;
-	if (session && run)
-		session->run = *run;
 	if (session && host)
 		session->host = strdup(host);
 	if (session && (!host || session->host)) {
@@ -616,7 +613,7 @@ enum lockd_status lockd_session_open_for(struct lockd_client *client, const stru
 	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !lockd__session_is_label(options->label)) ||
 	    !text_fits(host, LIMIT_HOST_BYTES_MAX))
 		return LOCKD_MISUSE;
-	return lockd__session_open(client, options, host, NULL, (struct lockd__command){0},
+	return lockd__session_open(client, options, host, (struct lockd__command){0},
 				   lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret);
 }
 
@@ -671,7 +668,7 @@ static void begin_farewell(struct lockd_session *session, struct lockd__farewell
 	struct lockd_client *client = session->client;
 	struct lockd__request *request;
 
-	*farewell = (struct lockd__farewell){0};
+	*farewell = (struct lockd__farewell){.waiter.call = session->whole->run.call};
 	(void)lockd__session_update(session, lockd__clock_us());
 	if (session->ended || (session->slot == LOCKD__NO_SLOT ? session->opened == 0 : !session->leavings)) {
 		farewell->status = session->ended ? LOCKD_SESSION_EXPIRED : LOCKD_OK;
@@ -713,6 +710,7 @@ static enum lockd_status end_farewell(struct lockd_session *session, struct lock
 	status = lockd__waiter_wait(session->client, &farewell->waiter, farewell->request, deadline_us);
 	if (status != LOCKD_OK && status != LOCKD_CLOSED && lockd__clock_us() >= session->lease_us)
 		status = LOCKD_SESSION_EXPIRED;
+	*farewell = (struct lockd__farewell){.status = status};
 	return status;
 }
 
@@ -724,18 +722,43 @@ static bool must_outlast_close(struct lockd_session *whole) {
 	return false;
 }
 
-/* All parts at once. What went wrong with any of them; the whole has the first word. */
-static enum lockd_status close_all(struct lockd_session *whole, int64_t deadline_us) {
-	struct lockd__farewell farewell;
-	enum lockd_status status, other;
+static void begin_close(struct lockd_session *whole, struct lockd__farewell *farewell, bool closes_nowait) {
+	struct lockd_session *part;
+	bool outlasts;
+
+	for (part = whole; part; part = lockd__part_next(whole, part))
+		stop(part, closes_nowait);
+	outlasts = must_outlast_close(whole);
+	for (part = whole; part; part = lockd__part_next(whole, part)) {
+		struct lockd__farewell *own = part == whole ? farewell : part->farewell;
+
+		if (outlasts)
+			*own = (struct lockd__farewell){.status = LOCKD_SESSION_EXPIRED};
+		else
+			begin_farewell(part, own);
+	}
+}
+
+void lockd__session_begin_close(struct lockd_session *whole, struct lockd__farewell *farewell) {
+	begin_close(whole, farewell, whole->nowait.n > 0);
+}
+
+bool lockd__session_awaits_close(struct lockd_session *whole, const struct lockd__farewell *farewell) {
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part)) {
+		const struct lockd__farewell *own = part == whole ? farewell : part->farewell;
+
+		if (own->request && !own->waiter.done)
+			return true;
+	}
+	return false;
+}
+
+/* Returns the first failure of a sub-session, in their order. */
+enum lockd_status lockd__session_end_close(struct lockd_session *whole, struct lockd__farewell *farewell,
+					   int64_t deadline_us) {
+	enum lockd_status status = end_farewell(whole, farewell, deadline_us), other;
 	struct lockd_session *part;
 
-	if (must_outlast_close(whole))
-		return LOCKD_SESSION_EXPIRED;
-	begin_farewell(whole, &farewell);
-	TAILQ_FOREACH (part, &whole->parts, part)
-		begin_farewell(part, part->farewell);
-	status = end_farewell(whole, &farewell, deadline_us);
 	TAILQ_FOREACH (part, &whole->parts, part) {
 		other = end_farewell(part, part->farewell, deadline_us);
 		/* It does not matter that one was over in which nothing was granted. */
@@ -753,10 +776,14 @@ static bool has_callbacks(struct lockd_session *whole) {
 	return false;
 }
 
+bool lockd__session_is_in_use(struct lockd_session *whole) {
+	return whole->client->running == whole || whole->callers > 0 || has_callbacks(whole);
+}
+
 void lockd__session_await_callers(struct lockd_session *whole) {
 	struct lockd_client *client = whole->client;
 
-	while (client->running == whole || whole->callers > 0 || has_callbacks(whole)) {
+	while (lockd__session_is_in_use(whole)) {
 		lockd__driver_signal(&whole->resolved);
 		if (client->polled && !client->calling && has_callbacks(whole))
 			lockd__callbacks_complete(client, whole);
@@ -772,14 +799,15 @@ static enum lockd_status close_with(struct lockd_session *session, bool detaches
 
 	if (status != LOCKD_OK)
 		return status;
-	if (detaches)
+	if (session->run.call)
+		status = LOCKD_MISUSE;
+	else if (detaches)
 		status = lockd__detach_prepare(session, deadline_us);
 	if (status == LOCKD_OK) {
-		bool closes_nowait = session->nowait.n > 0;
+		struct lockd__farewell farewell;
 
-		for (struct lockd_session *part = session; part; part = lockd__part_next(session, part))
-			stop(part, closes_nowait);
-		status = close_all(session, deadline_us);
+		lockd__session_begin_close(session, &farewell);
+		status = lockd__session_end_close(session, &farewell, deadline_us);
 		lockd__session_await_callers(session);
 		lockd__session_free(session);
 	}
@@ -788,9 +816,10 @@ static enum lockd_status close_with(struct lockd_session *session, bool detaches
 }
 
 void lockd__session_discard(struct lockd_session *whole) {
-	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
-		stop(part, true);
-	(void)close_all(whole, 0); /* the requests continue in the background */
+	struct lockd__farewell farewell;
+
+	begin_close(whole, &farewell, true);
+	(void)lockd__session_end_close(whole, &farewell, 0); /* the requests continue in the background */
 	lockd__session_free(whole);
 }
 

@@ -44,10 +44,10 @@ struct lockd__farewell {
 
 /* How the program uses a session. Except for the margin and `reads_remaining`, only lockd_run() and lockd_lead() set it. */
 struct lockd__run_settings {
-	const struct lockd_canceller *canceller;
+	struct lockd_call *call; /* that owns the session and its hold (campaign.h), or NULL */
 	uint32_t margin_ms; /* 0: the default */
 	bool reads_remaining; /* the program has asked how long the lease lasts */
-	const void *thread; /* runs the program's function, which must not release the hold; otherwise NULL */
+	const void *thread; /* runs the function of a blocking call; otherwise NULL */
 	int64_t reuse_end_us; /* no further call may begin in the session from this time on (idle_sessions.h) */
 };
 
@@ -146,11 +146,11 @@ void lockd__session_leave(struct lockd_session *whole);
 
 bool lockd__session_is_label(const char *label);
 /* A blocking call that opens a session, or inherits one if `command` is an Inherit. It frees the command. A successor
- * gets no callbacks before lockd__session_handed_over(). `host` and `run` may be NULL. The wait is a cancellation
+ * gets no callbacks before lockd__session_handed_over(). `host` may be NULL. The wait is a cancellation
  * point, except for a successor. */
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
-				      const char *host, const struct lockd__run_settings *run,
-				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret);
+				      const char *host, struct lockd__command command, int64_t deadline_us,
+				      struct lockd_session **ret);
 
 /* All with the client's mutex held. */
 
@@ -231,6 +231,16 @@ int64_t lockd__session_update(struct lockd_session *session, int64_t now_us);
 
 /* Updates all sessions that may need it. Returns when to come again. */
 int64_t lockd__session_tick(struct lockd_client *client, int64_t now_us);
+
+/* Whether a thread is inside a call or a callback of the session, or a callback is due. */
+bool lockd__session_is_in_use(struct lockd_session *whole);
+
+/* The steps of lockd_session_close(). The replies wake `run.call`. The last step waits for them until the deadline, and
+ * may be repeated. */
+void lockd__session_begin_close(struct lockd_session *whole, struct lockd__farewell *farewell);
+bool lockd__session_awaits_close(struct lockd_session *whole, const struct lockd__farewell *farewell);
+enum lockd_status lockd__session_end_close(struct lockd_session *whole, struct lockd__farewell *farewell,
+					   int64_t deadline_us);
 
 /* Waits until no other thread is inside a call or a callback of a session that the program has closed. */
 void lockd__session_await_callers(struct lockd_session *whole);

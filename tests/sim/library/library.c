@@ -57,7 +57,7 @@ static void run_main(void *argument) {
 
 	while (!program->exiting) {
 		if (!program_is_working(program))
-			lockd_run_cancel(&program->canceller);
+			process_cancel(&program->canceller);
 		if (program->library->phase == PHASE_CLOSING && !has_sessions(program) && program->n_calling == 0)
 			begin_exit(program);
 		else

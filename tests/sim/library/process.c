@@ -300,6 +300,15 @@ bool lockd__driver_watch_cancellers(struct lockd_client *client) {
 	return true;
 }
 
+void process_cancel(struct lockd_canceller *canceller) {
+	if (lockd__is_cancelled(canceller))
+		return;
+	lockd_run_cancel(canceller);
+	lockd__driver_lock(running->client);
+	lockd__calls_interrupt(running->client);
+	lockd__driver_unlock(running->client);
+}
+
 void lockd__driver_warn(const char *format, ...) {
 	(void)format;
 }

@@ -67,5 +67,7 @@ enum lockd_signal process_peek_signal(struct process *process, struct lockd_hold
 
 /* For the threads of the process. */
 void process_sleep(sim_usec duration);
+/* Calls lockd_run_cancel(), and does what the real I/O thread then does. */
+void process_cancel(struct lockd_canceller *canceller);
 
 #endif

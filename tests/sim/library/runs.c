@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The thread of a program that calls lockd_run() and lockd_lead(). Its function relies on the hold's signal alone. */
+/* The thread of a program that calls lockd_run(), lockd_lead() and their asynchronous forms. Its work relies on the
+ * hold's signal alone. */
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/sim.h"
@@ -16,6 +17,13 @@ struct run {
 	bool leads;
 	struct claim *claim; /* of the latest call of the function, or NULL */
 	int result;          /* of that call */
+
+	/* Of an asynchronous call. */
+	struct lockd_call *call; /* NULL once it has ended */
+	bool holds, is_cancelled, is_done;
+	enum lockd_signal signal; /* of the latest LOCKD_RUN_STOP */
+	sim_usec stop_at;         /* when the work is complete */
+	enum lockd_status status; /* of LOCKD_RUN_ENDED */
 };
 
 static void use_hold(struct program *program, struct lockd_hold *hold, bool is_exclusive) {
@@ -36,14 +44,10 @@ static void use_hold(struct program *program, struct lockd_hold *hold, bool is_e
 			       0);
 }
 
-static int run_function(void *user, struct lockd_hold *hold) {
-	struct run *run = user;
+static void begin_work(struct run *run, struct lockd_hold *hold) {
 	struct program *program = run->session->program;
-	struct claim *claim;
+	struct claim *claim = run->claim = claim_new(run->session, run->locks);
 
-	if (program->exiting)
-		return run->result = FAILED;
-	claim = run->claim = claim_new(run->session, run->locks);
 	claim->hold = hold;
 	claim->permits = run->permits;
 	claim->of = run->of;
@@ -53,10 +57,117 @@ static int run_function(void *user, struct lockd_hold *hold) {
 	program->library->sim->totals.library_runs++;
 	claim_set_state(claim, CLAIM_HELD);
 	checker_granted(claim, false);
+}
+
+static int run_function(void *user, struct lockd_hold *hold) {
+	struct run *run = user;
+	struct program *program = run->session->program;
+
+	if (program->exiting)
+		return run->result = FAILED;
+	begin_work(run, hold);
 	use_hold(program, hold, run->of == 0);
-	claim_set_state(claim, CLAIM_ENDED);
+	claim_set_state(run->claim, CLAIM_ENDED);
 	return run->result = program_chance(program, run->leads ? 40 : 10) ? FAILED : 0;
 }
+
+/* ---- Asynchronous calls ----------------------------------------------------------------------------------------- */
+
+static void end_work(struct run *run) {
+	struct program *program = run->session->program;
+	enum lockd_end how = program_chance(program, 70) ? LOCKD_END_AGAIN : LOCKD_END_DONE;
+
+	run->holds = false;
+	run->is_done = !run->leads || how == LOCKD_END_DONE;
+	claim_set_state(run->claim, CLAIM_ENDED);
+	checker_status(program, "end", lockd_run_end(run->call, how, 0), 0);
+}
+
+static bool is_in_order(const struct run *run, const struct lockd_run_event *event) {
+	switch (event->kind) {
+	case LOCKD_RUN_GRANTED:
+	case LOCKD_RUN_WAITING: return !run->holds && !run->is_done && !run->is_cancelled;
+	case LOCKD_RUN_RETRYING: return !run->holds && !run->is_done;
+	case LOCKD_RUN_STOP: return run->holds && event->signal > run->signal && event->hold == run->claim->hold;
+	case LOCKD_RUN_ENDED:
+		return !run->holds || (run->session->program->exiting && run->signal >= LOCKD_SIGNAL_LOST);
+	default: return false;
+	}
+}
+
+static void receive_grant(struct run *run, struct lockd_hold *hold) {
+	struct program *program = run->session->program;
+	const struct sim *sim = program->library->sim;
+
+	if (lockd_hold_signal(hold) > LOCKD_SIGNAL_RECALLED)
+		verdict_fail(VERDICT_SAFETY, "P16 useless-grant", "s%u receives a grant with the signal %d",
+			     run->session->number, lockd_hold_signal(hold));
+	run->holds = true;
+	run->signal = LOCKD_SIGNAL_NONE;
+	/* A leader that only LOCKD_RUN_STOP ends would never finish the run without that event. */
+	run->stop_at = run->leads && program_chance(program, 10)
+			       ? UINT64_MAX
+			       : sim->now + prng_exponential(&program->process.prng, sim->plan.hold_mean);
+	begin_work(run, hold);
+}
+
+static void on_event(void *user, const struct lockd_run_event *event) {
+	struct run *run = user;
+	struct program *program = run->session->program;
+
+	TRACE("p%u s%u run event %d signal=%d %s", program->process.id, run->session->number, event->kind,
+	      event->signal, lockd_status_name(event->status));
+	if (event->call != run->call || !is_in_order(run, event))
+		verdict_fail(VERDICT_SAFETY, "P16 run-event-order", "s%u receives the event %d while it %s",
+			     run->session->number, event->kind, run->holds ? "holds" : "does not hold");
+	if (event->kind == LOCKD_RUN_ENDED) {
+		if (run->holds)
+			claim_set_state(run->claim, CLAIM_ENDED);
+		run->holds = false;
+		run->status = event->status;
+		run->call = NULL;
+		return;
+	}
+	if (event->kind == LOCKD_RUN_GRANTED) {
+		receive_grant(run, event->hold);
+	} else if (event->kind == LOCKD_RUN_STOP) {
+		run->signal = event->signal;
+		run->stop_at = program->library->sim->now + program_draw(program, 0, 50000);
+	}
+	program_delay_callback(program);
+	/* The thread may have ended the hold meanwhile, but the pointer stays valid during the callback. */
+	if (event->hold)
+		(void)lockd_hold_token(event->hold, NULL);
+	if (run->holds && !program->exiting && program_chance(program, event->kind == LOCKD_RUN_STOP ? 50 : 10))
+		end_work(run);
+}
+
+static int run_asynchronously(struct run *run, const char *name, int wait_ms, struct lockd_run_options *options) {
+	struct program *program = run->session->program;
+	struct lockd_client *client = program->process.client;
+	const struct sim *sim = program->library->sim;
+	sim_usec cancel_at = program_chance(program, 20) ? sim->now + program_draw(program, 0, 500000) : UINT64_MAX;
+	enum lockd_status status;
+
+	options->progress = program_chance(program, 50);
+	options->timeout_ms = program_chance(program, 20) ? program_draw(program, 1, 3000) : 0;
+	status = run->leads ? lockd_lead_async(client, name, options, on_event, run, &run->call)
+			    : lockd_run_async(client, name, wait_ms, options, on_event, run, &run->call);
+	if (status != LOCKD_OK)
+		return status;
+	while (run->call) {
+		if (!program->exiting && sim->now >= cancel_at && !run->is_cancelled) {
+			run->is_cancelled = true;
+			checker_status(program, "cancel", lockd_run_end(run->call, LOCKD_END_CANCEL, 0), 0);
+		}
+		if (!program->exiting && run->holds && sim->now >= run->stop_at)
+			end_work(run);
+		process_sleep(program_draw(program, 1, 20000));
+	}
+	return run->status;
+}
+
+/* ---- Calls ------------------------------------------------------------------------------------------------------ */
 
 static void draw_options(struct run *run, struct lockd_run_options *options, int wait_ms) {
 	struct program *program = run->session->program;
@@ -93,6 +204,8 @@ static void check_result(const struct run *run, int result, int wait_ms) {
 		allowed |= STATUS(NOT_HOLDER);
 	if (has_run && !run->leads)
 		allowed = (allowed & STATUS(NOT_HOLDER)) | STATUS(SESSION_EXPIRED) | STATUS(DEADLINE);
+	else if (run->is_done)
+		allowed |= STATUS(SESSION_EXPIRED);
 	else if (wait_ms != LOCKD_FOREVER)
 		allowed |= STATUS(UNREACHABLE) | STATUS(DISK_FULL) |
 			   (wait_ms == LOCKD_TRY ? STATUS(HELD) : STATUS(WAIT_EXPIRED)) | STATUS(RESTING);
@@ -120,8 +233,12 @@ static void run_once(struct program_session *session, const char *label) {
 	options.canceller = &program->canceller;
 	draw_options(&run, &options, wait_ms);
 	memcpy(run.tokens_before, library->tokens, sizeof run.tokens_before);
-	result = run.leads ? lockd_lead(program->process.client, names[n], &options, run_function, &run)
-			   : lockd_run(program->process.client, names[n], wait_ms, &options, run_function, &run);
+	if (program_chance(program, 50))
+		result = run_asynchronously(&run, names[n], wait_ms, &options);
+	else if (run.leads)
+		result = lockd_lead(program->process.client, names[n], &options, run_function, &run);
+	else
+		result = lockd_run(program->process.client, names[n], wait_ms, &options, run_function, &run);
 	check_result(&run, result, wait_ms);
 }
 

@@ -26,6 +26,16 @@ bool lockd__driver_prepare_callbacks(struct lockd_client *client) {
 	return true;
 }
 
+bool lockd__driver_watch_cancellers(struct lockd_client *client) {
+	(void)client;
+	return true;
+}
+
+/* A test can define its own. */
+__attribute__((weak)) void lockd__driver_warn(const char *format, ...) {
+	(void)format;
+}
+
 int lockd__driver_poll_fd(struct lockd_client *client) {
 	(void)client;
 	return -1;

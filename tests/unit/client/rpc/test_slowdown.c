@@ -245,11 +245,6 @@ static enum lockd_status expire_standby(void) {
 	return LOCKD_SESSION_EXPIRED;
 }
 
-/* lockd_lead() calls this part of the real driver only with a canceller. */
-bool lockd__driver_watch_cancellers(struct lockd_client *) {
-	return false;
-}
-
 static int never_elected(void *user, struct lockd_hold *hold) {
 	(void)user, (void)hold;
 	return -1;

@@ -15,11 +15,6 @@
 
 enum { WAIT_MS = 60000, PROMPT_MS = 10000 };
 
-/* lockd_run() calls this part of the real driver only with a canceller. */
-bool lockd__driver_watch_cancellers(struct lockd_client *) {
-	return false;
-}
-
 static int never_runs(void *user, struct lockd_hold *hold) {
 	(void)user, (void)hold;
 	return -1;
