@@ -3,6 +3,7 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/multi_lock.h"
+#include "client-lib/src/session/resumption.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -203,6 +204,11 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 		 * sequence stays open until then, because the cluster discards results below the low-water mark. */
 		request->in_doubt = true;
 		lockd__request_send_again(client, request, 0);
+		return;
+	}
+	if (reply->status == LOCKD_OK && lockd__resumption_defers_grant(request)) {
+		request->in_doubt = true;
+		lockd__request_send_again(client, request, retry_delay_us(client, request));
 		return;
 	}
 	if (cancel)

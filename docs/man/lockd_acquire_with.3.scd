@@ -117,6 +117,11 @@ _flags_ is a bitwise OR of the following:
 	group: it misses a cycle that spans groups or includes a lock that moved while held. Deadlocks are detected
 	between sessions, so threads that share a session can cause false positives.
 
+*LOCKD_KEEP_PLACE*
+	Keeps the request in the queue through an outage, like *lockd_run*(3). While it waits and the session holds no
+	lock, the end of the lease leaves the session in *JEOPARDY*. The session expires if the cluster has ended it, was
+	replaced, or rejects the credentials. A grant is reported after the lease has been renewed.
+
 ## Asynchronous calls
 
 *lockd_acquire_with_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the hold or an

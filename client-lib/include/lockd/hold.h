@@ -34,6 +34,8 @@ enum lockd_with_flag {
 	/* Return DEADLOCK if waiting would create a wait-for cycle. Detection is per Raft group. It works on sessions,
 	 * so threads that share a session can cause false positives. */
 	LOCKD_UNLESS_DEADLOCK = 1 << 3,
+	/* Keep waiting through an outage that outlasts the lease, if the session holds no lock. */
+	LOCKD_KEEP_PLACE = 1 << 4,
 };
 
 enum lockd_recall {

@@ -64,6 +64,7 @@ union lockd__arguments {
 		struct lockd__request *spare, *cancel;
 		struct lockd_hold *hold;      /* the hold that a grant will start; NULL for a plain lock */
 		struct lockd__stages *stages; /* owned; NULL unless the locks are in several slots */
+		int64_t resume_until_us;      /* 0 without LOCKD_KEEP_PLACE (session/resumption.h) */
 		bool staged;                  /* further stages follow the current one */
 		bool pipelined;               /* it got its sequence while a release was unconfirmed (nowait.h) */
 		bool wrong_cluster;           /* the reason for its cancellation (driver/local_node.h) */

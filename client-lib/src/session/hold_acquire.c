@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockd_acquire_with(): validates the options, and takes the hold from the cache or requests it from the cluster. */
+#include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/hold.h"
@@ -37,7 +38,8 @@ bool lockd__hold_read_with(const struct lockd_with *given, struct lockd_with *re
 		if (strcmp(names[i - 1], names[i]) == 0)
 			return false;
 	ret->names = names;
-	if (ret->flags & ~(unsigned)(LOCKD_SHARED | LOCKD_CACHE | LOCKD_UNLESS_COOLDOWN | LOCKD_UNLESS_DEADLOCK))
+	if (ret->flags & ~(unsigned)(LOCKD_SHARED | LOCKD_CACHE | LOCKD_UNLESS_COOLDOWN | LOCKD_UNLESS_DEADLOCK |
+				     LOCKD_KEEP_PLACE))
 		return false;
 	if (ret->flags & LOCKD_CACHE && (ret->n_names > 1 || ret->flags & LOCKD_SHARED || ret->of > 1))
 		return false;
@@ -57,6 +59,7 @@ bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_se
 	if (!request->command.body || !hold)
 		return false;
 	request->wait_ms = with->wait_ms == LOCKD_FOREVER ? UINT32_MAX : (uint32_t)with->wait_ms;
+	request->as.acquire.resume_until_us = with->flags & LOCKD_KEEP_PLACE ? LOCKD__NEVER : 0;
 	request->slot = request->as.acquire.spare->slot = hold->slot;
 	hold->keep = (with->flags & LOCKD_CACHE) != 0;
 	hold->shared = (with->flags & LOCKD_SHARED) || with->of == UINT32_MAX;

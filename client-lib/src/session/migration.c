@@ -160,13 +160,14 @@ bool lockd__leavings_next(const struct lockd_client *client, struct lockd__reque
 	return false;
 }
 
-static bool holds_nothing(const struct lockd_session *migrated) {
+bool lockd__part_holds_nothing(const struct lockd_session *part) {
 	/* A grant stays in the table if a detach has interrupted the call that releases it. */
-	return !lockd__grants_any(&migrated->grants) && TAILQ_EMPTY(&migrated->holds) && migrated->n_kept == 0;
+	return !lockd__grants_any(&part->grants) && TAILQ_EMPTY(&part->holds) && part->n_kept == 0;
 }
 
 bool lockd__part_must_close(const struct lockd_session *part) {
-	return part->slot != LOCKD__NO_SLOT && part->state == LOCKD_EXPIRED && part->opened == 0 && holds_nothing(part);
+	return part->slot != LOCKD__NO_SLOT && part->state == LOCKD_EXPIRED && part->opened == 0 &&
+	       lockd__part_holds_nothing(part);
 }
 
 /* An expired session is not looked up, because that would renew it, so its releases and cancellations cannot be sent.
@@ -184,7 +185,7 @@ static void drop_unsendable_requests(struct lockd_session *migrated) {
 
 /* Whether the session has no locks or requests and no thread is using it. */
 static bool is_empty(const struct lockd_session *migrated) {
-	return TAILQ_EMPTY(&migrated->requests) && holds_nothing(migrated) && migrated->callbacks == 0 &&
+	return TAILQ_EMPTY(&migrated->requests) && lockd__part_holds_nothing(migrated) && migrated->callbacks == 0 &&
 	       migrated->whole->resolving == 0;
 }
 

@@ -26,6 +26,7 @@ struct lockd__leavings {
 void lockd__migrate_sessions(struct lockd_client *client, const uint32_t generations[LIMIT_SLOTS]);
 /* Checks the leases of migrated sessions and closes empty ones. Returns the time of the next check. */
 int64_t lockd__guests_tick(struct lockd_client *client, int64_t now_us);
+bool lockd__part_holds_nothing(const struct lockd_session *part);
 /* Whether this is an expired migrated session that holds nothing, so that only a CLOSE can complete its releases. */
 bool lockd__part_must_close(const struct lockd_session *part);
 

@@ -3,6 +3,7 @@
 #include "api/slot.h"
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/session/resumption.h"
 
 #include "api/text.h"
 
@@ -13,6 +14,7 @@
 #include <xxhash.h>
 
 enum { AHEAD = 8 }; /* sessions whose memory is being fetched while those before them are seen to */
+enum { RESUMPTION_CHECKS_PER_TTL = 4 };
 
 int lockd__session_compare(const struct lockd_session *a, const struct lockd_session *b);
 int lockd__session_compare(const struct lockd_session *a, const struct lockd_session *b) {
@@ -239,6 +241,13 @@ int64_t lockd__session_update(struct lockd_session *session, int64_t now_us) {
 	/* A guest holds its locks before it has an id. */
 	if (session->state == LOCKD_EXPIRED || (session->opened == 0 && !session->granted))
 		return LOCKD__NEVER;
+	if (now_us >= session->lease_us && !session->abandoned && is_used(session) &&
+	    lockd__resumption_is_allowed(session->whole)) {
+		change_state(session, LOCKD_JEOPARDY);
+		/* The next leader's expiry can come sooner than the end of a long back-off. */
+		lockd__endpoint_want(session->client);
+		return now_us + (int64_t)session->ttl_ms * 1000 / RESUMPTION_CHECKS_PER_TTL;
+	}
 	if (now_us >= session->lease_us || session->abandoned) {
 		lapse(session);
 		return LOCKD__NEVER;
@@ -389,10 +398,11 @@ void lockd__session_renew(struct lockd_session *session, int64_t sent_us, int64_
 	lockd__loss_record(session, now_us);
 	session->renewal_blocked = false;
 	lease_from(session, sent_us, lease_us);
-	if (session->state == LOCKD_JEOPARDY && now_us < jeopardy_us(session)) {
+	if (session->state != LOCKD_JEOPARDY)
+		return;
+	if (now_us < jeopardy_us(session))
 		change_state(session, LOCKD_SAFE);
-		look_again(session);
-	}
+	look_again(session);
 }
 
 void lockd__session_expire(struct lockd_session *session) {
@@ -854,7 +864,7 @@ int64_t lockd_session_remaining_ms(struct lockd_session *session) {
 	lockd__holds_report_unwatched(session);
 	update_all(session, now_us);
 	session->run.reads_remaining = true;
-	if (session->state != LOCKD_EXPIRED)
+	if (session->state != LOCKD_EXPIRED && lockd__session_lease_us(session) > now_us)
 		remaining_ms = (lockd__session_lease_us(session) - now_us) / 1000;
 	lockd__client_leave(session->client);
 	return remaining_ms;

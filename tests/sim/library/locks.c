@@ -226,6 +226,7 @@ static void draw_options(struct claim *claim, struct lockd_with *with) {
 		claim->locks |= 1U << program_draw(program, 0, sim_of(claim)->plan.locks - 1);
 	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_COOLDOWN : 0;
 	with->flags |= program_chance(program, 10) ? LOCKD_UNLESS_DEADLOCK : 0;
+	with->flags |= program_chance(program, 30) ? LOCKD_KEEP_PLACE : 0;
 	with->delay_ms = program_chance(program, 10) ? program_draw(program, 1, 500) : 0;
 	with->hold_ms = program_chance(program, 10) ? program_draw(program, 1, 1000) : 0;
 	claim->max_hold = with->hold_ms > 0;

@@ -5,6 +5,7 @@
 #include "api/frame.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	REFUSED_US = 50 * 1000,
@@ -81,6 +82,8 @@ static uint32_t name_sessions(struct lockd__keepalive *keepalive, uint64_t *sess
 		keepalive->places[keepalive->n++] = (uint16_t)i;
 		if (place->ttl_ms < ttl_ms)
 			ttl_ms = place->ttl_ms;
+		/* A reply that is too late for one session still renews those with a longer TTL. */
+		keepalive->until_us = MAX(keepalive->until_us, keepalive->sent_us + (int64_t)place->ttl_ms * 1000);
 	}
 	return ttl_ms;
 }
@@ -113,6 +116,7 @@ static void call(struct lockd_client *client, struct lockd__connection *leader, 
 		return;
 	}
 	keepalive->roll = roll;
+	keepalive->sent_us = keepalive->until_us = now_us;
 	ttl_ms = name_sessions(keepalive, sessions);
 	if (keepalive->n == 0) {
 		roll->due_us = LOCKD__NEVER;
@@ -121,8 +125,6 @@ static void call(struct lockd_client *client, struct lockd__connection *leader, 
 	}
 	keepalive->connection = leader;
 	keepalive->frame_id = client->next_frame_id++;
-	keepalive->sent_us = now_us;
-	keepalive->until_us = now_us + (int64_t)ttl_ms * 1000;
 	roll->due_us = now_us + lockd__keepalive_interval_us(ttl_ms);
 	lockd__roll_begin_call(roll);
 	TAILQ_INSERT_TAIL(&client->keepalives, keepalive, link);

@@ -158,7 +158,8 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
 	Client__SessionId session = CLIENT__SESSION_ID__INIT;
-	uint32_t leader = known_leader(sock->node, group_of(request)), renewed[] = {(uint32_t)virtual_cluster.renewal};
+	uint32_t leader = known_leader(sock->node, group_of(request));
+	uint32_t renewed[] = {(uint32_t)virtual_cluster.renewal, (uint32_t)virtual_cluster.renewal};
 	bool replies = true;
 
 	if (request->body_case == CLIENT__REQUEST__BODY_STATUS) {
@@ -181,9 +182,9 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 		reply.session = &session;
 		reply.ttl_ms = request->open->ttl_ms;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_KEEP_ALIVE) {
-		assert(request->keep_alive->n_sessions == 1);
+		assert(request->keep_alive->n_sessions <= sizeof renewed / sizeof *renewed);
 		reply.keep_alives = renewed;
-		reply.n_keep_alives = 1;
+		reply.n_keep_alives = request->keep_alive->n_sessions;
 		replies = !virtual_cluster.drops_renewals[sock->backend];
 	} else if (request->body_case == CLIENT__REQUEST__BODY_LEASE && virtual_cluster.answer_lease) {
 		replies =
