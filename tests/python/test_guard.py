@@ -134,6 +134,16 @@ class Lock(Cluster):
             self.assertRaises(lockd.Cancelled, self.client.lock, self.name, ttl=LONG_TTL, cancellation=cancellation)
         self.assert_released()
 
+    def test_waiter_that_loses_its_place_says_so(self):
+        with ThreadPoolExecutor() as pool, self.assertLogs("lockd") as logs:
+            with self.session.acquire(self.name):
+                waiter = pool.submit(self.client.lock, self.name, label=self.name)
+                eventually(self.waiting)
+                lockctl("session", "end", "--now", self.sessions()[0].id)
+                eventually(lambda: logs.output)
+            with waiter.result():
+                self.assertIn("back of the queue", logs.output[0])
+
     def test_long_wait_for_the_cluster_is_logged_once(self):
         with lockd.Client("127.0.0.1:1") as client, mock.patch("lockd.core.lock_request._WARNING_SECONDS", 0):
             with self.assertLogs("lockd") as logs:

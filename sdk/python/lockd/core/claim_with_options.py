@@ -39,6 +39,7 @@ class Flag(enum.IntFlag):
     KEEP = 2
     UNLESS_RESTING = 4
     UNLESS_CIRCLE = 8
+    KEEP_PLACE = 16
 
 
 def check_permits(permits: tuple[int, int]) -> tuple[int, int]:
@@ -69,6 +70,7 @@ class HoldClaim(Claim):
         max_hold_ms: int,
         on_recall: Callable[[Recall], object] | None,
         release_nowait: bool = False,
+        keep_place: bool = False,
     ) -> None:
         encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
         count, size = check_permits(permits) if permits else (0, 0)
@@ -76,7 +78,7 @@ class HoldClaim(Claim):
             raise ValueError("shared and permits cannot be combined; pass only one of them")
         subject = about(f"the locks {', '.join(map(repr, names))}", names[0] if names else None)
         super().__init__(lease, subject, wait, timeout, on_recall, _RULE)
-        flags = zip(_FLAGS, (shared, cache, unless_cooldown, unless_deadlock))
+        flags = zip(_FLAGS, (shared, cache, unless_cooldown, unless_deadlock, keep_place))
         self._request = With(
             size=ctypes.sizeof(With),
             names=encoded,

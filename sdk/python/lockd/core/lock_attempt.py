@@ -58,6 +58,9 @@ class LockAttempt(Attempt):
     def may_be_queued(self) -> bool:
         return self.has_session and not self.is_done() and self.claim.may_be_queued()
 
+    def has_lease(self) -> bool:
+        return self.has_session and self._lease_remaining() > 0
+
     # ---- For any thread, after the grant ----
 
     def remaining(self) -> float:
@@ -212,6 +215,7 @@ class LockAttempt(Attempt):
             lock_delay_ms=options.lock_delay_ms,
             max_hold_ms=options.max_hold_ms,
             on_recall=None,
+            keep_place=self._wait_until != 0,
         )
         claim.thread, claim.subject = self._thread, options.subject
         claim.wakers.add(self._advance)

@@ -105,21 +105,21 @@ class LockRequest:
                     raise errors.Closed(attempt.doing)
                 if queries.lockd_is_replaced(engine.handle):
                     return False
-                if now() - started > _WARNING_SECONDS:
-                    self._warn(f"{attempt.doing}: the cluster does not answer ({engine.last_error()})")
             elif attempt.semaphore and not self._has_warned:
                 self._check_size()
+            if now() - started > _WARNING_SECONDS and not attempt.has_lease():
+                self._warn(f"{attempt.doing}: the cluster does not answer ({engine.last_error()})")
         try:
             attempt.check()
         except errors.Error as error:
-            if self._options.names[1:] and isinstance(error, errors.SessionExpired):  # it may have held some of them
-                log.warn("%s; starting again", error)
+            # A session that has ended while it was idle had no place, and an operator did not mean this request.
+            may_be_stale = attempt.is_reused and not self._options.names[1:] and now() - started < _STALE_END_SECONDS
+            if isinstance(error, errors.SessionExpired) and attempt.has_session and not may_be_stale:
+                log.warn("%s; starting again at the back of the queue", error)
             if isinstance(error, errors.WrongCluster) and attempt.has_session:  # the local node is in another one
                 raise
             if isinstance(error, _TRANSIENT):
                 return False
-            # An operator who has ended the session while it was idle did not mean this request.
-            may_be_stale = attempt.is_reused and not self._options.names[1:] and now() - started < _STALE_END_SECONDS
             if isinstance(error, errors.Cancelled) and may_be_stale:
                 return False
             if self._options.period_ms and isinstance(error, (errors.Held, errors.InCooldown)):
