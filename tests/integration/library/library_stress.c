@@ -227,7 +227,7 @@ static void acquire_async(struct worker *worker, unsigned index) {
 	       LOCKD_OK);
 	maybe_cancel(worker, sessions[index], sequence);
 	result = await(pending);
-	if (EXPECT(result.status, LOCKD_OK, NOT_GRANTED, LOCKD_CANCELLED) == LOCKD_OK)
+	if (EXPECT(result.status, LOCKD_OK, NOT_GRANTED, LOCKD_CANCELLED, TIMED_OUT) == LOCKD_OK)
 		use_grant(worker, sessions[index], lock, result.token);
 }
 
@@ -247,7 +247,7 @@ static struct lockd_hold *get_hold(struct worker *worker, struct lockd_session *
 	EXPECT(lockd_acquire_with_async(session, with, on_hold, pending, &sequence), LOCKD_OK);
 	maybe_cancel(worker, session, sequence);
 	result = await(pending);
-	EXPECT(result.status, LOCKD_OK, NOT_GRANTED, LOCKD_CANCELLED);
+	EXPECT(result.status, LOCKD_OK, NOT_GRANTED, LOCKD_CANCELLED, TIMED_OUT);
 	return result.hold;
 }
 

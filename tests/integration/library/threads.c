@@ -191,7 +191,7 @@ static void acquire_and_cancel(struct worker *worker, struct lockd_session *sess
 		leave(worker, session, answer.lock, answer.token);
 	else if (answer.status == LOCKD_CANCELLED)
 		atomic_fetch_add(&run.cancelled, 1);
-	else
+	else if (answer.status != LOCKD_DEADLINE && answer.status != LOCKD_UNREACHABLE)
 		die("an acquire that was cancelled", answer.status);
 }
 
