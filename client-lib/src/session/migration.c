@@ -178,7 +178,7 @@ static void drop_unsendable_requests(struct lockd_session *migrated) {
 
 	if (!lockd__part_must_close(migrated) || !lockd__cooldown_releases_save(migrated))
 		return;
-	migrated->whole->left_to_expire = true;
+	migrated->whole->left_to_expire |= !migrated->ended || migrated->granted;
 	while ((request = TAILQ_FIRST(&migrated->requests)))
 		lockd__request_finish(migrated->client, request, LOCKD_SESSION_EXPIRED, 0, 0);
 }

@@ -175,6 +175,8 @@ void lockd__parts_give_up(struct lockd__group *group, int64_t now_us) {
 }
 
 void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {
+	/* Rules and limits refuse the lookup of a migrated session only if it would create a new one. */
+	const bool holds_nothing = part->slot == LOCKD__NO_SLOT || status == LOCKD_DENIED || status == LOCKD_LIMIT;
 	struct lockd__request *request;
 
 	/* In these states, the code that closes or expires the session ends its requests. */
@@ -187,9 +189,9 @@ void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {
 	}
 	part->state = LOCKD_EXPIRED;
 	part->ended = true;
+	part->whole->left_to_expire |= !holds_nothing;
 	while ((request = TAILQ_FIRST(&part->requests))) {
-		/* A new sub-session holds nothing. */
-		bool is_stale = request->kind == LOCKD__RELEASE && part->slot == LOCKD__NO_SLOT;
+		bool is_stale = holds_nothing && request->kind != LOCKD__ACQUIRE;
 
 		lockd__request_finish(part->client, request, is_stale ? LOCKD_NOT_HOLDER : status, 0, 0);
 	}

@@ -26,7 +26,8 @@ enum lockd_status lockd__subsession_inherit(struct lockd_session *whole, uint32_
 /* Iterates over `whole` and its sub-sessions. Pass NULL to start; returns NULL at the end. */
 struct lockd_session *lockd__part_next(struct lockd_session *whole, struct lockd_session *part);
 
-/* Handles a failed OPEN: ends the sub-session's requests with `status`. */
+/* Handles a failed OPEN: ends the sub-session's acquires with `status`. Its other requests concern locks that it does
+ * not hold, and end with NOT_HOLDER. */
 void lockd__part_refused(struct lockd_session *part, enum lockd_status status);
 
 /* Called while the group has no leader. Fails with UNREACHABLE each sub-session that could not be opened within one

@@ -176,6 +176,7 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 		virtual_cluster.refusals--;
 		reply.status = LOCKD_BUSY;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_OPEN) {
+		reply.status = virtual_cluster.open_status;
 		session.epoch = 1;
 		session.group = group_of(request);
 		session.opened = (uint64_t)now_us;

@@ -47,6 +47,7 @@ struct virtual_cluster {
 	bool direct;                                  /* the nodes' own addresses are reachable too */
 	uint64_t term;                                /* of every group */
 	enum lockd_status renewal;                    /* the result of each keep-alive */
+	enum lockd_status open_status;                /* the result of each Open request */
 	unsigned redirects;                           /* NOT_LEADER replies so far */
 	uint32_t spread_ms;                           /* that every node reports */
 	/* By node ID: how the TLS handshake fails. It succeeds with LOCKD__FAILURE_OTHER. */
