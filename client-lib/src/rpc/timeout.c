@@ -58,7 +58,7 @@ static int64_t find_due_us(const struct lockd_client *client, const struct lockd
 	if (!request->timeout.is_default)
 		return now_us;
 	if (request->kind == LOCKD__OPEN)
-		return client->credentials_unusable ? now_us : now_us + OUTAGE_US;
+		return lockd__client_is_shut_out(client) ? now_us : now_us + OUTAGE_US;
 	return request->home->served_us + OUTAGE_US;
 }
 

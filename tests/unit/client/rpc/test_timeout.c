@@ -179,6 +179,14 @@ static void test_timeout__open_lasts_until_the_credentials_are_unusable(void **)
 	assert_int_equal(result, LOCKD_UNREACHABLE);
 }
 
+static void test_timeout__open_ends_if_the_certificate_is_rejected(void **) {
+	for (int node = 1; node <= VIRTUAL_NODES; node++)
+		virtual_cluster.tls_failures[node] = LOCKD__FAILURE_REJECTED;
+	virtual_cut(client);
+	assert_int_equal(lockd_session_open_async(client, nullptr, on_session, nullptr), LOCKD_OK);
+	assert_ends_after(3000, LOCKD_UNREACHABLE);
+}
+
 static int start(void **) {
 	n_results = n_failures = n_cancellations = n_releases = n_value_changes = 0;
 	client = virtual_begin_all(0);
@@ -204,6 +212,7 @@ int main(void) {
 		TEST(test_timeout__confirmed_cancellation_reports_it),
 		TEST(test_timeout__applies_to_every_call_of_a_session),
 		TEST(test_timeout__open_lasts_until_the_credentials_are_unusable),
+		TEST(test_timeout__open_ends_if_the_certificate_is_rejected),
 	};
 
 	return cmocka_run_group_tests(tests, nullptr, nullptr);
