@@ -28,8 +28,7 @@ add_library(lockd-shared SHARED ${objects} unwinder.c)
 set_target_properties(lockd-shared PROPERTIES
   OUTPUT_NAME lockd VERSION ${PROJECT_VERSION} SOVERSION 0 LINKER_LANGUAGE C
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map)
-# nodelete: a thread that is blocked in a DNS lookup cannot be interrupted, and keeps running after dlclose().
-target_link_options(lockd-shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map -Wl,-z,nodelete)
+target_link_options(lockd-shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map)
 add_library(lockd-client ALIAS lockd-shared)
 if(LOCKD_SELF_CONTAINED)
   target_compile_definitions(lockd-shared PRIVATE _GNU_SOURCE LOCKD__SELF_CONTAINED)

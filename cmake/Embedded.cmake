@@ -35,7 +35,7 @@ target_link_libraries(lockd
 get_target_property(type lockd TYPE)
 if(type STREQUAL SHARED_LIBRARY)
   target_sources(lockd PRIVATE client-lib/unwinder.c)
-  target_link_options(lockd PRIVATE -Wl,--version-script=${PROJECT_SOURCE_DIR}/client-lib/liblockd.map -Wl,-z,nodelete)
+  target_link_options(lockd PRIVATE -Wl,--version-script=${PROJECT_SOURCE_DIR}/client-lib/liblockd.map)
 else()
   # Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide
   # with those of the program. client-lib/CMakeLists.txt explains the section groups. objcopy cannot process the

@@ -9,7 +9,7 @@ target_link_libraries(cli-static PRIVATE cli tls)
 if(LOCKD_SELF_CONTAINED)
   add_executable(lockctl-static $<TARGET_OBJECTS:cli-static> $<TARGET_OBJECTS:cli-main>
     "$<FILTER:$<TARGET_OBJECTS:cli>,EXCLUDE,/verb_(dev|singleton|top_cert)[.]c[.]o$>"
-    "$<FILTER:$<TARGET_OBJECTS:lockd-driver>,EXCLUDE,/tls_plugin[.]c[.]o$>"
+    "$<FILTER:$<TARGET_OBJECTS:lockd-driver>,EXCLUDE,/(no_unload|tls_plugin)[.]c[.]o$>"
     $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:common-discovery> $<TARGET_OBJECTS:tls>)
   target_link_options(lockctl-static PRIVATE
     -static-pie -L${PROJECT_BINARY_DIR}/static-libraries -Wl,--gc-sections,--wrap=setlocale)

@@ -85,6 +85,10 @@ add_executable(test-client-unload linking/test_unload.c)
 target_link_libraries(test-client-unload PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies(test-client-unload lockd-shared)
 lockd_test(unit.client-unload quick COMMAND test-client-unload $<TARGET_FILE:lockd-shared>)
+add_library(test-client-plugin MODULE linking/plugin.c)
+target_link_libraries(test-client-plugin PRIVATE lockd-static)
+add_dependencies(test-client-unload test-client-plugin)
+lockd_test(unit.client-unload_static quick COMMAND test-client-unload $<TARGET_FILE:test-client-plugin>)
 
 # The static library is self-contained, and its symbols do not collide with those of the program that links it.
 add_executable(test-client-names linking/test_names.c)
