@@ -375,7 +375,7 @@ static int read_https_trust(const struct reading *reading, struct tls_identity *
 	SSL_CTX_set_options(reading->context, SSL_OP_NO_RENEGOTIATION);
 	(void)SSL_CTX_set_min_proto_version(reading->context, TLS1_2_VERSION);
 	if (!path) {
-		system_roots_use(reading->context);
+		system_roots_use(identity);
 		return reading->files->crl ? fail(reading, "a CRL (tls-crl) is set without a CA; set tls-ca") : 0;
 	}
 	if (r == 0 && !trust_fill_store(SSL_CTX_get_cert_store(reading->context), reading->authorities))
@@ -551,6 +551,7 @@ void identity_unref(struct tls_identity *identity) {
 	sk_X509_pop_free(identity->issuers, X509_free);
 	sk_X509_CRL_pop_free(identity->crls, X509_CRL_free);
 	SSL_CTX_free(identity->context);
+	free(identity->bundle);
 	free(identity);
 }
 

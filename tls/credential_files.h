@@ -14,6 +14,7 @@ struct tls_identity {
 	atomic_uint references; /* one for the owner, and one for each connection */
 	SSL_CTX *context;
 	bool is_https, uses_system_roots;
+	char *bundle; /* the text of the system's CAs; NULL: not read; empty: already parsed */
 	struct tickets tickets;
 	struct trust trust;
 	struct tls_validity validity;

@@ -3,9 +3,9 @@
 #ifndef TLS_SYSTEM_ROOTS_H
 #define TLS_SYSTEM_ROOTS_H
 
-#include <openssl/ssl.h>
+#include "credential_files.h"
 
-/* Makes the context trust them, or those of SSL_CERT_DIR and SSL_CERT_FILE. Call it inside the exit guard. */
-void system_roots_use(SSL_CTX *context);
+/* Makes the identity trust them, or those of SSL_CERT_DIR and SSL_CERT_FILE. Call it inside the exit guard. */
+void system_roots_use(struct tls_identity *identity);
 
 #endif

@@ -77,6 +77,16 @@ has been no error.
 After *LIMIT*, the text names the limit or quota, unless the node has repeated a lost reply. All
 threads share the text, but a completion callback that receives *LIMIT* always gets that of its own request.
 
+# DROPPING PRIVILEGES
+
+A program may call *setuid*(2) or *chroot*(2) as soon as *lockd_open*() returns. Unless all endpoints are Unix sockets,
+the call has then read the TLS files, the TLS plug-in, the token file and the system's bundle of CAs. If one is
+unusable, the call still succeeds, *lockd_last_error*() names the file, and each connection tries again. The client
+keeps its credentials while their files are unreadable, but it then misses their renewals.
+
+Unix sockets, *SSL_CERT_DIR* and host names are used in the background. Give a new root directory its own _/etc/hosts_
+and _/etc/resolv.conf_, or use IP addresses.
+
 # RESTORE AND FORCED RECOVERY
 
 A client stays with the first cluster in which it finds a leader. After *lockd restore* or *lockd recover*, its sessions

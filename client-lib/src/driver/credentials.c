@@ -76,17 +76,21 @@ const char *lockd__credentials_find_distrust(const struct lockd__credentials *cr
 	return credentials->plugin->find_distrust(tls, credentials->identity);
 }
 
+bool lockd__credentials_load(struct lockd__credentials *credentials, char *why) {
+	if (credentials->paths.fault[0] && !(credentials->is_https && credentials->paths.is_only_incomplete)) {
+		memcpy(why, credentials->paths.fault, sizeof credentials->paths.fault);
+		return false;
+	}
+	if (!credentials->plugin)
+		credentials->plugin = lockd__plugin_load(why);
+	return credentials->plugin && refresh(credentials, why);
+}
+
 void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address,
 			      const struct lockd__plugin **ret_plugin, char *why) {
 	void *tls = NULL;
 
-	if (credentials->paths.fault[0] && !(credentials->is_https && credentials->paths.is_only_incomplete)) {
-		memcpy(why, credentials->paths.fault, sizeof credentials->paths.fault);
-		return NULL;
-	}
-	if (!credentials->plugin)
-		credentials->plugin = lockd__plugin_load(why);
-	if (credentials->plugin && refresh(credentials, why)) {
+	if (lockd__credentials_load(credentials, why)) {
 		tls = credentials->plugin->dial(credentials->identity, address);
 		if (!tls)
 			(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "out of memory for TLS");

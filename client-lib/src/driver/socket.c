@@ -263,12 +263,15 @@ static void start_tls(struct lockd__socket *sock) {
 	struct lockd_client *client = sock->connection->client;
 	char why[LOCKD__PLUGIN_WHY_BYTES_MAX];
 	const char *address = sock->tunnel ? sock->tunnel->gateway->url.address : sock->connector.address;
+	const bool was_missing = !client->driver->credentials.identity;
 	const struct lockd__plugin *plugin = NULL;
 	void *tls;
 
 	lockd__driver_unlock(client);
 	tls = lockd__credentials_dial(&client->driver->credentials, address, &plugin, why);
 	lockd__driver_lock(client);
+	if (was_missing)
+		client->error[0] = '\0'; /* this attempt replaces the result of lockd_open() */
 	sock->plugin = plugin;
 	sock->tls = tls;
 	client->credentials_unusable = !client->driver->credentials.identity;
@@ -280,8 +283,11 @@ static void start_tls(struct lockd__socket *sock) {
 static bool prepare_tunnel(struct lockd__socket *sock) {
 	struct lockd_client *client = sock->connection->client;
 	struct lockd__bearer_token *token = &client->driver->gateways->token;
+	const bool was_missing = !token->newest.text;
 
 	(void)lockd__bearer_token_reload(client, token);
+	if (was_missing)
+		client->error[0] = '\0'; /* as in start_tls() */
 	client->credentials_unusable |= !token->newest.text;
 	if (!token->newest.text)
 		lockd__connection_fail(sock->connection, token->fault);

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
@@ -384,6 +385,26 @@ static void *run_io(void *arg) {
 	return NULL;
 }
 
+/* The program may drop its privileges or change its root directory as soon as lockd_open() returns. After a failure,
+ * each connection tries again. A Unix socket needs no credentials. */
+static void read_credentials(struct lockd_client *client) {
+	struct lockd__driver *driver = client->driver;
+	struct lockd__bearer_token *token = driver->gateways ? &driver->gateways->token : NULL;
+	const struct lockd__endpoint *endpoint = client->endpoints;
+	char why[LOCKD__PLUGIN_WHY_BYTES_MAX];
+
+	while (endpoint->used && endpoint->address[0] == '/')
+		endpoint++;
+	if (!endpoint->used || !lockd__credentials_wanted(&driver->credentials))
+		return;
+	lockd__driver_lock(client);
+	if (token && !lockd__bearer_token_reload(client, token) && !token->newest.text)
+		(void)snprintf(client->error, sizeof client->error, "%s", token->fault);
+	if (!lockd__credentials_load(&driver->credentials, why))
+		(void)snprintf(client->error, sizeof client->error, "%s", why);
+	lockd__driver_unlock(client);
+}
+
 bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access,
 			 struct lockd__gateways *gateways, const char *file) {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -406,6 +427,7 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 		lockd__local_node_start(&driver->local_node, client, file);
 	if (!lockd__poller_init(&driver->poller))
 		goto free_credentials;
+	read_credentials(client);
 	if (start_thread(run_io, client, &driver->io_thread)) {
 		lockd__exit_register(client);
 		return true;

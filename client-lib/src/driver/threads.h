@@ -23,7 +23,7 @@ struct lockd__driver {
 	struct lockd_client *client;
 	LIST_ENTRY(lockd__driver) in_process; /* see process_exit.h */
 	struct lockd__poller poller;
-	struct lockd__credentials credentials; /* used only by the I/O thread */
+	struct lockd__credentials credentials; /* used only by the I/O thread, once it runs */
 	struct lockd__gateways *gateways;      /* NULL: the client connects to the nodes itself */
 	int64_t trust_check_us;                /* when that thread next looks for changed credentials */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The TLS plug-in, a shared object that is loaded when a connection first needs it. Programs that do not use TLS do
+/* The TLS plug-in, a shared object that is loaded when a client first needs it. Programs that do not use TLS do
  * not load OpenSSL, and programs with their own copy of OpenSSL do not conflict with it.
  *
  * The library and the plug-in may be of different versions, so members are only ever appended to this interface, and
