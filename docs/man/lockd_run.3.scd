@@ -60,8 +60,9 @@ enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how,
 # DESCRIPTION
 
 *lockd_run*() acquires the lock _name_, calls _fn_ on the caller's thread and releases the lock. _wait_ms_ is
-the maximum wait, or *LOCKD_TRY* or *LOCKD_FOREVER*. The wait continues through outages. If the cluster does not
-respond, the call ends one second after _wait_ms_, but no sooner than 3 s after it began.
+the maximum wait, or *LOCKD_TRY* or *LOCKD_FOREVER*. The call keeps its place in the queue through outages, as long as
+the cluster keeps its session. If the cluster does not respond, the call ends one second after _wait_ms_, but no sooner
+than 3 s after it began.
 
 *lockd_lead*() does the same in a loop, and waits without a limit. It campaigns again whenever _fn_ has stopped because
 of a recall or the loss of the lock. *lockd*(3) has an example of each call.
@@ -221,8 +222,8 @@ When a lock is lost or revoked, *lockd_last_error*(3) gives its name and one of 
 threads of a client share this text. If _fn_ returns nonzero after a recall, the cause is "the lock was recalled".
 
 A call that continues after a loss writes that text to standard error, once for each loss. This applies to a lost
-leadership, a grant that is lost before _fn_ starts, and a request for several locks that starts again. The line names
-the first lock. It is dropped if standard error has no reader or stays blocked for 100 ms.
+leadership, a grant that is lost before _fn_ starts, and a lost place in the queue. The line names the first lock. It is
+dropped if standard error has no reader or stays blocked for 100 ms.
 
 These errors mean that _fn_ has run:
 

@@ -181,6 +181,14 @@ static void fail_attempt(struct lockd_call *call, enum lockd_status status) {
 	if (status == LOCKD_CANCELLED && attempt->is_reused && call->with.n_names == 1 &&
 	    waited_us < LOCKD__REUSE_US_MAX)
 		status = LOCKD_SESSION_EXPIRED;
+	/* An idle session that had ended gave the call no place. */
+	if (status == LOCKD_SESSION_EXPIRED && call->with.wait_ms != LOCKD_TRY && !has_loss(call) &&
+	    !(attempt->is_reused && waited_us < LOCKD__REUSE_US_MAX)) {
+		find_loss(call, LOCKD_SIGNAL_LOST);
+		call->loss.is_of_waiter = true;
+	}
+	if (status == LOCKD_DEADLINE && lockd__leader_lacks_space(lockd__session_group(attempt->session)))
+		status = LOCKD_DISK_FULL;
 	if (status == LOCKD_CANCELLED)
 		call->loss.cause = "an operator revoked one of the requested locks or cancelled the request";
 	/* A standby can wait for days between two outages. */
@@ -218,6 +226,8 @@ static void begin_acquire(struct lockd_call *call) {
 	attempt->queued_us = lockd__clock_us();
 	if (with.wait_ms > 0)
 		with.wait_ms = (int)MAX(0, (call->wait_end_us - attempt->queued_us + 999) / 1000);
+	if (with.wait_ms != LOCKD_TRY)
+		with.flags |= LOCKD_KEEP_PLACE;
 	if (status == LOCKD_OK)
 		status = lockd__hold_new_request(attempt->session, &with, &request);
 	if (status != LOCKD_OK) {

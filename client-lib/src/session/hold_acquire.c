@@ -38,8 +38,8 @@ bool lockd__hold_read_with(const struct lockd_with *given, struct lockd_with *re
 		if (strcmp(names[i - 1], names[i]) == 0)
 			return false;
 	ret->names = names;
-	if (ret->flags & ~(unsigned)(LOCKD_SHARED | LOCKD_CACHE | LOCKD_UNLESS_COOLDOWN | LOCKD_UNLESS_DEADLOCK |
-				     LOCKD_KEEP_PLACE))
+	if (ret->flags &
+	    ~(unsigned)(LOCKD_SHARED | LOCKD_CACHE | LOCKD_UNLESS_COOLDOWN | LOCKD_UNLESS_DEADLOCK | LOCKD_KEEP_PLACE))
 		return false;
 	if (ret->flags & LOCKD_CACHE && (ret->n_names > 1 || ret->flags & LOCKD_SHARED || ret->of > 1))
 		return false;

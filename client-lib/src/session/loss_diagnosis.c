@@ -87,15 +87,18 @@ static void describe(struct lockd__loss loss, const char *separator, const char 
 	(void)snprintf(text, n, "%s%s%s%s", pause, loss.cause ? loss.cause : "", *details ? separator : "", details);
 }
 
+static bool begins_with(const char *text, const char *prefix) {
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
 void lockd__loss_publish(struct lockd_client *client, const char *name, struct lockd__loss loss) {
 	if (!loss.cause && loss.paused_ds == 0)
 		return;
+	if (loss.is_of_waiter && loss.cause && begins_with(loss.cause, LOCKD__ENDED_EARLY))
+		loss.cause += strlen(LOCKD__ENDED_EARLY);
 	client->error_order = client->next_order;
-	describe(loss, "; lost the lock ", name, client->error, sizeof client->error);
-}
-
-static bool begins_with(const char *text, const char *prefix) {
-	return strncmp(text, prefix, strlen(prefix)) == 0;
+	describe(loss, loss.is_of_waiter ? "; lost its place in the queue for " : "; lost the lock ", name,
+		 client->error, sizeof client->error);
 }
 
 void lockd_session_last_error(struct lockd_session *session, char *text, size_t n) {

@@ -23,6 +23,7 @@ struct lockd__loss {
 	const char *cause;  /* a static text; NULL: none, or only the pause */
 	uint32_t paused_ds; /* in tenths of a second; 0 unless a pause explains the loss */
 	bool is_final;      /* the session has expired */
+	bool is_of_waiter;  /* the client has lost its place in the queue, and no lock */
 };
 
 #define LOCKD__ENDED_EARLY "the cluster ended the grant early: "

@@ -9,6 +9,7 @@
 
 struct library;
 struct model_grant;
+struct model_seat;
 struct model_session;
 struct sim;
 
@@ -31,6 +32,8 @@ void library_closed(struct sim *sim, uint32_t process, node_connection id);
 
 /* From the model: the lock is granted. */
 void library_note_grant(struct sim *sim, uint32_t lock);
+/* From the model: a waiter leaves its queue because its request is cancelled or its session ends. */
+void library_note_withdrawal(struct sim *sim, const struct model_seat *seat);
 /* From the model: an operator revokes the grant, at once or by blocking the renewal of its session. */
 void library_note_revocation(struct sim *sim, uint32_t lock, const struct model_grant *grant, bool immediate);
 /* The grant has reached its max-hold period, which an access rule may have set. That ends its reservation (P14). */

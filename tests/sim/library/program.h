@@ -49,6 +49,8 @@ struct program_session {
 	uint64_t taken[SIM_LOCKS_MAX];   /* the token of the latest cached lock that it released after LOCKD_TAKEN */
 	/* The latest step that released the lock by name from a shared hold of several locks. */
 	uint64_t ambiguous_release[SIM_LOCKS_MAX];
+	uint64_t call_value;       /* of_run: the model_value() of a call that must keep its place; otherwise 0 */
+	bool has_left_queue;       /* the library has withdrawn that call's waiter without need */
 	LIST_HEAD(, claim) claims; /* the latest first */
 	LIST_HEAD(, claim) nowait; /* its claims that have a `nowait_number` */
 	LIST_ENTRY(program_session) link;

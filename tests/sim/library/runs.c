@@ -44,10 +44,30 @@ static void use_hold(struct program *program, struct lockd_hold *hold, bool is_e
 			       0);
 }
 
+static bool was_ended_by_cluster(const struct model_session *session) {
+	return session->expired || session->evicted || session->ended_by_order;
+}
+
+/* A migrated session does not name the session whose end would explain the withdrawal. */
+void library_note_withdrawal(struct sim *sim, const struct model_seat *seat) {
+	const struct model_session *waiter = seat->session;
+	struct program_session *session;
+
+	if (!sim->library || seat->value == 0 || waiter->guest.is || was_ended_by_cluster(waiter))
+		return;
+	if (waiter->parent && was_ended_by_cluster(model_find(groups_model(sim, SIM_GROUP), waiter->parent)))
+		return;
+	LIST_FOREACH (session, &sim->library->sessions, link)
+		session->has_left_queue = session->has_left_queue || session->call_value == seat->value;
+}
+
 static void begin_work(struct run *run, struct lockd_hold *hold) {
 	struct program *program = run->session->program;
 	struct claim *claim = run->claim = claim_new(run->session, run->locks);
 
+	if (run->session->has_left_queue)
+		verdict_fail(VERDICT_SAFETY, "P7 place-lost",
+			     "s%u has queued again, although the cluster kept its session", run->session->number);
 	claim->hold = hold;
 	claim->permits = run->permits;
 	claim->of = run->of;
@@ -216,6 +236,7 @@ static void run_once(struct program_session *session, const char *label) {
 	struct program *program = session->program;
 	struct library *library = program->library;
 	const char *names[SIM_LOCKS_MAX];
+	char value[2 * PROGRAM_NAME_BYTES];
 	struct lockd_run_options options = {.size = sizeof options, .label = label, .ttl_ms = session->ttl_ms};
 	struct run run = {.session = session, .leads = program_chance(program, 20)};
 	int wait_ms = program_chance(program, 40) ? LOCKD_TRY : (int)program_draw(program, 20, 1500), result;
@@ -232,6 +253,11 @@ static void run_once(struct program_session *session, const char *label) {
 	options.n_more_names = --n;
 	options.canceller = &program->canceller;
 	draw_options(&run, &options, wait_ms);
+	/* The value identifies the call in the model. A request for several locks can hold some while it waits. */
+	(void)snprintf(value, sizeof value, "%u.%u", session->number, program_draw(program, 0, 9999999));
+	options.value = value;
+	session->call_value = n == 0 && wait_ms != LOCKD_TRY ? model_value(value, strlen(value)) : 0;
+	session->has_left_queue = false;
 	memcpy(run.tokens_before, library->tokens, sizeof run.tokens_before);
 	if (program_chance(program, 50))
 		result = run_asynchronously(&run, names[n], wait_ms, &options);

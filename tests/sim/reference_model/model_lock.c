@@ -139,6 +139,8 @@ static struct model_seat take_seat(struct model *model, uint32_t at, size_t i) {
 
 static void leave(struct sim *sim, uint32_t at, size_t i, int status) {
 	struct model_seat seat = take_seat(&sim->model, at, i);
+	if (status == LOCKD_CANCELLED || status == LOCKD_SESSION_EXPIRED)
+		library_note_withdrawal(sim, &seat);
 	resolve(&sim->model, &seat, status, 0);
 	abandon(sim, seat.session, seat.sequence);
 }

@@ -204,6 +204,46 @@ static void test_run_async__leader_returns_after_an_outage_and_warns_once(void *
 	assert_int_equal(warnings, 1);
 }
 
+static void wait_through_outage(int wait_ms) {
+	take_status = LOCKD_QUEUED;
+	run(wait_ms);
+	pass(STEP_MS);
+	set_nodes(VIRTUAL_STOPPED);
+	pass(3 * TTL_MS);
+	take_status = LOCKD_OK;
+	set_nodes(VIRTUAL_UP);
+}
+
+static void test_run_async__waiter_keeps_its_session_through_an_outage(void **) {
+	wait_through_outage(LOCKD_FOREVER);
+	pass(TTL_MS / 2);
+	expect("G", "tt");
+	assert_int_equal(warnings, 0);
+}
+
+static void test_run_async__waiter_that_loses_its_place_warns(void **) {
+	char error[512];
+
+	wait_through_outage(LOCKD_FOREVER);
+	virtual_cluster.renewal = LOCKD_SESSION_EXPIRED;
+	while (warnings == 0 && !*events)
+		pass(1);
+	virtual_cluster.renewal = LOCKD_OK;
+	lockd_last_error(client, error, sizeof error);
+	assert_non_null(strstr(error, "; lost its place in the queue for lock"));
+	pass(TTL_MS);
+	assert_string_equal(events, "G");
+	assert_int_equal(warnings, 1);
+}
+
+static void test_run_async__wait_that_ends_in_an_outage_is_withdrawn_afterwards(void **) {
+	wait_through_outage(2 * TTL_MS);
+	expect("E", "t");
+	assert_int_equal(last.status, LOCKD_UNREACHABLE);
+	pass(TTL_MS);
+	expect("", "c");
+}
+
 static void test_run_async__reports_progress_in_place_of_warnings(void **) {
 	options.progress = 1;
 	take_status = LOCKD_QUEUED;
@@ -327,6 +367,9 @@ int main(void) {
 		TEST(test_run_async__cancellation_stops_a_holder_and_keeps_its_lock),
 		TEST(test_run_async__repeats_the_stop_for_a_more_severe_signal),
 		TEST(test_run_async__leader_returns_after_an_outage_and_warns_once),
+		TEST(test_run_async__waiter_keeps_its_session_through_an_outage),
+		TEST(test_run_async__waiter_that_loses_its_place_warns),
+		TEST(test_run_async__wait_that_ends_in_an_outage_is_withdrawn_afterwards),
 		TEST(test_run_async__reports_progress_in_place_of_warnings),
 		TEST(test_run_async__late_callback_delays_no_renewal),
 		TEST(test_run_async__does_not_report_a_grant_that_was_lost),
