@@ -102,7 +102,8 @@ bytes and always NUL-terminated. It is empty if every renewal was on time. TROUB
 
 *LOCKD_JEOPARDY*
 	Keep-alives have gone unanswered for a third of the TTL. The lease is still valid, but the application should
-	prepare to stop.
+	prepare to stop. Only a session that waits with *LOCKD_KEEP_PLACE* and holds no lock stays in this state without
+	a lease; see *lockd_acquire_with*(3).
 
 *LOCKD_EXPIRED*
 	The lease has run out by the client's clock, or the session was ended or abandoned. This state is final, and the

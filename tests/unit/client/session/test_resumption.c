@@ -22,7 +22,7 @@ static struct scene {
 	uint64_t sequence;        /* of the latest acquire that it has received */
 	unsigned acquires, expiries;
 	uint64_t number; /* of the program's request */
-	bool is_done;
+	bool grants_first, is_done;
 	enum lockd_status result;
 } scene;
 
@@ -33,7 +33,7 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 		return;
 	scene.acquires++;
 	scene.sequence = request->sequence;
-	reply->status = scene.answer;
+	reply->status = scene.grants_first && scene.acquires == 1 ? LOCKD_OK : scene.answer;
 	reply->token = TOKEN;
 }
 
@@ -216,6 +216,14 @@ static void test_resumption__a_rejected_certificate_ends_the_wait(void **) {
 	expect_result(LOCKD_SESSION_EXPIRED);
 }
 
+static void test_resumption__a_replaced_cluster_ends_the_wait(void **) {
+	wait_through_outage();
+	scene.client->foreign_us = lockd__clock_us() - (int64_t)LONG_MS * 1000;
+	scene.client->endpoints[0].foreign = true;
+	assert_true(lockd_is_replaced(scene.client));
+	assert_int_equal(lockd_session_get_state(scene.session), LOCKD_EXPIRED);
+}
+
 static void test_resumption__ends_with_the_wait(void **) {
 	wait_through_outage();
 	assert_int_equal(lockd_cancel(scene.session, scene.number), LOCKD_OK);
@@ -249,6 +257,19 @@ static void test_resumption__a_deferred_grant_blocks_others_for_one_ttl(void **)
 	assert_false(scene.is_done);
 
 	virtual_run(scene.client, TTL_MS);
+	expect_result(LOCKD_SESSION_EXPIRED);
+}
+
+static void test_resumption__a_request_that_holds_a_stage_expires(void **) {
+	const char *const names[] = {name_in_group_2(), "z"};
+	const struct lockd_with with = {
+		.size = sizeof with, .names = names, .n_names = 2, .wait_ms = LOCKD_FOREVER, .flags = LOCKD_KEEP_PLACE};
+
+	scene.grants_first = true;
+	assert_int_equal(lockd_acquire_with_async(scene.session, &with, on_done, nullptr, nullptr), LOCKD_OK);
+	virtual_run(scene.client, TTL_MS);
+	assert_int_equal(scene.acquires, 2);
+	run_with(VIRTUAL_STOPPED, TTL_MS);
 	expect_result(LOCKD_SESSION_EXPIRED);
 }
 
@@ -287,10 +308,12 @@ int main(void) {
 		TEST(needs_the_flag, set_up),
 		TEST(an_operator_ends_the_wait, set_up),
 		TEST(a_rejected_certificate_ends_the_wait, set_up),
+		TEST(a_replaced_cluster_ends_the_wait, set_up),
 		TEST(ends_with_the_wait, set_up),
 		TEST(does_not_cost_another_session_its_lease, set_up),
 		TEST(covers_sub_sessions, set_up_groups),
 		TEST(a_deferred_grant_blocks_others_for_one_ttl, set_up_groups),
+		TEST(a_request_that_holds_a_stage_expires, set_up_groups),
 		TEST(follows_a_slot_that_moved_in_the_outage, set_up_groups),
 		TEST(dials_slowly, nullptr),
 		cmocka_unit_test(test_resumption__renews_soon_after_any_long_outage),
