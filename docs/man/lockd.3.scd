@@ -17,10 +17,22 @@ _cc ... $(pkg-config --cflags --libs lockd)_
 
 # DESCRIPTION
 
-liblockd is the client library of the lockd lock service. Most programs need one of the following two calls. Each passes
-a *hold* to a function of the program. The hold provides the fencing token, and a *signal* that tells the function to
-stop: on a recall, on a revocation, and before the lease ends. _CONCEPTS.md_ in _share/doc/lockd_ explains these terms,
-and _LANGUAGES.md_ the kinds of locks. A *client* connects to the nodes and follows leader changes.
+liblockd is the client library of the lockd lock service. Open a *client* with *lockd_open*(3), and choose the calls by
+the kind of program:
+
+[[ *Program*
+:< *Calls*
+|  It can block a thread
+:  *lockd_run*(3) runs a function under a lock, and *lockd_lead*(3) whenever the program is elected.
+|  It has an event loop
+:  *lockd_run_async*(3) and *lockd_lead_async*(3) report to a callback in *lockd_dispatch*(3), and *lockd_run_end*(3) releases the lock.
+|  Its lock outlives the process
+:  *lockd_lease_acquire*(3) returns a token, with which any process can call *lockd_lease_renew*(3) and *lockd_lease_release*(3).
+
+The calls of the first two rows renew the lease, wait through outages, and give the program a *hold*. The hold provides
+the fencing token, and a *signal* that tells the program to stop: on a recall, on a revocation, and before the lease
+ends. _CONCEPTS.md_ in _share/doc/lockd_ explains these terms, and _LANGUAGES.md_ the kinds of locks. Examples of the
+first row follow, and *lockd_dispatch*(3) has one of the second.
 
 ## Run a function under a lock
 
@@ -97,32 +109,25 @@ int main(void) {
 *lockd_lead*(3) campaigns again after a recall, a revocation or any outage. The lease is renewed until the function has
 returned, so a leader can finish its work.
 
-# WHICH CALL TO USE
+# OTHER CALLS
+
+A program needs a session of its own only for cached locks, deadlock detection or session handover, or to keep many
+locks under one lease. It must then replace that session after an outage.
 
 [[ *Page*
 :< *Subject*
-|  *lockd_open*(3)
-:  clients, endpoints and TLS
-|  *lockd_run*(3)
-:  running a function under a lock; leading
 |  *lockd_hold_wait*(3)
 :  the signal, fencing token and value of a hold
-|  *lockd_session_open*(3)
-:  sessions and leases
-|  *lockd_acquire_with*(3)
-:  holds in your own session; cached locks; cooldowns; session handover
 |  *lockd_hold_set_release_mode*(3)
 :  releasing without waiting
-|  *lockd_lease_acquire*(3)
-:  leases by name: locks without a session
 |  *lockd_observe*(3)
 :  following an election
 |  *lockd_watch*(3)
 :  lock events and history
 |  *lockd_look*(3)
 :  reading locks, sessions and nodes; read consistency
-|  *lockd_dispatch*(3)
-:  event loop integration
+|  *lockd_session_open*(3), *lockd_acquire_with*(3)
+:  a session of your own, and its holds
 |  *lockd_direct_acquire*(3)
 :  calls for language bindings
 |  *lockd_give_order*(3)
