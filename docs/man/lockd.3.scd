@@ -25,7 +25,7 @@ the kind of program:
 |  It can block a thread
 :  *lockd_run*(3) runs a function under a lock, and *lockd_lead*(3) whenever the program is elected.
 |  It has an event loop
-:  *lockd_run_async*(3) and *lockd_lead_async*(3) report to a callback in *lockd_dispatch*(3), and *lockd_run_end*(3) releases the lock.
+:  *lockd_run_async*(3) and *lockd_lead_async*(3) report to a callback in *lockd_dispatch*(3). *lockd_run_token*(3) says whether the program may work, and *lockd_run_end*(3) releases the lock.
 |  Its lock outlives the process
 :  *lockd_lease_acquire*(3) returns a token, with which any process can call *lockd_lease_renew*(3) and *lockd_lease_release*(3).
 

@@ -2,7 +2,7 @@ lockd_acquire_with(3)
 
 # NAME
 
-lockd_acquire_with, lockd_acquire_with_async, lockd_cancel, lockd_hold_release, lockd_hold_release_async, lockd_hold_release_async_with, lockd_hold_share, lockd_hold_revision, lockd_hold_name, lockd_hold_age_ms, lockd_hold_recall, lockd_session_next_hold, lockd_session_entrust, lockd_session_detach, lockd_session_inherit - acquire and release holds; session handover
+lockd_acquire_with, lockd_acquire_with_async, lockd_cancel, lockd_hold_release, lockd_hold_release_async, lockd_hold_release_async_with, lockd_hold_share, lockd_hold_revision, lockd_hold_name, lockd_hold_age_ms, lockd_hold_recall, lockd_hold_is_revoked, lockd_session_next_hold, lockd_session_entrust, lockd_session_detach, lockd_session_inherit - acquire and release holds; session handover
 
 # SYNOPSIS
 
@@ -40,6 +40,7 @@ uint64_t lockd_hold_revision(struct lockd_hold *hold);
 const char *lockd_hold_name(struct lockd_hold *hold, size_t i);
 uint64_t lockd_hold_age_ms(struct lockd_hold *hold);
 int lockd_hold_recall(struct lockd_hold *hold);
+int lockd_hold_is_revoked(struct lockd_hold *hold);
 struct lockd_hold *lockd_session_next_hold(struct lockd_session *session, struct lockd_hold *hold);
 
 enum lockd_status lockd_session_entrust(struct lockd_session *session, const char *secret,
@@ -176,7 +177,8 @@ returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns 
 *LOCKD_WANTED*
 	Release the lock soon. The library itself releases a cached lock that is not in use. After *lockctl revoke* without
 	*--now*, or the max-hold of an access rule, the session is not renewed until the lock is released, so ignoring
-	the recall costs the session all its locks.
+	the recall costs the session all its locks. *lockd_hold_is_revoked*() returns 1 in these cases, as after
+	*LOCKD_TAKEN*.
 
 *LOCKD_TAKEN*
 	An operator revoked the lock immediately (*lockctl revoke --now*), and another session may already hold it. Stop

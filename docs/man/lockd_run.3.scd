@@ -2,7 +2,7 @@ lockd_run(3)
 
 # NAME
 
-lockd_run, lockd_lead, lockd_run_async, lockd_lead_async, lockd_run_end, lockd_run_cancel - work under a lock, once or whenever elected
+lockd_run, lockd_lead, lockd_run_async, lockd_lead_async, lockd_run_end, lockd_run_token, lockd_run_cancel - work under a lock, once or whenever elected
 
 # SYNOPSIS
 
@@ -25,6 +25,7 @@ struct lockd_run_options {
 	uint32_t max_hold_ms;
 	uint32_t timeout_ms;
 	unsigned progress;
+	uint32_t release_timeout_ms;
 };
 
 typedef int lockd_run_fn(void *user, struct lockd_hold *hold);
@@ -43,6 +44,7 @@ struct lockd_run_event {
 	enum lockd_signal signal;
 	enum lockd_status status;
 	enum lockd_status release_status;
+	const char *error;
 };
 
 typedef void lockd_run_event_fn(void *user, const struct lockd_run_event *event);
@@ -55,6 +57,7 @@ enum lockd_status lockd_lead_async(struct lockd_client *client, const char *name
                                    lockd_run_event_fn *fn, void *user, struct lockd_call **ret);
 enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how,
                                 uint32_t cooldown_ms);
+uint64_t lockd_run_token(struct lockd_call *call);
 ```
 
 # DESCRIPTION
@@ -110,12 +113,13 @@ _lock_delay_ms_
 _max_hold_ms_
 	*LOCKD_SIGNAL_RECALLED* fires when all locks have been held for this time. It must be shorter than 31 days.
 
-_timeout_ms_
-	How long the cluster may take to open a session, to answer a try, and to confirm the release or the end of the
-	wait. It replaces the limits of 1, 3 and 5 s on this page. A longer _wait_ms_ still outlasts outages.
+_timeout_ms_, _release_timeout_ms_
+	How long the cluster may take to open the first session, to answer a try, and to confirm the release or the end
+	of the wait. _timeout_ms_ replaces the limits of 1, 3 and 5 s on this page, and _release_timeout_ms_ only that of
+	the release. A longer _wait_ms_ still outlasts outages.
 
 _progress_
-	If nonzero, an asynchronous call reports two more events, and writes nothing to standard error.
+	If nonzero, an asynchronous call reports three more events, and writes nothing to standard error.
 
 ## The function
 
@@ -135,23 +139,29 @@ called. _fn_ is a callback, so it must not block; see *lockd_dispatch*(3). A slo
 these values of _kind_:
 
 *LOCKD_RUN_GRANTED*
-	Start the work. _hold_ has the fencing token. A grant that is lost, revoked or cancelled before this callback is
-	not reported. Events can be late, so call *lockd_hold_signal*(3) before each use of the protected resource.
+	Start the work. A grant that is lost, revoked or cancelled before this callback is not reported. Events can be
+	late, so call *lockd_run_token*() before each use of the protected resource. It returns the fencing token from
+	this event until the hold has a signal or is ended, and otherwise 0, also for a NULL _call_.
 
 *LOCKD_RUN_STOP*
 	Stop the work. _signal_ says why, and the event is repeated if the signal becomes more severe.
 
 *LOCKD_RUN_ENDED*
 	The last event, which every call gets once. _status_ is what the blocking call would return if its function
-	returned 0. _release_status_ is the result of the release, or of leaving the queue: after *DEADLINE*,
-	*UNREACHABLE* or *SESSION_EXPIRED*, the lock or the waiter may remain until the session expires.
+	returned 0, and _error_ is NULL or names the cause. _release_status_ is the result of the release, or of leaving
+	the queue: after *DEADLINE*, *UNREACHABLE* or *SESSION_EXPIRED*, the lock or the waiter may remain until the
+	session expires.
 
 *LOCKD_RUN_WAITING*
 	With _progress_: the lock has been requested in _session_, and is not granted yet.
 
 *LOCKD_RUN_RETRYING*
-	With _progress_: an attempt has failed with _status_, or the leadership was lost. *lockd_last_error*(3) has the
-	cause. The next attempt begins after the callback.
+	With _progress_: an attempt has failed with _status_, or the leadership was lost. _error_ names the cause, and
+	_signal_ is *LOCKD_SIGNAL_REVOKED* if an operator has ended the session. The next attempt begins after the
+	callback.
+
+*LOCKD_RUN_SESSION_STATE*
+	With _progress_: the state of _session_ has changed, or its lease has run out.
 
 The lock stays held until the program says that its work has stopped. *lockd_run_end*() does that, and does not block.
 Any thread or callback may call it, with one of these values of _how_:
@@ -165,6 +175,9 @@ Any thread or callback may call it, with one of these values of _how_:
 *LOCKD_END_CANCEL*
 	Acts like *lockd_run_cancel*() on this call. It never releases a lock that the program has received, so it is safe
 	while another thread receives the grant.
+
+*LOCKD_END_ABANDON*
+	The same, but the call awaits no confirmation from the cluster, so it does not delay *lockd_close*(3).
 
 Answer each grant with one of the first two values. Without a hold, they return *MISUSE*. Inside the call's own
 callback, the release begins when the callback returns.

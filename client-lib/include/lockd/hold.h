@@ -129,6 +129,9 @@ LOCKD_PUBLIC enum lockd_status lockd_hold_set_value(struct lockd_hold *hold, con
  * LOCKD_TAKEN once the session has expired. */
 LOCKD_PUBLIC int lockd_hold_recall(struct lockd_hold *hold);
 
+/* Returns 1 if the hold was revoked, even if it stays valid until its lease ends and therefore counts as recalled. */
+LOCKD_PUBLIC int lockd_hold_is_revoked(struct lockd_hold *hold);
+
 /* Downgrades an exclusive lock to shared mode. The hold gets a new, greater fencing token. To upgrade again, release
  * the lock and acquire it. Returns NOT_HOLDER unless the hold consists of a single exclusive lock. After DEADLINE,
  * the downgrade continues, and repeating the call waits for its result. */

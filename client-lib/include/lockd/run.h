@@ -42,12 +42,13 @@ struct lockd_run_options {
 	/* How long the locks stay unavailable if the lease expires, or if a job with once_per_ms loses a lock. */
 	uint32_t lock_delay_ms;
 	uint32_t max_hold_ms; /* LOCKD_SIGNAL_RECALLED fires when all locks have been held this long; 0: never */
-	/* How long the cluster may take to open a session, to answer a try, and to confirm the release or the end of
-	 * the wait. 0: between 1 and 24 s, depending on the request. A longer wait still outlasts outages. */
+	/* How long the cluster may take to open the first session, to answer a try, and to confirm the release or the
+	 * end of the wait. 0: from 1 to 5 s, depending on the request. A longer wait still outlasts outages. */
 	uint32_t timeout_ms;
-	/* Nonzero: an asynchronous call also reports LOCKD_RUN_WAITING and LOCKD_RUN_RETRYING, and writes nothing to
+	/* Nonzero: an asynchronous call also reports the events from LOCKD_RUN_WAITING on, and writes nothing to
 	 * standard error. */
 	unsigned progress;
+	uint32_t release_timeout_ms; /* replaces timeout_ms for the release, which never waits beyond the lease */
 };
 
 /* Runs on the caller's thread and may block. It passes lockd_hold_token() to the protected resource, and stops when
@@ -88,6 +89,7 @@ enum lockd_run_event_kind {
 	/* With `progress`: an attempt has failed or the lock was lost, and lockd_last_error() has the cause. The next
 	 * attempt begins after the callback. */
 	LOCKD_RUN_RETRYING = 5,
+	LOCKD_RUN_SESSION_STATE = 6, /* With `progress`: the session's state has changed, or its lease has run out. */
 };
 
 /* Valid during the callback. Members that do not apply are 0. Later versions may append members. */
@@ -96,14 +98,15 @@ struct lockd_run_event {
 	struct lockd_call *call;
 	/* GRANTED and STOP. It stays valid until the program ends the hold or closes the client. */
 	struct lockd_hold *hold;
-	/* GRANTED and STOP: valid as long as `hold`. WAITING: valid during the callback. The program may query it and
+	/* Valid as long as `hold`, and without one during the callback. The program may query the session and
 	 * change its margin and values, but must not close it or acquire locks in it. */
 	struct lockd_session *session;
-	enum lockd_signal signal; /* STOP: the reason */
+	enum lockd_signal signal; /* STOP: the reason. RETRYING: REVOKED if an operator has ended the session */
 	enum lockd_status status; /* ENDED: what the blocking call would return. RETRYING: the failure */
 	/* ENDED: the result of the release, or of leaving the queue. After DEADLINE, UNREACHABLE or SESSION_EXPIRED,
 	 * the lock or the place in the queue may remain until the session expires. */
 	enum lockd_status release_status;
+	const char *error; /* the cause of `status`, for people; NULL if that is OK */
 };
 
 /* Runs like every callback: in lockd_dispatch() or on the client's callback thread. It must not block. */
@@ -129,6 +132,7 @@ enum lockd_end {
 	/* The work has stopped: release the lock and campaign again, unless the call was cancelled. For
 	 * lockd_run_async(), it is the same as LOCKD_END_DONE. */
 	LOCKD_END_AGAIN = 3,
+	LOCKD_END_ABANDON = 4, /* Like LOCKD_END_CANCEL, but the call awaits no confirmation from the cluster. */
 };
 
 /* Ends the wait or the hold. Any thread or callback may call it until the callback for LOCKD_RUN_ENDED returns. It does
@@ -137,6 +141,10 @@ enum lockd_end {
  * Answer each LOCKD_RUN_GRANTED with one LOCKD_END_DONE or LOCKD_END_AGAIN. Without a hold, these two return MISUSE. A
  * nonzero `cooldown_ms` starts a cooldown at the release, in place of that of once_per_ms. */
 LOCKD_PUBLIC enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how, uint32_t cooldown_ms);
+
+/* Returns the fencing token from LOCKD_RUN_GRANTED until the hold has a signal or is ended, and otherwise 0, also for a
+ * NULL call. It reads the clock and does not block, so call it before each use of the protected resource. */
+LOCKD_PUBLIC uint64_t lockd_run_token(struct lockd_call *call);
 
 #ifdef __cplusplus
 }

@@ -82,7 +82,7 @@ static void finish(void *arg) {
 	lockd__driver_lock(call->client);
 	if (call->state == LOCKD__HOLDING)
 		lockd__campaign_stop(call, false, 0);
-	lockd__campaign_cancel(call);
+	lockd__campaign_cancel(call, false);
 	for (lockd__campaign_advance(call); call->state != LOCKD__ENDED; lockd__campaign_advance(call))
 		lockd__driver_wait(call->client, &call->changed, call->until_us);
 	lockd__nesting_leave(&run->shared_call);

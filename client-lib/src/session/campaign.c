@@ -7,6 +7,7 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lock.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -22,6 +23,10 @@ enum {
 };
 
 static int64_t timeout_us(const struct lockd_call *call, uint32_t default_ms) {
+	if (call->is_abandoned)
+		return 0;
+	if (call->state == LOCKD__STOPPED && call->options.release_timeout_ms)
+		return (int64_t)call->options.release_timeout_ms * 1000;
 	return (int64_t)(call->options.timeout_ms ? call->options.timeout_ms : default_ms) * 1000;
 }
 
@@ -177,6 +182,8 @@ static void fail_attempt(struct lockd_call *call, enum lockd_status status) {
 	/* A request for several locks holds some while it waits. The cluster does not report which. */
 	if (status == LOCKD_SESSION_EXPIRED && call->with.n_names > 1)
 		find_loss(call, LOCKD_SIGNAL_LOST);
+	if (status == LOCKD_SESSION_EXPIRED && lockd__loss_is_early(lockd__loss_find(attempt->session)))
+		attempt->signal = LOCKD_SIGNAL_REVOKED;
 	/* An operator who has ended the session before this call did not mean this call. */
 	if (status == LOCKD_CANCELLED && attempt->is_reused && call->with.n_names == 1 &&
 	    waited_us < LOCKD__REUSE_US_MAX)
@@ -264,7 +271,7 @@ static void begin_attempt(struct lockd_call *call) {
 	attempt->session->run.margin_ms = call->options.margin_ms;
 	attempt->session->run.reuse_end_us = lockd__idle_sessions_reuse_end_us(options.ttl_ms);
 	enter(call, LOCKD__OPENING, MIN(lockd__clock_us() + call->open_us, call->deadline_us));
-	if (call->open_us < OPEN_US_MAX && call->options.timeout_ms == 0)
+	if (call->open_us < OPEN_US_MAX)
 		call->open_us *= 2;
 	submit(call, request);
 }
@@ -451,10 +458,28 @@ void lockd__campaign_wake(struct lockd_call *call) {
 		lockd__driver_signal(&call->changed);
 }
 
-void lockd__campaign_cancel(struct lockd_call *call) {
+void lockd__campaign_cancel(struct lockd_call *call, bool abandons) {
 	static const struct lockd_canceller cancelled = {1};
 
 	call->options.canceller = (struct lockd_canceller *)&cancelled;
+	call->is_abandoned |= abandons;
+	if (abandons && (call->state == LOCKD__RELEASING || call->state == LOCKD__CLOSING))
+		call->until_us = 0;
+}
+
+/* A waiter that keeps its place stays in JEOPARDY when its lease runs out. */
+static enum lockd_session_state find_session_state(const struct lockd_call *call) {
+	const struct lockd_session *session = call->attempt.session;
+
+	return lockd__clock_us() < lockd__session_lease_us(session) ? session->told : LOCKD_EXPIRED;
+}
+
+static enum lockd_run_event_kind find_progress(const struct lockd_call *call) {
+	if (!call->options.progress)
+		return 0;
+	if (call->state == LOCKD__ACQUIRING && !call->attempt.is_waiting_told)
+		return LOCKD_RUN_WAITING;
+	return find_session_state(call) != call->attempt.told_state ? LOCKD_RUN_SESSION_STATE : 0;
 }
 
 /* Returns 0 if there is none. */
@@ -462,9 +487,10 @@ static enum lockd_run_event_kind find_event(const struct lockd_call *call) {
 	if (call->is_retry_due)
 		return LOCKD_RUN_RETRYING;
 	switch (call->state) {
-	case LOCKD__ACQUIRING: return call->options.progress && !call->attempt.is_waiting_told ? LOCKD_RUN_WAITING : 0;
+	case LOCKD__ACQUIRING: return find_progress(call);
 	case LOCKD__GRANTED: return LOCKD_RUN_GRANTED;
-	case LOCKD__HOLDING: return call->attempt.hold->signal.value > call->attempt.signal ? LOCKD_RUN_STOP : 0;
+	case LOCKD__HOLDING:
+		return call->attempt.hold->signal.value > call->attempt.signal ? LOCKD_RUN_STOP : find_progress(call);
 	case LOCKD__ENDED: return LOCKD_RUN_ENDED;
 	default: return 0;
 	}
@@ -494,6 +520,21 @@ static void warn_of_loss(struct lockd_call *call) {
 	lockd__driver_lock(call->client);
 }
 
+/* Other calls can replace the client's error at any time, so the event gets a copy. */
+static const char *publish_error(struct lockd_call *call) {
+	struct lockd_client *client = call->client;
+	const char *cause = has_loss(call) ? client->error : lockd_status_text(call->status);
+	char *text = client->calls.error;
+
+	publish_loss(call);
+	if (!call->fn || call->status == LOCKD_OK)
+		return NULL;
+	(void)snprintf(text, sizeof client->calls.error, "%s", cause);
+	if (is_outage(call->status))
+		lockd__client_describe_nodes(client, text, sizeof client->calls.error, strlen(text));
+	return text;
+}
+
 bool lockd__campaign_take_event(struct lockd_call *call, struct lockd_run_event *ret) {
 	struct lockd__attempt *attempt = &call->attempt;
 
@@ -504,11 +545,14 @@ bool lockd__campaign_take_event(struct lockd_call *call, struct lockd_run_event 
 	if (ret->kind == LOCKD_RUN_RETRYING || ret->kind == LOCKD_RUN_ENDED) {
 		ret->status = call->status;
 		ret->release_status = ret->kind == LOCKD_RUN_ENDED ? call->release_status : LOCKD_OK;
-		publish_loss(call);
+		ret->signal = ret->kind == LOCKD_RUN_RETRYING ? attempt->signal : LOCKD_SIGNAL_NONE;
+		ret->error = publish_error(call);
 		return true;
 	}
 	if (ret->kind == LOCKD_RUN_WAITING) {
 		attempt->is_waiting_told = true;
+	} else if (ret->kind == LOCKD_RUN_SESSION_STATE) {
+		attempt->told_state = find_session_state(call);
 	} else if (ret->kind == LOCKD_RUN_GRANTED) {
 		attempt->has_started = true;
 		attempt->hold->default_name = call->name;

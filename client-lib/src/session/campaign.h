@@ -32,7 +32,7 @@ struct lockd_call {
 	struct lockd_run_options options; /* `more_names` and `value` are not used after `with` has been built */
 	struct lockd_with with;
 	const char *names[LIMIT_NAMES_MAX]; /* of `with`, sorted */
-	bool leads;
+	bool leads, is_abandoned;
 	int64_t wait_end_us; /* when the call leaves the queue */
 	int64_t deadline_us; /* when it stops waiting for the cluster */
 
@@ -57,6 +57,7 @@ struct lockd_call {
 		bool is_reused, had_idle_sessions, is_waiting_told;
 		bool has_started;         /* the program has received the hold */
 		enum lockd_signal signal; /* that the program was told, and from STOPPED on, the last one */
+		enum lockd_session_state told_state;
 		bool repeats, is_nowait;
 		uint32_t cooldown_ms;
 		unsigned n_releases; /* unconfirmed */
@@ -87,7 +88,7 @@ bool lockd__campaign_has_event(const struct lockd_call *call);
 /* Advances the call and returns its next event, if there is one. Releases the mutex if it writes a warning. */
 bool lockd__campaign_take_event(struct lockd_call *call, struct lockd_run_event *ret);
 
-void lockd__campaign_cancel(struct lockd_call *call);
+void lockd__campaign_cancel(struct lockd_call *call, bool abandons);
 /* Call in HOLDING, when the program's work has stopped. A `cooldown_ms` of 0 selects that of once_per_ms. */
 void lockd__campaign_stop(struct lockd_call *call, bool repeats, uint32_t cooldown_ms);
 

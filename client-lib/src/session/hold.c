@@ -384,17 +384,24 @@ const char *lockd_hold_name(struct lockd_hold *hold, size_t i) {
 	return lock ? lock->name : NULL;
 }
 
-uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
+uint64_t lockd__hold_token(struct lockd_hold *hold, const char *name) {
 	uint64_t token = 0;
 
-	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
-		return 0;
 	if (!name && !(name = hold->default_name))
 		token = lock_at(hold, 0)->token;
 	for (const struct lockd_hold *h = hold; h && name; h = h->next_stage)
 		for (size_t i = 0; i < h->n && token == 0; i++)
 			if (strcmp(h->locks[i].name, name) == 0)
 				token = h->locks[i].token;
+	return token;
+}
+
+uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
+	uint64_t token;
+
+	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
+		return 0;
+	token = lockd__hold_token(hold, name);
 	lockd__client_leave(hold->client);
 	return token;
 }

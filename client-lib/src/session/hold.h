@@ -44,13 +44,13 @@ struct lockd_hold {
 	const char *default_name; /* the argument of lockd_run() or lockd_lead(), or NULL */
 	bool keep, shared;
 	bool idle;
-	bool nowait;      /* LOCKD_RELEASE_NOWAIT, in every stage */
-	bool no_cooldown; /* LOCKD_RELEASE_NO_COOLDOWN */
-	bool in_doubt;    /* a request may have changed the grant, so the lock must not be cached again */
-	bool staged;      /* the cluster starts max-hold when it is told that all stages are held */
-	bool wanted, taken;
-	bool use_reported;                              /* the cluster has been told that the cached lock is in use */
-	uint64_t last;                                  /* cached lock: last token of the current range */
+	bool nowait;                /* LOCKD_RELEASE_NOWAIT, in every stage */
+	bool no_cooldown;           /* LOCKD_RELEASE_NO_COOLDOWN */
+	bool in_doubt;              /* a request may have changed the grant, so the lock must not be cached again */
+	bool staged;                /* the cluster starts max-hold when it is told that all stages are held */
+	bool wanted, taken, seized; /* seized: of the first stage; a recall has blocked the renewal */
+	bool use_reported;          /* the cluster has been told that the cached lock is in use */
+	uint64_t last;              /* cached lock: last token of the current range */
 	uint64_t token_ranges[LOCKD__TOKEN_RANGES_MAX]; /* first tokens of the following ranges, ascending */
 	unsigned n_token_ranges, ranges_requested;
 	unsigned ranges_target; /* for the sum of those two */
@@ -128,6 +128,7 @@ void lockd__hold_record_recall(struct lockd_hold *hold, enum lockd_recall recall
 bool lockd__hold_notify(struct lockd_session *session, uint64_t sequence, enum lockd_recall kind);
 /* Abandons the session if the program has a revoked hold that it does not watch. */
 void lockd__holds_report_unwatched(struct lockd_session *whole);
+uint64_t lockd__hold_token(struct lockd_hold *hold, const char *name);
 /* Returns 0, LOCKD_WANTED or LOCKD_TAKEN, for all stages together. */
 int lockd__hold_get_recall(const struct lockd_hold *hold);
 /* The two steps of a listing (recall_subscription.h): for each page, and after the last one. */

@@ -178,3 +178,13 @@ int lockd_hold_recall(struct lockd_hold *hold) {
 	lockd__client_leave(hold->client);
 	return recall;
 }
+
+int lockd_hold_is_revoked(struct lockd_hold *hold) {
+	bool is_revoked;
+
+	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
+		return 0;
+	is_revoked = hold->seized || lockd__hold_get_recall(hold) == LOCKD_TAKEN;
+	lockd__client_leave(hold->client);
+	return is_revoked;
+}

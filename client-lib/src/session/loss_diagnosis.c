@@ -101,6 +101,10 @@ void lockd__loss_publish(struct lockd_client *client, const char *name, struct l
 		 client->error, sizeof client->error);
 }
 
+bool lockd__loss_is_early(struct lockd__loss loss) {
+	return loss.cause && begins_with(loss.cause, LOCKD__ENDED_EARLY);
+}
+
 void lockd_session_last_error(struct lockd_session *session, char *text, size_t n) {
 	char details[LOCKD__REFUSAL_BYTES_MAX] = "";
 	struct lockd__loss loss = {0};

@@ -35,6 +35,7 @@ void lockd__loss_note_pause(struct lockd__pauses *pauses, int64_t now_us);
 void lockd__loss_record(struct lockd_session *part, int64_t now_us);
 
 struct lockd__loss lockd__loss_find(struct lockd_session *whole);
+bool lockd__loss_is_early(struct lockd__loss loss);
 
 /* Makes lockd_last_error() report the loss of the lock `name`. */
 void lockd__loss_publish(struct lockd_client *client, const char *name, struct lockd__loss loss);

@@ -210,10 +210,12 @@ bool lockd__attend_answered(struct lockd_client *client, struct lockd__connectio
 }
 
 /* The program cannot release a lock of a multi-lock request that still waits, so its whole session would expire. */
-static void cancel_incomplete(struct lockd_session *session, uint64_t sequence) {
+static void note_seizure(struct lockd_session *session, uint64_t sequence) {
 	const struct lockd_hold *hold = lockd__hold_of(session, sequence);
 	struct lockd__request *request = hold ? hold->request : lockd__window_find(&session->window, sequence);
 
+	if (hold && hold->first)
+		hold->first->seized = true;
 	if (request && request->kind == LOCKD__ACQUIRE && request->as.acquire.hold &&
 	    (request->as.acquire.stages || request->as.acquire.hold->n > 1))
 		lockd__request_cancel(session->client, request);
@@ -227,7 +229,7 @@ bool lockd__attend_event(struct lockd_client *client, uint64_t frame_id, const C
 	if (!session)
 		return false;
 	if (event->seized && !session->closing)
-		cancel_incomplete(session, event->sequence);
+		note_seizure(session, event->sequence);
 	if (session->closing || lockd__hold_notify(session, event->sequence, recall) ||
 	    lockd__grant_notify(session, event, recall))
 		return true;

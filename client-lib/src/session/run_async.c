@@ -182,15 +182,15 @@ enum lockd_status lockd_lead_async(struct lockd_client *client, const char *name
 
 enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how, uint32_t cooldown_ms) {
 	bool is_valid =
-		call && how >= LOCKD_END_CANCEL && how <= LOCKD_END_AGAIN && cooldown_ms <= LIMIT_COOLDOWN_MS_MAX;
+		call && how >= LOCKD_END_CANCEL && how <= LOCKD_END_ABANDON && cooldown_ms <= LIMIT_COOLDOWN_MS_MAX;
 	enum lockd_status status = is_valid ? lockd__client_enter(call->client) : LOCKD_MISUSE;
 	struct lockd_client *client;
 
 	if (status != LOCKD_OK)
 		return status;
 	client = call->client;
-	if (how == LOCKD_END_CANCEL)
-		lockd__campaign_cancel(call);
+	if (how == LOCKD_END_CANCEL || how == LOCKD_END_ABANDON)
+		lockd__campaign_cancel(call, how == LOCKD_END_ABANDON);
 	else if (call->state == LOCKD__HOLDING)
 		lockd__campaign_stop(call, how == LOCKD_END_AGAIN, cooldown_ms);
 	else
@@ -198,4 +198,15 @@ enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how, uin
 	advance(call);
 	lockd__client_leave(client);
 	return status;
+}
+
+uint64_t lockd_run_token(struct lockd_call *call) {
+	uint64_t token = 0;
+
+	if (!call || lockd__client_enter(call->client) != LOCKD_OK)
+		return 0;
+	if (call->state == LOCKD__HOLDING && lockd__signal_update(call->attempt.hold) == LOCKD_SIGNAL_NONE)
+		token = lockd__hold_token(call->attempt.hold, NULL);
+	lockd__client_leave(call->client);
+	return token;
 }

@@ -17,6 +17,7 @@ struct lockd__calls {
 	TAILQ_HEAD(, lockd_call) due;                   /* those that have an event */
 	struct lockd_call *running;                     /* whose callback is running, or NULL */
 	bool is_draining;                               /* lockd_close() has begun */
+	char error[512];                                /* of the running call's event */
 };
 
 void lockd__calls_wake(struct lockd_call *call);

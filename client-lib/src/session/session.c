@@ -3,6 +3,7 @@
 #include "api/slot.h"
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/session/campaign.h"
 #include "client-lib/src/session/resumption.h"
 
 #include "api/text.h"
@@ -162,6 +163,8 @@ static void tell(struct lockd_session *whole) {
 	enum lockd_session_state state = state_of_all(whole);
 	struct lockd_client *client = whole->client;
 
+	if (whole->run.call && whole->run.call->options.progress)
+		lockd__campaign_wake(whole->run.call);
 	if (state == whole->told || lockd__session_is_closed(whole) || whole->awaited)
 		return;
 	whole->told = state;

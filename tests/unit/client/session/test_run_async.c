@@ -16,7 +16,7 @@ static struct lockd_client *client;
 static struct lockd_call *call;
 static struct lockd_run_options options;
 static struct lockd_run_event last;
-static char events[LOG_BYTES];   /* G, S, E, W and R, for the kinds */
+static char events[LOG_BYTES];   /* G, S, E, W, R and J, for the kinds */
 static char requests[LOG_BYTES]; /* t for Take, g for Give, c for Close */
 static enum lockd_status take_status;
 static uint32_t cooldown_ms; /* of the last Give */
@@ -54,7 +54,7 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 }
 
 static void on_event(void *, const struct lockd_run_event *event) {
-	append(events, " GSEWR"[event->kind]);
+	append(events, " GSEWRJ"[event->kind]);
 	last = *event;
 	if (reaction)
 		reaction(event);
@@ -318,6 +318,50 @@ static void test_run_async__try_ends_at_its_timeout(void **) {
 	}
 }
 
+static void test_run_async__token_is_valid_only_while_the_program_may_work(void **) {
+	assert_int_equal(lockd_run_token(NULL), 0);
+	lead();
+	pass_without_callbacks(STEP_MS);
+	assert_int_equal(lockd_run_token(call), 0);
+	pass(STEP_MS);
+	assert_int_equal(lockd_run_token(call), 1);
+	end(LOCKD_END_AGAIN);
+	assert_int_equal(lockd_run_token(call), 0);
+	pass(STEP_MS);
+	assert_int_equal(lockd_run_token(call), 1);
+	virtual_pause(TTL_MS);
+	assert_int_equal(lockd_run_token(call), 0);
+	assert_string_equal(events, "GG");
+}
+
+static void test_run_async__reports_jeopardy_and_its_end(void **) {
+	options.progress = 1;
+	lead();
+	pass(STEP_MS);
+	assert_int_equal(last.kind, LOCKD_RUN_GRANTED);
+	set_nodes(VIRTUAL_STOPPED);
+	pass(TTL_MS * 6 / 10);
+	assert_int_equal(last.kind, LOCKD_RUN_SESSION_STATE);
+	assert_int_equal(lockd_session_get_state(last.session), LOCKD_JEOPARDY);
+	set_nodes(VIRTUAL_UP);
+	pass(TTL_MS);
+	assert_string_equal(strchr(events, 'G'), "GJJ");
+}
+
+static void test_run_async__release_waits_for_its_timeout_unless_abandoned(void **) {
+	options.timeout_ms = 1000;
+	options.release_timeout_ms = UINT32_MAX;
+	become_leader();
+	set_nodes(VIRTUAL_VANISHED);
+	end(LOCKD_END_DONE);
+	pass(TTL_MS * 7 / 10);
+	expect("", "");
+	end(LOCKD_END_ABANDON);
+	pass(1);
+	expect("E", "");
+	assert_int_equal(last.release_status, LOCKD_DEADLINE);
+}
+
 static void end_and_use_hold(const struct lockd_run_event *event) {
 	assert_int_equal(lockd_run_end(event->call, event->hold ? LOCKD_END_DONE : LOCKD_END_CANCEL, 0), LOCKD_OK);
 	if (event->hold)
@@ -376,6 +420,9 @@ int main(void) {
 		TEST(test_run_async__cancellation_releases_an_unreported_grant_without_a_callback),
 		TEST(test_run_async__cancellation_ends_a_wait_within_a_second_of_an_outage),
 		TEST(test_run_async__try_ends_at_its_timeout),
+		TEST(test_run_async__token_is_valid_only_while_the_program_may_work),
+		TEST(test_run_async__reports_jeopardy_and_its_end),
+		TEST(test_run_async__release_waits_for_its_timeout_unless_abandoned),
 		TEST(test_run_async__reuses_a_session_and_can_be_ended_in_its_callback),
 		TEST(test_run_async__close_completes_a_release),
 		TEST(test_run_async__close_withdraws_a_waiter),
