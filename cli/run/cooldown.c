@@ -10,7 +10,8 @@
 struct attempt {
 	struct cooldown *cooldown;
 	int64_t period_end_ms, give_up_ms;
-	int64_t warn_ms;    /* when to report that the cluster is not responding; INT64_MAX after that */
+	int64_t warn_ms; /* when to report that the cluster is not responding; INT64_MAX after that */
+	bool has_given_up;
 	uint64_t own_token; /* of the latest grant that served only to start the cooldown */
 };
 
@@ -24,45 +25,42 @@ static void warn(struct attempt *attempt, int64_t now_ms) {
 	attempt->warn_ms = INT64_MAX;
 }
 
-/* `started` is the status of the call that is to complete. The result is DEADLINE if lockctl gives up. */
-static struct async_result await_call(struct attempt *attempt, enum lockd_status started) {
+/* Waits for the end of the call, or also for its grant. Both statuses are DEADLINE if lockctl gives up. */
+static struct lock_progress await_call(struct attempt *attempt, bool awaits_grant) {
 	struct cooldown *cooldown = attempt->cooldown;
-	struct async_result result = {.status = started};
+	struct lock_progress progress;
 
-	while (started == LOCKD_OK && !async_call_take(cooldown->call, &result)) {
+	while (!(progress = lock_call_poll(cooldown->call)).has_ended && !(awaits_grant && progress.hold)) {
 		int64_t now_ms = clock_ms(), until_ms;
 
 		cooldown->signal = signals_next_end(cooldown->signals);
-		if (cooldown->signal || now_ms >= attempt->give_up_ms || is_shut_out(cooldown->client))
-			return (struct async_result){.status = LOCKD_DEADLINE};
+		attempt->has_given_up =
+			cooldown->signal || now_ms >= attempt->give_up_ms || is_shut_out(cooldown->client);
+		if (attempt->has_given_up)
+			return (struct lock_progress){.status = LOCKD_DEADLINE, .release_status = LOCKD_DEADLINE};
 		if (now_ms >= attempt->warn_ms)
 			warn(attempt, now_ms);
 		until_ms = attempt->warn_ms < attempt->give_up_ms ? attempt->warn_ms : attempt->give_up_ms;
 		signals_wait(cooldown->signals, cooldown->call->wake_fd,
 			     until_ms - now_ms < REJECTION_CHECK_MS ? until_ms - now_ms : REJECTION_CHECK_MS);
 	}
-	return result;
+	return progress;
 }
 
 /* After a job that outlasted the period, the cooldown is 1 ms. That still dismisses the waiters, which would otherwise
  * each run the job in turn. */
-static enum lockd_status release(struct attempt *attempt, struct lockd_hold *hold) {
+static enum lockd_status release(struct attempt *attempt) {
 	int64_t left_ms = attempt->period_end_ms - clock_ms();
-	enum lockd_status started = lockd_hold_release_async_with(hold, left_ms > 0 ? (uint32_t)left_ms : 1,
-								  async_call_on_grant, attempt->cooldown->call);
 
-	return await_call(attempt, started).status;
+	lock_call_end(attempt->cooldown->call, left_ms > 0 ? (uint32_t)left_ms : 1);
+	return await_call(attempt, false).release_status;
 }
 
-static struct async_result acquire(struct attempt *attempt, unsigned flags, int64_t wait_ms) {
+static struct lock_progress acquire(struct attempt *attempt, unsigned flags, int64_t wait_ms) {
 	struct cooldown *cooldown = attempt->cooldown;
-	struct lockd_with request = cooldown->request;
 
-	request.flags = flags;
-	request.wait_ms = wait_ms < INT_MAX ? (int)wait_ms : INT_MAX;
-	request.on_recall = NULL;
-	return await_call(attempt, lockd_acquire_with_async(cooldown->session, &request, async_call_on_hold,
-							    cooldown->call, NULL));
+	lock_call_start(cooldown->call, cooldown->client, flags, wait_ms < INT_MAX ? (int)wait_ms : INT_MAX);
+	return await_call(attempt, true);
 }
 
 /* Returns true if the lock is unavailable for the rest of the period. A lock-delay can end earlier. */
@@ -72,11 +70,12 @@ static bool is_period_covered(const struct attempt *attempt) {
 	struct lockd_views *views;
 	bool covered;
 
-	if (cooldown->request.delay_ms == 0)
+	if (cooldown->arguments->delay_ms == 0)
 		return true;
-	if (lockd_look(cooldown->client, cooldown->request.names[0], NULL, cooldown->arguments->timeout_ms, &views))
+	if (lockd_look(cooldown->client, cooldown->arguments->operands[0], NULL, cooldown->arguments->timeout_ms,
+		       &views))
 		return false;
-	covered = views->n > 0 && (views->views[0]->rest_ms != cooldown->request.delay_ms ||
+	covered = views->n > 0 && (views->views[0]->rest_ms != (uint32_t)cooldown->arguments->delay_ms ||
 				   asked_ms + views->views[0]->rest_left_ms >= attempt->period_end_ms);
 	lockd_views_free(views);
 	return covered;
@@ -87,24 +86,16 @@ static bool is_period_covered(const struct attempt *attempt) {
 static enum lockd_status release_in_new_session(struct attempt *attempt) {
 	struct cooldown *cooldown = attempt->cooldown;
 	int timeout_ms = cooldown->arguments->timeout_ms;
-	struct async_result result;
+	struct lock_progress result = acquire(attempt, LOCKD_UNLESS_COOLDOWN, timeout_ms);
 
-	(void)lockd_session_close(cooldown->session, 0); /* continues in the background */
-	result = await_call(attempt, lockd_session_open_async(cooldown->client, &cooldown->session_options,
-							      async_call_on_session, cooldown->call));
-	cooldown->session = result.session;
-	if (result.status)
-		return result.status;
-
-	result = acquire(attempt, LOCKD_UNLESS_COOLDOWN, timeout_ms);
 	if (result.status == LOCKD_COOLDOWN && is_period_covered(attempt))
 		return LOCKD_OK;
 	if (result.status == LOCKD_COOLDOWN)
-		result = acquire(attempt, 0, (int64_t)cooldown->request.delay_ms + timeout_ms);
+		result = acquire(attempt, 0, (int64_t)cooldown->arguments->delay_ms + timeout_ms);
 	if (result.status)
 		return result.status;
-	attempt->own_token = lockd_hold_token(result.hold, cooldown->request.names[0]);
-	return release(attempt, result.hold);
+	attempt->own_token = lockd_hold_token(result.hold, cooldown->arguments->operands[0]);
+	return release(attempt);
 }
 
 /* Returns true if the history shows a grant to another client after the one with `token`. */
@@ -113,7 +104,7 @@ static bool was_granted_again(const struct attempt *attempt, uint64_t token) {
 	struct lockd_history *history;
 	bool found = false;
 
-	if (lockd_get_history(cooldown->client, cooldown->request.names[0], 0, cooldown->arguments->timeout_ms,
+	if (lockd_get_history(cooldown->client, cooldown->arguments->operands[0], 0, cooldown->arguments->timeout_ms,
 			      &history))
 		return false;
 	for (size_t i = 0; i < history->n && !found; i++) {
@@ -126,9 +117,10 @@ static bool was_granted_again(const struct attempt *attempt, uint64_t token) {
 }
 
 /* A lockctl that was told to terminate must do so soon. An explicit --timeout does not give up a valid lease. */
-static int64_t find_give_up_ms(const struct cooldown *cooldown, int64_t now_ms, int64_t period_end_ms) {
+static int64_t find_give_up_ms(const struct cooldown *cooldown, struct lockd_hold *hold, int64_t period_end_ms) {
+	int64_t now_ms = clock_ms();
 	int64_t end_ms = now_ms + cooldown->arguments->timeout_ms;
-	int64_t lease_end_ms = now_ms + lockd_session_remaining_ms(cooldown->session);
+	int64_t lease_end_ms = now_ms + lockd_hold_remaining_ms(hold);
 
 	if (cooldown->signals->terminating)
 		return end_ms;
@@ -142,28 +134,22 @@ static void report_revocation(const char *verb, const char *subject) {
 	       verb, subject);
 }
 
-bool cooldown_omit(const struct arguments *arguments, const char *subject, struct lockd_hold **hold, bool lost) {
-	if (!lost && lockd_hold_signal(*hold) != LOCKD_SIGNAL_REVOKED)
-		return false;
-	if (!lost)
-		report_revocation(arguments->verb->name, subject);
-	/* If the cluster still has the session, closing it would skip the lock-delay that its expiry starts. */
-	if (arguments->delay_ms > 0) {
-		(void)lockd_hold_release_async(*hold, arguments->delay_ms);
-		*hold = NULL;
-	}
-	return true;
+bool cooldown_is_omitted(const struct cooldown *cooldown, struct lockd_hold *hold, bool lost) {
+	const bool is_revoked = lockd_hold_signal(hold) == LOCKD_SIGNAL_REVOKED;
+
+	if (is_revoked && !lost)
+		report_revocation(cooldown->arguments->verb->name, cooldown->subject);
+	return lost || is_revoked;
 }
 
 /* The release outlasts an outage too, because an expiry would start the lock-delay and prevent the retry. */
 int cooldown_decline(struct cooldown *cooldown, struct lockd_hold *hold) {
-	const int64_t now_ms = clock_ms();
 	struct attempt attempt = {
-		.cooldown = cooldown, .give_up_ms = find_give_up_ms(cooldown, now_ms, now_ms), .warn_ms = INT64_MAX};
-	const enum lockd_status status =
-		await_call(&attempt, lockd_hold_release_async_with(hold, 0, async_call_on_grant, cooldown->call))
-			.status;
+		.cooldown = cooldown, .give_up_ms = find_give_up_ms(cooldown, hold, 0), .warn_ms = INT64_MAX};
+	enum lockd_status status;
 
+	lock_call_end(cooldown->call, 0);
+	status = await_call(&attempt, false).release_status;
 	if (status == LOCKD_OK || status == LOCKD_NOT_HOLDER)
 		return 0;
 	report("%s: %s: the release was not confirmed; another host can retry the job when the lease has expired%s",
@@ -175,21 +161,23 @@ int cooldown_decline(struct cooldown *cooldown, struct lockd_hold *hold) {
 int cooldown_start(struct cooldown *cooldown, struct lockd_hold *hold) {
 	const struct arguments *arguments = cooldown->arguments;
 	const char *verb = arguments->verb->name;
-	uint64_t token = lockd_hold_token(hold, cooldown->request.names[0]);
+	uint64_t token = lockd_hold_token(hold, cooldown->arguments->operands[0]);
 	int64_t now_ms = clock_ms(), period_end_ms = now_ms + arguments->once_per_ms - (int64_t)lockd_hold_age_ms(hold);
 	struct attempt attempt = {
 		.cooldown = cooldown,
 		.period_end_ms = period_end_ms,
-		.give_up_ms = find_give_up_ms(cooldown, now_ms, period_end_ms),
+		.give_up_ms = find_give_up_ms(cooldown, hold, period_end_ms),
 		.warn_ms = now_ms + arguments->timeout_ms,
 	};
-	enum lockd_status status = release(&attempt, hold);
-	bool expired = status == LOCKD_SESSION_EXPIRED;
+	enum lockd_status status = release(&attempt);
+	bool expired = false;
 	int r;
 
-	/* UNREACHABLE means that the lock's group had no leader for one TTL. */
-	while (status == LOCKD_SESSION_EXPIRED || status == LOCKD_UNREACHABLE)
+	/* The library gives up a release when the lease ends, and an acquire after its wait. */
+	while (exit_status_of(status) == EXIT_UNREACHABLE && status != LOCKD_BUSY && !attempt.has_given_up) {
+		expired = true;
 		status = release_in_new_session(&attempt);
+	}
 
 	if (status == LOCKD_WAIT_EXPIRED || (status == LOCKD_OK && expired && was_granted_again(&attempt, token))) {
 		report("%s: %s: another client acquired the lock before the cooldown started, so the job may have run "

@@ -7,24 +7,19 @@
 
 #include "cli/args/arguments.h"
 #include "cli/base/signals.h"
-#include "cli/run/async_call.h"
+#include "cli/run/lock_call.h"
 
 struct cooldown {
 	const struct arguments *arguments;
 	const char *subject; /* the lock, for messages */
 	struct lockd_client *client;
-	struct lockd_session_options session_options;
-	struct lockd_with request; /* the one that acquired the lock */
 	struct signals *signals;
-	struct async_call *call;
-
-	struct lockd_session *session; /* may be replaced, also by NULL; the caller closes it */
-	int signal;                    /* set to the signal that has ended the retries */
+	struct lock_call *call;
+	int signal; /* set to the signal that has ended the retries */
 };
 
-/* Returns true if the job gets no cooldown because it has lost a lock. The caller then closes the session. This
- * function may release the hold before that, and sets *hold to NULL if it does. */
-bool cooldown_omit(const struct arguments *arguments, const char *subject, struct lockd_hold **hold, bool lost);
+/* Returns true if the job gets no cooldown because it has lost a lock. */
+bool cooldown_is_omitted(const struct cooldown *cooldown, struct lockd_hold *hold, bool lost);
 
 /* Releases `hold` with the cooldown. Returns 0, or an exit status after reporting that the job may run again. */
 int cooldown_start(struct cooldown *cooldown, struct lockd_hold *hold);

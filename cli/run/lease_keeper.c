@@ -3,9 +3,20 @@
 
 #include "common/system/clock.h"
 
+#include <sys/eventfd.h>
+
 /* The cluster does not notify a lease of a recall or revocation, so renewals are frequent even with a long TTL. The
  * leader answers them from memory. */
 enum { INTERVAL_MS_MAX = 1000 };
+
+static void on_reply(void *user, enum lockd_status status, const struct lockd_lease *lease) {
+	struct lease_keeper *keeper = user;
+
+	keeper->reply_status = status;
+	keeper->reply = *lease;
+	keeper->has_reply = true;
+	(void)eventfd_write(keeper->wake_fd, 1); /* fails only if it is readable already */
+}
 
 static void renew(struct lease_keeper *keeper, unsigned flags, int timeout_ms) {
 	const struct lockd_lease_change renewal = {
@@ -15,8 +26,7 @@ static void renew(struct lease_keeper *keeper, unsigned flags, int timeout_ms) {
 		.flags = flags,
 		.request_id = keeper->request_id,
 	};
-	enum lockd_status status =
-		lockd_lease_update_async(keeper->client, &renewal, timeout_ms, async_call_on_lease, &keeper->call);
+	enum lockd_status status = lockd_lease_update_async(keeper->client, &renewal, timeout_ms, on_reply, keeper);
 
 	keeper->in_flight = status == LOCKD_OK;
 	if (!keeper->in_flight)
@@ -30,18 +40,16 @@ void lease_keeper_start(struct lease_keeper *keeper, int timeout_ms) {
 }
 
 bool lease_keeper_collect(struct lease_keeper *keeper) {
-	struct async_result result;
-
-	if (!keeper->in_flight || !async_call_take(&keeper->call, &result))
+	if (!keeper->in_flight || !atomic_exchange(&keeper->has_reply, false))
 		return !keeper->in_flight;
 	keeper->in_flight = false;
-	keeper->status = result.status;
-	switch (result.status) {
+	keeper->status = keeper->reply_status;
+	switch (keeper->status) {
 	case LOCKD_OK:
 		/* The end moves backwards if another process has shortened the TTL. */
-		keeper->end_ms = keeper->sent_ms + result.lease.lease_ms;
-		keeper->ttl_ms = result.lease.ttl_ms;
-		keeper->recalled = result.lease.recalled != 0;
+		keeper->end_ms = keeper->sent_ms + keeper->reply.lease_ms;
+		keeper->ttl_ms = keeper->reply.ttl_ms;
+		keeper->recalled = keeper->reply.recalled != 0;
 		break;
 	case LOCKD_NOT_HOLDER: keeper->end_ms = 0; break;
 	case LOCKD_RECALLED:

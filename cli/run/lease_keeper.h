@@ -4,7 +4,8 @@
 #ifndef CLI_RUN_LEASE_KEEPER_H
 #define CLI_RUN_LEASE_KEEPER_H
 
-#include "cli/run/async_call.h"
+#include <lockd/lease.h>
+#include <stdatomic.h>
 
 struct lease_keeper {
 	/* Set by the caller. */
@@ -12,7 +13,12 @@ struct lease_keeper {
 	const char *name;
 	uint64_t token;
 	const char *request_id; /* may be NULL unless the lease is shared */
-	struct async_call call;
+	int wake_fd;            /* an eventfd that becomes readable when a renewal completes */
+
+	/* The library's thread writes the reply, and then sets `has_reply`. */
+	enum lockd_status reply_status;
+	struct lockd_lease reply;
+	atomic_bool has_reply;
 
 	bool in_flight;
 	int64_t sent_ms;          /* when the latest renewal started, on clock_ms() */
@@ -31,7 +37,7 @@ void lease_keeper_start(struct lease_keeper *keeper, int timeout_ms);
 /* Takes the result of the renewal in flight. Returns false while that renewal has not completed. */
 bool lease_keeper_collect(struct lease_keeper *keeper);
 
-/* Collects a result, and starts the next renewal if it is due. Call again when call.wake_fd is readable, and after the
+/* Collects a result, and starts the next renewal if it is due. Call again when wake_fd is readable, and after the
  * returned number of milliseconds. */
 int64_t lease_keeper_step(struct lease_keeper *keeper);
 

@@ -55,15 +55,15 @@ static void say_stopping(struct lease *lease, enum ladder_cause cause) {
 		[LADDER_LOST] = "the lease is lost",
 	};
 	const char *command = lease->command;
+	const char *text = causes[cause == LADDER_EXPIRING && !command ? LADDER_LOST : cause];
 	char reason[512] = "";
 
 	lease->has_reported_loss = cause != LADDER_RECALLED && cause != LADDER_UNHEALTHY;
 	if (lease->has_reported_loss)
 		explain(lease, cause, reason, sizeof reason);
-	if (cause == LADDER_RECALLED && lease->keeper && lease->keeper->revoked)
-		cause = LADDER_REVOKED;
-	report("%s: %s: %s%s%s%s%s%s", lease->verb, lease->name,
-	       causes[cause == LADDER_EXPIRING && !command ? LADDER_LOST : cause], command ? ": stopping " : "",
+	if (cause == LADDER_RECALLED && (lease->keeper ? lease->keeper->revoked : lockd_hold_is_revoked(lease->held)))
+		text = "an administrator or an access rule revoked the lock";
+	report("%s: %s: %s%s%s%s%s%s", lease->verb, lease->name, text, command ? ": stopping " : "",
 	       command ? command : "", *reason ? " (" : "", reason, *reason ? ")" : "");
 }
 

@@ -413,7 +413,7 @@ static int renew_once(struct lease_keeper *keeper, struct signals *signals, int 
 
 	lease_keeper_start(keeper, timeout_ms);
 	while (!(signal = signals_next_end(signals)) && !lease_keeper_collect(keeper))
-		signals_wait(signals, keeper->call.wake_fd, -1);
+		signals_wait(signals, keeper->wake_fd, -1);
 	return signal;
 }
 
@@ -492,7 +492,7 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 		.keeper = keeper,
 		.token = keeper->token,
 	};
-	struct job job = {.arguments = arguments, .lease = &lease, .signals = signals, .wake_fd = keeper->call.wake_fd};
+	struct job job = {.arguments = arguments, .lease = &lease, .signals = signals, .wake_fd = keeper->wake_fd};
 	int r;
 
 	/* A renewal counts from its start, so one that has waited for an election leaves little of a short TTL. */
@@ -515,20 +515,15 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 	if (!lease.started || lease.ladder.stopping || *ret_signal)
 		return r;
 	last->client = keeper->client;
-	last->call.wake_fd = keeper->call.wake_fd;
+	last->wake_fd = keeper->wake_fd;
 	last->end_ms = keeper->end_ms;
 	return confirm_result(arguments, last, signals, r, ret_signal);
 }
 
 int verb_lease_run(const struct arguments *arguments) {
-	struct lease_keeper keeper = {.name = arguments->operands[0],
-				      .token = arguments->token,
-				      .request_id = arguments->request_id,
-				      .call.mutex = PTHREAD_MUTEX_INITIALIZER};
-	struct lease_keeper last = {.name = keeper.name,
-				    .token = keeper.token,
-				    .request_id = keeper.request_id,
-				    .call.mutex = PTHREAD_MUTEX_INITIALIZER};
+	struct lease_keeper keeper = {
+		.name = arguments->operands[0], .token = arguments->token, .request_id = arguments->request_id};
+	struct lease_keeper last = keeper;
 	struct signals signals = {0};
 	int r, end_signal = 0;
 
@@ -539,8 +534,8 @@ int verb_lease_run(const struct arguments *arguments) {
 	r = signals_block_for_lock(&signals);
 	if (r)
 		return r;
-	keeper.call.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (keeper.call.wake_fd < 0)
+	keeper.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (keeper.wake_fd < 0)
 		r = report_resource_error("create a file descriptor to wait for the lease", errno);
 	else
 		r = connection_open(arguments, &keeper.client);
@@ -548,8 +543,8 @@ int verb_lease_run(const struct arguments *arguments) {
 		r = run_under_lease(arguments, &keeper, &last, &signals, &end_signal);
 		lockd_close(keeper.client);
 	}
-	if (keeper.call.wake_fd >= 0)
-		(void)close(keeper.call.wake_fd);
+	if (keeper.wake_fd >= 0)
+		(void)close(keeper.wake_fd);
 	end_signal = signals_flush_reports(&signals, end_signal);
 	if (end_signal)
 		signals_die(end_signal);

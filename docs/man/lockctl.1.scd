@@ -1166,11 +1166,11 @@ which must reject tokens lower than the highest it has seen; _share/doc/lockd/fe
 
 ## Waiting during an outage
 
-If the cluster is down for longer than the TTL, the session of a waiting *lockctl* expires, and *lockctl* exits with
-status 69.
+If the cluster is down for longer than the TTL, a waiting *lockctl* exits with status 69.
 
 The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
-*lockctl* opens a new session and goes to the back of the queue.
+*lockctl* still has its place in the queue. If the cluster kept running and has ended the session, as when only this
+host was cut off, *lockctl* says so and goes to the back of the queue.
 
 With *--wait forever*, the time is never up, and the wait also continues after *session end*.
 
@@ -1338,7 +1338,8 @@ SIGTSTP (^Z)
 
 SIGCONT (*fg*, *bg*)
 	*lockctl* checks the lease, then resumes the command, or kills it if the lock was lost. If *lockctl* was waiting
-	for the lock and its session has expired, it goes to the back of the queue.
+	for the lock and its session has expired, it goes to the back of the queue. It cannot tell that expiry from
+	a *session end --now* if it was stopped for longer than its lease.
 
 SIGUSR1, SIGUSR2
 	The signal is forwarded to the command, or ignored if no command is running.

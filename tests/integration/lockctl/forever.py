@@ -39,6 +39,15 @@ def test_recalled_leader_queues_again():
     assert not cluster.is_held("turns")
 
 
+def test_stop_names_a_revocation():
+    for order, cause in ("recall", "the lock was recalled"), ("revoke", "revoked the lock"):
+        job = Lockctl("lock", "cause", "--ttl=10m", script=SERVICE)
+        job.await_lines("tokens")
+        cluster.lockctl(order, "cause")
+        job.expect_exit(79)
+        assert cause in job.errors() and job.errors().count("cause: ") == 1, job.errors()
+
+
 def test_max_hold_without_a_command():
     candidate = start("rounds", "--max-hold=50ms", script=None)
     assert len(set(candidate.await_lines("out", 3))) >= 3
@@ -103,12 +112,32 @@ def test_ended_session_is_replaced():
     stop(standby, leader)
 
 
+def test_stopped_waiter_notices_the_end_of_its_session():
+    """The sessions of the last two expire during the stop. Only the last was not ended, so it queues again."""
+    token = cluster.lockctl("lease", "acquire", "stopped", "--ttl=10m")
+    waiters = []
+    for ttl in "10m", "10s", "10s":
+        waiters.append(Lockctl("lock", "stopped", f"--ttl={ttl}", script="true"))
+        await_waiters("stopped", len(waiters))
+    sessions = [waiter["session"] for waiter in cluster.show("stopped")["waiters"]]
+    with frozen(*waiters):
+        cluster.lockctl("session", "end", "--now", sessions[0])
+        cluster.lockctl("session", "end", sessions[1])
+        await_waiters("stopped", 0)
+        cluster.lockctl("lease", "release", "stopped", token)
+    for waiter, status in zip(waiters, (69, 69, 0)):
+        waiter.expect_exit(status)
+    assert "lost its place in the queue" in waiters[2].errors(), waiters[2].errors()
+
+
 def test_outage():
     leader, standby = start_pair("outage", "--timeout=1s")
     blocker = Lockctl("lock", "blocked")
     blocker.await_lines("out")
     waiter = Lockctl("lock", "blocked", "--wait=forever", script="true")
     await_waiters("blocked", 1)
+    impatient = Lockctl("lock", "blocked", script="true")
+    await_waiters("blocked", 2)
     with killed(NODE):
         late = [Lockctl("lock", "late", "--wait=forever", script="true"), Lockctl("health", "--wait=forever"),
                 Lockctl("lease", "acquire", "late-lease", "--wait=forever"), start("late-election", script="true")]
@@ -116,9 +145,11 @@ def test_outage():
         standby.await_error("trying again")
         waiter.await_error("trying again")
         blocker.expect_exit(79)
+        impatient.expect_exit(69)
     eventually(lambda: len(leader.lines("tokens") + standby.lines("tokens")) >= 2, "no candidate serves again")
     for process in waiter, *late:
         process.expect_exit(0)
+    assert "lost its place in the queue" not in waiter.errors(), waiter.errors()
     stop(leader, standby)
 
 

@@ -28,9 +28,7 @@ cli_test(switchover)
 cli_test(wait_notice)
 target_link_options(test-cli-wait_notice PRIVATE -Wl,--wrap=isatty,--wrap=lockd_look,--wrap=report)
 cli_test(hold)
-target_link_options(test-cli-hold PRIVATE
-  -Wl,--wrap=clock_gettime,--wrap=lockd_acquire_with_async,--wrap=signals_pause
-  -Wl,--wrap=lockd_hold_recall,--wrap=report_queue_start)
+target_link_options(test-cli-hold PRIVATE -Wl,--wrap=lockd_hold_signal,--wrap=report_queue_start)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
 target_compile_definitions(test-cli-top PRIVATE _GNU_SOURCE)
@@ -41,7 +39,6 @@ target_compile_definitions(test-cli-process_sessions PRIVATE _GNU_SOURCE)
 
 unit_test(cli-environment_file test_environment_file.c ${PROJECT_SOURCE_DIR}/cli/setup/environment_file.c)
 
-unit_test(cli-lease_keeper test_lease_keeper.c ${PROJECT_SOURCE_DIR}/cli/run/lease_keeper.c
-  ${PROJECT_SOURCE_DIR}/cli/run/async_call.c LIBS Threads::Threads)
+unit_test(cli-lease_keeper test_lease_keeper.c ${PROJECT_SOURCE_DIR}/cli/run/lease_keeper.c)
 target_include_directories(test-cli-lease_keeper PRIVATE $<TARGET_PROPERTY:lockd-core,INTERFACE_INCLUDE_DIRECTORIES>)
 target_compile_definitions(test-cli-lease_keeper PRIVATE _GNU_SOURCE)

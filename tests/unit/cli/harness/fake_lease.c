@@ -67,3 +67,9 @@ enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *
 	(void)timeout_ms;
 	return LOCKD_TOO_OLD;
 }
+
+enum lockd_status lockd_set_async_timeout(struct lockd_client *client, int timeout_ms) {
+	(void)client;
+	(void)timeout_ms;
+	return LOCKD_OK;
+}

@@ -5,7 +5,7 @@
  *   FAKE_<CALL>   the status that the call returns, by name (FAKE_ACQUIRE=HELD); OPEN, SESSION, ACQUIRE, CLOSE, LIST,
  * SHOW, SESSIONS, NODES, OBSERVE, CHANGE, TRANSFER, BACKUP, CHECK. FAKE_AGAIN: a backup breaks off once. PENDING leaves
  * an acquire without an answer. FAKE_ERROR    what lockd_last_error() says. FAKE_FIFO     a FIFO; each line written to
- * it changes the session: "SAFE", "JEOPARDY ms-left", "EXPIRED", "GRANT". FAKE_LOG      a file to which each call
+ * it changes the session: "SAFE", "JEOPARDY ms-left", "EXPIRED", "ENDED", "GRANT". FAKE_LOG      a file to which each call
  * appends a line with its arguments. FAKE_PID the pid of the holder of shown locks; FAKE_HOST its host. FAKE_EVENTS
  * events of an observation: "leader:REVISION:TOKEN:VALUE vacant:REVISION gap:REVISION" FAKE_EMPTY    lists are empty.
  * FAKE_LOG_MARGIN  the log also gets the declared margin.
@@ -31,27 +31,31 @@
 #include <unistd.h>
 
 struct lockd_client {
-	int unused;
+	struct lockd_call *call; /* the latest */
 };
 
 struct lockd_hold {
-	const char *const *names;
-	size_t n_names;
+	const char *name;
 };
 
 struct lockd_session {
-	struct lockd_session_options options;
-	pthread_t thread;
-	bool has_thread;
-	int fifo, stop;
-
-	pthread_mutex_t mutex;
+	uint32_t ttl_ms;
 	enum lockd_session_state state;
 	int64_t deadline_ms;
-	lockd_hold_fn *done; /* of an acquire without an answer */
-	bool granted;        /* told before the acquire came */
-	struct lockd_hold hold;
+};
+
+/* Of lockd_run_async() or lockd_lead_async(). Its thread reports the events. */
+struct lockd_call {
+	struct lockd_run_options options;
+	const char *name;
+	int wait_ms;
+	lockd_run_event_fn *fn;
 	void *user;
+	pthread_t thread;
+	int stop;
+	bool is_granted;
+	struct lockd_session session;
+	struct lockd_hold hold;
 };
 
 struct lockd_observation {
@@ -124,7 +128,17 @@ enum lockd_status lockd_open_with(const struct lockd_access *options, struct loc
 	return status;
 }
 
+static void free_call(struct lockd_client *client) {
+	if (!client || !client->call)
+		return;
+	notify(client->call->stop);
+	pthread_join(client->call->thread, NULL);
+	close(client->call->stop);
+	free(client->call);
+}
+
 void lockd_close(struct lockd_client *client) {
+	free_call(client);
 	note("close");
 	free(client);
 }
@@ -154,108 +168,21 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 /* ---- Sessions -----------------------------------------------------------------------------------------------------
  */
 
-static void obey(struct lockd_session *session, const char *line) {
-	lockd_hold_fn *done = NULL;
-	long ms;
+static pthread_mutex_t session_mutex = PTHREAD_MUTEX_INITIALIZER;
 
-	pthread_mutex_lock(&session->mutex);
-	if (!strcmp(line, "SAFE")) {
-		session->state = LOCKD_SAFE;
-		session->deadline_ms = now_ms() + session->options.ttl_ms;
-	} else if (sscanf(line, "JEOPARDY %ld", &ms) == 1) {
-		session->state = LOCKD_JEOPARDY;
-		session->deadline_ms = now_ms() + ms;
-	} else if (!strcmp(line, "EXPIRED")) {
-		session->state = LOCKD_EXPIRED;
-		session->deadline_ms = 0;
-	} else {
-		assert(!strcmp(line, "GRANT"));
-		done = session->done;
-		session->granted = !done;
-		session->done = NULL;
-	}
-	pthread_mutex_unlock(&session->mutex);
-	if (done)
-		done(session->user, LOCKD_OK, &session->hold);
-	else
-		session->options.on_state(session->options.user, session, session->state);
-}
-
-static void *run_session(void *user) {
-	struct lockd_session *session = user;
-	struct pollfd fds[] = {{.fd = session->fifo, .events = POLLIN}, {.fd = session->stop, .events = POLLIN}};
-	char text[256];
-	size_t n = 0;
-
-	while (poll(fds, 2, -1) > 0 && !fds[1].revents) {
-		ssize_t got = read(session->fifo, text + n, sizeof text - 1 - n);
-		char *line = text, *end;
-
-		assert(got > 0);
-		n += (size_t)got;
-		text[n] = '\0';
-		for (; (end = strchr(line, '\n')); line = end + 1) {
-			*end = '\0';
-			obey(session, line);
-		}
-		n = strlen(line);
-		memmove(text, line, n);
-	}
-	return NULL;
-}
-
-enum lockd_status lockd_session_open(struct lockd_client *client, const struct lockd_session_options *options,
-				     int timeout_ms, struct lockd_session **ret) {
-	const char *fifo = getenv("FAKE_FIFO");
-	enum lockd_status status = answer("FAKE_SESSION");
-	uint32_t ttl_ms = options->ttl_ms ? options->ttl_ms : 10000;
-	struct lockd_session *session;
-
-	assert(client && timeout_ms > 0);
-	note("session ttl %" PRIu32 " label %s", ttl_ms, or_null(options->label));
-	if (status)
-		return status;
-
-	session = calloc(1, sizeof *session);
-	session->options = *options;
-	session->options.ttl_ms = ttl_ms;
-	session->deadline_ms = now_ms() + ttl_ms;
-	pthread_mutex_init(&session->mutex, NULL);
-	if (fifo) {
-		/* Open for writing too, so that no writer's leaving looks like the end. */
-		session->fifo = open(fifo, O_RDWR | O_CLOEXEC);
-		session->stop = eventfd(0, EFD_CLOEXEC);
-		session->has_thread = true;
-		pthread_create(&session->thread, NULL, run_session, session);
-	}
-	*ret = session;
-	return LOCKD_OK;
-}
-
-enum lockd_status lockd_session_close(struct lockd_session *session, int timeout_ms) {
-	if (!session)
-		return LOCKD_OK;
-	assert(timeout_ms >= 0);
-	note("session close");
-	if (session->has_thread) {
-		notify(session->stop);
-		pthread_join(session->thread, NULL);
-		close(session->fifo);
-		close(session->stop);
-	}
-	if (session->done)
-		session->done(session->user, LOCKD_CANCELLED, NULL);
-	pthread_mutex_destroy(&session->mutex);
-	free(session);
-	return answer("FAKE_CLOSE");
+static void set_state(struct lockd_session *session, enum lockd_session_state state, int64_t left_ms) {
+	pthread_mutex_lock(&session_mutex);
+	session->state = state;
+	session->deadline_ms = now_ms() + left_ms;
+	pthread_mutex_unlock(&session_mutex);
 }
 
 enum lockd_session_state lockd_session_get_state(struct lockd_session *session) {
 	enum lockd_session_state state;
 
-	pthread_mutex_lock(&session->mutex);
+	pthread_mutex_lock(&session_mutex);
 	state = session->state;
-	pthread_mutex_unlock(&session->mutex);
+	pthread_mutex_unlock(&session_mutex);
 	return state;
 }
 
@@ -265,9 +192,9 @@ int64_t lockd_session_remaining_ms(struct lockd_session *session) {
 
 	if (lost && access(lost, F_OK) == 0)
 		return 0;
-	pthread_mutex_lock(&session->mutex);
+	pthread_mutex_lock(&session_mutex);
 	left = session->deadline_ms - now_ms();
-	pthread_mutex_unlock(&session->mutex);
+	pthread_mutex_unlock(&session_mutex);
 	return left > 0 ? left : 0;
 }
 
@@ -279,7 +206,7 @@ enum lockd_status lockd_session_set_margin(struct lockd_session *session, uint32
 }
 
 uint32_t lockd_session_ttl_ms(struct lockd_session *session) {
-	return session->options.ttl_ms;
+	return session->ttl_ms;
 }
 
 const char *lockd_session_id(struct lockd_session *session) {
@@ -290,60 +217,143 @@ const char *lockd_session_id(struct lockd_session *session) {
 /* ---- Locks --------------------------------------------------------------------------------------------------------
  */
 
-/* True: the acquire stays without an answer until the FIFO says GRANT. */
-static bool leave_pending(struct lockd_session *session, lockd_hold_fn *done, void *user) {
-	const char *status = getenv("FAKE_ACQUIRE");
-	bool pending = status && !strcmp(status, "PENDING");
-
-	if (!pending)
-		return false;
-	pthread_mutex_lock(&session->mutex);
-	pending = !session->granted;
-	if (pending) {
-		session->done = done;
-		session->user = user;
-	}
-	pthread_mutex_unlock(&session->mutex);
-	return pending;
+static void tell(struct lockd_call *call, enum lockd_run_event_kind kind) {
+	call->is_granted |= kind == LOCKD_RUN_GRANTED;
+	call->fn(call->user, &(struct lockd_run_event){.kind = kind,
+						       .call = call,
+						       .session = &call->session,
+						       .hold = call->is_granted ? &call->hold : NULL});
 }
 
-enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const struct lockd_with *with,
-					   lockd_hold_fn *done, void *user, uint64_t *ret_sequence) {
-	enum lockd_status status;
+/* Returns OK if the call holds the lock or waits for it. */
+static enum lockd_status begin_attempt(struct lockd_call *call) {
+	const char *acquired = getenv("FAKE_ACQUIRE");
+	enum lockd_status status = answer("FAKE_SESSION");
 
+	note("session ttl %" PRIu32 " label %s", call->session.ttl_ms, or_null(call->options.label));
+	if (status)
+		return status;
+	set_state(&call->session, LOCKD_SAFE, call->session.ttl_ms);
+	tell(call, LOCKD_RUN_WAITING);
 	/* Some milliseconds of the wait have passed before. */
-	note("acquire %s value %s wait %d", with->names[0], or_null(with->value),
-	     with->wait_ms > 0 ? (with->wait_ms + 99) / 100 * 100 : with->wait_ms);
-	if (ret_sequence)
-		*ret_sequence = 1;
-	session->hold = (struct lockd_hold){with->names, with->n_names};
-	if (leave_pending(session, done, user))
+	note("acquire %s value %s wait %d", call->name, or_null(call->options.value),
+	     call->wait_ms > 0 ? (call->wait_ms + 99) / 100 * 100 : call->wait_ms);
+	if (acquired && !strcmp(acquired, "PENDING"))
 		return LOCKD_OK;
-	status = session->granted ? LOCKD_OK : answer("FAKE_ACQUIRE");
-	done(user, status, status == LOCKD_OK ? &session->hold : NULL);
+	status = answer("FAKE_ACQUIRE");
+	if (status)
+		note("session close");
+	else
+		tell(call, LOCKD_RUN_GRANTED);
+	return status;
+}
+
+static void obey(struct lockd_call *call, const char *line) {
+	const bool is_ended = !strcmp(line, "ENDED");
+	long ms;
+
+	if (!strcmp(line, "GRANT")) {
+		tell(call, LOCKD_RUN_GRANTED);
+		return;
+	}
+	if (!strcmp(line, "SAFE")) {
+		set_state(&call->session, LOCKD_SAFE, call->session.ttl_ms);
+	} else if (sscanf(line, "JEOPARDY %ld", &ms) == 1) {
+		set_state(&call->session, LOCKD_JEOPARDY, ms);
+	} else {
+		assert(is_ended || !strcmp(line, "EXPIRED"));
+		set_state(&call->session, LOCKD_EXPIRED, 0);
+	}
+	if (call->is_granted || call->session.state != LOCKD_EXPIRED) {
+		tell(call, LOCKD_RUN_SESSION_STATE);
+		return;
+	}
+	note("session close");
+	call->fn(call->user, &(struct lockd_run_event){.kind = LOCKD_RUN_RETRYING,
+						       .call = call,
+						       .status = LOCKD_SESSION_EXPIRED,
+						       .error = "lost its place in the queue",
+						       .signal = is_ended ? LOCKD_SIGNAL_REVOKED : LOCKD_SIGNAL_NONE});
+	(void)begin_attempt(call);
+}
+
+/* Returns when the program ends the call. */
+static void follow_fifo(struct lockd_call *call, int fifo) {
+	struct pollfd fds[] = {{.fd = fifo, .events = POLLIN}, {.fd = call->stop, .events = POLLIN}};
+	char text[256];
+	size_t n = 0;
+
+	while (poll(fds, 2, -1) > 0 && !fds[1].revents) {
+		ssize_t got = read(fifo, text + n, sizeof text - 1 - n);
+		char *line = text, *end;
+
+		assert(got > 0);
+		n += (size_t)got;
+		text[n] = '\0';
+		for (; (end = strchr(line, '\n')); line = end + 1) {
+			*end = '\0';
+			obey(call, line);
+		}
+		n = strlen(line);
+		memmove(text, line, n);
+	}
+}
+
+static void *run_call(void *user) {
+	struct lockd_call *call = user;
+	/* Open for writing too, so that the end of a writer is no end of the file. */
+	const int fifo = getenv("FAKE_FIFO") ? open(getenv("FAKE_FIFO"), O_RDWR | O_CLOEXEC) : -1;
+	struct lockd_run_event end = {.kind = LOCKD_RUN_ENDED, .call = call, .status = begin_attempt(call)};
+
+	if (end.status == LOCKD_OK) {
+		follow_fifo(call, fifo);
+		note("session close");
+		end.status = call->is_granted ? LOCKD_OK : LOCKD_CANCELLED;
+		end.release_status = answer("FAKE_CLOSE");
+	}
+	if (fifo >= 0)
+		close(fifo);
+	call->fn(call->user, &end);
+	return NULL;
+}
+
+/* It borrows the name and the value, which are arguments of lockctl. */
+enum lockd_status lockd_run_async(struct lockd_client *client, const char *name, int wait_ms,
+				  const struct lockd_run_options *options, lockd_run_event_fn *fn, void *user,
+				  struct lockd_call **ret) {
+	static char label[1024];
+	struct lockd_call *call = malloc(sizeof *call);
+
+	free_call(client);
+	*call = (struct lockd_call){.options = *options,
+				    .name = name,
+				    .wait_ms = wait_ms,
+				    .fn = fn,
+				    .user = user,
+				    .stop = eventfd(0, EFD_CLOEXEC),
+				    .session.ttl_ms = options->ttl_ms ? options->ttl_ms : 10000,
+				    .hold.name = name};
+	snprintf(label, sizeof label, "%s", or_null(options->label));
+	call->options.label = label;
+	*ret = client->call = call;
+	pthread_create(&call->thread, NULL, run_call, call);
+	return LOCKD_OK;
+}
+
+enum lockd_status lockd_lead_async(struct lockd_client *client, const char *name,
+				   const struct lockd_run_options *options, lockd_run_event_fn *fn, void *user,
+				   struct lockd_call **ret) {
+	return lockd_run_async(client, name, LOCKD_FOREVER, options, fn, user, ret);
+}
+
+enum lockd_status lockd_run_end(struct lockd_call *call, enum lockd_end how, uint32_t cooldown_ms) {
+	(void)how;
+	(void)cooldown_ms;
+	notify(call->stop);
 	return LOCKD_OK;
 }
 
 /* ---- Stubs: tests/integration/lockctl/lockctl_lock_options.sh covers these calls with real processes -------------- */
-
-enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms, lockd_grant_fn *done,
-						void *user) {
-	(void)hold;
-	(void)rest_ms;
-	(void)done;
-	(void)user;
-	return LOCKD_TOO_OLD;
-}
-
-/* Only the retries of a cooldown call this. */
-enum lockd_status lockd_session_open_async(struct lockd_client *client, const struct lockd_session_options *options,
-					   lockd_session_done_fn *done, void *user) {
-	(void)client;
-	(void)options;
-	(void)done;
-	(void)user;
-	return LOCKD_TOO_OLD;
-}
 
 enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name, uint64_t token,
 					const char *value, lockd_grant_fn *done, void *user) {
@@ -357,7 +367,7 @@ enum lockd_status lockd_set_value_async(struct lockd_session *session, const cha
 }
 
 const char *lockd_hold_name(struct lockd_hold *hold, size_t i) {
-	return i < hold->n_names ? hold->names[i] : NULL;
+	return i == 0 ? hold->name : NULL;
 }
 
 uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
@@ -381,8 +391,14 @@ enum lockd_signal lockd_hold_signal(struct lockd_hold *hold) {
 	return LOCKD_SIGNAL_NONE;
 }
 
-enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t cooldown_ms) {
-	return lockd_hold_release_async_with(hold, cooldown_ms, NULL, NULL);
+int lockd_hold_is_revoked(struct lockd_hold *hold) {
+	(void)hold;
+	return 0;
+}
+
+int64_t lockd_hold_remaining_ms(struct lockd_hold *hold) {
+	(void)hold;
+	return 0;
 }
 
 int lockd_hold_recall(struct lockd_hold *hold) {

@@ -14,12 +14,14 @@ static uint32_t ttl_ms = LONG_TTL_MS;
 static uint64_t ttl_version = 1;
 static bool answers = true;
 static int last_timeout_ms;
+static lockd_lease_fn *last_done;
 
 /* Like the cluster, this increments the version for every renewal except a keep-alive. */
 enum lockd_status lockd_lease_update_async(struct lockd_client *client, const struct lockd_lease_change *change,
 					   int timeout_ms, lockd_lease_fn *done, void *user) {
 	(void)client;
 	last_timeout_ms = timeout_ms;
+	last_done = done;
 	if (!answers)
 		return LOCKD_OK;
 	ttl_version += !(change->flags & LOCKD_LEASE_KEEP_ALIVE);
@@ -34,8 +36,7 @@ static void deliver_update(uint64_t version, uint32_t new_ttl_ms) {
 
 /* An earlier `lockctl lease renew --ttl` has timed out, and its update arrives after the keeper's first renewal. */
 static void test_lease_keeper__supersedes_a_delayed_update(void **unused) {
-	struct lease_keeper keeper = {
-		.name = "lock", .token = 1, .call = {.wake_fd = -1, .mutex = PTHREAD_MUTEX_INITIALIZER}};
+	struct lease_keeper keeper = {.name = "lock", .token = 1, .wake_fd = -1};
 	const uint64_t delayed_version = ttl_version;
 
 	(void)unused;
@@ -47,8 +48,7 @@ static void test_lease_keeper__supersedes_a_delayed_update(void **unused) {
 
 /* The outage has ended by the time that the keep-alive times out. */
 static void test_lease_keeper__replaces_an_unanswered_keep_alive_at_once(void **unused) {
-	struct lease_keeper keeper = {
-		.name = "lock", .token = 1, .call = {.wake_fd = -1, .mutex = PTHREAD_MUTEX_INITIALIZER}};
+	struct lease_keeper keeper = {.name = "lock", .token = 1, .wake_fd = -1};
 
 	(void)unused;
 	ttl_ms = LONG_TTL_MS;
@@ -60,7 +60,7 @@ static void test_lease_keeper__replaces_an_unanswered_keep_alive_at_once(void **
 	assert_int_equal(last_timeout_ms, LONG_TTL_MS / 3);
 
 	keeper.sent_ms -= last_timeout_ms;
-	async_call_on_lease(&keeper.call, LOCKD_DEADLINE, &(struct lockd_lease){0});
+	last_done(&keeper, LOCKD_DEADLINE, &(struct lockd_lease){0});
 	answers = true;
 	(void)lease_keeper_step(&keeper);
 	assert_true(lease_keeper_collect(&keeper));

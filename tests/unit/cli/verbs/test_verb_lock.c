@@ -5,7 +5,6 @@
 
 #include <fcntl.h>
 #include <setjmp.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -113,8 +112,8 @@ static void test_verb_lock__conflict_gets_the_chosen_status(void **state) {
 	setenv("FAKE_ACQUIRE", "HELD", 1);
 	expect("lock deploy --try -E 3", 3, "",
 	       "lockctl: lock: deploy: the lock is held or has waiters" HELD_BY "\n");
-	expect_log("open NULL\nsession ttl 10000 label NULL\nacquire deploy value NULL wait 0\nshow deploy timeout 1000\n"
-		   "session close\nclose\n");
+	expect_log("open NULL\nsession ttl 10000 label NULL\nacquire deploy value NULL wait 0\nsession close\n"
+		   "show deploy timeout 1000\nclose\n");
 }
 
 /* With -E 0, a conflict has exit status 0. lockctl must not mistake that for a grant and run the command. */
@@ -151,8 +150,6 @@ static void test_verb_lock__conflict_status_is_for_conflicts_only(void **state) 
 static void test_verb_lock__an_answer_that_never_comes_is_unreachable(void **state) {
 	(void)state;
 	setenv("FAKE_ACQUIRE", "PENDING", 1);
-	expect("lock deploy --try --timeout 20ms", EXIT_UNREACHABLE, "",
-	       "lockctl: lock: deploy: the request timed out before a reply arrived\n");
 	setenv("FAKE_CLOSE", "DEADLINE", 1);
 	expect("lock deploy --wait 10ms --timeout 20ms", EXIT_UNREACHABLE, "",
 	       "lockctl: lock: deploy: the request timed out before a reply arrived\n");
@@ -566,39 +563,33 @@ static void test_verb_lock__a_granted_wait_goes_on(void **state) {
 	process_free(&process);
 }
 
-static void test_verb_lock__starts_nothing_at_the_end_of_the_lease(void **state) {
-	static const char *const lines[] = {"lock deploy -- echo run", "lock deploy"};
-	struct process process;
+/* The library would keep waiting in each of these cases. */
+static void test_verb_lock__options_decide_what_ends_the_wait(void **state) {
+	static const struct {
+		const char *line, *event, *error;
+		int status;
+	} rows[] = {
+		{"lock a -- true", "JEOPARDY 0\n", "use --wait to keep waiting", EXIT_UNREACHABLE},
+		{"lock a --wait 1h --timeout 1m -- true", "JEOPARDY 0\n", "outage longer than the TTL", EXIT_UNREACHABLE},
+		{"lock a --wait 1h -- true", "ENDED\n", "'lockctl session end'", EXIT_UNREACHABLE},
+		{"lock a --wait 1h -- true", "EXPIRED\nGRANT\n", "lost its place in the queue", 0},
+		{"lock a --wait forever -- true", "ENDED\nGRANT\n", "lost its place in the queue", 0},
+	};
 
 	(void)state;
 	setenv("FAKE_ACQUIRE", "PENDING", 1);
-	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		struct process process;
+
 		(void)unlink(getenv("FAKE_LOG"));
-		process_start(&process, lines[i]);
+		process_start(&process, rows[i].line);
 		process_await_log("acquire");
-		tell("JEOPARDY 300\nGRANT\n");
+		tell(rows[i].event);
 		process_wait(&process);
-		assert_string_equal(process.out, "");
-		assert_string_equal(process.err, "lockctl: lock: deploy: the lease was lost before the work started\n");
-		assert_int_equal(process.status, EXIT_LEASE_LOST);
+		if (process.status != rows[i].status || !strstr(process.err, rows[i].error))
+			fail_msg("%s: exit status %d, %s", rows[i].line, process.status, process.err);
 		process_free(&process);
 	}
-}
-
-static void test_verb_lock__awaits_the_renewal_after_a_late_grant(void **state) {
-	struct process process;
-
-	(void)state;
-	setenv("FAKE_ACQUIRE", "PENDING", 1);
-	process_start(&process, "lock deploy --ttl 1h --kill-after 2m -- echo run");
-	process_await_log("acquire");
-	tell("JEOPARDY 60000\nGRANT\n");
-	assert_int_equal(poll(&(struct pollfd){.fd = process.out_fd, .events = POLLIN}, 1, 200), 0);
-	tell("SAFE\n");
-	process_wait(&process);
-	assert_string_equal(process.out, "run\n");
-	assert_int_equal(process.status, 0);
-	process_free(&process);
 }
 
 static void test_verb_lock__stopped_for_long_while_waiting_it_queues_again(void **state) {
@@ -615,7 +606,7 @@ static void test_verb_lock__stopped_for_long_while_waiting_it_queues_again(void 
 	process_await_log("session close\nsession ttl 10000 label echo\nacquire");
 	tell("GRANT\n");
 	process_wait(&process);
-	assert_string_equal(process.err, "");
+	assert_non_null(strstr(process.err, "lost its place in the queue"));
 	assert_string_equal(process.out, "run\n");
 	assert_int_equal(process.status, 0);
 	process_free(&process);
@@ -676,8 +667,7 @@ int main(void) {
 		TEST(without_command_ends_with_the_lease),
 		TEST(interrupted_while_waiting_gives_up_the_seat),
 		TEST(a_granted_wait_goes_on),
-		TEST(starts_nothing_at_the_end_of_the_lease),
-		TEST(awaits_the_renewal_after_a_late_grant),
+		TEST(options_decide_what_ends_the_wait),
 		TEST(stopped_for_long_while_waiting_it_queues_again),
 		TEST(session_lost_while_waiting_is_unreachable),
 	};
