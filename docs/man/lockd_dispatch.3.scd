@@ -73,19 +73,20 @@ These functions are thread-safe. If two threads dispatch concurrently, only one 
 
 # EXAMPLES
 
-_examples/loop.c_ processes its standard input while it waits for a lock. Its third descriptor, from
-*lockd_hold_fd*(3), ends the loop when the lock is recalled or lost:
+_examples/loop.c_ is a daemon that leads with *lockd_lead_async*(3) and works on items with *lockd_run_async*(3). It
+calls *lockd_run_token*(3) before each step of its work, and all its locks share this callback:
 
 ```
-while (more && program.failed == LOCKD_OK && poll(ready, 3, -1) >= 0 && !ready[2].revents) {
-	if (ready[1].revents)
-		(void)lockd_dispatch(client);
-	if (ready[0].revents)
-		more = answer(&program);
-	ready[2].fd = program.signal_fd;
+static void on_event(void *job, const struct lockd_run_event *event) {
+	if (event->kind == LOCKD_RUN_STOP)
+		(void)lockd_run_end(event->call, LOCKD_END_AGAIN, 0);
+	else if (job == &leader && event->error && event->status != LOCKD_WRONG_CLUSTER && event->status != LOCKD_CLOSED)
+		errx(1, "cannot campaign: %s", event->error);
+	else if (event->kind == LOCKD_RUN_ENDED)
+		finish_job(job, event->error);
 }
 ```
 
 # SEE ALSO
 
-*lockd*(3), *lockd_open*(3), *lockd_hold_fd*(3), *lockd_observe*(3)
+*lockd*(3), *lockd_open*(3), *lockd_run_async*(3), *lockd_observe*(3)

@@ -108,7 +108,7 @@ integration_test(lockctl/process_1 full WAITS NAME integration.process_1_sample_
                  ARGS lockctl/candidates cleanup failure_at_startup runs_before_the_lock_passes_on)
 integration_test(lockctl/process_1 full WAITS NAME integration.process_1_sample_signals
                  ARGS lockctl/candidates forever signal_during_a_recall_ends_it signal_ends_every_wait)
-integration_test(library/event_loop_example full)
+integration_test(library/event_loop_example full WAITS)
 integration_test(library/run_under_lock full WAITS)
 integration_test(library/loss_reports full WAITS)
 include(CheckFunctionExists)

@@ -39,8 +39,8 @@ end
 expect_exit 0 ./fence 8
 expect_exit 3 ./fence 7
 
-# This excerpt runs below, as a part of examples/loop.c.
-excerpt=$(example lockd_dispatch '# EXAMPLES' | sed 's/^/\t/')
+# integration.event_loop_example runs this excerpt, as a part of examples/loop.c.
+excerpt=$(example lockd_dispatch '# EXAMPLES')
 [[ -n $excerpt && $(<"$source/examples/loop.c") == *"$excerpt"* ]] ||
 	fail "lockd_dispatch(3) differs from examples/loop.c"
 
@@ -82,19 +82,12 @@ stop $second
 stop $first
 expect_exit 0 "$lockctl" lock service --wait 0s -- true
 
-mkfifo input
 "$bin/examples/successor" upgraded address handover >first &
 first=$!
-"$bin/examples/loop" looped <>input 2>second &
-second=$!
 eventually has_terms first 1 || fail "successor does not lead"
-eventually "$lockctl" show looped || fail "loop does not get its lock"
 expect_exit 0 "$lockctl" revoke --now upgraded
-expect_exit 0 "$lockctl" revoke --now looped
 eventually has_ended $first || fail "successor continues without its lock"
-eventually has_ended $second || fail "loop continues without its lock"
 expect_text first '^not leading'
-expect_text second 'recalled or lost'
 
 compile timed <<end
 $(example lockd_run '# EXAMPLES')
