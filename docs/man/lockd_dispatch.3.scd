@@ -44,7 +44,7 @@ form. *LOCKD_FOREVER* disables the timeout, and 0 restores the default:
 
 - An acquire times out 1 s after _wait_ms_, but not within 3 s of the call, or of the last result that a session of the
   client has received from the lock's Raft group. A backlog of requests therefore causes no timeout.
-- An open continues through an outage. It fails within 3 s if the client's TLS files or bearer token cannot be loaded.
+- An open continues through an outage. It fails within 3 s if the client's credentials are unreadable or rejected.
 - A release or value change ends with the session's lease.
 
 Both settings apply to all threads of the client, and calls do not nest. The functions never block. They may be called
