@@ -3,7 +3,6 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/rpc/direct_wait.h"
 #include "client-lib/src/rpc/message.h"
-#include "client-lib/src/session/campaign.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -709,7 +708,7 @@ static void report_result(struct lockd_client *client, struct lockd__request *re
 		if (waiter->together)
 			lockd__driver_signal(waiter->together);
 		if (waiter->call)
-			lockd__campaign_wake(waiter->call);
+			waiter->wake(waiter->call);
 	}
 	if (lockd__request_type(request)->opens && request->session->whole != request->session && status != LOCKD_OK)
 		lockd__part_refused(request->session, status);

@@ -42,7 +42,8 @@ enum lockd__request_state { LOCKD__WAITING, LOCKD__SENT, LOCKD__FINISHED };
 struct lockd__waiter {
 	struct lockd__condition cond;
 	struct lockd__condition *together; /* signalled as well: of a thread that waits for several; NULL: none */
-	struct lockd_call *call;           /* woken as well (session/campaign.h); NULL: none */
+	struct lockd_call *call;           /* is passed to `wake` as well, unless it is NULL */
+	void (*wake)(struct lockd_call *call);
 	int64_t deadline_us;               /* for session/deadline.h; 0: not known */
 	bool done;
 	enum lockd_status status;

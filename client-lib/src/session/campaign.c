@@ -208,7 +208,8 @@ static void fail_attempt(struct lockd_call *call, enum lockd_status status) {
 /* ---- Campaigning ------------------------------------------------------------------------------------------------ */
 
 static void submit(struct lockd_call *call, struct lockd__request *request) {
-	call->attempt.waiter = (struct lockd__waiter){.call = call, .deadline_us = call->until_us};
+	call->attempt.waiter =
+		(struct lockd__waiter){.call = call, .wake = lockd__campaign_wake, .deadline_us = call->until_us};
 	call->attempt.request = request;
 	request->waiter = &call->attempt.waiter;
 	lockd__request_submit(call->client, request);

@@ -76,7 +76,7 @@ struct lockd_call {
 
 /* Prepares a zeroed call, which borrows the strings. Returns false if an argument is invalid. */
 bool lockd__campaign_init(struct lockd_call *call, struct lockd_client *client, const char *name, int wait_ms,
-			  const struct lockd_run_options *options);
+			  const struct lockd_run_options *given);
 
 /* All further functions require the client's mutex. */
 

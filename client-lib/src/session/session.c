@@ -4,6 +4,7 @@
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/session/campaign.h"
+#include "client-lib/src/session/campaign.h"
 #include "client-lib/src/session/resumption.h"
 
 #include "api/text.h"
@@ -681,7 +682,7 @@ static void begin_farewell(struct lockd_session *session, struct lockd__farewell
 	struct lockd_client *client = session->client;
 	struct lockd__request *request;
 
-	*farewell = (struct lockd__farewell){.waiter.call = session->whole->run.call};
+	*farewell = (struct lockd__farewell){.waiter = {.call = session->whole->run.call, .wake = lockd__campaign_wake}};
 	(void)lockd__session_update(session, lockd__clock_us());
 	if (session->ended || (session->slot == LOCKD__NO_SLOT ? session->opened == 0 : !session->leavings)) {
 		farewell->status = session->ended ? LOCKD_SESSION_EXPIRED : LOCKD_OK;
