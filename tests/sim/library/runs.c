@@ -107,6 +107,7 @@ static bool is_in_order(const struct run *run, const struct lockd_run_event *eve
 	switch (event->kind) {
 	case LOCKD_RUN_GRANTED:
 	case LOCKD_RUN_WAITING: return !run->holds && !run->is_done && !run->is_cancelled;
+	case LOCKD_RUN_SESSION_STATE: return run->holds || (!run->is_done && !run->is_cancelled);
 	case LOCKD_RUN_RETRYING: return !run->holds && !run->is_done;
 	case LOCKD_RUN_STOP: return run->holds && event->signal > run->signal && event->hold == run->claim->hold;
 	case LOCKD_RUN_ENDED:
@@ -162,6 +163,15 @@ static void on_event(void *user, const struct lockd_run_event *event) {
 		end_work(run);
 }
 
+static void check_token(const struct run *run) {
+	uint64_t token = lockd_run_token(run->call);
+	bool may_work = run->holds && lockd_hold_signal(run->claim->hold) == LOCKD_SIGNAL_NONE;
+
+	if (token != (may_work ? lockd_hold_token(run->claim->hold, NULL) : 0))
+		verdict_fail(VERDICT_SAFETY, "P16 run-token", "s%u %s, and has %s token", run->session->number,
+			     may_work ? "may work" : "must not work", token ? "a" : "no");
+}
+
 static int run_asynchronously(struct run *run, const char *name, int wait_ms, struct lockd_run_options *options) {
 	struct program *program = run->session->program;
 	struct lockd_client *client = program->process.client;
@@ -177,9 +187,13 @@ static int run_asynchronously(struct run *run, const char *name, int wait_ms, st
 		return status;
 	while (run->call) {
 		if (!program->exiting && sim->now >= cancel_at && !run->is_cancelled) {
+			enum lockd_end how = program_chance(program, 20) ? LOCKD_END_ABANDON : LOCKD_END_CANCEL;
+
 			run->is_cancelled = true;
-			checker_status(program, "cancel", lockd_run_end(run->call, LOCKD_END_CANCEL, 0), 0);
+			checker_status(program, "cancel", lockd_run_end(run->call, how, 0), 0);
 		}
+		if (!program->exiting)
+			check_token(run);
 		if (!program->exiting && run->holds && sim->now >= run->stop_at)
 			end_work(run);
 		process_sleep(program_draw(program, 1, 20000));
