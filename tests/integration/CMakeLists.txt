@@ -308,6 +308,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(library/local_node full WAITS NEEDS lockctl-cert lockd-web)
   integration_test(failover/every_interface quick WAITS NEEDS lockctl-cert lockd-web ARGS ${PROJECT_SOURCE_DIR})
   integration_test(library/python full TIMED ARGS ${PROJECT_SOURCE_DIR})
+  integration_test(lockctl/order_after_outage full WAITS)
   set(singleton systemd cli/singleton cli/*/*singleton* tests/integration/singleton)
   integration_test(singleton/singleton_failover full ALONE ARGS ${PROJECT_SOURCE_DIR}
                    ON_CHANGE ${singleton} commands:docs/recipes/singleton.md commands:docs/SECURITY.md)
