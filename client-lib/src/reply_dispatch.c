@@ -178,6 +178,11 @@ static bool await_recalls(struct lockd_client *client, struct lockd__request *ac
 	Command__Take *take = (Command__Take *)acquire->command.body;
 	bool polls = reply->status == LOCKD_LIMIT && take->wait_ms > 0 && acquire->retries < RECALL_POLLS_MAX;
 
+	/* A stored result does not say whether locks were recalled, so the try is made again. */
+	if (reply->status == LOCKD_HELD && !reply->recalled && acquire->in_doubt && take->n_parts > 1) {
+		lockd__request_renumber(acquire, 0);
+		return true;
+	}
 	if (!polls && (reply->status != LOCKD_HELD || !reply->recalled))
 		return false;
 	take->wait_ms = LIMIT_KEEP_ANSWER_MS;

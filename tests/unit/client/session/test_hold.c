@@ -20,6 +20,7 @@ static enum lockd_status refusal;
 static unsigned subscriptions; /* Attend requests so far */
 static bool marks_grants;      /* it sets Reply.barred */
 static bool has_waiter_quota;  /* it answers a Take that would wait for "b" with LIMIT */
+static bool loses_result;      /* it applies the next request, and then answers LEADER_CHANGED */
 static struct lockd_client *client;
 static struct lockd_session *session;
 static char reserved[HELD_MAX + 1]; /* the first letters of the locks that a DETACH has found, or "-" before it */
@@ -104,6 +105,9 @@ static void answer(const Client__Request *request, Client__Reply *reply) {
 		reply->recalled = replica_only(&replica, STATE_ANSWERED)->recalled;
 		if (reply->status == LOCKD_OK)
 			list_grants(request->sequence, request->sequence, reply);
+		if (loses_result)
+			reply->status = LOCKD_LEADER_CHANGED;
+		loses_result = false;
 	}
 }
 
@@ -264,6 +268,21 @@ static void test_hold__try_lock_of_two_names_waits_for_a_cached_lock(void **unus
 		reconnect();
 		assert_int_equal(status, releases ? LOCKD_OK : LOCKD_HELD);
 	}
+}
+
+/* The stored result does not say that the lock was recalled. */
+static void test_hold__resent_try_lock_of_two_names_waits_for_a_cached_lock(void **unused) {
+	const struct lockd_with with = {.size = sizeof with, .names = (const char *[]){"a", "b"}, .n_names = 2};
+	enum lockd_status status = LOCKD_QUEUED;
+
+	(void)unused;
+	rival_cache("b");
+	loses_result = true;
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	virtual_run(client, RETRY_MS);
+	rival_release("b");
+	reconnect();
+	assert_int_equal(status, LOCKD_OK);
 }
 
 static void test_hold__is_not_cached_during_a_downgrade(void **unused) {
@@ -785,6 +804,7 @@ int main(void) {
 		TEST(test_hold__is_not_cached_after_its_revocation),
 		TEST(test_hold__own_cached_lock_is_no_deadlock),
 		TEST(test_hold__try_lock_of_two_names_waits_for_a_cached_lock),
+		TEST(test_hold__resent_try_lock_of_two_names_waits_for_a_cached_lock),
 		TEST(test_hold__is_not_cached_during_a_downgrade),
 		TEST(test_hold__leaves_the_cache_after_a_lost_revocation),
 		TEST(test_hold__try_lock_of_two_names_polls_without_a_place_in_the_queue),
