@@ -103,6 +103,16 @@ static void end_work(struct run *run) {
 	checker_status(program, "end", lockd_run_end(run->call, how, 0), 0);
 }
 
+static void cancel(struct run *run) {
+	struct program *program = run->session->program;
+	enum lockd_end how = program_chance(program, 20) ? LOCKD_END_ABANDON : LOCKD_END_CANCEL;
+
+	if (program->exiting || run->is_cancelled)
+		return;
+	run->is_cancelled = true;
+	checker_status(program, "cancel", lockd_run_end(run->call, how, 0), 0);
+}
+
 static bool is_in_order(const struct run *run, const struct lockd_run_event *event) {
 	switch (event->kind) {
 	case LOCKD_RUN_GRANTED:
@@ -156,6 +166,11 @@ static void on_event(void *user, const struct lockd_run_event *event) {
 		run->stop_at = program->library->sim->now + program_draw(program, 0, 50000);
 	}
 	program_delay_callback(program);
+	/* The grant can arrive during this callback. */
+	if (event->kind == LOCKD_RUN_WAITING && program_chance(program, 10)) {
+		process_sleep(program_draw(program, 1, 100000));
+		cancel(run);
+	}
 	/* The thread may have ended the hold meanwhile, but the pointer stays valid during the callback. */
 	if (event->hold)
 		(void)lockd_hold_token(event->hold, NULL);
@@ -186,12 +201,8 @@ static int run_asynchronously(struct run *run, const char *name, int wait_ms, st
 	if (status != LOCKD_OK)
 		return status;
 	while (run->call) {
-		if (!program->exiting && sim->now >= cancel_at && !run->is_cancelled) {
-			enum lockd_end how = program_chance(program, 20) ? LOCKD_END_ABANDON : LOCKD_END_CANCEL;
-
-			run->is_cancelled = true;
-			checker_status(program, "cancel", lockd_run_end(run->call, how, 0), 0);
-		}
+		if (sim->now >= cancel_at)
+			cancel(run);
 		if (!program->exiting)
 			check_token(run);
 		if (!program->exiting && run->holds && sim->now >= run->stop_at)
