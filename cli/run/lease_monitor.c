@@ -62,7 +62,7 @@ static void say_stopping(struct lease *lease, enum ladder_cause cause) {
 	if (lease->has_reported_loss)
 		explain(lease, cause, reason, sizeof reason);
 	if (cause == LADDER_RECALLED && (lease->keeper ? lease->keeper->revoked : lockd_hold_is_revoked(lease->held)))
-		text = "an administrator or an access rule revoked the lock";
+		text = "the lock was revoked, either by an administrator or by an access rule";
 	report("%s: %s: %s%s%s%s%s%s", lease->verb, lease->name, text, command ? ": stopping " : "",
 	       command ? command : "", *reason ? " (" : "", reason, *reason ? ")" : "");
 }

@@ -40,7 +40,7 @@ def test_recalled_leader_queues_again():
 
 
 def test_stop_names_a_revocation():
-    for order, cause in ("recall", "the lock was recalled"), ("revoke", "revoked the lock"):
+    for order, cause in ("recall", "the lock was recalled"), ("revoke", "the lock was revoked"):
         job = Lockctl("lock", "cause", "--ttl=10m", script=SERVICE)
         job.await_lines("tokens")
         cluster.lockctl(order, "cause")

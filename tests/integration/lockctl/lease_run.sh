@@ -62,7 +62,7 @@ expect_exit 79 "$lockctl" lease run job "$token" -- touch "$folder/ran"
 acquire revoked 10m
 start revoked '' --stop-timeout 200ms
 expect_exit 0 "$lockctl" revoke revoked
-expect_stopped revoked 'revoked the lock: stopping sh'
+expect_stopped revoked 'was revoked.*: stopping sh'
 expect_exit 79 "$lockctl" lease run revoked "$token" -- touch "$folder/ran"
 [ ! -e "$folder/ran" ] || fail "a refused command has run"
 

@@ -86,7 +86,7 @@ explains 'a hung holder' 'is held for' 'held by .* pid [0-9]+' 'value: step 3 of
 ! grep 'connection closed' seen || fail "a live holder appears as disconnected"
 symptom='Force unlock a stuck lock' output_has
 expect_exit 79 wait $job
-symptom='A job lost its lock' explains 'a revocation' 'the lock was recalled' 'event=audit'
+symptom='A job lost its lock' explains 'a revocation' 'the lock was revoked' 'event=audit'
 expect_exit 0 wait $waiter
 explains 'a cooldown' 'in cooldown or lock-delay'
 expect_exit 0 lockctl wake $name
