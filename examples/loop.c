@@ -60,12 +60,12 @@ static void finish_job(struct job *job, const char *error) {
 }
 
 /* Runs inside lockd_dispatch() or lockd_close(), so it needs no mutex. The work happens in steps, and has therefore
- * always stopped here. After LOCKD_END_AGAIN, the leader campaigns again and an item ends. */
+ * always stopped here. After LOCKD_END_AGAIN, the leader campaigns again and an item ends. A campaign
+ * outlasts every outage, so UNREACHABLE means that the credentials are unusable. */
 static void on_event(void *job, const struct lockd_run_event *event) {
 	if (event->kind == LOCKD_RUN_STOP)
 		(void)lockd_run_end(event->call, LOCKD_END_AGAIN, 0);
-	else if (job == &leader && event->error && event->status != LOCKD_WRONG_CLUSTER &&
-		 event->status != LOCKD_CLOSED)
+	else if (job == &leader && (event->status == LOCKD_DENIED || event->status == LOCKD_UNREACHABLE))
 		errx(1, "cannot campaign: %s", event->error);
 	else if (event->kind == LOCKD_RUN_ENDED)
 		finish_job(job, event->error);

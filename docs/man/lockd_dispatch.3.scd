@@ -80,7 +80,7 @@ calls *lockd_run_token*(3) before each step of its work, and all its locks share
 static void on_event(void *job, const struct lockd_run_event *event) {
 	if (event->kind == LOCKD_RUN_STOP)
 		(void)lockd_run_end(event->call, LOCKD_END_AGAIN, 0);
-	else if (job == &leader && event->error && event->status != LOCKD_WRONG_CLUSTER && event->status != LOCKD_CLOSED)
+	else if (job == &leader && (event->status == LOCKD_DENIED || event->status == LOCKD_UNREACHABLE))
 		errx(1, "cannot campaign: %s", event->error);
 	else if (event->kind == LOCKD_RUN_ENDED)
 		finish_job(job, event->error);

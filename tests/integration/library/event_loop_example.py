@@ -79,6 +79,12 @@ def test_items():
     assert not cluster.is_held("item-first")
 
 
+def test_denied_campaign():
+    command = ["env", f"LOCKD_TLS_CA={cluster.ca}", BUILD / "examples/loop", DIRECTORY / "anonymous"]
+    result = subprocess.run(command, cwd=DATA, capture_output=True, text=True, timeout=PATIENCE)
+    assert result.returncode == 1 and "cannot campaign: " in result.stderr, result.stderr
+
+
 def test_recall():
     token, leader = await_term()
     recalled, revoked, kept = map(leader.begin_endless, ("recalled", "revoked", "kept"))
