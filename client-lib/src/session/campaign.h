@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The loop behind lockd_run(), lockd_lead() and their asynchronous forms (ADR 42), as a state machine that never waits.
+/* The loop behind lockd_run(), lockd_lead() and their asynchronous forms (ADR 97), as a state machine that never waits.
  *
  *   BACKING_OFF → OPENING → ACQUIRING → GRANTED → HOLDING → STOPPED → RELEASING → CLOSING → ENDED
  *
