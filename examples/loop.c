@@ -60,8 +60,8 @@ static void finish_job(struct job *job, const char *error) {
 }
 
 /* Runs inside lockd_dispatch() or lockd_close(), so it needs no mutex. The work happens in steps, and has therefore
- * always stopped here. After LOCKD_END_AGAIN, the leader campaigns again and an item ends. A campaign
- * outlasts every outage, so UNREACHABLE means that the credentials are unusable. */
+ * always stopped here. After LOCKD_END_AGAIN, the leader campaigns again and an item ends. A campaign outlasts every
+ * outage, so UNREACHABLE means that the credentials are unusable. */
 static void on_event(void *job, const struct lockd_run_event *event) {
 	if (event->kind == LOCKD_RUN_STOP)
 		(void)lockd_run_end(event->call, LOCKD_END_AGAIN, 0);
@@ -69,17 +69,6 @@ static void on_event(void *job, const struct lockd_run_event *event) {
 		errx(1, "cannot campaign: %s", event->error);
 	else if (event->kind == LOCKD_RUN_ENDED)
 		finish_job(job, event->error);
-}
-
-/* Runs at the start, and when a restore has replaced the cluster. */
-static void open_client(void) {
-	int fd;
-
-	lockd_close(client);
-	if (lockd_open(NULL, &client) || lockd_poll_fd(client, &fd) ||
-	    lockd_lead_async(client, leader.name, NULL, on_event, &leader, &leader.call))
-		errx(1, "cannot open a client; check LOCKD_ENDPOINTS");
-	(void)watch(fd);
 }
 
 /* The token is 0 unless the job may work. It is checked for each step, because the process may have been paused. */
@@ -99,8 +88,15 @@ static void take_step(struct job *job) {
 static void on_tick(void) {
 	struct job *job;
 
-	if (!leader.call)
-		open_client();
+	if (!leader.call) { /* at the start, and after a restore has replaced the cluster */
+		int fd;
+
+		lockd_close(client);
+		if (lockd_open(NULL, &client) || lockd_poll_fd(client, &fd) ||
+		    lockd_lead_async(client, leader.name, NULL, on_event, &leader, &leader.call))
+			errx(1, "cannot open a client; check LOCKD_ENDPOINTS");
+		(void)watch(fd);
+	}
 	LIST_FOREACH (job, &jobs, link)
 		take_step(job);
 }
@@ -127,7 +123,6 @@ static void on_request(void) {
 static void run_loop(int timer_fd, int signal_fd) {
 	struct epoll_event ready;
 	uint64_t ticks;
-	struct job *job;
 
 	on_tick();
 	for (;;) {
@@ -141,7 +136,7 @@ static void run_loop(int timer_fd, int signal_fd) {
 			on_tick();
 		(void)lockd_dispatch(client);
 	}
-	LIST_FOREACH (job, &jobs, link)
+	for (struct job *job = LIST_FIRST(&jobs); job; job = LIST_NEXT(job, link))
 		(void)lockd_run_end(job->call, LOCKD_END_DONE, 0);
 	lockd_close(client); /* completes the releases, and withdraws the waiters */
 }
