@@ -84,6 +84,18 @@ def test_missing_file_is_named_and_may_arrive_later():
             end(job)
 
 
+def test_error_names_the_wrong_file_after_setuid():
+    if os.geteuid() != 0:
+        return print("skipped: setuid() needs root")
+    write_secrets()
+    (SECRETS / "user.key").unlink()
+    job = start(cluster.endpoints, MUTUAL, "setuid", "65534")
+    job.process.stdin.write(b"keyless\n")
+    job.process.stdin.close()
+    job.process.wait()
+    assert job.output().count("user.key") == 2 and "ca.crt" not in job.output(), job.output()
+
+
 cluster, root = start_cluster(), Authority(FOLDER)
 certificate, key = root.issue("IP:127.0.0.1")
 web = Gateway(cluster, f"--https-cert={certificate}", f"--https-key={key}")

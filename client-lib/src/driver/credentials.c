@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 void lockd__credentials_deinit(struct lockd__credentials *credentials) {
 	if (credentials->identity)
@@ -41,6 +42,16 @@ static void *load(const struct lockd__credentials *credentials, char *why) {
 	return credentials->plugin->new_identity_with_crl(paths->ca, paths->certificate, paths->key, paths->crl, why);
 }
 
+/* After the process has dropped its privileges, an unreadable file would hide the fault that it had before. */
+static void keep_first_fault(struct lockd__credentials *credentials, char *why) {
+	if (*credentials->fault && credentials->fault_uid != geteuid()) {
+		memcpy(why, credentials->fault, sizeof credentials->fault);
+		return;
+	}
+	(void)snprintf(credentials->fault, sizeof credentials->fault, "%s", why);
+	credentials->fault_uid = geteuid();
+}
+
 /* Reloads the files if they have changed. Returns false, with the reason in `why`, if there is no usable identity. */
 static bool refresh(struct lockd__credentials *credentials, char *why) {
 	const char *const paths[] = {credentials->paths.ca, credentials->paths.certificate, credentials->paths.key,
@@ -56,8 +67,10 @@ static bool refresh(struct lockd__credentials *credentials, char *why) {
 	if (credentials->identity && !changed)
 		return true;
 	identity = load(credentials, why);
-	if (!identity)
+	if (!identity) {
+		keep_first_fault(credentials, why);
 		return credentials->identity != NULL;
+	}
 	if (credentials->identity)
 		credentials->plugin->free_identity(credentials->identity);
 	credentials->identity = identity;

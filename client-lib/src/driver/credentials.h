@@ -23,6 +23,8 @@ struct lockd__credentials {
 	const struct lockd__plugin *plugin;
 	void *identity; /* loaded from the latest valid files */
 	struct lockd__stamp stamps[4];
+	char fault[LOCKD__PLUGIN_WHY_BYTES_MAX]; /* why the files could not be loaded as `fault_uid` */
+	uid_t fault_uid;
 };
 
 void lockd__credentials_deinit(struct lockd__credentials *credentials);
