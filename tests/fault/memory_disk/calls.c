@@ -394,6 +394,12 @@ CALL(DIR *, fdopendir, int fd) {
 	return NULL;
 }
 
+CALL(int, dirfd, DIR *folder) {
+	const struct stream *stream = stream_of(folder);
+
+	return stream ? stream->fd : __real_dirfd(folder);
+}
+
 CALL(struct dirent *, readdir, DIR *folder) {
 	struct stream *stream = stream_of(folder);
 	struct mount_file *file;

@@ -140,7 +140,6 @@ static void test_users__reject_incomplete_and_invalid_files(void **state) {
 		{"user = ann " OLD "\nuser = bob " BOB, "newline"},
 		{"user = ann " NEW "\nsubject = ann pay:ap", "newline"},
 		{"user = ann " OLD "\nuser = ann " NEW, "newline"},
-		{"user = ann " NEW "\nidentify = - run", "newline"},
 		{"user = ann " NEW "\nsubject = ann a:bsubject = ann a:c\n", "users:2: two lines"},
 		{"user = ann " NEW "\nuser = bob\n", "users:2: expected"},
 		{"user = ann " NEW "\ruser = bob " BOB "\r", "CR line endings"},
@@ -173,6 +172,10 @@ static void test_users__need_no_newline_after_a_line_that_is_complete(void **sta
 	poll_files(RELOAD_POLLS);
 	assert_null(find(BOB));
 	assert_non_null(find(OLD));
+
+	/* This line admits nobody, whatever it may lack. */
+	replace("users", "user = ann " NEW "\nidentify = - run");
+	expect_rotation();
 }
 
 static void test_users__accept_incomplete_files_on_a_signal(void **state) {
