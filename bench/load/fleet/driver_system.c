@@ -61,6 +61,7 @@ void lockd__driver_wait(struct lockd_client *client, struct lockd__condition *co
 void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
 				    int64_t deadline_us, const struct lockd__cancellation *cancellation) { abort(); }
 void lockd__driver_relock(void (*relock)(void *state), void *state) { abort(); }
+bool lockd__driver_watch_cancellers(struct lockd_client *client) { abort(); }
 int lockd__driver_poll_fd(struct lockd_client *client) { abort(); }
 void lockd__driver_poll_reset(struct lockd_client *client) { abort(); }
 int lockd__driver_event_open(void) { abort(); }
