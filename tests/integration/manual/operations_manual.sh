@@ -113,6 +113,7 @@ touch "$out"
 {
 	printf 'block lockd/LOGGING.%s\n' 1 2 3 4 # These blocks show log lines.
 	printf 'block lockd/Expired holders.%s\n' 1 2
+	printf 'block lockd/Grants.%s\n' 1 2
 	printf 'block lockd/%s.1\n' 'SHARED LIMITS' 'Long iterations'
 	echo "block OPERATIONS/Memory.1" # This one shows a formula.
 	echo "block OPERATIONS/Monitor.1" # This one shows output.
