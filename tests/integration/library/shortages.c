@@ -339,7 +339,17 @@ static bool has_waiter(void) {
 	return found;
 }
 
-/* The grant arrives within the margin, and no renewal can precede it. shortages.sh checks the report. */
+/* The library's timers do not notice the jump of the clock, so a request wakes its thread. */
+static bool ends_after_a_ttl(pthread_t thread) {
+	struct lockd_lock_list *list;
+
+	skipped_s += LONG_TTL_MS / 1000;
+	if (lockd_show(client, name, NULL, 100, &list) == LOCKD_OK)
+		lockd_lock_list_free(list);
+	return pthread_tryjoin_np(thread, NULL) == 0;
+}
+
+/* The grant arrives within the margin, and waits for a renewal that cannot be sent. shortages.sh checks the report. */
 static void late_grant_is_reported(void) {
 	pthread_t thread;
 
@@ -351,7 +361,7 @@ static void late_grant_is_reported(void) {
 	allocations_left = 0;
 	skipped_s = LONG_TTL_MS / 1000 * 2 / 3;
 	revoke_lock();
-	CHECK(pthread_join(thread, NULL) == 0);
+	AWAIT(ends_after_a_ttl(thread));
 }
 
 /* ---- The program ------------------------------------------------------------------------------------------------ */

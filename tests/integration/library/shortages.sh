@@ -8,7 +8,7 @@ node_start 1
 cluster_wait_leader >/dev/null || fail "no leader"
 export LOCKCTL=$bin/cli/lockctl
 expect_exit 0 "$bin/tests/integration/shortages" "${node_pid[1]}" 1 plain
-[ -n "${TEST_CASE:-}" ] || expect_text "$folder/err" '^lockd: .*; lost the lock late$'
+[ -n "${TEST_CASE:-}" ] || expect_text "$folder/err" '^lockd: .*; lost its place in the queue for late$'
 require_tls
 expect_exit 0 "$bin/tests/integration/shortages" "${node_pid[1]}" "${2:-97}" tls
 [ -n "${TEST_CASE:-}" ] || expect_text "$folder/err" '^lockd: .*; lost the lock shortage/'
