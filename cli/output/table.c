@@ -356,7 +356,7 @@ static int end_json_stream(struct table *table) {
 	return table->failed ? report_resource_error("format the table", ENOMEM) : 0;
 }
 
-/* The further members stand in front of the array. */
+/* The further members precede the array. */
 static int print_json(struct table *table) {
 	json_t *document = table->rest ? json_incref(table->rest) : json_object();
 

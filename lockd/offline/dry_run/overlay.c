@@ -165,7 +165,7 @@ static int overlay_size(sqlite3_file *base, sqlite3_int64 *ret) {
 	return SQLITE_OK;
 }
 
-/* For syncs and locks. Nothing reaches the disk, and whoever examines a folder holds its lock. */
+/* For syncs and locks. Nothing reaches the disk, and the examining process holds the directory's lock. */
 static int overlay_ignore(sqlite3_file *base, int level) {
 	(void)base;
 	(void)level;
