@@ -44,7 +44,7 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 		return true;
 	session->callbacks--;
 	if (lockd__session_is_closed(session))
-		lockd__driver_signal(&client->left);
+		lockd__driver_signal(&client->handle.left);
 	if (opened)
 		lockd__session_handed_over(session, status);
 	return true;
@@ -53,7 +53,7 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 static void callback_returned(struct lockd_client *client) {
 	lockd__driver_lock(client);
 	client->running = NULL;
-	lockd__driver_signal(&client->left);
+	lockd__driver_signal(&client->handle.left);
 }
 
 static bool call_on_run_event(struct lockd_client *client) {
@@ -185,24 +185,24 @@ static bool call_one(struct lockd_client *client) {
 }
 
 static void begin_batch(struct lockd_client *client) {
-	client->calling = true;
+	client->handle.calling = true;
 	client->caller_cancel_state = lockd__driver_defer_cancellation();
-	client->caller = lockd__driver_thread();
+	client->handle.caller = lockd__driver_thread();
 }
 
 static void end_batch(struct lockd_client *client, bool more) {
-	client->calling = false;
+	client->handle.calling = false;
 	lockd__driver_restore_cancellation(client->caller_cancel_state);
-	client->callbacks_due = more;
-	lockd__driver_signal(&client->left);
+	client->handle.callbacks_due = more;
+	lockd__driver_signal(&client->handle.left);
 }
 
 void lockd__callbacks_run(struct lockd_client *client) {
 	unsigned n = 0;
 
-	if (client->calling)
+	if (client->handle.calling)
 		return;
-	client->callbacks_due = false;
+	client->handle.callbacks_due = false;
 	begin_batch(client);
 	while (n < BATCH_MAX && call_one(client))
 		n++;
@@ -242,7 +242,7 @@ enum lockd_status lockd_set_batching(struct lockd_client *client, int enabled) {
 		return status;
 	client->batching = enabled != 0;
 	if (!enabled)
-		client->batch_delay_us = 0;
+		client->handle.batch_delay_us = 0;
 	lockd__client_leave(client);
 	return LOCKD_OK;
 }

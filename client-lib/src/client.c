@@ -32,28 +32,6 @@ int64_t lockd__client_deadline_us(struct lockd_client *client, int64_t unknown_u
 	return lockd__deadline_find_us(client, unknown_us);
 }
 
-void lockd__client_kick(struct lockd_client *client) {
-	client->kicked = true;
-}
-
-bool lockd__client_is_caller(const struct lockd_client *client) {
-	return client->calling && client->caller == lockd__driver_thread();
-}
-
-void lockd__client_due(struct lockd_client *client) {
-	if (!client->calling)
-		client->callbacks_due = true;
-}
-
-int64_t lockd__client_jitter_us(struct lockd_client *client, int64_t max_us) {
-	uint64_t z = client->seed += 0x9e3779b97f4a7c15; /* splitmix64 */
-
-	z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
-	z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
-	z ^= z >> 31;
-	return (int64_t)(z % (uint64_t)max_us);
-}
-
 static int64_t earlier(int64_t a_us, int64_t b_us) {
 	return a_us < b_us ? a_us : b_us;
 }
@@ -73,8 +51,8 @@ static int64_t tick_closing(struct lockd_client *client, int64_t now_us) {
 int64_t lockd__client_tick(struct lockd_client *client) {
 	int64_t now_us = lockd__clock_us(), next_us;
 
-	client->kicked = false;
-	if (client->closing)
+	client->handle.kicked = false;
+	if (client->handle.closing)
 		return tick_closing(client, now_us);
 	lockd__loss_note_pause(&client->pauses, now_us);
 	next_us = lockd__session_tick(client, now_us);
@@ -203,43 +181,6 @@ void lockd__client_frame(struct lockd_client *client, struct lockd__connection *
 		take_event(client, id, message);
 }
 
-/* ---- Entering and leaving --------------------------------------------------------------------------------------- */
-
-enum lockd_status lockd__client_enter(struct lockd_client *client) {
-	if (lockd__driver_is_forked(client))
-		return LOCKD_FORKED;
-	lockd__driver_lock(client);
-	if (!client->closing)
-		return LOCKD_OK;
-	lockd__driver_unlock(client);
-	return LOCKD_CLOSED;
-}
-
-void lockd__client_leave(struct lockd_client *client) {
-	lockd__driver_unlock(client);
-}
-
-enum lockd_status lockd__client_enter_blocking(struct lockd_client *client) {
-	enum lockd_status status;
-
-	status = lockd__client_enter(client);
-	if (status != LOCKD_OK)
-		return status;
-	if (lockd__client_is_caller(client)) {
-		lockd__driver_unlock(client);
-		return LOCKD_MISUSE;
-	}
-	client->callers++;
-	return LOCKD_OK;
-}
-
-void lockd__client_leave_blocking(struct lockd_client *client) {
-	client->callers--;
-	if (client->closing)
-		lockd__driver_signal(&client->left);
-	lockd__driver_unlock(client);
-}
-
 /* ---- Opening ---------------------------------------------------------------------------------------------------- */
 
 static void init_queues(struct lockd_client *client) {
@@ -268,7 +209,7 @@ static void init_queues(struct lockd_client *client) {
 	TAILQ_INIT(&client->newsful);
 	RB_INIT(&client->streams);
 	arena_init(&client->arena);
-	client->next_frame_id = 1;
+	client->handle.next_frame_id = 1;
 }
 
 void lockd__client_free(struct lockd_client *client) {
@@ -286,11 +227,11 @@ enum lockd_status lockd__client_new(const char *endpoints, const char *owner, co
 	if (!client)
 		return LOCKD_NO_MEMORY;
 	init_queues(client);
-	lockd__driver_random(&client->seed, sizeof client->seed);
-	client->pid = pid;
+	lockd__driver_random(&client->handle.seed, sizeof client->handle.seed);
+	client->handle.pid = pid;
 	client->owner = strdup(owner);
 	client->host = strdup(host);
-	client->kicked = true;
+	client->handle.kicked = true;
 	client->close_wait_us = LOCKD__NOWAIT_DRAIN_US;
 	if (lockd__endpoint_parse_list(endpoints, client->endpoints) < 0)
 		status = LOCKD_MISUSE;
@@ -336,24 +277,24 @@ void lockd_close(struct lockd_client *client) {
 	lockd__calls_drain(client, deadline_us);
 	lockd__idle_sessions_close(client);
 	lockd__nowait_drain(client, deadline_us);
-	client->callers--;
+	client->handle.callers--;
 	lockd__drain_withdraw(client);
-	client->closing = true;
+	client->handle.closing = true;
 	lockd__signals_update_all(client);
 	lockd__calls_interrupt(client);
 	lockd__drain_begin(client);
 	RB_FOREACH (session, lockd__sessions, &client->sessions)
 		lockd__driver_signal(&session->resolved);
-	lockd__driver_signal(&client->left);
-	while (client->callers > 0)
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+	lockd__driver_signal(&client->handle.left);
+	while (client->handle.callers > 0)
+		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	lockd__drain_finish(client, deadline_us);
 	while ((connection = TAILQ_FIRST(&client->connections)))
 		lockd__connection_fail(connection, "the handle was closed");
 	if (client->polled)
 		lockd__callbacks_complete(client, NULL);
-	while (client->calling || !TAILQ_EMPTY(&client->finished) || !LIST_EMPTY(&client->calls.all))
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+	while (client->handle.calling || !TAILQ_EMPTY(&client->finished) || !LIST_EMPTY(&client->calls.all))
+		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	free_what_is_left(client);
 	lockd__driver_stop(client);
 	lockd__client_free(client);

@@ -5,7 +5,7 @@
 #define CLIENT_CLIENT_H
 
 #include "client-lib/src/transport/connection.h"
-#include "client-lib/src/base/driver.h"
+#include "client-lib/src/base/handle.h"
 #include "client-lib/src/transport/endpoint.h"
 #include "client-lib/src/rpc/group.h"
 #include "client-lib/src/rpc/link_probe.h"
@@ -32,8 +32,8 @@
 #include <stdint.h>
 
 struct lockd_client {
+	struct lockd__handle handle;
 	struct lockd__driver *driver;
-	uint32_t pid;
 	char *owner, *host;
 	const char *ignored_settings; /* the driver's addition to a connection error, or NULL */
 	bool uses_tunnels;            /* the driver dials every endpoint at one of several gateways */
@@ -41,27 +41,13 @@ struct lockd_client {
 	bool withholds_acquires;      /* none is sent until the driver clears this or ends them (driver/local_node.h) */
 	uint8_t local_incarnation[LIMIT_UUID_BYTES]; /* the cluster ID that a LOCKD__LOCAL connection has reported */
 
-	/* Requests to the driver. */
-	bool kicked;         /* call lockd__client_tick() */
-	bool output_pending; /* write the output of the connections */
-	bool output_delayable; /* that output may wait up to LOCKD__NOWAIT_DELAY_US for more */
-	int64_t batch_delay_us; /* it may wait for this time, even if a thread waits for the replies */
-	uint64_t frame_id_at_wait; /* next_frame_id when a thread was last about to wait */
-	bool callbacks_due;  /* call lockd__callbacks_run() or, if `polled`, make the descriptor readable */
-
-	bool closing;
+	uint64_t frame_id_at_wait;    /* next_frame_id when a thread was last about to wait */
 	int64_t close_wait_us;        /* how long lockd_close() waits for the cluster */
-	struct lockd__condition left; /* a caller has left, a callback has returned, or an endpoint has changed */
-	unsigned callers;             /* threads inside blocking calls */
-	bool calling;                 /* a thread is running callbacks */
-	const void *caller;           /* that thread */
-	int caller_cancel_state;      /* its own setting; callbacks run with thread cancellation disabled */
+	int caller_cancel_state;      /* of `handle.caller`; callbacks run with thread cancellation disabled */
 	const void *running;          /* the session, hold, observation or watch whose callback is running */
 	bool polled;                  /* callbacks run only in lockd_dispatch() */
 	bool batching;                /* see lockd_set_batching() */
 
-	uint64_t seed;          /* of jitter */
-	uint64_t next_frame_id; /* unique in the handle, so that no connection's answer is taken for another's */
 	uint64_t next_order;
 	struct arena arena;                   /* for the frame being read */
 	char error[LOCKD__REFUSAL_BYTES_MAX]; /* what the cluster said when it last refused a request */
@@ -119,17 +105,12 @@ struct lockd_client {
 	struct lockd__streams streams;          /* the subscribed streams of the watches */
 };
 
+static_assert(offsetof(struct lockd_client, handle) == 0, "lockd__handle_of() relies on this");
+
 /* Creates a handle without a driver. Returns MISUSE if `endpoints` is malformed. */
 enum lockd_status lockd__client_new(const char *endpoints, const char *owner, const char *host, uint32_t pid,
 				    struct lockd_client **ret);
 void lockd__client_free(struct lockd_client *client);
-
-/* Begins a call: takes the mutex. FORKED and CLOSED: not taken. */
-enum lockd_status lockd__client_enter(struct lockd_client *client);
-/* The same for calls that wait; MISUSE from a callback. */
-enum lockd_status lockd__client_enter_blocking(struct lockd_client *client);
-void lockd__client_leave(struct lockd_client *client);
-void lockd__client_leave_blocking(struct lockd_client *client);
 
 /* All below: with the mutex held. */
 
@@ -145,28 +126,16 @@ bool lockd__client_is_shut_out(const struct lockd_client *client);
 /* Gives the transport the result of session/deadline.h. */
 int64_t lockd__client_deadline_us(struct lockd_client *client, int64_t unknown_us);
 
-/* Requests a tick. */
-void lockd__client_kick(struct lockd_client *client);
-
 /* Marks outstanding requests and subscriptions for resending, after the leader of `group` has changed or `connection`
  * has failed. The other argument is NULL. */
 void lockd__client_requeue(struct lockd_client *client, const struct lockd__group *group,
 			   const struct lockd__connection *connection);
-
-/* A callback is due. */
-void lockd__client_due(struct lockd_client *client);
 
 /* Runs a batch of callbacks unless another thread is running one. Sets `callbacks_due` if some may remain. */
 void lockd__callbacks_run(struct lockd_client *client);
 
 /* Runs the completion callbacks of `session` (NULL: of all sessions) of a polled client on this thread. */
 void lockd__callbacks_complete(struct lockd_client *client, const struct lockd_session *session);
-
-/* Whether this thread runs callbacks. */
-bool lockd__client_is_caller(const struct lockd_client *client);
-
-/* Something from 0 up to below `max_us`, to keep clients from acting in step. */
-int64_t lockd__client_jitter_us(struct lockd_client *client, int64_t max_us);
 
 /* A frame from a node, whole and bounded. */
 void lockd__client_frame(struct lockd_client *client, struct lockd__connection *connection, uint8_t type, uint64_t id,

@@ -38,7 +38,7 @@ void lockd__sockets_write(struct lockd_client *client) {
 	struct frame frame;
 	size_t taken;
 
-	client->output_pending = false;
+	client->handle.output_pending = false;
 	while (latest && latest->output.n > 0) {
 		REQUIRE(frame_parse(FRAME_CLIENT, latest->output.bytes, latest->output.n, LIMIT_FRAME_BYTES_MAX, &frame,
 				    &taken) == 0);

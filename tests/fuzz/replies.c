@@ -186,7 +186,7 @@ static void begin_asking(struct asker *asker, struct lockd_client *client, unsig
 	for (int i = 0; callers == 0 && i < 1000; i++) {
 		(void)usleep(10);
 		lockd__driver_lock(client);
-		callers = client->callers;
+		callers = client->handle.callers;
 		lockd__driver_unlock(client);
 	}
 }

@@ -224,13 +224,13 @@ static void run_client(struct lockd__driver *driver) {
 	struct lockd_client *client = driver->client;
 
 	do {
-		if (client->kicked || driver_now_us() >= driver->tick.due_us)
+		if (client->handle.kicked || driver_now_us() >= driver->tick.due_us)
 			timers_set(&timers, &driver->tick, lockd__client_tick(client));
-		if (client->callbacks_due)
+		if (client->handle.callbacks_due)
 			lockd__callbacks_run(client);
-		client->output_pending = false;
+		client->handle.output_pending = false;
 		update_sockets(driver);
-	} while (client->kicked || client->callbacks_due);
+	} while (client->handle.kicked || client->handle.callbacks_due);
 	driver->after_run(driver->user);
 }
 

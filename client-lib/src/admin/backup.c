@@ -117,7 +117,7 @@ static enum lockd_status write_out(struct backup *backup, const void *bytes, siz
 	struct lockd_backup_part part = {.offset = backup->offset, .total = backup->total, .bytes = bytes, .n = n};
 	int r = call_write(backup, &part);
 
-	if (backup->client->closing)
+	if (backup->client->handle.closing)
 		return LOCKD_CLOSED;
 	backup->offset += n;
 	return r == 0 ? LOCKD_OK : LOCKD_CANCELLED;
@@ -201,7 +201,7 @@ static enum lockd_status begin(struct backup *backup, uint32_t node, struct lock
 	request->group = backup->group;
 	if (node > 0 && !(request->endpoint = lockd__endpoint_await(client, node, backup->deadline_us))) {
 		lockd__request_free(request);
-		return client->closing ? LOCKD_CLOSED : LOCKD_UNREACHABLE;
+		return client->handle.closing ? LOCKD_CLOSED : LOCKD_UNREACHABLE;
 	}
 	status = lockd__page_fetch(client, request, backup->deadline_us, page);
 	if (status != LOCKD_OK)
@@ -305,14 +305,14 @@ static int64_t next_attempt_us(const struct backup *backup) {
 }
 
 static bool is_worth_another(const struct backup *backup) {
-	return backup->broken && !backup->client->closing && next_attempt_us(backup) < backup->deadline_us;
+	return backup->broken && !backup->client->handle.closing && next_attempt_us(backup) < backup->deadline_us;
 }
 
 static void pause_before_another(struct backup *backup) {
 	int64_t until_us = next_attempt_us(backup);
 
-	while (!backup->client->closing && lockd__clock_us() < until_us)
-		lockd__driver_wait(backup->client, &backup->client->left, until_us);
+	while (!backup->client->handle.closing && lockd__clock_us() < until_us)
+		lockd__driver_wait(backup->client, &backup->client->handle.left, until_us);
 }
 
 static void end_backup(struct backup *backup) {

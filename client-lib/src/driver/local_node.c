@@ -97,7 +97,7 @@ int64_t lockd__local_node_tick(struct lockd__local_node *node, struct lockd_clie
 	int64_t now_us, next_us;
 	bool was_foreign = node->is_foreign, is_undecided;
 
-	if (!node->file[0] || client->closing)
+	if (!node->file[0] || client->handle.closing)
 		return LOCKD__NEVER;
 	now_us = lockd__clock_us();
 	if (node->patience_end_us == 0)

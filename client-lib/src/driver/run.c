@@ -31,7 +31,7 @@ static void await_change(struct lockd_call *call) {
 		.canceller = call->options.canceller, .unwind = leave_client, .arg = client, .idle = is_idle};
 
 	if (call->state < LOCKD__GRANTED)
-		lockd__driver_wait_cancellable(client, is_idle ? &client->left : &call->changed, call->until_us,
+		lockd__driver_wait_cancellable(client, is_idle ? &client->handle.left : &call->changed, call->until_us,
 					       &cancellation);
 	else
 		lockd__driver_wait(client, &call->changed, call->until_us);

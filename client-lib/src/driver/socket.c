@@ -116,7 +116,7 @@ static void write_output(struct lockd__socket *sock) {
 void lockd__sockets_write(struct lockd_client *client) {
 	struct lockd__socket *sock;
 
-	client->output_pending = false;
+	client->handle.output_pending = false;
 	LIST_FOREACH (sock, &client->driver->sockets, link)
 		if (!sock->blocked && sock->connection->output.n > 0)
 			write_output(sock);
@@ -247,7 +247,7 @@ void lockd__driver_disconnect(struct lockd__connection *connection) {
 	if (sock->fd < 0)
 		return;
 	state = lockd__driver_defer_cancellation();
-	if (connection->phase == LOCKD__CONNECTED && !connection->client->closing)
+	if (connection->phase == LOCKD__CONNECTED && !connection->client->handle.closing)
 		discard_output(sock);
 	else
 		write_output(sock);

@@ -100,7 +100,7 @@ static void *run_callbacks(void *arg);
 bool lockd__driver_prepare_callbacks(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
 
-	if (!driver->has_callback_thread && !client->polled && !client->calling && !driver->stopping)
+	if (!driver->has_callback_thread && !client->polled && !client->handle.calling && !driver->stopping)
 		driver->has_callback_thread = start_thread(run_callbacks, client, &driver->callback_thread);
 	return driver->has_callback_thread || client->polled;
 }
@@ -108,7 +108,7 @@ bool lockd__driver_prepare_callbacks(struct lockd_client *client) {
 static void schedule_callbacks(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
 
-	client->callbacks_due = false;
+	client->handle.callbacks_due = false;
 	if (client->polled) {
 		lockd__driver_event_post(driver->poll_fd);
 		return;
@@ -116,25 +116,27 @@ static void schedule_callbacks(struct lockd_client *client) {
 	driver->callbacks_wanted = true;
 	lockd__driver_signal(&driver->callbacks);
 	if (!lockd__driver_prepare_callbacks(client))
-		client->kicked = true;
+		client->handle.kicked = true;
 }
 
 static void serve_requests(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
 
-	if (client->output_pending && !lockd__client_is_caller(client)) {
+	if (client->handle.output_pending && !lockd__client_is_caller(client)) {
 		int state = lockd__driver_defer_cancellation();
-		int64_t delay_us = client->output_delayable ? LOCKD__NOWAIT_DELAY_US : client->batch_delay_us;
+		int64_t delay_us =
+			client->handle.output_delayable ? LOCKD__NOWAIT_DELAY_US : client->handle.batch_delay_us;
 
-		if (delay_us == 0 && driver->n_woken >= WOKEN_MIN && client->frame_id_at_wait == client->next_frame_id)
+		if (delay_us == 0 && driver->n_woken >= WOKEN_MIN &&
+		    client->frame_id_at_wait == client->handle.next_frame_id)
 			delay_us = WOKEN_DELAY_US;
 		if (delay_us == 0 || !lockd__output_timer_start(&driver->output_timer, &driver->poller, delay_us))
 			lockd__sockets_write(client);
 		lockd__driver_restore_cancellation(state);
 	}
-	if (client->callbacks_due)
+	if (client->handle.callbacks_due)
 		schedule_callbacks(client);
-	if (client->kicked && driver->io_sleeping) {
+	if (client->handle.kicked && driver->io_sleeping) {
 		driver->io_sleeping = false;
 		lockd__poller_wake(&driver->poller, LOCKD__IO_THREAD);
 	}
@@ -274,8 +276,8 @@ static void wait_for(struct lockd_client *client, struct lockd__condition *condi
 	};
 	int fds[LOCKD__POLLER_EVENTS_MAX], n;
 
-	client->output_delayable = false; /* this thread may be waiting for the reply */
-	client->frame_id_at_wait = client->next_frame_id;
+	client->handle.output_delayable = false; /* this thread may be waiting for the reply */
+	client->frame_id_at_wait = client->handle.next_frame_id;
 	if (!idle && condition != &client->driver->callbacks)
 		client->driver->callback_thread_reads = false;
 	begin_wait(&sleeper, !idle && !client->driver->has_reader);
@@ -328,9 +330,9 @@ static void *run_callbacks(void *arg) {
 	(void)lockd__driver_defer_cancellation(); /* a callback can reveal this thread's ID to the program */
 	lockd__driver_lock(client);
 	while (!driver->stopping) {
-		if (driver->callbacks_wanted || (client->callbacks_due && !client->polled)) {
+		if (driver->callbacks_wanted || (client->handle.callbacks_due && !client->polled)) {
 			/* Replies that this thread has read may have unblocked the requests of other threads. */
-			if (client->output_pending)
+			if (client->handle.output_pending)
 				lockd__sockets_write(client);
 			driver->callbacks_wanted = false;
 			driver->callback_thread_reads = true;
@@ -354,7 +356,7 @@ static void *run_io(void *arg) {
 	(void)lockd__driver_defer_cancellation();
 	lockd__driver_lock(client);
 	for (;;) {
-		if (client->kicked || lockd__clock_us() >= tick_us)
+		if (client->handle.kicked || lockd__clock_us() >= tick_us)
 			tick_us = lockd__client_tick(client);
 		local_us = lockd__local_node_tick(&driver->local_node, client);
 		wake_us = lockd__sockets_tick(client);
@@ -445,7 +447,7 @@ void lockd__driver_stop(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
 	int state = lockd__driver_defer_cancellation();
 
-	driver->stopping = client->kicked = true;
+	driver->stopping = client->handle.kicked = true;
 	lockd__driver_signal(&driver->callbacks);
 	lockd__driver_unlock(client);
 	lockd__exit_unregister(client);

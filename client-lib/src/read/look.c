@@ -716,8 +716,8 @@ static enum lockd_status fetch_nodes(struct lockd_client *client, int64_t deadli
 	struct survey *survey;
 	enum lockd_status status;
 
-	while (!knows_nodes(client) && !client->closing && lockd__clock_us() < deadline_us)
-		lockd__driver_wait(client, &client->left, deadline_us);
+	while (!knows_nodes(client) && !client->handle.closing && lockd__clock_us() < deadline_us)
+		lockd__driver_wait(client, &client->handle.left, deadline_us);
 	survey = calloc(1, sizeof *survey);
 	if (!survey)
 		return LOCKD_NO_MEMORY;
@@ -725,7 +725,7 @@ static enum lockd_status fetch_nodes(struct lockd_client *client, int64_t deadli
 	await_nodes(client, survey, deadline_us);
 	status = collect(client, survey, list);
 	free(survey);
-	return client->closing ? LOCKD_CLOSED : status;
+	return client->handle.closing ? LOCKD_CLOSED : status;
 }
 
 enum lockd_status lockd_nodes(struct lockd_client *client, int timeout_ms, struct lockd_node_list **ret) {

@@ -65,7 +65,7 @@ static void subscribe(struct lockd_client *client, struct lockd_observation *obs
 	request.stay = observation->stay;
 	unindex(client, observation);
 	observation->connection = leader;
-	observation->frame_id = client->next_frame_id++;
+	observation->frame_id = client->handle.next_frame_id++;
 	observation->retry_us = 0;
 	reindex(client, observation);
 	lockd__connection_send(leader, FRAME_REQUEST, observation->frame_id, &request.base);
@@ -91,7 +91,8 @@ static void unsubscribe(struct lockd_client *client, struct lockd_observation *o
 		request.group = lockd__group_on_wire(observation->group);
 		request.body_case = CLIENT__REQUEST__BODY_UNOBSERVE;
 		request.unobserve = &unobserve;
-		lockd__connection_send(observation->connection, FRAME_REQUEST, client->next_frame_id++, &request.base);
+		lockd__connection_send(observation->connection, FRAME_REQUEST, client->handle.next_frame_id++,
+				       &request.base);
 	}
 	retry_at(client, observation, 0);
 }
@@ -408,11 +409,11 @@ void lockd_observe_stop(struct lockd_observation *observation) {
 
 	if (!observation || lockd__client_enter(client) != LOCKD_OK)
 		return;
-	client->callers++;
+	client->handle.callers++;
 	unsubscribe(client, observation);
 	retry_at(client, observation, LOCKD__NEVER); /* prevents a new subscription during the wait */
 	while (client->running == observation && !lockd__client_is_caller(client))
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	lockd__observe_free(observation);
 	lockd__client_leave_blocking(client);
 }

@@ -53,7 +53,7 @@ static void subscribe(struct lockd_watcher *watch, struct lockd__stream *stream,
 	request.watch = &body;
 	stream->connection = leader;
 	stream->passed = 0;
-	stream->frame_id = watch->client->next_frame_id++;
+	stream->frame_id = watch->client->handle.next_frame_id++;
 	RB_INSERT(lockd__streams, &watch->client->streams, stream);
 	lockd__connection_send(leader, FRAME_REQUEST, stream->frame_id, &request.base);
 }
@@ -73,7 +73,7 @@ static void unsubscribe(struct lockd_watcher *watch, struct lockd__stream *strea
 		request.group = lockd__group_on_wire(group_of(watch, stream));
 		request.body_case = CLIENT__REQUEST__BODY_UNOBSERVE;
 		request.unobserve = &body;
-		lockd__connection_send(stream->connection, FRAME_REQUEST, watch->client->next_frame_id++,
+		lockd__connection_send(stream->connection, FRAME_REQUEST, watch->client->handle.next_frame_id++,
 				       &request.base);
 	}
 	forget_subscription(stream);
@@ -150,7 +150,7 @@ static void confirm(struct lockd_watcher *watch, struct lockd__stream *stream, u
 		return;
 	}
 	watch->started = true;
-	lockd__driver_signal(&watch->client->left);
+	lockd__driver_signal(&watch->client->handle.left);
 }
 
 /* A watch that has started keeps retrying, because its own lost connection may still count towards the limit. So does
@@ -166,7 +166,7 @@ static void refuse(struct lockd_watcher *watch, const Client__Reply *reply) {
 		unsubscribe(watch, &watch->streams[i]);
 		drop_deferred(&watch->streams[i]);
 	}
-	lockd__driver_signal(&watch->client->left);
+	lockd__driver_signal(&watch->client->handle.left);
 }
 
 bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
@@ -608,22 +608,22 @@ static void await_start(struct lockd_watcher *watch) {
 	const int64_t deadline_us = watch->late_us;
 
 	watch->awaited = true;
-	while (!watch->started && !watch->refused && !watch->stopping && !client->closing &&
+	while (!watch->started && !watch->refused && !watch->stopping && !client->handle.closing &&
 	       lockd__clock_us() < deadline_us)
-		lockd__driver_wait(client, &client->left, deadline_us);
+		lockd__driver_wait(client, &client->handle.left, deadline_us);
 	watch->awaited = false;
-	lockd__driver_signal(&client->left);
+	lockd__driver_signal(&client->handle.left);
 }
 
 static void stop(struct lockd_watcher *watch) {
 	struct lockd_client *client = watch->client;
 
 	watch->stopping = true;
-	lockd__driver_signal(&client->left);
+	lockd__driver_signal(&client->handle.left);
 	for (size_t i = 0; i < client->n_groups; i++)
 		unsubscribe(watch, &watch->streams[i]);
 	while (watch->awaited || (client->running == watch && !lockd__client_is_caller(client)))
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	lockd__watch_free(watch);
 }
 
@@ -637,7 +637,7 @@ enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, c
 	if (status != LOCKD_OK)
 		return status;
 	watch = *ret;
-	client->callers++;
+	client->handle.callers++;
 	if (!resume || !*resume) {
 		if (client->polled || lockd__client_is_caller(client))
 			watch->late_us = 0;
@@ -658,7 +658,7 @@ void lockd_watch_stop(struct lockd_watcher *watch) {
 
 	if (!watch || lockd__client_enter(client) != LOCKD_OK)
 		return;
-	client->callers++;
+	client->handle.callers++;
 	stop(watch);
 	lockd__client_leave_blocking(client);
 }

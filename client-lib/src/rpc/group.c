@@ -80,8 +80,8 @@ void lockd__groups_learn(struct lockd_client *client, const Client__HelloReply *
 void lockd__groups_await(struct lockd_client *client, int64_t deadline_us) {
 	if (!client->incarnated)
 		lockd__endpoint_want(client);
-	while (!client->incarnated && !client->closing && lockd__clock_us() < deadline_us)
-		lockd__driver_wait(client, &client->left, deadline_us);
+	while (!client->incarnated && !client->handle.closing && lockd__clock_us() < deadline_us)
+		lockd__driver_wait(client, &client->handle.left, deadline_us);
 }
 
 struct lockd__group *lockd__group_find(struct lockd_client *client, uint32_t number) {

@@ -247,7 +247,7 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 			continue;
 		}
 		leader->asked = endpoint->connection;
-		leader->ask_id = client->next_frame_id++;
+		leader->ask_id = client->handle.next_frame_id++;
 		leader->ask_us = now_us + ANSWER_US;
 		lockd__leader_send_question(group, endpoint->connection, leader->ask_id, now_us);
 		return;
@@ -292,7 +292,7 @@ static void probe(const struct lockd__group *group, struct lockd__connection *co
 	if (lockd__connection_owes_answer(connection))
 		set_aside(connection, failure);
 	else
-		lockd__leader_send_question(group, connection, group->client->next_frame_id++, now_us);
+		lockd__leader_send_question(group, connection, group->client->handle.next_frame_id++, now_us);
 }
 
 static void check(struct lockd__group *group, int64_t now_us) {

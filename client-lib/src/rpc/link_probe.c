@@ -55,7 +55,7 @@ static void ask(struct lockd_client *client) {
 
 	client->probe.questions++;
 	direct->greet_by_us = now_us + 2 * direct->endpoint->round_trip_us + SLACK_US;
-	lockd__leader_send_question(&client->groups[0], direct, client->next_frame_id++, now_us);
+	lockd__leader_send_question(&client->groups[0], direct, client->handle.next_frame_id++, now_us);
 	lockd__client_kick(client);
 }
 
@@ -78,7 +78,7 @@ void lockd__link_probe_answered(struct lockd_client *client, const Client__Hello
 
 	if (client->probe.questions > 0) /* news */
 		return;
-	if (reply->status != LOCKD_OK || client->closing || !can_become_direct(endpoint) ||
+	if (reply->status != LOCKD_OK || client->handle.closing || !can_become_direct(endpoint) ||
 	    endpoint->node != reply->node || endpoint->process != reply->process ||
 	    strcmp(endpoint->address, direct->address) != 0 || !lockd__endpoint_is_replaceable(endpoint)) {
 		lockd__connection_fail(direct, "the proxied connection stays in use");

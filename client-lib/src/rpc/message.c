@@ -31,7 +31,7 @@ static Client__Open open_of(const struct lockd__request *request) {
 	open.ttl_ms = session->ttl_ms;
 	open.owner = text_of(client->owner);
 	open.host = text_of(host ? host : client->host);
-	open.pid = host ? 0 : client->pid;
+	open.pid = host ? 0 : client->handle.pid;
 	open.label = text_of(session->label);
 	return open;
 }

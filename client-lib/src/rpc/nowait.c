@@ -47,7 +47,7 @@ void lockd__nowait_note_sent(const struct lockd__request *request, bool alone) {
 	if (!nowait)
 		return;
 	if (request->nowait.registered) {
-		request->session->client->output_delayable = alone && nowait->followed;
+		request->session->client->handle.output_delayable = alone && nowait->followed;
 		nowait->sent_us = request->sent_us;
 		nowait->followed = false;
 	} else if (request->kind == LOCKD__ACQUIRE && request->as.acquire.pipelined &&

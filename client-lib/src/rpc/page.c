@@ -74,7 +74,7 @@ enum lockd_status lockd__page_aim(struct lockd_client *client, struct lockd__req
 	request->rather = before->node;
 	if (read->node)
 		request->endpoint = lockd__endpoint_await(client, read->node, deadline_us);
-	if (client->closing)
+	if (client->handle.closing)
 		return LOCKD_CLOSED;
 	return read->node && !request->endpoint ? LOCKD_UNREACHABLE : LOCKD_OK;
 }

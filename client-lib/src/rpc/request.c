@@ -207,7 +207,7 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 	wait_again(request, 0);
 	count(client, request, 1);
 	/* A call of several requests may come to its next one while the handle is being closed. */
-	if (client->closing && !lockd__request_is_lookup(request)) {
+	if (client->handle.closing && !lockd__request_is_lookup(request)) {
 		lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
 		return;
 	}
@@ -369,11 +369,11 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	const struct lockd__request_type *type = lockd__request_type(request);
 	struct lockd_session *session = request->session;
 	const struct lockd__request *call;
-	bool alone = !client->output_pending, may_wait = alone || client->batch_delay_us > 0;
+	bool alone = !client->handle.output_pending, may_wait = alone || client->handle.batch_delay_us > 0;
 
 	RB_REMOVE(lockd__waiting, &request->home->waiting, request);
 	request->state = LOCKD__SENT;
-	request->frame_id = client->next_frame_id++;
+	request->frame_id = client->handle.next_frame_id++;
 	request->connection = connection;
 	request->sent_us = now_us;
 	request->queued = false;
@@ -395,9 +395,9 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	lockd__nowait_note_sent(request, alone);
 	call = request->kind == LOCKD__RELEASE && request->as.release.completion ? request->as.release.completion : request;
 	if (may_wait && (session || request->kind == LOCKD__LEASE))
-		client->batch_delay_us = find_batch_delay_us(client, call);
+		client->handle.batch_delay_us = find_batch_delay_us(client, call);
 	if (lockd__direct_wait_is_active(call))
-		client->frame_id_at_wait = client->next_frame_id;
+		client->frame_id_at_wait = client->handle.next_frame_id;
 }
 
 /* What the connection or a busy leader has no room for waits. */
@@ -643,8 +643,8 @@ static void take_out(struct lockd_client *client, struct lockd__request *request
 	request->state = LOCKD__FINISHED;
 	lockd__timeout_set(client, request, LOCKD__NEVER);
 	count(client, request, -1U);
-	if (client->closing && client->requests == 0)
-		lockd__driver_signal(&client->left);
+	if (client->handle.closing && client->requests == 0)
+		lockd__driver_signal(&client->handle.left);
 	if (request->nowait.registered)
 		lockd__nowait_remove(client, request);
 	if (!request->session)

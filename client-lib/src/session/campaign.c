@@ -44,7 +44,7 @@ static void end(struct lockd_call *call, enum lockd_status status) {
 static enum lockd_status find_interruption(const struct lockd_call *call) {
 	if (lockd__is_cancelled(call->options.canceller))
 		return LOCKD_CANCELLED;
-	return call->client->closing || (call->fn && call->client->calls.is_draining) ? LOCKD_CLOSED : LOCKD_OK;
+	return call->client->handle.closing || (call->fn && call->client->calls.is_draining) ? LOCKD_CLOSED : LOCKD_OK;
 }
 
 static bool has_loss(const struct lockd_call *call) {
@@ -143,7 +143,7 @@ static void begin_close(struct lockd_call *call, bool waits) {
 	int64_t until_us = waits ? lockd__clock_us() + timeout_us(call, CLOSE_MS) : 0;
 
 	attempt->hold = NULL; /* is freed with the session */
-	if (call->client->closing) {
+	if (call->client->handle.closing) {
 		leave_session_to_client(call);
 		return;
 	}
@@ -164,7 +164,7 @@ static bool step_closing(struct lockd_call *call) {
 	if (!lockd__session_is_in_use(attempt->session)) {
 		lockd__session_free(attempt->session);
 		end_attempt(call);
-	} else if (call->client->closing) {
+	} else if (call->client->handle.closing) {
 		leave_session_to_client(call);
 	} else {
 		call->until_us = now_us + IN_USE_POLL_US;
@@ -387,7 +387,7 @@ void lockd__campaign_stop(struct lockd_call *call, bool repeats, uint32_t cooldo
 /* lockd_close() waits for the function of a blocking call, but not for an answer to LOCKD_RUN_STOP. */
 static bool step_holding(struct lockd_call *call) {
 	(void)lockd__signal_update(call->attempt.hold);
-	if (!call->client->closing || call->attempt.signal < LOCKD_SIGNAL_LOST)
+	if (!call->client->handle.closing || call->attempt.signal < LOCKD_SIGNAL_LOST)
 		return false;
 	lockd__campaign_stop(call, false, 0);
 	return true;
@@ -412,7 +412,7 @@ static bool step_stopped(struct lockd_call *call) {
 	enter(call, LOCKD__RELEASING, MIN(until_us, lockd__session_lease_us(attempt->session)));
 	call->release_status = LOCKD_OK;
 	attempt->is_nowait = attempt->hold->nowait;
-	if (!call->client->closing)
+	if (!call->client->handle.closing)
 		status = lockd__hold_submit_releases(attempt->hold, attempt->cooldown_ms, end_release, NULL,
 						     &attempt->n_releases);
 	attempt->hold = NULL;
@@ -431,7 +431,7 @@ static bool step_releasing(struct lockd_call *call) {
 			call->release_status = LOCKD_DEADLINE;
 	}
 	if (call->release_status == LOCKD_OK && !call->leads && attempt->signal == LOCKD_SIGNAL_NONE &&
-	    !call->client->closing && lockd__idle_sessions_keep(attempt->session))
+	    !call->client->handle.closing && lockd__idle_sessions_keep(attempt->session))
 		end_attempt(call);
 	else
 		begin_close(call, !attempt->is_nowait && call->release_status != LOCKD_DEADLINE);

@@ -44,7 +44,7 @@ enum lockd_status lockd__detach_prepare(struct lockd_session *whole, int64_t dea
 		withdraw(part);
 	/* A grant that has not been reported yet is released when its call returns, or its callback runs. */
 	lockd__session_await_callers(whole);
-	while (!is_ready(whole) && !client->closing && lockd__clock_us() < deadline_us &&
+	while (!is_ready(whole) && !client->handle.closing && lockd__clock_us() < deadline_us &&
 	       lockd__clock_us() < whole->lease_us)
 		lockd__driver_wait(client, &whole->resolved,
 				   deadline_us < whole->lease_us ? deadline_us : whole->lease_us);
@@ -52,7 +52,7 @@ enum lockd_status lockd__detach_prepare(struct lockd_session *whole, int64_t dea
 		return LOCKD_OK;
 	LIST_INSERT_HEAD(&client->detaches, whole, detach);
 	atomic_store_explicit(&client->nowait.used, true, memory_order_relaxed); /* an exit waits for it */
-	if (client->closing)
+	if (client->handle.closing)
 		return LOCKD_CLOSED;
 	return lockd__clock_us() >= whole->lease_us ? LOCKD_SESSION_EXPIRED : LOCKD_DEADLINE;
 }

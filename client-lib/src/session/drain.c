@@ -101,24 +101,24 @@ void lockd__drain_finish(struct lockd_client *client, int64_t deadline_us) {
 	struct lockd__connection *connection;
 
 	while (client->requests > 0 && lockd__clock_us() < deadline_us - LAST_SEND_US)
-		lockd__driver_wait(client, &client->left, deadline_us - LAST_SEND_US);
+		lockd__driver_wait(client, &client->handle.left, deadline_us - LAST_SEND_US);
 	send_without_window(client);
 	end_requests(client, false);
 
 	TAILQ_FOREACH (connection, &client->connections, link) {
 		if (!connection->draining)
 			continue;
-		connection->drain_frame_id = client->next_frame_id++;
+		connection->drain_frame_id = client->handle.next_frame_id++;
 		lockd__leader_send_question(&client->groups[0], connection, connection->drain_frame_id,
 					    lockd__clock_us());
 	}
 	while (is_draining(client) && lockd__clock_us() < deadline_us)
-		lockd__driver_wait(client, &client->left, deadline_us);
+		lockd__driver_wait(client, &client->handle.left, deadline_us);
 }
 
 void lockd__drain_note_reply(struct lockd__connection *connection, uint64_t frame_id) {
 	if (!connection->draining || connection->drain_frame_id != frame_id)
 		return;
 	connection->draining = false;
-	lockd__driver_signal(&connection->client->left);
+	lockd__driver_signal(&connection->client->handle.left);
 }

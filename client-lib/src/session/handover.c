@@ -43,7 +43,7 @@ static enum lockd_status await_subsessions(struct lockd_session *whole, int64_t 
 		lockd__driver_wait(whole->client, &whole->resolved, deadline_us);
 	if (TAILQ_EMPTY(&whole->parts))
 		return LOCKD_OK;
-	if (lockd__session_is_closed(whole) || whole->client->closing)
+	if (lockd__session_is_closed(whole) || whole->client->handle.closing)
 		return LOCKD_CLOSED;
 	return whole->state == LOCKD_EXPIRED ? LOCKD_SESSION_EXPIRED : is_entrusting(whole) ? LOCKD_DEADLINE : LOCKD_OK;
 }
@@ -102,8 +102,8 @@ static enum lockd_status wait_a_moment(const struct attempt *attempt) {
 
 	if (until_us >= attempt->deadline_us)
 		return LOCKD_DEADLINE;
-	while (lockd__clock_us() < until_us && !attempt->client->closing)
-		lockd__driver_wait(attempt->client, &attempt->client->left, until_us);
+	while (lockd__clock_us() < until_us && !attempt->client->handle.closing)
+		lockd__driver_wait(attempt->client, &attempt->client->handle.left, until_us);
 	return LOCKD_OK;
 }
 
@@ -161,13 +161,13 @@ static enum lockd_status complete(const struct attempt *attempt) {
 	while (lockd__session_status(whole) != LOCKD_SESSION_EXPIRED && is_listing(whole)) {
 		int64_t until_us = whole->lease_us < attempt->deadline_us ? whole->lease_us : attempt->deadline_us;
 
-		if (attempt->client->closing)
+		if (attempt->client->handle.closing)
 			return LOCKD_CLOSED;
 		if (lockd__clock_us() >= attempt->deadline_us)
 			return LOCKD_DEADLINE;
 		lockd__driver_wait(attempt->client, &whole->resolved, until_us);
 	}
-	if (attempt->client->closing)
+	if (attempt->client->handle.closing)
 		return LOCKD_CLOSED;
 	if (whole->state == LOCKD_EXPIRED)
 		return LOCKD_SESSION_EXPIRED;

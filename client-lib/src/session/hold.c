@@ -193,7 +193,7 @@ size_t lockd__hold_count_unreleased(const struct lockd_hold *hold) {
 void lockd__hold_give_up(struct lockd_hold *first) {
 	for (struct lockd_hold *hold = first, *next; hold; hold = next) {
 		next = hold->next_stage;
-		if (hold->session->ended || hold->session->closing || hold->client->closing)
+		if (hold->session->ended || hold->session->closing || hold->client->handle.closing)
 			lockd__hold_free(hold);
 		else
 			lockd__hold_release_in_background(hold);

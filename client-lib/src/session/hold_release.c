@@ -23,7 +23,7 @@ enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold, enum lock
 /* Waits until the hold's callback has returned, unless called from a callback. */
 static void await_callback(struct lockd_client *client, const struct lockd_hold *hold) {
 	while (client->running == hold && !lockd__client_is_caller(client))
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 }
 
 /* Returns the request that releases the hold. Returns NULL, with the result in *ret, if the lock was cached instead,
@@ -200,7 +200,7 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t cooldow
 	}
 	/* This call is allowed in callbacks, but it may also wait for one. */
 	whole->callers++;
-	client->callers++;
+	client->handle.callers++;
 	await_callback(client, hold);
 	first = lockd__hold_submit_releases(hold, cooldown_ms, completion ? end_stage_release : NULL, completion,
 					    completion ? &completion->as.release.n_stages : &(unsigned){0});

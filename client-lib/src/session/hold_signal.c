@@ -22,7 +22,7 @@ struct lockd__signal_waiter {
 static int64_t lease_end_us(const struct lockd_hold *hold) {
 	const struct lockd_session *whole = hold->whole;
 
-	if (whole->state == LOCKD_EXPIRED || lockd__session_is_closed(whole) || hold->client->closing ||
+	if (whole->state == LOCKD_EXPIRED || lockd__session_is_closed(whole) || hold->client->handle.closing ||
 	    lockd__hold_is_incomplete(hold))
 		return 0;
 	return lockd__session_lease_us(whole);

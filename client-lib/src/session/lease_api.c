@@ -209,7 +209,7 @@ static void unwind_acquire(void *arg) {
 
 	if (!wait->waiter.done) {
 		lockd__lease_call_give_up(lockd__lease_call_find(client, wait->call), LOCKD_DEADLINE);
-	} else if (wait->waiter.status == LOCKD_OK && !remains && !client->closing) {
+	} else if (wait->waiter.status == LOCKD_OK && !remains && !client->handle.closing) {
 		const struct arguments release = {COMMAND__LEASE__ACTION__RELEASE, .name = wait->arguments.name,
 						  .token = wait->waiter.grant.token,
 						  .timeout_ms = LOCKD__LEASE_BACKGROUND_MS};

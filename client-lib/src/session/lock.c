@@ -44,9 +44,9 @@ static void give_up(struct lockd_session *whole, const char *name, uint64_t toke
 
 	if (hold)
 		lockd__hold_give_up(hold);
-	else if (whole->state == LOCKD_EXPIRED && !whole->client->closing)
+	else if (whole->state == LOCKD_EXPIRED && !whole->client->handle.closing)
 		(void)release_status(whole, name, token); /* sends the release if the cluster still needs it */
-	else if (!whole->closing && !whole->client->closing && (release = release_new(whole, name, token)))
+	else if (!whole->closing && !whole->client->handle.closing && (release = release_new(whole, name, token)))
 		lockd__request_submit(whole->client, release);
 }
 
@@ -97,7 +97,7 @@ enum lockd_status lockd__acquire_run(struct lockd_session *session, const char *
 	status = lockd__request_run_cancellable(session->client, request, &wait.waiter,
 						lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), &cancellation);
 	/* Another thread closed the client between the grant and this thread's wake-up. */
-	if (status == LOCKD_OK && wait.whole->client->closing)
+	if (status == LOCKD_OK && wait.whole->client->handle.closing)
 		return LOCKD_CLOSED;
 	status = lockd__acquire_report(wait.whole, name, status, &wait.waiter.grant, &wait.waiter.hold);
 	if (ret_grant)
@@ -348,7 +348,7 @@ static enum lockd_status resolve(struct lockd_session *session, uint64_t number,
 		lockd__driver_wait(client, &session->resolved, deadline_us);
 	status = find(session, number) ? LOCKD_DEADLINE : recall(session, number, ret_grant);
 	session->resolving--;
-	lockd__driver_signal(&client->left);
+	lockd__driver_signal(&client->handle.left);
 	return status;
 }
 

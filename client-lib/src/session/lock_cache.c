@@ -161,7 +161,7 @@ enum lockd_status lockd__cache_await_tokens(struct lockd_session *session, const
 		status = lockd__session_status(session);
 	}
 	session->whole->resolving--;
-	lockd__driver_signal(&session->client->left);
+	lockd__driver_signal(&session->client->handle.left);
 	if (*timeout_ms != LOCKD_FOREVER) {
 		left_us = deadline_us - lockd__clock_us();
 		*timeout_ms = left_us > 0 ? (int)(left_us / 1000) : 0;

@@ -117,7 +117,7 @@ void lockd__migrate_sessions(struct lockd_client *client, const uint32_t generat
 	struct lockd_session *whole;
 
 	RB_FOREACH (whole, lockd__sessions, &client->sessions) {
-		if (whole != whole->whole || whole->closing || (client->closing && client->requests == 0))
+		if (whole != whole->whole || whole->closing || (client->handle.closing && client->requests == 0))
 			continue;
 		/* A session that cannot migrate must expire: it would be renewed in a group that no longer has its
 		 * locks. */
@@ -210,7 +210,7 @@ static void close_migrated(struct lockd_session *migrated) {
 int64_t lockd__guests_tick(struct lockd_client *client, int64_t now_us) {
 	struct lockd_session *migrated, *next;
 
-	if (TAILQ_EMPTY(&client->guests) || client->closing)
+	if (TAILQ_EMPTY(&client->guests) || client->handle.closing)
 		return LOCKD__NEVER;
 	if (now_us < client->guest_check_us)
 		return client->guest_check_us;

@@ -108,7 +108,7 @@ static void request_page(struct lockd_session *session, uint64_t after) {
 	request.held_page = &page;
 	request.body_case = CLIENT__REQUEST__BODY_ATTEND;
 	request.attend = &attend;
-	session->attention.page_id = client->next_frame_id++;
+	session->attention.page_id = client->handle.next_frame_id++;
 	RB_INSERT(lockd__attending_pages, &client->attending.by_page, session);
 	lockd__connection_send(session->attention.connection, FRAME_REQUEST, session->attention.page_id, &request.base);
 }

@@ -52,7 +52,7 @@ static void advance(struct lockd_call *call) {
 void lockd__calls_wake(struct lockd_call *call) {
 	if (call == call->client->calls.running)
 		return;
-	if (call->client->closing)
+	if (call->client->handle.closing)
 		make_due(call);
 	else
 		schedule(call, 0);
@@ -74,7 +74,7 @@ int64_t lockd__calls_tick(struct lockd_client *client, int64_t now_us) {
 	while ((call = RB_MIN(lockd__call_timers, &calls->timers)) && call->wake_us <= now_us)
 		advance(call);
 	if (calls->is_draining)
-		lockd__driver_signal(&client->left);
+		lockd__driver_signal(&client->handle.left);
 	calls->check_us = call ? call->wake_us : LOCKD__NEVER;
 	return calls->check_us;
 }
@@ -86,7 +86,7 @@ void lockd__calls_drain(struct lockd_client *client, int64_t deadline_us) {
 	calls->is_draining = true;
 	lockd__calls_interrupt(client);
 	while ((!RB_EMPTY(&calls->timers) || calls->running) && lockd__clock_us() < deadline_us)
-		lockd__driver_wait(client, &client->left, deadline_us);
+		lockd__driver_wait(client, &client->handle.left, deadline_us);
 }
 
 bool lockd__calls_begin_event(struct lockd_client *client, struct lockd_run_event *ret) {

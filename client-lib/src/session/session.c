@@ -38,7 +38,7 @@ enum lockd_status lockd__session_enter(struct lockd_session *whole) {
 void lockd__session_leave(struct lockd_session *whole) {
 	whole->callers--;
 	if (lockd__session_is_closed(whole))
-		lockd__driver_signal(&whole->client->left);
+		lockd__driver_signal(&whole->client->handle.left);
 	lockd__client_leave_blocking(whole->client);
 }
 
@@ -517,7 +517,7 @@ static void unwind_open(void *arg) {
 
 	(void)lockd__waiter_wait(client, &wait->waiter, wait->request, 0);
 	while (client->running == wait->session)
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	lockd__session_free(wait->session);
 	lockd__client_leave_blocking(client);
 }
@@ -554,7 +554,7 @@ static enum lockd_status open_within_quota(struct lockd_client *client, struct l
 		return status;
 	lockd__idle_sessions_close(client);
 	lockd__nowait_drain(client, drain_us < deadline_us ? drain_us : deadline_us);
-	if (client->closing)
+	if (client->handle.closing)
 		return LOCKD_CLOSED;
 	return session_open(client, session, (struct lockd__command){0}, deadline_us);
 }
@@ -799,10 +799,10 @@ void lockd__session_await_callers(struct lockd_session *whole) {
 
 	while (lockd__session_is_in_use(whole)) {
 		lockd__driver_signal(&whole->resolved);
-		if (client->polled && !client->calling && has_callbacks(whole))
+		if (client->polled && !client->handle.calling && has_callbacks(whole))
 			lockd__callbacks_complete(client, whole);
 		else
-			lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+			lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	}
 }
 

@@ -76,7 +76,7 @@ struct lockd_session {
 	struct lockd__command entrust;    /* of the whole: what each part that comes later says, too; or none */
 	struct lockd__request *entrusting; /* of a sub-session: its outstanding copy of that command, or NULL */
 	uint64_t client_hash;             /* of a successor: as in Reply.client_hash */
-	uint64_t released_frame_id;       /* client->next_frame_id when the latest release was confirmed */
+	uint64_t released_frame_id;       /* client->handle.next_frame_id when the latest release was confirmed */
 	bool renewal_blocked;             /* the cluster has refused the latest keep-alive */
 	bool granted;                     /* the program may hold something there */
 	struct lockd__grants grants;

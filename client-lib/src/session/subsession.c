@@ -180,7 +180,7 @@ void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {
 	struct lockd__request *request;
 
 	/* In these states, the code that closes or expires the session ends its requests. */
-	if (part->client->closing || part->closing || part->state == LOCKD_EXPIRED)
+	if (part->client->handle.closing || part->closing || part->state == LOCKD_EXPIRED)
 		return;
 	/* A migrated session whose locks or waiters did not survive in the new group. */
 	if (part->granted || status == LOCKD_SESSION_EXPIRED) {

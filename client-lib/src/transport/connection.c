@@ -48,9 +48,9 @@ void lockd__connection_send(struct lockd__connection *connection, uint8_t type, 
 	}
 	frame_seal(FRAME_CLIENT, type, id, body_bytes, output->bytes + output->n);
 	output->n += frame_bytes(FRAME_CLIENT, body_bytes);
-	connection->client->output_pending = true;
-	connection->client->output_delayable = false;
-	connection->client->batch_delay_us = 0;
+	connection->client->handle.output_pending = true;
+	connection->client->handle.output_delayable = false;
+	connection->client->handle.batch_delay_us = 0;
 }
 
 bool lockd__connection_has_room(const struct lockd__connection *connection) {

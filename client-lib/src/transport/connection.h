@@ -35,6 +35,9 @@ enum lockd__failure {
 	LOCKD__FAILURE_REJECTED,      /* the node has rejected the client's certificate in the TLS handshake */
 	LOCKD__FAILURE_REVOKED,       /* the same, because a CRL lists it */
 	LOCKD__FAILURE_TLS_SETTINGS,  /* the client does not trust the node's CA, or does not meet its TLS requirement */
+	LOCKD__FAILURE_NO_MEMORY,     /* the client itself lacks memory */
+	LOCKD__FAILURE_FULL,          /* the node or the gateway has reached its limit on connections */
+	LOCKD__FAILURE_BEYOND,        /* a working gateway has ended the tunnel because of the node */
 	LOCKD__FAILURE_REPLACED,      /* the client reconnects by choice, and repeats the requests for this node too */
 };
 

@@ -414,7 +414,7 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
 	else
 		end_pinned_requests(client, endpoint);
-	lockd__driver_signal(&client->left);
+	lockd__driver_signal(&client->handle.left);
 	lockd__client_kick(client);
 }
 
@@ -441,7 +441,7 @@ void lockd__endpoint_resume(struct lockd_client *client, struct lockd__endpoint 
 	for (size_t i = 0; i < client->n_groups; i++)
 		if (client->groups[i].leader.node == 0)
 			lockd__leader_hint(&client->groups[i], endpoint->leaders[i]);
-	lockd__driver_signal(&client->left);
+	lockd__driver_signal(&client->handle.left);
 	lockd__client_kick(client);
 }
 
@@ -521,8 +521,8 @@ struct lockd__endpoint *lockd__endpoint_await(struct lockd_client *client, uint3
 	struct lockd__endpoint *endpoint;
 
 	while ((!(endpoint = lockd__endpoint_of_node(client, node)) || rests_for_socket(client, endpoint)) &&
-	       !lockd__endpoint_all_tried(client) && !client->closing && lockd__clock_us() < deadline_us)
-		lockd__driver_wait(client, &client->left, deadline_us);
+	       !lockd__endpoint_all_tried(client) && !client->handle.closing && lockd__clock_us() < deadline_us)
+		lockd__driver_wait(client, &client->handle.left, deadline_us);
 	if (endpoint)
 		lockd__endpoint_hurry(client, endpoint);
 	else
@@ -793,7 +793,7 @@ static void take_leaders(struct lockd_client *client, struct lockd__endpoint *en
 	if (reply->leader == reply->node && client->groups[0].leader.node == reply->node && names(reply, reply->node))
 		take_members(client, reply);
 	mark_nodes_that_left(client);
-	lockd__driver_signal(&client->left);
+	lockd__driver_signal(&client->handle.left);
 	lockd__client_kick(client);
 }
 
@@ -867,7 +867,7 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	if (lockd__race_needs_proof(client, endpoint)) {
 		endpoint->race.last_us = endpoint->connection->heard_us;
 		/* The question must count as later than the greeting. */
-		lockd__leader_send_question(&client->groups[0], endpoint->connection, client->next_frame_id++, endpoint->connection->heard_us + 1);
+		lockd__leader_send_question(&client->groups[0], endpoint->connection, client->handle.next_frame_id++, endpoint->connection->heard_us + 1);
 	}
 }
 

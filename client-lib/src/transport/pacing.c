@@ -131,7 +131,7 @@ static int64_t outage_us(struct lockd_client *client, const struct lockd__endpoi
 }
 
 bool lockd__pacing_is_idle(const struct lockd_client *client) {
-	return client->requests == 0 && client->callers == 0 && RB_EMPTY(&client->sessions) &&
+	return client->requests == 0 && client->handle.callers == 0 && RB_EMPTY(&client->sessions) &&
 	       TAILQ_EMPTY(&client->observations) && TAILQ_EMPTY(&client->watches) &&
 	       client->leases.held_until_us <= lockd__clock_us();
 }

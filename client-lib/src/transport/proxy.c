@@ -122,7 +122,7 @@ static const struct lockd__endpoint *find_best(const struct lockd_client *client
 		best[n++] = e;
 	}
 	/* The process ID spreads clients over the proxies. */
-	return n > 0 ? best[(client->pid + target->race.n_started) % n] : NULL;
+	return n > 0 ? best[(client->handle.pid + target->race.n_started) % n] : NULL;
 }
 
 bool lockd__proxy_exists(const struct lockd_client *client, const struct lockd__endpoint *target) {

@@ -189,14 +189,14 @@ void lockd__driver_unlock(struct lockd_client *client) {
 		process->locked = false;
 		return;
 	}
-	if (client->output_pending && !lockd__client_is_caller(client))
+	if (client->handle.output_pending && !lockd__client_is_caller(client))
 		sockets_write(process);
-	if (client->callbacks_due) {
-		client->callbacks_due = false;
+	if (client->handle.callbacks_due) {
+		client->handle.callbacks_due = false;
 		process->callbacks_wanted = true;
 		lockd__driver_signal(&process->callbacks);
 	}
-	if (client->kicked)
+	if (client->handle.kicked)
 		process_wake_io(process, after_scheduling(process));
 	process->locked = false;
 }
@@ -238,7 +238,7 @@ static void run_io(struct sim *sim, void *item) {
 	lockd__driver_lock(client);
 	retention_check(process);
 	sockets_read(process);
-	if (client->kicked || lockd__clock_us() >= process->tick_us)
+	if (client->handle.kicked || lockd__clock_us() >= process->tick_us)
 		process->tick_us = lockd__client_tick(client);
 	process_wake_io(process, sockets_tick(process));
 	process_wake_io(process, true_time_of(process->tick_us));

@@ -182,7 +182,7 @@ static void write_output(struct lockd__socket *socket) {
 }
 
 void sockets_write(struct process *process) {
-	process->client->output_pending = false;
+	process->client->handle.output_pending = false;
 	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
 		if (socket->id && !socket->stalled_until && socket->connection->output.n > 0)
 			write_output(socket);

@@ -53,7 +53,7 @@ void timeout_checker_sample(const struct program_session *session) {
 	const struct claim *claim;
 
 	/* The program's own callbacks can delay a result. */
-	if (client->calling || !TAILQ_EMPTY(&client->finished))
+	if (client->handle.calling || !TAILQ_EMPTY(&client->finished))
 		return;
 	TAILQ_FOREACH (claim, &session->program->library->live, live)
 		if (claim->session == session && claim->state == CLAIM_REQUESTED && claim->asynchronous &&

@@ -354,7 +354,7 @@ static void test_client__close_ends_a_call_of_several_requests(void **test) {
 	client = fake_client(fake_address(fake));
 	pthread_create(&thread, NULL, ask_nodes, client);
 	lockd__driver_lock(client);
-	while (client->callers == 0) {
+	while (client->handle.callers == 0) {
 		lockd__driver_unlock(client);
 		sched_yield();
 		lockd__driver_lock(client);

@@ -124,7 +124,7 @@ static void call(struct lockd_client *client, struct lockd__connection *leader, 
 		return;
 	}
 	keepalive->connection = leader;
-	keepalive->frame_id = client->next_frame_id++;
+	keepalive->frame_id = client->handle.next_frame_id++;
 	roll->due_us = now_us + lockd__keepalive_interval_us(ttl_ms);
 	lockd__roll_begin_call(roll);
 	TAILQ_INSERT_TAIL(&client->keepalives, keepalive, link);
@@ -165,7 +165,7 @@ static void retry_refused(struct lockd_session *session) {
 }
 
 void lockd__keepalive_released(struct lockd_session *session) {
-	session->released_frame_id = session->client->next_frame_id;
+	session->released_frame_id = session->client->handle.next_frame_id;
 	if (session->renewal_blocked && session->roll)
 		retry_refused(session);
 }

@@ -299,9 +299,9 @@ static void step(struct lockd_client *client) {
 	LIST_FOREACH (sock, &sockets, link)
 		if (!sock->connection->dead)
 			serve(sock);
-	if (client->kicked || now_us >= tick_us)
+	if (client->handle.kicked || now_us >= tick_us)
 		tick_us = lockd__client_tick(client);
-	if (client->callbacks_due)
+	if (client->handle.callbacks_due)
 		lockd__callbacks_run(client);
 	free_closed_sockets();
 }

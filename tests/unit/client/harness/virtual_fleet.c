@@ -191,9 +191,9 @@ static void step(void) {
 
 		if (session && session->lease_us > 0)
 			fleet.least_left_us = MIN(fleet.least_left_us, session->lease_us - now_us);
-		if (fleet.clients[i]->kicked || tick_us[i] <= now_us)
+		if (fleet.clients[i]->handle.kicked || tick_us[i] <= now_us)
 			tick_us[i] = lockd__client_tick(fleet.clients[i]);
-		if (fleet.clients[i]->callbacks_due)
+		if (fleet.clients[i]->handle.callbacks_due)
 			lockd__callbacks_run(fleet.clients[i]);
 	}
 	free_closed_sockets();

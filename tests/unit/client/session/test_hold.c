@@ -492,12 +492,12 @@ static void test_hold__release_by_name_spares_a_hold_that_the_program_has_not_re
 	struct lockd_hold *hold, *listed;
 
 	(void)unused;
-	client->calling = true; /* as if another thread were in a slow callback */
+	client->handle.calling = true; /* as if another thread were in a slow callback */
 	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
 	hold = acquire("a", NULL, LOCKD_SHARED);
 	listed = lockd_session_next_hold(session, NULL);
 	released = lockd_release(session, "a", lockd_hold_token(hold, NULL), TIMEOUT_MS);
-	client->calling = false;
+	client->handle.calling = false;
 	lockd__callbacks_run(client);
 	assert_ptr_equal(listed, hold);
 	assert_int_equal(released, LOCKD_OK);

@@ -73,10 +73,10 @@ static void pass(int ms) {
 
 /* The program does not dispatch while `calling` is set. */
 static void pass_without_callbacks(int ms) {
-	client->calling = true;
+	client->handle.calling = true;
 	pass(ms);
-	client->calling = false;
-	client->callbacks_due = true;
+	client->handle.calling = false;
+	client->handle.callbacks_due = true;
 }
 
 static void set_nodes(enum virtual_state state) {

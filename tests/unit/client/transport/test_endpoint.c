@@ -325,7 +325,7 @@ static void test_endpoint__does_not_hurry_to_a_full_node(void **test) {
 	endpoint = &client->endpoints[0];
 	lockd__driver_lock(client);
 	while (!endpoint->refused)
-		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	endpoint->dial_us = endpoint->wanted_us = LOCKD__NEVER;
 	lockd__endpoint_hurry(client, endpoint);
 	dial_us = endpoint->dial_us;
