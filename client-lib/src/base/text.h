@@ -3,6 +3,8 @@
 #ifndef CLIENT_LIB_BASE_TEXT_H
 #define CLIENT_LIB_BASE_TEXT_H
 
+#include "api/text.h"
+
 #include <protobuf-c/protobuf-c.h>
 #include <string.h>
 
@@ -20,6 +22,17 @@ static inline char *put_text(char **at, const char *text) {
 
 	*at += bytes;
 	return copy;
+}
+
+/* For text from a peer: replaces each byte of a control character or of invalid UTF-8 with a question mark. */
+static inline void lockd__text_make_printable(char *text) {
+	for (size_t left = strlen(text), n; left > 0; text += n, left -= n) {
+		n = text_decode(text, left, &(uint32_t){0});
+		if (n == 0) {
+			*text = '?';
+			n = 1;
+		}
+	}
 }
 
 #endif
