@@ -64,22 +64,23 @@ enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *t
 		snprintf(text, max, "the peer's certificate failed verification: %s",
 			 X509_verify_cert_error_string(error));
 	}
-	return TLS_FAILURE_OTHER;
+	return error == X509_V_ERR_OUT_OF_MEM ? TLS_FAILURE_NO_MEMORY : TLS_FAILURE_OTHER;
 }
 
-/* If the peer's alert rejects this end's certificate, returns the words that follow TLS_REASON_REJECTED; else NULL. */
-static const char *describe_rejection(int alert) {
-	switch (alert) {
-	case SSL_AD_CERTIFICATE_EXPIRED: return ", which has expired";
-	case SSL_AD_CERTIFICATE_REVOKED: return TLS_DETAIL_REVOKED;
-	case SSL_AD_UNSUPPORTED_CERTIFICATE: return ", which has the wrong extended key usage";
-	case SSL_AD_UNKNOWN_CA:
-	case SSL_AD_DECRYPT_ERROR: return TLS_DETAIL_UNTRUSTED;
-	case SSL_AD_BAD_CERTIFICATE:
-	case SSL_AD_CERTIFICATE_UNKNOWN: return "";
-	default: return NULL;
-	}
-}
+/* The alerts that reject this end's certificate. The library of 0.9.0 compares the text for a revocation. */
+static const struct {
+	int alert;
+	enum tls_failure failure;
+	const char *detail; /* follows TLS_REASON_REJECTED */
+} rejections[] = {
+	{SSL_AD_CERTIFICATE_EXPIRED, TLS_FAILURE_REJECTED, ", which has expired"},
+	{SSL_AD_CERTIFICATE_REVOKED, TLS_FAILURE_REVOKED, ", which has been revoked"},
+	{SSL_AD_UNSUPPORTED_CERTIFICATE, TLS_FAILURE_REJECTED, ", which has the wrong extended key usage"},
+	{SSL_AD_UNKNOWN_CA, TLS_FAILURE_CA_REJECTED, " because it does not trust the issuing CA"},
+	{SSL_AD_DECRYPT_ERROR, TLS_FAILURE_CA_REJECTED, " because it does not trust the issuing CA"},
+	{SSL_AD_BAD_CERTIFICATE, TLS_FAILURE_REJECTED, ""},
+	{SSL_AD_CERTIFICATE_UNKNOWN, TLS_FAILURE_REJECTED, ""},
+};
 
 static const char *describe_ssl_reason(int reason) {
 	switch (reason) {
@@ -93,7 +94,7 @@ static const char *describe_ssl_reason(int reason) {
 
 enum tls_failure error_text_of_error(unsigned long code, bool is_usable, char *text, size_t max) {
 	int reason = ERR_GET_LIB(code) == ERR_LIB_SSL ? ERR_GET_REASON(code) : 0;
-	const char *rejection = describe_rejection(reason - SSL_AD_REASON_OFFSET), *words = describe_ssl_reason(reason);
+	const char *words = describe_ssl_reason(reason);
 
 	/* TLS has no alert for a certificate that is not valid yet, so OpenSSL sends bad_certificate. */
 	if (is_usable &&
@@ -101,12 +102,13 @@ enum tls_failure error_text_of_error(unsigned long code, bool is_usable, char *t
 		snprintf(text, max, TLS_REASON_REJECTED ", although it has not expired; check the clocks");
 		return TLS_FAILURE_OTHER;
 	}
-	if (rejection) {
-		snprintf(text, max, TLS_REASON_REJECTED "%s", rejection);
-		return TLS_FAILURE_REJECTED;
-	}
+	for (size_t i = 0; i < sizeof rejections / sizeof *rejections; i++)
+		if (reason == SSL_AD_REASON_OFFSET + rejections[i].alert) {
+			snprintf(text, max, TLS_REASON_REJECTED "%s", rejections[i].detail);
+			return rejections[i].failure;
+		}
 	if (!words)
 		words = ERR_reason_error_string(code);
 	snprintf(text, max, "%s", words ? words : "unknown OpenSSL error");
-	return TLS_FAILURE_OTHER;
+	return ERR_GET_REASON(code) == ERR_R_MALLOC_FAILURE ? TLS_FAILURE_NO_MEMORY : TLS_FAILURE_OTHER;
 }

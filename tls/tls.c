@@ -50,6 +50,16 @@ bool tls_is_hello(const uint8_t *bytes) {
 	return bytes[0] == SSL3_RT_HANDSHAKE && bytes[1] == 3 && bytes[2] > 0;
 }
 
+/* Ends the connection for a cause at this end, unless it already has a reason. Returns -1. */
+static int end(struct tls *tls, enum tls_failure failure, const char *reason) {
+	tls->over = true;
+	if (!tls->reason[0]) {
+		tls->failure = failure;
+		snprintf(tls->reason, sizeof tls->reason, "%s", reason);
+	}
+	return -1;
+}
+
 /* ---- Buffers ---- */
 
 static int bio_read(BIO *bio, char *out, int n) {
@@ -72,8 +82,8 @@ static int bio_write(BIO *bio, const char *in, int n) {
 
 	BIO_clear_retry_flags(bio);
 	if (tls->out == &tls->owed && tls->owed.n + (size_t)n > OWED_BYTES_MAX)
-		return -1;
-	return buffer_append(tls->out, in, (size_t)n) ? n : -1;
+		return end(tls, TLS_FAILURE_OTHER, "TLS cannot buffer more data: the peer has stopped reading");
+	return buffer_append(tls->out, in, (size_t)n) ? n : end(tls, TLS_FAILURE_NO_MEMORY, "out of memory");
 }
 
 static long bio_control(BIO *bio, int command, long number, void *pointer) {
@@ -351,13 +361,10 @@ static int explain(struct tls *tls, int result) {
 		return -1;
 	if (error == SSL_ERROR_ZERO_RETURN)
 		snprintf(tls->reason, sizeof tls->reason, "the peer closed the connection");
-	else if (error == SSL_ERROR_SSL)
+	else
 		tls->failure =
 			error_text_of_error(ERR_peek_error(), own->principal[0] && time(NULL) < own->validity.end,
 					    tls->reason, sizeof tls->reason);
-	else
-		snprintf(tls->reason, sizeof tls->reason,
-			 "TLS cannot buffer more data: out of memory, or the peer has stopped reading");
 	return -1;
 }
 
@@ -388,11 +395,8 @@ static int take_plain(struct tls *tls, struct buffer *plain) {
 	int result;
 
 	do {
-		if (!buffer_reserve(plain, PLAIN_BYTES_MIN)) {
-			tls->over = true;
-			snprintf(tls->reason, sizeof tls->reason, "out of memory");
-			return -1;
-		}
+		if (!buffer_reserve(plain, PLAIN_BYTES_MIN))
+			return end(tls, TLS_FAILURE_NO_MEMORY, "out of memory");
 		result = SSL_read_ex(tls->ssl, plain->bytes + plain->n, plain->max - plain->n, &taken);
 		if (result != 1)
 			return explain(tls, result);
@@ -402,20 +406,13 @@ static int take_plain(struct tls *tls, struct buffer *plain) {
 	return 0;
 }
 
-static int lock_out(struct tls *tls) {
-	tls->over = true;
-	if (!tls->reason[0])
-		snprintf(tls->reason, sizeof tls->reason, "the process is exiting");
-	return -1;
-}
-
 int tls_receive(struct tls *tls, const void *bytes, size_t n, struct buffer *plain) {
 	int r = 0;
 
 	if (tls->over)
 		return -1;
 	if (!exit_guard_enter())
-		return lock_out(tls);
+		return end(tls, TLS_FAILURE_OTHER, "the process is exiting");
 	tls->received = bytes;
 	tls->received_n = n;
 	if (!tls->ready)
@@ -429,26 +426,26 @@ int tls_receive(struct tls *tls, const void *bytes, size_t n, struct buffer *pla
 
 int tls_send(struct tls *tls, const void *plain, size_t n, struct buffer *out) {
 	size_t written;
-	int r = 0;
 
 	assert(n == 0 || tls->ready);
 	if (n == 0 && tls->owed.n == 0)
 		return tls->over ? -1 : 0;
 	if (!exit_guard_enter())
-		return lock_out(tls);
+		return end(tls, TLS_FAILURE_OTHER, "the process is exiting");
 	if (tls->owed.n > 0) {
-		r = buffer_append(out, tls->owed.bytes, tls->owed.n) ? 0 : -1;
+		if (!buffer_append(out, tls->owed.bytes, tls->owed.n))
+			(void)end(tls, TLS_FAILURE_NO_MEMORY, "out of memory");
 		free(tls->owed.bytes);
 		tls->owed = (struct buffer){0};
 	}
-	if (r == 0 && n > 0 && !tls->over) {
+	if (n > 0 && !tls->over) {
 		tls->out = out;
 		if (SSL_write_ex(tls->ssl, plain, n, &written) != 1)
-			r = explain(tls, 0) < 0 ? -1 : 0;
+			(void)explain(tls, 0);
 		tls->out = &tls->owed;
 	}
 	exit_guard_leave();
-	return tls->over ? -1 : r;
+	return tls->over ? -1 : 0;
 }
 
 size_t tls_owed_bytes(const struct tls *tls) {

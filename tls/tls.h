@@ -36,21 +36,21 @@ enum {
 	TLS_PATTERNS_BYTES_MAX = 4096, /* for tls_identity_restrict_nodes(), including the NUL */
 };
 
-/* What the library's plug-in reports for tls_is_renewed(). */
+/* The reason for closing a connection after tls_is_renewed(). The library of 0.9.0 compares this text. */
 #define TLS_REASON_RENEWED "reconnecting with the renewed certificate"
 /* The beginning of tls_reason() if the other end has refused this end's certificate. */
 #define TLS_REASON_REJECTED "the peer rejected our certificate"
-/* The rest of it for a revoked certificate. Older libraries would ignore an additional tls_failure for this. */
-#define TLS_DETAIL_REVOKED ", which has been revoked"
-#define TLS_DETAIL_UNTRUSTED " because it does not trust the issuing CA"
 /* tls_reason() if this end does not trust the issuer of the other end's certificate. */
 #define TLS_REASON_UNTRUSTED "the peer's certificate was not signed by a trusted CA"
 
 /* The causes of a connection's end that callers tell apart. The TLS plug-in passes these values to the library. */
 enum tls_failure {
 	TLS_FAILURE_OTHER = 0,
-	TLS_FAILURE_REJECTED = 1,  /* TLS_REASON_REJECTED, unless a wrong clock explains it */
-	TLS_FAILURE_UNTRUSTED = 2, /* TLS_REASON_UNTRUSTED */
+	TLS_FAILURE_REJECTED = 1, /* TLS_REASON_REJECTED, unless a wrong clock or one of the causes below explains it */
+	TLS_FAILURE_UNTRUSTED = 2,   /* TLS_REASON_UNTRUSTED */
+	TLS_FAILURE_REVOKED = 3,     /* the other end knows that this end's certificate has been revoked */
+	TLS_FAILURE_CA_REJECTED = 4, /* the other end does not trust the issuer of this end's certificate */
+	TLS_FAILURE_NO_MEMORY = 5,   /* at this end */
 };
 
 /* ---- Identities ---- */

@@ -7,6 +7,8 @@
 
 static_assert((int)LOCKD__PLUGIN_WHY_BYTES_MAX >= (int)TLS_REASON_BYTES_MAX, "a reason fits");
 
+static const char renewed[] = TLS_REASON_RENEWED;
+
 static void free_buffer(struct lockd__plugin_buffer *buffer) {
 	free(buffer->bytes);
 	*buffer = (struct lockd__plugin_buffer){0};
@@ -72,15 +74,16 @@ static const char *reason(const void *tls) {
 	return tls_reason(tls);
 }
 
+/* The library has one kind for both rejections. */
 static enum tls_failure get_failure(const void *tls) {
-	return tls_get_failure(tls);
+	return tls_get_failure(tls) == TLS_FAILURE_CA_REJECTED ? TLS_FAILURE_REJECTED : tls_get_failure(tls);
 }
 
 /* The library reconnects after either reason. A node warns about a certificate for as long as a connection uses it. */
 static const char *find_distrust(const void *tls, const void *identity) {
 	const char *distrust = tls_find_distrust(tls, identity);
 
-	return !distrust && tls_is_renewed(tls, identity) ? TLS_REASON_RENEWED : distrust;
+	return !distrust && tls_is_renewed(tls, identity) ? renewed : distrust;
 }
 
 extern const struct lockd__plugin lockd_tls_plugin;
@@ -101,4 +104,5 @@ __attribute__((visibility("default"))) const struct lockd__plugin lockd_tls_plug
 	.find_distrust = find_distrust,
 	.get_failure = get_failure,
 	.new_https_identity = new_https_identity,
+	.renewed = renewed,
 };

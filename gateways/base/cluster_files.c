@@ -52,7 +52,7 @@ const char *cluster_files_certificate(const struct cluster_files *files) {
 }
 
 bool cluster_files_lack_certificate(const struct cluster_files *files) {
-	return files->paths.ca && !files->paths.certificate && strstr(files->paths.fault, "without a client cert");
+	return files->paths.ca && !files->paths.certificate && files->paths.is_only_incomplete;
 }
 
 /* Returns NULL, or the reason why the library cannot use the files. */

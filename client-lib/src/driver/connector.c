@@ -6,7 +6,6 @@
 #include "client-lib/src/driver/threads.h"
 #include "common/net/tcp_options.h"
 
-#include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -75,15 +74,16 @@ static int start_attempt(struct lockd__connector *connector, const struct lookup
 	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
 	struct sockaddr_un path = {.sun_family = AF_UNIX};
 	struct addrinfo *found;
-	int fd;
+	int fd, r;
 
 	if (connector->address[0] == '/') {
 		/* lockd__endpoint_parse() checked the length. */
 		memcpy(path.sun_path, connector->address, strlen(connector->address));
 		return start_connect(connector, (struct sockaddr *)&path, sizeof path);
 	}
-	if (getaddrinfo(address->number, strrchr(connector->address, ':') + 1, &hints, &found) != 0) {
-		connector->error = EADDRNOTAVAIL;
+	r = getaddrinfo(address->number, strrchr(connector->address, ':') + 1, &hints, &found);
+	if (r != 0) {
+		connector->error = r == EAI_MEMORY ? ENOMEM : EADDRNOTAVAIL;
 		return -1;
 	}
 	fd = start_connect(connector, found->ai_addr, found->ai_addrlen);
@@ -168,7 +168,9 @@ int lockd__connector_step(struct lockd__connector *connector) {
 
 	(void)snprintf(reason, sizeof reason, "cannot connect%s: %s", connector->is_proxy ? " to HTTPS_PROXY" : "",
 		       queue->lookup_error ? lookup_error_text(queue->lookup_error) : strerror(connector->error));
-	lockd__connection_fail(connector->connection, reason);
+	if (queue->lookup_error == EAI_MEMORY)
+		connector->error = ENOMEM;
+	lockd__connection_fail_as(connector->connection, lockd__failure_of_errno(connector->error), reason);
 	return -1;
 }
 

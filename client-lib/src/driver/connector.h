@@ -11,6 +11,8 @@
 
 #include "common/discovery/address_queue.h"
 
+#include <errno.h>
+
 struct lockd__connector {
 	struct lockd__connection *connection;
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
@@ -25,6 +27,10 @@ struct lockd__connector {
 	int64_t next_us;    /* when lockd__connector_step() is due */
 	int error;          /* errno of the last attempt that failed */
 };
+
+static inline enum lockd__failure lockd__failure_of_errno(int error) {
+	return error == ENOMEM || error == ENOBUFS ? LOCKD__FAILURE_NO_MEMORY : LOCKD__FAILURE_OTHER;
+}
 
 /* Returns the connected socket, or -1 if there is none yet. Fails the connection if all attempts have failed. */
 int lockd__connector_step(struct lockd__connector *connector);

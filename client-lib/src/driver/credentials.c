@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/driver/credentials.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,10 +86,6 @@ void lockd__credentials_reload(struct lockd__credentials *credentials) {
 		(void)refresh(credentials, why);
 }
 
-const char *lockd__credentials_find_distrust(const struct lockd__credentials *credentials, const void *tls) {
-	return credentials->plugin->find_distrust(tls, credentials->identity);
-}
-
 bool lockd__credentials_load(struct lockd__credentials *credentials, char *why) {
 	if (credentials->paths.fault[0] && !(credentials->is_https && credentials->paths.is_only_incomplete)) {
 		memcpy(why, credentials->paths.fault, sizeof credentials->paths.fault);
@@ -99,15 +96,16 @@ bool lockd__credentials_load(struct lockd__credentials *credentials, char *why) 
 	return credentials->plugin && refresh(credentials, why);
 }
 
-void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address,
-			      const struct lockd__plugin **ret_plugin, char *why) {
-	void *tls = NULL;
+void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address, char *why) {
+	void *tls;
 
-	if (lockd__credentials_load(credentials, why)) {
-		tls = credentials->plugin->dial(credentials->identity, address);
-		if (!tls)
-			(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "out of memory for TLS");
+	errno = 0; /* a failed allocation sets it, also inside OpenSSL or the dynamic loader */
+	if (!lockd__credentials_load(credentials, why))
+		return NULL;
+	tls = credentials->plugin->dial(credentials->identity, address);
+	if (!tls) {
+		(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "out of memory for TLS");
+		errno = ENOMEM;
 	}
-	*ret_plugin = credentials->plugin;
 	return tls;
 }

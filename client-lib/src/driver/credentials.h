@@ -35,14 +35,11 @@ bool lockd__credentials_wanted(const struct lockd__credentials *credentials);
 /* Loads the plug-in and the files that have changed. While those are unreadable, invalid or do not match each other, the
  * previous ones stay in use. On failure, writes the reason to `why` (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */
 bool lockd__credentials_load(struct lockd__credentials *credentials, char *why);
-/* Does the same, and starts TLS with the node at "host:port". Returns NULL on failure. */
-void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address,
-			      const struct lockd__plugin **ret_plugin, char *why);
+/* Does the same, and starts TLS with the node at "host:port". On failure, returns NULL, and errno is ENOMEM only if
+ * memory is the cause. */
+void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address, char *why);
 
 /* Reloads the files if they have changed since they were loaded. Invalid files are ignored. */
 void lockd__credentials_reload(struct lockd__credentials *credentials);
-/* Returns NULL if the files in use still trust the node of this connection, and do not renew an expiring certificate
- * that it uses. Otherwise returns a static reason to close it. */
-const char *lockd__credentials_find_distrust(const struct lockd__credentials *credentials, const void *tls);
 
 #endif

@@ -38,11 +38,12 @@ struct lockd__socket {
 	struct lockd__connector connector;
 };
 
-static void fail(struct lockd__socket *sock, const char *what, const char *why) {
+/* `error` is the errno of the cause, or 0. */
+static void fail(struct lockd__socket *sock, int error, const char *what, const char *why) {
 	char reason[LOCKD__ERROR_BYTES_MAX];
 
 	(void)snprintf(reason, sizeof reason, "%s: %s", what, why);
-	lockd__connection_fail(sock->connection, reason);
+	lockd__connection_fail_as(sock->connection, lockd__failure_of_errno(error), reason);
 }
 
 /* Writes happen while the core releases the mutex, where it does not expect its requests to change. */
@@ -93,7 +94,8 @@ static void write_tls(struct lockd__socket *sock) {
 		/* A failed stream may still produce an alert, which tells the node the reason. */
 		if ((sock->tunnel ? lockd__tunnel_send(sock->tunnel, sock->plugin, sock->tls, encrypted)
 				  : sock->plugin->send(sock->tls, output->bytes, output->n, encrypted)) < 0)
-			fail_later(sock, EPROTO);
+			fail_later(sock,
+				   sock->plugin->get_failure(sock->tls) == TLS_FAILURE_NO_MEMORY ? ENOMEM : EPROTO);
 		lockd__connection_written(sock->connection, output->n);
 	}
 }
@@ -125,18 +127,23 @@ void lockd__sockets_write(struct lockd_client *client) {
 
 /* ---- Reading ---------------------------------------------------------------------------------------------------- */
 
+static enum lockd__failure failure_of_tls(enum tls_failure cause) {
+	switch (cause) {
+	case TLS_FAILURE_REJECTED: return LOCKD__FAILURE_REJECTED;
+	case TLS_FAILURE_REVOKED: return LOCKD__FAILURE_REVOKED;
+	case TLS_FAILURE_UNTRUSTED: return LOCKD__FAILURE_TLS_SETTINGS;
+	case TLS_FAILURE_NO_MEMORY: return LOCKD__FAILURE_NO_MEMORY;
+	default: return LOCKD__FAILURE_OTHER;
+	}
+}
+
 static void fail_tls(struct lockd__socket *sock) {
 	enum tls_failure cause = sock->plugin->get_failure(sock->tls);
-	enum lockd__failure failure = cause == TLS_FAILURE_REJECTED    ? LOCKD__FAILURE_REJECTED
-				      : cause == TLS_FAILURE_UNTRUSTED ? LOCKD__FAILURE_TLS_SETTINGS
-								       : LOCKD__FAILURE_OTHER;
 	char reason[LOCKD__ERROR_BYTES_MAX];
 
-	if (strcmp(sock->plugin->reason(sock->tls), TLS_REASON_REJECTED TLS_DETAIL_REVOKED) == 0)
-		failure = LOCKD__FAILURE_REVOKED;
 	(void)snprintf(reason, sizeof reason, "TLS failed: %s%s", sock->plugin->reason(sock->tls),
 		       sock->tunnel && cause == TLS_FAILURE_UNTRUSTED ? "; set LOCKD_TLS_CA to its CA" : "");
-	lockd__connection_fail_as(sock->connection, failure, reason);
+	lockd__connection_fail_as(sock->connection, failure_of_tls(cause), reason);
 }
 
 static void receive_tls(struct lockd__socket *sock, const uint8_t *bytes, size_t n) {
@@ -175,17 +182,18 @@ static void read_input(struct lockd__socket *sock) {
 			receive_tls(sock, driver->input, (size_t)n);
 		else if (n > 0)
 			lockd__connection_received(sock->connection, driver->input, (size_t)n);
+		else if (n < 0 && (sock->tunnel || sock->connection->phase != LOCKD__HANDSHAKING))
+			fail(sock, errno, "the connection was lost", strerror(errno));
 		else if (sock->tunnel)
-			fail(sock, "the connection was lost",
-			     n == 0 ? "the gateway or a proxy closed it" : strerror(errno));
+			fail(sock, 0, "the connection was lost", "the gateway or a proxy closed it");
 		else if (sock->connection->phase == LOCKD__HANDSHAKING)
-			fail(sock, "TLS failed",
+			fail(sock, 0, "TLS failed",
 			     "the node closed the connection; it may have TLS disabled or be overloaded");
-		else if (n == 0 && !sock->connection->endpoint->greeted && !sock->connection->endpoint->reached)
-			fail(sock, "the connection was lost",
+		else if (!sock->connection->endpoint->greeted && !sock->connection->endpoint->reached)
+			fail(sock, 0, "the connection was lost",
 			     "the node closed it; check that this is a lockd client port");
 		else
-			fail(sock, "the connection was lost", n == 0 ? "the node closed it" : strerror(errno));
+			fail(sock, 0, "the connection was lost", "the node closed it");
 		if (sock->fd < 0 || n < (ssize_t)sizeof driver->input)
 			return;
 	}
@@ -264,19 +272,20 @@ static void start_tls(struct lockd__socket *sock) {
 	char why[LOCKD__PLUGIN_WHY_BYTES_MAX];
 	const char *address = sock->tunnel ? sock->tunnel->gateway->url.address : sock->connector.address;
 	const bool was_missing = !client->driver->credentials.identity;
-	const struct lockd__plugin *plugin = NULL;
 	void *tls;
+	int error;
 
 	lockd__driver_unlock(client);
-	tls = lockd__credentials_dial(&client->driver->credentials, address, &plugin, why);
+	tls = lockd__credentials_dial(&client->driver->credentials, address, why);
+	error = errno;
 	lockd__driver_lock(client);
 	if (was_missing)
 		client->error[0] = '\0'; /* this attempt replaces the result of lockd_open() */
-	sock->plugin = plugin;
+	sock->plugin = client->driver->credentials.plugin;
 	sock->tls = tls;
 	client->credentials_unusable = !client->driver->credentials.identity;
 	if (!tls)
-		fail(sock, "TLS failed", why);
+		fail(sock, error, "TLS failed", why);
 }
 
 /* Returns false if the connection has failed. Releases the mutex. */
@@ -292,7 +301,7 @@ static bool prepare_tunnel(struct lockd__socket *sock) {
 	if (!token->newest.text)
 		lockd__connection_fail(sock->connection, token->fault);
 	else if (!*sock->connector.address)
-		fail(sock, "HTTPS_PROXY", "expected http://[USER:PASSWORD@]HOST:PORT; correct it, or set NO_PROXY");
+		fail(sock, 0, "HTTPS_PROXY", "expected http://[USER:PASSWORD@]HOST:PORT; correct it, or set NO_PROXY");
 	return !sock->connection->dead;
 }
 
@@ -376,14 +385,14 @@ static void check_trust(struct lockd_client *client) {
 	lockd__driver_lock(client);
 	LIST_FOREACH (sock, &driver->sockets, link) {
 		const char *reason =
-			sock->tls ? lockd__credentials_find_distrust(&driver->credentials, sock->tls) : NULL;
+			sock->tls ? sock->plugin->find_distrust(sock->tls, driver->credentials.identity) : NULL;
 
 		if (!reason || sock->connection->dead)
 			continue;
-		if (strcmp(reason, TLS_REASON_RENEWED) == 0)
+		if (reason == sock->plugin->renewed)
 			lockd__connection_renew(sock->connection);
 		else
-			fail(sock, "TLS failed", reason);
+			fail(sock, 0, "TLS failed", reason);
 	}
 }
 
@@ -395,7 +404,7 @@ int64_t lockd__sockets_tick(struct lockd_client *client) {
 	LIST_FOREACH_SAFE(sock, &client->driver->sockets, link, next) {
 		if (sock->fd >= 0 && sock->error) {
 			read_input(sock); /* the node may have sent a more specific reason */
-			fail(sock, "sending failed", strerror(sock->error));
+			fail(sock, sock->error, "sending failed", strerror(sock->error));
 		}
 		if (sock->fd < 0 && !sock->connection->dead)
 			continue_connecting(sock);

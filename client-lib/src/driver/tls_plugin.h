@@ -48,6 +48,7 @@ struct lockd__plugin {
 
 	/* The same for a gateway. Both files may be NULL. */
 	void *(*new_https_identity)(const char *ca, const char *crl, char *why);
+	const char *renewed; /* the pointer that find_distrust() returns if only the own certificate has changed */
 };
 
 /* Loads the plug-in, which is never unloaded. On failure, returns NULL and writes the reason to `why`

@@ -229,7 +229,7 @@ static void part_with(struct connection *c) {
 	c->malformed = true;
 	c->reason = tls_reason(c->tls);
 	if (c->kind == FRAME_CLIENT &&
-	    (tls_get_failure(c->tls) == TLS_FAILURE_UNTRUSTED || strstr(c->reason, TLS_DETAIL_UNTRUSTED)))
+	    (tls_get_failure(c->tls) == TLS_FAILURE_UNTRUSTED || tls_get_failure(c->tls) == TLS_FAILURE_CA_REJECTED))
 		metrics_add(METRICS_CA_MISMATCHES, 1);
 	c->refused = !c->ready && tls_owed_bytes(c->tls) > 0;
 	if (!c->refused)

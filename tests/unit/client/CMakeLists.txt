@@ -55,6 +55,7 @@ endif()
 # Tests which TLS peers are accepted and rejected. LD_LIBRARY_PATH lets the library find its TLS plug-in.
 unit_test(client-tls_stream driver/test_tls_stream.c harness/fake.c ../tls/certificate_generator.c LIBS lockd-parts tls)
 target_compile_definitions(test-client-tls_stream PRIVATE _GNU_SOURCE)
+target_link_options(test-client-tls_stream PRIVATE -Wl,--wrap=lockd__plugin_load,--wrap=lockd__poller_add_connecting)
 add_dependencies(test-client-tls_stream lockd-tls)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")

@@ -5,8 +5,11 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/driver/poller.h"
+#include "client-lib/src/driver/tls_plugin.h"
 #include "tests/unit/tls/certificate_generator.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,6 +21,57 @@
 #include <cmocka.h>
 
 static const struct certificate *authority, *other_authority, *node, *ann, *stranger;
+
+/* The step at which the client lacks memory. */
+static _Atomic enum { NOWHERE, CONNECT, LOAD, DIAL, SEND, RECEIVE } shortage;
+static const struct lockd__plugin *real_plugin;
+static struct lockd__plugin plugin;
+
+/* Such a buffer cannot grow. */
+#define FULL_BUFFER (&(struct lockd__plugin_buffer){.n = PTRDIFF_MAX, .max = PTRDIFF_MAX})
+
+static void *load_or_fail(const char *ca, const char *certificate, const char *key, const char *crl, char *why) {
+	if (shortage != LOAD)
+		return real_plugin->new_identity_with_crl(ca, certificate, key, crl, why);
+	snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "no memory for the files");
+	errno = ENOMEM;
+	return NULL;
+}
+
+static void *dial_or_fail(void *identity, const char *address) {
+	return shortage == DIAL ? NULL : real_plugin->dial(identity, address);
+}
+
+static int send_or_fail(void *tls, const void *plain, size_t n, struct lockd__plugin_buffer *out) {
+	return real_plugin->send(tls, plain, n, shortage == SEND ? FULL_BUFFER : out);
+}
+
+static int receive_or_fail(void *tls, const void *bytes, size_t n, struct lockd__plugin_buffer *plain) {
+	return real_plugin->receive(tls, bytes, n, shortage == RECEIVE ? FULL_BUFFER : plain);
+}
+
+const struct lockd__plugin *real_load(char *why) __asm__("__real_lockd__plugin_load");
+const struct lockd__plugin *wrap_load(char *why) __asm__("__wrap_lockd__plugin_load");
+bool real_add(struct lockd__poller *poller, int fd) __asm__("__real_lockd__poller_add_connecting");
+bool wrap_add(struct lockd__poller *poller, int fd) __asm__("__wrap_lockd__poller_add_connecting");
+
+const struct lockd__plugin *wrap_load(char *why) {
+	real_plugin = real_load(why);
+	assert_non_null(real_plugin);
+	plugin = *real_plugin;
+	plugin.new_identity_with_crl = load_or_fail;
+	plugin.dial = dial_or_fail;
+	plugin.send = send_or_fail;
+	plugin.receive = receive_or_fail;
+	return &plugin;
+}
+
+bool wrap_add(struct lockd__poller *poller, int fd) {
+	if (shortage != CONNECT)
+		return real_add(poller, fd);
+	errno = ENOMEM;
+	return false;
+}
 
 static int begin(void **state) {
 	const struct certificate_spec specs[] = {{.name = "n1", .names = "IP:127.0.0.1", .use = NODE_KEY_USAGE},
@@ -118,6 +172,16 @@ static void test_tls_stream__says_that_a_node_may_not_take_it(void **state) {
 	fake_free(fake);
 }
 
+static void test_tls_stream__reports_its_own_lack_of_memory_as_a_kind(void **state) {
+	struct fake *fake = fake_new(&fake_leader);
+
+	(void)state;
+	for (shortage = CONNECT; shortage <= RECEIVE; shortage++)
+		expect_failure(fake, ann, authority, "memory", LOCKD__FAILURE_NO_MEMORY);
+	shortage = NOWHERE;
+	fake_free(fake);
+}
+
 static void copy(const char *from, const char *to) {
 	char command[1024];
 
@@ -163,6 +227,7 @@ int main(void) {
 		cmocka_unit_test(test_tls_stream__lets_both_ends_know_each_other),
 		cmocka_unit_test(test_tls_stream__says_who_refused_whom),
 		cmocka_unit_test(test_tls_stream__says_that_a_node_may_not_take_it),
+		cmocka_unit_test(test_tls_stream__reports_its_own_lack_of_memory_as_a_kind),
 		cmocka_unit_test(test_tls_stream__takes_renewed_files_with_its_next_connection),
 	};
 
