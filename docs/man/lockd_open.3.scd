@@ -159,10 +159,13 @@ a load balancer in front of two, so that holders keep their locks when one fails
 
 The client signs in with the token in _bearer_token_file_, *LOCKD_BEARER_TOKEN_FILE* or *LOCKD_BEARER_TOKEN*, in this
 order, and needs no certificate. It reads the file every second. *Replace the token before it expires,* or the client
-can neither renew nor release its locks. If a gateway refuses a new token, the client warns on standard error and keeps
-the previous one. It also warns when its token ends a tunnel. *lockd_is_rejected*() reports a refused tunnel at once if
-none has worked yet. Otherwise it does so after a minute, so that waits and watches outlast a late token. A
-signing key that the gateway lacks counts as an outage until the token expires.
+can neither renew nor release its locks. It keeps the previous token too, and uses whichever of the two each gateway
+accepts. It warns on standard error when a gateway refuses a new token or ends a tunnel because of its token.
+
+*lockd_is_rejected*() reports a refused tunnel at once if none has worked yet. Otherwise it does so only after the
+gateway has answered with status 401 or 403 for a minute, so that waits and watches outlast a late token. Any other
+response then counts as an outage, such as 404 from an ingress or 407 from a proxy. A signing key that the gateway lacks
+counts as an outage until the token expires.
 
 The token file is UTF-8 text with one token of at most 16 KiB, in printable ASCII without spaces. A byte order mark,
 and spaces and line ends around the token, are ignored.

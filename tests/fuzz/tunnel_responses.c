@@ -19,11 +19,11 @@ static size_t read_in_parts(struct lockd__response *response, const uint8_t *byt
 	size_t at = 0;
 
 	while (at < n && !response->is_complete)
-		at += lockd__response_take(response, SUCCESS, bytes + at, MIN(step, n - at));
+		at += lockd__response_take(response, bytes + at, MIN(step, n - at));
 	REQUIRE(at <= n);
 	REQUIRE(response->n_head <= response->n);
 	REQUIRE(response->n <= LOCKD__RESPONSE_BYTES_MAX);
-	(void)lockd__response_describe(response, text, sizeof text);
+	lockd__response_describe(response, text, sizeof text);
 	REQUIRE(strlen(text) < sizeof text);
 	return at;
 }
@@ -35,7 +35,7 @@ static void run_response(const uint8_t *bytes, size_t n) {
 
 	REQUIRE(whole->is_complete == split->is_complete);
 	REQUIRE(whole->status == split->status);
-	REQUIRE(whole->status != SUCCESS || (taken == taken_split && taken == whole->n_head));
+	REQUIRE(whole->status != SUCCESS || (taken == taken_split && taken >= whole->n_head));
 	REQUIRE(lockd__response_has_header(whole, "Upgrade", "websocket") ==
 		lockd__response_has_header(split, "Upgrade", "websocket"));
 	free(whole);
@@ -70,7 +70,8 @@ void target_run(const uint8_t *bytes, size_t n) {
 }
 
 size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
-	static const char *const statuses[] = {"101 Switching Protocols", "101", "200 OK", "401 Unauthorized", "502"};
+	static const char *const statuses[] = {"101 Switching Protocols", "101", "103 Hints\n\nHTTP/1.1 101", "200 OK",
+					       "401 Unauthorized",        "502"};
 	static const char *const headers[] = {"", "Upgrade: websocket\r\n", "Content-Length: 20\r\n",
 					      "content-length:0\r\n"};
 	static const char *const bodies[] = {"", "\x82\x01x", "{\"error\":{\"message\": \"a \\\"b\\\"\"}}", "<html>"};

@@ -54,11 +54,13 @@ static gnutls_session_t tls_session(struct MHD_Connection *connection) {
 }
 
 /* `why` applies if the client has sent no credentials. A token without a known key gets this status too, because it makes
- * clients try their previous or next token. The field tells them that they can also wait for the key. */
+ * clients try their previous or next token. The field and Retry-After say that the key may still arrive. */
 static bool refuse(struct request *request, const char *why) {
 	request_refuse(request, MHD_HTTP_UNAUTHORIZED, request->sign_in.lacks_key ? "kid" : NULL, "%s%s",
 		       request->sign_in.refusal ? "authentication failed: " : "",
 		       request->sign_in.refusal ? request->sign_in.refusal : why);
+	if (request->response && request->sign_in.lacks_key)
+		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
 	if (request->response)
 		/* From this error of RFC 6750, the page learns that a proxy has added a token. */
 		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,

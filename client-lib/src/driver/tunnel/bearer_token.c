@@ -63,7 +63,7 @@ bool lockd__bearer_token_init(struct lockd__bearer_token *token, const char *fil
 void lockd__bearer_token_deinit(struct lockd__bearer_token *token) {
 	free(token->file);
 	free(token->newest.text);
-	free(token->accepted.text);
+	free(token->previous.text);
 }
 
 /* `text` is zeroed. */
@@ -77,13 +77,16 @@ static const char *read_file(const char *path, char text[FILE_BYTES_MAX + 2]) {
 	return fault;
 }
 
-static bool replace(struct lockd__token_version *version, const char *text, unsigned number) {
+static bool replace(struct lockd__bearer_token *token, const char *text) {
 	char *copy = strdup(text);
 
 	if (!copy)
 		return false;
-	free(version->text);
-	*version = (struct lockd__token_version){copy, number};
+	free(token->is_accepted ? token->previous.text : token->newest.text);
+	if (token->is_accepted)
+		token->previous = token->newest;
+	token->newest = (struct lockd__token_version){copy, token->newest.number + 1};
+	token->is_accepted = false;
 	return true;
 }
 
@@ -99,7 +102,7 @@ bool lockd__bearer_token_reload(struct lockd_client *client, struct lockd__beare
 	fault = text ? read_file(token->file, text) : NULL;
 	lockd__driver_lock(client);
 	is_new = text && !fault && (!token->newest.text || strcmp(token->newest.text, text) != 0) &&
-		 replace(&token->newest, text, token->newest.number + 1);
+		 replace(token, text);
 	if (!token->newest.text)
 		(void)snprintf(token->fault, sizeof token->fault, "the token file %.200s: %s", token->file,
 			       fault ? fault : "out of memory");
@@ -107,18 +110,17 @@ bool lockd__bearer_token_reload(struct lockd_client *client, struct lockd__beare
 	return is_new;
 }
 
-const struct lockd__token_version *lockd__bearer_token_choose(const struct lockd__bearer_token *token) {
+/* An unproven token may belong to another user, who could open a tunnel but not resume the sessions. */
+const struct lockd__token_version *lockd__bearer_token_choose(const struct lockd__bearer_token *token,
+							      unsigned refused) {
 	assert(token->newest.text);
-	return token->accepted.text && !token->tries_newest ? &token->accepted : &token->newest;
+	if (!token->previous.text || refused == token->previous.number)
+		return &token->newest;
+	return token->is_accepted && refused != token->newest.number ? &token->newest : &token->previous;
 }
 
-void lockd__bearer_token_note_accepted(struct lockd__bearer_token *token, unsigned number) {
-	if (number == token->newest.number && number != token->accepted.number)
-		(void)replace(&token->accepted, token->newest.text, number);
-	if (number == token->accepted.number)
-		token->tries_newest = false;
-}
-
-void lockd__bearer_token_note_refused(struct lockd__bearer_token *token, unsigned number) {
-	token->tries_newest = number == token->accepted.number;
+void lockd__bearer_token_note_accepted(struct lockd__bearer_token *token, unsigned number, unsigned *refused) {
+	token->is_accepted |= number == token->newest.number;
+	if (*refused == number)
+		*refused = 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The bearer token of a client's tunnels. A new token may be refused, so the last accepted one stays in use for new
- * tunnels, and the newest one is offered inside them. The client's mutex guards the struct. */
+/* The bearer token of a client's tunnels. A gateway may refuse a new token, even one that another gateway accepts, so the
+ * last accepted token before it is kept. The newest one is offered inside the tunnels. The client's mutex guards the
+ * struct. */
 #ifndef CLIENT_LIB_DRIVER_TUNNEL_BEARER_TOKEN_H
 #define CLIENT_LIB_DRIVER_TUNNEL_BEARER_TOKEN_H
 
@@ -15,8 +16,8 @@ struct lockd__token_version {
 
 struct lockd__bearer_token {
 	char *file; /* an absolute path; NULL: the token never changes */
-	struct lockd__token_version newest, accepted;
-	bool tries_newest;                       /* a gateway has refused `accepted` */
+	struct lockd__token_version newest, previous;
+	bool is_accepted;                        /* a gateway has accepted `newest` */
 	char fault[LOCKD__PLUGIN_WHY_BYTES_MAX]; /* why there is no token */
 };
 
@@ -28,10 +29,11 @@ void lockd__bearer_token_deinit(struct lockd__bearer_token *token);
  * malformed changes nothing. */
 bool lockd__bearer_token_reload(struct lockd_client *client, struct lockd__bearer_token *token);
 
-/* Returns the version with which a new tunnel signs in. There must be one. */
-const struct lockd__token_version *lockd__bearer_token_choose(const struct lockd__bearer_token *token);
-void lockd__bearer_token_note_accepted(struct lockd__bearer_token *token, unsigned number);
-/* For status 401. */
-void lockd__bearer_token_note_refused(struct lockd__bearer_token *token, unsigned number);
+/* Returns the version with which a new tunnel signs in. There must be one. `refused` is the number of the token that
+ * the tunnel's gateway has refused last, so the two versions take turns while it refuses both. */
+const struct lockd__token_version *lockd__bearer_token_choose(const struct lockd__bearer_token *token,
+							      unsigned refused);
+/* Clears the gateway's `refused` if it is this number. */
+void lockd__bearer_token_note_accepted(struct lockd__bearer_token *token, unsigned number, unsigned *refused);
 
 #endif

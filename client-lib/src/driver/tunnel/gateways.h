@@ -15,6 +15,7 @@ struct lockd__gateways {
 	struct lockd__bearer_token token;
 	unsigned reported_token; /* the number of the last token whose refusal was reported */
 	unsigned reported_end;   /* likewise, for a token that has ended a tunnel */
+	bool has_worked;         /* a tunnel has opened */
 	int64_t rejected_us;     /* from then on, a refusal counts for lockd_is_rejected() */
 	struct lockd__https_proxy proxy;
 	LIST_HEAD(, lockd__tunnel) tunnels;
@@ -22,6 +23,7 @@ struct lockd__gateways {
 	size_t n, preferred;
 	struct lockd__gateway {
 		struct lockd__url url;
+		unsigned refused_token; /* the number of the token that it has refused last; 0: none */
 		int64_t draining_until_us;
 	} all[];
 };

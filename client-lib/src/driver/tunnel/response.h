@@ -16,14 +16,14 @@ struct lockd__response {
 	char text[LOCKD__RESPONSE_BYTES_MAX + 1];
 };
 
-/* Returns how many of the bytes belong to the response. One with `success` as its status ends after its headers. Any
- * other is complete with as much of its announced body as fits. */
-size_t lockd__response_take(struct lockd__response *response, int success, const uint8_t *bytes, size_t n);
-/* Whether the header has exactly this value. */
+/* Returns how many of the bytes it has taken. It discards an interim response, and then needs another call for the rest.
+ * A success ends after its headers. Any other response is complete with as much of its announced body as fits. */
+size_t lockd__response_take(struct lockd__response *response, const uint8_t *bytes, size_t n);
+/* Whether the header begins with exactly this value. NULL matches any value. */
 bool lockd__response_has_header(const struct lockd__response *response, const char *name, const char *value);
-/* Whether lockd-web has refused a token whose key may still arrive. */
-bool lockd__response_lacks_key(const struct lockd__response *response);
-/* Stores the message of an error of lockd-web and returns true, or stores the status line. */
-bool lockd__response_describe(const struct lockd__response *response, char *text, size_t n);
+/* Whether it has the headers of an error of lockd-web, which the error pages of proxies lack. */
+bool lockd__response_is_from_gateway(const struct lockd__response *response);
+/* Stores the message in a JSON body, or else the status line. The text is only for display. */
+void lockd__response_describe(const struct lockd__response *response, char *text, size_t n);
 
 #endif

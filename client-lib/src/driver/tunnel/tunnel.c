@@ -2,6 +2,7 @@
 #include "client-lib/src/driver/tunnel/tunnel.h"
 
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 
 #include <assert.h>
@@ -121,31 +122,37 @@ __attribute__((format(printf, 3, 4))) static void fail(struct lockd__tunnel *tun
 	va_start(arguments, format);
 	(void)vsnprintf(reason, sizeof reason, format, arguments);
 	va_end(arguments);
-	for (char *c = reason; *c; c++)
-		if (*c < ' ' || *c > '~')
-			*c = '?';
+	lockd__text_make_printable(reason);
 	lockd__connection_fail_as(tunnel->connection, failure, reason);
 }
 
+/* Until a tunnel has worked, a refusal suggests a wrong setting. Afterwards only the gateway can reject the client, by
+ * refusing it for REFUSALS_US with no other response in between. */
 static void take_refusal(struct lockd__tunnel *tunnel) {
 	struct lockd__gateways *gateways = tunnel->gateways;
 	struct lockd__connection *connection = tunnel->connection;
 	const int status = tunnel->response->status;
-	const bool is_lasting = status >= 200 && status < 500 && status != 408 && status != 429 &&
-				!lockd__response_lacks_key(tunnel->response);
+	const bool is_gateway = lockd__response_is_from_gateway(tunnel->response),
+		   is_denial = status == 401 || status == 403;
+	const bool is_lasting =
+		!lockd__response_has_header(tunnel->response, "Retry-After", NULL) &&
+		(gateways->has_worked ? is_gateway && is_denial
+				      : status >= 200 && status < 500 && status != 408 && status != 429);
+	enum lockd__failure failure = status == 429 ? LOCKD__FAILURE_FULL : LOCKD__FAILURE_OTHER;
 	char text[LOCKD__ERROR_BYTES_MAX];
-	const bool is_gateway = lockd__response_describe(tunnel->response, text, sizeof text);
-	enum lockd__failure failure;
 
-	if (status == 401)
-		lockd__bearer_token_note_refused(&gateways->token, tunnel->token);
+	/* A gateway answers 503 if the token is not valid yet, or if it has no keys of the issuer. */
+	if (tunnel->token && (is_denial || (is_gateway && status == 503)))
+		tunnel->gateway->refused_token = tunnel->token;
 	if (status == 429 && connection->purpose == LOCKD__OWN && (tunnel->node == 0 || gateways->n == 1))
 		connection->endpoint->full = true;
-	if (is_lasting && gateways->rejected_us == LOCKD__NEVER)
-		gateways->rejected_us = lockd__clock_us() + REFUSALS_US;
-	failure = is_lasting && gateways->rejected_us <= lockd__clock_us() ? LOCKD__FAILURE_REJECTED
-									   : LOCKD__FAILURE_OTHER;
+	if (gateways->has_worked)
+		gateways->rejected_us =
+			is_lasting ? MIN(gateways->rejected_us, lockd__clock_us() + REFUSALS_US) : LOCKD__NEVER;
+	if (is_lasting && gateways->rejected_us <= lockd__clock_us())
+		failure = LOCKD__FAILURE_REJECTED;
 
+	lockd__response_describe(tunnel->response, text, sizeof text);
 	if (tunnel->stage == LOCKD__TUNNEL_PROXY)
 		fail(tunnel, failure, "the proxy %s answered \"%s\"; check HTTPS_PROXY and NO_PROXY",
 		     gateways->proxy.address, text);
@@ -163,13 +170,13 @@ static void take_refusal(struct lockd__tunnel *tunnel) {
 
 /* Returns the number of bytes that belong to the response. */
 static size_t take_response(struct lockd__tunnel *tunnel, const uint8_t *bytes, size_t n) {
+	struct lockd__gateways *gateways = tunnel->gateways;
 	struct lockd__response *response = tunnel->response;
-	const bool is_proxy = tunnel->stage == LOCKD__TUNNEL_PROXY;
-	const size_t taken = lockd__response_take(response, is_proxy ? 200 : 101, bytes, n);
+	const size_t taken = lockd__response_take(response, bytes, n);
 
 	if (!response->is_complete)
 		return taken;
-	if (is_proxy && response->status == 200 && taken == n) {
+	if (tunnel->stage == LOCKD__TUNNEL_PROXY && response->status / 100 == 2 && taken == n) {
 		memset(response, 0, sizeof *response);
 		tunnel->stage = LOCKD__TUNNEL_TLS;
 	} else if (tunnel->stage == LOCKD__TUNNEL_REQUESTED && response->status == 101 &&
@@ -178,8 +185,9 @@ static size_t take_response(struct lockd__tunnel *tunnel, const uint8_t *bytes, 
 		free(response);
 		tunnel->response = NULL;
 		tunnel->stage = LOCKD__TUNNEL_OPEN;
-		tunnel->gateways->rejected_us = LOCKD__NEVER;
-		lockd__bearer_token_note_accepted(&tunnel->gateways->token, tunnel->token);
+		gateways->has_worked = true;
+		gateways->rejected_us = LOCKD__NEVER;
+		lockd__bearer_token_note_accepted(&gateways->token, tunnel->token, &tunnel->gateway->refused_token);
 		lockd__tunnel_offer_token(tunnel);
 		lockd__connection_advance(tunnel->connection, LOCKD__CONNECTED);
 	} else {
@@ -195,9 +203,11 @@ static void take_verdict(struct lockd__tunnel *tunnel, const struct websocket_pi
 	(void)snprintf(tunnel->verdict + used, sizeof tunnel->verdict - used, "%.*s", (int)piece->n, piece->bytes);
 	if (!piece->is_last)
 		return;
+	lockd__text_make_printable(tunnel->verdict);
+	tunnel->gateway->refused_token = tunnel->offered; /* acceptance clears it */
 	if (tunnel->offered && strcmp(tunnel->verdict, WEBSOCKET_TOKEN_ACCEPTED) == 0) {
 		tunnel->token = tunnel->offered;
-		lockd__bearer_token_note_accepted(&gateways->token, tunnel->token);
+		lockd__bearer_token_note_accepted(&gateways->token, tunnel->token, &tunnel->gateway->refused_token);
 	} else if (tunnel->offered > gateways->reported_token) {
 		gateways->reported_token = tunnel->offered;
 		lockd__driver_warn("lockd: %s refused the new bearer token, so the previous one stays in force: %s\n",
@@ -210,15 +220,21 @@ static void take_verdict(struct lockd__tunnel *tunnel, const struct websocket_pi
 /* The program may learn of a refusal only much later, or as the loss of a session that belongs to another user. */
 static void take_close(struct lockd__tunnel *tunnel, const struct websocket_piece *piece) {
 	const int code = piece->n >= 2 ? piece->bytes[0] << 8 | piece->bytes[1] : 0, n = code ? (int)piece->n - 2 : 0;
-	const uint8_t *reason = piece->bytes + 2;
+	const bool is_beyond = code != WEBSOCKET_GOING_AWAY && code != WEBSOCKET_REFUSED;
+	char reason[WEBSOCKET_CONTROL_BYTES_MAX];
 
+	(void)snprintf(reason, sizeof reason, "%.*s", n, piece->bytes + 2);
+	lockd__text_make_printable(reason);
 	if (code == WEBSOCKET_GOING_AWAY)
 		tunnel->gateway->draining_until_us = lockd__clock_us() + DRAIN_US;
+	if (code == WEBSOCKET_REFUSED)
+		tunnel->gateway->refused_token = tunnel->token;
 	if (code == WEBSOCKET_REFUSED && tunnel->token > tunnel->gateways->reported_end) {
 		tunnel->gateways->reported_end = tunnel->token;
-		lockd__driver_warn("lockd: %s ended the tunnel: %.*s\n", tunnel->gateway->url.text, n, reason);
+		lockd__driver_warn("lockd: %s ended the tunnel: %s\n", tunnel->gateway->url.text, reason);
 	}
-	fail(tunnel, LOCKD__FAILURE_OTHER, "the gateway closed the tunnel: %.*s", n, reason);
+	fail(tunnel, is_beyond ? LOCKD__FAILURE_BEYOND : LOCKD__FAILURE_OTHER, "the gateway closed the tunnel: %s",
+	     reason);
 }
 
 /* Only the node's bytes show that the node is alive, so the core learns nothing of the other messages. */
@@ -241,14 +257,12 @@ static void take_piece(struct lockd__tunnel *tunnel, const struct websocket_piec
 
 void lockd__tunnel_receive(struct lockd__tunnel *tunnel, uint8_t *bytes, size_t n) {
 	struct websocket_piece piece;
-	size_t taken;
 	int r = 0;
 
-	if (n == 0)
-		return;
-	taken = tunnel->stage < LOCKD__TUNNEL_OPEN ? take_response(tunnel, bytes, n) : 0;
-	bytes += taken;
-	n -= taken;
+	for (size_t taken; n > 0 && !tunnel->connection->dead && tunnel->stage < LOCKD__TUNNEL_OPEN; n -= taken) {
+		taken = take_response(tunnel, bytes, n);
+		bytes += taken;
+	}
 	while (n > 0 && !tunnel->connection->dead && (r = websocket_read(&tunnel->reader, &bytes, &n, &piece)) > 0)
 		take_piece(tunnel, &piece);
 	if (r < 0)
@@ -288,7 +302,8 @@ static void send_plain(struct sink *sink, const void *bytes, size_t n) {
 }
 
 static void send_request(struct lockd__tunnel *tunnel, struct sink *sink) {
-	const struct lockd__token_version *token = lockd__bearer_token_choose(&tunnel->gateways->token);
+	const struct lockd__token_version *token =
+		lockd__bearer_token_choose(&tunnel->gateways->token, tunnel->gateway->refused_token);
 	char *head = (char *)tunnel->gateways->frame, key[WEBSOCKET_KEY_BYTES + 1];
 	uint8_t nonce[WEBSOCKET_NONCE_BYTES];
 

@@ -18,10 +18,12 @@
 static struct lockd__bearer_token token;
 static char path[32];
 static int fd;
+static unsigned refused; /* by the gateway */
 
 static void reset(const char *file) {
 	lockd__bearer_token_deinit(&token);
 	token = (struct lockd__bearer_token){0};
+	refused = 0;
 	assert_true(lockd__bearer_token_init(&token, file));
 }
 
@@ -51,7 +53,7 @@ static void expect_fault(const char *cause) {
 }
 
 static void expect_choice(const char *text) {
-	assert_string_equal(lockd__bearer_token_choose(&token)->text, text);
+	assert_string_equal(lockd__bearer_token_choose(&token, refused)->text, text);
 }
 
 /* Expands a column of the table, and returns its length. */
@@ -144,23 +146,40 @@ static void test_bearer_token__prefers_a_file_to_the_variable(void **state) {
 static void test_bearer_token__keeps_the_accepted_one_until_it_is_refused(void **state) {
 	(void)state;
 	assert_true(LOAD("first"));
-	lockd__bearer_token_note_accepted(&token, 1);
+	lockd__bearer_token_note_accepted(&token, 1, &refused);
 	assert_true(LOAD("second"));
 	expect_choice("first");
 
 	/* While both are refused, they take turns. */
-	lockd__bearer_token_note_refused(&token, 1);
+	refused = 1;
 	expect_choice("second");
-	lockd__bearer_token_note_refused(&token, 2);
+	refused = 2;
 	expect_choice("first");
 
 	/* The verdict on a replaced token says nothing about its successor. */
 	assert_true(LOAD("third"));
-	lockd__bearer_token_note_accepted(&token, 2);
+	lockd__bearer_token_note_accepted(&token, 2, &refused);
 	expect_choice("first");
-	lockd__bearer_token_note_accepted(&token, 3);
+	lockd__bearer_token_note_accepted(&token, 3, &refused);
 	assert_true(LOAD("fourth"));
 	expect_choice("third");
+}
+
+static void test_bearer_token__keeps_the_previous_one_for_another_gateway(void **state) {
+	unsigned refused_elsewhere = 0;
+
+	(void)state;
+	assert_true(LOAD("first"));
+	lockd__bearer_token_note_accepted(&token, 1, &refused_elsewhere);
+	assert_true(LOAD("second"));
+	lockd__bearer_token_note_accepted(&token, 2, &refused_elsewhere);
+	expect_choice("second");
+	refused = 2;
+	expect_choice("first");
+	lockd__bearer_token_note_accepted(&token, 1, &refused);
+	expect_choice("first");
+	lockd__bearer_token_note_accepted(&token, 2, &refused);
+	expect_choice("second");
 }
 
 int main(void) {
@@ -170,6 +189,8 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_bearer_token__changes_only_for_another_token, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_bearer_token__prefers_a_file_to_the_variable, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_bearer_token__keeps_the_accepted_one_until_it_is_refused, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(test_bearer_token__keeps_the_previous_one_for_another_gateway, set_up,
 						tear_down),
 	};
 

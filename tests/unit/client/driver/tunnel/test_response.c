@@ -10,10 +10,12 @@
 
 #include <cmocka.h>
 
+#define GATEWAY "Content-Type: application/json\r\nCache-Control: no-store\r\n"
+
 static struct lockd__response response;
 
 static size_t take(const char *text, size_t n) {
-	return lockd__response_take(&response, 101, (const uint8_t *)text, n);
+	return lockd__response_take(&response, (const uint8_t *)text, n);
 }
 
 /* The response must end exactly with the text, which arrives in single bytes. */
@@ -27,7 +29,8 @@ static void expect(const char *text, int status, bool is_from_gateway, const cha
 	}
 	assert_true(response.is_complete);
 	assert_int_equal(response.status, status);
-	assert_int_equal(lockd__response_describe(&response, got, sizeof got), is_from_gateway);
+	assert_int_equal(lockd__response_is_from_gateway(&response), is_from_gateway);
+	lockd__response_describe(&response, got, sizeof got);
 	assert_string_equal(got, description);
 }
 
@@ -36,10 +39,29 @@ static void test_response__describes_refusals(void **state) {
 	expect("S", 0, false, "S");
 	expect("HTTP/2", 0, false, "HTTP/2");
 	expect("HTTP/1.0 502 Bad Gateway\r\n\r\n", 502, false, "HTTP/1.0 502 Bad Gateway");
-	expect("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi", 200, false, "HTTP/1.1 200 OK");
-	expect("HTTP/1.1 403 \r\ncontent-length:\t21\r\n\r\n{\"message\": \"a \\\"b\\\"\"", 403, true, "a \"b\"");
-	expect("HTTP/1.1 400 \r\nContent-Length: 45\r\n\r\n\"message\":\"0123456789012345678901234567890123", 400, true,
-	       "0123456789012345678901234567890");
+	expect("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n", 200, false, "HTTP/1.1 200 OK");
+	expect("HTTP/1.1 403 \r\n" GATEWAY "content-length:\t21\r\n\r\n{\"message\": \"a \\\"b\\\"\"", 403, true,
+	       "a \"b\"");
+	expect("HTTP/1.1 400 \r\n" GATEWAY "Content-Length: 45\r\n\r\n\"message\":\"0123456789012345678901234567890123",
+	       400, true, "0123456789012345678901234567890");
+}
+
+static void test_response__only_headers_identify_the_gateway(void **state) {
+	(void)state;
+	expect("HTTP/1.1 403 No\r\nContent-Type: application/json\r\nContent-Length: 15\r\n\r\n{\"message\":\"a\"}",
+	       403, false, "a");
+	expect("HTTP/1.1 403 No\r\n" GATEWAY "\r\n", 403, true, "HTTP/1.1 403 No");
+	expect("HTTP/1.1 403 No\r\ncontent-type: application/json; charset=utf-8\r\ncache-control: no-store, private\r\n\r\n",
+	       403, true, "HTTP/1.1 403 No");
+}
+
+static void test_response__skips_interim_responses(void **state) {
+	(void)state;
+	expect("HTTP/1.1 100 Continue\n\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 101 OK\nKey:\r\n\tValue\n\n",
+	       101, false, "HTTP/1.1 101 OK");
+	assert_true(lockd__response_has_header(&response, "Key", "Value"));
+	assert_true(lockd__response_has_header(&response, "Key", NULL));
+	assert_false(lockd__response_has_header(&response, "Link", NULL));
 }
 
 static void test_response__success_ends_after_the_headers(void **state) {
@@ -78,6 +100,8 @@ static void test_response__is_bounded(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_response__describes_refusals),
+		cmocka_unit_test(test_response__only_headers_identify_the_gateway),
+		cmocka_unit_test(test_response__skips_interim_responses),
 		cmocka_unit_test(test_response__success_ends_after_the_headers),
 		cmocka_unit_test(test_response__is_bounded),
 	};
