@@ -381,6 +381,10 @@ The client sends each new bearer token through its open tunnels. The gateway acc
 subject, pod and user, and then shows its claims with new sessions and leases. Otherwise the previous token stays in
 force. A tunnel ends within a second when its token expires, loses its key or pattern, or maps to another user.
 
+A gateway that has had no answer from any node for 1.75 seconds is cut off, and refuses a tunnel with status 503 so that
+a proxy can try another gateway. It first gives the tunnel's node half a second to answer, so tunnels open as soon as
+the network returns. A gateway that reaches any node accepts the tunnel, and closes it if the requested node is down.
+
 A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds. It must not
 refuse requests when all gateways have failed recently, as nginx does by default. The configurations in
 _/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS. Each client has a tunnel for each node, and

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import re
+import socket
 import ssl
 import struct
 import subprocess
@@ -12,10 +13,10 @@ from pathlib import Path
 
 from fixture import BUILD, FOLDER, PORTS, REDIS, SELECTED, WEB, await_metric, scrape
 from harness import LONG_TTL_MS, Instance, read_until, receive
-from identities import replace
-from processes import PATIENCE, Cluster, eventually, run_tests
+from identities import Authority, replace
+from processes import PATIENCE, Cluster, eventually, expect_fast, frozen, killed, run_tests
 from tunnel_fixture import (HERE, JOB, KEY, OPERATOR, PATTERNS, Client, Gateway, expect_errors, expect_watching,
-                            start_cluster, write_users)
+                            nginx, start_cluster, write_users)
 
 UPGRADE = ("Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13",
            "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==", "Sec-WebSocket-Protocol: lockd.v1")
@@ -43,8 +44,8 @@ def expect_refusal(connection, status, cause):
     assert got == status and cause in document["error"]["message"], (got, document)
 
 
-def open_tunnel(web):
-    connection = upgrade(web, BEARER)
+def open_tunnel(web, node=0):
+    connection = upgrade(web, BEARER, node=node)
     assert b"Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n" in read_until(connection, b"\r\n\r\n")
     return connection
 
@@ -262,6 +263,74 @@ def test_drain():
         moving.finish()
         staying.finish()
         assert not cluster.is_held("moving") and not cluster.is_held("staying")
+
+
+def is_refused(web: Gateway) -> bool:
+    with upgrade(web, BEARER) as connection:
+        return b" 503 " in read_until(connection, b"\r\n\r\n")
+
+
+def expect_greeting(web: Gateway, node: int) -> None:
+    with open_tunnel(web, node) as connection:
+        connection.sendall(frame(HELLO, 0, VERSION_1))
+        assert connection.recv(65536).startswith(bytes([0x80 | BINARY]))
+
+
+def test_gateway_that_is_cut_off_refuses():
+    with Gateway(cluster) as web:
+        Client(web.settings)("ls")
+        for outage in frozen, killed:
+            with outage(*cluster.nodes):
+                eventually(lambda: is_refused(web), "the gateway accepts tunnels", interval=0.1)
+                before, connection, began = scrape(web), upgrade(web, BEARER), time.monotonic()
+                expect_refusal(connection, 503, "no node answers")
+                expect_fast("the refusal", (time.monotonic() - began) * 1000, 700)
+                counted = [name for name, n in scrape(web).items()
+                           if "requests_total" in name and "/v1/tunnel" in name and n != before.get(name)]
+                assert len(counted) == 1 and '"503"' in counted[0], counted
+            cluster.await_health()
+            Client(web.settings)("ls")
+
+
+def test_nginx_passes_a_refused_tunnel_on():
+    authority = Authority(FOLDER)
+    tls = ssl.create_default_context(cafile=authority.certificate)
+    with socket.socket() as no_node:
+        no_node.bind(("127.0.0.1", 0))
+        with Gateway(cluster, f"--endpoints=127.0.0.1:{no_node.getsockname()[1]}", https=False) as cut_off, \
+                Gateway(cluster, https=False) as web, nginx([cut_off, web], authority.issue("IP:127.0.0.1")) as port:
+            eventually(lambda: scrape(web)["cluster_reachable"])
+            for _ in range(2):
+                with tls.wrap_socket(socket.create_connection(("127.0.0.1", port), PATIENCE),
+                                     server_hostname="127.0.0.1") as connection:
+                    web.send("GET /v1/tunnel HTTP/1.1", *UPGRADE, BEARER, on=connection)
+                    assert b" 101 " in read_until(connection, b"\r\n\r\n")
+            assert any("/v1/tunnel" in name and '"503"' in name for name in scrape(cut_off))
+
+
+def test_first_tunnel_after_an_outage_needs_no_poll():
+    """A poll that one node answers waits a second for the others, so only the tunnel itself has input."""
+    with Gateway(cluster) as web:
+        Client(web.settings)("ls")
+        with frozen(*cluster.nodes[1:]):
+            with frozen(cluster.nodes[0]):
+                eventually(lambda: is_refused(web), "the gateway accepts tunnels", interval=0.1)
+                time.sleep(0.7)  # The poll that began with the outage times out.
+            expect_greeting(web, 1)
+    cluster.await_health()
+
+
+def test_gateway_that_reaches_one_node_accepts():
+    with Gateway(cluster) as web:
+        Client(web.settings)("ls")
+        with frozen(cluster.nodes[1]), killed(cluster.nodes[2]):
+            end = time.monotonic() + 3
+            while time.monotonic() < end:
+                expect_greeting(web, 1)
+                for node in 2, 3:
+                    open_tunnel(web, node).close()
+                time.sleep(0.2)
+    cluster.await_health()
 
 
 cluster = start_cluster(3, "--groups=3")

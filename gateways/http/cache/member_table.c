@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/cache/member_table.h"
 #include "common/system/clock.h"
+#include "gateways/http/cache/node_poller.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -20,6 +21,7 @@ static struct row {
 	int64_t lookup_ms; /* when the next lookup is due */
 	int64_t avoided_until_ms, succeeded_ms;
 } rows[MEMBERS_MAX];
+_Atomic int64_t member_table_heard_ms;
 
 /* The lookup module keeps the result for lookup_last_good(). */
 static void on_resolved(void *row, const struct lookup_answer *answer) {
@@ -60,6 +62,8 @@ static void update_row(struct row *row, const struct lockd_peer_info *peer) {
 }
 
 void member_table_update(const struct lockd_node_info *from) {
+	(void)node_poller_reaches_cluster(); /* selects the polling rate that MEMBER_CUT_OFF_MS assumes */
+	member_table_heard_ms = clock_ms();
 	(void)pthread_mutex_lock(&mutex);
 	leader = from->leader;
 	for (size_t i = 0; i < MEMBERS_MAX; i++)
@@ -97,7 +101,9 @@ void member_table_note(uint32_t node, bool has_succeeded) {
 
 	(void)pthread_mutex_lock(&mutex);
 	for (struct row *row = rows; row < rows + MEMBERS_MAX; row++)
-		if (row->member.node == node && has_succeeded) {
+		if (now_ms - member_table_heard_ms >= MEMBER_CUT_OFF_MS) {
+			row->avoided_until_ms = 0; /* the failures say nothing about the members */
+		} else if (row->member.node == node && has_succeeded) {
 			row->succeeded_ms = now_ms;
 			row->avoided_until_ms = 0;
 		} else if (row->member.node == node && now_ms - row->succeeded_ms >= MEMBER_SLOW_MS) {

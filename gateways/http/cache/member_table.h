@@ -9,8 +9,10 @@
 
 #include <lockd/admin.h>
 
-/* A member that completes no handshake for this long loses its turn. */
-enum { MEMBER_SLOW_MS = 500 };
+/* A member that completes no handshake for MEMBER_SLOW_MS loses its turn. The gateway is cut off if no member has sent
+ * anything for MEMBER_CUT_OFF_MS. While one member is silent, the polls are 1,250 ms apart. */
+enum { MEMBER_SLOW_MS = 500, MEMBER_CUT_OFF_MS = 1250 + MEMBER_SLOW_MS };
+extern _Atomic int64_t member_table_heard_ms; /* the latest update, or input on any tunnel */
 
 struct member {
 	uint32_t node;

@@ -3,6 +3,7 @@
 #include "common/net/tcp_options.h"
 #include "common/system/clock.h"
 #include "gateways/base/refusal_log.h"
+#include "gateways/base/request_metrics.h"
 #include "gateways/base/user_connection.h"
 #include "gateways/http/protocol/audit_log.h"
 #include "gateways/http/protocol/client_address.h"
@@ -176,12 +177,25 @@ static bool has_room_for_requests(const struct tunnel *tunnel) {
 	return has_room_for_replies(tunnel) && tunnel->filter.to_node.n + tunnel->encrypted.n < BACKLOG_BYTES;
 }
 
+/* Proxies eject a gateway for a status of 5xx, so a node that is down is reported after the upgrade. The upgrade waits
+ * only if the gateway will count as cut off unless the tunnel's own handshake gets an answer in time. */
+static bool try_upgrade(struct tunnel *tunnel) {
+	if (!tunnel->is_upgraded &&
+	    clock_ms() + (tunnel->end ? 0 : MEMBER_SLOW_MS) < member_table_heard_ms + MEMBER_CUT_OFF_MS) {
+		tunnel->is_upgraded = true;
+		request_metrics_add(tunnel->request->route->path, "101", request_metrics_now_us());
+	}
+	return tunnel->is_upgraded;
+}
+
 static void flush(struct tunnel *tunnel) {
 	if (tunnel->is_connected)
 		write_node(tunnel);
-	write_client(tunnel);
-	watch(&tunnel->client, EPOLL_CTL_MOD,
-	      (has_room_for_requests(tunnel) ? EPOLLIN : 0) | (tunnel->filter.to_client.n > 0 ? EPOLLOUT : 0));
+	if (try_upgrade(tunnel)) {
+		write_client(tunnel);
+		watch(&tunnel->client, EPOLL_CTL_MOD,
+		      (has_room_for_requests(tunnel) ? EPOLLIN : 0) | (tunnel->filter.to_client.n > 0 ? EPOLLOUT : 0));
+	}
 	if (tunnel->is_connected)
 		watch(&tunnel->node, EPOLL_CTL_MOD,
 		      (has_room_for_replies(tunnel) ? EPOLLIN : 0) | (tunnel->encrypted.n > 0 ? EPOLLOUT : 0));
@@ -207,6 +221,8 @@ static void read_node(struct tunnel *tunnel) {
 	const ssize_t n = recv(tunnel->node.fd, bytes, sizeof bytes, 0);
 	const int r = n > 0 ? tls_receive(tunnel->tls, bytes, (size_t)n, &tunnel->filter.from_node) : 0;
 
+	if (n > 0)
+		member_table_heard_ms = clock_ms();
 	end(tunnel, filter_take_node(&tunnel->filter));
 	if (r < 0)
 		end(tunnel, tls_reason(tunnel->tls));
@@ -261,10 +277,9 @@ struct tunnel *tunnel_new(struct request *request, const char *token, const char
 	return tunnel;
 }
 
-/* A node that is down is reported after the upgrade, because proxies eject a gateway for a status of 5xx. */
 void tunnel_attach(struct tunnel *tunnel, int epoll_fd) {
 	tunnel->epoll_fd = epoll_fd;
-	watch(&tunnel->client, EPOLL_CTL_ADD, EPOLLIN);
+	watch(&tunnel->client, EPOLL_CTL_ADD, 0);
 	if (tunnel->is_connected)
 		watch(&tunnel->node, EPOLL_CTL_ADD, EPOLLIN);
 	else if (!member_table_find((uint32_t)request_number(tunnel->request, "node", 0), &tunnel->member))
@@ -307,7 +322,10 @@ void tunnel_tick(struct tunnel *tunnel, int64_t now_ms) {
 	}
 	if (!tls_is_ready(tunnel->tls) && now_ms - tunnel->dialled_ms >= MEMBER_SLOW_MS) {
 		member_table_note(tunnel->member.node, false);
-		if (!tunnel->is_connected && tunnel->n_attempts < tunnel->member.resolved.n)
+		flush(tunnel);
+		if (now_ms - member_table_heard_ms >= MEMBER_CUT_OFF_MS)
+			end(tunnel, "lockd-web is cut off; check the nodes and its network");
+		else if (!tunnel->is_connected && tunnel->n_attempts < tunnel->member.resolved.n)
 			dial(tunnel);
 	}
 	if (now_ms - tunnel->verified_ms >= VERIFY_MS) {
@@ -329,13 +347,16 @@ void tunnel_free(struct tunnel *tunnel) {
 
 	(void)snprintf(farewell + 2, sizeof farewell - 2, "%s", tunnel->end);
 	(void)filter_send(&tunnel->filter, WEBSOCKET_CLOSE, farewell, 2 + strlen(farewell + 2));
-	write_client(tunnel);
+	if (try_upgrade(tunnel))
+		write_client(tunnel);
+	else
+		request_fail_with(tunnel->request, LOCKD_UNREACHABLE, NULL, "no node answers; %s", tunnel->end);
 	watch(&tunnel->client, EPOLL_CTL_DEL, 0);
 	if (tunnel->tls && tunnel->node.fd < 0)
 		member_table_note(tunnel->member.node, false);
 	if (tunnel->node.fd >= 0)
 		(void)close(tunnel->node.fd);
-	request_wake(tunnel->request); /* without a response, so libmicrohttpd closes the connection */
+	request_wake(tunnel->request); /* without a response, libmicrohttpd closes the connection */
 	tls_free(tunnel->tls);
 	filter_deinit(&tunnel->filter);
 	free(tunnel->encrypted.bytes);

@@ -28,6 +28,7 @@ struct tunnel {
 
 	struct tunnel_socket client;
 	gnutls_session_t https; /* NULL: plain HTTP */
+	bool is_upgraded;       /* status 101, with which the output begins, may be sent */
 	bool is_sending;        /* that session has a record that it must send before any other */
 	int64_t heard_ms, pinged_ms, verified_ms;
 

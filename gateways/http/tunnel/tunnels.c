@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/tunnel/tunnels.h"
 #include "common/system/clock.h"
-#include "gateways/base/request_metrics.h"
 #include "gateways/base/user_connection.h"
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/tunnel/tunnel.h"
@@ -200,10 +199,8 @@ void get_tunnel(struct request *request) {
 	else if (!connections_number(request->connection) || /* it then lacks the transport too */
 		 !(tunnel = tunnel_new(request, user_bearer_token(request), header(request, "Sec-WebSocket-Key"))))
 		request_fail(request, LOCKD_NO_MEMORY, NULL);
-	if (!tunnel) {
+	if (tunnel)
+		pass_to(request->web->tunnels, tunnel);
+	else
 		request_wake(request);
-		return;
-	}
-	request_metrics_add(request->route->path, "101", request_metrics_now_us());
-	pass_to(request->web->tunnels, tunnel);
 }

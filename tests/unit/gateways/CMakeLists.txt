@@ -8,6 +8,8 @@ unit_test(web-lock_snapshot test_lock_snapshot.c LIBS web)
 target_link_options(test-web-lock_snapshot PRIVATE -Wl,--wrap=lockd_look_next,--wrap=lockd_views_free)
 unit_test(web-workers test_workers.c LIBS web)
 unit_test(web-filter test_filter.c LIBS web)
+unit_test(web-member_table test_member_table.c LIBS web)
+target_link_options(test-web-member_table PRIVATE -Wl,--wrap=clock_gettime,--wrap=node_poller_reaches_cluster)
 unit_test(web-session_cache test_session_cache.c LIBS web)
 target_link_options(test-web-session_cache PRIVATE -Wl,--wrap=lockd_get_decision,--wrap=lockd_decision_free
   -Wl,--wrap=clock_gettime,--wrap=lockd_sessions_partial,--wrap=lockd_session_list_free)
