@@ -76,6 +76,13 @@ static bool is_specific(const char *reason) {
 	       strncmp(reason, "no connection to the leader", strlen("no connection to the leader")) == 0;
 }
 
+/* Returns the cluster's words, which the library appends to the text of the status, or NULL. */
+static const char *detail_of(const char *reason, enum lockd_status status) {
+	const size_t n = strlen(lockd_status_text(status));
+
+	return !strncmp(reason, lockd_status_text(status), n) && !strncmp(reason + n, ": ", 2) ? reason + n + 2 : NULL;
+}
+
 bool is_shut_out(struct lockd_client *client) {
 	return lockd_is_rejected(client) || lockd_is_replaced(client);
 }
@@ -100,7 +107,7 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 		       what, *reason ? reason : lockd_status_text(status));
 	else if (status == LOCKD_LIMIT && (!strcmp(what, "watch") || !strcmp(what, "observe")))
 		report("%s: the cluster has too many watches or observers; stop those that you no longer need", what);
-	else if (status == LOCKD_LIMIT && strstr(reason, "been reached: ")) /* a repeated reply names no limit */
+	else if (status == LOCKD_LIMIT && detail_of(reason, status)) /* a repeated reply names no limit */
 		report("%s: %s", what, reason);
 	else if (status == LOCKD_LIMIT)
 		report("%s: %s; check the session, lock and waiter limits in 'lockctl rule ls'", what,
@@ -115,15 +122,13 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 /* What was asked for cannot be, and the leader says what: no node of that number, for one. That the request is
  * malformed, as the status has it, would be misleading, since only the command line is. */
 static int report_impossible(struct lockd_client *client, const char *what, const char *see) {
-	const char *status = lockd_status_text(LOCKD_INVALID);
-	size_t n = strlen(status);
 	char reason[512];
 
 	lockd_last_error(client, reason, sizeof reason);
-	if (!strncmp(reason, status, n) && !strncmp(reason + n, ": ", 2))
-		report("%s: %s; see 'lockctl %s'", what, reason + n + 2, see);
+	if (detail_of(reason, LOCKD_INVALID))
+		report("%s: %s; see 'lockctl %s'", what, detail_of(reason, LOCKD_INVALID), see);
 	else
-		report("%s: %s", what, *reason ? reason : status);
+		report("%s: %s", what, *reason ? reason : lockd_status_text(LOCKD_INVALID));
 	return EXIT_USAGE;
 }
 

@@ -319,7 +319,7 @@ static int end_wait(struct hold *hold, enum lockd_status status) {
 	if (status == LOCKD_INVALID && hold->ttl_ms == 0) {
 		lockd_last_error(hold->client, reason, sizeof reason);
 		report("%s: %s: cannot open a session: %s%s", arguments->verb->name, hold->name, reason,
-		       strstr(reason, "ttl_ms") ? "; raise --ttl" : "");
+		       arguments_given(arguments, OPTION_TTL) ? "; raise --ttl" : "");
 		return exit_status_of(status);
 	}
 	r = refuse(hold, is_replaced ? LOCKD_UNREACHABLE : status);

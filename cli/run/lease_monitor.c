@@ -8,7 +8,6 @@
 #include "common/text/duration.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 enum { STOP_TIMEOUT_MS_DEFAULT = 90 * 1000 }; /* as in systemd */
@@ -36,11 +35,6 @@ static void warn(const struct lease *lease, int64_t remaining_ms) {
 
 	duration_format((uint64_t)remaining_ms, left, sizeof left);
 	explain(lease, LADDER_NO_CAUSE, reason, sizeof reason);
-	if (strstr(reason, "this process did not run") || strstr(reason, "ended the grant early")) {
-		report("%s: %s: %s; the lease expires in %s", lease->verb, lease->name, reason, left);
-		return;
-	}
-	lockd_last_error(lease->client, reason, sizeof reason);
 	report("%s: %s: the renewal is overdue; the lease expires in %s%s%s%s", lease->verb, lease->name, left,
 	       *reason ? " (" : "", reason, *reason ? ")" : "");
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reply handling: decides whether a request is finished, continues with another step, or is retried. */
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/multi_lock.h"
 #include "client-lib/src/session/resumption.h"
@@ -55,6 +56,8 @@ static void grow_window(struct lockd__group *group) {
 }
 
 void lockd__note_error(struct lockd_client *client, const Client__Reply *reply) {
+	const char *status = lockd_status_text((int)reply->status);
+
 	switch (reply->status) {
 	case LOCKD_OK:
 	case LOCKD_HELD:
@@ -67,13 +70,11 @@ void lockd__note_error(struct lockd_client *client, const Client__Reply *reply) 
 	}
 	client->error_order = client->next_order;
 	/* BUSY has a text only if its cause is not an overload. */
-	if (reply->status == LOCKD_BUSY && reply->text.len > 0) {
-		(void)snprintf(client->error, sizeof client->error, "%.*s", (int)reply->text.len,
-			       (const char *)reply->text.data);
-		return;
-	}
-	(void)snprintf(client->error, sizeof client->error, "%s%s%.*s", lockd_status_text((int)reply->status),
-		       reply->text.len ? ": " : "", (int)reply->text.len, (const char *)reply->text.data);
+	if (reply->status == LOCKD_BUSY && reply->text.len > 0)
+		status = "";
+	(void)snprintf(client->error, sizeof client->error, "%s%s%.*s", status, *status && reply->text.len ? ": " : "",
+		       (int)reply->text.len, (const char *)reply->text.data);
+	lockd__text_make_printable(client->error);
 }
 
 static void finish_with(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # What must not be left behind in a tree: unfinished markers, disabled assertions, assertions with side effects, banned
-# calls, wall-clock time in the pure rooms, sleeps in unit tests, files without licence line.
+# calls, wall-clock time in the pure rooms, searches in messages, sleeps in unit tests, files without licence line.
 set -u
 . "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: leftovers.sh ROOT}
@@ -31,6 +31,12 @@ refuse 'a clock in a pure room' '\b(clock_gettime|gettimeofday|time\(NULL\))' $p
 deciding=$(find lockd client-lib \( -name '*.c' -o -name '*.h' \) 2>/dev/null | grep -vE '(lockd/io/(system/clock|logging/log)|client-lib/src/driver/system_clock)\.[ch]$')
 refuse 'wall-clock time where decisions are made' 'CLOCK_REALTIME\b|\bgettimeofday\(' $deciding
 refuse 'nng feature that this version gets wrong' '\bnng_(msg_insert|http_server_hold|aio_set_timeout|clock)\(' $deciding
+# The exceptions get no kind from the library's public interface, or read the log of a child process.
+programs=$(grep -vE '^(tests|examples)/' <<<"$sources" | grep -vxF -e cli/base/report.c -e cli/dev/service.c \
+	-e common/views/cluster_summary.c -e gateways/base/cluster_contact.c -e client-lib/src/transport/endpoint.c)
+message='[^,]*\b(reason|error|why|failure|fault|message|details?)\b[^,]*'
+refuse 'a decision that reads a message: use a status, a field or a kind' \
+	"\b(strstr|strcasestr|memmem)\($message,|\bstrn?cmp\($message, [\"A-Z]" $programs
 unit=$(find tests/unit -name '*.c' 2>/dev/null)
 refuse 'a sleep in a unit test: the design is missing an input' '\b(sleep|usleep|nanosleep|nng_msleep)\(' $(grep -v '^tests/unit/\(client\|store\|io\|net\|peers\|offline\|server\|cli\)/' <<<"$unit")
 

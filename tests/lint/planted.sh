@@ -78,6 +78,7 @@ expect leftovers.sh raft/src/a.c '// assert(x);'
 expect leftovers.sh lockd/node/a.c 'void f(int x) { assert(x++); }'
 expect leftovers.sh lockd/node/a.c '#if 0'
 expect leftovers.sh cli/a.c 'int g(const char *s) { return atoi(s); }'
+expect leftovers.sh cli/a.c 'bool is_full(const char *reason) { return strstr(reason, "full"); }'
 expect leftovers.sh lockd/state/a.c 'void h(void) { clock_gettime(0, 0); }'
 expect leftovers.sh tests/unit/raft/a.c 'void i(void) { usleep(5); }'
 expect headers.sh api/a.h 'struct b { uint32_t c; };' "$tree/build" "$cc" "$cxx"

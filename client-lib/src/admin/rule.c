@@ -20,6 +20,13 @@ static bool is_rule(const struct lockd_rule *rule) {
 	       rule->rights <= RIGHTS_ALL;
 }
 
+/* A node of 0.9.0 refuses a flag as a permission that is out of range. Every node refuses the other faults. */
+static bool is_valid_with_flag(const struct lockd_rule *rule) {
+	return rule->rights >= LOCKD_RULE_RECURSIVE && strcmp(rule->principal, "*") != 0 &&
+	       rule->hold_ms / (24 * 60 * 60 * 1000) < LIMIT_REST_DAYS_MAX &&
+	       !(rule->prefix && *rule->prefix && (rule->sessions || rule->locks || rule->waiters));
+}
+
 static enum lockd_status send_change(struct lockd_client *client, const struct lockd_rule *rule, bool remove,
 				     int64_t deadline_us) {
 	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__ORDER, NULL, NULL);
@@ -49,8 +56,7 @@ static enum lockd_status change(struct lockd_client *client, const struct lockd_
 	if (status != LOCKD_OK)
 		return status;
 	status = send_change(client, rule, remove, deadline_us);
-	/* A node of 0.9.0 takes a rule's flag for a permission that is out of range. */
-	if (status == LOCKD_INVALID && strstr(client->error, "rights: "))
+	if (status == LOCKD_INVALID && is_valid_with_flag(rule))
 		status = LOCKD_TOO_OLD;
 	lockd__client_leave_blocking(client);
 	return status;

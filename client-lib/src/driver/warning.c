@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/log_quote.h"
 #include "client-lib/src/base/driver.h"
+#include "client-lib/src/base/text.h"
 
 #include <poll.h>
 #include <stdarg.h>
@@ -14,10 +15,15 @@ void lockd__driver_warn(const char *format, ...) {
 	struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
 	char line[3 * BYTES_MAX]; /* with room for escapes */
 	va_list arguments;
+	size_t n;
 
 	va_start(arguments, format);
 	(void)vsnprintf(line, BYTES_MAX, format, arguments);
 	va_end(arguments);
+	n = log_escape(line, strlen(line));
+	line[n - 1] = '\0'; /* the newline, or the end of a truncated line */
+	lockd__text_make_printable(line);
+	line[n - 1] = '\n';
 	if (poll(&output, 1, WAIT_MS) > 0 && output.revents == POLLOUT)
-		(void)!write(STDERR_FILENO, line, log_escape(line, strlen(line)));
+		(void)!write(STDERR_FILENO, line, n);
 }

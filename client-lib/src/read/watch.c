@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/sized_struct.h"
+#include "client-lib/src/base/text.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/read/convert.h"
 
@@ -159,6 +160,7 @@ static void refuse(struct lockd_watcher *watch, const Client__Reply *reply) {
 	watch->client->error_order = watch->client->next_order;
 	(void)snprintf(watch->client->error, sizeof watch->client->error, "%.*s", (int)reply->text.len,
 		       (const char *)reply->text.data);
+	lockd__text_make_printable(watch->client->error);
 	if (watch->started || !(watch->on_refused ? queue_notice(watch, true) : watch->awaited))
 		return;
 	watch->refused = true;

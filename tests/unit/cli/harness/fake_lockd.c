@@ -155,7 +155,7 @@ int lockd_is_replaced(struct lockd_client *client) {
 
 void lockd_session_last_error(struct lockd_session *session, char *text, size_t n) {
 	(void)session;
-	(void)snprintf(text, n, "%s", "");
+	lockd_last_error(NULL, text, n);
 }
 
 void lockd_last_error(struct lockd_client *client, char *text, size_t n) {

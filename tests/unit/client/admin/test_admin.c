@@ -11,6 +11,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static const struct lockd_member_change adds_four = {.kind = LOCKD_MEMBER_VOTER, .node = 4};
 
@@ -380,6 +381,86 @@ static void test_admin__transfer_to_another_node_than_leads_is_repeated(void **t
 	end(&scene);
 }
 
+static const struct lockd_rule *rule_to_set;
+
+static void *run_set_rule(void *arg) {
+	struct call *call = arg;
+
+	call->status = lockd_set_rule(call->client, rule_to_set, FAKE_PATIENCE_MS);
+	return NULL;
+}
+
+/* Returns the result of a rule that the leader refuses as invalid. */
+static enum lockd_status refuse_rule(struct scene *scene, struct lockd_rule rule, const char *text) {
+	struct call call = {.client = scene->client};
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	struct fake_request request;
+
+	rule.size = sizeof rule;
+	rule_to_set = &rule;
+	pthread_create(&call.thread, NULL, run_set_rule, &call);
+	request = fake_take_kind(scene->nodes[0], CLIENT__REQUEST__BODY_SET_RULE);
+	reply.status = LOCKD_INVALID;
+	reply.text = (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
+	fake_reply(scene->nodes[0], &request, &reply);
+	fake_request_free(&request);
+	pthread_join(call.thread, NULL);
+	rule_to_set = NULL;
+	return call.status;
+}
+
+static void test_admin__an_unknown_flag_is_recognized_without_the_text(void **state) {
+	static const struct {
+		struct lockd_rule rule;
+		enum lockd_status result;
+	} rows[] = {
+		{{.principal = "user:ann", .rights = LOCKD_RULE_RECURSIVE, .locks = 1}, LOCKD_TOO_OLD},
+		{{.principal = "user:ann", .rights = LOCKD_RULE_LOG, .prefix = "a/"}, LOCKD_TOO_OLD},
+		{{.principal = "user:ann", .rights = LOCKD_MAY_ADMINISTER}, LOCKD_INVALID},
+		{{.principal = "*", .rights = LOCKD_RULE_LOG}, LOCKD_INVALID},
+		{{.principal = "user:ann", .rights = LOCKD_RULE_LOG, .hold_ms = UINT32_MAX}, LOCKD_INVALID},
+		{{.principal = "user:ann", .rights = LOCKD_RULE_LOG, .prefix = "a/", .locks = 1}, LOCKD_INVALID},
+	};
+	struct scene scene;
+
+	(void)state;
+	begin(&scene);
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		assert_int_equal(refuse_rule(&scene, rows[i].rule, "rights: no"), rows[i].result);
+		assert_int_equal(refuse_rule(&scene, rows[i].rule, "no"), rows[i].result);
+	}
+	end(&scene);
+}
+
+static void test_admin__the_text_of_a_refusal_is_printable(void **state) {
+	struct scene scene;
+	char error[512];
+
+	(void)state;
+	begin(&scene);
+	(void)refuse_rule(&scene, (struct lockd_rule){.principal = "a"}, "1\r\n2\x1b[0m\x7f\xc2\x9b\xff \xc3\xa4\xc3");
+	lockd_last_error(scene.client, error, sizeof error);
+	assert_non_null(strstr(error, ": 1??2?[0m???? \xc3\xa4?"));
+	end(&scene);
+}
+
+static void test_admin__a_warning_is_one_printable_line(void **state) {
+	const int saved = dup(STDERR_FILENO);
+	char line[64] = "";
+	int ends[2];
+
+	(void)state;
+	assert_int_equal(pipe(ends), 0);
+	assert_true(dup2(ends[1], STDERR_FILENO) >= 0);
+	lockd__driver_warn("lockd: %s\n", "1\n2\x1b[0m\xc2\x9b");
+	assert_true(dup2(saved, STDERR_FILENO) >= 0);
+	close(saved);
+	close(ends[1]);
+	assert_true(read(ends[0], line, sizeof line - 1) > 0);
+	close(ends[0]);
+	assert_string_equal(line, "lockd: 1?2?[0m\\u009b\n");
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_admin__change_carries_the_leaders_number),
@@ -392,6 +473,9 @@ int main(void) {
 		cmocka_unit_test(test_admin__a_long_change_holds_up_nothing),
 		cmocka_unit_test(test_admin__transfer_is_done_when_that_node_leads),
 		cmocka_unit_test(test_admin__transfer_to_another_node_than_leads_is_repeated),
+		cmocka_unit_test(test_admin__an_unknown_flag_is_recognized_without_the_text),
+		cmocka_unit_test(test_admin__the_text_of_a_refusal_is_printable),
+		cmocka_unit_test(test_admin__a_warning_is_one_printable_line),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
