@@ -96,9 +96,8 @@ static int add_list(const struct reading *reading, X509_CRL *list, struct tls_id
 			    "%s: a certificate revocation list was not signed by a CA in %s; add the CA that signed "
 			    "the list to the CA file, or remove the list",
 			    path, reading->files->ca);
-	if (!trust_add_crl(&identity->trust, list, signer))
-		return fail(reading, "%s: out of memory", path);
-	if (identity->crls && sk_X509_CRL_push(identity->crls, list) == 0)
+	if (!trust_add_crl(&identity->trust, list, signer) ||
+	    (identity->crls && sk_X509_CRL_push(identity->crls, list) == 0))
 		return fail(reading, "%s: out of memory", path);
 	if (identity->crls)
 		X509_CRL_up_ref(list);
@@ -299,28 +298,20 @@ static int give_no_passphrase(char *text, int n, int writing, void *asked) {
 	return -1;
 }
 
-static int check_secrecy(const struct reading *reading, FILE *file) {
-	struct stat stat;
-
-	if (fstat(fileno(file), &stat) == 0 && stat.st_mode & (S_IROTH | S_IWOTH))
-		return fail(reading, "%s: the private key is accessible to all users; run 'chmod o=' on the file",
-			    reading->files->key);
-	return 0;
-}
-
 static int use_key(const struct reading *reading) {
 	const char *path = reading->files->key;
 	bool asked = false;
 	EVP_PKEY *key;
 	FILE *file = fopen(path, "re");
-	int r;
+	struct stat stat;
+	int r = 0;
 
 	if (!file)
 		return fail(reading, "%s: %s", path, strerror(errno));
-	r = check_secrecy(reading, file);
-	if (r < 0) {
+	if (fstat(fileno(file), &stat) == 0 && stat.st_mode & (S_IROTH | S_IWOTH)) {
 		(void)fclose(file);
-		return r;
+		return fail(reading, "%s: the private key is accessible to all users; run 'chmod o=' on the file",
+			    path);
 	}
 	key = PEM_read_PrivateKey(file, NULL, give_no_passphrase, &asked);
 	(void)fclose(file);
@@ -342,10 +333,6 @@ static int use_key(const struct reading *reading) {
 
 static int copy_certificates(const struct reading *reading, STACK_OF(X509) * from, STACK_OF(X509) * to) {
 	return X509_add_certs(to, from, X509_ADD_FLAG_UP_REF) == 1 ? 0 : fail(reading, "out of memory");
-}
-
-static int copy_authorities(const struct reading *reading) {
-	return copy_certificates(reading, reading->base->authorities, reading->authorities);
 }
 
 static int copy_chain(const struct reading *reading) {
@@ -384,8 +371,9 @@ static int read_https_trust(const struct reading *reading, struct tls_identity *
 }
 
 static int read_mutual_files(const struct reading *reading, enum tls_role role, struct tls_identity *identity) {
-	int r = reading->keeps_authorities ? copy_authorities(reading)
-					   : read_certificates(reading, reading->files->ca, reading->authorities);
+	int r = reading->keeps_authorities
+			? copy_certificates(reading, reading->base->authorities, reading->authorities)
+			: read_certificates(reading, reading->files->ca, reading->authorities);
 
 	if (r == 0)
 		r = trust(reading, reading->authorities);

@@ -67,48 +67,43 @@ enum tls_failure error_text_of_certificate(int error, X509 *certificate, char *t
 	return error == X509_V_ERR_OUT_OF_MEM ? TLS_FAILURE_NO_MEMORY : TLS_FAILURE_OTHER;
 }
 
-/* The alerts that reject this end's certificate. The library of 0.9.0 compares the text for a revocation. */
-static const struct {
-	int alert;
-	enum tls_failure failure;
-	const char *detail; /* follows TLS_REASON_REJECTED */
-} rejections[] = {
-	{SSL_AD_CERTIFICATE_EXPIRED, TLS_FAILURE_REJECTED, ", which has expired"},
-	{SSL_AD_CERTIFICATE_REVOKED, TLS_FAILURE_REVOKED, ", which has been revoked"},
-	{SSL_AD_UNSUPPORTED_CERTIFICATE, TLS_FAILURE_REJECTED, ", which has the wrong extended key usage"},
-	{SSL_AD_UNKNOWN_CA, TLS_FAILURE_CA_REJECTED, " because it does not trust the issuing CA"},
-	{SSL_AD_DECRYPT_ERROR, TLS_FAILURE_CA_REJECTED, " because it does not trust the issuing CA"},
-	{SSL_AD_BAD_CERTIFICATE, TLS_FAILURE_REJECTED, ""},
-	{SSL_AD_CERTIFICATE_UNKNOWN, TLS_FAILURE_REJECTED, ""},
-};
+#define ALERT(name) (SSL_AD_REASON_OFFSET + SSL_AD_##name)
+#define CA_REJECTED TLS_REASON_REJECTED " because it does not trust the issuing CA"
 
-static const char *describe_ssl_reason(int reason) {
-	switch (reason) {
-	case SSL_AD_REASON_OFFSET + SSL_AD_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";
-	case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE: return "the peer sent no certificate";
-	case SSL_AD_REASON_OFFSET + SSL_AD_PROTOCOL_VERSION:
-	case SSL_R_UNSUPPORTED_PROTOCOL: return "the peer does not support TLS 1.3";
-	default: return NULL;
-	}
-}
+/* The library of 0.9.0 compares the text for a revocation. */
+static const struct {
+	int reason;
+	enum tls_failure failure;
+	const char *text;
+} causes[] = {
+	{ALERT(CERTIFICATE_EXPIRED), TLS_FAILURE_REJECTED, TLS_REASON_REJECTED ", which has expired"},
+	{ALERT(CERTIFICATE_REVOKED), TLS_FAILURE_REVOKED, TLS_REASON_REJECTED ", which has been revoked"},
+	{ALERT(UNSUPPORTED_CERTIFICATE), TLS_FAILURE_REJECTED,
+	 TLS_REASON_REJECTED ", which has the wrong extended key usage"},
+	{ALERT(UNKNOWN_CA), TLS_FAILURE_CA_REJECTED, CA_REJECTED},
+	{ALERT(DECRYPT_ERROR), TLS_FAILURE_CA_REJECTED, CA_REJECTED},
+	{ALERT(BAD_CERTIFICATE), TLS_FAILURE_REJECTED, TLS_REASON_REJECTED},
+	{ALERT(CERTIFICATE_UNKNOWN), TLS_FAILURE_REJECTED, TLS_REASON_REJECTED},
+	{ALERT(CERTIFICATE_REQUIRED), TLS_FAILURE_OTHER, "the peer requires a client certificate"},
+	{ALERT(PROTOCOL_VERSION), TLS_FAILURE_OTHER, "the peer does not support TLS 1.3"},
+	{SSL_R_UNSUPPORTED_PROTOCOL, TLS_FAILURE_OTHER, "the peer does not support TLS 1.3"},
+	{SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE, TLS_FAILURE_OTHER, "the peer sent no certificate"},
+};
 
 enum tls_failure error_text_of_error(unsigned long code, bool is_usable, char *text, size_t max) {
 	int reason = ERR_GET_LIB(code) == ERR_LIB_SSL ? ERR_GET_REASON(code) : 0;
-	const char *words = describe_ssl_reason(reason);
+	const char *words = ERR_reason_error_string(code);
 
 	/* TLS has no alert for a certificate that is not valid yet, so OpenSSL sends bad_certificate. */
-	if (is_usable &&
-	    (reason == SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED || reason == SSL_R_SSLV3_ALERT_BAD_CERTIFICATE)) {
+	if (is_usable && (reason == ALERT(CERTIFICATE_EXPIRED) || reason == ALERT(BAD_CERTIFICATE))) {
 		snprintf(text, max, TLS_REASON_REJECTED ", although it has not expired; check the clocks");
 		return TLS_FAILURE_OTHER;
 	}
-	for (size_t i = 0; i < sizeof rejections / sizeof *rejections; i++)
-		if (reason == SSL_AD_REASON_OFFSET + rejections[i].alert) {
-			snprintf(text, max, TLS_REASON_REJECTED "%s", rejections[i].detail);
-			return rejections[i].failure;
+	for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
+		if (reason == causes[i].reason) {
+			snprintf(text, max, "%s", causes[i].text);
+			return causes[i].failure;
 		}
-	if (!words)
-		words = ERR_reason_error_string(code);
 	snprintf(text, max, "%s", words ? words : "unknown OpenSSL error");
 	return ERR_GET_REASON(code) == ERR_R_MALLOC_FAILURE ? TLS_FAILURE_NO_MEMORY : TLS_FAILURE_OTHER;
 }
