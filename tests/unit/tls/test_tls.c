@@ -159,6 +159,19 @@ static void test_tls__takes_a_wrong_clock_for_an_outage(void **state) {
 	assert_int_equal(classify_rejection(&spec, 0, "rejected our certificate"), TLS_FAILURE_REJECTED);
 }
 
+/* A node counts both kinds as a mismatch of the CAs. */
+static void test_tls__reports_an_unknown_ca_as_a_kind_at_both_ends(void **state) {
+	const struct certificate *other = certificate_make(&(struct certificate_spec){.name = "other"}, NULL);
+	struct tls_identity *identity = identity_of(TLS_USER, user, other, NULL);
+	struct pair pair = meet(identity, node_identity, "n1:1", TLS_ANY_CALLER);
+
+	(void)state;
+	assert_int_equal(tls_get_failure(pair.caller), TLS_FAILURE_UNTRUSTED);
+	assert_int_equal(tls_get_failure(pair.called), TLS_FAILURE_CA_REJECTED);
+	part(&pair);
+	tls_identity_free(identity);
+}
+
 static void test_tls__lets_only_nodes_call_at_the_nodes_port(void **state) {
 	(void)state;
 	expect_out(meet(user_identity, node_identity, "n1:1", TLS_NODES_ONLY), "extended key usage",
@@ -709,6 +722,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_tls__refuses_callers_and_tells_them_why),
 		cmocka_unit_test(test_tls__takes_a_wrong_clock_for_an_outage),
+		cmocka_unit_test(test_tls__reports_an_unknown_ca_as_a_kind_at_both_ends),
 		cmocka_unit_test(test_tls__lets_only_nodes_call_at_the_nodes_port),
 		cmocka_unit_test(test_tls__dials_only_a_node_and_the_one_it_means),
 		cmocka_unit_test(test_tls__does_not_take_a_user_for_a_node),
