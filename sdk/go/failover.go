@@ -168,7 +168,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			if failures.add(a.target, a.err); failures.arePermanent() || len(r.leases) > 1 && refusesLists(a.err) {
 				return a.response, failures.cause()
 			}
-			if r.path == pathRelease && (isUnrouted(a.err) || isThrottled(a.err)) {
+			if r.path == pathRelease && isUnrouted(a.err) {
 				undelivered++
 			}
 			atLimit = atLimit || r.isNew && !r.get && isAtLimit(a.err)

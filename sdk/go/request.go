@@ -226,11 +226,13 @@ func isMisconfiguration(err error) bool {
 	return isUnrouted(err) || errors.As(err, &tls.RecordHeaderError{})
 }
 
-// isUnrouted recognizes a proxy without a route to lockd-web, which answers 404 or presents its default certificate. An
-// ingress does that for a moment when it restarts.
+// isUnrouted recognizes a proxy that rejects a request itself or presents its default certificate. An ingress does that
+// for a moment when it restarts.
 func isUnrouted(err error) bool {
-	return proxyStatus(err) == http.StatusNotFound || errors.As(err, &x509.UnknownAuthorityError{}) ||
-		errors.As(err, &x509.HostnameError{}) || errors.As(err, &x509.CertificateInvalidError{})
+	status := proxyStatus(err)
+	return status >= 300 && status < 500 && status != http.StatusRequestTimeout ||
+		errors.As(err, &x509.UnknownAuthorityError{}) || errors.As(err, &x509.HostnameError{}) ||
+		errors.As(err, &x509.CertificateInvalidError{})
 }
 
 // isAtLimit recognizes a quota, and a limit of the gateway or the cluster.

@@ -248,7 +248,7 @@ class Call {
   fail({target, overdue}, error) {
     if (this.scope.aborted) return;
     const {request} = this;
-    if (request.path === RELEASE && request.attempts && (isUnrouted(error) || isThrottled(error))) request.attempts--;
+    if (request.path === RELEASE && request.attempts && isUnrouted(error)) request.attempts--;
     if (request.isNew && !request.get && isAtLimit(error)) this.atLimit = true;
     const refusal = this.failures.add(target, error);
     if (refusal || request.leases && refusesList(error)) {

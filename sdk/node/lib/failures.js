@@ -39,12 +39,12 @@ const isRejection = error => error instanceof LockdError ? error.httpStatus === 
 const proxyStatus = error => error instanceof LockdError && error.status === undefined ? error.httpStatus : undefined;
 
 /**
- * Recognizes a proxy without a route to lockd-web, which answers 404 or presents its default certificate. An ingress
- * does that for a moment when it restarts. An alert, in contrast, is about the client's certificate.
+ * Recognizes a proxy that rejects a request itself or presents its default certificate. An ingress does that for a
+ * moment when it restarts. An alert, in contrast, is about the client's certificate.
  * @param {any} error
  */
-const isUnrouted = error =>
-  proxyStatus(error) === 404 || /CERT|UNABLE_TO_VERIFY|INVALID_PURPOSE/.test(error.code) && !/ALERT/.test(error.code);
+const isUnrouted = (error, status = proxyStatus(error) ?? 0) => status >= 300 && status < 500 && status !== 408 ||
+  /CERT|UNABLE_TO_VERIFY|INVALID_PURPOSE/.test(error.code) && !/ALERT/.test(error.code);
 
 /** @param {unknown} error */
 const isThrottled = error => proxyStatus(error) === 429;

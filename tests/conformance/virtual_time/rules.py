@@ -446,19 +446,22 @@ def proxy_outage(simulate):
 
 @rule
 def restarting_ingress(simulate):
-    """An acquire and a release begin while the proxy has no route. Its other refusals still end a call."""
-    for status in 404, "certificate":
-        assert_results(simulate([(0, 1100), (1200, 9000)], during(1000, 2000, lambda x: x.reject(status))), ok=2)
+    """A release, an acquire and a renewal begin while the proxy answers by itself, and a stream ends."""
+    for status in 302, 401, 403, 404, "certificate":
+        jobs = [(0, 1100), (1200, 9000), (0, 12_000)]
+        assert_results(simulate(jobs, during(1000, 3000, lambda x: x.reject(status))), ok=3)
+        observer = simulate([(0, 0, "observe")], end=5000, respond=lambda x: x.reject(status) if x.time else x.stream(
+            (2, "id: 1"), (3, 'data: {"event":"vacant","token":null}')))
+        assert not observer.results and observer.times(begin=3000), status
         never_worked = simulate([(0, 1000)], lambda x: x.reject(status))
         assert_results(never_worked, error=1)
         assert never_worked.ends[0] < 10
-    assert_results(simulate([(0, 500), (1200, 9000)], during(1000, 2000, lambda x: x.reject(403))), ok=1, error=1)
 
 
 @rule
 def loss_before_release(simulate):
     """The lease is gone. Only a copy that may have reached the cluster can explain that."""
-    for status, result in (404, "lost"), (429, "lost"), (502, "ok"):
+    for status, result in (403, "lost"), (404, "lost"), (429, "lost"), (502, "ok"):
         def respond(request):
             if any(attempt.number == 0 for attempt in request.attempts):
                 return request.reject(status)

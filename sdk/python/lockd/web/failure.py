@@ -19,7 +19,7 @@ class Failure(Exception):
 
     rank, is_disconnect = NO_CONNECTION, False
     is_misconfiguration = False  # the URL, the certificate or the credentials are wrong, as opposed to an outage
-    is_unrouted = False  # like a proxy without a route to lockd-web, as an ingress is while it restarts
+    is_unrouted = False  # a proxy's own rejection or default certificate, as from an ingress while it restarts
     is_unauthenticated = False  # the gateway has refused the token or the client certificate
     is_verdict = False  # another gateway would answer the same
     refuses_lists = False  # if the request was a list of renewals
@@ -54,7 +54,7 @@ def of_response(http_status: int, document: Document | None) -> Failure:
     failure.is_misconfiguration, failure.is_verdict = is_refusal and error.get("field") != "kid", is_verdict
     if status:
         failure.rank = REFUSAL if 400 <= http_status < 500 or status in ("LIMIT", "BUSY") else STATUS
-    failure.is_unrouted = http_status == 404 and not status
+    failure.is_unrouted = is_refusal and not status
     failure.is_unauthenticated = http_status == 401
     failure.refuses_lists = 400 <= http_status <= (400 if status else 500) and http_status not in (401, 404, 408, 429)
     return failure

@@ -65,7 +65,7 @@ final class Failures {
         if (reply.fault() == Reply.Fault.UNAUTHENTICATED && isEndless && gateways.credentials.hasIdentityFiles()) {
             return gateways.all.stream().anyMatch(gateway -> gateway.hasAnswered);
         }
-        return reply.fault() == Reply.Fault.UNROUTED && target.gateway().hasAnswered;
+        return reply.isFromProxy() && target.gateway().hasAnswered;
     }
 
     /** Returns a clause for an error message, or "". After a pause of the process, any request is overdue. */

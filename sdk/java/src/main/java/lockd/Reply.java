@@ -37,10 +37,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         MISCONFIGURED,
         /** A refused bearer token or client certificate. */
         UNAUTHENTICATED,
-        /**
-         * A proxy without a route to lockd-web, which answers 404 or presents its default certificate. An ingress does
-         * that for a moment when it restarts.
-         */
+        /** A proxy without a route to lockd-web, which answers 404 or presents its default certificate. */
         UNROUTED,
         /** A proxy that limits the rate of requests. */
         THROTTLED,
@@ -56,6 +53,10 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
                 case TOO_MANY_REQUESTS -> THROTTLED;
                 default -> isClientError(code) ? MISCONFIGURED : NONE;
             };
+        }
+
+        boolean isOutage() {
+            return this != MISCONFIGURED && this != UNAUTHENTICATED;
         }
     }
 
@@ -91,9 +92,10 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         }
         boolean refusesList = request.isList() && code >= BAD_REQUEST
                 && (code == SERVER_ERROR || Fault.of(code) == Fault.MISCONFIGURED);
-        return failure(code < SERVER_ERROR ? "PROTOCOL" : "UNREACHABLE",
+        Fault fault = refusesList ? Fault.LIST_REFUSED : Fault.of(code);
+        return new Reply(0, 0, Map.of(), new LockdException(code < SERVER_ERROR ? "PROTOCOL" : "UNREACHABLE",
                 target + ": unexpected response with HTTP status " + code + "; check that this URL leads to lockd-web",
-                null, refusesList ? Fault.LIST_REFUSED : Fault.of(code));
+                null, null, fault.isOutage() || target.gateway().hasAnswered), fault);
     }
 
     /** Describes an exception of the HTTP client. The JDK has no classes for TLS alerts or a peer without TLS. */
@@ -134,7 +136,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     }
 
     static Reply failure(String status, String message, Throwable cause, Fault fault) {
-        boolean isOutage = !status.equals("CLOSED") && fault != Fault.MISCONFIGURED && fault != Fault.UNAUTHENTICATED;
+        boolean isOutage = !status.equals("CLOSED") && fault.isOutage();
         return new Reply(0, 0, Map.of(), new LockdException(status, message, cause, null, isOutage), fault);
     }
 
@@ -144,6 +146,11 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
 
     boolean misconfigured() {
         return fault == Fault.MISCONFIGURED || fault == Fault.UNAUTHENTICATED || fault == Fault.UNROUTED;
+    }
+
+    /** Recognizes a proxy's own rejection or default certificate, as from an ingress while it restarts. */
+    boolean isFromProxy() {
+        return fault == Fault.UNROUTED || misconfigured() && code == 0 && error.getCause() == null;
     }
 
     /** Returns whether the gateway has refused a token whose key may still reach it. */
