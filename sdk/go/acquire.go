@@ -190,7 +190,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		lateToken = 0
 		if !r.isGrant() {
 			if r.Warning != "" && warning == nil {
-				warning = errors.New(r.Warning)
+				warning = errors.New(printable(r.Warning))
 				w.client.reportWait(about(w.name, fmt.Errorf("lockd: %w", warning)))
 			}
 			if o.Wait > 0 && now() >= w.end {

@@ -5,6 +5,7 @@ package lockd
 import (
 	"errors"
 	"fmt"
+	"regexp"
 )
 
 // Test for these errors with errors.Is.
@@ -90,6 +91,20 @@ func isOutage(err error) bool {
 	var e *LockError
 	return errors.Is(err, ErrUnavailable) || errors.As(err, &e) && e.Unavailable
 }
+
+var controls = regexp.MustCompile(`[\p{Cc}\x{61c}\x{200e}\x{200f}\x{2028}-\x{202e}\x{2066}-\x{2069}]`)
+
+// printable limits the length of text from a peer, and escapes its controls.
+func printable(text string) string {
+	return controls.ReplaceAllStringFunc(fmt.Sprintf("%.2000s", text),
+		func(control string) string { return fmt.Sprintf(`\u%04x`, []rune(control)[0]) })
+}
+
+// A peerError can quote a response or a certificate.
+type peerError struct{ error }
+
+func (e peerError) Error() string { return printable(e.error.Error()) }
+func (e peerError) Unwrap() error { return e.error }
 
 // statusOf returns the lockd status in err, or "".
 func statusOf(err error) string {

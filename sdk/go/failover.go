@@ -209,7 +209,7 @@ func (r request) name() string {
 }
 
 func (r request) describe(t target, err error) *LockError {
-	return about(r.name(), fmt.Errorf("lockd: %s of %q through %s: %w", r.path, r.name(), t, err))
+	return about(r.name(), fmt.Errorf("lockd: %s of %q through %s: %w", r.path, r.name(), t, peerError{err}))
 }
 
 // failures records the consecutive failed attempts of one request.

@@ -177,8 +177,7 @@ func responseError(status int, e *Error) error {
 	if e == nil || e.Status == "" {
 		e = &Error{Message: "the response does not come from lockd-web; check the URL and any proxy"}
 	}
-	e.HTTPStatus = status
-	return e
+	return &Error{status, printable(e.Status), printable(e.Field), printable(e.Message)}
 }
 
 var (

@@ -174,6 +174,28 @@ def refusing_gateway(run):
 
 
 @scenario("requests", OVER_HTTP)
+def text_from_peers(run: Run) -> None:
+    """The first response goes to the log, and the second ends the call."""
+    text = "begin\x1b[2J\x85\u202e" + "x" * 20_000
+    error = {"error": {"status": "DENIED", "field": text, "message": f"{text}\n"}}
+
+    def send_status_line(exchange: Exchange) -> None:
+        exchange.connection.wfile.write(f"HTTP/1.1 {text}\r\n\r\n".encode())
+        exchange.drop()
+
+    for first in (lambda x: x.reply(202, {"held": False, "warning": text}), send_status_line,
+                  lambda x: x.reply(503, {"error": {"status": text, "message": text}}),
+                  lambda x: x.reply(200, {"held": True, "token": text, "ttl_ms": 10_000, "lease_ms": 10_000})):
+        proxy = start_proxy(run, acquire=lambda x, first=first: x.reply(403, error) if x.number else first(x))
+        drivers = run.lock(urls=[proxy.url], log=True)
+        for driver, message in zip(drivers, expect(drivers, "done error")):
+            assert "begin" in message, message[:200]
+            eventually(driver.has_ended, f"{driver.id} does not exit")
+            for shown in message, *driver.errors.read_text().split("\n"):
+                assert shown.isprintable() and len(shown) < 5000, f"{driver.id} shows {shown[:200]!r}"
+
+
+@scenario("requests", OVER_HTTP)
 def stalled_burst(run):
     """A burst opens connections no faster than its window admits requests."""
     stays = [0.25, 0.25, 0.5, 1, 2]  # of the first windows

@@ -5,7 +5,7 @@ const {checkOptions} = require('./arguments');
 const {Batcher} = require('./batcher');
 const {Scope, waitFor} = require('./cancellation');
 const {now} = require('./clock');
-const {LockdError, because} = require('./error');
+const {LockdError, because, printable} = require('./error');
 const {Gateway} = require('./gateway');
 const {RecentWaits} = require('./recent_waits');
 const {Reloader} = require('./reloader');
@@ -18,10 +18,6 @@ const CLOSE_TIMEOUT_MS = 2000;
 const LOG_INTERVAL_MS = 10000;
 // URL normalizes each spelling of an address to one of these forms.
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\]|\[::ffff:7f\w\w:\w+\])$/;
-
-/** @param {string} text */
-const escapeControls = text => text.replace(/[\u2028\u2029\p{Bidi_Control}]/gu,
-  control => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /**
  * @param {string} text
@@ -126,7 +122,7 @@ class Cluster {
     const log = (/** @type {string} */ text) => {
       if (!alwaysLog && now() < this.nextLog[kind]) return undefined;
       this.nextLog[kind] = now() + LOG_INTERVAL_MS;
-      return console.error(`lockd: ${escapeControls(text)}`); // a replacement may return a promise
+      return console.error(`lockd: ${printable(text)}`); // a replacement may return a promise
     };
     const delivery = onError ?
       Promise.resolve(error).then(onError).catch(thrown => log(`${error.message}; onError failed: ${thrown}`)) :

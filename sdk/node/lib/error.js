@@ -20,6 +20,10 @@ class LockdError extends Error {
   }
 }
 
+/** @param {unknown} text may come from a peer, so its length is limited and its controls are escaped */
+const printable = text => String(text).slice(0, 2000).replace(/[\p{Cc}\u2028\u2029\p{Bidi_Control}]/gu,
+  control => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
 class NoResponse extends Error {}
 const noResponse = () => new NoResponse('no response in time from the gateway or from the cluster behind it');
 
@@ -39,8 +43,9 @@ const statusOf = error => error instanceof LockdError ? error.status : undefined
 function because(code, message, cause, lockName = cause instanceof LockdError ? cause.lockName : undefined) {
   if (!(cause instanceof Error)) return new LockdError(code, message, {lockName});
   const {httpStatus, status, field, unavailable} = /** @type {Partial<LockdError>} */ (cause);
-  // The error for a host with several addresses has no message.
-  const text = cause.message || /** @type {NodeJS.ErrnoException} */ (cause).code;
+  // The error for a host with several addresses has no message. Others can quote a certificate.
+  const text = cause instanceof LockdError ? cause.message :
+    printable(cause.message.trim() || /** @type {NodeJS.ErrnoException} */ (cause).code);
   return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field, lockName, unavailable});
 }
 
@@ -49,4 +54,5 @@ exports.NoResponse = NoResponse;
 exports.because = because;
 exports.codeOf = codeOf;
 exports.noResponse = noResponse;
+exports.printable = printable;
 exports.statusOf = statusOf;

@@ -14,7 +14,7 @@ const isClientError = ({httpStatus = 500}) => httpStatus < 500 && httpStatus !==
  */
 const isGatewayRefusal = ({httpStatus, status}) => (httpStatus === 401 || httpStatus === 403) && status === 'MISUSE';
 
-/** @param {any} error */
+/** @param {any} error has no specific code if TLS has failed during a write */
 const isCertificateError = error => /alert .*(certificate|unknown ca)/.test(error.message) ||
   /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA|INVALID_CA|INVALID_PURPOSE|CRL/.test(error.code);
 

@@ -6,7 +6,7 @@ const https = require('node:https');
 const {isIP} = require('node:net');
 const {within} = require('./cancellation');
 const {now} = require('./clock');
-const {LockdError, noResponse} = require('./error');
+const {LockdError, noResponse, printable} = require('./error');
 const {pauseForResponse, wasBlockedRecently} = require('./event_loop');
 const {Pool} = require('./pool');
 const {Resolver} = require('./resolver');
@@ -125,8 +125,8 @@ function failureOf(httpStatus, body) {
     const text = `the response does not come from lockd-web; check the URL and any proxy (HTTP status ${httpStatus})`;
     return new LockdError('REFUSED', text, {httpStatus});
   }
-  return new LockdError('REFUSED', `${error.message} (${error.status})`,
-    {httpStatus, status: error.status, field: error.field ?? undefined});
+  return new LockdError('REFUSED', `${printable(error.message)} (${printable(error.status)})`,
+    {httpStatus, status: printable(error.status), field: error.field ? printable(error.field) : undefined});
 }
 
 /**

@@ -4,7 +4,7 @@ const {randomUUID} = require('node:crypto');
 const {sleep, waitFor, within} = require('./cancellation');
 const {cleanUp} = require('./clean_up');
 const {now} = require('./clock');
-const {LockdError, because, codeOf, statusOf} = require('./error');
+const {LockdError, because, codeOf, printable, statusOf} = require('./error');
 const {call, hedgeDelayFor} = require('./failover');
 const {MIN_BACKOFF_MS, isClientError} = require('./failures');
 const {ACQUIRE, SHORT_POLL_MS} = require('./gateway');
@@ -152,7 +152,7 @@ class Waiter {
       lateToken = '';
       if (!body.held) {
         if (!warning && typeof body.warning === 'string') {
-          warning = body.warning;
+          warning = printable(body.warning);
           this.cluster.report(new LockdError('HELD', warning, {lockName: this.name}));
         }
         if (this.waitMs > 0 && now() >= this.end)

@@ -4,6 +4,7 @@ package tests
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -112,9 +113,10 @@ func TestSlowReadFailsNoCall(t *testing.T) {
 
 func TestTableOfTokenFiles(t *testing.T) {
 	t.Parallel()
+	digest := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) } // messages are cut
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
-		fmt.Fprintf(w, `{"error":{"status":"MISUSE","message":%q}}`, r.Header.Get("Authorization"))
+		fmt.Fprintf(w, `{"error":{"status":"MISUSE","message":%q}}`, digest(r.Header.Get("Authorization")))
 	}))
 	defer server.Close()
 	table, err := os.ReadFile(setting(t, "TEST_TOKEN_FILES"))
@@ -133,7 +135,7 @@ func TestTableOfTokenFiles(t *testing.T) {
 			config := lockd.Config{Gateways: []string{server.URL}, BearerTokenFile: path}
 			if columns[2] == "token" {
 				_, err = newClient(t, config).Leader(background, "a")
-				expectEqual(t, expectResponse(t, err, 401).Message, "Bearer "+expected)
+				expectEqual(t, expectResponse(t, err, 401).Message, digest("Bearer "+expected))
 				return
 			}
 			_, err = lockd.New(config)

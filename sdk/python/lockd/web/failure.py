@@ -36,12 +36,17 @@ class Failure(Exception):
         return errors.error_of(NUMBERS.get(self.status, errors.Unreachable.number), doing, text=str(self))
 
 
+def printable(text: object) -> str:
+    """Limit the length of text from a peer, and escape its controls."""
+    return "".join(each if each.isprintable() else ascii(each)[1:-1] for each in str(text)[:2000])
+
+
 def of_response(http_status: int, document: Document | None) -> Failure:
     error = (document or {}).get("error")
     if not isinstance(error, dict) or not isinstance(error.get("status"), str):
         error = {"status": "", "message": f"a response with HTTP status {http_status} does not come from lockd-web; "
                                           "check the URL and any proxy"}
-    status, message = error["status"], str(error.get("message"))
+    status, message = printable(error["status"]), printable(error.get("message"))
     is_refusal = 300 <= http_status < 500 and http_status not in (408, 429)
     is_verdict = is_refusal and bool(status)
     if status == "MISUSE" and http_status in (401, 403):  # this gateway is read-only, or does not know the user yet
@@ -63,16 +68,17 @@ def of_response(http_status: int, document: Document | None) -> Failure:
 def of_exception(error: BaseException) -> Failure:
     if isinstance(error, Failure):
         return error
+    reason = getattr(error, "reason", None) or ""  # OpenSSL's name for a TLS failure
     if isinstance(error, (asyncio.TimeoutError, asyncio.CancelledError)):
         failure = Failure("no response in time from the gateway or from the cluster behind it")
         failure.rank = SILENCE
     elif isinstance(error, ssl.SSLCertVerificationError):
         failure = Failure(f"{error}; check the host name, and the CA in LOCKD_TLS_CA, ca_file or ssl_context")
         failure.is_misconfiguration, failure.is_unrouted, failure.rank = True, True, REFUSAL
-    elif isinstance(error, ssl.SSLError) and any(word in str(error) for word in _TLS_REFUSALS):
+    elif isinstance(error, ssl.SSLError) and any(word in reason for word in _TLS_REFUSALS):
         failure = Failure(f"{error}; check that the gateway serves HTTPS, and accepts any client certificate in use")
-        failure.is_misconfiguration, failure.is_unauthenticated, failure.rank = True, "ALERT" in str(error), REFUSAL
+        failure.is_misconfiguration, failure.is_unauthenticated, failure.rank = True, "ALERT" in reason, REFUSAL
     else:
-        failure = Failure(repr(error)[:200])
+        failure = Failure(printable(repr(error)[:200]))
         failure.is_disconnect = isinstance(error, ConnectionResetError)
     return failure

@@ -18,7 +18,7 @@ from lockd.errors import Deadline, WaitDeadline
 from lockd.web.connection import Document
 from lockd.web.engine import Warnings, WebEngine, WebOperation
 from lockd.web.failover import ACQUIRE, BACKOFF_MIN, HEDGE_MAX, HEDGE_MIN, RELEASE, RENEW, SHORT_POLL, Call
-from lockd.web.failure import Failure
+from lockd.web.failure import Failure, printable
 from lockd.web.waiters import Waiter
 
 Report = Callable[[Failure], None]
@@ -136,7 +136,7 @@ class RemoteLease:
                 wait = long_poll
             else:
                 caller.report_queued()
-                if not warning and (warning := response.get("warning") or ""):
+                if not warning and (warning := printable(response.get("warning") or "")):
                     warnings.add(f"{warning}; still trying", "wait")
                 if now() >= terms.wait_until:
                     status, text = ("WAIT_EXPIRED", "") if self._owns_id else ("QUEUED", ", and the request is queued")

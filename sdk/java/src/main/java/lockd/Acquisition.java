@@ -87,7 +87,7 @@ final class Acquisition {
                 throw failure(reply);
             } else if (Boolean.FALSE.equals(reply.body().get("held"))) {
                 if (warning == null && reply.body().get("warning") instanceof String text) {
-                    warning = new LockdException("HELD", text, null, name, false);
+                    warning = new LockdException("HELD", ErrorLog.printable(text), null, name, false);
                     gateways.errors.report(warning);
                 }
                 if (Time.now() >= waitEndMs) {

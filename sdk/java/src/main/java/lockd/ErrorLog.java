@@ -14,8 +14,9 @@ import java.util.regex.Pattern;
 final class ErrorLog {
     private static final long INTERVAL_MS = 10_000;
     private static final int BACKLOG_MAX = 4096;
-    /** Line separators and bidirectional controls. */
-    private static final Pattern CONTROLS = Pattern.compile("[\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\\u2069]");
+    /** Control characters, line separators and bidirectional controls. */
+    private static final Pattern CONTROLS = Pattern.compile(
+            "[\\p{Cc}\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\\u2069]");
 
     private final Consumer<? super LockdException> hook; // or null
     private final BlockingQueue<Runnable> backlog = new LinkedBlockingQueue<>();
@@ -61,8 +62,13 @@ final class ErrorLog {
         if (hook != null) {
             hook.accept(error);
         } else {
-            System.getLogger("lockd").log(Level.WARNING, CONTROLS.matcher(error.getMessage())
-                    .replaceAll(control -> String.format("\\\\u%04x", (int) control.group().charAt(0))));
+            System.getLogger("lockd").log(Level.WARNING, printable(error.getMessage()));
         }
+    }
+
+    /** Limits the length of text from a peer, and escapes its controls. */
+    static String printable(String text) {
+        return CONTROLS.matcher(String.format("%.2000s", text))
+                .replaceAll(control -> String.format("\\\\u%04x", (int) control.group().charAt(0)));
     }
 }

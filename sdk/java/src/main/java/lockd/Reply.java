@@ -86,8 +86,9 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
             // The gateway is read-only, or does not know the user yet.
             boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
             boolean isOutage = !isClientError(code) && !s.equals("TOO_OLD") || "kid".equals(error.get("field"));
+            String message = target + ": " + ErrorLog.printable(Json.text(error, "message"));
             return new Reply(sentMs, code, Map.of(),
-                    new LockdException(s, target + ": " + Json.text(error, "message"), null, null, isOutage),
+                    new LockdException(ErrorLog.printable(s), message, null, null, isOutage),
                     refusedByGateway ? Fault.of(code) : Fault.NONE);
         }
         boolean refusesList = request.isList() && code >= BAD_REQUEST
@@ -101,7 +102,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     /** Describes an exception of the HTTP client. The JDK has no classes for TLS alerts or a peer without TLS. */
     static Reply of(Target target, Throwable failure) {
         String problem = failure instanceof ConnectException ? "cannot connect; check that lockd-web runs there"
-                : failure.toString();
+                : ErrorLog.printable(failure.toString());
         String remedy = "";
         Fault fault = Fault.NONE;
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
@@ -123,7 +124,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     }
 
     static Reply invalid(Target target, String problem, Throwable cause) {
-        return failure("PROTOCOL", target + ": invalid response: " + problem, cause, Fault.NONE);
+        return failure("PROTOCOL", target + ": invalid response: " + ErrorLog.printable(problem), cause, Fault.NONE);
     }
 
     static Reply silence(Target target) {
