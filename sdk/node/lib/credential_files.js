@@ -2,12 +2,19 @@
 // Reads and checks the files of a bearer token, CAs and a client certificate.
 'use strict';
 const {X509Certificate, createPrivateKey} = require('node:crypto');
+const {once} = require('node:events');
 const fs = require('node:fs');
 const {resolve} = require('node:path');
 const {createSecureContext} = require('node:tls');
+const {Worker} = require('node:worker_threads');
+const {onTimeout} = require('./clock');
 const {because} = require('./error');
 
 const FILE_BYTES_MAX = 4 << 20;
+const POOL_WAIT_MS = 500; // the program can occupy all of libuv's threads, so a worker then reads the files too
+const READER = `const fs = require('node:fs'), {parentPort, workerData: paths} = require('node:worker_threads');
+  if (paths.map(path => fs.statSync(path)).every(stats => stats.isFile() && stats.size <= ${FILE_BYTES_MAX}))
+    parentPort.postMessage(paths.map(path => fs.readFileSync(path)));`;
 
 /**
  * What an attempt presents and trusts. A change creates a new object.
@@ -51,12 +58,7 @@ class Source {
   /** @param {Credentials} previous */
   async load(previous) {
     try {
-      const files = [];
-      for (const path of this.paths) {
-        checkFile(await fs.promises.stat(path));
-        files.push(await fs.promises.readFile(path));
-      }
-      return this.apply(files, previous);
+      return this.apply(await readFiles(this.paths), previous);
     } catch (error) {
       throw this.explain(error);
     }
@@ -96,6 +98,23 @@ function sourcesOf({bearerToken, bearerTokenFile, caFile, certFile, keyFile, tls
   if (caFile) sources.push(new Source('caFile', [caFile], parseCas));
   if (certFile && keyFile) sources.push(new Source('certFile and keyFile', [certFile, keyFile], parsePair));
   return sources;
+}
+
+/**
+ * Only the read in libuv's pool reports a failure.
+ * @param {string[]} paths
+ * @returns {Promise<Buffer[]>}
+ */
+function readFiles(paths) {
+  return new Promise((resolve, reject) => {
+    const readInWorker = async () => {
+      const [files] = await once(new Worker(READER, {eval: true, workerData: paths, env: {}, execArgv: []}), 'message');
+      resolve(files.map(Buffer.from));
+    };
+    const cancel = onTimeout(POOL_WAIT_MS, () => readInWorker().catch(() => {}), {ref: false});
+    Promise.all(paths.map(path => fs.promises.stat(path).then(checkFile).then(() => fs.promises.readFile(path))))
+      .then(resolve, reject).finally(cancel);
+  });
 }
 
 /**

@@ -2,12 +2,14 @@
 // Credentials in files, beyond the conformance suite's part `rotation`.
 'use strict';
 const assert = require('node:assert/strict');
+const {execFileSync} = require('node:child_process');
 const fs = require('node:fs');
 const http = require('node:http');
 const https = require('node:https');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const tls = require('node:tls');
+const {Worker} = require('node:worker_threads');
 const {DAY_MS, connect, eventually} = require('./harness');
 
 const {LOCKD_BEARER_TOKEN, TEST_CERTIFICATES, TEST_HTTPS_GATEWAY, TEST_TOKEN_FILES} = process.env;
@@ -61,6 +63,7 @@ test('a slow read fails no call, and an idle client reads nothing', async t => {
   let failures = 0;
   const {promise: resumed, resolve: resume} = Promise.withResolvers();
   const {mock} = t.mock.method(fs.promises, 'readFile', path => resumed.then(() => readFile(path)));
+  t.mock.method(Worker.prototype, 'emit', () => false); // a slow disk delays a worker's read too
   const reads = name => mock.calls.filter(call => call.arguments[0].endsWith(name)).length;
   const valid = withFiles({bearerTokenFile: write('valid', LOCKD_BEARER_TOKEN)});
   await valid.withLock('slow', {ttlMs: DAY_MS}, lease => lease.setValue('renewed'));
@@ -74,6 +77,19 @@ test('a slow read fails no call, and an idle client reads nothing', async t => {
   resume();
   await call;
   await eventually(async () => await sleep(1500, reads('token')) === reads('token'));
+});
+
+test('a new token is read while the program occupies the threads of libuv', async t => {
+  const client = withFiles({bearerTokenFile: write('busy', 'expired'), onError() {}});
+  write('busy', LOCKD_BEARER_TOKEN);
+  execFileSync('mkfifo', ['occupied']);
+  const opened = Array.from({length: 4}, () => fs.promises.open('occupied'));
+  t.after(async () => {
+    const writer = fs.openSync('occupied', 'r+');
+    for (const file of await Promise.all(opened)) await file.close();
+    fs.closeSync(writer);
+  });
+  await client.withLock('busy', {ttlMs: DAY_MS, waitMs: 30_000}, () => {});
 });
 
 test('the table of token files', async t => {
