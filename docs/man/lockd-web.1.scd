@@ -412,8 +412,8 @@ good keys stay in force. They are saved in _STATE_DIRECTORY_ for the next start,
 owns the file.
 
 A bad key file or issuer affects only its own tokens, which get status 503 until the gateway has keys for it. A token
-that no known key has signed gets status 401 and, until it expires, the _field_ _kid_. *lockctl* and the libraries then
-use their previous token if they have one, and otherwise wait as in an outage.
+that no known key has signed gets status 401 and, until it expires, the _field_ _kid_ and a _Retry-After_ header.
+*lockctl* and the libraries then use their previous token if they have one, and otherwise wait as in an outage.
 
 # AUDIT LOG
 

@@ -155,7 +155,8 @@ allocator and contain a different OpenSSL version. With musl, it must not export
 
 If the endpoints have the form _https://HOST_[_:PORT_][_/PATH_], the client reaches the nodes through *lockd-web*(1),
 which needs *--tunnels*. All calls work, except those for administration, which fail with *DENIED*. List two gateways, or
-a load balancer in front of two, so that holders keep their locks when one fails.
+a load balancer in front of two, so that holders keep their locks when one fails. A fragment in the URL and
+a dot at the end of _HOST_ are ignored. A query or a user name is an error.
 
 The client signs in with the token in _bearer_token_file_, *LOCKD_BEARER_TOKEN_FILE* or *LOCKD_BEARER_TOKEN*, in this
 order, and needs no certificate. It reads the file every second. *Replace the token before it expires,* or the client
@@ -171,8 +172,12 @@ The token file is UTF-8 text with one token of at most 16 KiB, in printable ASCI
 and spaces and line ends around the token, are ignored.
 
 _tls_ca_ and _tls_crl_ verify the server. Without _tls_ca_, or if it is _off_, the client trusts the system's CAs, or
-those of *SSL_CERT_FILE* and *SSL_CERT_DIR*. It uses the HTTP proxy in *HTTPS_PROXY*, with an optional user and
-password, unless *NO_PROXY* lists the host's domain, address or network. The lower-case variables take precedence.
+those of *SSL_CERT_FILE* and *SSL_CERT_DIR*, which need not be roots. The server's certificate must have the host as an
+alternative name.
+
+The client uses the HTTP proxy in *HTTPS_PROXY*, with an optional user and password, unless *NO_PROXY* lists the host's
+domain, address or network. The lower-case variables take precedence. Unlike *curl*(1), the client ignores *ALL_PROXY*,
+and the proxy's default port is 80.
 
 # RETURN VALUE
 

@@ -21,7 +21,7 @@ target_link_libraries(tunnel-lock PRIVATE lockd-shared)
 add_executable(confined-lock confined_lock.c)
 target_link_libraries(confined-lock PRIVATE lockd-shared)
 integration_test(run full NAME gateways.tunnels ARGS tunnels)
-foreach(name tunnel_paths tunnel_tokens tunnel_restarts replaced_cluster key_discovery key_rotation
-  confined_clients)
+foreach(name tunnel_paths tunnel_tokens tunnel_restarts tunnel_refusals tunnel_curl replaced_cluster key_discovery
+  key_rotation confined_clients)
   integration_test(run full WAITS NAME gateways.${name} ARGS ${name})
 endforeach()

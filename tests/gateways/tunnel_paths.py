@@ -1,44 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The path of a tunnel to lockd-web: HTTPS_PROXY, nginx, and the verification of the server."""
-import base64
-import contextlib
-import select
-import socket
-import socketserver
-import threading
 from pathlib import Path
 
 from fixture import FOLDER, SELECTED, await_metric
 from identities import Authority, openssl, replace
 from processes import run_tests
 from tunnel_fixture import JOB, KEY, Client, Gateway, expect_errors, expect_watching, nginx, start_cluster
-
-
-class Connect(socketserver.StreamRequestHandler):
-    """Leads every CONNECT to the server's one local port, so no name is resolved."""
-
-    def handle(self):
-        head = b"".join(iter(lambda: self.rfile.readline() or b"\r\n", b"\r\n")).decode()
-        self.server.requests.append(head)
-        if self.server.header not in head:
-            self.wfile.write(b"HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n")
-            return
-        with socket.create_connection(("127.0.0.1", self.server.target)) as target, contextlib.suppress(OSError):
-            self.wfile.write(b"HTTP/1.0 200 Connection established\r\n\r\n")
-            other = {target: self.connection, self.connection: target}
-            while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
-                other[source].sendall(data)
-
-
-@contextlib.contextmanager
-def proxy(target, credentials=b""):
-    """Yields the proxy's address and the list of its requests."""
-    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Connect) as server:
-        server.daemon_threads, server.target, server.requests = True, target, []
-        server.header = f"Proxy-Authorization: Basic {base64.b64encode(credentials).decode()}\r\n" * bool(credentials)
-        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-        yield f"127.0.0.1:{server.server_address[1]}", server.requests
-        server.shutdown()
+from tunnel_intermediaries import Proxy
 
 
 def serving(credential):
@@ -47,7 +15,8 @@ def serving(credential):
 
 def test_https_proxy():
     with Gateway(cluster) as web:
-        with proxy(web.port) as (address, requests):
+        with Proxy(web.port) as proxy:
+            address, requests = proxy.address, proxy.requests
             for listed in "*", "127.0.0.1", "example.test, 127.0.0.0/8":
                 Client(web.settings, HTTPS_PROXY=address, NO_PROXY=listed)("ls")
             assert not requests, requests
@@ -56,7 +25,8 @@ def test_https_proxy():
                 assert requests[0].startswith(f"CONNECT 127.0.0.1:{web.port} HTTP/1.1\r\n"), requests
                 assert "Authorization" not in "".join(requests), requests
                 requests.clear()
-        with proxy(web.port, b"ann:p@ss") as (address, _):
+        with Proxy(web.port, b"ann:p@ss") as proxy:
+            address = proxy.address
             Client(web.settings, HTTPS_PROXY=f"http://ann:p%40ss@{address}/")("ls")
             refusal = f'the proxy {address} answered "HTTP/1.1 407'
             expect_errors((Client(web.settings, HTTPS_PROXY=address), refusal),
@@ -70,13 +40,13 @@ def test_nginx_with_a_prefix_a_wildcard_and_tls_1_2():
                                                     "rewrite ^/locks(.*) $1 break;")
 
     with Gateway(cluster, "--host=locks.corp.test", https=False) as web, \
-            nginx([web], root.issue("DNS:*.corp.test"), edit) as port, proxy(port) as (address, requests):
-        settings = {"HTTPS_PROXY": address, "LOCKD_TLS_CA": root.certificate}
+            nginx([web], root.issue("DNS:*.corp.test"), edit) as port, Proxy(port) as proxy:
+        settings = {"HTTPS_PROXY": proxy.address, "LOCKD_TLS_CA": root.certificate}
         Client(settings, LOCKD_ENDPOINTS="https://locks.corp.test/locks/")("lock", "a", "--", "true")
         large = KEY.token(JOB, padding="x" * 11900)
         assert 16000 < len(large) <= 16384
         Client(settings, large, LOCKD_ENDPOINTS="https://locks.corp.test/locks")("lock", "a", "--", "true")
-        assert requests[0].startswith("CONNECT locks.corp.test:443 "), requests
+        assert proxy.requests[0].startswith("CONNECT locks.corp.test:443 "), proxy.requests
         expect_errors((Client(settings, LOCKD_ENDPOINTS="https://locks.corp.test"), "404 Not Found"),
                       *((Client(settings, LOCKD_ENDPOINTS=f"https://{host}/locks"), "mismatch")
                         for host in ("corp.test", "a.locks.corp.test", "127.0.0.1")))

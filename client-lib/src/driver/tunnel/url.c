@@ -23,22 +23,29 @@ static bool parse_authority(const char *text, size_t n, const char *port, char r
 }
 
 bool lockd__url_parse(const char *text, struct lockd__url *ret) {
-	const char *authority, *path;
-	size_t n;
+	const char *authority, *path, *end = strchrnul(text, '#');
+	char *port;
 
 	if (strncasecmp(text, "https://", strlen("https://")) != 0 || strlen(text) >= sizeof ret->text)
 		return false;
-	for (const char *c = text; *c; c++)
-		if (*c <= ' ' || *c > '~' || strchr("?#", *c))
+	for (const char *c = text; c < end; c++)
+		if (*c <= ' ' || *c > '~' || *c == '?')
 			return false;
 	authority = text + strlen("https://");
-	path = strchrnul(authority, '/');
-	for (n = strlen(path); n > 0 && path[n - 1] == '/';)
-		n--;
+	path = authority + strcspn(authority, "/#");
+	while (end > path && end[-1] == '/')
+		end--;
+	if (*authority == '.' || !parse_authority(authority, (size_t)(path - authority), ":443", ret->address))
+		return false;
+	/* Certificates and the routes of proxies have neither a final dot nor the default port. */
+	port = strrchr(ret->address, ':');
+	if (port[-1] == '.')
+		port = memmove(port - 1, port, strlen(port) + 1);
+	(void)snprintf(ret->host, sizeof ret->host, "%.*s%s", (int)(port - ret->address), ret->address,
+		       strcmp(port, ":443") == 0 ? "" : port);
 	(void)snprintf(ret->text, sizeof ret->text, "%s", text);
-	(void)snprintf(ret->host, sizeof ret->host, "%.*s", (int)(path - authority), authority);
-	(void)snprintf(ret->prefix, sizeof ret->prefix, "%.*s", (int)n, path);
-	return parse_authority(authority, (size_t)(path - authority), ":443", ret->address);
+	(void)snprintf(ret->prefix, sizeof ret->prefix, "%.*s", (int)(end - path), path);
+	return true;
 }
 
 static void write_authorization(const char *text, const char *end, char *header) {
@@ -85,10 +92,11 @@ static bool is_in_network(const char *host, char *network) {
 	       (bits % 8 == 0 || (own[bits / 8] ^ listed[bits / 8]) >> (8 - bits % 8) == 0);
 }
 
+/* `domain` is not empty, and may end with a dot. */
 static bool is_in_domain(const char *name, const char *domain) {
-	const size_t n_name = strlen(name), n = strlen(domain);
+	const size_t n_name = strlen(name), n = strlen(domain) - (strchr(domain, '\0')[-1] == '.');
 
-	return n > 0 && n <= n_name && strcasecmp(name + n_name - n, domain) == 0 &&
+	return n > 0 && n <= n_name && strncasecmp(name + n_name - n, domain, n) == 0 &&
 	       (n == n_name || name[n_name - n - 1] == '.');
 }
 

@@ -18,7 +18,7 @@ struct lockd__https_proxy {
 	char header[1024];                      /* Proxy-Authorization with its line end, or empty */
 };
 
-/* Parses "https://HOST[:PORT][/PATH]". Returns false if it is malformed. */
+/* Parses "https://HOST[:PORT][/PATH][#FRAGMENT]". Returns false if it is malformed. */
 bool lockd__url_parse(const char *text, struct lockd__url *ret);
 /* Parses "[http://][USER[:PASSWORD]@]HOST[:PORT][/]". */
 void lockd__https_proxy_parse(const char *text, struct lockd__https_proxy *ret);

@@ -17,7 +17,7 @@ static void test_url__refuses_malformed_urls(void **state) {
 					    "https:///p",       "https://:443",    "https://a:",
 					    "https://a:0",      "https://a:65536", "https://a:x",
 					    "https://::1",      "https://[::1",    "https://a?b",
-					    "https://a/#b",     "https://a/b c",   "https://a/\r\nX:",
+					    "https://.",        "https://a/b c",   "https://a/\r\nX:",
 					    "https://\xc3\xa9", "https://user@a",  "https://user:secret@a:443"};
 	char longest[LOCKD__ADDRESS_BYTES_MAX + 1];
 	struct lockd__url url;
@@ -37,6 +37,8 @@ static void test_url__has_an_address_a_host_and_a_prefix(void **state) {
 		{"https://a.test", "a.test:443", "a.test", ""},
 		{"HTTPS://a.test:65535/", "a.test:65535", "a.test:65535", ""},
 		{"https://10.0.0.1/x/y:z//", "10.0.0.1:443", "10.0.0.1", "/x/y:z"},
+		{"https://a.test.:443/x/#/y?z", "a.test:443", "a.test", "/x"},
+		{"https://a.test.:1#x", "a.test:1", "a.test:1", ""},
 		{"https://[::1]", "[::1]:443", "[::1]", ""},
 		{"https://[::1]:7680/x", "[::1]:7680", "[::1]:7680", "/x"},
 	};
@@ -87,7 +89,7 @@ static void test_url__no_proxy_matches_domains_and_networks(void **state) {
 		const char *url, *matching[8], *other;
 	} rows[] = {
 		{"https://a.corp.test",
-		 {"*", "a.corp.test", "CORP.test", ".corp.test", "*.corp.test", "corp.test:443", "x,, y\ttest"},
+		 {"*", "a.corp.test", "CORP.test.", ".corp.test", "*.corp.test", "corp.test:443", "x,, y\ttest"},
 		 ", . *. orp.test a.corp b.a.corp.test corp.test:80 0.0.0.0/0"},
 		{"https://10.1.2.3:7680",
 		 {"10.1.2.3", "10.1.2.3:7680", "10.0.0.0/8", "10.1.2.2/31", "0.0.0.0/0"},
