@@ -23,8 +23,9 @@ type gateway struct {
 	resolver  resolver
 	// Waiters occupy connections for seconds, so renewals, releases and batches have their own.
 	forWaiters, forHolders *pool
-	batchers               sync.Map    // by the address of their target
-	hasAnswered            atomic.Bool // the URL has led to lockd-web at least once
+	batchers               sync.Map      // by the address of their target
+	hasAnswered            atomic.Bool   // the URL has led to lockd-web at least once
+	nextFallback           time.Duration // after a refusal of the previous token; protected by the reloader's mutex
 }
 
 // A target is where an attempt goes: a gateway's URL, or one of the addresses of its DNS name.
@@ -74,7 +75,8 @@ type route struct {
 	target
 	*lane
 	pool                 *pool
-	isNew                bool         // as in request
+	isNew                bool // as in request
+	isBatch              bool
 	credentials          *credentials // with which the request was last sent, if they come from files
 	callEnded            <-chan struct{}
 	isUrgent, isLongPoll bool // neither waits for a place: the former connects anyway, and the latter fails
@@ -95,7 +97,7 @@ func (t target) route(path string) *route {
 	if !found {
 		l, _ = p.lanes.LoadOrStore(t.address, &lane{handshakes: newWindow(handshakesMax)})
 	}
-	return &route{target: t, lane: l.(*lane), pool: p}
+	return &route{target: t, lane: l.(*lane), pool: p, isBatch: path == pathBatch}
 }
 
 type routeKey struct{}

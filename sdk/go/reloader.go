@@ -32,9 +32,9 @@ type reloader struct {
 	readingSince time.Duration // or never
 	nextRead     chan struct{} // closed at the end of the next read that begins
 
-	accepted                      *credentials  // nil once its token has got status 401
-	acceptedNumber, refusedNumber int           // of the newest such tokens
-	nextTrial                     time.Duration // of the refused token
+	accepted, earlier *credentials  // the two newest tokens that a gateway has accepted; another may need the earlier
+	refusedNumber     int           // of the newest refused token, or 0 if it has been accepted since
+	nextTrial         time.Duration // of that token
 }
 
 type sendFunc = func(bearerToken string) (*http.Response, error)
@@ -71,7 +71,7 @@ func (e confirmedRejection) Unwrap() error { return e.error }
 func isRejection(err error) bool {
 	var e *Error
 	if errors.As(err, &e) {
-		return e.HTTPStatus == http.StatusUnauthorized
+		return refusesToken(e)
 	}
 	return isMisconfiguration(err)
 }

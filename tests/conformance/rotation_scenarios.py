@@ -123,14 +123,16 @@ class TokenCheck(Handler):
             self.headers.replace_header("Authorization", f"Bearer {self.server.real_token}")
             return super().serve(action, body)
         text = json.dumps({"error": {"status": "MISUSE", "field": None, "message": REASON}})
-        self.wfile.write(f"HTTP/1.1 401 No\r\nConnection: close\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+        status, text = (self.server.page, "<html>") if self.server.page else (401, text)
+        head = f"HTTP/1.1 {status} No\r\nConnection: close\r\nContent-Length: {len(text)}"
+        self.wfile.write(f"{head}\r\n\r\n{text}".encode())
         self.close_connection = True
 
 
 class RotatingProxy(BatchProxy):
     """Replaces the token when the first two requests of each kind arrive, so that no periodic read can come in time."""
 
-    handler = TokenCheck
+    handler, page = TokenCheck, 0
 
     def __init__(self, run: Run) -> None:
         self.real_token, self.volume = run.cluster.token, Volume(run, token=FIRST_TOKEN)
@@ -214,21 +216,20 @@ def late_key(run: Run) -> None:
     team.verify("new token")
 
 
-class TokenProxy(BatchProxy):
-    """Accepts the tokens in `valid`, for one driver. It ends polls and streams early, so that they are repeated."""
+class TokenFilter(BatchProxy):
+    """Accepts the tokens in `valid`. It ends polls and streams early, so that they are repeated."""
 
     handler = TokenCheck
+    page = 0  # the status of a proxy's page that replaces the gateway's refusal
 
-    def __init__(self, run: Run, language: str, form: str, *arguments: object, **settings: object) -> None:
-        self.real_token, self.volume = run.cluster.token, Volume(run, token=FIRST_TOKEN)
+    def __init__(self, run: Run) -> None:
+        self.real_token = run.cluster.token
         self.valid, self.requests = {FIRST_TOKEN}, []  # the time and the token of each
         super().__init__(run.cluster.gateways[0].port, {
             "acquire": lambda x: x.reply(*x.post("acquire", {**x.fields, "wait_ms": min(x.fields["wait_ms"], 200)})),
             "observe": lambda x: x.reply(200, 'id: 1\ndata: {"event":"vacant","token":null}\n\n',
                                          **{"Content-Type": "text/event-stream"})})
         run.enter_context(self)
-        self.driver = run.start(language, form, f"{run.name}/{language}", *arguments, urls=[self.url],
-                                files=self.volume.paths, log=True, **settings)
 
     def accepts(self, _action: str, authorization: str) -> bool:
         self.requests.append((time.monotonic(), token := authorization.split()[1]))
@@ -236,6 +237,16 @@ class TokenProxy(BatchProxy):
 
     def uses(self, token: str, since: float = 0) -> list[float]:
         return [at for at, used in self.requests if used == token and at > since]
+
+
+class TokenProxy(TokenFilter):
+    """Has its own driver and token file."""
+
+    def __init__(self, run: Run, language: str, form: str, *arguments: object, **settings: object) -> None:
+        super().__init__(run)
+        self.volume = Volume(run, token=FIRST_TOKEN)
+        self.driver = run.start(language, form, f"{run.name}/{language}", *arguments, urls=[self.url],
+                                files=self.volume.paths, log=True, **settings)
 
     def warnings(self) -> int:
         return sum(REASON in line and "previous" in line for line in self.driver.errors.read_text().splitlines())
@@ -333,7 +344,33 @@ def last_accepted_token(run: Run) -> None:
     for proxy in proxies:
         began = time.monotonic()
         eventually(lambda: len(proxy.uses("null", began)) >= 4, f"{proxy.driver.id} does not use the file's token")
-        assert len(proxy.uses(SECOND_TOKEN, began)) <= 1, f"{proxy.driver.id} keeps a token that was refused"
+        assert len(proxy.uses(SECOND_TOKEN, began)) <= 1 + time.monotonic() - began, (
+            f"{proxy.driver.id} insists on a token that was refused")
+    for proxy in proxies:
+        proxy.valid.add(SECOND_TOKEN)
+    began = time.monotonic()
+    for proxy in proxies:
+        eventually(lambda: proxy.uses(SECOND_TOKEN, began), f"{proxy.driver.id} has forgotten the second token")
+
+
+@scenario("rotation", OVER_HTTP)
+def token_of_each_gateway(run: Run) -> None:
+    """The first gateway accepts only the new token, and then none. The second accepts only the previous token."""
+    for page in 0, 400, 403:
+        first, second, volume = TokenFilter(run), TokenFilter(run), Volume(run, token=FIRST_TOKEN)
+        second.page = page
+        holders, waiters = run.pairs(functools.partial(
+            run.lock, urls=[first.url, second.url], files=volume.paths, suffix=f"/{page}"))
+        first.valid, second.valid = {FIRST_TOKEN, SECOND_TOKEN}, set()
+        volume.update(token=SECOND_TOKEN)
+        first.valid = {SECOND_TOKEN}
+        change_values(holders, "new token")
+        second.valid = {FIRST_TOKEN}
+        time.sleep(1.5)  # the second gateway may just have refused the previous token
+        first.valid = set()
+        change_values(holders, "previous token")
+        await_renewals(run, [holder.name for holder in holders])
+        run.hand_over(holders, waiters)
 
 
 @scenario("rotation", OVER_HTTP)

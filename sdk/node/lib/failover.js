@@ -118,7 +118,7 @@ class Call {
     }
     // A long poll would keep the connection of a batch for seconds. A new acquire needs the file's token.
     const canBeBatched = !request.get && !request.single && (request.waitMs ?? 0) <= SHORT_POLL_MS &&
-      !(request.isNew && cluster.reloader.usesPreviousToken);
+      !(request.isNew && cluster.reloader.fallback);
     const batcher = canBeBatched ? cluster.batcherFor(target) : undefined;
     // A load balancer can repeat a single request on another gateway, but not a line of a batch.
     const prefersSingle = hasSlot && latest?.line?.batch?.acknowledged && this.attempts >= targets.all().length;

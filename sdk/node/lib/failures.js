@@ -27,10 +27,12 @@ const isMisconfiguration = error => error instanceof LockdError ? isClientError(
   isCertificateError(error) || error.code === 'ERR_INVALID_PROTOCOL' || /wrong version number/.test(error.message);
 
 /**
- * Whether other credentials could avoid the error.
+ * Whether other credentials could avoid the error. A proxy refuses a long token with 400 or 431.
  * @param {unknown} error
  */
-const isRejection = error => error instanceof LockdError ? error.httpStatus === 401 : isMisconfiguration(error);
+const isRejection = error => error instanceof LockdError ?
+  error.httpStatus === 401 || isGatewayRefusal(error) || [400, 403, 431].includes(proxyStatus(error) ?? 0) :
+  isMisconfiguration(error);
 
 /**
  * The HTTP status of a response that does not come from lockd-web.

@@ -168,6 +168,7 @@ class Gateway {
     /** @type {Map<string | undefined, import('./batcher').Batcher>} by address */
     this.batchers = new Map();
     this.hasAnswered = false; // the URL has led to lockd-web at least once
+    this.nextFallback = -Infinity; // after a refusal of the previous token
     this.useTls(reloader.current.secureContext);
   }
 
@@ -223,9 +224,11 @@ class Gateway {
     if (!this.reloader.usesFiles) return attempt();
     return this.reloader.send(message, async () => {
       const response = await attempt();
-      if (response.statusCode === 401) throw failureOf(401, await readJson(response));
+      // The lines of a refused batch are sent singly, which shows whether the token is the cause.
+      const refusals = message.type === 'jsonl' ? [401] : [400, 401, 403, 431];
+      if (refusals.includes(response.statusCode ?? 0)) throw failureOf(response.statusCode, await readJson(response));
       return response;
-    }, scope);
+    }, this, scope);
   }
 
   /**

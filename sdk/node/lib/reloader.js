@@ -11,7 +11,7 @@ const RELOAD_INTERVAL_MS = 1000;
 const RELOAD_WAIT_MS = 250; // of a rejected attempt; below every hedge delay
 const FILE_GRACE_MS = 2000; // a file may be unusable for this time while it is being replaced
 const TRIAL_INTERVAL_MS = 1000; // of a refused token
-const REPEATS_MAX = 2; // with the accepted token, and with newer files
+const REPEATS_MAX = 2; // with the previous token, and with newer files
 
 /** @typedef {import('./credential_files').Credentials} Credentials */
 
@@ -21,10 +21,12 @@ class Reloader {
   #sources;
   /** @type {Credentials} private, so that logging a client reveals no secret */
   #current;
-  /** @type {Credentials | undefined} with the latest token that a gateway has accepted, unless it was refused since */
+  /** @type {Credentials | undefined} with the latest token that a gateway has accepted */
   #accepted;
   #acceptedNumber = -1; // of that token
-  #refusedNumber = -1; // of the latest token that was refused while another one was accepted
+  /** @type {Credentials | undefined} with the accepted token before it, which another gateway may still need */
+  #earlier;
+  #refusedNumber = -1; // of the file's token, if it has been refused and not accepted since
   #nextTrial = -Infinity;
   /** @type {WeakSet<object>} the rejections of credentials that the files still held afterwards */
   #confirmed = new WeakSet();
@@ -53,28 +55,31 @@ class Reloader {
     return this.#current;
   }
 
-  /** Whether the file's token has been refused, and ongoing work uses the accepted one instead. */
-  get usesPreviousToken() {
-    const {tokenNumber, bearerToken} = this.#current;
-    return tokenNumber === this.#refusedNumber && (this.#accepted?.bearerToken ?? bearerToken) !== bearerToken;
+  /** The credentials that ongoing work uses while the file's token is refused, if there are any. */
+  get fallback() {
+    if (this.#current.tokenNumber !== this.#refusedNumber) return undefined;
+    return this.#accepted?.bearerToken === this.#current.bearerToken ? this.#earlier : this.#accepted;
   }
 
   /** @param {import('./gateway').Message} message has got a response from lockd-web with the status 2xx or 409 */
   noteAccepted({credentials}) {
     const number = credentials?.tokenNumber ?? 0;
-    if (number >= this.#acceptedNumber) [this.#accepted, this.#acceptedNumber] = [credentials, number];
+    if (number < this.#acceptedNumber) return;
+    if (credentials?.bearerToken !== this.#accepted?.bearerToken) this.#earlier = this.#accepted;
+    if (number === this.#refusedNumber) this.#refusedNumber = -1;
+    [this.#accepted, this.#acceptedNumber] = [credentials, number];
   }
 
   /**
    * @param {Credentials} credentials
-   * @param {unknown} error with the status 401
+   * @param {unknown} error
    */
   noteRefused({bearerToken, tokenNumber = 0}, error) {
-    if (bearerToken === this.#accepted?.bearerToken) this.#accepted = undefined;
     if (!this.#accepted || tokenNumber !== this.#current.tokenNumber) return;
     this.#nextTrial = now() + TRIAL_INTERVAL_MS;
     if (tokenNumber === this.#refusedNumber) return;
     this.#refusedNumber = tokenNumber;
+    if (bearerToken === this.#accepted.bearerToken) return;
     const text = 'the new token in bearerTokenFile was refused, and the previous token stays in use';
     this.#cluster.report(because('REFUSED', text, error), true);
   }
@@ -83,23 +88,27 @@ class Reloader {
    * Chooses the message's credentials. Repeats a rejected request, which has had no effect, if others may work.
    * @param {import('./gateway').Message} message
    * @param {() => Promise<import('node:http').IncomingMessage>} attempt
+   * @param {import('./gateway').Gateway} gateway
    * @param {import('./cancellation').Scope} scope
    */
-  async send(message, attempt, scope) {
+  async send(message, attempt, gateway, scope) {
     if (!this.#isPolling) this.poll();
+    const mayFallBack = () => message.isOngoing && this.fallback && now() >= gateway.nextFallback;
     for (let repeats = 0; ; repeats++) {
       let used = this.#current;
-      if (message.isOngoing && this.usesPreviousToken) {
-        if (now() < this.#nextTrial) used = this.#accepted ?? used;
+      if (mayFallBack()) {
+        if (now() < this.#nextTrial) used = this.fallback ?? used;
         else this.#nextTrial = now() + TRIAL_INTERVAL_MS;
       }
+      const isFallback = used !== this.#current;
       message.credentials = used;
       try {
         return await attempt();
       } catch (error) {
         if (scope.aborted || !isRejection(error)) throw error;
-        if (error instanceof LockdError) this.noteRefused(used, error);
-        const fallsBack = error instanceof LockdError && message.isOngoing && this.usesPreviousToken;
+        if (error instanceof LockdError && isFallback) gateway.nextFallback = now() + TRIAL_INTERVAL_MS;
+        else if (error instanceof LockdError) this.noteRefused(used, error);
+        const fallsBack = error instanceof LockdError && mayFallBack();
         const wasRead = !fallsBack && this.#current === used && await this.readNow(scope);
         this.endMigration();
         const isStale = fallsBack || this.#current !== used;

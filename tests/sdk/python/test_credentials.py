@@ -162,7 +162,7 @@ class CredentialFiles(GatewayTest):
         credentials = self.enter(lockd.Client(bearer_token_file=file_with("first")))._engine.gateways.credentials
         for current, accepted in ("first", "first"), ("second", "second"), ("second", "first"):
             credentials.current = credentials.current._replace(token=current)
-            credentials.note_response(accepted)
+            credentials.note_response(None, accepted)
         self.assertEqual(credentials._accepted, "second")
 
     def test_a_blocked_read_prevents_no_refusal_or_exit(self) -> None:

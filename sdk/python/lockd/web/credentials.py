@@ -50,30 +50,42 @@ class Credentials:
         self._update_snapshot()
         self._due, self._is_reading = now() + (0 if parent else _READ_INTERVAL), False
         self._next_read: asyncio.Future[None] | None = None  # requested, but not yet begun
-        self._accepted = self._refused = ""  # the last token that a gateway accepted, and a newer one from the file
-        self._next_trial = 0.0
+        # The two newest tokens that a gateway has accepted. Another gateway may still need the earlier one.
+        self._accepted = self._earlier = ""
+        self._refused, self._next_trial = "", 0.0  # the file's token, if it has been refused and not accepted since
+        self._next_fallback: dict[object, float] = {}  # of each gateway that has refused the previous token
 
-    def choose(self, may_fall_back: bool) -> Snapshot:
+    def choose(self, gateway: object, may_fall_back: bool) -> Snapshot:
         """Requests that keep a lock or a position try a refused token only once in an interval."""
-        if may_fall_back and self._accepted and self.current.token == self._refused:
+        if may_fall_back and (previous := self._fallback(gateway)):
             if now() < self._next_trial:
-                return Snapshot(self._accepted, self.current.tls)
+                return Snapshot(previous, self.current.tls)
             self._next_trial = now() + _TRIAL_INTERVAL
         return self.current
 
-    def note_response(self, token: str, failure: Failure | None = None) -> bool:
+    def _fallback(self, gateway: object) -> str:
+        if self.current.token != self._refused or now() < self._next_fallback.get(gateway, 0):
+            return ""
+        return self._earlier if self._accepted == self._refused else self._accepted
+
+    def note_response(self, gateway: object, token: str, failure: Failure | None = None) -> bool:
         """Return whether the token was refused, and choose() can fall back to another."""
         if not failure or (failure.status and failure.http_status == 409):
-            if token == self.current.token or not self._accepted:  # a late response must not restore an older token
-                self._accepted = token
-        elif failure.http_status == 401 and token == self._accepted:
-            self._accepted = ""
-        elif failure.http_status == 401 and self._accepted:
-            if token == self.current.token != self._refused:
-                self._refused, text = token, f"a new bearer token was refused; the previous one stays in use: {failure}"
+            # A late response must not restore an older token.
+            if token != self._accepted and (token == self.current.token or not self._accepted):
+                self._accepted, self._earlier = token, self._accepted
+            if token == self._refused:
+                self._refused = ""
+        elif failure.is_unauthenticated and failure.http_status and self._accepted:
+            if token != self.current.token:
+                if token == self._fallback(gateway):
+                    self._next_fallback[gateway] = now() + _TRIAL_INTERVAL
+                return True
+            if token not in (self._refused, self._accepted):
+                text = f"a new bearer token was refused; the previous one stays in use: {failure}"
                 self._workers.run(lambda: _warn(text))
-            self._next_trial = now() + _TRIAL_INTERVAL
-            return True
+            self._refused, self._next_trial = token, now() + _TRIAL_INTERVAL
+            return bool(self._fallback(gateway))
         return False
 
     def read_if_due(self) -> None:

@@ -248,8 +248,8 @@ class Call:
         try:
             if number == 1:
                 self.return_connection()  # the pool hands out its latest connection first
-            while not self._result.done():  # repeats the request with the accepted token
-                used = gateways.credentials.choose(self._may_fall_back())
+            while not self._result.done():  # repeats the request with the other token
+                used = gateways.credentials.choose(target.gateway, self._may_fall_back())
                 connection = await gateways.connect(target, self._pool(target), begin, self._dns_patience(), is_urgent)
                 used = Snapshot(used.token, connection.tls)
                 if self._result.done():
@@ -296,10 +296,10 @@ class Call:
         if http_status not in (200, 202) or document is None or not _is_answer(self._path, self._entries, document):
             self.copies -= 400 <= http_status < 500 and http_status != 408
             failure = of_response(http_status, document)
-            if not (gateways.credentials.note_response(used.token, failure) and self._may_fall_back()):
+            if not (gateways.credentials.note_response(target.gateway, used.token, failure) and self._may_fall_back()):
                 raise failure
         elif not self._result.done():
-            gateways.credentials.note_response(used.token)
+            gateways.credentials.note_response(target.gateway, used.token)
             self.sent = sent
             self._finish(target, document)
 

@@ -60,7 +60,8 @@ def of_response(http_status: int, document: Document | None) -> Failure:
     if status:
         failure.rank = REFUSAL if 400 <= http_status < 500 or status in ("LIMIT", "BUSY") else STATUS
     failure.is_unrouted = is_refusal and not status
-    failure.is_unauthenticated = http_status == 401
+    # A proxy refuses a long token with 400 or 431.
+    failure.is_unauthenticated = http_status == 401 or (http_status in (400, 403, 431) and not is_verdict)
     failure.refuses_lists = 400 <= http_status <= (400 if status else 500) and http_status not in (401, 404, 408, 429)
     return failure
 

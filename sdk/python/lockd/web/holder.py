@@ -83,8 +83,8 @@ class WebObservation(WebOperation, Subscription[Event]):
                 return
             if failure.is_verdict:
                 break
-            if credentials.note_response(self._used.token, failure) and self._state:
-                continue  # with the accepted token
+            if credentials.note_response(target.gateway, self._used.token, failure) and self._state:
+                continue  # with the other token
             if (token, self._used.tls) != credentials.current and not failure.is_misconfiguration:
                 continue  # a stream ends with its credentials
             if failure.rank == SILENCE:  # the idle connections may be broken too
@@ -112,7 +112,7 @@ class WebObservation(WebOperation, Subscription[Event]):
         gateways, rest, self._fields = self.engine.gateways, b"", {}
         start_seconds = _START_SECONDS + min(self._failures.count, ATTEMPT_SECONDS)
         connection: Connection | None = None
-        self._used = gateways.credentials.choose(may_fall_back=self._state is not None)
+        self._used = gateways.credentials.choose(target.gateway, may_fall_back=self._state is not None)
         try:
             allow(start_seconds)  # for the handshakes of other requests
             connection = await gateways.connect(target, gateways.pool(target), lambda: allow(start_seconds))
@@ -144,9 +144,9 @@ class WebObservation(WebOperation, Subscription[Event]):
         elif line == ":":  # a heartbeat; a resumed stream may have no event for days
             self._failures = Failures(self.engine, self.report, is_endless=True)
         elif not line:
-            self._dispatch(self._fields.pop("id", ""), json.loads(self._fields.pop("data", "{}")))
+            self._dispatch(target, self._fields.pop("id", ""), json.loads(self._fields.pop("data", "{}")))
 
-    def _dispatch(self, position: str, change: Document) -> None:
+    def _dispatch(self, target: Target, position: str, change: Document) -> None:
         kind = EventKind.__members__.get(str(change.get("event")).upper())
         if kind is EventKind.GAP:
             self._query.pop("since", None)  # the current state follows, and must not be skipped after a reconnect
@@ -155,7 +155,7 @@ class WebObservation(WebOperation, Subscription[Event]):
         if kind is None:
             return
         self._failures = Failures(self.engine, self.report, is_endless=True)
-        self.engine.gateways.credentials.note_response(self._used.token)
+        self.engine.gateways.credentials.note_response(target.gateway, self._used.token)
         token = int(change.get("token") or 0)
         value, owner, host = (change.get(key) or "" for key in ("value", "owner", "host"))
         if self._state != (kind, token, value):

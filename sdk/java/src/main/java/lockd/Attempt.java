@@ -70,7 +70,7 @@ final class Attempt {
             place.expireWithBackoff(HANDSHAKE_MS);
             onConnection = () -> Threads.LOOP.execute(place::leave);
         }
-        token = target.gateway().credentials.tokenFor(call.continues, true);
+        token = target.gateway().credentials.tokenFor(target.gateway(), call.continues, true);
         single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(this)
                 : target.gateway().send(target, request, token, BodyHandlers.ofString(UTF_8), onConnection);
         Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> {
@@ -91,7 +91,7 @@ final class Attempt {
 
     /** Passes the first result to the call. It is null after a timeout, which the call has usually reported. */
     void conclude(Reply reply) {
-        if (reply != null && target.gateway().credentials.noteReply(token, call.continues, reply)) {
+        if (reply != null && target.gateway().credentials.noteReply(target.gateway(), token, call.continues, reply)) {
             takeBack();
         } else if (end() && (reply != null || !failed)) {
             call.conclude(this, reply != null ? reply : Reply.silence(target));

@@ -31,7 +31,7 @@ final class Batch implements BatchStream.Listener {
     }
 
     void send(byte[] body) {
-        Credentials.Token token = target.gateway().credentials.tokenFor(
+        Credentials.Token token = target.gateway().credentials.tokenFor(target.gateway(),
                 attempts.stream().allMatch(attempt -> attempt.call.continues), false);
         attempts.forEach(attempt -> attempt.batch = this);
         attempts.forEach(attempt -> attempt.token = token);

@@ -31,8 +31,9 @@ final class Credentials {
     private final ErrorLog errors;
     private final List<Source> sources = new ArrayList<>();
     private volatile Token latest; // its text can be null; its version is 0 unless it is from a file
-    private Token accepted; // most recently, or null; protected by this object's monitor, like the next two fields
-    private Token refused;
+    private Token accepted; // most recently, or null; protected by this object's monitor, like the next three fields
+    private Token earlier; // the accepted token before it, which another gateway may still need, or null
+    private Token refused; // and not accepted since, or null
     private long trialMs;
     private TrustManager[] trust; // or null
     private CompletableFuture<Void> nextRead; // requested but not begun, or null; protected by this object's monitor
@@ -71,20 +72,34 @@ final class Credentials {
     }
 
     /** A request that {@code continues} a lease, a wait or an observation keeps the token that works. */
-    synchronized Token tokenFor(boolean continues, boolean mayBeTrial) {
-        if (continues && latest == refused && accepted != null && !(mayBeTrial && Time.now() >= trialMs)) {
-            return accepted;
+    synchronized Token tokenFor(Gateway gateway, boolean continues, boolean mayBeTrial) {
+        Token previous = fallbackAt(gateway);
+        if (continues && previous != null && !(mayBeTrial && Time.now() >= trialMs)) {
+            return previous;
         }
         trialMs = continues ? Time.now() + TRIAL_INTERVAL_MS : trialMs;
         return latest;
     }
 
-    synchronized void noteAccepted(Token used) {
-        accepted = accepted == null || used.version > accepted.version ? used : accepted;
+    /** Returns null unless the latest token is refused, and the previous one may work. */
+    private Token fallbackAt(Gateway gateway) {
+        return latest != refused || Time.now() < gateway.fallbackMs ? null : isAccepted(refused) ? earlier : accepted;
     }
 
-    /** Returns whether the request has got the status 401, and must be repeated at once with another token. */
-    synchronized boolean noteReply(Token used, boolean continues, Reply reply) {
+    private boolean isAccepted(Token token) {
+        return accepted != null && Objects.equals(token.text, accepted.text);
+    }
+
+    synchronized void noteAccepted(Token used) {
+        if (accepted == null || used.version > accepted.version) {
+            earlier = isAccepted(used) ? earlier : accepted;
+            accepted = used;
+        }
+        refused = used == refused ? null : refused;
+    }
+
+    /** Returns whether the token was refused, and the request must be repeated at once with another. */
+    synchronized boolean noteReply(Gateway gateway, Token used, boolean continues, Reply reply) {
         LockdException error = reply.error();
         if (error == null || reply.code() == Reply.CONFLICT) {
             noteAccepted(used);
@@ -93,18 +108,17 @@ final class Credentials {
             return false;
         }
         readSoon();
-        if (accepted != null && Objects.equals(used.text, accepted.text)) {
-            accepted = null;
+        if (used != latest) {
+            gateway.fallbackMs = used == fallbackAt(gateway) ? Time.now() + TRIAL_INTERVAL_MS : gateway.fallbackMs;
+            return true;
         }
-        if (used == latest && accepted != null) {
-            if (refused != used) {
-                errors.warn(new LockdException(error.status(), "the new bearer token is refused: " + error.getMessage()
-                        + "; the previous token stays in use for held locks and waits", null));
-            }
-            refused = used;
-            trialMs = Time.now() + TRIAL_INTERVAL_MS;
+        if (refused != used && accepted != null && !isAccepted(used)) {
+            errors.warn(new LockdException(error.status(), "the new bearer token is refused: " + error.getMessage()
+                    + "; the previous token stays in use for held locks and waits", null));
         }
-        return used != latest || continues && accepted != null;
+        refused = used;
+        trialMs = Time.now() + TRIAL_INTERVAL_MS;
+        return continues && fallbackAt(gateway) != null;
     }
 
     /** The result completes after a read that begins after this call. One worker reads at a time. */

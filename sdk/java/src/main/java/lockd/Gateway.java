@@ -34,6 +34,7 @@ final class Gateway {
     final boolean hasJdkClient;
     final Resolver resolver;
     volatile boolean hasAnswered; // the URL has led to lockd-web at least once
+    long fallbackMs; // the previous token is not tried before this time; protected by the monitor of the credentials
     volatile boolean closed; // the client is closed, so no probe starts
     volatile boolean spreads; // the client prefers the addresses, in its own order, to the name
 

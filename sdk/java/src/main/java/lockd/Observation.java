@@ -43,9 +43,9 @@ final class Observation {
             Request request = Request.read(Request.Kind.OBSERVE,
                     revision.isEmpty() ? Map.of("name", name) : Map.of("name", name, "since", revision));
             int credentialsVersion = gateways.credentials.version.get();
-            token = gateways.credentials.tokenFor(started, true);
-            Lines lines = new Lines();
             Gateway gateway = target.gateway();
+            token = gateways.credentials.tokenFor(gateway, started, true);
+            Lines lines = new Lines();
             CompletableFuture<Reply> response = gateway.send(target, request, token, lines::subscriberFor, () -> { });
             Reply failure;
             try {
@@ -60,7 +60,7 @@ final class Observation {
             if (request.isAnsweredBy(failure)) {
                 throw failure.toException(request);
             }
-            if (gateways.credentials.noteReply(token, started, failure)) {
+            if (gateways.credentials.noteReply(gateway, token, started, failure)) {
                 continue;
             }
             next = gateways.after(target);

@@ -32,7 +32,8 @@ final class Probe {
             intervalMs = Math.min(2 * intervalMs, INTERVAL_MS_MAX);
             Exchange exchange = new Exchange();
             running.add(exchange);
-            exchange.stream.send("?probe=true", target.gateway().credentials.tokenFor(true, false), new byte[0]);
+            Gateway gateway = target.gateway();
+            exchange.stream.send("?probe=true", gateway.credentials.tokenFor(gateway, true, false), new byte[0]);
         }
         return succeeded;
     }

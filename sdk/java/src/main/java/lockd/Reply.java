@@ -26,6 +26,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
     static final int NOT_FOUND = 404;
     static final int CONFLICT = 409;
     static final int TOO_MANY_REQUESTS = 429;
+    static final int HEADERS_TOO_LARGE = 431;
     static final int SERVER_ERROR = 500;
 
     enum Fault {
@@ -35,7 +36,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         SILENT,
         /** A wrong URL or gateway setting. */
         MISCONFIGURED,
-        /** A refused bearer token or client certificate. */
+        /** A refused bearer token or client certificate. A proxy refuses a long token with 400 or 431. */
         UNAUTHENTICATED,
         /** A proxy without a route to lockd-web, which answers 404 or presents its default certificate. */
         UNROUTED,
@@ -48,7 +49,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         static Fault of(int code) {
             return switch (code) {
                 case OK, QUEUED -> NONE;
-                case UNAUTHORIZED -> UNAUTHENTICATED;
+                case UNAUTHORIZED, FORBIDDEN, BAD_REQUEST, HEADERS_TOO_LARGE -> UNAUTHENTICATED;
                 case NOT_FOUND -> UNROUTED;
                 case TOO_MANY_REQUESTS -> THROTTLED;
                 default -> isClientError(code) ? MISCONFIGURED : NONE;
@@ -92,7 +93,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
                     refusedByGateway ? Fault.of(code) : Fault.NONE);
         }
         boolean refusesList = request.isList() && code >= BAD_REQUEST
-                && (code == SERVER_ERROR || Fault.of(code) == Fault.MISCONFIGURED);
+                && (code == SERVER_ERROR || isClientError(code) && code != UNAUTHORIZED && code != NOT_FOUND);
         Fault fault = refusesList ? Fault.LIST_REFUSED : Fault.of(code);
         return new Reply(0, 0, Map.of(), new LockdException(code < SERVER_ERROR ? "PROTOCOL" : "UNREACHABLE",
                 target + ": unexpected response with HTTP status " + code + "; check that this URL leads to lockd-web",
