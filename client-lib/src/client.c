@@ -2,8 +2,8 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/decode.h"
-#include "client-lib/src/transport/race.h"
-#include "client-lib/src/session/deadline.h"
+#include "client-lib/src/base/text.h"
+#include "client-lib/src/session/demand.h"
 #include "client-lib/src/session/drain.h"
 
 #include "api/frame.h"
@@ -28,12 +28,14 @@ void lockd__client_requeue(struct lockd_client *client, const struct lockd__grou
 	lockd__watch_put_back(client, group, connection);
 }
 
-int64_t lockd__client_deadline_us(struct lockd_client *client, int64_t unknown_us) {
-	return lockd__deadline_find_us(client, unknown_us);
-}
-
 static int64_t earlier(int64_t a_us, int64_t b_us) {
 	return a_us < b_us ? a_us : b_us;
+}
+
+static int64_t tick_transport(struct lockd_client *client, int64_t now_us) {
+	const struct lockd__demand demand = lockd__demand_find(client, now_us);
+
+	return lockd__transport_tick(&client->transport, &demand, now_us);
 }
 
 /* A client that is closing only keeps the leaders reachable for its withdrawals (session/drain.h). */
@@ -42,8 +44,7 @@ static int64_t tick_closing(struct lockd_client *client, int64_t now_us) {
 
 	if (client->requests == 0)
 		return LOCKD__NEVER;
-	next_us = lockd__endpoint_tick(client, now_us);
-	next_us = earlier(next_us, lockd__race_tick(client, now_us));
+	next_us = tick_transport(client, now_us);
 	next_us = earlier(next_us, lockd__request_flush(client, now_us));
 	return earlier(next_us, lockd__leader_tick(client, now_us));
 }
@@ -61,9 +62,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__idle_sessions_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	lockd__detaches_tick(client);
-	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
-	next_us = earlier(next_us, lockd__race_tick(client, now_us));
-	next_us = earlier(next_us, lockd__link_probe_tick(client, now_us));
+	next_us = earlier(next_us, tick_transport(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
 	next_us = earlier(next_us, lockd__leases_tick(client, now_us));
 	next_us = earlier(next_us, lockd__timeouts_tick(client, now_us));
@@ -79,29 +78,20 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	return next_us;
 }
 
-/* ---- Frames ----------------------------------------------------------------------------------------------------- */
+/* ---- The transport's events ------------------------------------------------------------------------------------- */
 
-static void take_local_hello_reply(struct lockd_client *client, struct lockd__endpoint *endpoint,
-				   const Client__HelloReply *hello) {
-	endpoint->tried = true;
-	endpoint->founded = hello->incarnation.len == LIMIT_UUID_BYTES;
-	if (endpoint->founded)
-		memcpy(client->local_incarnation, hello->incarnation.data, LIMIT_UUID_BYTES);
-	lockd__client_kick(client);
+void lockd__on_connection_lost(struct lockd__connection *connection) {
+	if (connection->dead)
+		lockd__client_requeue(connection->client, NULL, connection);
+	lockd__leader_gone(connection->client, connection);
 }
 
-static void take_hello_reply(struct lockd_client *client, struct lockd__connection *connection,
-			     const Client__HelloReply *hello) {
-	if (connection->purpose == LOCKD__PROBE)
-		lockd__link_probe_answered(client, hello);
-	else if (connection->purpose == LOCKD__LOCAL)
-		take_local_hello_reply(client, connection->endpoint, hello);
-	else if (connection->purpose == LOCKD__RACER)
-		lockd__race_answered(connection, hello);
-	else if (connection->endpoint->greeted)
-		lockd__endpoint_news(client, connection->endpoint, hello);
-	else
-		lockd__endpoint_greet(client, connection->endpoint, hello);
+void lockd__on_connection_resumed(struct lockd__connection *connection) {
+	struct lockd_client *client = connection->client;
+
+	for (size_t i = 0; i < client->n_groups; i++)
+		if (client->groups[i].leader.node == 0)
+			lockd__leader_hint(&client->groups[i], connection->node->leaders[i]);
 }
 
 /* Which group has answered. Of several only those who wait can say; NULL: nobody does. */
@@ -128,12 +118,11 @@ static void take_reply(struct lockd_client *client, struct lockd__connection *co
 	struct lockd__group *group = find_answering(client, id);
 
 	lockd__drain_note_reply(connection, id);
-	if (id >= connection->question_id)
-		connection->question_us = 0;
+	lockd__connection_note_reply(connection, id);
 	if (group && reply->revision > group->seen)
 		group->seen = reply->revision;
 	if (reply->status != LOCKD_NOT_LEADER && reply->status != LOCKD_LEADER_CHANGED)
-		reset_hops(client, group, connection->endpoint->node);
+		reset_hops(client, group, connection->node->id);
 	/* What nobody waits for is the answer to an earlier transmission, or to a request that was given up. */
 	(void)(lockd__keepalive_answered(client, connection, id, reply) ||
 	       lockd__leader_answered(client, connection, id, reply) ||
@@ -150,17 +139,14 @@ static void take_event(struct lockd_client *client, uint64_t id, const Client__E
 		lockd__observe_event(client, id, event);
 }
 
-void lockd__client_frame(struct lockd_client *client, struct lockd__connection *connection, uint8_t type, uint64_t id,
-			 const uint8_t *body, size_t body_bytes) {
-	bool greeted = connection->endpoint->greeted && connection->purpose == LOCKD__OWN;
+void lockd__on_frame(struct lockd__connection *connection, uint8_t type, uint64_t id, const uint8_t *body,
+		     size_t body_bytes) {
+	struct lockd_client *client = connection->client;
+	const bool greeted = connection->state >= LOCKD__ON_PROBATION;
 	const ProtobufCMessageDescriptor *schema = NULL;
 	const void *message = NULL;
 	int r;
 
-	if (type == FRAME_REPLY && connection->purpose == LOCKD__PROBE && client->probe.questions > 0) {
-		lockd__link_probe_replied(client);
-		return;
-	}
 	if (type == FRAME_HELLO_REPLY && id == 0)
 		schema = &client__hello_reply__descriptor;
 	else if (type == FRAME_REPLY && greeted)
@@ -170,11 +156,11 @@ void lockd__client_frame(struct lockd_client *client, struct lockd__connection *
 
 	r = schema ? lockd__decode(&client->arena, schema, body, body_bytes, &message) : -EBADMSG;
 	if (r == -ENOMEM)
-		lockd__connection_fail(connection, "out of memory for a reply");
+		lockd__connection_fail_as(connection, LOCKD__FAILURE_NO_MEMORY, "out of memory for a reply");
 	else if (r < 0)
 		lockd__connection_fail(connection, "the server sent an invalid message; check that this is a lockd client port");
 	else if (type == FRAME_HELLO_REPLY)
-		take_hello_reply(client, connection, message);
+		lockd__leader_take_greeting(client, connection, message);
 	else if (type == FRAME_REPLY)
 		take_reply(client, connection, id, message, body, body_bytes);
 	else
@@ -184,7 +170,6 @@ void lockd__client_frame(struct lockd_client *client, struct lockd__connection *
 /* ---- Opening ---------------------------------------------------------------------------------------------------- */
 
 static void init_queues(struct lockd_client *client) {
-	TAILQ_INIT(&client->connections);
 	lockd__groups_init(client);
 	RB_INIT(&client->sent);
 	TAILQ_INIT(&client->sent_anywhere);
@@ -233,7 +218,7 @@ enum lockd_status lockd__client_new(const char *endpoints, const char *owner, co
 	client->host = strdup(host);
 	client->handle.kicked = true;
 	client->close_wait_us = LOCKD__NOWAIT_DRAIN_US;
-	if (lockd__endpoint_parse_list(endpoints, client->endpoints) < 0)
+	if (lockd__transport_init(&client->transport, client, endpoints) < 0)
 		status = LOCKD_MISUSE;
 	else if (!client->owner || !client->host)
 		status = LOCKD_NO_MEMORY;
@@ -289,7 +274,7 @@ void lockd_close(struct lockd_client *client) {
 	while (client->handle.callers > 0)
 		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
 	lockd__drain_finish(client, deadline_us);
-	while ((connection = TAILQ_FIRST(&client->connections)))
+	while ((connection = TAILQ_FIRST(&client->transport.connections)))
 		lockd__connection_fail(connection, "the handle was closed");
 	if (client->polled)
 		lockd__callbacks_complete(client, NULL);
@@ -315,57 +300,64 @@ static bool is_doubted(const struct lockd_client *client, uint32_t leader) {
 	return false;
 }
 
-/* What is wrong with an endpoint, for people; NULL: nothing. */
-static const char *complaint(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	if (!endpoint->used)
-		return NULL;
+/* Returns what is wrong with a path, or NULL. */
+static const char *complaint(struct lockd_client *client, const struct lockd__path *path) {
+	struct lockd__transport *transport = &client->transport;
+	const struct lockd__node *node = lockd__node_find(transport, path->node);
+	const bool is_connected = lockd__nodes_any_connected(transport);
+
 	/* If no tunnel works, the URLs have the cause. */
-	if (endpoint->learned && client->uses_tunnels && !lockd__endpoint_is_any_greeted(client))
+	if (path->kind == (is_connected ? LOCKD__PATH_GATEWAY : LOCKD__PATH_TUNNEL) ||
+	    (node && node->has_left && transport->demand.has_leader))
 		return NULL;
-	if (endpoint->error[0])
-		return endpoint->error;
-	/* Where the cluster has answered, nothing hangs on who else has not. */
-	if (endpoint->connection && !endpoint->greeted && !client->error[0])
-		return "no answer yet";
-	if (endpoint->greeted && is_doubted(client, endpoint->node) &&
-	    endpoint->connection->asked_us > endpoint->connection->heard_us)
+	if (!node || !node->connection || path->is_refusing) {
+		if (path->error[0])
+			return path->error;
+		/* Where the cluster has answered, nothing hangs on who else has not. */
+		return lockd__path_find_connection(transport, path) && !client->error[0] ? "no answer yet" : NULL;
+	}
+	if (path != lockd__node_find_path(transport, node))
+		return NULL;
+	if (is_doubted(client, node->id) && node->connection->owes_answer)
 		return "the leader does not answer";
 	/* With a leader the others do without it. */
-	if (endpoint->greeted && endpoint->disk_full && client->groups[0].leader.node == 0)
-		return "the disk is full";
-	return NULL;
+	return node->is_disk_full && client->groups[0].leader.node == 0 ? "the disk is full" : NULL;
 }
 
 /* A revocation is signed by the CA, so one node's report is enough. Any other rejection can be a fault of that node, so
  * it needs a majority. A node that has not been tried yet may still accept the certificate. */
-static bool is_rejected(const struct lockd_client *client) {
+static bool is_rejected(struct lockd_client *client) {
 	bool rejected = false, revoked = false;
 	unsigned n_refusing = 0, n_unknown = 0;
 
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (!e->used)
+	if (lockd__nodes_any_connected(&client->transport))
+		return false;
+	LOCKD__EACH_PATH (path, &client->transport) {
+		const struct lockd__node *node = lockd__node_find(&client->transport, path->node);
+
+		if (path->kind == LOCKD__PATH_TUNNEL)
 			continue;
-		if (e->greeted || (e->connection && !e->error[0]))
+		if (!path->error[0] && lockd__path_find_connection(&client->transport, path))
 			return false;
-		revoked = revoked || e->failure == LOCKD__FAILURE_REVOKED;
-		rejected = rejected || e->failure == LOCKD__FAILURE_REJECTED;
-		if (e->failure == LOCKD__FAILURE_REJECTED || e->failure == LOCKD__FAILURE_TLS_SETTINGS)
+		revoked = revoked || path->failure == LOCKD__FAILURE_REVOKED;
+		rejected = rejected || path->failure == LOCKD__FAILURE_REJECTED;
+		if (path->failure == LOCKD__FAILURE_REJECTED || path->failure == LOCKD__FAILURE_TLS_SETTINGS)
 			n_refusing++;
-		else if (!e->left && (!e->learned || e->reached)) /* a load balancer hides the learned addresses */
-			n_unknown++;
+		else if (!(node && node->has_left) && (path->is_given || path->is_reached))
+			n_unknown++; /* a load balancer hides the other learned addresses */
 	}
 	return revoked || (rejected && n_refusing > n_unknown);
 }
 
 /* One node with the wrong TLS settings must not end a campaign while the others are down. */
-static bool all_nodes_need_other_tls_files(const struct lockd_client *client) {
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
-		if (e->used && (e->greeted || e->failure != LOCKD__FAILURE_TLS_SETTINGS))
+static bool all_nodes_need_other_tls_files(struct lockd_client *client) {
+	LOCKD__EACH_PATH (path, &client->transport)
+		if (path->kind != LOCKD__PATH_UNUSED && path->failure != LOCKD__FAILURE_TLS_SETTINGS)
 			return false;
-	return true;
+	return !lockd__nodes_any_connected(&client->transport);
 }
 
-bool lockd__client_is_shut_out(const struct lockd_client *client) {
+bool lockd__client_is_shut_out(struct lockd_client *client) {
 	return client->credentials_unusable || all_nodes_need_other_tls_files(client) || is_rejected(client);
 }
 
@@ -379,12 +371,26 @@ int lockd_is_rejected(struct lockd_client *client) {
 	return rejected;
 }
 
+bool lockd__client_is_cluster_replaced(struct lockd_client *client) {
+	/* Longer than an election, so that a stale address of another cluster does not make ours look replaced. */
+	enum { REPLACED_US = 5 * 1000 * 1000 };
+
+	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		if (group->leader.node != 0 || lockd__clock_us() - group->leader.lost_us < REPLACED_US)
+			return false;
+	/* Only an endpoint counts, because a new client would start from those. */
+	LOCKD__EACH_PATH (path, &client->transport)
+		if (path->is_given && path->failure == LOCKD__FAILURE_FOREIGN)
+			return true;
+	return false;
+}
+
 int lockd_is_replaced(struct lockd_client *client) {
 	bool replaced;
 
 	if (!client || lockd__client_enter(client) != LOCKD_OK)
 		return 0;
-	replaced = lockd__endpoint_is_cluster_replaced(client);
+	replaced = lockd__client_is_cluster_replaced(client);
 	lockd__client_leave(client);
 	return replaced;
 }
@@ -408,22 +414,24 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 	else
 		lockd__client_describe_nodes(client, text, n, append(text, n, 0, "%s%s", client->error, ""));
 	lockd__client_leave(client);
+	lockd__text_make_printable(text); /* it may end within a character */
 }
 
 void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at) {
 	char loss[2 * LOCKD__ERROR_BYTES_MAX];
-	const bool greeted = lockd__endpoint_is_any_greeted(client);
+	const bool greeted = lockd__nodes_any_connected(&client->transport);
 	const struct lockd__group *lost = greeted ? find_quorum_loss(client, loss, sizeof loss) : NULL;
-	const struct lockd__endpoint *leader = lost ? lockd__quorum_find_unreached_leader(lost) : NULL;
+	const struct lockd__node *leader = lost ? lockd__quorum_find_unreached_leader(lost) : NULL;
 	const char *ignored = greeted ? NULL : client->ignored_settings;
 
 	if (lost)
 		at = append(text, n, at, "%s%s", at ? "; " : "", loss);
-	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		const char *what = e == leader ? NULL : complaint(client, e); /* `loss` has the leader's */
+	LOCKD__EACH_PATH (path, &client->transport) {
+		/* `loss` has the leader's. */
+		const char *what = leader && path->node == leader->id ? NULL : complaint(client, path);
 
 		if (what)
-			at = append(text, n, at, at ? "; %s: %s" : "%s: %s", e->address, what);
+			at = append(text, n, at, at ? "; %s: %s" : "%s: %s", path->address, what);
 		if (what && ignored) { /* before the other nodes, which can fill the buffer */
 			at = append(text, n, at, "%s%s", ignored, "");
 			ignored = NULL;

@@ -4,11 +4,9 @@
 #ifndef CLIENT_CLIENT_H
 #define CLIENT_CLIENT_H
 
-#include "client-lib/src/transport/connection.h"
 #include "client-lib/src/base/handle.h"
-#include "client-lib/src/transport/endpoint.h"
+#include "client-lib/src/transport/transport.h"
 #include "client-lib/src/rpc/group.h"
-#include "client-lib/src/rpc/link_probe.h"
 #include "client-lib/src/rpc/nowait.h"
 #include "client-lib/src/rpc/timeout.h"
 #include "client-lib/src/session/cooldown_release.h"
@@ -31,15 +29,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+enum { LOCKD__REFUSAL_BYTES_MAX = 512 };
+
 struct lockd_client {
 	struct lockd__handle handle;
 	struct lockd__driver *driver;
 	char *owner, *host;
 	const char *ignored_settings; /* the driver's addition to a connection error, or NULL */
-	bool uses_tunnels;            /* the driver dials every endpoint at one of several gateways */
 	bool credentials_unusable;    /* the driver's latest attempt to load the TLS plug-in and files has failed */
 	bool withholds_acquires;      /* none is sent until the driver clears this or ends them (driver/local_node.h) */
-	uint8_t local_incarnation[LIMIT_UUID_BYTES]; /* the cluster ID that a LOCKD__LOCAL connection has reported */
 
 	uint64_t frame_id_at_wait;    /* next_frame_id when a thread was last about to wait */
 	int64_t close_wait_us;        /* how long lockd_close() waits for the cluster */
@@ -55,16 +53,7 @@ struct lockd_client {
 	const char *callback_limit;           /* `limit` of the request whose callback is running, or NULL */
 	unsigned read_turn;                   /* whom to ask next what any node can answer */
 
-	uint8_t incarnation[LIMIT_UUID_BYTES]; /* of the cluster that was met first; all nodes must be of it */
-	bool incarnated;
-	bool settled; /* a leader of it was found: from here on it stays that one */
-	int64_t foreign_us; /* when an endpoint was found `foreign` with no leader here; reset to 0 by a leader */
-	struct lockd__endpoint endpoints[LOCKD__ENDPOINTS_MAX];
-	struct lockd__link_probe probe;
-	uint32_t members[LOCKD__MEMBERS_MAX]; /* as the leader last named them */
-	size_t n_members;                     /* 0: not known */
-	struct lockd__connections connections;
-	int64_t spread_us; /* the largest that a connected node reports (transport/pacing.h) */
+	struct lockd__transport transport;
 
 	struct lockd__group groups[LIMIT_GROUPS_MAX];
 	size_t n_groups; /* of them, that the cluster has; 1 until a node has said */
@@ -121,10 +110,10 @@ int64_t lockd__client_tick(struct lockd_client *client);
 void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_t n, size_t at);
 
 /* Whether the client's credentials are unusable or rejected, so that waiting for the cluster cannot help. */
-bool lockd__client_is_shut_out(const struct lockd_client *client);
+bool lockd__client_is_shut_out(struct lockd_client *client);
 
-/* Gives the transport the result of session/deadline.h. */
-int64_t lockd__client_deadline_us(struct lockd_client *client, int64_t unknown_us);
+/* See lockd_is_replaced(). */
+bool lockd__client_is_cluster_replaced(struct lockd_client *client);
 
 /* Marks outstanding requests and subscriptions for resending, after the leader of `group` has changed or `connection`
  * has failed. The other argument is NULL. */
@@ -136,9 +125,5 @@ void lockd__callbacks_run(struct lockd_client *client);
 
 /* Runs the completion callbacks of `session` (NULL: of all sessions) of a polled client on this thread. */
 void lockd__callbacks_complete(struct lockd_client *client, const struct lockd_session *session);
-
-/* A frame from a node, whole and bounded. */
-void lockd__client_frame(struct lockd_client *client, struct lockd__connection *connection, uint8_t type, uint64_t id,
-			 const uint8_t *body, size_t body_bytes);
 
 #endif

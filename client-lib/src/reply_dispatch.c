@@ -82,7 +82,7 @@ static void finish_with(struct lockd_client *client, struct lockd__request *requ
 }
 
 static void handle_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
+	uint32_t drift_ppm = request->connection->node->drift_ppm;
 	struct lockd_session *session = request->session;
 
 	if (reply->status != LOCKD_OK) {

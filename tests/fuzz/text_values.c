@@ -9,7 +9,7 @@
 #include "cli/base/slots.h"
 #include "cli/cert/hosts.h"
 #include "client-lib/src/session/session.h"
-#include "client-lib/src/transport/endpoint.h"
+#include "client-lib/src/client.h"
 #include "common/log/log_json.h"
 #include "common/net/address.h"
 #include "common/text/duration.h"
@@ -49,12 +49,12 @@ static void check_slots(const char *text) {
 
 static void check_addresses(const char *text) {
 	char address[LOCKD__ADDRESS_BYTES_MAX], again[LOCKD__ADDRESS_BYTES_MAX];
-	struct lockd__endpoint endpoints[LOCKD__ENDPOINTS_MAX] = {0};
+	struct lockd__transport transport = {};
 	struct hosts hosts = {0};
 
-	if (lockd__endpoint_parse(text, strlen(text), address) == 0)
-		REQUIRE(lockd__endpoint_parse(address, strlen(address), again) == 0 && strcmp(address, again) == 0);
-	REQUIRE(lockd__endpoint_parse_list(text, endpoints) < 0 || endpoints[0].address[0]);
+	if (lockd__address_parse(text, strlen(text), address) == 0)
+		REQUIRE(lockd__address_parse(address, strlen(address), again) == 0 && strcmp(address, again) == 0);
+	REQUIRE(lockd__transport_init(&transport, &(struct lockd_client){}, text) < 0 || transport.paths[0].address[0]);
 	REQUIRE(!address_is_dialable(text) || (address_is_valid(text) && !address_is_wildcard(text)));
 	if (hosts_add_list(&hosts, "--also", text) == 0)
 		for (size_t i = 0; i < hosts.n; i++)

@@ -53,9 +53,11 @@ check gateways/redis "$gateway|gateways/redis/" 'nng|sqlite3|protobuf-c|microhtt
 check examples   'lockd/(lockd|admin|fence|lease|status)\.h'                              'nng|sqlite3|protobuf-c'
 
 # The layers within a component. The subcommands in cli/cert are above cli/setup, because they update its files.
+# client.h has the members of all layers above the transport.
 grep -rE --include='*.[ch]' '^[[:space:]]*#[[:space:]]*include[[:space:]]*"' lockd/node client-lib/src cli gateways |
 	sed -E 's/:[^"]*"([^"]*)".*/ \1/' |
-	grep -vE ' lockd/node/node\.h$|\.c (lockd/node/replica|client-lib/src/client)\.h$' |
+	grep -vE ' lockd/node/node\.h$|\.c lockd/node/replica\.h$' |
+	grep -vE '^client-lib/src/(rpc|session|read|admin)/.*\.c client-lib/src/client\.h$' |
 	grep -vE '^cli/cert/(main|cert_[a-z_]+)\.c cli/setup/' |
 	awk -f "$here/layers.awk" | awk '{print $1 ": the layer order forbids including " $2} END {exit NR > 0}'
 [ "${PIPESTATUS[*]: -2}" = '0 0' ] || failed=1

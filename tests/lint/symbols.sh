@@ -46,8 +46,8 @@ dependencies() {
 		{ definer[$2] = $1 }
 		END { for (use in uses) if (uses[use] in definer) { split(use, part); print part[1], definer[uses[use]] } }'
 }
-# Any module may call the dispatchers of its component.
-upward=$(dependencies "${@:5}" | grep -vE ' (lockd/node/(node|replica)|client-lib/src/(client|callbacks))\.c$' |
+# Any module of the node may call its dispatchers.
+upward=$(dependencies "${@:5}" | grep -vE ' lockd/node/(node|replica)\.c$' |
 	awk -f "$here/layers.awk" | sort -u)
 diff <(grep -v '^#' "${UPWARD_CALLS:-$here/upward-calls.txt}" | sort) - <<<"$upward" || {
 	echo "^ '>' is a new dependency on a higher layer: remove it. '<' no longer exists: delete it from upward-calls.txt."

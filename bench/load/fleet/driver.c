@@ -313,11 +313,11 @@ void driver_wake(struct lockd_client *client) {
 bool driver_is_connected(const struct lockd_client *client, int nodes) {
 	uint64_t connected = 0;
 
-	for (size_t i = 0; i < LOCKD__ENDPOINTS_MAX; i++) {
-		const struct lockd__endpoint *endpoint = &client->endpoints[i];
+	for (size_t i = 0; i < client->transport.n_nodes; i++) {
+		const struct lockd__node *node = &client->transport.nodes[i];
 
-		if (endpoint->greeted && !endpoint->through[0])
-			connected |= UINT64_C(1) << endpoint->node % 64;
+		if (node->connection && !node->connection->toward)
+			connected |= UINT64_C(1) << node->id % 64;
 		if (__builtin_popcountll(connected) == nodes)
 			return true;
 	}

@@ -199,7 +199,7 @@ static enum lockd_status begin(struct backup *backup, uint32_t node, struct lock
 	if (!request)
 		return LOCKD_NO_MEMORY;
 	request->group = backup->group;
-	if (node > 0 && !(request->endpoint = lockd__endpoint_await(client, node, backup->deadline_us))) {
+	if (node > 0 && !lockd__request_pin(client, request, node, backup->deadline_us)) {
 		lockd__request_free(request);
 		return client->handle.closing ? LOCKD_CLOSED : LOCKD_UNREACHABLE;
 	}
@@ -241,8 +241,8 @@ static enum lockd_status fetch_part(struct backup *backup, uint64_t offset, stru
 	request->group = backup->group;
 	request->as.backup.number = backup->number;
 	request->as.backup.offset = offset;
-	request->endpoint = lockd__endpoint_of_node(client, backup->node);
-	if (!request->endpoint) {
+	request->pinned = lockd__node_find(&client->transport, backup->node);
+	if (!request->pinned) {
 		lockd__request_free(request);
 		return note_break(backup, LOCKD_UNREACHABLE);
 	}

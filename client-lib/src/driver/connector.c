@@ -77,7 +77,7 @@ static int start_attempt(struct lockd__connector *connector, const struct lookup
 	int fd, r;
 
 	if (connector->address[0] == '/') {
-		/* lockd__endpoint_parse() checked the length. */
+		/* lockd__address_parse() checked the length. */
 		memcpy(path.sun_path, connector->address, strlen(connector->address));
 		return start_connect(connector, (struct sockaddr *)&path, sizeof path);
 	}

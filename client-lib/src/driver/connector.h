@@ -7,7 +7,6 @@
 #define CLIENT_LIB_DRIVER_CONNECTOR_H
 
 #include "client-lib/src/transport/connection.h"
-#include "client-lib/src/transport/endpoint.h"
 
 #include "common/discovery/address_queue.h"
 

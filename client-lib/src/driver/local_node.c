@@ -17,7 +17,7 @@ enum {
 
 void lockd__local_node_start(struct lockd__local_node *node, struct lockd_client *client, const char *file) {
 	(void)snprintf(node->file, sizeof node->file, "%.*s", (int)sizeof node->file - 1, file);
-	memcpy(node->endpoint.address, LOCKD__LOCAL_ADDRESS, sizeof LOCKD__LOCAL_ADDRESS);
+	node->path = (struct lockd__path){.kind = LOCKD__PATH_LOCAL, .address = LOCKD__LOCAL_ADDRESS};
 	(void)snprintf(node->origin, sizeof node->origin,
 		       "; the endpoints are those in %.159s unless LOCKD_ENDPOINTS is set%s", file,
 		       client->ignored_settings);
@@ -34,13 +34,13 @@ static void format_id(const uint8_t id[LIMIT_UUID_BYTES], char ret[2 * LIMIT_UUI
 static void publish_error(const struct lockd__local_node *node, struct lockd_client *client) {
 	char configured[2 * LIMIT_UUID_BYTES + 1], local[2 * LIMIT_UUID_BYTES + 1];
 
-	format_id(client->incarnation, configured);
-	format_id(client->local_incarnation, local);
+	format_id(client->transport.incarnation, configured);
+	format_id(client->transport.local_incarnation, local);
 	(void)snprintf(
 		client->error, sizeof client->error,
 		"%s names the cluster %s at %.100s, but a node of the cluster %s answers at " LOCKD__LOCAL_ADDRESS
 		"; set LOCKD_ENDPOINTS to the addresses of the intended cluster",
-		node->file, configured, client->endpoints[0].address, local);
+		node->file, configured, client->transport.paths[0].address, local);
 	client->error_order = client->next_order;
 }
 
@@ -74,26 +74,28 @@ static void refuse_acquires(const struct lockd__local_node *node, struct lockd_c
 
 /* The connection stays open once the node has answered, so its end shows that the node has stopped. */
 static int64_t keep_dialling(struct lockd__local_node *node, struct lockd_client *client, int64_t now_us) {
-	struct lockd__endpoint *endpoint = &node->endpoint;
-	struct lockd__connection *connection = endpoint->connection;
+	struct lockd__path *path = &node->path;
 
-	if (connection && !endpoint->founded && connection->greet_by_us <= now_us)
-		lockd__connection_fail(connection, "no answer");
-	if (!endpoint->connection && node->dial_us == LOCKD__NEVER) {
-		node->pause_us = endpoint->refused ? MIN(2 * node->pause_us, PAUSE_US_MAX) : PAUSE_US;
+	if (node->dial_us == LOCKD__NEVER && !lockd__path_find_connection(&client->transport, path)) {
+		const bool has_refused = path->rotation > 0 && !path->is_reached;
+
+		node->pause_us = has_refused ? MIN(2 * node->pause_us, PAUSE_US_MAX) : PAUSE_US;
 		node->dial_us = now_us + node->pause_us;
-		node->is_foreign = node->is_foreign && endpoint->founded;
-		endpoint->founded = false;
+		node->is_foreign = node->is_foreign && path->is_reached;
+		path->is_reached = false;
+		path->rotation = 0;
 	}
 	if (node->dial_us <= now_us) {
-		endpoint->connection = lockd__connection_dial(client, endpoint, LOCKD__LOCAL, endpoint, 0);
-		node->dial_us = endpoint->connection ? LOCKD__NEVER : now_us + PAUSE_US;
+		lockd__connection_dial(&client->transport, path, 0, NULL);
+		lockd__client_kick(client);
+		node->dial_us = LOCKD__NEVER;
 	}
-	return endpoint->connection && !endpoint->founded ? endpoint->connection->greet_by_us : node->dial_us;
+	return node->dial_us;
 }
 
 int64_t lockd__local_node_tick(struct lockd__local_node *node, struct lockd_client *client) {
-	const struct lockd__endpoint *endpoint = &node->endpoint;
+	struct lockd__transport *transport = &client->transport;
+	const struct lockd__path *path = &node->path;
 	int64_t now_us, next_us;
 	bool was_foreign = node->is_foreign, is_undecided;
 
@@ -102,20 +104,22 @@ int64_t lockd__local_node_tick(struct lockd__local_node *node, struct lockd_clie
 	now_us = lockd__clock_us();
 	if (node->patience_end_us == 0)
 		node->patience_end_us = now_us + PATIENCE_US;
-	if (endpoint->founded && client->settled)
-		node->is_foreign = memcmp(client->local_incarnation, client->incarnation, LIMIT_UUID_BYTES) != 0;
-	if (endpoint->founded && client->settled && !node->is_foreign) {
+	if (path->is_reached && transport->settled)
+		node->is_foreign = memcmp(transport->local_incarnation, transport->incarnation, LIMIT_UUID_BYTES) != 0;
+	if (path->is_reached && transport->settled && !node->is_foreign) {
+		struct lockd__connection *connection = lockd__path_find_connection(transport, path);
+
 		node->file[0] = '\0';
-		if (endpoint->connection)
-			lockd__connection_fail(endpoint->connection, "the node is a member of the cluster");
+		if (connection)
+			lockd__connection_fail(connection, "the node is a member of the cluster");
 		client->withholds_acquires = false;
 		lockd__client_kick(client);
 		return LOCKD__NEVER;
 	}
 
 	next_us = keep_dialling(node, client, now_us);
-	is_undecided = !endpoint->tried && now_us < node->patience_end_us;
-	if (client->withholds_acquires != (node->is_foreign || endpoint->founded || is_undecided)) {
+	is_undecided = !path->is_tried && now_us < node->patience_end_us;
+	if (client->withholds_acquires != (node->is_foreign || path->is_reached || is_undecided)) {
 		client->withholds_acquires = !client->withholds_acquires;
 		lockd__client_kick(client);
 	}

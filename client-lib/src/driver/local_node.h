@@ -6,14 +6,14 @@
 #ifndef CLIENT_LIB_DRIVER_LOCAL_NODE_H
 #define CLIENT_LIB_DRIVER_LOCAL_NODE_H
 
-#include "client-lib/src/transport/endpoint.h"
+#include "client-lib/src/transport/transport.h"
 
 #define LOCKD__LOCAL_ADDRESS "127.0.0.1:7600"
 
 struct lockd__local_node {
 	char file[160];                  /* that has named the endpoints; empty: there is nothing to check */
 	char origin[768];                /* the addition to a connection error */
-	struct lockd__endpoint endpoint; /* not among the client's; `founded`: its node has reported a cluster ID */
+	struct lockd__path path;         /* `is_reached`: the node of the open connection has reported a cluster ID */
 	int64_t dial_us, pause_us;
 	int64_t patience_end_us; /* the first acquires wait for the node's answer until then; 0: not dialled yet */
 	bool is_foreign;

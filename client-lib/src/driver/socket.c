@@ -20,7 +20,7 @@ enum { READS_MAX = 16 };
 
 enum { TRUST_CHECK_US = 2000000, TOKEN_CHECK_US = 1000000 };
 
-static_assert((int)LOCKD__ENDPOINTS_MAX < (int)LOCKD__POLLER_EVENTS_MAX, "one wait reports all connected sockets");
+static_assert((int)LOCKD__PATHS_MAX < (int)LOCKD__POLLER_EVENTS_MAX, "one wait reports all connected sockets");
 
 struct lockd__socket {
 	LIST_ENTRY(lockd__socket) link;
@@ -189,7 +189,7 @@ static void read_input(struct lockd__socket *sock) {
 		else if (sock->connection->phase == LOCKD__HANDSHAKING)
 			fail(sock, 0, "TLS failed",
 			     "the node closed the connection; it may have TLS disabled or be overloaded");
-		else if (!sock->connection->endpoint->greeted && !sock->connection->endpoint->reached)
+		else if (!sock->connection->path->is_reached)
 			fail(sock, 0, "the connection was lost",
 			     "the node closed it; check that this is a lockd client port");
 		else
@@ -218,7 +218,7 @@ void lockd__sockets_serve(struct lockd_client *client, const int *fds, int n) {
 
 bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
 	struct lockd__gateways *gateways =
-		connection->purpose == LOCKD__LOCAL ? NULL : connection->client->driver->gateways;
+		connection->front->kind == LOCKD__PATH_GATEWAY ? connection->client->driver->gateways : NULL;
 	struct lockd__socket *sock = calloc(1, sizeof *sock);
 
 	if (!sock || (gateways && !(sock->tunnel = lockd__tunnel_new(gateways, connection)))) {
@@ -250,8 +250,6 @@ void lockd__driver_disconnect(struct lockd__connection *connection) {
 	struct lockd__socket *sock = connection->socket;
 	int state;
 
-	if (sock->tunnel)
-		lockd__tunnel_end(sock->tunnel);
 	if (sock->fd < 0)
 		return;
 	state = lockd__driver_defer_cancellation();
@@ -362,7 +360,7 @@ static void check_token(struct lockd_client *client) {
 	struct lockd__socket *sock;
 
 	if (lockd__bearer_token_reload(client, &client->driver->gateways->token))
-		lockd__endpoint_retry_all(client);
+		lockd__paths_hurry(&client->transport, 0);
 	LIST_FOREACH (sock, &client->driver->sockets, link) {
 		if (sock->tunnel)
 			lockd__tunnel_offer_token(sock->tunnel);

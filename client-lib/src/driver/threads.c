@@ -392,12 +392,12 @@ static void *run_io(void *arg) {
 static void read_credentials(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
 	struct lockd__bearer_token *token = driver->gateways ? &driver->gateways->token : NULL;
-	const struct lockd__endpoint *endpoint = client->endpoints;
+	const struct lockd__path *path = client->transport.paths;
 	char why[LOCKD__PLUGIN_WHY_BYTES_MAX];
 
-	while (endpoint->used && endpoint->address[0] == '/')
-		endpoint++;
-	if (!endpoint->used || !lockd__credentials_wanted(&driver->credentials))
+	while (path->kind == LOCKD__PATH_SOCKET)
+		path++;
+	if (path->kind == LOCKD__PATH_UNUSED || !lockd__credentials_wanted(&driver->credentials))
 		return;
 	lockd__driver_lock(client);
 	if (token && !lockd__bearer_token_reload(client, token) && !token->newest.text)

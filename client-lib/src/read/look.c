@@ -332,35 +332,6 @@ enum {
 	GRACE_US = 1000 * 1000,
 };
 
-/* Whether the nodes' list is as good as it gets: somebody told us of the others, or nobody can be reached. */
-static bool knows_nodes(const struct lockd_client *client) {
-	return lockd__endpoint_is_any_greeted(client) || lockd__endpoint_all_tried(client);
-}
-
-/* An endpoint that leads to the same process as a connected one, or to the same node as an earlier one, is not asked. Another process
- * that goes by the number of a connected node is: that it was refused already must not hide it. */
-static bool is_asked(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	if (!endpoint->used || (endpoint->left && endpoint->learned))
-		return false;
-	return endpoint->node == 0 || endpoint->greeted || lockd__endpoint_is_new(endpoint) ||
-	       lockd__endpoint_of_node(client, endpoint->node) == endpoint ||
-	       (endpoint->process != 0 && !lockd__endpoint_is_covered(client, endpoint));
-}
-
-static struct lockd__request *ask_node(struct lockd_client *client, struct lockd__endpoint *endpoint,
-				       struct lockd__waiter *waiter, struct lockd__condition *together) {
-	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__STATUS, NULL, NULL);
-
-	if (!request)
-		return NULL;
-	waiter->together = together;
-	request->waiter = waiter;
-	request->endpoint = endpoint;
-	lockd__endpoint_hurry(client, endpoint);
-	lockd__request_submit(client, request);
-	return request;
-}
-
 static const char *hexadecimal(struct lockd__pool *pool, const ProtobufCBinaryData *bytes) {
 	static const char digits[] = "0123456789abcdef";
 	char *text = lockd__pool_alloc(pool, 2 * bytes->len + 1);
@@ -541,7 +512,7 @@ static void fill_groups(struct lockd__pool *pool, const Client__NodeStatus *stat
 	if (!ret->groups || !ret->root_sessions)
 		return;
 	ret->n_groups = status->n_groups;
-	/* A node without this count is refused only once it knows a leader (transport/endpoint.c). */
+	/* A node without this count is refused only once it knows a leader (transport/greeting.c). */
 	ret->root_sessions[0] = status->root_sessions ? status->root_sessions - 1 : status->sessions;
 	for (size_t i = 0; i < ret->n_groups; i++) {
 		const Client__GroupStatus *group = status->groups[i];
@@ -596,69 +567,123 @@ static void take_status(struct lockd__pool *pool, struct lockd__page *page, stru
 
 struct question {
 	struct lockd__page page;
-	struct lockd__request *request;
-	const struct lockd__endpoint *endpoint;
+	struct lockd__request *request; /* NULL: no node has answered at the path, which is an endpoint */
+	const struct lockd__path *path; /* NULL: the node advertises no address */
 	const char *address;
+	const struct lockd__node *asked;
+	uint32_t node;
+	uint64_t process;
 };
 
 /* All nodes asked at once. */
 struct survey {
-	struct lockd__condition answered;
-	struct question questions[LOCKD__ENDPOINTS_MAX];
+	struct question questions[2 * LOCKD__PATHS_MAX];
 	size_t n;
 };
 
-static void ask_nodes(struct lockd_client *client, struct lockd__pool *pool, struct survey *survey) {
-	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
+static const char *copy_text(struct lockd__pool *pool, const char *text) {
+	return lockd__pool_text(pool, &(ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text});
+}
+
+/* Whether the path is an endpoint that no node's row describes. Another process with the ID of a member is such a case. */
+static bool needs_own_row(struct lockd__transport *transport, const struct lockd__path *path) {
+	const struct lockd__node *node = lockd__node_find(transport, path->node);
+
+	return path->is_given && path->kind != LOCKD__PATH_GATEWAY &&
+	       (!node || (path->is_refusing && path->process != 0 && path != lockd__node_find_path(transport, node)));
+}
+
+/* A node is asked again if another process has taken its place. */
+static bool is_asked(struct survey *survey, const struct lockd__node *node) {
+	for (struct question *q = survey->questions; q < survey->questions + survey->n; q++) {
+		if (q->asked != node || q->node != node->id)
+			continue;
+		if (!q->page.waiter.done || (q->page.waiter.status == LOCKD_OK && q->process == 0))
+			q->process = node->process;
+		if (q->process == node->process || !node->connection)
+			return true;
+	}
+	return false;
+}
+
+/* Nodes can become known during the survey. */
+static void ask_new_nodes(struct lockd_client *client, struct lockd__pool *pool, struct survey *survey) {
+	LOCKD__EACH_NODE (node, &client->transport) {
+		const struct lockd__path *path = lockd__node_find_path(&client->transport, node);
 		struct question *question = &survey->questions[survey->n];
 
-		if (!is_asked(client, e))
+		if (node->id == 0 || (node->has_left && !(path && path->is_given)) || is_asked(survey, node) ||
+		    survey->n == LOCKD__PATHS_MAX)
 			continue;
-		question->address = lockd__pool_text(
-			pool, &(ProtobufCBinaryData){.len = strlen(e->address), .data = (uint8_t *)e->address});
-		question->endpoint = e;
-		e->other_cluster = false;
-		question->request = ask_node(client, e, &question->page.waiter, &survey->answered);
-		if (!question->request)
+		*question = (struct question){.request = lockd__request_new(client, NULL, LOCKD__STATUS, NULL, NULL),
+					      .path = path,
+					      .address = copy_text(pool, path ? path->address : ""),
+					      .asked = node,
+					      .node = node->id,
+					      .process = node->process};
+		if (!question->request) {
 			pool->failed = 1;
-		else
-			survey->n++;
+			return;
+		}
+		survey->n++;
+		question->page.waiter.together = &client->handle.left;
+		question->request->waiter = &question->page.waiter;
+		question->request->pinned = node;
+		lockd__request_submit(client, question->request);
 	}
 }
 
 /* Returns when there is nothing left to wait for, or no time. A node that cannot be reached sets nobody a time: while
  * that is all that is known, the others are what the caller is here for. */
-static void await_nodes(struct lockd_client *client, struct survey *survey, int64_t deadline_us) {
+static void await_nodes(struct lockd_client *client, struct lockd__pool *pool, struct survey *survey,
+			int64_t deadline_us) {
 	int64_t until_us = deadline_us, now_us;
-	size_t answers = 0, ok, done;
+	size_t answers = 0, ok, pending;
 
-	for (;;) {
+	while (!client->handle.closing) {
+		ask_new_nodes(client, pool, survey);
 		now_us = lockd__clock_us();
-		ok = done = 0;
+		ok = pending = 0;
 		for (const struct question *q = survey->questions; q < survey->questions + survey->n; q++) {
-			done += q->page.waiter.done;
+			pending += !q->page.waiter.done;
 			ok += q->page.waiter.done && q->page.waiter.status == LOCKD_OK;
 		}
 		if (ok > answers)
 			until_us = now_us + GRACE_US < deadline_us ? now_us + GRACE_US : deadline_us;
 		answers = ok;
-		if (done == survey->n || now_us >= until_us)
+		if ((pending == 0 && lockd__paths_are_tried(&client->transport)) || now_us >= until_us)
 			return;
-		lockd__driver_wait(client, &survey->answered, until_us);
+		lockd__driver_wait(client, &client->handle.left, until_us);
 	}
 }
 
-/* Why a node gave no answer. */
-static const char *reason_of(struct lockd__pool *pool, const struct lockd__endpoint *endpoint,
-			     enum lockd_status status) {
-	const char *reason = endpoint->error;
+/* The rows follow the order of the endpoints. */
+static int compare_questions(const void *a, const void *b) {
+	const struct question *x = a, *y = b;
 
-	/* The error is cleared if the node is not a member, or if the client has since chosen the node's cluster. */
-	if (!*reason && endpoint->other_cluster)
-		reason = lockd_status_text(LOCKD_WRONG_CLUSTER);
-	if (!*reason)
-		reason = status == LOCKD_UNREACHABLE ? "no answer in time" : lockd_status_text((int)status);
-	return lockd__pool_text(pool, &(ProtobufCBinaryData){.len = strlen(reason), .data = (uint8_t *)reason});
+	if (x->path != y->path)
+		return (uintptr_t)x->path > (uintptr_t)y->path ? 1 : -1;
+	return (x->node > y->node) - (x->node < y->node);
+}
+
+static void end_survey(struct lockd_client *client, struct lockd__pool *pool, struct survey *survey) {
+	for (struct question *q = survey->questions; q < survey->questions + survey->n; q++)
+		(void)lockd__waiter_wait(client, &q->page.waiter, q->request, 0);
+	LOCKD__EACH_PATH (path, &client->transport)
+		if (needs_own_row(&client->transport, path))
+			survey->questions[survey->n++] = (struct question){.page.waiter.status = LOCKD_UNREACHABLE,
+									   .path = path,
+									   .address = copy_text(pool, path->address),
+									   .node = path->node,
+									   .process = path->process};
+	qsort(survey->questions, survey->n, sizeof *survey->questions, compare_questions);
+}
+
+/* Why a node gave no answer. */
+static const char *reason_of(const struct lockd__path *path, enum lockd_status status) {
+	if (path && path->error[0])
+		return path->error;
+	return status == LOCKD_UNREACHABLE ? "no answer in time" : lockd_status_text((int)status);
 }
 
 /* Adds a row. Of two addresses that turn out to lead to one process the one that answered stands. Two processes are two machines
@@ -679,8 +704,7 @@ static void add_node(struct lockd_node_info *nodes, struct beside *beside, size_
 	nodes[(*n)++] = *info;
 }
 
-/* Takes what has come; who has not answered by now is given up. */
-static enum lockd_status collect(struct lockd_client *client, struct survey *survey, struct node_list *list) {
+static enum lockd_status collect(struct survey *survey, struct node_list *list) {
 	struct lockd_node_info *nodes = lockd__pool_alloc(&list->pool, survey->n * sizeof *nodes + 1);
 	enum lockd_status status = LOCKD_UNREACHABLE;
 
@@ -695,17 +719,16 @@ static enum lockd_status collect(struct lockd_client *client, struct survey *sur
 					       .version = "",
 					       .incarnation = "",
 					       .state_hash = ""};
-		struct beside beside = {.process = question->endpoint->process, .protection = {.tls = "", .plain = ""}};
+		struct beside beside = {.process = question->process, .protection = {.tls = "", .plain = ""}};
 
-		(void)lockd__waiter_wait(client, &question->page.waiter, question->request, 0);
-		info.node = question->endpoint->node;
+		info.node = question->node;
 		take_status(&list->pool, &question->page, &info, &beside);
 		if (info.status == LOCKD_DEADLINE)
 			info.status = LOCKD_UNREACHABLE;
 		if (info.status == LOCKD_OK)
 			status = LOCKD_OK;
 		else
-			info.reason = reason_of(&list->pool, question->endpoint, info.status);
+			info.reason = copy_text(&list->pool, reason_of(question->path, info.status));
 		if (nodes && list->beside)
 			add_node(nodes, list->beside, &list->list.n, &info, &beside);
 	}
@@ -716,14 +739,20 @@ static enum lockd_status fetch_nodes(struct lockd_client *client, int64_t deadli
 	struct survey *survey;
 	enum lockd_status status;
 
-	while (!knows_nodes(client) && !client->handle.closing && lockd__clock_us() < deadline_us)
-		lockd__driver_wait(client, &client->handle.left, deadline_us);
 	survey = calloc(1, sizeof *survey);
 	if (!survey)
 		return LOCKD_NO_MEMORY;
-	ask_nodes(client, &list->pool, survey);
-	await_nodes(client, survey, deadline_us);
-	status = collect(client, survey, list);
+	LOCKD__EACH_PATH (path, &client->transport) {
+		if (needs_own_row(&client->transport, path) ||
+		    (path->kind == LOCKD__PATH_GATEWAY && !lockd__nodes_any_connected(&client->transport))) {
+			path->is_tried = false;
+			path->delay_us = 0;
+			lockd__paths_hurry(&client->transport, path->node);
+		}
+	}
+	await_nodes(client, &list->pool, survey, deadline_us);
+	end_survey(client, &list->pool, survey);
+	status = collect(survey, list);
 	free(survey);
 	return client->handle.closing ? LOCKD_CLOSED : status;
 }

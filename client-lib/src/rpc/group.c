@@ -23,6 +23,8 @@ void lockd__groups_init(struct lockd_client *client) {
 
 void lockd__groups_forget(struct lockd_client *client) {
 	client->map = (struct lockd__map){.dealt = 1, .changes = client->map.changes};
+	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		group->leader.expected = group->leader.term_max = 0;
 	client->n_groups = 1;
 	lockd__requests_place(client);
 	lockd__observe_place(client);
@@ -78,9 +80,9 @@ void lockd__groups_learn(struct lockd_client *client, const Client__HelloReply *
 }
 
 void lockd__groups_await(struct lockd_client *client, int64_t deadline_us) {
-	if (!client->incarnated)
-		lockd__endpoint_want(client);
-	while (!client->incarnated && !client->handle.closing && lockd__clock_us() < deadline_us)
+	if (!client->transport.incarnated)
+		lockd__client_kick(client);
+	while (!client->transport.incarnated && !client->handle.closing && lockd__clock_us() < deadline_us)
 		lockd__driver_wait(client, &client->handle.left, deadline_us);
 }
 

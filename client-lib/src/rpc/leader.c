@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
-#include "client-lib/src/transport/pacing.h"
-#include "client-lib/src/transport/silence.h"
-
-#include "api/frame.h"
 
 #include <limits.h>
 
@@ -15,8 +11,8 @@ enum {
 	ASK_US_QUICK = 40 * 1000,
 	ASKS_QUICK = 32,
 	ASK_US_MAX = 400 * 1000,
-	/* Questions without a result, about half a second, after which nodes behind a proxy are asked too. */
-	ASKS_SEARCH = 16,
+	/* Questions without a result, about half a second, after which a node without a cluster is left. */
+	ASKS_BLANK = 16,
 	/* While the leader is known, but may hang, or its silence says nothing. */
 	ASK_DOUBTED_US = 250 * 1000,
 	ASK_PATIENT_US = 2 * 1000 * 1000,
@@ -24,30 +20,26 @@ enum {
 	/* An answer that needs no waiting is overdue after that long; looked for that often. */
 	OVERDUE_US = 500 * 1000,
 	CHECK_US = 100 * 1000,
-	/* A connection that leaves a status request unanswered for this long is silent (transport/silence.h). */
+	/* A connection that leaves a status request unanswered for this long is silent. */
 	SILENT_US = 1000 * 1000,
 	/* Hints followed at once before a node answers as leader. */
 	HOPS_MAX = 3,
 };
 
 struct lockd__connection *lockd__leader_connection(const struct lockd__group *group) {
-	struct lockd__endpoint *endpoint;
+	const struct lockd__node *node = lockd__node_find(&group->client->transport, group->leader.node);
 
-	if (group->leader.node == 0)
-		return NULL;
-	endpoint = lockd__endpoint_of_node(group->client, group->leader.node);
-	return endpoint && endpoint->greeted ? endpoint->connection : NULL;
+	return node ? node->connection : NULL;
 }
 
 bool lockd__leader_lacks_space(const struct lockd__group *group) {
-	const struct lockd_client *client = group->client;
 	unsigned full = 0, fit = 0;
 
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (!e->used || !e->greeted || e->left)
+	LOCKD__EACH_NODE (node, &group->client->transport) {
+		if (!node->connection || node->has_left)
 			continue;
-		full += e->disk_full;
-		fit += !e->disk_full;
+		full += node->is_disk_full;
+		fit += !node->is_disk_full;
 	}
 	return group->leader.node == 0 && full > 0 && full >= fit;
 }
@@ -73,26 +65,24 @@ static void stop_asking(struct lockd__leader *leader) {
 
 void lockd__leader_hint(struct lockd__group *group, uint32_t node) {
 	struct lockd_client *client = group->client;
-	struct lockd__endpoint *endpoint = node ? lockd__endpoint_of_node(client, node) : NULL;
+	const struct lockd__node *named = lockd__node_find(&client->transport, node);
 
-	if (!endpoint || node == group->leader.node)
+	if (!named || node == group->leader.node)
 		return;
-	if (!endpoint->greeted) {
+	lockd__client_kick(client);
+	if (!named->connection) {
 		group->leader.expected = node;
-		lockd__endpoint_hurry(client, endpoint);
 		return;
 	}
 	group->leader.node = node;
 	group->leader.expected = 0;
-	client->settled = client->incarnated;
-	client->foreign_us = 0;
+	client->transport.settled = client->transport.incarnated;
 	group->prompt_max = UINT_MAX;
 	stop_asking(&group->leader);
-	if (endpoint->connection != group->leader.suspended)
+	if (named->connection != group->leader.suspended)
 		lockd__client_requeue(client, group, NULL);
 	group->leader.suspended = NULL;
 	lockd__keepalive_now(group);
-	lockd__client_kick(client);
 }
 
 void lockd__leader_lost(struct lockd__group *group) {
@@ -101,7 +91,7 @@ void lockd__leader_lost(struct lockd__group *group) {
 	group->leader.node = 0;
 	group->leader.asks = 0;
 	group->leader.lost_us = lockd__clock_us();
-	group->leader.pause_us = lockd__pacing_retry_us(group->client, NULL);
+	group->leader.pause_us = lockd__pacing_retry_us(&group->client->transport, NULL);
 	group->leader.ask_us =
 		group->leader.lost_us + lockd__client_jitter_us(group->client, ASK_US_MIN) + group->leader.pause_us;
 	if (!group->leader.suspended)
@@ -109,20 +99,70 @@ void lockd__leader_lost(struct lockd__group *group) {
 	lockd__client_kick(group->client);
 }
 
-/* Each attempt through a proxy would cost the other nodes a handshake, just while they hold an election. */
-void lockd__leader_note_election(struct lockd__group *group) {
-	uint32_t node = group->leader.expected;
-	const struct lockd__endpoint *endpoint = node ? lockd__endpoint_of_node(group->client, node) : NULL;
+static bool is_named(const struct lockd__group *group, uint32_t leader) {
+	LOCKD__EACH_NODE (node, &group->client->transport)
+		if (node->connection && node->leaders[group->number - 1] == leader)
+			return true;
+	return false;
+}
 
-	if (endpoint && endpoint->reached && !lockd__endpoint_is_named_leader(group, node))
+/* Stops dialling a former leader. Each attempt through a proxy would cost the other nodes a handshake, just while they
+ * hold an election. */
+static void note_election(struct lockd__group *group) {
+	const uint32_t node = group->leader.expected;
+
+	if (node != 0 && lockd__node_is_reached(&group->client->transport, node) && !is_named(group, node))
 		group->leader.expected = 0;
 	if (lockd__quorum_find_named_leader(group) == 0)
 		group->leader.cut_us = 0;
 }
 
+/* Returns the group's leader and its term. The leader is 0 if the node knows none. */
+static Client__Group find_named(const Client__HelloReply *reply, const struct lockd__group *group) {
+	if (group->number == LOCKD__GROUP_MEMBERS)
+		return (Client__Group){.leader = reply->leader, .term = reply->term};
+	for (size_t i = 0; i < reply->n_groups; i++)
+		if (reply->groups[i]->group == group->number)
+			return *reply->groups[i];
+	return (Client__Group){.leader = 0};
+}
+
+/* News counts at once. A greeting counts only if no leader is known, or if the expected one confirms itself. News that a
+ * slow link has delayed can name the leader of an earlier term. */
+static void take_named(struct lockd__group *group, struct lockd__node *from, Client__Group named, bool is_news) {
+	struct lockd__leader *leader = &group->leader;
+
+	from->leaders[group->number - 1] = named.leader;
+	if (is_news && leader->node == from->id && named.leader != from->id)
+		lockd__leader_lost(group);
+	if (is_news && named.leader == 0)
+		note_election(group);
+	if (named.leader == 0 || (leader->node != 0 && named.term < leader->named_term))
+		return;
+	leader->named_term = named.term;
+	if (leader->node == 0 || is_news || (named.leader == from->id && leader->expected == from->id))
+		lockd__leader_hint(group, named.leader);
+}
+
+void lockd__leader_take_greeting(struct lockd_client *client, struct lockd__connection *connection,
+				 const Client__HelloReply *reply) {
+	const bool is_news = connection->state != LOCKD__DIALLING;
+
+	if (lockd__greeting_switches_cluster(connection, reply))
+		lockd__groups_forget(client);
+	if (!lockd__greeting_take(connection, reply, client->groups[0].leader.node))
+		return;
+	lockd__groups_learn(client, reply);
+	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		take_named(group, connection->node, find_named(reply, group), is_news);
+	if (reply->leader == reply->node && client->groups[0].leader.node == reply->node)
+		lockd__nodes_mark_left(&client->transport, reply);
+	lockd__driver_signal(&client->handle.left);
+}
+
 void lockd__leader_refused(struct lockd__group *group, struct lockd__connection *connection,
 			   const Client__Reply *reply) {
-	uint32_t node = connection->endpoint->node;
+	uint32_t node = connection->node->id;
 
 	if (group->leader.node == node)
 		lockd__leader_lost(group);
@@ -142,7 +182,10 @@ void lockd__leader_refused(struct lockd__group *group, struct lockd__connection 
 	lockd__leader_hint(group, reply->leader);
 }
 
-void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *connection, uint32_t node) {
+void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *connection) {
+	/* A silent connection has lost its node before. */
+	const uint32_t node = connection->dead && connection->state == LOCKD__SILENT ? 0 : connection->node->id;
+
 	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++) {
 		if (group->leader.asked == connection) {
 			group->leader.asked = NULL;
@@ -155,23 +198,15 @@ void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *c
 			continue;
 		if (!connection->dead)
 			group->leader.suspended = connection;
-		if (lockd__endpoint_is_named_leader(group, node))
+		if (is_named(group, node))
 			group->leader.cut_us = lockd__clock_us();
-		lockd__endpoint_retry_all(client);
 		lockd__leader_lost(group);
-		/* The connection or its proxy may have failed rather than the leader. After a proxy's failure, no other
-		 * node may be left to name the leader. */
+		/* The connection or its proxy may have failed rather than the leader, and no other node may be left to
+		 * name the leader. */
 		if (group->leader.expected == 0 &&
-		    (lockd__endpoint_is_named_leader(group, node) || lockd__endpoint_of_node(client, node)->through[0]))
+		    (is_named(group, node) || connection->toward || !lockd__nodes_any_connected(&client->transport)))
 			group->leader.expected = node;
 	}
-}
-
-bool lockd__leader_concerns(const struct lockd_client *client, const struct lockd__connection *connection) {
-	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.asked == connection)
-			return true;
-	return lockd__endpoint_is_leader(client, connection->endpoint);
 }
 
 static struct lockd__group *find_asking(struct lockd_client *client, uint64_t frame_id) {
@@ -184,7 +219,7 @@ static struct lockd__group *find_asking(struct lockd_client *client, uint64_t fr
 bool lockd__leader_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			    const Client__Reply *reply) {
 	struct lockd__group *group = find_asking(client, frame_id);
-	uint32_t from = connection->endpoint->node;
+	uint32_t from = connection->node->id;
 	struct lockd__leader *leader;
 
 	if (!group)
@@ -205,51 +240,27 @@ bool lockd__leader_answered(struct lockd_client *client, struct lockd__connectio
 	return true;
 }
 
-void lockd__leader_send_question(const struct lockd__group *group, struct lockd__connection *connection,
-				 uint64_t frame_id, int64_t now_us) {
-	Client__Request request = CLIENT__REQUEST__INIT;
-	Client__Status status = CLIENT__STATUS__INIT;
-
-	if (!lockd__connection_owes_answer(connection))
-		connection->asked_us = now_us;
-	if (connection->question_us == 0) {
-		connection->question_us = now_us;
-		connection->question_id = frame_id;
-	}
-	request.group = lockd__group_on_wire(group);
-	request.body_case = CLIENT__REQUEST__BODY_STATUS;
-	request.status = &status;
-	lockd__connection_send(connection, FRAME_REQUEST, frame_id, &request.base);
-}
-
-static void set_aside(struct lockd__connection *connection, enum lockd__failure failure) {
-	lockd__silence_begin(connection, failure);
-	if (!connection->dead)
-		lockd__leader_gone(connection->client, connection, connection->endpoint->node);
-}
-
 static void ask(struct lockd__group *group, int64_t now_us) {
 	struct lockd_client *client = group->client;
 	struct lockd__leader *leader = &group->leader;
 
 	leader->asks++;
 	leader->asked_us = now_us;
-	leader->pause_us = lockd__pacing_retry_us(client, NULL);
+	leader->pause_us = lockd__pacing_retry_us(&client->transport, NULL);
 	leader->ask_us = now_us + ask_backoff_us(group);
-	for (unsigned i = 0; i < LOCKD__ENDPOINTS_MAX; i++) {
-		struct lockd__endpoint *endpoint = &client->endpoints[leader->turn++ % LOCKD__ENDPOINTS_MAX];
-		if (!endpoint->used || !endpoint->greeted || (leader->doubted && endpoint->node == leader->node))
+	for (size_t i = 0; i < client->transport.n_nodes; i++) {
+		const struct lockd__node *node = &client->transport.nodes[leader->turn++ % client->transport.n_nodes];
+
+		if (!node->connection || (leader->doubted && node->id == leader->node))
 			continue;
 		/* Behind a load balancer this can be the only connection, and a new one can reach another node. */
-		if (leader->node == 0 && lockd__connection_owes_answer(endpoint->connection) &&
-		    now_us - endpoint->connection->asked_us >= SILENT_US) {
-			set_aside(endpoint->connection, LOCKD__FAILURE_OTHER);
+		if (leader->node == 0 && lockd__connection_is_overdue(node->connection, SILENT_US)) {
+			lockd__connection_set_aside(node->connection, LOCKD__FAILURE_OTHER);
 			continue;
 		}
-		leader->asked = endpoint->connection;
-		leader->ask_id = client->handle.next_frame_id++;
+		leader->asked = node->connection;
+		leader->ask_id = lockd__connection_ask(node->connection, lockd__group_on_wire(group));
 		leader->ask_us = now_us + ANSWER_US;
-		lockd__leader_send_question(group, endpoint->connection, leader->ask_id, now_us);
 		return;
 	}
 }
@@ -269,7 +280,7 @@ static bool is_overdue(const struct lockd__group *group, int64_t now_us) {
 	const struct lockd__keepalive *keepalive = first_keepalive(group);
 	struct lockd__request *request;
 
-	if (lockd__connection_owes_answer(connection) && now_us - connection->asked_us > OVERDUE_US)
+	if (lockd__connection_is_overdue(connection, OVERDUE_US))
 		return true;
 	if (keepalive && now_us - keepalive->sent_us > OVERDUE_US)
 		return true;
@@ -289,10 +300,10 @@ static void probe(const struct lockd__group *group, struct lockd__connection *co
 		  enum lockd__failure failure, int64_t now_us) {
 	if (now_us - connection->asked_us < SILENT_US)
 		return;
-	if (lockd__connection_owes_answer(connection))
-		set_aside(connection, failure);
+	if (connection->owes_answer)
+		lockd__connection_set_aside(connection, failure);
 	else
-		lockd__leader_send_question(group, connection, group->client->handle.next_frame_id++, now_us);
+		(void)lockd__connection_ask(connection, lockd__group_on_wire(group));
 }
 
 static void check(struct lockd__group *group, int64_t now_us) {
@@ -306,13 +317,11 @@ static void check(struct lockd__group *group, int64_t now_us) {
 
 /* check() does not cover a connection that carries only reads and status requests. */
 static void probe_after_read_timeouts(struct lockd_client *client, int64_t now_us) {
-	struct lockd__connection *connection, *next;
-
-	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next) {
+	LOCKD__EACH_CONNECTION (connection, &client->transport) {
 		if (!connection->read_timed_out)
 			continue;
 		connection->read_timed_out = false;
-		if (!connection->silent)
+		if (connection->state != LOCKD__SILENT)
 			probe(&client->groups[0], connection, LOCKD__FAILURE_REPLACED, now_us);
 	}
 }
@@ -338,9 +347,9 @@ static bool needs_leader(const struct lockd__group *group) {
 
 /* A node that has not joined a cluster names no members. Behind a load balancer, a new connection can reach one. */
 static void leave_blank_nodes(struct lockd_client *client) {
-	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
-		if (e->used && e->greeted && !e->founded && !e->learned && e->pinned == 0)
-			lockd__connection_fail(e->connection, "the node has not joined a cluster");
+	LOCKD__EACH_NODE (node, &client->transport)
+		if (node->connection && !node->is_founded && node->connection->path->is_given && node->n_pinned == 0)
+			lockd__connection_fail(node->connection, "the node has not joined a cluster");
 }
 
 static int64_t tick_leaderless(struct lockd__group *group, int64_t now_us) {
@@ -351,17 +360,17 @@ static int64_t tick_leaderless(struct lockd__group *group, int64_t now_us) {
 		return LOCKD__NEVER;
 	if (leader->lost_us == 0)
 		leader->lost_us = now_us;
-	search_us = leader->searching ? LOCKD__NEVER : lockd__pacing_search_us(group->client, leader->lost_us);
+	search_us = leader->searching ? LOCKD__NEVER : lockd__pacing_search_us(&group->client->transport, leader->lost_us);
 	if (leader->ask_us <= now_us) {
 		if (group->number != LOCKD__GROUP_MEMBERS)
 			lockd__parts_give_up(group, now_us);
 		ask(group, now_us);
-		if (leader->asks % ASKS_SEARCH == 0)
+		if (leader->asks % ASKS_BLANK == 0)
 			leave_blank_nodes(group->client);
 	}
-	if (!leader->searching && (leader->asks >= ASKS_SEARCH || search_us <= now_us)) {
+	if (!leader->searching && search_us <= now_us) {
 		leader->searching = true;
-		lockd__endpoint_search(group->client);
+		lockd__client_kick(group->client);
 	}
 	return leader->searching || leader->ask_us < search_us ? leader->ask_us : search_us;
 }
@@ -374,7 +383,7 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 		return tick_leaderless(group, now_us);
 	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group)) {
 		/* check() no longer runs, and a doubt would keep the client dialling the nodes that have left. */
-		leader->doubted = leader->doubted && lockd__connection_owes_answer(lockd__leader_connection(group));
+		leader->doubted = leader->doubted && lockd__leader_connection(group)->owes_answer;
 		/* A client with sessions ticks regularly. Any other stays watched until check_us, so that consecutive
 		 * calls do not each wake the I/O thread. */
 		if (!RB_EMPTY(&group->client->sessions))

@@ -2,7 +2,7 @@
 /* Who leads a group, as far as this handle knows. Requests go to the leader only; everybody else would refuse them.
  *
  * A refusal or a HELLO_REPLY may name the leader. While it is not known the connected nodes are asked in turn, with a
- * back-off that grows with the number of clients (transport/pacing.h): nodes say by themselves who leads when that
+ * back-off that grows with the number of clients (transport/pacing.c): nodes say by themselves who leads when that
  * changes, but one may be cut off from the others. While it
  * is known, but answers are overdue or only observations and changes of members are running (whose silence says
  * nothing), the nodes are asked as well, less often: a leader that hangs keeps its connections open. When answers are
@@ -23,7 +23,7 @@ struct lockd__connection;
 struct lockd__group;
 
 struct lockd__leader {
-	uint32_t node;     /* 0: not known. Otherwise its endpoint is greeted */
+	uint32_t node;     /* 0: not known. Otherwise it is connected */
 	uint32_t expected; /* named as leader before it was connected; 0: none */
 	uint64_t term_max; /* the greatest term that a node has told of */
 	/* The term of the last leader that a node has named in its greeting or news. */
@@ -60,8 +60,9 @@ void lockd__leader_hint(struct lockd__group *group, uint32_t node);
 /* The leader is not the leader any more, or is out of reach. */
 void lockd__leader_lost(struct lockd__group *group);
 
-/* A node has reported that it knows no leader. Stops dialling a former leader that no connected node names any more. */
-void lockd__leader_note_election(struct lockd__group *group);
+/* Takes a HELLO_REPLY, which is the connection's greeting or later news. */
+void lockd__leader_take_greeting(struct lockd_client *client, struct lockd__connection *connection,
+				 const Client__HelloReply *reply);
 
 /* Handles the statuses by which a node says that it does not lead: NOT_LEADER and LEADER_CHANGED. */
 void lockd__leader_refused(struct lockd__group *group, struct lockd__connection *connection,
@@ -70,12 +71,8 @@ void lockd__leader_refused(struct lockd__group *group, struct lockd__connection 
 /* A request of this group has been sent. Makes sure that a tick notices if its answer is overdue. */
 void lockd__leader_watch(struct lockd__group *group, int64_t now_us);
 
-/* Sends a status request, which every node answers at once. */
-void lockd__leader_send_question(const struct lockd__group *group, struct lockd__connection *connection,
-				 uint64_t frame_id, int64_t now_us);
-
-/* The connection to `node` is gone or silent. `node` is 0 when a silent one is closed. */
-void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *connection, uint32_t node);
+/* The connection is dead or silent. */
+void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *connection);
 
 bool lockd__leader_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			    const Client__Reply *reply);
@@ -83,9 +80,6 @@ bool lockd__leader_answered(struct lockd_client *client, struct lockd__connectio
 /* Nobody is known to lead the group, and of the members that are connected at least half have a full disk: those that could lead
  * or vote are no majority. */
 bool lockd__leader_lacks_space(const struct lockd__group *group);
-
-/* Whether the node leads a group, or has been asked who does. */
-bool lockd__leader_concerns(const struct lockd_client *client, const struct lockd__connection *connection);
 
 /* Asks when it is due. Returns when to come again. */
 int64_t lockd__leader_tick(struct lockd_client *client, int64_t now_us);

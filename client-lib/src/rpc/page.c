@@ -73,10 +73,10 @@ enum lockd_status lockd__page_aim(struct lockd_client *client, struct lockd__req
 	request->anywhere = read->node == 0 && read->level != LOCKD_READ_LINEARIZABLE;
 	request->rather = before->node;
 	if (read->node)
-		request->endpoint = lockd__endpoint_await(client, read->node, deadline_us);
+		(void)lockd__request_pin(client, request, read->node, deadline_us);
 	if (client->handle.closing)
 		return LOCKD_CLOSED;
-	return read->node && !request->endpoint ? LOCKD_UNREACHABLE : LOCKD_OK;
+	return read->node && !request->pinned ? LOCKD_UNREACHABLE : LOCKD_OK;
 }
 
 void lockd__page_note(struct lockd_answer *answer, const Client__Reply *reply) {

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct lockd__endpoint;
+struct lockd__node;
 struct lockd__group;
 
 #define LOCKD__LEADER_UNREACHED "no connection to the leader"
@@ -26,8 +26,8 @@ void lockd__quorum_note_voters(struct lockd__voters *voters, const Client__NodeS
 /* Returns the leader that any connected node names, or 0. */
 uint32_t lockd__quorum_find_named_leader(const struct lockd__group *group);
 
-/* Returns that node's endpoint if the client lacks a leader only because it is not connected there, or else NULL. */
-const struct lockd__endpoint *lockd__quorum_find_unreached_leader(const struct lockd__group *group);
+/* Returns that node if the client lacks a leader only because it is not connected there, or else NULL. */
+const struct lockd__node *lockd__quorum_find_unreached_leader(const struct lockd__group *group);
 
 /* If the client cannot reach the named leader, or if none is named and at most half of the voters are reachable, writes
  * the cause and returns true. */

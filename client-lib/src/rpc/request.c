@@ -170,8 +170,18 @@ void lockd__requests_place(struct lockd_client *client) {
 		}
 }
 
+bool lockd__request_pin(struct lockd_client *client, struct lockd__request *request, uint32_t node,
+			int64_t deadline_us) {
+	while (!(request->pinned = lockd__node_find(&client->transport, node)) &&
+	       !lockd__paths_are_tried(&client->transport) && !client->handle.closing && lockd__clock_us() < deadline_us)
+		lockd__driver_wait(client, &client->handle.left, deadline_us);
+	if (!request->pinned)
+		(void)snprintf(client->error, sizeof client->error, "node %u is not among the known nodes", node);
+	return request->pinned;
+}
+
 bool lockd__request_needs_leader(const struct lockd__request *request) {
-	return !request->endpoint && !request->anywhere;
+	return !request->pinned && !request->anywhere;
 }
 
 bool lockd__request_acquires(const struct lockd__request *request) {
@@ -196,8 +206,8 @@ static void count(struct lockd_client *client, const struct lockd__request *requ
 		client->leaderless += one;
 	if (lockd__request_type(request)->patient)
 		request->home->patient += one;
-	if (request->endpoint)
-		request->endpoint->pinned += one;
+	if (request->pinned)
+		request->pinned->n_pinned += one;
 }
 
 void lockd__request_submit(struct lockd_client *client, struct lockd__request *request) {
@@ -205,14 +215,14 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 		TAILQ_INSERT_TAIL(&request->session->requests, request, member);
 	request->home = find_home(client, request);
 	wait_again(request, 0);
+	if (request->pinned)
+		lockd__node_hurry(&client->transport, request->pinned);
 	count(client, request, 1);
 	/* A call of several requests may come to its next one while the handle is being closed. */
 	if (client->handle.closing && !lockd__request_is_lookup(request)) {
 		lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
 		return;
 	}
-	if (request->home->leader.node == 0)
-		lockd__endpoint_want(client);
 	if (request->home->leader.node == 0 || !lockd__request_needs_leader(request) || client->withholds_acquires)
 		lockd__client_kick(client);
 	(void)lockd__request_flush(client, lockd__clock_us());
@@ -364,6 +374,11 @@ static int64_t find_batch_delay_us(const struct lockd_client *client, const stru
 	return client->batching && (request->done || request->hold_done) ? BATCHING_DELAY_US : 0;
 }
 
+/* Closing its connection would end a backup, or could leave the outcome unknown. */
+static bool is_unrepeatable(const struct lockd__request *request) {
+	return lockd__request_type(request)->patient || (request->kind == LOCKD__LEASE && request->as.lease.once);
+}
+
 static void transmit(struct lockd_client *client, struct lockd__request *request, struct lockd__connection *connection,
 		     int64_t now_us) {
 	const struct lockd__request_type *type = lockd__request_type(request);
@@ -382,6 +397,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	if (request->anywhere)
 		TAILQ_INSERT_TAIL(&client->sent_anywhere, request, link);
 	request->home->sent++;
+	connection->n_unrepeatable += is_unrepeatable(request);
 	lockd__leader_watch(request->home, now_us);
 	request->home->prompt += lockd__request_is_prompt(request);
 
@@ -421,15 +437,39 @@ static bool may_go(const struct lockd__request *request, const struct lockd__con
 	return can_take(connection, request) && !lockd__nowait_delays(request);
 }
 
+static bool stands_by(const struct lockd__node *node, const struct lockd__group *group) {
+	return node->bystander >> (group->number - 1) & 1;
+}
+
+/* Chooses `rather` if it is connected, or else the followers in turn, or else the leader. */
+static struct lockd__node *choose_reader(const struct lockd__group *group, uint32_t rather, bool no_standby) {
+	struct lockd__transport *transport = &group->client->transport;
+	struct lockd__node *node = lockd__node_find(transport, rather), *bystander = NULL;
+
+	if (node && node->connection && !node->has_left && !stands_by(node, group))
+		return node;
+	for (size_t i = 0; i < transport->n_nodes; i++) {
+		node = &transport->nodes[group->client->read_turn++ % transport->n_nodes];
+		if (!node->connection || node->has_left || node->id == group->leader.node)
+			continue;
+		if (!stands_by(node, group))
+			return node;
+		bystander = node;
+	}
+	if (group->leader.node)
+		return lockd__node_find(transport, group->leader.node);
+	return !no_standby && lockd__paths_are_tried(transport) ? bystander : NULL;
+}
+
 /* Where it can go, as things are; NULL: nowhere. */
 static struct lockd__connection *destination(const struct lockd__request *request, struct lockd__connection *leader) {
-	const struct lockd__endpoint *endpoint = request->endpoint;
+	const struct lockd__node *node = request->pinned;
 
 	if (lockd__request_needs_leader(request))
 		return leader;
 	if (request->anywhere)
-		endpoint = lockd__endpoint_for_read(request->home, request->rather, request->no_standby);
-	return endpoint && endpoint->greeted ? endpoint->connection : NULL;
+		node = choose_reader(request->home, request->rather, request->no_standby);
+	return node ? node->connection : NULL;
 }
 
 /* Whether what a transfer asked for has come about, as seen from here. To ask the next leader again, where any node
@@ -503,6 +543,7 @@ static void take_back(struct lockd_client *client, struct lockd__request *reques
 	if (request->anywhere)
 		TAILQ_REMOVE(&client->sent_anywhere, request, link);
 	request->home->sent--;
+	request->connection->n_unrepeatable -= is_unrepeatable(request);
 	request->home->prompt -= lockd__request_is_prompt(request);
 }
 
@@ -543,23 +584,13 @@ void lockd__request_put_back(struct lockd_client *client, const struct lockd__gr
 	struct lockd__request *request, *next;
 
 	RB_FOREACH_SAFE (request, lockd__sent, &client->sent, next) {
-		if (group && (request->endpoint || request->anywhere || request->home != group))
+		if (group && (request->pinned || request->anywhere || request->home != group))
 			continue;
 		if (connection ? request->connection != connection : request->connection == leader)
 			continue;
 		request->in_doubt = true;
 		lockd__request_send_again(client, request, 0);
 	}
-}
-
-bool lockd__requests_depend_on(struct lockd_client *client, const struct lockd__connection *connection) {
-	struct lockd__request *request;
-
-	RB_FOREACH (request, lockd__sent, &client->sent)
-		if (request->connection == connection &&
-		    (lockd__request_type(request)->patient || (request->kind == LOCKD__LEASE && request->as.lease.once)))
-			return true;
-	return false;
 }
 
 static int64_t overdue_us(const struct lockd__request *read) {
@@ -750,36 +781,16 @@ void lockd__request_call_back(struct lockd_client *client, struct lockd__request
 	lockd__client_due(client);
 }
 
-void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint,
-			 enum lockd_status status) {
+void lockd__on_node_unreachable(struct lockd_client *client, const struct lockd__node *node) {
 	struct lockd__request *request, *next;
 
 	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
 		RB_FOREACH_SAFE (request, lockd__waiting, &group->waiting, next)
-			if (request->endpoint == endpoint)
-				lockd__request_finish(client, request, status, 0, 0);
-	RB_FOREACH_SAFE (request, lockd__sent, &client->sent, next)
-		if (request->endpoint == endpoint)
-			lockd__request_finish(client, request, status, 0, 0);
-}
-
-void lockd__requests_redirect(struct lockd_client *client, struct lockd__endpoint *from, struct lockd__endpoint *to) {
-	struct lockd__request *request, *next;
-
-	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		RB_FOREACH_SAFE (request, lockd__waiting, &group->waiting, next) {
-			/* A status request reports the node that answers at the address, whichever that is. */
-			if (request->endpoint != from || (request->kind == LOCKD__STATUS && from->greeted))
-				continue;
-			if (!to) {
+			if (request->pinned == node)
 				lockd__request_finish(client, request, LOCKD_UNREACHABLE, 0, 0);
-				continue;
-			}
-			from->pinned--;
-			to->pinned++;
-			request->endpoint = to;
-			lockd__endpoint_hurry(client, to);
-		}
+	RB_FOREACH_SAFE (request, lockd__sent, &client->sent, next)
+		if (request->pinned == node)
+			lockd__request_finish(client, request, LOCKD_UNREACHABLE, 0, 0);
 }
 
 void lockd__request_cancel(struct lockd_client *client, struct lockd__request *acquire) {
@@ -897,7 +908,7 @@ void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session 
 
 /* Why it has had no effect. Who asks just one node wants to hear of that one. */
 enum lockd_status lockd__request_why_unsent(const struct lockd__request *request) {
-	return !request->endpoint && lockd__leader_lacks_space(request->home) ? LOCKD_DISK_FULL : LOCKD_UNREACHABLE;
+	return !request->pinned && lockd__leader_lacks_space(request->home) ? LOCKD_DISK_FULL : LOCKD_UNREACHABLE;
 }
 
 enum lockd_status lockd__request_abandon(struct lockd_client *client, struct lockd__request *request) {

@@ -28,8 +28,8 @@
 #include <stdint.h>
 
 struct lockd__connection;
-struct lockd__endpoint;
 struct lockd__group;
+struct lockd__node;
 
 enum {
 	/* Requests of a handle that may be under way at once; locks are not asked for beyond it (LIMIT). */
@@ -44,7 +44,7 @@ struct lockd__waiter {
 	struct lockd__condition *together; /* signalled as well: of a thread that waits for several; NULL: none */
 	struct lockd_call *call;           /* is passed to `wake` as well, unless it is NULL */
 	void (*wake)(struct lockd_call *call);
-	int64_t deadline_us;               /* for session/deadline.h; 0: not known */
+	int64_t deadline_us;               /* for session/demand.h; 0: not known */
 	bool done;
 	enum lockd_status status;
 	struct lockd_grant grant;
@@ -70,7 +70,7 @@ struct lockd__request {
 	uint64_t admin_sequence;       /* the last Reply.admin_sequence; 0: none */
 	uint64_t frame_id;
 	struct lockd__connection *connection; /* SENT: on which one */
-	struct lockd__endpoint *endpoint;     /* STATUS, and reads of one node: whom to ask */
+	struct lockd__node *pinned;           /* STATUS, and reads of one node: whom to ask */
 	int64_t sent_us;                      /* last transmission */
 	int64_t retry_us;                     /* WAITING: not before; 0: at any time */
 	unsigned retries;
@@ -94,7 +94,7 @@ struct lockd__request {
 		RB_ENTRY(lockd__request) node;
 	} timeout;
 
-	/* Routing, besides `session` and `endpoint`. */
+	/* Routing, besides `session` and `pinned`. */
 	uint32_t slot;   /* that it is about, and follows; or LOCKD__NO_SLOT */
 	uint32_t group;  /* of a request without a session or a slot */
 	bool anywhere;   /* a read that any node may answer */
@@ -184,9 +184,6 @@ void lockd__requests_resume(struct lockd_session *session);
 void lockd__request_put_back(struct lockd_client *client, const struct lockd__group *group,
 			     const struct lockd__connection *connection);
 
-/* Whether closing the connection would end a backup, or could leave the outcome of a request unknown. */
-bool lockd__requests_depend_on(struct lockd_client *client, const struct lockd__connection *connection);
-
 /* Whether any request waits to be sent. */
 bool lockd__request_any_waits(const struct lockd_client *client);
 
@@ -205,11 +202,9 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 /* Queues the completion callback, after which the request is freed. */
 void lockd__request_call_back(struct lockd_client *client, struct lockd__request *request);
 
-/* Ends all those that ask just that node. */
-void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint, enum lockd_status status);
-
-/* Moves the unsent requests for the node of `from` to another endpoint of that node, or ends them if `to` is NULL. */
-void lockd__requests_redirect(struct lockd_client *client, struct lockd__endpoint *from, struct lockd__endpoint *to);
+/* Reserves a new request for one node. Waits until that is known, and returns false if no node names it in time. */
+bool lockd__request_pin(struct lockd_client *client, struct lockd__request *request, uint32_t node,
+			int64_t deadline_us);
 
 bool lockd__request_needs_leader(const struct lockd__request *request);
 

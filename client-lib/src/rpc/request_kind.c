@@ -16,7 +16,7 @@ void lockd__draw_session_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]) {
 
 static void adopt_minimum_ttl(const struct lockd__request *request) {
 	struct lockd_session *session = request->session;
-	uint32_t ttl_ms_min = request->connection->endpoint->ttl_ms_min;
+	uint32_t ttl_ms_min = request->connection->node->ttl_ms_min;
 
 	if (session->default_ttl && session->ttl_ms < ttl_ms_min)
 		session->ttl_ms = ttl_ms_min;

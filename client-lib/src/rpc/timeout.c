@@ -54,7 +54,7 @@ void lockd__timeout_start_cancellation(struct lockd_client *client, struct lockd
 
 /* By default, an open lasts until the credentials turn out to be unusable. An acquire lasts while its group serves the
  * client, because it may be behind thousands of the program's other requests. */
-static int64_t find_due_us(const struct lockd_client *client, const struct lockd__request *request, int64_t now_us) {
+static int64_t find_due_us(struct lockd_client *client, const struct lockd__request *request, int64_t now_us) {
 	if (!request->timeout.is_default)
 		return now_us;
 	if (request->kind == LOCKD__OPEN)

@@ -93,7 +93,7 @@ static void retry_or_end(struct lockd_call *call) {
 		end(call, interruption != LOCKD_OK ? interruption : call->status);
 		return;
 	}
-	if (lockd__endpoint_is_cluster_replaced(call->client))
+	if (lockd__client_is_cluster_replaced(call->client))
 		end(call, LOCKD_WRONG_CLUSTER);
 	else if (is_outage(call->status) && lockd__client_is_shut_out(call->client))
 		end(call, LOCKD_UNREACHABLE);

@@ -91,7 +91,7 @@ static void send_without_window(struct lockd_client *client) {
 static bool is_draining(const struct lockd_client *client) {
 	const struct lockd__connection *connection;
 
-	TAILQ_FOREACH (connection, &client->connections, link)
+	TAILQ_FOREACH (connection, &client->transport.connections, link)
 		if (connection->draining)
 			return true;
 	return false;
@@ -105,13 +105,9 @@ void lockd__drain_finish(struct lockd_client *client, int64_t deadline_us) {
 	send_without_window(client);
 	end_requests(client, false);
 
-	TAILQ_FOREACH (connection, &client->connections, link) {
-		if (!connection->draining)
-			continue;
-		connection->drain_frame_id = client->handle.next_frame_id++;
-		lockd__leader_send_question(&client->groups[0], connection, connection->drain_frame_id,
-					    lockd__clock_us());
-	}
+	TAILQ_FOREACH (connection, &client->transport.connections, link)
+		if (connection->draining)
+			connection->drain_frame_id = lockd__connection_ask(connection, 0);
 	while (is_draining(client) && lockd__clock_us() < deadline_us)
 		lockd__driver_wait(client, &client->handle.left, deadline_us);
 }

@@ -17,13 +17,13 @@ static bool get_bounds(struct lockd_client *client, struct bounds *ret) {
 	*ret = (struct bounds){.ttl_ms_min = LIMIT_TTL_MS_MIN};
 	if (!client || lockd__client_enter(client) != LOCKD_OK)
 		return false;
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (!e->used || !e->founded)
+	LOCKD__EACH_NODE (node, &client->transport) {
+		if (!node->is_founded)
 			continue;
-		if (e->drift_ppm > ret->drift_ppm)
-			ret->drift_ppm = e->drift_ppm;
-		if (e->ttl_ms_min > ret->ttl_ms_min)
-			ret->ttl_ms_min = e->ttl_ms_min;
+		if (node->drift_ppm > ret->drift_ppm)
+			ret->drift_ppm = node->drift_ppm;
+		if (node->ttl_ms_min > ret->ttl_ms_min)
+			ret->ttl_ms_min = node->ttl_ms_min;
 	}
 	lockd__client_leave(client);
 	return ret->drift_ppm > 0;

@@ -16,7 +16,6 @@ struct lockd__pauses {
 	int64_t tick_due_us; /* 0 before the first tick */
 	int64_t end_us[LOCKD__PAUSES], length_us[LOCKD__PAUSES];
 	unsigned count;
-	int64_t no_memory_us; /* when a keep-alive or connection last failed for lack of memory */
 };
 
 struct lockd__loss {

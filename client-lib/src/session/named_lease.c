@@ -281,7 +281,7 @@ static void compensate(struct lockd__lease_call *call, uint32_t ttl_ms, int64_t 
 
 static void handle_granted(struct lockd__lease_call *call, const Client__Reply *reply) {
 	struct lockd__request *request = call->request;
-	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
+	uint32_t drift_ppm = request->connection->node->drift_ppm;
 	int64_t end_us = lockd__clock_lease_us(request->sent_us, reply->ttl_ms, drift_ppm);
 	/* A gateway passes the result to a caller whose clock may run at another rate. */
 	int64_t drift_us =

@@ -26,7 +26,7 @@ bool lockd__resumption_is_allowed(struct lockd_session *whole) {
 	}
 	/* A lease of 0 was ended for lack of memory. */
 	return waits && whole->lease_us > 0 && !lockd__client_is_shut_out(whole->client) &&
-	       !lockd__endpoint_is_cluster_replaced(whole->client);
+	       !lockd__client_is_cluster_replaced(whole->client);
 }
 
 bool lockd__resumption_defers_grant(struct lockd__request *acquire) {

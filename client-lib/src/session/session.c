@@ -248,8 +248,6 @@ int64_t lockd__session_update(struct lockd_session *session, int64_t now_us) {
 	if (now_us >= session->lease_us && !session->abandoned && is_used(session) &&
 	    lockd__resumption_is_allowed(session->whole)) {
 		change_state(session, LOCKD_JEOPARDY);
-		/* The next leader's expiry can come sooner than the end of a long back-off. */
-		lockd__endpoint_want(session->client);
 		return now_us + (int64_t)session->ttl_ms * 1000 / RESUMPTION_CHECKS_PER_TTL;
 	}
 	if (now_us >= session->lease_us || session->abandoned) {

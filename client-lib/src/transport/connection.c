@@ -1,23 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/client.h"
-
-#include "client-lib/src/base/clock.h"
-#include "client-lib/src/transport/pacing.h"
-#include "client-lib/src/transport/silence.h"
+#include "client-lib/src/transport/internal.h"
 
 #include "api/frame.h"
 #include "api/wire.h"
-
-#include <assert.h>
-#include <stdlib.h>
-#include <string.h>
-
-/* Time allowed for a TLS handshake. Thousands of clients connect to a restarted node at once, and each one that gives
- * up wastes the node's work. */
-enum { HANDSHAKE_US = 20 * 1000 * 1000 };
-
-/* A renewal replaces the connections to all nodes, and is never urgent. It takes this many spreads (pacing.h). */
-enum { RENEWAL_FACTOR = 4 };
 
 /* ---- Sending ---------------------------------------------------------------------------------------------------- */
 
@@ -37,6 +22,7 @@ static bool pack_body(struct buffer *output, const ProtobufCMessage *message, si
 
 void lockd__connection_send(struct lockd__connection *connection, uint8_t type, uint64_t id,
 			    const ProtobufCMessage *message) {
+	struct lockd__handle *handle = lockd__handle_of(connection->client);
 	struct buffer *output = &connection->output;
 	size_t body_bytes;
 
@@ -48,9 +34,9 @@ void lockd__connection_send(struct lockd__connection *connection, uint8_t type, 
 	}
 	frame_seal(FRAME_CLIENT, type, id, body_bytes, output->bytes + output->n);
 	output->n += frame_bytes(FRAME_CLIENT, body_bytes);
-	connection->client->handle.output_pending = true;
-	connection->client->handle.output_delayable = false;
-	connection->client->handle.batch_delay_us = 0;
+	handle->output_pending = true;
+	handle->output_delayable = false;
+	handle->batch_delay_us = 0;
 }
 
 bool lockd__connection_has_room(const struct lockd__connection *connection) {
@@ -74,7 +60,7 @@ static size_t take_frames(struct lockd__connection *connection, const uint8_t *i
 	int r;
 
 	while (!connection->dead && taken < in_bytes) {
-		bytes_max = connection->endpoint->greeted ? LIMIT_FRAME_BYTES_MAX : LIMIT_FRAME_BYTES_MAX_UNGREETED;
+		bytes_max = connection->node ? LIMIT_FRAME_BYTES_MAX : LIMIT_FRAME_BYTES_MAX_UNGREETED;
 		r = frame_parse(FRAME_CLIENT, in + taken, in_bytes - taken, bytes_max, &frame, &n);
 		if (r == FRAME_INCOMPLETE)
 			break;
@@ -82,7 +68,10 @@ static size_t take_frames(struct lockd__connection *connection, const uint8_t *i
 			lockd__connection_fail(connection, frame_error_text(r));
 			break;
 		}
-		lockd__client_frame(connection->client, connection, frame.type, frame.id, frame.body, frame.body_bytes);
+		if (frame.type == FRAME_REPLY && connection->n_tests > 0)
+			lockd__attempt_test(connection);
+		else
+			lockd__on_frame(connection, frame.type, frame.id, frame.body, frame.body_bytes);
 		taken += n;
 	}
 	return taken;
@@ -93,142 +82,50 @@ void lockd__connection_received(struct lockd__connection *connection, const uint
 	size_t taken = 0;
 
 	connection->heard_us = lockd__clock_us();
-	if (connection->silent && n > 0)
-		lockd__silence_end(connection);
+	connection->owes_answer = false;
+	if (connection->state == LOCKD__SILENT && n > 0 && !connection->dead) {
+		lockd__attempt_use(connection);
+		lockd__on_connection_resumed(connection);
+	}
 	if (input->n == 0)
 		taken = take_frames(connection, bytes, n);
 	if (taken == n || connection->dead)
 		return;
 	if (!buffer_append(input, bytes + taken, n - taken)) {
-		lockd__connection_fail(connection, "out of memory for a reply");
+		lockd__connection_fail_as(connection, LOCKD__FAILURE_NO_MEMORY, "out of memory for a reply");
 		return;
 	}
 	buffer_consume(input, take_frames(connection, input->bytes, input->n), SIZE_MAX);
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------- */
+/* ---- Status requests -------------------------------------------------------------------------------------------- */
 
-static void say_hello(struct lockd__connection *connection) {
-	struct lockd_client *client = connection->client;
-	Client__Hello hello = CLIENT__HELLO__INIT;
+uint64_t lockd__connection_ask(struct lockd__connection *connection, uint32_t group) {
+	const uint64_t id = lockd__handle_of(connection->client)->next_frame_id++;
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Status status = CLIENT__STATUS__INIT;
 
-	hello.protocol_min = PROTOCOL_VERSION_MIN;
-	hello.protocol_max = PROTOCOL_VERSION_MAX;
-	hello.status_max = LOCKD_MOVED;
-	hello.follows = true;
-	hello.toward = connection->toward;
-	if (client->settled && connection->purpose != LOCKD__LOCAL)
-		hello.incarnation = (ProtobufCBinaryData){.len = LIMIT_UUID_BYTES, .data = client->incarnation};
-	lockd__connection_send(connection, FRAME_HELLO, 0, &hello.base);
-}
-
-void lockd__connection_advance(struct lockd__connection *connection, enum lockd__phase phase) {
-	/* The HELLO of a tunnel waits for the gateway's handshake with the node, so the longer deadline stays. */
-	if (phase == LOCKD__HANDSHAKING)
-		connection->greet_by_us = lockd__clock_us() + HANDSHAKE_US;
-	else if (connection->phase == LOCKD__HANDSHAKING && !connection->client->uses_tunnels)
-		connection->greet_by_us = lockd__clock_us() + LIMIT_HELLO_MS * 1000;
-	connection->phase = phase;
-	connection->phase_us = lockd__clock_us();
-	if (phase == LOCKD__CONNECTED)
-		say_hello(connection);
-	lockd__client_kick(connection->client);
-}
-
-const char *lockd__connection_silence(const struct lockd__connection *connection) {
-	if (connection->phase == LOCKD__RESOLVING)
-		return "the DNS lookup timed out after 5 s";
-	if (connection->phase == LOCKD__HANDSHAKING && lockd__clock_us() >= connection->greet_by_us)
-		return "TLS failed: no answer within 20 s";
-	if (connection->phase == LOCKD__CONNECTED && connection->client->uses_tunnels)
-		return "the node does not answer the gateway";
-	return lockd__clock_us() < connection->greet_by_us ? "cannot connect: timed out" : "no answer within 5 s";
-}
-
-void lockd__connection_fail(struct lockd__connection *connection, const char *reason) {
-	lockd__connection_fail_as(connection, LOCKD__FAILURE_OTHER, reason);
-}
-
-void lockd__connection_fail_as(struct lockd__connection *connection, enum lockd__failure failure, const char *reason) {
-	struct lockd_client *client = connection->client;
-	struct lockd__endpoint *endpoint = connection->endpoint;
-
-	if (connection->dead)
-		return;
-	connection->dead = true;
-	connection->endpoint = NULL;
-	TAILQ_REMOVE(&client->connections, connection, link);
-	lockd__driver_disconnect(connection);
-	if (connection->purpose == LOCKD__LOCAL) {
-		endpoint->connection = NULL;
-		endpoint->tried = true;
-		endpoint->refused = connection->phase > LOCKD__CONNECTING && !endpoint->founded;
-		lockd__client_kick(client);
-		return;
+	if (!connection->owes_answer)
+		connection->asked_us = lockd__clock_us();
+	connection->owes_answer = true;
+	if (connection->question_us == 0) {
+		connection->question_us = lockd__clock_us();
+		connection->question_id = id;
 	}
-	if (connection->purpose != LOCKD__OWN) {
-		if (connection->purpose == LOCKD__PROBE)
-			client->probe.connection = NULL;
-		else if (failure != LOCKD__FAILURE_REPLACED)
-			lockd__endpoint_racer_failed(client, endpoint);
-		lockd__client_kick(client);
-		return;
-	}
-
-	if (!connection->silent)
-		lockd__endpoint_failed(client, endpoint, failure, reason);
-	else if (endpoint->silence.connection == connection)
-		endpoint->silence.connection = NULL;
-	lockd__client_requeue(client, NULL, connection);
-	lockd__leader_gone(client, connection, connection->silent ? 0 : endpoint->node);
-	lockd__client_kick(client);
+	request.group = group;
+	request.body_case = CLIENT__REQUEST__BODY_STATUS;
+	request.status = &status;
+	lockd__connection_send(connection, FRAME_REQUEST, id, &request.base);
+	return id;
 }
 
-void lockd__connection_renew(struct lockd__connection *connection) {
-	if (connection->renew_us > 0)
-		return;
-	connection->renew_us = lockd__clock_us() + RENEWAL_FACTOR * lockd__pacing_draw_us(connection->client);
-	lockd__client_kick(connection->client);
+void lockd__connection_note_reply(struct lockd__connection *connection, uint64_t id) {
+	if (id >= connection->question_id)
+		connection->question_us = 0;
+	if (connection->state == LOCKD__ON_PROBATION)
+		lockd__client_kick(connection->client);
 }
 
-struct lockd__connection *lockd__connection_dial(struct lockd_client *client, struct lockd__endpoint *endpoint,
-						 enum lockd__purpose purpose, const struct lockd__endpoint *way,
-						 unsigned first_address) {
-	struct lockd__connection *connection = calloc(1, sizeof *connection);
-
-	if (!connection)
-		return NULL;
-	connection->client = client;
-	connection->endpoint = endpoint;
-	connection->purpose = purpose;
-	memcpy(connection->address, way->address, sizeof way->address);
-	connection->first_address = first_address;
-	connection->toward = way == endpoint ? 0 : endpoint->node;
-	connection->dialled_us = connection->phase_us = lockd__clock_us();
-	connection->greet_by_us = connection->dialled_us + LIMIT_HELLO_MS * 1000;
-	if (!lockd__driver_connect(connection, connection->address)) {
-		free(connection);
-		return NULL;
-	}
-	TAILQ_INSERT_TAIL(&client->connections, connection, link);
-	return connection;
-}
-
-void lockd__connection_attach(struct lockd__connection *connection) {
-	struct lockd__endpoint *endpoint = connection->endpoint;
-
-	assert(!endpoint->connection);
-	endpoint->connection = connection;
-	connection->purpose = LOCKD__OWN;
-	connection->silent = false;
-	memcpy(endpoint->through, connection->address, sizeof endpoint->through);
-	if (!connection->toward)
-		endpoint->through[0] = '\0';
-}
-
-void lockd__connection_free(struct lockd__connection *connection) {
-	assert(connection->dead);
-	free(connection->input.bytes);
-	free(connection->output.bytes);
-	free(connection);
+bool lockd__connection_is_overdue(const struct lockd__connection *connection, int64_t wait_us) {
+	return connection->owes_answer && lockd__clock_us() - connection->asked_us >= wait_us;
 }

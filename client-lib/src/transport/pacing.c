@@ -1,22 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/transport/pacing.h"
-
-#include "client-lib/src/base/clock.h"
-#include "client-lib/src/client.h"
-#include "client-lib/src/transport/proxy.h"
-
-#include <sys/param.h>
+/* Delays that keep thousands of clients from recovering at the same moment (ADR 77).
+ *
+ * The nodes report a *spread*: the time that a node needs for the handshakes of all its clients. The delays are random
+ * multiples of it, so the load on a node does not grow with the number of clients. A small cluster reports 0. Every wait
+ * ends before the deadline of the demand, less the time that a new connection needs (ADR 80). */
+#include "client-lib/src/transport/internal.h"
 
 enum {
 	/* A status request or a refused connection costs at most this fraction of a handshake. */
 	RETRY_DIVISOR = 16,
-	/* Idle clients take this many spreads, so they use little of a node's capacity for handshakes. */
-	IDLE_FACTOR = 25,
 	/* The longest pause before a retry of a client that has no deadline. */
 	RETRY_US_MAX = 750 * 1000,
 	/* A silent connection delays a call or an event by at most this time, however long the client's leases are. */
 	CALL_DELAY_US_MAX = 2500 * 1000,
-	/* A large cluster gets this long for an election. The minimum is about the time that a small one gets. */
+	/* An election gets this long before the client searches, and in a crowd up to the second time. */
 	SEARCH_US_MIN = 500 * 1000,
 	SEARCH_US_MAX = 1500 * 1000,
 	/* For the name lookup, the handshake's computation and the timers of a new connection. */
@@ -27,135 +24,128 @@ enum {
 	DETOUR_US = 2500 * 1000,
 	/* An established attempt gets this long, and the spread, before a racer follows it without need. */
 	ESTABLISHED_US = 2000 * 1000,
-	/* The least pause between racers. It grows to an eighth of the race's duration, within the second bound. */
+	/* The bounds of the least pause between racers. */
 	RACE_US_MIN = 150 * 1000,
 	RACE_US_MAX = 1000 * 1000,
+	/* After this many racers in an outage, the pause is long unless a deadline is near. */
+	OUTAGE_RACERS = 32,
+	OUTAGE_RACE_US = 4000 * 1000,
 	/* Below this spread, a node can do the handshakes of all its clients within a default lease. */
 	SPREAD_US_AFFORDABLE = 6000 * 1000,
 	/* One gateway makes two handshakes for each node's tunnel, and one even if the node is down. A tunnel that is not
 	 * needed follows those that are, within this many spreads. A short command opens only one. */
 	TUNNEL_US = 1000 * 1000,
 	TUNNEL_FACTOR = 8,
-	/* A tunnel is greeted after four round trips, so at most two racers make their handshakes at a time. */
-	TUNNEL_RACE_ROUND_TRIPS = 2,
 	PERCENT = 100,
 };
 
-static int64_t draw_us(struct lockd_client *client, int64_t max_us) {
-	return max_us > 0 ? lockd__client_jitter_us(client, max_us) : 0;
+/* A hidden deadline counts as `hidden_us`. */
+static int64_t find_deadline_us(const struct lockd__transport *transport, int64_t hidden_us) {
+	return MIN(transport->demand.deadline_us, transport->demand.has_hidden_deadline ? hidden_us : LOCKD__NEVER);
 }
 
-int64_t lockd__pacing_draw_us(struct lockd_client *client) {
-	return draw_us(client, client->spread_us);
-}
-
-int64_t lockd__pacing_draw_unneeded_us(struct lockd_client *client) {
-	if (!client->uses_tunnels)
-		return lockd__pacing_draw_us(client);
-	return TUNNEL_US + client->spread_us + draw_us(client, TUNNEL_US + TUNNEL_FACTOR * client->spread_us);
-}
-
-/* A deadline that the library cannot see counts as leaving only the time to connect. */
-static int64_t find_deadline_us(struct lockd_client *client) {
-	return lockd__client_deadline_us(client, lockd__clock_us() + CONNECT_US);
+static const struct lockd__path *find_front(struct lockd__transport *transport, const struct lockd__path *path) {
+	return path->kind == LOCKD__PATH_TUNNEL ? lockd__route_choose_gateway(transport, path->node) : path;
 }
 
 /* Returns the time from a dial until the leader's first reply. */
-static int64_t connect_us(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	const bool may_need_proxy = endpoint->through[0] || lockd__proxy_is_balancer(client, endpoint);
+static int64_t connect_us(struct lockd__transport *transport, const struct lockd__path *front, bool is_proxied) {
+	const bool is_detour = is_proxied || lockd__path_is_shared(transport, front);
 
-	return CONNECT_US + CONNECT_ROUND_TRIPS * endpoint->round_trip_us + (may_need_proxy ? DETOUR_US : 0);
+	return CONNECT_US + CONNECT_ROUND_TRIPS * front->round_trip_us + (is_detour ? DETOUR_US : 0);
 }
 
-/* Each pause takes at most half of the time that remains, so a client that has time adds no load to a busy node, and one
- * that has none tries several paths. A deadline that the library cannot see allows LOCKD__REACH_US. */
-int64_t lockd__pacing_race_us(struct lockd_client *client, const struct lockd__endpoint *endpoint,
-			      const struct lockd__endpoint *way, bool established) {
-	const struct lockd__race *race = &endpoint->race;
-	const int64_t ready_us = race->last_us + CONNECT_US + CONNECT_ROUND_TRIPS * way->round_trip_us;
-	const int64_t left_us = lockd__client_deadline_us(client, ready_us + 2 * LOCKD__REACH_US) - ready_us;
-	/* A SYN without an answer is no sign of load, and neither its repetition nor the first detour waits for a crowd. */
-	const bool is_unreachable = !established && endpoint->connection && (race->n_started == 0 || way == endpoint);
-	const bool is_balanced = lockd__proxy_is_balancer(client, way);
-	const int64_t spread_us = is_unreachable ? 0 : client->spread_us;
-	const int64_t patience_us = (established ? ESTABLISHED_US : LOCKD__REACH_US) + spread_us;
-	int64_t least_us = MAX(RACE_US_MIN, (race->last_us - race->began_us) / 8);
+int64_t lockd__pacing_draw_delay_us(struct lockd__transport *transport, const struct lockd__path *path) {
+	const int64_t spread_us = transport->spread_us;
 
-	/* A crowd delays neither the first racer nor the second one through a load balancer, which may pick a dead node.
-	 * But after an outage, thousands of clients are near their deadlines, and a proxy would triple their handshakes. */
-	if (race->n_started >= (is_balanced ? 2 : 1))
-		least_us = MAX(least_us, spread_us / RETRY_DIVISOR);
-	if (!is_balanced && way != endpoint && endpoint->silence.connection && endpoint->silence.wait_percent > 0 &&
-	    client->spread_us > SPREAD_US_AFFORDABLE)
-		least_us = MAX(least_us, client->spread_us / RETRY_DIVISOR);
-	if (client->uses_tunnels && established && race->n_started >= 1)
-		least_us = MAX(least_us, TUNNEL_RACE_ROUND_TRIPS * (endpoint->reached ? endpoint : way)->round_trip_us);
-	return race->last_us + MAX(MIN(least_us, RACE_US_MAX), MIN(patience_us, left_us / 2));
+	if (path->kind != LOCKD__PATH_TUNNEL)
+		return lockd__client_jitter_us(transport->client, spread_us);
+	return TUNNEL_US + spread_us + lockd__client_jitter_us(transport->client, TUNNEL_US + TUNNEL_FACTOR * spread_us);
 }
 
-int64_t lockd__pacing_retry_us(struct lockd_client *client, const struct lockd__endpoint *dialled) {
-	int64_t deadline_us, left_us;
+int64_t lockd__pacing_retry_us(struct lockd__transport *transport, const struct lockd__path *path) {
+	const int64_t now_us = lockd__clock_us(), deadline_us = find_deadline_us(transport, now_us + CONNECT_US);
+	const int64_t needed_us = path ? connect_us(transport, find_front(transport, path), false) : 0;
+	const int64_t max_us = deadline_us == LOCKD__NEVER ? RETRY_US_MAX : (deadline_us - now_us - needed_us) / 4;
 
-	if (client->spread_us == 0)
-		return 0;
-	deadline_us = find_deadline_us(client);
-	left_us = deadline_us - lockd__clock_us() - (dialled ? connect_us(client, dialled) : 0);
-	return draw_us(client, MIN(client->spread_us / RETRY_DIVISOR,
-				   deadline_us == LOCKD__NEVER ? RETRY_US_MAX : left_us / 4));
+	return lockd__client_jitter_us(transport->client, MIN(transport->spread_us / RETRY_DIVISOR, max_us));
 }
 
-int64_t lockd__pacing_search_us(struct lockd_client *client, int64_t lost_us) {
-	int64_t left_us;
+int64_t lockd__pacing_search_us(struct lockd__transport *transport, int64_t lost_us) {
+	const int64_t left_us = find_deadline_us(transport, lockd__clock_us() + CONNECT_US) -
+				connect_us(transport, transport->paths, false) - lost_us;
 
-	if (client->spread_us == 0)
-		return LOCKD__NEVER;
-	left_us = find_deadline_us(client) - connect_us(client, &client->endpoints[0]) - lost_us;
-	return lost_us + MAX(SEARCH_US_MIN, MIN(SEARCH_US_MAX, left_us));
+	return lost_us + MAX(SEARCH_US_MIN, transport->spread_us == 0 ? 0 : MIN(SEARCH_US_MAX, left_us));
 }
 
-unsigned lockd__pacing_draw_outage_percent(struct lockd_client *client) {
-	return client->spread_us == 0 ? 0 : PERCENT - (unsigned)draw_us(client, PERCENT / 5);
+/* ---- Outages ---------------------------------------------------------------------------------------------------- */
+
+/* If another connection works, only this path is at fault, and the search for a proxy needs all the time that is left. */
+unsigned lockd__pacing_draw_wait_percent(const struct lockd__connection *silent) {
+	LOCKD__EACH_CONNECTION (other, silent->transport)
+		if (other != silent && other->heard_us >= silent->asked_us)
+			return 0;
+	return PERCENT - (unsigned)lockd__client_jitter_us(silent->client, PERCENT / 5);
 }
 
 /* The network is probably down, and the connections will recover with TCP's next retransmission. The pauses between
  * retransmissions double, so the client waits as long as it can. All clients may need a new connection instead, as
  * after a firewall's restart, so it leaves time to queue for the handshake if that can suffice at all. */
-static int64_t outage_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	const int64_t deadline_us = find_deadline_us(client), left_us = deadline_us - endpoint->silence.since_us;
-	const int64_t queue_us = client->spread_us < MAX(left_us, SPREAD_US_AFFORDABLE) ? client->spread_us / 2 : 0;
-	int64_t max_us =
-		client->requests > 0 || deadline_us == LOCKD__NEVER ? CALL_DELAY_US_MAX : LIMIT_SILENCE_MS * 1000;
+static int64_t find_wait_us(struct lockd__transport *transport, const struct lockd__connection *silent) {
+	const int64_t deadline_us = find_deadline_us(transport, lockd__clock_us() + CONNECT_US);
+	const int64_t left_us = deadline_us - silent->silent_us, spread_us = transport->spread_us;
+	const int64_t queue_us = spread_us < MAX(left_us, SPREAD_US_AFFORDABLE) ? spread_us / 2 : 0;
+	const int64_t max_us = transport->demand.has_calls || deadline_us == LOCKD__NEVER ? CALL_DELAY_US_MAX
+											  : LIMIT_SILENCE_MS * 1000;
+	const int64_t spare_us = left_us - connect_us(transport, silent->front, silent->toward) - queue_us;
 
-	max_us = MIN(MIN(max_us, client->spread_us), left_us - connect_us(client, endpoint) - queue_us);
-	return max_us / PERCENT * endpoint->silence.wait_percent;
+	return MIN(MIN(max_us, spread_us), spare_us) / PERCENT * silent->wait_percent;
 }
 
-bool lockd__pacing_is_idle(const struct lockd_client *client) {
-	return client->requests == 0 && client->handle.callers == 0 && RB_EMPTY(&client->sessions) &&
-	       TAILQ_EMPTY(&client->observations) && TAILQ_EMPTY(&client->watches) &&
-	       client->leases.held_until_us <= lockd__clock_us();
-}
+int64_t lockd__pacing_wait_end_us(struct lockd__transport *transport, uint32_t node, const struct lockd__path *front) {
+	int64_t end_us = 0;
 
-/* Otherwise the connection only prepares for the next change of the leader. */
-static bool is_needed(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.searching ||
-		    (group->leader.expected != 0 && group->leader.expected == endpoint->node))
-			return true;
-	return endpoint->pinned > 0 || !lockd__endpoint_is_any_greeted(client);
-}
+	LOCKD__EACH_CONNECTION (connection, transport) {
+		if (connection->state == LOCKD__SILENT && (connection->node->id == node || connection->front == front)) {
+			const int64_t its_end_us = connection->silent_us + find_wait_us(transport, connection);
 
-int64_t lockd__pacing_dial_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	int64_t due_us = endpoint->dial_us;
-
-	if (endpoint->silence.connection && endpoint->silence.wait_percent > 0) {
-		const int64_t end_us = endpoint->silence.since_us + outage_us(client, endpoint);
-
-		due_us = MAX(due_us, end_us);
+			end_us = end_us == 0 ? its_end_us : MIN(end_us, its_end_us);
+		}
 	}
-	if (endpoint->spread_us == 0)
-		return due_us;
-	if (lockd__pacing_is_idle(client))
-		return due_us + IDLE_FACTOR * endpoint->spread_us;
-	return is_needed(client, endpoint) ? due_us : due_us + endpoint->spread_us;
+	return end_us;
+}
+
+/* ---- Races ------------------------------------------------------------------------------------------------------ */
+
+/* Each pause takes at most half of the time that remains, so a client that has time adds no load to a busy node, and one
+ * that has none tries several paths. A hidden deadline allows LOCKD__REACH_US. */
+int64_t lockd__pacing_race_us(struct lockd__transport *transport, const struct lockd__node *node,
+			      const struct lockd__path *path, const struct lockd__attempts *attempts) {
+	const struct lockd__race *race = node ? &node->race : &transport->race;
+	const struct lockd__path *front = find_front(transport, path);
+	const int64_t ready_us = race->last_us + CONNECT_US + CONNECT_ROUND_TRIPS * front->round_trip_us;
+	const bool is_outage = race->n_started >= OUTAGE_RACERS && !transport->demand.has_lease_at_stake &&
+			       !lockd__nodes_any_serves(transport);
+	const int64_t reach_us = is_outage ? OUTAGE_RACE_US : LOCKD__REACH_US;
+	const int64_t left_us = find_deadline_us(transport, ready_us + 2 * reach_us) - ready_us;
+	const bool is_shared = lockd__path_is_shared(transport, front), is_own = !node || path->node == node->id;
+	const bool is_connected = node && node->connection;
+	/* A SYN without an answer is no sign of load, and neither its repetition nor the first detour waits for a crowd. */
+	const bool is_unreachable =
+		!attempts->is_established && (attempts->own || is_connected) && (race->n_started == 0 || is_own);
+	const int64_t spread_us = is_unreachable ? 0 : transport->spread_us;
+	const int64_t patience_us = (attempts->is_established ? ESTABLISHED_US : reach_us) + spread_us;
+	int64_t least_us = RACE_US_MIN;
+
+	/* A crowd delays neither the first racer nor the second one on a shared path, which may pick a dead node. */
+	if (race->n_started >= (is_shared ? 2 : 1))
+		least_us = MAX(least_us, spread_us / RETRY_DIVISOR);
+	/* But after an outage, thousands of clients are near their deadlines, and a proxy would triple their handshakes. */
+	if (!is_shared && !is_own && transport->spread_us > SPREAD_US_AFFORDABLE && !node->is_suspect &&
+	    lockd__pacing_wait_end_us(transport, node->id, NULL) != 0)
+		least_us = MAX(least_us, transport->spread_us / RETRY_DIVISOR);
+	/* An attempt that is on time is greeted first: after TCP, TLS, a tunnel's upgrade and the HELLO. */
+	if (attempts->is_established || is_connected)
+		least_us = MAX(least_us, (front->kind == LOCKD__PATH_GATEWAY ? 4 : 3) * front->round_trip_us);
+	return race->last_us + MAX(MIN(least_us, RACE_US_MAX), MIN(patience_us, left_us / 2));
 }

@@ -1,241 +1,193 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/transport/race.h"
-
-#include "client-lib/src/base/clock.h"
-#include "client-lib/src/client.h"
-#include "client-lib/src/transport/pacing.h"
-#include "client-lib/src/transport/proxy.h"
-
-#include <assert.h>
-#include <string.h>
-#include <sys/param.h>
+/* Starts further attempts, the *racers*, for a node that the client needs, or for any node while none answers (ADR 82).
+ * The race for a node lasts until its connection is in use and no longer on probation. */
+#include "client-lib/src/transport/internal.h"
 
 enum {
-	/* For one endpoint. This bounds the handshakes that a client adds to the queue of an overloaded node. */
+	/* For one race. This bounds the handshakes that a client adds to the queue of an overloaded node. */
 	RACERS_MAX = 4,
-	/* A new racer costs no more than TCP's first repetition of a SYN, and does not back off. */
-	CONNECT_US = 1000 * 1000,
+	/* After this time and the spread, a further racer replaces the newest one. The others keep their places. */
+	REPLACE_US = 1000 * 1000,
 	/* On a lossy link, late replies keep a connection from counting as silent. */
 	LATE_US = 1000 * 1000,
 };
 
-struct racers {
-	unsigned n;
-	bool established; /* one of them, or the endpoint's own attempt, may be in a node's queue of handshakes */
-	struct lockd__connection *newest;
-};
+static struct lockd__attempts find_attempts(struct lockd__transport *transport, const struct lockd__node *node,
+					    const struct lockd__race *race) {
+	struct lockd__attempts attempts = {};
 
-static struct racers find_racers(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	struct racers racers = {0};
-	struct lockd__connection *connection;
-
-	TAILQ_FOREACH (connection, &client->connections, link) {
-		if (connection->endpoint != endpoint || connection->silent)
+	LOCKD__EACH_CONNECTION (attempt, transport) {
+		if (attempt->race == race) {
+			attempts.newest = attempt;
+			attempts.n_racers++;
+		} else if (!attempt->race && attempt->state == LOCKD__DIALLING &&
+			   (node ? attempt->path->node == node->id : attempt->path->kind != LOCKD__PATH_LOCAL)) {
+			attempts.own = attempt;
+		} else {
 			continue;
-		/* Nothing has followed the greeting of a connection that owes an answer, so it is in no queue. */
-		racers.established |=
-			connection->phase > LOCKD__CONNECTING && !lockd__connection_owes_answer(connection);
-		if (connection->purpose == LOCKD__RACER) {
-			racers.n++;
-			racers.newest = connection;
 		}
+		attempts.is_established |= attempt->phase > LOCKD__CONNECTING;
 	}
-	return racers;
+	return attempts;
 }
 
-/* A slow link that is busy with a large reply is left only for the sake of a lease. */
-static bool is_late(const struct lockd_client *client, const struct lockd__connection *connection) {
-	const int64_t now_us = lockd__clock_us();
+/* Whether an attempt at one of the node's own addresses deserves some time before the first proxy is asked. A node that
+ * was reachable and now refuses has probably crashed, and the others name it until the election ends. */
+static bool has_promising_path(struct lockd__transport *transport, const struct lockd__node *node) {
+	const bool has_failed = node->race.n_failed > 0;
 
-	return now_us - connection->question_us >= LATE_US && connection->heard_us > connection->question_us &&
-	       (!TAILQ_EMPTY(&client->keepalives) || client->leases.held_until_us > now_us);
-}
-
-/* A late keep-alive outweighs a request that cannot be repeated: that call fails, but the holders keep their locks. */
-static bool may_replace(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	const struct lockd__keepalive *keepalive;
-
-	TAILQ_FOREACH (keepalive, &client->keepalives, link)
-		if (keepalive->connection == endpoint->connection && lockd__clock_us() - keepalive->sent_us >= LATE_US)
+	LOCKD__EACH_PATH (path, transport)
+		if (path->node == node->id && path->kind != LOCKD__PATH_HIDDEN &&
+		    (path->is_reached ? !has_failed || node->n_pinned == 0
+				      : !has_failed && path->failure != LOCKD__FAILURE_SLOW))
 			return true;
-	return lockd__endpoint_is_replaceable(endpoint);
+	return false;
 }
 
-/* A gateway renews its leases with ordinary requests. */
-static bool awaits_replies(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	const bool holds_leases = client->leases.held_until_us > lockd__clock_us();
-
-	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.node == endpoint->node &&
-		    (group->leader.doubted || (holds_leases && (group->sent > 0 || !RB_EMPTY(&group->waiting)))))
-			return may_replace(client, endpoint);
-	return !TAILQ_EMPTY(&client->keepalives);
+static uint64_t bit_of(const struct lockd__transport *transport, const struct lockd__path *path) {
+	return UINT64_C(1) << (path - transport->paths);
 }
 
-/* A lossy link passes some replies, so the status reply alone does not end a race against a direct connection. */
-static bool is_unproven(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	if (endpoint->race.began_us == 0)
-		return endpoint->connection->question_us > 0 && is_late(client, endpoint->connection);
-	return endpoint->connection->question_us > 0 || (!endpoint->through[0] && awaits_replies(client, endpoint));
-}
-
-static bool is_wanted(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	if (!endpoint->used || endpoint->refused || (endpoint->full && !endpoint->connection) ||
-	    endpoint->through[0] == '/')
+/* Whether a pause would gain nothing: no racer is in progress, and for a leader, each path gets its first turn at once. */
+static bool is_hopeless(struct lockd__transport *transport, const struct lockd__node *node,
+			const struct lockd__path *path, const struct lockd__attempts *attempts) {
+	if (!node || node->connection || attempts->n_racers > 0)
 		return false;
-	if (endpoint->greeted)
-		return lockd__endpoint_is_leader(client, endpoint) && is_unproven(client, endpoint);
-	if (lockd__endpoint_is_covered(client, endpoint))
-		return false;
-	return lockd__proxy_is_needed(client, endpoint) ||
-	       ((endpoint->reached || !endpoint->learned) && !lockd__endpoint_is_any_greeted(client) &&
-		!lockd__pacing_is_idle(client));
+	if (node->race.n_started == 0)
+		return !has_promising_path(transport, node);
+	return lockd__node_is_in(transport, node, transport->demand.needed) && !node->race.is_repeating &&
+	       !(node->race.tried & bit_of(transport, path));
 }
 
-/* Whether nothing that is in progress can succeed, so that a pause before the next racer would gain nothing. */
-static bool is_hopeless(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	if (endpoint->race.n_started > 0)
-		return !endpoint->greeted && lockd__proxy_has_untried_follower(client, endpoint);
-	return endpoint->timed_out || (!endpoint->connection && (!endpoint->reached || endpoint->pinned > 0));
+/* A shared path would lead to the node only by chance, so the racer names it. */
+static void start_racer(struct lockd__transport *transport, struct lockd__node *node, struct lockd__race *race,
+			struct lockd__path *path) {
+	const bool is_direct = !node || (path->node == node->id && !lockd__path_is_shared(transport, path));
+	const bool is_new_round = race->tried & bit_of(transport, path);
+
+	race->last_us = lockd__clock_us();
+	race->n_started++;
+	race->is_repeating |= is_new_round;
+	race->tried = (is_new_round ? 0 : race->tried) | bit_of(transport, path);
+	if (node)
+		node->raced_us = race->last_us;
+	lockd__connection_dial(transport, path, is_direct ? 0 : node->id, race);
+	lockd__client_kick(transport->client);
 }
 
-static void start_racer(struct lockd_client *client, struct lockd__endpoint *endpoint,
-			const struct lockd__endpoint *way, int64_t now_us) {
-	struct lockd__race *race = &endpoint->race;
-
-	race->last_us = now_us;
-	lockd__proxy_note_tried(client, endpoint, way);
-	(void)lockd__connection_dial(client, endpoint, LOCKD__RACER, way, way->rotation + race->n_started++);
+/* The path's error then names the cause at the node's own address. */
+static void end_pinned_requests(struct lockd__transport *transport, struct lockd__node *node,
+				struct lockd__connection *own) {
+	if (own && own->phase == LOCKD__CONNECTING && node->race.n_started > 0 &&
+	    lockd__clock_us() - own->phase_us >= LOCKD__REACH_US)
+		lockd__attempt_expire(own);
+	else if (!own && (node->race.n_failed > 0 || !has_promising_path(transport, node)))
+		lockd__on_node_unreachable(transport->client, node);
 }
 
-static int64_t tick(struct lockd_client *client, struct lockd__endpoint *endpoint, int64_t now_us) {
-	struct lockd__race *race = &endpoint->race;
-	const struct lockd__endpoint *way;
-	struct racers racers;
-	int64_t due_us;
+static int64_t run(struct lockd__transport *transport, struct lockd__node *node, struct lockd__race *race,
+		   int64_t now_us) {
+	const struct lockd__attempts attempts = find_attempts(transport, node, race);
+	struct lockd__path *path = lockd__route_choose(transport, node);
+	int64_t due_us = LOCKD__NEVER;
 
-	/* The endpoint's own attempt goes first, so a race never shortens the waits of pacing.h. */
-	if (race->began_us == 0 && endpoint->connection) {
-		race->began_us = now_us;
-		race->last_us = MAX(endpoint->connection->dialled_us, endpoint->connection->heard_us);
-	}
-	if (race->began_us == 0 || !(way = lockd__proxy_next(client, endpoint)))
-		return LOCKD__NEVER;
-	racers = find_racers(client, endpoint);
-	due_us = racers.n == 0 && is_hopeless(client, endpoint)
-			 ? now_us
-			 : lockd__pacing_race_us(client, endpoint, way, racers.established);
-	/* The older racers stay, because they keep their places if the node is merely busy. */
-	if (racers.n == RACERS_MAX)
-		due_us = MAX(due_us, race->last_us + CONNECT_US + client->spread_us);
+	assert(race->is_on);
+	if (path && is_hopeless(transport, node, path, &attempts))
+		due_us = node->raced_us + LOCKD__BACKOFF_US_MIN;
+	else if (node && node->n_pinned > 0 && !node->connection && attempts.n_racers == 0)
+		end_pinned_requests(transport, node, attempts.own);
+	if (path && due_us == LOCKD__NEVER)
+		due_us = lockd__pacing_race_us(transport, node, path, &attempts);
+	if (attempts.n_racers == RACERS_MAX)
+		due_us = MAX(due_us, race->last_us + (attempts.is_established ? REPLACE_US + transport->spread_us
+									      : LOCKD__REACH_US));
 	if (due_us > now_us)
 		return due_us;
-	if (racers.n == RACERS_MAX)
-		lockd__connection_fail_as(racers.newest, LOCKD__FAILURE_REPLACED, "replaced");
-	start_racer(client, endpoint, way, now_us);
-	lockd__client_kick(client);
+	if (attempts.n_racers == RACERS_MAX)
+		lockd__connection_fail_as(attempts.newest, LOCKD__FAILURE_REPLACED, "");
+	start_racer(transport, node, race, path);
 	return LOCKD__NEVER;
 }
 
-static int64_t find_end_us(const struct lockd__connection *racer) {
-	return racer->phase == LOCKD__CONNECTING ? racer->phase_us + CONNECT_US : racer->greet_by_us;
+/* A slow link that is busy with a large reply is left only for the sake of a lease. A lossy link passes some replies, so
+ * the status reply alone does not end the probation of a direct connection. */
+static void review_probation(struct lockd__transport *transport, struct lockd__node *node, int64_t now_us) {
+	const struct lockd__demand *demand = &transport->demand;
+	struct lockd__connection *connection = node->connection;
+	const bool is_needed = lockd__node_is_in(transport, node, demand->needed);
+	const bool is_asked = connection->question_us > 0;
+
+	if (connection->state == LOCKD__IN_USE) {
+		if (is_needed && demand->has_lease_at_stake && is_asked && now_us - connection->question_us >= LATE_US &&
+		    connection->heard_us > connection->question_us)
+			connection->state = LOCKD__ON_PROBATION;
+	} else if (!is_needed ||
+		   (!is_asked && (connection->toward || !lockd__node_is_in(transport, node, demand->overdue)))) {
+		connection->state = LOCKD__IN_USE;
+		node->is_suspect &= connection->toward || is_asked;
+	}
 }
 
-int64_t lockd__race_tick(struct lockd_client *client, int64_t now_us) {
-	struct lockd__connection *connection, *next;
-	int64_t next_us = LOCKD__NEVER, due_us;
+/* The only connected node may be cut off from the majority, and then cannot name the leader. */
+static bool is_wanted(struct lockd__transport *transport, const struct lockd__node *node) {
+	if (node->connection)
+		return node->connection->state == LOCKD__ON_PROBATION;
+	return node->n_pinned > 0 || lockd__node_is_in(transport, node, transport->demand.needed) ||
+	       (node->id != 0 && transport->demand.is_searching && lockd__nodes_any_connected(transport) &&
+		!lockd__node_is_reached(transport, node->id));
+}
 
-	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		if (e->race.began_us == 0 && (!e->used || (e->greeted && e->connection->question_us == 0)))
-			continue;
-		if (is_wanted(client, e)) {
-			due_us = tick(client, e, now_us);
-			next_us = MIN(next_us, due_us);
-			continue;
-		}
-		e->race = (struct lockd__race){0};
-		if (e->greeted && !e->through[0] && e->connection->question_us == 0)
-			e->suspect = false;
+/* Any node that is away may be needed as a proxy for a leader. */
+static void begin(struct lockd__transport *transport, struct lockd__node *node, int64_t now_us) {
+	const struct lockd__connection *own = find_attempts(transport, node, &node->race).own;
+
+	node->race.is_on = true;
+	node->race.last_us = node->connection ? node->connection->heard_us : own ? own->dialled_us : now_us;
+	if (node->path && node->path->kind == LOCKD__PATH_TUNNEL)
+		node->race.tried = bit_of(transport, node->path);
+	lockd__paths_hurry(transport, lockd__node_is_in(transport, node, transport->demand.needed) ? 0 : node->id);
+}
+
+static int64_t tick_node(struct lockd__transport *transport, struct lockd__node *node, int64_t now_us) {
+	if (node->connection)
+		review_probation(transport, node, now_us);
+	if (!is_wanted(transport, node)) {
+		node->race = (struct lockd__race){};
+		return LOCKD__NEVER;
 	}
-	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next) {
-		if (connection->purpose != LOCKD__RACER)
-			continue;
-		if (connection->endpoint->race.began_us == 0) {
-			lockd__connection_fail_as(connection, LOCKD__FAILURE_REPLACED, "the race has ended");
-		} else if (find_end_us(connection) <= now_us) {
-			/* This can close a second connection, so the next tick continues. */
-			lockd__connection_fail(connection, "no answer");
-			return now_us;
-		} else {
-			next_us = MIN(next_us, find_end_us(connection));
-		}
+	if (!node->race.is_on) {
+		const int64_t due_us = lockd__pacing_wait_end_us(transport, node->id, NULL);
+
+		if (due_us > now_us)
+			return due_us;
+		begin(transport, node, now_us);
+	}
+	return run(transport, node, &node->race, now_us);
+}
+
+/* This race runs only beside another attempt, so it never shortens a back-off. */
+static int64_t tick_any(struct lockd__transport *transport, int64_t now_us) {
+	struct lockd__race *race = &transport->race;
+	const struct lockd__connection *own = NULL;
+
+	if (!transport->demand.is_idle && !lockd__nodes_any_serves(transport))
+		own = find_attempts(transport, NULL, race).own;
+	if (!own) {
+		*race = (struct lockd__race){};
+		return LOCKD__NEVER;
+	}
+	if (!race->is_on)
+		*race = (struct lockd__race){.is_on = true, .last_us = own->dialled_us};
+	return run(transport, NULL, race, now_us);
+}
+
+int64_t lockd__races_tick(struct lockd__transport *transport, int64_t now_us) {
+	int64_t next_us = tick_any(transport, now_us);
+
+	LOCKD__EACH_NODE (node, transport) {
+		const int64_t due_us = tick_node(transport, node, now_us);
+
+		next_us = MIN(next_us, due_us);
 	}
 	return next_us;
-}
-
-/* A load balancer can lead any endpoint to the link that has gone silent. */
-bool lockd__race_needs_proof(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	return endpoint->race.began_us > 0 && endpoint->greeted && lockd__endpoint_is_leader(client, endpoint) &&
-	       (endpoint->suspect || lockd__proxy_is_balancer(client, endpoint));
-}
-
-/* A greeted connection that owes an answer loses against a racer that has completed a later round trip. A direct one also
- * loses against any proxy, or a distant client would close the working path each time that both are dialled together. */
-static bool has_won(const struct lockd__connection *racer, const Client__HelloReply *reply) {
-	const struct lockd__endpoint *endpoint = racer->endpoint;
-	int64_t question_us;
-	bool is_failing;
-
-	if (!is_wanted(racer->client, endpoint) || endpoint->race.began_us == 0)
-		return false;
-	if (racer->toward ? reply->node != endpoint->node : strcmp(racer->address, endpoint->address) != 0)
-		return false;
-	if (!endpoint->greeted)
-		return true;
-	question_us = endpoint->connection->question_us;
-	/* A request that cannot be repeated keeps its connection, unless that is about to count as silent anyway. */
-	is_failing = question_us > endpoint->connection->heard_us && lockd__clock_us() - question_us >= LOCKD__REACH_US;
-	return (is_failing || may_replace(racer->client, endpoint)) &&
-	       ((question_us > 0 && question_us <= racer->phase_us) || (racer->toward && !endpoint->through[0]));
-}
-
-void lockd__race_answered(struct lockd__connection *racer, const Client__HelloReply *reply) {
-	struct lockd__endpoint *endpoint = racer->endpoint;
-
-	assert(racer->purpose == LOCKD__RACER);
-	if (reply->status != LOCKD_OK || !has_won(racer, reply)) {
-		lockd__connection_fail(racer, "another path is used");
-		return;
-	}
-	endpoint->suspect = endpoint->suspect || (endpoint->greeted && !endpoint->through[0]);
-	lockd__endpoint_adopt(racer, reply);
-}
-
-void lockd__race_hand_over(struct lockd_client *client, const struct lockd__endpoint *from,
-			   struct lockd__endpoint *to) {
-	struct lockd__connection *racer;
-
-	assert(from != to);
-	if (!to || to->greeted)
-		return;
-	if (to->race.began_us == 0) {
-		to->race = from->race;
-		lockd__proxy_note_untried(client, to,
-					  from); /* it was tried as the node's own address, not as a proxy */
-	}
-	TAILQ_FOREACH (racer, &client->connections, link)
-		if (racer->endpoint == from && racer->purpose == LOCKD__RACER && racer->toward == to->node &&
-		    find_racers(client, to).n < RACERS_MAX)
-			racer->endpoint = to;
-}
-
-bool lockd__race_may_succeed(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	return is_wanted(client, endpoint) && endpoint->race.began_us > 0 &&
-	       (find_racers(client, endpoint).n > 0 ||
-		(is_hopeless(client, endpoint) && lockd__proxy_next(client, endpoint)));
-}
-
-void lockd__race_end_if_unwanted(const struct lockd_client *client, struct lockd__endpoint *endpoint) {
-	if (!is_wanted(client, endpoint))
-		endpoint->race = (struct lockd__race){0};
 }

@@ -352,10 +352,10 @@ void process_open(struct process *process) {
 	for (uint32_t node = 1; node <= process->sim->plan.nodes && !process->behind_balancer; node++)
 		n += (size_t)snprintf(endpoints + n, sizeof endpoints - n, "%sn%u:7000", n ? "," : "", node);
 	running = process;
-	status = lockd__client_new(endpoints, "owner", "host", process->id, &process->client);
+	status = lockd__client_new(process->uses_tunnels ? SOCKET_GATEWAY : endpoints, "owner", "host", process->id,
+				   &process->client);
 	assert(status == LOCKD_OK);
 	process->client->driver = (struct lockd__driver *)process;
-	process->client->uses_tunnels = process->uses_tunnels;
 	process->io_at = NEVER;
 	process_wake_io(process, process->sim->now);
 	process_start_thread(process, run_callbacks, process);

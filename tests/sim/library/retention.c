@@ -74,7 +74,7 @@ void retention_check(const struct process *process) {
 	struct program *program = process->sim->library->programs[process->id - 1];
 
 	if (process->client && process->sim->now >= process->sim->disturbances.until)
-		program->calm_spread_us = (sim_usec)process->client->spread_us;
+		program->calm_spread_us = (sim_usec)process->client->transport.spread_us;
 	for (uint32_t i = 0; i < program->n_sessions && process->sim->plan.covered && !program->exiting; i++)
 		if (program->sessions[i] && program->sessions[i]->handle && !program->sessions[i]->disturbed)
 			check_session(program->sessions[i]);

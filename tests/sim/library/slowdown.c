@@ -65,10 +65,14 @@ void slowdown_silence_follower(struct program *program) {
 	enum { POLLS = 3 };
 	struct process *process = &program->process;
 	struct lockd_client *client = process->client;
-	const struct lockd__endpoint *follower = lockd__endpoint_for_read(&client->groups[0], 0, false);
+	const struct lockd__node *follower = NULL;
 	int64_t connected_us;
 
-	if (!follower || lockd__leader_concerns(client, follower->connection))
+	LOCKD__EACH_NODE (node, &client->transport)
+		if (node->connection && !node->has_left &&
+		    !(client->transport.demand.needed & lockd__node_bit(&client->transport, node)))
+			follower = node;
+	if (!follower)
 		return;
 	connected_us = follower->connection->phase_us;
 	socket_silence(follower->connection->socket);
@@ -78,7 +82,7 @@ void slowdown_silence_follower(struct program *program) {
 
 		if (polls > POLLS) {
 			verdict_fail(VERDICT_LIVENESS, "P12 connection-stays-silent",
-				     "p%u keeps a silent connection to n%u after %d polls", process->id, follower->node,
+				     "p%u keeps a silent connection to n%u after %d polls", process->id, follower->id,
 				     polls);
 			return;
 		}
@@ -88,13 +92,13 @@ void slowdown_silence_follower(struct program *program) {
 }
 
 const char *slowdown_look(const struct program *program) {
-	const struct lockd_client *client = program->process.client;
+	struct lockd_client *client = program->process.client;
 
 	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
 		if (group->leader.node != 0 && group->prompt_max != UINT_MAX)
 			return "a client's window stays limited";
-	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
-		if (e->used && e->greeted && e->through[0] && !program->process.behind_balancer)
+	LOCKD__EACH_NODE (node, &client->transport)
+		if (node->connection && node->connection->toward && !program->process.behind_balancer)
 			return "a client's connection stays proxied";
 	return NULL;
 }

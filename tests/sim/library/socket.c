@@ -54,12 +54,14 @@ static void drop_all(struct lockd__socket *socket) {
 bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
 	struct process *process = (struct process *)connection->client->driver;
 	struct lockd__socket *socket = memory_new(sizeof *socket);
+	const char *entry = connection->path->kind == LOCKD__PATH_TUNNEL ? connection->path->address : address;
+	const bool is_balancer = strcmp(entry, SOCKET_BALANCER) == 0 || strcmp(entry, SOCKET_GATEWAY) == 0;
 
 	*socket = (struct lockd__socket){
 		.next = process->sockets,
 		.process = process,
 		.connection = connection,
-		.node = strcmp(address, SOCKET_BALANCER) == 0 ? 0 : (uint32_t)(address[1] - '0'),
+		.node = is_balancer ? 0 : (uint32_t)(entry[1] - '0'),
 		.connect_at = process->sim->now + round_trip(process),
 		.reset_at = NEVER,
 		.syn_retry = SYN_RETRY_US,
@@ -77,7 +79,7 @@ static void trace_request(const struct lockd__socket *socket, const struct frame
 		protobuf_c_message_descriptor_get_field(&client__request__descriptor, request->body_case);
 
 	TRACE("p%u > n%u %s id=%" PRIu64 " g%u session=%" PRIx64 " seq=%" PRIu64 " floor=%" PRIu64 "%s",
-	      socket->process->id, socket->connection->endpoint ? socket->connection->endpoint->node : 0, body->name,
+	      socket->process->id, socket->connection->node ? socket->connection->node->id : 0, body->name,
 	      frame->id, request->session ? request->session->group : request->group,
 	      request->session ? request->session->opened : 0, request->sequence, request->floor,
 	      request->park ? " park" : "");
@@ -283,17 +285,16 @@ void socket_closed(struct process *process, node_connection id) {
 /* Input that the library accepts must come from a node's only connection in use, or two orders of events would mix. */
 static void receive_first(struct lockd__socket *socket, size_t n) {
 	const struct lockd__connection *connection = socket->connection;
-	bool was_silent = connection->silent;
+	bool was_silent = connection->state == LOCKD__SILENT;
 
 	lockd__connection_received(socket->connection, socket->input, n);
 	if (!was_silent || connection->dead)
 		return;
 	socket->process->sim->totals.library_silences_ended++;
-	if (connection->silent || connection->endpoint->connection != connection ||
-	    lockd__endpoint_is_covered(connection->client, connection->endpoint))
+	if (connection->state == LOCKD__SILENT || connection->node->connection != connection)
 		verdict_fail(VERDICT_SAFETY, "P12 superseded-connection-used",
 			     "p%u takes input from a silent connection to n%u that it has replaced",
-			     socket->process->id, connection->endpoint->node);
+			     socket->process->id, connection->node->id);
 }
 
 /* Input arrives in two pieces, which can split a frame anywhere. */
@@ -405,7 +406,7 @@ static bool attach(struct lockd__socket *socket, uint32_t node) {
 	struct sim *sim = socket->process->sim;
 	enum network_failure_kind failure = network_failure_of(sim, node);
 
-	TRACE("p%u connects to n%u for n%u", socket->process->id, node, socket->connection->endpoint->node);
+	TRACE("p%u connects to n%u for n%u", socket->process->id, node, socket->connection->toward);
 	if (failure == NETWORK_POWER_OFF || failure == NETWORK_TCP_ONLY) {
 		drop_all(socket);
 		return true;

@@ -11,6 +11,7 @@ struct lockd__socket;
 /* The address of a TCP load balancer, which accepts each connection itself and forwards it to a random member. It
  * skips a member that refuses connections, and ejects one that is silent only after some seconds. */
 #define SOCKET_BALANCER "balancer:7000"
+#define SOCKET_GATEWAY "https://gateway"
 
 /* For the driver, with the client's mutex held. sockets_tick() connects and frees sockets, and returns when to call it
  * again. */

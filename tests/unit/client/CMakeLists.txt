@@ -18,7 +18,7 @@ unit_test(client-connector driver/test_connector.c harness/fake.c ../net/fake_re
   ${CMAKE_DL_LIBS})
 target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
-foreach(noun url response gateway_choice)
+foreach(noun url response)
   unit_test(client-${noun} test_${noun}.c LIBS lockd-parts)
 endforeach()
 unit_test(client-bearer_token test_bearer_token.c harness/single_thread.c
@@ -28,7 +28,7 @@ target_compile_definitions(test-client-bearer_token PRIVATE _GNU_SOURCE
 
 # The core alone, with simulated time.
 foreach(noun follower_links leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice race reply_dispatch
-    rejection request_order resumption run_async silence slowdown subsession timeout)
+    rejection request_order resumption run_async silence slowdown subsession timeout tunnels)
   unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c harness/single_thread.c LIBS lockd-core api)
   target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
 endforeach()

@@ -17,23 +17,23 @@ enum lockd_status lockd__gateways_new(struct lockd_client *client, const char *t
 	const char *proxy = read_variable("https_proxy", "HTTPS_PROXY"),
 		   *direct = read_variable("no_proxy", "NO_PROXY");
 	struct lockd__gateways *gateways;
-	size_t n = 0;
+	bool has_url = false;
 
 	*ret = NULL;
-	for (; client->endpoints[n].used; n++)
-		client->uses_tunnels |= lockd__endpoint_is_url(client->endpoints[n].address);
-	if (!client->uses_tunnels)
+	LOCKD__EACH_PATH (path, &client->transport)
+		has_url |= path->kind == LOCKD__PATH_GATEWAY;
+	if (!has_url)
 		return LOCKD_OK;
-	gateways = calloc(1, sizeof *gateways + n * sizeof *gateways->all);
+	gateways = calloc(1, sizeof *gateways + client->transport.n_paths * sizeof *gateways->all);
 	if (!gateways || !lockd__bearer_token_init(&gateways->token, token_file)) {
 		lockd__gateways_free(gateways);
 		return LOCKD_NO_MEMORY;
 	}
 	lockd__https_proxy_parse(proxy, &gateways->proxy);
-	for (; gateways->n < n; gateways->n++) {
-		struct lockd__url *url = &gateways->all[gateways->n].url;
+	for (size_t i = 0; i < client->transport.n_paths; i++) {
+		struct lockd__url *url = &gateways->all[i].url;
 
-		if (!lockd__url_parse(client->endpoints[gateways->n].address, url)) {
+		if (!lockd__url_parse(client->transport.paths[i].address, url)) {
 			lockd__gateways_free(gateways);
 			return LOCKD_MISUSE;
 		}

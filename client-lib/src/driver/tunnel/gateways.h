@@ -18,14 +18,11 @@ struct lockd__gateways {
 	bool has_worked;         /* a tunnel has opened */
 	int64_t rejected_us;     /* from then on, a refusal counts for lockd_is_rejected() */
 	struct lockd__https_proxy proxy;
-	LIST_HEAD(, lockd__tunnel) tunnels;
 	uint8_t frame[WEBSOCKET_HEADER_BYTES_MAX + LOCKD__TUNNEL_MESSAGE_BYTES_MAX];
-	size_t n, preferred;
 	struct lockd__gateway {
 		struct lockd__url url;
 		unsigned refused_token; /* the number of the token that it has refused last; 0: none */
-		int64_t draining_until_us;
-	} all[];
+	} all[]; /* in the order of the paths */
 };
 
 /* Stores NULL if the client's endpoints are not URLs. `token_file` may be NULL. Returns OK, MISUSE or NO_MEMORY. */

@@ -12,64 +12,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-enum {
-	/* A gateway that has closed a tunnel because it stops is avoided for this long, or until another one fails. */
-	DRAIN_US = 20 * 1000 * 1000,
-	/* A client that has had a tunnel outlasts refusals for this long, because its token may be replaced late. */
-	REFUSALS_US = 60 * 1000 * 1000,
-};
-
-/* ---- Choosing a path -------------------------------------------------------------------------------------------- */
-
-/* In a rolling restart, all gateways can have drained recently. The one that began first is then likely to be back. */
-static bool is_draining(const struct lockd__gateways *gateways, const struct lockd__gateway *gateway) {
-	for (size_t i = 0; i < gateways->n; i++)
-		if (gateways->all[i].draining_until_us < gateway->draining_until_us)
-			return gateway->draining_until_us > lockd__clock_us();
-	return false;
-}
-
-/* Counts the signs that the gateway does not serve this endpoint: silent tunnels, and attempts without an answer. */
-static unsigned count_doubts(const struct lockd__gateways *gateways, const struct lockd__gateway *gateway,
-			     const struct lockd__endpoint *endpoint) {
-	const struct lockd__tunnel *tunnel;
-	unsigned n = is_draining(gateways, gateway);
-
-	LIST_FOREACH (tunnel, &gateways->tunnels, link)
-		if (tunnel->gateway == gateway && tunnel->connection->endpoint == endpoint)
-			n += tunnel->stage < LOCKD__TUNNEL_ANSWERED || tunnel->connection->silent ||
-			     lockd__connection_owes_answer(tunnel->connection);
-	return n;
-}
-
-static struct lockd__gateway *choose_gateway(struct lockd__gateways *gateways,
-					     const struct lockd__connection *connection) {
-	struct lockd__gateway *best = &gateways->all[gateways->preferred], *end = gateways->all + gateways->n;
-
-	for (struct lockd__gateway *gateway = gateways->all; gateway < end; gateway++)
-		if (strcmp(gateway->url.text, connection->address) == 0)
-			best = gateway;
-	for (size_t i = 0; i < gateways->n; i++) {
-		struct lockd__gateway *gateway = &gateways->all[(gateways->preferred + i) % gateways->n];
-
-		if (count_doubts(gateways, gateway, connection->endpoint) <
-		    count_doubts(gateways, best, connection->endpoint))
-			best = gateway;
-	}
-	return best;
-}
-
-static uint32_t find_node(const struct lockd__connection *connection) {
-	const struct lockd__endpoint *endpoints = connection->client->endpoints;
-
-	if (lockd__endpoint_is_url(connection->address))
-		return 0;
-	for (const struct lockd__endpoint *e = endpoints; connection->toward && e < endpoints + LOCKD__ENDPOINTS_MAX;
-	     e++)
-		if (e->used && e != connection->endpoint && strcmp(e->address, connection->address) == 0)
-			return e->node;
-	return connection->endpoint->node;
-}
+/* A client that has had a tunnel outlasts refusals for this long, because its token may be replaced late. */
+enum { REFUSALS_US = 60 * 1000 * 1000 };
 
 struct lockd__tunnel *lockd__tunnel_new(struct lockd__gateways *gateways, struct lockd__connection *connection) {
 	struct lockd__tunnel *tunnel = calloc(1, sizeof *tunnel);
@@ -80,31 +24,17 @@ struct lockd__tunnel *lockd__tunnel_new(struct lockd__gateways *gateways, struct
 	}
 	tunnel->connection = connection;
 	tunnel->gateways = gateways;
-	tunnel->gateway = choose_gateway(gateways, connection);
-	tunnel->node = find_node(connection);
+	tunnel->gateway = &gateways->all[connection->front - connection->transport->paths];
+	tunnel->node = connection->path->node;
 	tunnel->stage = tunnel->gateway->url.uses_proxy ? LOCKD__TUNNEL_PROXY : LOCKD__TUNNEL_TLS;
-	LIST_INSERT_HEAD(&gateways->tunnels, tunnel, link);
 	return tunnel;
 }
 
 void lockd__tunnel_free(struct lockd__tunnel *tunnel) {
 	if (!tunnel)
 		return;
-	LIST_REMOVE(tunnel, link);
 	free(tunnel->response);
 	free(tunnel);
-}
-
-void lockd__tunnel_end(const struct lockd__tunnel *tunnel) {
-	struct lockd__gateways *gateways = tunnel->gateways;
-
-	if (tunnel->stage == LOCKD__TUNNEL_ANSWERED)
-		return;
-	if (tunnel->gateway == &gateways->all[gateways->preferred])
-		gateways->preferred = (gateways->preferred + 1) % gateways->n;
-	for (size_t i = 0; i < gateways->n; i++)
-		if (&gateways->all[i] != tunnel->gateway)
-			gateways->all[i].draining_until_us = 0;
 }
 
 const char *lockd__tunnel_address(const struct lockd__tunnel *tunnel) {
@@ -130,7 +60,6 @@ __attribute__((format(printf, 3, 4))) static void fail(struct lockd__tunnel *tun
  * refusing it for REFUSALS_US with no other response in between. */
 static void take_refusal(struct lockd__tunnel *tunnel) {
 	struct lockd__gateways *gateways = tunnel->gateways;
-	struct lockd__connection *connection = tunnel->connection;
 	const int status = tunnel->response->status;
 	const bool is_gateway = lockd__response_is_from_gateway(tunnel->response),
 		   is_denial = status == 401 || status == 403;
@@ -144,8 +73,6 @@ static void take_refusal(struct lockd__tunnel *tunnel) {
 	/* A gateway answers 503 if the token is not valid yet, or if it has no keys of the issuer. */
 	if (tunnel->token && (is_denial || (is_gateway && status == 503)))
 		tunnel->gateway->refused_token = tunnel->token;
-	if (status == 429 && connection->purpose == LOCKD__OWN && (tunnel->node == 0 || gateways->n == 1))
-		connection->endpoint->full = true;
 	if (gateways->has_worked)
 		gateways->rejected_us =
 			is_lasting ? MIN(gateways->rejected_us, lockd__clock_us() + REFUSALS_US) : LOCKD__NEVER;
@@ -225,8 +152,6 @@ static void take_close(struct lockd__tunnel *tunnel, const struct websocket_piec
 
 	(void)snprintf(reason, sizeof reason, "%.*s", n, piece->bytes + 2);
 	lockd__text_make_printable(reason);
-	if (code == WEBSOCKET_GOING_AWAY)
-		tunnel->gateway->draining_until_us = lockd__clock_us() + DRAIN_US;
 	if (code == WEBSOCKET_REFUSED)
 		tunnel->gateway->refused_token = tunnel->token;
 	if (code == WEBSOCKET_REFUSED && tunnel->token > tunnel->gateways->reported_end) {
@@ -240,9 +165,6 @@ static void take_close(struct lockd__tunnel *tunnel, const struct websocket_piec
 /* Only the node's bytes show that the node is alive, so the core learns nothing of the other messages. */
 static void take_piece(struct lockd__tunnel *tunnel, const struct websocket_piece *piece) {
 	if (piece->opcode == WEBSOCKET_BINARY && piece->n > 0) {
-		if (tunnel->stage == LOCKD__TUNNEL_OPEN)
-			tunnel->gateways->preferred = (size_t)(tunnel->gateway - tunnel->gateways->all);
-		tunnel->stage = LOCKD__TUNNEL_ANSWERED;
 		lockd__connection_received(tunnel->connection, piece->bytes, piece->n);
 	} else if (piece->opcode == WEBSOCKET_TEXT) {
 		take_verdict(tunnel, piece);

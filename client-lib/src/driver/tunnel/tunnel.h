@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One connection to a node through a WebSocket of lockd-web (ADR 85). To the core, a URL is a load balancer. An address
- * that the core has learned is dialled at a gateway too, as the number of its node. The socket does the I/O and TLS.
- * All functions require the client's mutex. */
+/* One connection to a node through a WebSocket of lockd-web (ADR 85). The transport has chosen the gateway and
+ * the node. The socket does the I/O and TLS. All functions require the client's mutex. */
 #ifndef CLIENT_LIB_DRIVER_TUNNEL_TUNNEL_H
 #define CLIENT_LIB_DRIVER_TUNNEL_TUNNEL_H
 
@@ -13,11 +12,9 @@ enum lockd__tunnel_stage {
 	LOCKD__TUNNEL_TLS,       /* sends the request after the handshake */
 	LOCKD__TUNNEL_REQUESTED, /* waits for status 101 */
 	LOCKD__TUNNEL_OPEN,
-	LOCKD__TUNNEL_ANSWERED, /* the node has sent something */
 };
 
 struct lockd__tunnel {
-	LIST_ENTRY(lockd__tunnel) link;
 	struct lockd__connection *connection;
 	struct lockd__gateways *gateways;
 	struct lockd__gateway *gateway;
@@ -37,12 +34,10 @@ struct lockd__tunnel {
 	char verdict[256];
 };
 
-/* Chooses the gateway and the node for the connection's address. Returns NULL if out of memory. */
+/* Returns NULL if out of memory. */
 struct lockd__tunnel *lockd__tunnel_new(struct lockd__gateways *gateways, struct lockd__connection *connection);
 /* NULL is ignored. */
 void lockd__tunnel_free(struct lockd__tunnel *tunnel);
-/* Call it when the connection fails or is closed. */
-void lockd__tunnel_end(const struct lockd__tunnel *tunnel);
 
 /* Returns the address of the proxy or the gateway. It is empty if the proxy's variable is malformed. */
 const char *lockd__tunnel_address(const struct lockd__tunnel *tunnel);

@@ -2,7 +2,7 @@
 #include "client-lib/src/driver/tunnel/url.h"
 
 #include "api/websocket.h"
-#include "client-lib/src/transport/endpoint.h"
+#include "client-lib/src/transport/address.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -19,7 +19,7 @@ static bool parse_authority(const char *text, size_t n, const char *port, char r
 	if (n == 0 || n >= LOCKD__ADDRESS_BYTES_MAX)
 		return false;
 	(void)snprintf(whole, sizeof whole, "%.*s%s", (int)n, text, colon && text[n - 1] != ']' ? "" : port);
-	return lockd__endpoint_parse(whole, strlen(whole), ret) == 0;
+	return lockd__address_parse(whole, strlen(whole), ret) == 0;
 }
 
 bool lockd__url_parse(const char *text, struct lockd__url *ret) {

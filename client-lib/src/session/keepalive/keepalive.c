@@ -112,7 +112,7 @@ static void call(struct lockd_client *client, struct lockd__connection *leader, 
 	keepalive = malloc(sizeof *keepalive + roll->n * sizeof keepalive->places[0]);
 	roll->due_us = now_us + REFUSED_US;
 	if (!keepalive) {
-		client->pauses.no_memory_us = now_us;
+		client->transport.no_memory_us = now_us;
 		return;
 	}
 	keepalive->roll = roll;
@@ -239,10 +239,10 @@ bool lockd__keepalive_answered(struct lockd_client *client, struct lockd__connec
 	if (!keepalive || keepalive->connection != connection)
 		return false;
 	group = group_of(client, keepalive->roll);
-	if (lockd__clock_us() - keepalive->sent_us < connection->endpoint->round_trip_us)
-		connection->endpoint->round_trip_us = lockd__clock_us() - keepalive->sent_us;
+	if (lockd__clock_us() - keepalive->sent_us < connection->front->round_trip_us)
+		connection->front->round_trip_us = lockd__clock_us() - keepalive->sent_us;
 	if (reply->status == LOCKD_OK && reply->n_keep_alives == keepalive->n)
-		renew(keepalive, reply, connection->endpoint->drift_ppm);
+		renew(keepalive, reply, connection->node->drift_ppm);
 	else if (reply->status != LOCKD_NOT_LEADER && reply->status != LOCKD_LEADER_CHANGED)
 		call_again(client, keepalive->roll);
 	forget(client, keepalive);

@@ -121,7 +121,7 @@ static void expect_failure(const struct fake *fake, const struct certificate *ow
 	if (!strstr(error, why))
 		fail_msg("expected \"%s\" in: %s", why, error);
 	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
-	assert_int_equal(client->endpoints[0].failure, kind);
+	assert_int_equal(client->transport.paths[0].failure, kind);
 	lockd__client_leave(client);
 	lockd_close(client);
 }

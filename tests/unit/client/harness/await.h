@@ -20,7 +20,7 @@ static inline bool has_tried_all_endpoints(struct lockd_client *client) {
 	bool tried;
 
 	lockd__driver_lock(client);
-	tried = lockd__endpoint_all_tried(client);
+	tried = lockd__paths_are_tried(&client->transport);
 	lockd__driver_unlock(client);
 	return tried;
 }

@@ -153,14 +153,13 @@ static void say_hello_reply(struct fake *fake, struct connection *connection, ui
 	uint8_t incarnation[16];
 
 	memset(incarnation, manner->cluster, sizeof incarnation);
-	reply.status = connection->toward && manner->refuses_to_pass ? LOCKD_UNREACHABLE : manner->hello_status;
+	reply.status = connection->toward && !manner->passes ? LOCKD_UNREACHABLE : manner->hello_status;
 	reply.protocol = manner->protocol ? manner->protocol : 1;
 	reply.protocol_min = reply.protocol_max = reply.protocol;
 	if (manner->cluster)
 		reply.incarnation = (ProtobufCBinaryData){.len = 16, .data = incarnation};
 	reply.node = connection->toward ? connection->toward : manner->node;
 	reply.process = manner->process + connection->toward;
-	reply.passes = manner->passes;
 	reply.group = 1;
 	reply.leader = manner->leader;
 	reply.term = manner->too_old ? 0 : term_of(manner);

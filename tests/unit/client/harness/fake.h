@@ -41,7 +41,6 @@ struct fake_manner {
 	bool mute;             /* not even HELLO */
 	bool closes;           /* whatever comes */
 	bool passes;           /* connections on to other nodes, whom it plays then … */
-	bool refuses_to_pass;  /* … unless it cannot reach them, either */
 };
 
 /* A request that was handed over. */

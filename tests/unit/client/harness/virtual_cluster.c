@@ -23,6 +23,8 @@ struct lockd__socket {
 	int64_t asked_us; /* since when the client has waited for its next step or reply; 0: it does not */
 	int64_t stall_us; /* the retransmissions that delay this step or reply */
 	bool silenced;
+	const enum virtual_state *gateway; /* NULL: none */
+	unsigned round_trips;              /* of the handshake so far */
 };
 
 static const char *const addresses[VIRTUAL_NODES] = {"node1:7600", "node2:7600", "node3:7600"};
@@ -217,10 +219,17 @@ static bool passes_state(const struct lockd__socket *sock, enum virtual_state st
 static bool is_silent(const struct lockd__socket *sock) {
 	bool proxied = sock->node != 0 && sock->node != sock->backend;
 
-	return sock->silenced || sock->backend == 0 || virtual_cluster.unreachable[sock->backend] ||
+	if (sock->gateway && (*sock->gateway == VIRTUAL_VANISHED || sock->silenced))
+		return true;
+	if (sock->gateway && (*sock->gateway == VIRTUAL_STOPPED || sock->connection->phase == LOCKD__CONNECTING))
+		return false;
+	if (sock->gateway && sock->connection->phase == LOCKD__HANDSHAKING)
+		return *sock->gateway == VIRTUAL_FROZEN;
+	return (sock->gateway && *sock->gateway != VIRTUAL_UP) || sock->silenced || sock->backend == 0 ||
+	       virtual_cluster.unreachable[sock->backend] ||
 	       (virtual_cluster.greets_only[sock->backend] && sock->node != 0) ||
 	       ((passes_state(sock, VIRTUAL_FROZEN) || virtual_cluster.connects_only[sock->backend]) &&
-		sock->connection->phase == LOCKD__CONNECTED) ||
+		sock->connection->phase > LOCKD__CONNECTING) ||
 	       passes_state(sock, VIRTUAL_VANISHED) || (proxied && passes_state(sock, VIRTUAL_ISOLATED));
 }
 
@@ -245,6 +254,14 @@ static bool is_in_transit(struct lockd__socket *sock) {
 	return false;
 }
 
+static void continue_handshake(struct lockd__socket *sock) {
+	virtual_cluster.handshakes += sock->round_trips == 1;
+	if (sock->round_trips++ == virtual_cluster.handshake_round_trips)
+		lockd__connection_advance(sock->connection, LOCKD__CONNECTED);
+	else if (sock->connection->phase == LOCKD__CONNECTING)
+		lockd__connection_advance(sock->connection, LOCKD__HANDSHAKING);
+}
+
 static void serve(struct lockd__socket *sock) {
 	struct lockd__connection *connection = sock->connection;
 	bool idle = virtual_cluster.idle_ms > 0 && now_us - sock->used_us > (int64_t)virtual_cluster.idle_ms * 1000;
@@ -257,12 +274,16 @@ static void serve(struct lockd__socket *sock) {
 		lockd__connection_advance(connection, LOCKD__CONNECTING);
 	if (connection->phase == LOCKD__CREATED || is_silent(sock) || is_in_transit(sock))
 		return;
-	if (idle || passes_state(sock, VIRTUAL_STOPPED))
+	if (sock->gateway && *sock->gateway == VIRTUAL_STOPPED)
 		lockd__connection_fail(connection, "closed");
+	else if (sock->gateway && connection->phase < LOCKD__CONNECTED)
+		continue_handshake(sock);
+	else if (idle || passes_state(sock, VIRTUAL_STOPPED))
+		lockd__connection_fail_as(connection, sock->gateway ? LOCKD__FAILURE_BEYOND : LOCKD__FAILURE_OTHER, "closed");
 	else if (virtual_cluster.tls_failures[sock->backend] != LOCKD__FAILURE_OTHER)
 		lockd__connection_fail_as(connection, virtual_cluster.tls_failures[sock->backend], "TLS failed");
-	else if (connection->phase == LOCKD__CONNECTING)
-		lockd__connection_advance(connection, LOCKD__CONNECTED);
+	else if (connection->phase < LOCKD__CONNECTED)
+		continue_handshake(sock);
 	if (n == 0)
 		return;
 
@@ -337,12 +358,19 @@ struct lockd_client *virtual_begin_all(unsigned seed) {
 	return client;
 }
 
+struct lockd_client *virtual_begin_tunnels(unsigned seed, unsigned n) {
+	struct lockd_client *client = begin(n == 1 ? "https://0" : "https://0,https://1", seed);
+
+	virtual_cluster.handshake_round_trips = 2;
+	return client;
+}
+
 void virtual_run(struct lockd_client *client, int ms) {
 	struct lockd__socket *sock;
 
 	LIST_FOREACH (sock, &sockets, link)
 		if (!sock->connection->dead && sock->node && !is_silent(sock) && !passes_state(sock, VIRTUAL_STOPPED) &&
-		    virtual_cluster.loss_percent[sock->backend] == 0)
+		    virtual_cluster.loss_percent[sock->backend] == 0 && !(sock->gateway && *sock->gateway != VIRTUAL_UP))
 			send_hello_reply(sock);
 	for (int64_t end_us = now_us + (int64_t)ms * 1000; now_us < end_us;)
 		step(client);
@@ -375,8 +403,8 @@ void virtual_silence(uint32_t node) {
 }
 
 void virtual_cut(struct lockd_client *client) {
-	while (!TAILQ_EMPTY(&client->connections))
-		lockd__connection_fail(TAILQ_FIRST(&client->connections), "closed");
+	while (!TAILQ_EMPTY(&client->transport.connections))
+		lockd__connection_fail(TAILQ_FIRST(&client->transport.connections), "closed");
 }
 
 /* ---- The driver ------------------------------------------------------------------------------------------------- */
@@ -400,6 +428,17 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 	if (!sock)
 		return false;
 	*sock = (struct lockd__socket){.connection = connection, .used_us = now_us};
+	virtual_cluster.attempts++;
+	if (lockd__address_is_url(address)) {
+		const int gateway = address[strlen("https://")] - '0';
+		const uint32_t leader = virtual_cluster.leaders[0];
+
+		sock->gateway = &virtual_cluster.gateways[gateway];
+		virtual_cluster.gateway_dials[gateway]++;
+		sock->backend = connection->path->node;
+		if (sock->backend == 0)
+			sock->backend = leader && !virtual_cluster.ejected[leader] ? leader : leader % VIRTUAL_NODES + 1;
+	}
 	if (strcmp(address, VIRTUAL_BALANCER) == 0) {
 		virtual_cluster.dials++;
 		do

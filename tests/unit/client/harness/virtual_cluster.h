@@ -13,7 +13,7 @@
 
 #define VIRTUAL_BALANCER "balancer:7600"
 
-enum { VIRTUAL_NODES = 3, VIRTUAL_GROUPS_MAX = 3 };
+enum { VIRTUAL_NODES = 3, VIRTUAL_GROUPS_MAX = 3, VIRTUAL_GATEWAYS = 2 };
 
 enum virtual_state {
 	VIRTUAL_UP,
@@ -49,6 +49,11 @@ struct virtual_cluster {
 	enum lockd_status renewal;                    /* the result of each keep-alive */
 	enum lockd_status open_status;                /* the result of each Open request */
 	unsigned redirects;                           /* NOT_LEADER replies so far */
+	enum virtual_state gateways[VIRTUAL_GATEWAYS]; /* ISOLATED: it opens tunnels, but reaches no node */
+	unsigned gateway_dials[VIRTUAL_GATEWAYS];     /* so far */
+	unsigned attempts;                            /* at any address so far */
+	unsigned handshake_round_trips;               /* between TCP's handshake and the HELLO */
+	unsigned handshakes;                          /* first round trips of these so far */
 	uint32_t spread_ms;                           /* that every node reports */
 	/* By node ID: how the TLS handshake fails. It succeeds with LOCKD__FAILURE_OTHER. */
 	enum lockd__failure tls_failures[VIRTUAL_NODES + 1];
@@ -70,6 +75,9 @@ struct lockd_client *virtual_begin(unsigned seed);
 struct lockd_client *virtual_begin_direct(unsigned seed);
 /* The same, but the client is given the addresses of all nodes. */
 struct lockd_client *virtual_begin_all(unsigned seed);
+
+/* The client is given the URLs of the first `n` gateways. A gateway prefers the leader, unless that is `ejected`. */
+struct lockd_client *virtual_begin_tunnels(unsigned seed, unsigned n);
 
 /* Applies changes of `virtual_cluster` to the open connections, then lets `ms` pass. */
 void virtual_run(struct lockd_client *client, int ms);

@@ -224,7 +224,7 @@ unsigned fleet_count_connected(uint32_t node, unsigned first, unsigned end) {
 	unsigned n = 0;
 
 	for (unsigned i = first; i < end; i++)
-		n += lockd__endpoint_of_node(fleet.clients[i], node)->greeted;
+		n += lockd__node_find(&fleet.clients[i]->transport, node)->connection != NULL;
 	return n;
 }
 

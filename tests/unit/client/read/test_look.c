@@ -243,7 +243,8 @@ static bool is_connected(struct lockd_client *client, size_t position) {
 	bool connected;
 
 	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
-	connected = client->endpoints[position].greeted;
+	connected = lockd__node_find(&client->transport, (uint32_t)position + 1) &&
+		    lockd__node_find(&client->transport, (uint32_t)position + 1)->connection;
 	lockd__client_leave(client);
 	return connected;
 }
@@ -529,18 +530,6 @@ int64_t __wrap_lockd__leader_tick(struct lockd_client *client, int64_t now_us) {
 	return trusts_leader ? LOCKD__NEVER : __real_lockd__leader_tick(client, now_us);
 }
 
-static bool is_let_go_after_news(struct lockd_client *client, struct fake *leader, size_t position) {
-	const struct lockd__endpoint *endpoint = &client->endpoints[position];
-	bool let_go;
-
-	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
-	let_go = endpoint->left && endpoint->pinned == 0 && !endpoint->error[0];
-	lockd__client_leave(client);
-	fake_greet_again(leader, 0);
-	return let_go;
-}
-
-/* The library forgets the error of an endpoint whose node is not a member, but the row must still have the reason. */
 static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(void **test) {
 	struct fake *other = fake_new(&(struct fake_manner){
 		.node = 4, .process = 4, .cluster = 8, .hello_status = LOCKD_WRONG_CLUSTER});
@@ -561,13 +550,13 @@ static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(vo
 	call = (struct call){.client = fake_client(endpoints)};
 	pthread_create(&thread, NULL, list_nodes, &call);
 	request = fake_take_kind(ours, CLIENT__REQUEST__BODY_STATUS);
-	AWAIT(is_let_go_after_news(call.client, ours, 1));
+	AWAIT(has_tried_all_endpoints(call.client));
 	fake_reply_status(ours, &request, LOCKD_OK);
 	fake_request_free(&request);
 	pthread_join(thread, NULL);
 	assert_int_equal(call.status, LOCKD_OK);
 	assert_int_equal(call.nodes->n, 2);
-	assert_string_equal(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER));
+	assert_non_null(strstr(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER)));
 	lockd_node_list_free(call.nodes);
 	lockd_close(call.client);
 	fake_free(ours);

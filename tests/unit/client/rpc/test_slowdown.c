@@ -195,9 +195,9 @@ static void test_slowdown__a_long_outage_does_not_slow_the_next_reconnection(voi
 	virtual_run(client, 120000);
 	virtual_cluster.states[3] = VIRTUAL_UP;
 	virtual_run(client, 10000);
-	lockd__connection_fail(lockd__endpoint_of_node(client, 3)->connection, "closed");
+	lockd__connection_fail(lockd__node_find(&client->transport, 3)->connection, "closed");
 	virtual_run(client, 50);
-	assert_true(lockd__endpoint_of_node(client, 3)->greeted);
+	assert_true(lockd__node_find(&client->transport, 3)->connection);
 	lockd_close(client);
 }
 
@@ -261,7 +261,7 @@ static void test_slowdown__a_standby_forgets_earlier_outages(void **unused) {
 /* ---- Proxies ---------------------------------------------------------------------------------------------------- */
 
 static bool is_proxied(void) {
-	return lockd__leader_connection(&client->groups[0])->endpoint->through[0];
+	return lockd__leader_connection(&client->groups[0])->toward;
 }
 
 static void begin_proxied(void) {

@@ -218,8 +218,7 @@ static void test_resumption__a_rejected_certificate_ends_the_wait(void **) {
 
 static void test_resumption__a_replaced_cluster_ends_the_wait(void **) {
 	wait_through_outage();
-	scene.client->foreign_us = lockd__clock_us() - (int64_t)LONG_MS * 1000;
-	scene.client->endpoints[0].foreign = true;
+	scene.client->transport.paths[0].failure = LOCKD__FAILURE_FOREIGN;
 	assert_true(lockd_is_replaced(scene.client));
 	assert_int_equal(lockd_session_get_state(scene.session), LOCKD_EXPIRED);
 }

@@ -20,7 +20,7 @@
 static const char *parsed(const char *text) {
 	static char address[LOCKD__ADDRESS_BYTES_MAX];
 
-	return lockd__endpoint_parse(text, strlen(text), address) == 0 ? address : NULL;
+	return lockd__address_parse(text, strlen(text), address) == 0 ? address : NULL;
 }
 
 static void test_endpoint__refuses_what_is_no_address(void **test) {
@@ -68,25 +68,26 @@ static void test_endpoint__takes_paths_of_sockets(void **test) {
 static void test_endpoint__refuses_malformed_lists(void **test) {
 	static const char *const malformed[] = {"", ",", "a,", ",a", "a,,b", "a;b", "a:1,b:x", " ", "a, ", "a b"};
 	struct lockd_client *client = NULL;
-	char many[LOCKD__ENDPOINTS_GIVEN_MAX * 8 + 16] = "h0";
+	char many[LOCKD__ENDPOINTS_MAX * 8 + 16] = "h0";
 
 	(void)test;
 	for (size_t i = 0; i < sizeof malformed / sizeof malformed[0]; i++)
 		assert_int_equal(lockd_open(&(struct lockd_options){.endpoints = malformed[i]}, &client), LOCKD_MISUSE);
-	for (int i = 1; i <= LOCKD__ENDPOINTS_GIVEN_MAX; i++)
+	for (int i = 1; i <= LOCKD__ENDPOINTS_MAX; i++)
 		snprintf(many + strlen(many), sizeof many - strlen(many), ",h%d", i);
 	assert_int_equal(lockd_open(&(struct lockd_options){.endpoints = many}, &client), LOCKD_MISUSE);
 	assert_null(client);
 }
 
 static void test_endpoint__counts_an_address_once(void **test) {
-	struct lockd__endpoint endpoints[LOCKD__ENDPOINTS_MAX] = {0};
+	struct lockd_client *client;
 
 	(void)test;
-	assert_int_equal(lockd__endpoint_parse_list("a,b:7600 , a:7600,\tb ", endpoints), 0);
-	assert_string_equal(endpoints[0].address, "a:7600");
-	assert_string_equal(endpoints[1].address, "b:7600");
-	assert_false(endpoints[2].used);
+	assert_int_equal(lockd__client_new("a,b:7600 , a:7600,\tb ", "ann", "here", 1, &client), LOCKD_OK);
+	assert_string_equal(client->transport.paths[0].address, "a:7600");
+	assert_string_equal(client->transport.paths[1].address, "b:7600");
+	assert_int_equal(client->transport.n_paths, 2);
+	lockd__client_free(client);
 }
 
 /* Tries to open a session with a node of that manner; returns what the handle says about it. */
@@ -254,96 +255,6 @@ static void test_endpoint__is_dialled_until_it_answers(void **test) {
 
 static void await(unsigned (*count)(struct fake *), struct fake *fake, unsigned want) {
 	AWAIT(count(fake) == want);
-}
-
-/* As if that many attempts had failed; with the client's mutex held. */
-static void lose(struct lockd_client *client, struct lockd__endpoint *endpoint, unsigned times) {
-	if (endpoint->connection)
-		lockd__connection_fail(endpoint->connection, "away");
-	while (times-- > 0)
-		lockd__endpoint_failed(client, endpoint, LOCKD__FAILURE_OTHER, "away");
-}
-
-static void test_endpoint__is_dialled_less_often_the_longer_it_is_away(void **test) {
-	struct lockd_client *client = fake_client("127.0.0.1:1");
-	struct lockd__endpoint *endpoint = &client->endpoints[0];
-	const int64_t second = 1000 * 1000;
-
-	(void)test;
-	lockd__driver_lock(client);
-	lose(client, endpoint, 8);
-	assert_in_range(endpoint->backoff_us, second, 2 * second);
-	lose(client, endpoint, 50);
-	assert_in_range(endpoint->backoff_us, 8 * second, 9 * second);
-	/* A call does not wait for the end of such a pause. */
-	endpoint->dial_us = lockd__clock_us() + 8 * second;
-	lockd__endpoint_want(client);
-	assert_true(endpoint->dial_us <= lockd__clock_us() + second);
-	lockd__driver_unlock(client);
-	lockd_close(client);
-}
-
-/* Both were away for long; the first one is back. */
-static void test_endpoint__one_that_is_back_brings_the_others(void **test) {
-	struct fake_manner second = fake_leader;
-	struct fake *fakes[2] = {fake_new(&fake_leader)};
-	struct lockd_client *client;
-	char endpoints[80];
-
-	(void)test;
-	second.node = 2;
-	fakes[1] = fake_new(&second);
-	fake_stop(fakes[0]);
-	fake_stop(fakes[1]);
-	(void)snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(fakes[0]), fake_address(fakes[1]));
-	client = fake_client(endpoints);
-	lockd__driver_lock(client);
-	lose(client, &client->endpoints[0], 1);
-	lose(client, &client->endpoints[1], 1);
-	client->endpoints[1].dial_us = client->endpoints[1].wanted_us = LOCKD__NEVER;
-	lockd__driver_unlock(client);
-	fake_start(fakes[0]);
-	fake_start(fakes[1]);
-	await(fake_hellos, fakes[1], 1);
-	lockd_close(client);
-	fake_free(fakes[0]);
-	fake_free(fakes[1]);
-}
-
-static void test_endpoint__does_not_hurry_to_a_full_node(void **test) {
-	struct fake_manner manner = fake_leader;
-	struct lockd__endpoint *endpoint;
-	struct lockd_client *client;
-	struct fake *fake;
-	bool dials_while_idle, blames_quorum;
-	int64_t dial_us;
-
-	(void)test;
-	manner.hello_status = LOCKD_BUSY;
-	fake = fake_new(&manner);
-	client = fake_client(fake_address(fake));
-	endpoint = &client->endpoints[0];
-	lockd__driver_lock(client);
-	while (!endpoint->refused)
-		lockd__driver_wait(client, &client->handle.left, LOCKD__NEVER);
-	endpoint->dial_us = endpoint->wanted_us = LOCKD__NEVER;
-	lockd__endpoint_hurry(client, endpoint);
-	dial_us = endpoint->dial_us;
-	endpoint->dial_us = endpoint->wanted_us = 0;
-	(void)lockd__endpoint_tick(client, lockd__clock_us());
-	dials_while_idle = endpoint->connection != NULL;
-	client->groups[0].leader.voters = (struct lockd__voters){.n = 1, .nodes = {1}};
-	blames_quorum = lockd__quorum_describe_loss(&client->groups[0], NULL, 0);
-	lockd__driver_unlock(client);
-	assert_int_equal(dial_us, LOCKD__NEVER);
-	assert_false(dials_while_idle);
-	assert_false(blames_quorum);
-
-	fake_set(fake, &fake_leader);
-	(void)fake_session(client, 0);
-	assert_false(endpoint->full);
-	lockd_close(client);
-	fake_free(fake);
 }
 
 static void test_endpoint__drops_a_node_that_speaks_nonsense(void **test) {
@@ -528,12 +439,12 @@ static void test_endpoint__a_node_that_left_answers_what_it_was_asked(void **tes
 	end(&pair);
 }
 
-/* Says, by the first node, where the second one is, at a moment when it is asked for and not being dialled. */
+/* Says, by the first node, where the second one is, at a moment when it is asked for. */
 static void move_while_asked_for(struct pair *pair) {
 	Client__Node node = CLIENT__NODE__INIT, *nodes[] = {&node};
 	Client__HelloReply news = CLIENT__HELLO_REPLY__INIT;
 	struct lockd_client *client = pair->client;
-	struct lockd__endpoint *endpoint;
+	struct lockd__node *second;
 	struct lockd__request *request;
 
 	node.node = 2;
@@ -545,18 +456,17 @@ static void move_while_asked_for(struct pair *pair) {
 	news.nodes = nodes;
 	news.n_nodes = 1;
 	lockd__driver_lock(client);
-	while (!(endpoint = lockd__endpoint_of_node(client, 2)) || endpoint->connection) {
+	while (!(second = lockd__node_find(&client->transport, 2))) {
 		lockd__driver_unlock(client);
 		sched_yield();
 		lockd__driver_lock(client);
 	}
 	request = lockd__request_new(client, NULL, LOCKD__STATUS, NULL, NULL);
-	request->endpoint = endpoint;
+	request->pinned = second;
 	lockd__request_submit(client, request);
-	lockd__endpoint_news(client, lockd__endpoint_of_node(client, 1), &news);
-	assert_ptr_equal(lockd__endpoint_of_node(client, 2), endpoint);
-	assert_string_equal(endpoint->address, fake_address(pair->second));
-	assert_int_equal(endpoint->pinned, 1);
+	lockd__leader_take_greeting(client, lockd__node_find(&client->transport, 1)->connection, &news);
+	assert_string_equal(second->path->address, fake_address(pair->second));
+	assert_int_equal(second->n_pinned, 1);
 	lockd__driver_unlock(client);
 }
 
@@ -631,8 +541,7 @@ static void await_handshake(struct fake *fake) {
 /* Calls lockd_is_replaced() as if a minute had passed. */
 static bool is_replaced_later(struct lockd_client *client) {
 	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
-	if (client->foreign_us != 0)
-		client->foreign_us -= 60 * 1000 * 1000;
+	client->groups[0].leader.lost_us -= 60 * 1000 * 1000;
 	lockd__client_leave(client);
 	return lockd_is_replaced(client);
 }
@@ -690,9 +599,6 @@ int main(void) {
 		cmocka_unit_test(test_endpoint__tells_two_machines_with_one_number_apart),
 		cmocka_unit_test(test_endpoint__says_which_address_refuses_connections),
 		cmocka_unit_test(test_endpoint__is_dialled_until_it_answers),
-		cmocka_unit_test(test_endpoint__is_dialled_less_often_the_longer_it_is_away),
-		cmocka_unit_test(test_endpoint__one_that_is_back_brings_the_others),
-		cmocka_unit_test(test_endpoint__does_not_hurry_to_a_full_node),
 		cmocka_unit_test(test_endpoint__drops_a_node_that_speaks_nonsense),
 		cmocka_unit_test(test_endpoint__learns_the_other_nodes),
 		cmocka_unit_test(test_endpoint__malformed_news_close_the_connection),

@@ -17,20 +17,21 @@
 static enum lockd__failure classify(Client__HelloReply reply) {
 	struct fake *fake = fake_new(&fake_leader);
 	struct lockd_client *client = fake_client(fake_address(fake));
-	struct lockd__endpoint *endpoint = &client->endpoints[0];
+	const struct lockd__path *path = &client->transport.paths[0];
+	const struct lockd__node *node = &client->transport.nodes[0];
 	enum lockd__failure failure;
 
 	lockd_session_close(fake_session(client, 5000), FAKE_PATIENCE_MS);
 	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
-	assert_true(endpoint->greeted);
-	lockd__endpoint_greet(client, endpoint, &reply);
-	assert_false(endpoint->greeted);
-	failure = endpoint->failure;
+	assert_non_null(node->connection);
+	lockd__leader_take_greeting(client, node->connection, &reply);
+	assert_null(node->connection);
+	failure = path->failure;
 	lockd__client_leave(client);
 
 	lockd_session_close(fake_session(client, 5000), FAKE_PATIENCE_MS);
 	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
-	assert_int_equal(endpoint->failure, LOCKD__FAILURE_OTHER);
+	assert_int_equal(path->failure, LOCKD__FAILURE_OTHER);
 	lockd__client_leave(client);
 	lockd_close(client);
 	fake_free(fake);

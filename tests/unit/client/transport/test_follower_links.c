@@ -16,7 +16,7 @@ enum { SEEDS = 12, TIMEOUT_MS = 2000, POLL_MS = 250 };
 static struct lockd_client *client;
 
 static bool is_proxied(uint32_t node) {
-	return lockd__endpoint_of_node(client, node)->through[0];
+	return lockd__node_find(&client->transport, node)->connection->toward;
 }
 
 /* Returns the number of nodes that respond. */
@@ -141,7 +141,7 @@ static void test_follower_links__short_timeouts_keep_a_working_connection(void *
 
 	(void)unused;
 	begin(1);
-	connected_us = lockd__endpoint_of_node(client, 3)->connection->phase_us;
+	connected_us = lockd__node_find(&client->transport, 3)->connection->phase_us;
 	for (int i = 0; i < 10; i++) {
 		virtual_cluster.unreachable[3] = true;
 		for (int k = 0; k < 8; k++)
@@ -149,7 +149,7 @@ static void test_follower_links__short_timeouts_keep_a_working_connection(void *
 		virtual_cluster.unreachable[3] = false;
 		assert_int_equal(read_from(3, 100), LOCKD_OK);
 	}
-	assert_int_equal(lockd__endpoint_of_node(client, 3)->connection->phase_us, connected_us);
+	assert_int_equal(lockd__node_find(&client->transport, 3)->connection->phase_us, connected_us);
 	lockd_close(client);
 }
 

@@ -4,8 +4,6 @@
 #include "tests/unit/client/harness/virtual_cluster.h"
 
 #include "client-lib/src/client.h"
-#include "client-lib/src/transport/proxy.h"
-#include "client-lib/src/transport/race.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -170,44 +168,20 @@ static void test_load_balancer__is_a_proxy_after_an_earlier_failure(void **test)
 	}
 }
 
-/* The balancer was raced as the leader's own address, and has led to a follower. No pause may precede that detour. */
-static void test_load_balancer__is_an_untried_proxy_after_it_has_led_elsewhere(void **test) {
-	struct lockd__endpoint *balancer, *leader = NULL;
-
-	(void)test;
-	seed = 2;
-	begin(DEFAULT_TTL_MS);
-	balancer = &client->endpoints[0];
-	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
-		if (e->used && e->learned && !e->greeted && e->node != balancer->node)
-			leader = e;
-	assert_non_null(leader);
-	client->groups[0].leader.expected = balancer->leaders[0] = leader->node;
-	leader->race = (struct lockd__race){0};
-	lockd__proxy_note_tried(client, balancer, balancer);
-
-	lockd__race_hand_over(client, balancer, leader);
-	assert_true(lockd__proxy_has_untried_follower(client, leader));
-	lockd_close(client);
-}
-
 static void test_load_balancer__settles_after_many_reconnections(void **test) {
 	(void)test;
 	for (seed = 0; seed < SEEDS; seed++) {
-		unsigned endpoints = 0;
-
 		begin(DEFAULT_TTL_MS);
 		for (int i = 0; i < 50; i++) {
 			virtual_cut(client);
 			virtual_run(client, 1000);
 		}
 		run_and_check(DEFAULT_TTL_MS);
-		for (size_t i = 0; i < LOCKD__ENDPOINTS_MAX; i++)
-			endpoints += client->endpoints[i].used;
-		assert_in_range(endpoints, VIRTUAL_NODES, 2 * VIRTUAL_NODES);
+		assert_int_equal(client->transport.n_nodes, VIRTUAL_NODES);
+		assert_in_range(client->transport.n_paths, 1, 1 + VIRTUAL_NODES);
 		virtual_cluster.dials = 0;
 		run_and_check(DEFAULT_TTL_MS);
-		assert_in_range(virtual_cluster.dials, 0, virtual_cluster.advertises_balancer ? 10 : 0);
+		assert_int_equal(virtual_cluster.dials, 0);
 		lockd_close(client);
 	}
 }
@@ -242,7 +216,6 @@ int main(void) {
 		cmocka_unit_test(test_load_balancer__leaves_a_node_that_has_not_joined),
 		cmocka_unit_test(test_load_balancer__reads_from_the_requested_node),
 		cmocka_unit_test(test_load_balancer__is_a_proxy_after_an_earlier_failure),
-		cmocka_unit_test(test_load_balancer__is_an_untried_proxy_after_it_has_led_elsewhere),
 		cmocka_unit_test(test_load_balancer__settles_after_many_reconnections),
 	};
 

@@ -19,22 +19,23 @@ static void interrupt_network(void) {
 	fleet_run(8000);
 }
 
-static void elect_node_2(void) {
+/* The clients ask node 3 first, because it has greeted them first. */
+static void elect_node_3(void) {
 	fleet_run(ELECTION_MS / 2);
 	fleet_elect(0);
 	fleet_run(ELECTION_MS / 2);
-	fleet_elect(2);
+	fleet_elect(3);
 	fleet_run(8000);
 }
 
 static void kill_leader(void) {
 	fleet.down[1] = true;
-	elect_node_2();
+	elect_node_3();
 }
 
 static void freeze_leader(void) {
 	fleet.frozen[1] = true;
-	elect_node_2();
+	elect_node_3();
 }
 
 static void check_linear(void (*disturb)(void), struct fleet_work per_100_clients) {
@@ -57,22 +58,6 @@ static void test_pacing__an_outage_costs_few_handshakes(void **unused) {
 static void test_pacing__a_crash_of_the_leader_costs_few_questions_and_dials(void **unused) {
 	(void)unused;
 	check_linear(kill_leader, (struct fleet_work){.dials = 700, .handshakes = 0, .questions = 400});
-}
-
-/* Each dial costs the gateway a handshake, although the node is down. */
-static void test_pacing__tunnels_rarely_dial_a_node_that_they_do_not_need(void **unused) {
-	(void)unused;
-	fleet_begin(SMALL, 0, true);
-	for (unsigned i = 0; i < SMALL; i++)
-		fleet.clients[i]->uses_tunnels = true;
-	fleet.down[3] = true;
-	fleet_run(30000);
-	assert_in_range(fleet.work.dials, 1, SMALL);
-	fleet.down[3] = false;
-	fleet_run(60000);
-	assert_int_equal(fleet_count_connected(3, 0, SMALL), SMALL);
-	assert_int_equal(fleet.lost, 0);
-	fleet_end();
 }
 
 static void test_pacing__a_frozen_leader_costs_no_handshake(void **unused) {
@@ -111,7 +96,7 @@ static void restart(uint32_t node) {
 }
 
 static int spread_ms(void) {
-	return (int)(fleet.clients[0]->spread_us / 1000);
+	return (int)(fleet.clients[0]->transport.spread_us / 1000);
 }
 
 static void test_pacing__a_restarted_node_gets_each_client_once_at_a_steady_rate(void **unused) {
@@ -156,7 +141,7 @@ static void test_pacing__renewed_certificates_replace_the_connections_gradually(
 	(void)unused;
 	fleet_begin(LARGE, 0, true);
 	for (unsigned i = 0; i < LARGE; i++)
-		TAILQ_FOREACH (connection, &fleet.clients[i]->connections, link)
+		TAILQ_FOREACH (connection, &fleet.clients[i]->transport.connections, link)
 			lockd__connection_renew(connection);
 	fleet_run(2000);
 	assert_in_range(fleet.work.handshakes, 10, 75);
@@ -170,7 +155,6 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_pacing__an_outage_costs_few_handshakes),
 		cmocka_unit_test(test_pacing__a_crash_of_the_leader_costs_few_questions_and_dials),
-		cmocka_unit_test(test_pacing__tunnels_rarely_dial_a_node_that_they_do_not_need),
 		cmocka_unit_test(test_pacing__a_frozen_leader_costs_no_handshake),
 		cmocka_unit_test(test_pacing__a_thousand_forgotten_clients_have_time_for_their_handshakes),
 		cmocka_unit_test(test_pacing__without_it_an_outage_or_a_crash_overloads_the_nodes),

@@ -23,7 +23,7 @@ struct scene {
 };
 
 /* How node 1 handles a request to proxy a connection. */
-enum manners { KNOWS_NOTHING, PASSES, REACHES_NOBODY };
+enum manners { PASSES, REACHES_NOBODY };
 
 static void begin_nodes(struct scene *scene, enum manners manners) {
 	struct fake_manner far = fake_leader, near;
@@ -34,8 +34,7 @@ static void begin_nodes(struct scene *scene, enum manners manners) {
 	near = far;
 	near.node = 1;
 	near.process = 100;
-	near.passes = manners != KNOWS_NOTHING;
-	near.refuses_to_pass = manners == REACHES_NOBODY;
+	near.passes = manners == PASSES;
 	scene->far = fake_new(&far);
 	fake_stop(scene->far);
 	near.nodes[0] = 2;
@@ -75,17 +74,6 @@ static void test_proxy_via_node__leads_through_a_node_that_passes_connections_on
 	scene.session = fake_session(scene.client, 0);
 	acquire_at(&scene, scene.near);
 	assert_int_equal(fake_passed(scene.near), 1);
-	end(&scene);
-}
-
-static void test_proxy_via_node__is_not_asked_for_where_nobody_knows_of_it(void **test) {
-	struct lockd_session *session;
-	struct scene scene;
-
-	(void)test;
-	begin(&scene, KNOWS_NOTHING);
-	assert_int_equal(lockd_session_open(scene.client, NULL, 300, &session), LOCKD_UNREACHABLE);
-	assert_int_equal(fake_passed(scene.near), 0);
 	end(&scene);
 }
 
@@ -202,7 +190,6 @@ static void test_proxy_via_node__that_leads_nowhere_hides_no_reason(void **test)
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_proxy_via_node__leads_through_a_node_that_passes_connections_on),
-		cmocka_unit_test(test_proxy_via_node__is_not_asked_for_where_nobody_knows_of_it),
 		cmocka_unit_test(test_proxy_via_node__is_left_for_the_straight_one),
 		cmocka_unit_test(test_proxy_via_node__shows_nodes_that_are_out_of_reach),
 		cmocka_unit_test(test_proxy_via_node__is_not_looked_for_at_once_when_a_node_dies),

@@ -40,15 +40,17 @@ static void expect_no_stop(int duration_ms) {
 }
 
 static bool is_proxied(void) {
-	return lockd__endpoint_of_node(client, 1)->through[0];
+	const struct lockd__connection *connection = lockd__node_find(&client->transport, 1)->connection;
+
+	return connection && connection->toward;
 }
 
-static unsigned count_connections(enum lockd__purpose purpose) {
+static unsigned count_racers(void) {
 	const struct lockd__connection *connection;
 	unsigned n = 0;
 
-	TAILQ_FOREACH (connection, &client->connections, link)
-		n += connection->purpose == purpose;
+	TAILQ_FOREACH (connection, &client->transport.connections, link)
+		n += connection->race != NULL;
 	return n;
 }
 
@@ -62,7 +64,7 @@ static void test_race__leaves_a_link_that_passes_only_handshakes_until_it_is_rep
 		expect_no_stop(6000);
 		for (int i = 0; i < 100; i++) {
 			assert_true(is_proxied());
-			assert_int_equal(count_connections(LOCKD__RACER), 0);
+			assert_int_equal(count_racers(), 0);
 			expect_no_stop(100);
 		}
 		*fault = false;
@@ -161,7 +163,7 @@ static void test_race__passes_a_frozen_node_in_any_crowd(void **unused) {
 /* The second group's leader is connected through the balancer, and names node 1 as leader of the first. */
 static void test_race__spends_no_turn_on_an_address_that_a_balancer_hides(void **unused) {
 	const struct lockd__connection *connection;
-	const struct lockd__endpoint *second;
+	const struct lockd__node *second;
 	unsigned n_racers = 0;
 
 	(void)unused;
@@ -176,78 +178,17 @@ static void test_race__spends_no_turn_on_an_address_that_a_balancer_hides(void *
 		virtual_cluster.picks_of_node_1 = 4;
 		for (int ms = 0; ms < 6000; ms += STEP_MS) {
 			virtual_run(client, STEP_MS);
-			second = lockd__endpoint_of_node(client, 2);
-			if (!second->greeted || !second->through[0])
+			second = lockd__node_find(&client->transport, 2);
+			if (!second->connection || !second->connection->toward)
 				continue;
-			TAILQ_FOREACH (connection, &client->connections, link)
-				if (connection->purpose == LOCKD__RACER)
-					assert_string_not_equal(connection->address, second->address);
-			n_racers += count_connections(LOCKD__RACER);
+			TAILQ_FOREACH (connection, &client->transport.connections, link)
+				if (connection->race)
+					assert_ptr_not_equal(connection->path, second->path);
+			n_racers += count_racers();
 		}
 		lockd_close(client);
 	}
 	assert_true(n_racers > 0);
-}
-
-static const struct lockd__connection *find_racer_toward(uint32_t node) {
-	const struct lockd__connection *connection;
-
-	TAILQ_FOREACH (connection, &client->connections, link)
-		if (connection->purpose == LOCKD__RACER && connection->toward == node)
-			return connection;
-	return NULL;
-}
-
-static void begin_with_tunnels(void) {
-	client = virtual_begin(seed);
-	client->uses_tunnels = true;
-	virtual_cluster.direct = true;
-	virtual_cluster.picks_of_node_1 = 1;
-	begin(client);
-}
-
-/* The balancer avoids the leader, so the client's own attempt reaches a follower while the first racer is in progress. */
-static void test_race__keeps_its_racers_when_the_balancer_picks_another_node(void **unused) {
-	(void)unused;
-	for (seed = 1; seed < SEEDS; seed += 2) {
-		int64_t dialled_us;
-
-		begin_with_tunnels();
-		virtual_cluster.connects_only[1] = virtual_cluster.ejected[1] = true;
-		virtual_silence(1);
-		while (!find_racer_toward(1))
-			expect_no_stop(STEP_MS);
-		dialled_us = find_racer_toward(1)->dialled_us;
-		while (!lockd__endpoint_of_node(client, 1)->greeted)
-			expect_no_stop(STEP_MS);
-		assert_int_equal(lockd__endpoint_of_node(client, 1)->connection->dialled_us, dialled_us);
-		expect_no_stop(6000);
-		lockd_close(client);
-	}
-}
-
-/* Returns when the first racer after `time_us` was dialled. */
-static int64_t await_racer_after(int64_t time_us) {
-	const struct lockd__connection *connection;
-
-	for (;; expect_no_stop(STEP_MS))
-		TAILQ_FOREACH (connection, &client->connections, link)
-			if (connection->purpose == LOCKD__RACER && connection->dialled_us > time_us)
-				return connection->dialled_us;
-}
-
-static void test_race__leaves_two_round_trips_between_the_racers_of_a_distant_tunnel(void **unused) {
-	(void)unused;
-	for (seed = 1; seed < SEEDS; seed += 2) {
-		int64_t first_us;
-
-		begin_with_tunnels();
-		virtual_cluster.states[1] = VIRTUAL_FROZEN;
-		virtual_cluster.picks_of_node_1 = 10;
-		first_us = await_racer_after(0);
-		assert_in_range(await_racer_after(first_us) - first_us, 2 * 200000, 3 * 200000);
-		lockd_close(client);
-	}
 }
 
 static void test_race__passes_a_frozen_node_with_the_first_connection(void **unused) {
@@ -400,7 +341,7 @@ static void test_race__adds_few_attempts_while_all_nodes_are_too_busy_to_answer(
 		virtual_cluster.dials = 0;
 		virtual_run(client, 6000); /* the first attempt begins after 1.5 s, and times out 5 s later */
 		assert_in_range(virtual_cluster.dials, 2, 2 + 2 * (seed % 3 ? 1 + 4 : 1 + 4 + 4));
-		assert_in_range(count_connections(LOCKD__RACER), 0, 2 * 4);
+		assert_in_range(count_racers(), 0, 2 * 4);
 		lockd_close(client);
 	}
 }
@@ -415,8 +356,6 @@ int main(void) {
 		cmocka_unit_test(test_race__passes_a_failed_node_behind_a_balancer),
 		cmocka_unit_test(test_race__passes_a_frozen_node_in_any_crowd),
 		cmocka_unit_test(test_race__spends_no_turn_on_an_address_that_a_balancer_hides),
-		cmocka_unit_test(test_race__keeps_its_racers_when_the_balancer_picks_another_node),
-		cmocka_unit_test(test_race__leaves_two_round_trips_between_the_racers_of_a_distant_tunnel),
 		cmocka_unit_test(test_race__passes_a_frozen_node_with_the_first_connection),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),

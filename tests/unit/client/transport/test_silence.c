@@ -4,7 +4,7 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/transport/pacing.h"
+#include "client-lib/src/session/demand.h"
 
 #include <lockd/lease.h>
 #include <setjmp.h>
@@ -40,8 +40,8 @@ static unsigned count_silent(void) {
 	const struct lockd__connection *connection;
 	unsigned n = 0;
 
-	TAILQ_FOREACH (connection, &client->connections, link)
-		n += connection->silent;
+	TAILQ_FOREACH (connection, &client->transport.connections, link)
+		n += connection->state == LOCKD__SILENT;
 	return n;
 }
 
@@ -337,12 +337,12 @@ static void test_silence__the_holder_of_a_lease_by_name_is_not_idle(void **unuse
 	(void)unused;
 	begin(1, LARGE_SPREAD_MS, 0);
 	virtual_cluster.answer_lease = grant;
-	assert_true(lockd__pacing_is_idle(client));
+	assert_true(lockd__demand_find(client, lockd__clock_us()).is_idle);
 	assert_int_equal(lockd_lease_keep_alive(client, "a", 7, 1000, &(struct lockd_lease){0}), LOCKD_OK);
 	virtual_run(client, 8000);
-	assert_false(lockd__pacing_is_idle(client));
+	assert_false(lockd__demand_find(client, lockd__clock_us()).is_idle);
 	virtual_run(client, 2000);
-	assert_true(lockd__pacing_is_idle(client));
+	assert_true(lockd__demand_find(client, lockd__clock_us()).is_idle);
 	lockd_close(client);
 }
 
