@@ -28,4 +28,14 @@ static inline void *memory_grow(void *old, size_t bytes) {
 	return p;
 }
 
+static inline void *memory_double(void *items, size_t *max, size_t item_bytes) {
+	*max = *max ? 2 * *max : 16;
+	return memory_grow(items, *max * item_bytes);
+}
+
+/* Evaluates to a new last element of an array that has `n` elements and room for `max`. The array may move. */
+#define MEMORY_APPEND(items, n, max) \
+	(*((n) < (max) ? (void)0 : (void)((items) = memory_double(items, &(max), sizeof(typeof(*(items))))), \
+	   &(items)[(n)++]))
+
 #endif

@@ -22,13 +22,8 @@ void outcome_deinit(struct outcome_list *list) {
 
 static struct state_outcome *outcome_append(struct state *state, enum state_outcome_kind kind) {
 	struct outcome_list *list = &state->outcomes;
-	struct state_outcome *outcome;
+	struct state_outcome *outcome = &MEMORY_APPEND(list->outcomes, list->n, list->max);
 
-	if (list->n == list->max) {
-		list->max = list->max ? 2 * list->max : 64;
-		list->outcomes = memory_grow(list->outcomes, list->max * sizeof(*list->outcomes));
-	}
-	outcome = &list->outcomes[list->n++];
 	*outcome = (struct state_outcome){.kind = kind, .revision = state->revision, .limit = list->limit};
 	return outcome;
 }
@@ -111,11 +106,7 @@ void outcome_session(struct state *state, enum state_outcome_kind kind, const st
 void outcome_end(struct state *state, const struct grant *grant) {
 	struct outcome_list *list = &state->outcomes;
 
-	if (list->n_ended == list->ended_max) {
-		list->ended_max = list->ended_max ? 2 * list->ended_max : 64;
-		list->ended = memory_grow(list->ended, list->ended_max * sizeof(*list->ended));
-	}
-	list->ended[list->n_ended++] = grant->granted;
+	MEMORY_APPEND(list->ended, list->n_ended, list->ended_max) = grant->granted;
 }
 
 const state_revision *state_get_ended(const struct state *state, size_t *ret_n) {

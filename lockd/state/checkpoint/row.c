@@ -82,11 +82,7 @@ struct state_hash row_hash(const struct row *row) {
 static void row_queue_push(struct state *state, struct row_cell *cell, state_row_id id) {
 	struct row_queue *queue = &state->unsettled;
 
-	if (queue->n == queue->max) {
-		queue->max = queue->max ? 2 * queue->max : 256;
-		queue->ids = memory_grow(queue->ids, queue->max * sizeof(*queue->ids));
-	}
-	queue->ids[queue->n++] = id;
+	MEMORY_APPEND(queue->ids, queue->n, queue->max) = id;
 	cell->unsettled = true;
 }
 
@@ -129,11 +125,7 @@ static void row_mark_dirty(struct state *state, struct row_cell *cell, state_row
 
 	if (cell->mark[state->side])
 		return;
-	if (list->n == list->max) {
-		list->max = list->max ? 2 * list->max : 256;
-		list->rows = memory_grow(list->rows, list->max * sizeof(*list->rows));
-	}
-	list->rows[list->n++] = (struct state_row){.id = id};
+	MEMORY_APPEND(list->rows, list->n, list->max) = (struct state_row){.id = id};
 	cell->mark[state->side] = (uint32_t)list->n;
 }
 

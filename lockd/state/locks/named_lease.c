@@ -325,12 +325,7 @@ bool state_lease_token_is_shared(const struct state *state, const Command__Lease
 
 /* Notes that the lease's request may be over. Callers still use the session, so it ends after the command. */
 void named_lease_note_end(struct state *state, const struct session *session) {
-	if (state->n_ending_leases == state->ending_leases_max) {
-		state->ending_leases_max = state->ending_leases_max ? 2 * state->ending_leases_max : 16;
-		state->ending_leases =
-			memory_grow(state->ending_leases, state->ending_leases_max * sizeof(*state->ending_leases));
-	}
-	state->ending_leases[state->n_ending_leases++] = session->id;
+	MEMORY_APPEND(state->ending_leases, state->n_ending_leases, state->ending_leases_max) = session->id;
 }
 
 void named_leases_end(struct state *state) {

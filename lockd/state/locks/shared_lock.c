@@ -107,11 +107,7 @@ void lock_touch(struct state *state, struct lock *lock) {
 
 	if (lock->touched)
 		return;
-	if (state->n_touched == state->touched_max) {
-		state->touched_max = state->touched_max ? 2 * state->touched_max : 16;
-		state->touched = memory_grow(state->touched, state->touched_max * sizeof(*state->touched));
-	}
-	state->touched[state->n_touched++] = (struct touched){
+	MEMORY_APPEND(state->touched, state->n_touched, state->touched_max) = (struct touched){
 		.lock = lock,
 		.session = leader ? leader->holder->id : 0,
 		.sequence = leader ? leader->sequence : 0,
@@ -380,11 +376,7 @@ static void lock_serve_waiters(struct state *state, struct lock *lock) {
 
 /* Puts the lock on the work list. The caller must call lock_settle_rest() before the command ends. */
 void lock_disturb(struct state *state, struct lock *lock) {
-	if (state->n_restless == state->restless_max) {
-		state->restless_max = state->restless_max ? 2 * state->restless_max : 16;
-		state->restless = memory_grow(state->restless, state->restless_max * sizeof(struct lock *));
-	}
-	state->restless[state->n_restless++] = lock;
+	MEMORY_APPEND(state->restless, state->n_restless, state->restless_max) = lock;
 }
 
 void lock_settle_rest(struct state *state) {

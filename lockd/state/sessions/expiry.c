@@ -6,13 +6,8 @@
 
 static struct state_expiry *expiry_append(struct state *state, struct grant *grant, uint32_t locks) {
 	struct outcome_list *list = &state->outcomes;
-	struct state_expiry *expiry;
+	struct state_expiry *expiry = &MEMORY_APPEND(list->expiries, list->n_expiries, list->expiries_max);
 
-	if (list->n_expiries == list->expiries_max) {
-		list->expiries_max = list->expiries_max ? 2 * list->expiries_max : 4;
-		list->expiries = memory_grow(list->expiries, list->expiries_max * sizeof(*list->expiries));
-	}
-	expiry = &list->expiries[list->n_expiries++];
 	*expiry = (struct state_expiry){.revision = state->revision,
 					.locks = locks,
 					.token = grant->token,

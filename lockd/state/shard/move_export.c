@@ -17,11 +17,7 @@ struct manifest {
 };
 
 static void manifest_add(struct manifest *manifest, struct row *row) {
-	if (manifest->n == manifest->max) {
-		manifest->max = manifest->max ? 2 * manifest->max : 64;
-		manifest->rows = memory_grow(manifest->rows, manifest->max * sizeof(struct row *));
-	}
-	manifest->rows[manifest->n++] = row;
+	MEMORY_APPEND(manifest->rows, manifest->n, manifest->max) = row;
 }
 
 /* Returns the lock for exactly one of its rows and NULL for all others, so that each lock is visited once. */
