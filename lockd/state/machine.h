@@ -749,7 +749,7 @@ bool arrival_run(struct state *state, const struct state *carrier);
 
 /* recovery.c */
 void recovery_store(struct state *state, struct state_recovery values);
-int recovery_restore(struct state *state, state_row_id id, const Record__Recovery *record, struct row **ret_row);
+struct row *recovery_restore(struct state *state, const Record__Recovery *record);
 void recovery_apply(struct state *state, const Command__Recover *recover);
 
 /* history.c */

@@ -12,80 +12,61 @@
 #include <errno.h>
 #include <lockd/status.h>
 
-static int restore_counter(struct state *state, state_row_id id, const Record__Slot *r, struct row **ret_row) {
+static struct row *restore_counter(struct state *state, const Record__Slot *r) {
 	struct counter *counter;
 
 	if (r->slot >= LIMIT_SLOTS || r->counter == 0 || r->counter > INT64_MAX || r->group > LIMIT_GROUPS_MAX ||
 	    r->aim > LIMIT_GROUPS_MAX || (r->group > 0) != (r->stay > 0))
-		return -EBADMSG;
+		return NULL;
 	counter = &state->counters[r->slot];
 	if (counter->last)
-		return -EBADMSG;
+		return NULL;
 	counter->last = r->counter;
 	counter->place = (struct state_place){.group = r->group, .stay = r->stay, .aim = r->aim, .hindrance = r->hindrance};
-	*ret_row = &counter->row;
-	return row_restore(state, STATE_SLOT, id, &counter->row);
+	return &counter->row;
 }
 
-static int restore_moves(struct state *state, state_row_id id, const Record__Moves *r, struct row **ret_row) {
+static struct row *restore_moves(struct state *state, const Record__Moves *r) {
 	if (state->moves.row.id || r->slot > STATE_SLOT_OF_RULES || r->from > LIMIT_GROUPS_MAX || r->to > LIMIT_GROUPS_MAX)
-		return -EBADMSG;
+		return NULL;
 	state->moves.moves = (struct state_moves){
 		.done = r->done, .hindrance = r->hindrance, .number = r->number, .slot = r->slot, .from = r->from, .to = r->to};
 	state->moves.moves.prepared = r->prepared;
 	for (size_t i = 0; i < r->n_earlier; i++)
 		if (!moves_restore_earlier(state, r->earlier[i]))
-			return -EBADMSG;
-	*ret_row = &state->moves.row;
-	return row_restore(state, STATE_MOVES, id, *ret_row);
+			return NULL;
+	return &state->moves.row;
 }
 
-static int restore_parcel(struct state *state, state_row_id id, const Record__Parcel *r, struct row **ret_row) {
+static struct row *restore_parcel(struct state *state, const Record__Parcel *r) {
 	struct state_parcel from = parcel_of(r);
 	struct parcel *parcel = parcel_insert(state, &from);
 
-	if (!parcel)
-		return -EBADMSG;
-	*ret_row = &parcel->row;
-	return row_restore(state, STATE_PARCEL, id, *ret_row);
+	return parcel ? &parcel->row : NULL;
 }
 
-static int restore_added(struct state *state, state_row_id id, const Record__Added *r, struct row **ret_row) {
+static struct row *restore_added(struct state *state, const Record__Added *r) {
 	struct added *added = added_insert(state, r->group, text_of(r->founding));
 
-	if (!added)
-		return -EBADMSG;
-	*ret_row = &added->row;
-	return row_restore(state, STATE_ADDED, id, *ret_row);
+	return added ? &added->row : NULL;
 }
 
-static int restore_group(struct state *state, state_row_id id, const Record__Group *r, struct row **ret_row) {
+static struct row *restore_group(struct state *state, const Record__Group *r) {
 	if (state->group.row.id || r->clock_us > INT64_MAX)
-		return -EBADMSG;
+		return NULL;
 	state->group.values = (struct state_group){r->clock_us,     r->tick,             r->rules_version,
 						   r->terminations, r->longest_lease_ms, r->longest_holder_ms,
 						   r->grant_records};
-	*ret_row = &state->group.row;
-	return row_restore(state, STATE_GROUP, id, *ret_row);
+	return &state->group.row;
 }
 
-static int restore_termination(struct state *state, state_row_id id, const Record__Termination *r, struct row **ret_row) {
+static struct row *restore_termination(struct state *state, const Record__Termination *r) {
 	struct termination *place = termination_place(state, r->number);
 
 	if (place->row.id)
-		return -EBADMSG;
+		return NULL;
 	place->values = (struct state_termination){r->number, r->session, r->immediate};
-	*ret_row = &place->row;
-	return row_restore(state, STATE_TERMINATION, id, *ret_row);
-}
-
-/* A grant, a rest or a result. */
-static int restore_placed(struct state *state, enum state_row_kind kind, state_row_id id, struct row *row, uint32_t slot) {
-	int r = row_restore(state, kind, id, row);
-
-	if (r == 0)
-		row_place(state, row, slot);
-	return r;
+	return &place->row;
 }
 
 /* A guest has nothing outside of its slot, and nobody has anything in a slot that has left. */
@@ -103,11 +84,11 @@ static bool restore_session_is_valid(const Record__Session *r) {
 	       (r->guest > 0 || r->stay == 0) && (r->heir.len > 0 || (r->predecessor == 0 && r->client_hash == 0));
 }
 
-static int restore_session(struct state *state, state_row_id id, const Record__Session *r, struct row **ret_row) {
+static struct row *restore_session(struct state *state, const Record__Session *r) {
 	struct session *session;
 
 	if (!restore_session_is_valid(r))
-		return -EBADMSG;
+		return NULL;
 	session = session_new(r->nonce.data, text_of(r->owner), text_of(r->host), text_of(r->label));
 	session->id = r->opened;
 	session->epoch = r->epoch;
@@ -134,23 +115,17 @@ static int restore_session(struct state *state, state_row_id id, const Record__S
 	if (!session_insert(state, session)) {
 		free(session->heir);
 		free(session);
-		return -EBADMSG;
+		return NULL;
 	}
 	principal_join(principal_have(state, text_of(r->principal)), session);
-	*ret_row = &session->row;
-	return row_restore(state, STATE_SESSION, id, &session->row);
+	return &session->row;
 }
 
-static int restore_rule(struct state *state, enum state_row_kind kind, state_row_id id, const Record__Rule *r,
-			struct row **ret_row) {
-	struct rules *rules = kind == STATE_RULE ? &state->rules : &state->staged_rules;
+static struct row *restore_rule(struct rules *rules, const Record__Rule *r) {
 	struct state_rule from = rule_of(r);
 	struct rule *rule = rule_is_valid(r) ? rule_insert(rules, &from) : NULL;
 
-	if (!rule)
-		return -EBADMSG;
-	*ret_row = &rule->row;
-	return row_restore(state, kind, id, &rule->row);
+	return rule ? &rule->row : NULL;
 }
 
 static bool restore_grant_is_valid(const struct state *state, const Record__Lock *r) {
@@ -169,20 +144,19 @@ static void restore_grant(const struct state *state, const Record__Lock *r, stru
 }
 
 /* What the failed restore leaves behind is freed with the state. */
-static int restore_lock(struct state *state, state_row_id id, const Record__Lock *r, struct row **ret_row) {
+static struct row *restore_lock(struct state *state, const Record__Lock *r) {
 	struct lock *lock;
 
 	if (!restore_grant_is_valid(state, r) || lock_find(state, text_of(r->name)))
-		return -EBADMSG;
+		return NULL;
 	lock = lock_have(state, text_of(r->name));
 	lock->sole = (struct grant){0};
 	lock->crowded = false;
 	lock_rank_update(lock);
 	restore_grant(state, r, &lock->sole);
 	if (!grant_join(lock->sole.holder, &lock->sole))
-		return -EBADMSG;
-	*ret_row = &lock->sole.row;
-	return restore_placed(state, STATE_LOCK, id, &lock->sole.row, lock_slot(lock));
+		return NULL;
+	return &lock->sole.row;
 }
 
 static struct state_terms restore_terms(const Record__Terms *r) {
@@ -208,45 +182,43 @@ static bool restore_terms_are_valid(const Record__Terms *r) {
 	return r && r->base.n_unknown_fields == 0 && restore_part_is_valid(r->permits, r->of) && (!r->keep || r->of == 0);
 }
 
-static int restore_share(struct state *state, state_row_id id, const Record__Share *r, struct row **ret_row) {
+static struct row *restore_share(struct state *state, const Record__Share *r) {
 	struct lock *lock;
 	struct share *share;
 
 	if (!r->lock || r->lock->base.n_unknown_fields > 0 || !restore_grant_is_valid(state, r->lock) ||
 	    !restore_terms_are_valid(r->terms))
-		return -EBADMSG;
+		return NULL;
 	lock = lock_have(state, text_of(r->lock->name));
 	if (!lock_fits(lock, r->terms->permits, r->terms->of))
-		return -EBADMSG;
+		return NULL;
 	share = memory_new(sizeof(*share));
 	share->terms = restore_terms(r->terms);
 	restore_grant(state, r->lock, &share->grant);
 	if (!crowd_insert(state, lock, share)) {
 		free(share->grant.value);
 		free(share);
-		return -EBADMSG;
+		return NULL;
 	}
-	*ret_row = &share->grant.row;
-	return restore_placed(state, STATE_SHARE, id, &share->grant.row, lock_slot(lock));
+	return &share->grant.row;
 }
 
-static int restore_rest(struct state *state, state_row_id id, const Record__Rest *r, struct row **ret_row) {
+static struct row *restore_rest(struct state *state, const Record__Rest *r) {
 	struct lock *lock;
 	struct rest *rest;
 
 	if (r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX || r->rest_ms == 0 ||
 	    r->sixteenths >= STATE_REST_PARTS || !restore_may_have(state, NULL, r->name))
-		return -EBADMSG;
+		return NULL;
 	lock = lock_have(state, text_of(r->name));
 	if (!lock->crowded || lock->crowd.rest)
-		return -EBADMSG;
+		return NULL;
 	rest = memory_new(sizeof(*rest));
 	rest->began = r->began;
 	rest->rest_ms = r->rest_ms;
 	rest->sixteenths = r->sixteenths;
 	rest_insert(lock, rest);
-	*ret_row = &rest->row;
-	return restore_placed(state, STATE_REST, id, &rest->row, lock_slot(lock));
+	return &rest->row;
 }
 
 /* NULL with true: a plain seat has none. */
@@ -285,7 +257,7 @@ static bool restore_may_prefer(const struct seat *seat) {
 }
 
 /* Who waits for a lock that many may hold comes before those who hold it: whether anybody does shows at the end. */
-static int restore_seat(struct state *state, state_row_id id, const Record__Seat *r, struct row **ret_row) {
+static struct row *restore_seat(struct state *state, const Record__Seat *r) {
 	struct session *session = session_find(state, r->session);
 	struct claim *claim;
 	struct seat *seat;
@@ -293,7 +265,7 @@ static int restore_seat(struct state *state, state_row_id id, const Record__Seat
 	if (!session || r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX ||
 	    r->value.len > LIMIT_VALUE_BYTES_MAX || (!r->terms && grant_find(session, r->sequence)) ||
 	    !restore_may_have(state, session, r->name) || !restore_claim(r, &claim))
-		return -EBADMSG;
+		return NULL;
 	seat = memory_new(sizeof(*seat));
 	seat->lock = lock_have(state, text_of(r->name));
 	seat->session = session;
@@ -305,10 +277,9 @@ static int restore_seat(struct state *state, state_row_id id, const Record__Seat
 	seat->preferred = r->preferred;
 	if ((seat->preferred && !restore_may_prefer(seat)) || !seat_insert(state, seat)) {
 		seat_free(seat);
-		return -EBADMSG;
+		return NULL;
 	}
-	*ret_row = &seat->row;
-	return row_restore(state, STATE_SEAT, id, &seat->row);
+	return &seat->row;
 }
 
 static bool restore_status_is_stored(uint32_t status) {
@@ -328,18 +299,18 @@ static bool restore_status_is_stored(uint32_t status) {
 	}
 }
 
-static int restore_result(struct state *state, state_row_id id, const Record__Result *r, struct row **ret_row) {
+static struct row *restore_result(struct state *state, const Record__Result *r) {
 	struct session *session = session_find(state, r->session);
 	struct result *result;
 
 	if (!session || !restore_status_is_stored(r->status) || r->slot >= LIMIT_SLOTS || r->sequence == 0)
-		return -EBADMSG;
+		return NULL;
 	if (r->sequence < session->floor ? !r->parked : r->sequence - session->floor >= LIMIT_SEQUENCE_WINDOW)
-		return -EBADMSG;
+		return NULL;
 	if (r->parked && session->n_parked == LIMIT_PARKED_PER_SESSION)
-		return -EBADMSG;
+		return NULL;
 	if ((r->status == LOCKD_QUEUED) != (seat_find(session, r->sequence) != NULL))
-		return -EBADMSG;
+		return NULL;
 
 	result = memory_new(sizeof(*result));
 	result->session = session;
@@ -351,38 +322,37 @@ static int restore_result(struct state *state, state_row_id id, const Record__Re
 	result->slot = (uint16_t)r->slot;
 	if (!result_insert(result)) {
 		free(result);
-		return -EBADMSG;
+		return NULL;
 	}
 	parking_mark(state, result, r->parked);
-	*ret_row = &result->row;
-	return restore_placed(state, STATE_RESULT, id, &result->row, result->slot);
+	return &result->row;
 }
 
-static int restore_row(struct state *state, state_row_id id, const Record__Record *record, struct row **ret_row) {
+/* Returns the row, which has no ID yet, or NULL if the record is invalid. */
+static struct row *restore_row(struct state *state, const Record__Record *record) {
 	const ProtobufCMessage *body = (const ProtobufCMessage *)record->slot;
 
 	if (record->row_case == RECORD__RECORD__ROW__NOT_SET)
-		return -EBADMSG;
+		return NULL;
 	if (record->base.n_unknown_fields > 0 || body->n_unknown_fields > 0)
-		return -EBADMSG;
+		return NULL;
 	switch (record->row_case) {
-	case RECORD__RECORD__ROW_SLOT: return restore_counter(state, id, record->slot, ret_row);
-	case RECORD__RECORD__ROW_SESSION: return restore_session(state, id, record->session, ret_row);
-	case RECORD__RECORD__ROW_LOCK: return restore_lock(state, id, record->lock, ret_row);
-	case RECORD__RECORD__ROW_SEAT: return restore_seat(state, id, record->seat, ret_row);
-	case RECORD__RECORD__ROW_RESULT: return restore_result(state, id, record->result, ret_row);
-	case RECORD__RECORD__ROW_SHARE: return restore_share(state, id, record->share, ret_row);
-	case RECORD__RECORD__ROW_REST: return restore_rest(state, id, record->rest, ret_row);
-	case RECORD__RECORD__ROW_RULE: return restore_rule(state, STATE_RULE, id, record->rule, ret_row);
-	case RECORD__RECORD__ROW_MOVES: return restore_moves(state, id, record->moves, ret_row);
-	case RECORD__RECORD__ROW_PARCEL: return restore_parcel(state, id, record->parcel, ret_row);
-	case RECORD__RECORD__ROW_ADDED: return restore_added(state, id, record->added, ret_row);
-	case RECORD__RECORD__ROW_RECOVERY: return recovery_restore(state, id, record->recovery, ret_row);
-	case RECORD__RECORD__ROW_GROUP: return restore_group(state, id, record->group, ret_row);
-	case RECORD__RECORD__ROW_STAGED_RULE:
-		return restore_rule(state, STATE_STAGED_RULE, id, record->staged_rule, ret_row);
-	case RECORD__RECORD__ROW_TERMINATION: return restore_termination(state, id, record->termination, ret_row);
-	default: return -EBADMSG;
+	case RECORD__RECORD__ROW_SLOT: return restore_counter(state, record->slot);
+	case RECORD__RECORD__ROW_SESSION: return restore_session(state, record->session);
+	case RECORD__RECORD__ROW_LOCK: return restore_lock(state, record->lock);
+	case RECORD__RECORD__ROW_SEAT: return restore_seat(state, record->seat);
+	case RECORD__RECORD__ROW_RESULT: return restore_result(state, record->result);
+	case RECORD__RECORD__ROW_SHARE: return restore_share(state, record->share);
+	case RECORD__RECORD__ROW_REST: return restore_rest(state, record->rest);
+	case RECORD__RECORD__ROW_RULE: return restore_rule(&state->rules, record->rule);
+	case RECORD__RECORD__ROW_MOVES: return restore_moves(state, record->moves);
+	case RECORD__RECORD__ROW_PARCEL: return restore_parcel(state, record->parcel);
+	case RECORD__RECORD__ROW_ADDED: return restore_added(state, record->added);
+	case RECORD__RECORD__ROW_RECOVERY: return recovery_restore(state, record->recovery);
+	case RECORD__RECORD__ROW_GROUP: return restore_group(state, record->group);
+	case RECORD__RECORD__ROW_STAGED_RULE: return restore_rule(&state->staged_rules, record->staged_rule);
+	case RECORD__RECORD__ROW_TERMINATION: return restore_termination(state, record->termination);
+	default: return NULL;
 	}
 }
 
@@ -397,10 +367,20 @@ static const Record__Timer *restore_find_timer(const Record__Record *record) {
 }
 
 int restore_record(struct state *state, state_row_id id, const Record__Record *record, struct row **ret_row) {
+	const enum state_row_kind kind = (enum state_row_kind)record->row_case;
 	const Record__Timer *timer = restore_find_timer(record);
-	int r = restore_row(state, id, record, ret_row);
+	struct row *row = restore_row(state, record);
 
-	return r == 0 && timer && !timer_restore(state, *ret_row, timer) ? -EBADMSG : r;
+	if (!row || row_restore(state, kind, id, row) < 0 || (timer && !timer_restore(state, row, timer)))
+		return -EBADMSG;
+	if (kind == STATE_LOCK || kind == STATE_SHARE)
+		row_place(state, row, lock_slot(grant_lock((struct grant *)row)));
+	else if (kind == STATE_REST)
+		row_place(state, row, lock_slot(((struct rest *)row)->lock));
+	else if (kind == STATE_RESULT)
+		row_place(state, row, ((struct result *)row)->slot);
+	*ret_row = row;
+	return 0;
 }
 
 int state_restore(struct state *state, state_row_id id, const void *record, size_t n, state_row_id *ret_id) {

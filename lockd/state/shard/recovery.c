@@ -2,7 +2,6 @@
 /* The Recover command. A step that is late or repeated has no effect. */
 #include "lockd/state/machine.h"
 
-#include <errno.h>
 #include <lockd/status.h>
 
 static bool recovery_is_group(uint32_t group) {
@@ -65,14 +64,13 @@ static bool recovery_read(const Record__Recovery *record, struct state_recovery 
 	return true;
 }
 
-int recovery_restore(struct state *state, state_row_id id, const Record__Recovery *record, struct row **ret_row) {
+struct row *recovery_restore(struct state *state, const Record__Recovery *record) {
 	struct state_recovery values;
 
 	if (!recovery_read(record, &values) || state->recoveries[values.group].row.id)
-		return -EBADMSG;
+		return NULL;
 	recovery_set(state, &values);
-	*ret_row = &state->recoveries[values.group].row;
-	return row_restore(state, STATE_RECOVERY, id, *ret_row);
+	return &state->recoveries[values.group].row;
 }
 
 /* ---- Steps in group 1 ---- */
