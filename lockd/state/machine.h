@@ -801,6 +801,14 @@ static inline uint32_t lock_slot(const struct lock *lock) {
 	return slot_of_name(lock->name, lock->name_n);
 }
 
+/* For a row that is embedded in the state, and exists from its first change on. */
+static inline void row_add_or_change(struct state *state, enum state_row_kind kind, struct row *row) {
+	if (row->id)
+		row_change(state, row);
+	else
+		row_add(state, kind, row);
+}
+
 /* Behind row_add() or row_restore() of a grant, a rest or a result. */
 static inline void row_place(struct state *state, const struct row *row, uint32_t slot) {
 	state->tables[row->id >> ROW_KIND_SHIFT].cells[(uint32_t)row->id].slot = (uint16_t)slot;

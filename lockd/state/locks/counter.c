@@ -9,19 +9,11 @@
 
 enum { COUNTER_EPOCH_SHIFT = 40 };
 
-/* It is about to change. */
-static void counter_touch(struct state *state, struct counter *counter) {
-	if (counter->last)
-		row_change(state, &counter->row);
-	else
-		row_add(state, STATE_SLOT, &counter->row);
-}
-
 /* Before anything of it is changed. A slot that has never granted gives up one token for its row. */
 struct state_place *counter_change_place(struct state *state, uint32_t slot) {
 	struct counter *counter = &state->counters[slot];
 
-	counter_touch(state, counter);
+	row_add_or_change(state, STATE_SLOT, &counter->row);
 	if (counter->last == 0)
 		counter->last = 1;
 	return &counter->place;
@@ -36,7 +28,7 @@ void state_raise_tokens(struct state *state, uint64_t token) {
 
 		if (counter->last >= token)
 			continue;
-		counter_touch(state, counter);
+		row_add_or_change(state, STATE_SLOT, &counter->row);
 		counter->last = token;
 	}
 }
@@ -62,7 +54,7 @@ uint64_t counter_draw(struct state *state, uint32_t slot, uint32_t n) {
 	struct counter *counter = &state->counters[slot];
 	uint64_t epoch_first = (uint64_t)state->config.epoch << COUNTER_EPOCH_SHIFT;
 
-	counter_touch(state, counter);
+	row_add_or_change(state, STATE_SLOT, &counter->row);
 	if (counter->last < epoch_first)
 		counter->last = epoch_first;
 	/* A whole step is skipped, because a double rounds the previous token, which can be any number, up or down. */

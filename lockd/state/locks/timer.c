@@ -16,10 +16,7 @@ const struct state_group *state_get_group(const struct state *state) {
 }
 
 struct state_group *group_change(struct state *state) {
-	if (state->group.row.id)
-		row_change(state, &state->group.row);
-	else
-		row_add(state, STATE_GROUP, &state->group.row);
+	row_add_or_change(state, STATE_GROUP, &state->group.row);
 	return &state->group.values;
 }
 

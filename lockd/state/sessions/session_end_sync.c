@@ -75,10 +75,7 @@ void termination_record(struct state *state, state_session_id session, bool imme
 	if (!state_is_sync_source(state) || session >= state->revision)
 		return;
 	place = termination_place(state, next.number);
-	if (place->row.id)
-		row_change(state, &place->row);
-	else
-		row_add(state, STATE_TERMINATION, &place->row);
+	row_add_or_change(state, STATE_TERMINATION, &place->row);
 	place->values = (struct state_termination){next.number, session, immediate};
 	termination_apply(state, &next);
 }

@@ -11,10 +11,7 @@ const struct state_moves *state_get_moves(const struct state *state) {
 }
 
 struct state_moves *moves_change(struct state *state) {
-	if (state->moves.row.id)
-		row_change(state, &state->moves.row);
-	else
-		row_add(state, STATE_MOVES, &state->moves.row);
+	row_add_or_change(state, STATE_MOVES, &state->moves.row);
 	return &state->moves.moves;
 }
 

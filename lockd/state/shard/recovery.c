@@ -35,12 +35,7 @@ static void recovery_set(struct state *state, const struct state_recovery *value
 }
 
 void recovery_store(struct state *state, struct state_recovery values) {
-	struct row *row = &state->recoveries[values.group].row;
-
-	if (row->id)
-		row_change(state, row);
-	else
-		row_add(state, STATE_RECOVERY, row);
+	row_add_or_change(state, STATE_RECOVERY, &state->recoveries[values.group].row);
 	recovery_set(state, &values);
 }
 
