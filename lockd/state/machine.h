@@ -693,9 +693,7 @@ struct state_text outcome_text(struct state *state, struct state_text text);
 void outcome_end(struct state *state, const struct grant *grant);
 void outcome_seat(struct state *state, const struct seat *seat);
 void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, uint32_t slot);
-void outcome_raise(struct state *state);
-void outcome_rule(struct state *state);
-void outcome_terminate(struct state *state);
+void outcome_note(struct state *state, enum state_outcome_kind kind);
 void outcome_nonce(struct state *state, enum state_outcome_kind kind, struct state_text nonce);
 void outcome_judge(struct state *state, uint64_t index, struct state_hash hash);
 

@@ -322,7 +322,7 @@ void rule_set(struct state *state, struct state_text principal, const Command__S
 	outcome_answer(state, 0, 0, status, state->revision);
 	if (status == LOCKD_OK && !follows) {
 		rules_count_change(state);
-		outcome_rule(state);
+		outcome_note(state, STATE_RULED);
 	}
 }
 

@@ -48,7 +48,7 @@ void rules_sync(struct state *state, const Command__SyncRules *sync) {
 	}
 	group_change(state)->rules_version = sync->version;
 	grant_records_find_prefixes(state);
-	outcome_rule(state);
+	outcome_note(state, STATE_RULED);
 }
 
 /* Version 1 stands for the rules that group 1 had before it became the source, so changes count from 2. */

@@ -515,7 +515,7 @@ void command_raise(struct state *state, uint32_t version) {
 		timers_upgrade(state);
 	if (before < STATE_MACHINE_VERSION_SYNC)
 		rules_upgrade(state);
-	outcome_raise(state);
+	outcome_note(state, STATE_RAISED);
 }
 
 static void command_judge(struct state *state, const Command__Verdict *verdict) {

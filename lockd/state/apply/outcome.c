@@ -130,16 +130,8 @@ void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, 
 	outcome->slot = (uint16_t)slot;
 }
 
-void outcome_raise(struct state *state) {
-	(void)outcome_append(state, STATE_RAISED);
-}
-
-void outcome_rule(struct state *state) {
-	(void)outcome_append(state, STATE_RULED);
-}
-
-void outcome_terminate(struct state *state) {
-	(void)outcome_append(state, STATE_TERMINATED);
+void outcome_note(struct state *state, enum state_outcome_kind kind) {
+	(void)outcome_append(state, kind);
 }
 
 void outcome_judge(struct state *state, uint64_t index, struct state_hash hash) {

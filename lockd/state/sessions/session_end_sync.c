@@ -51,7 +51,7 @@ void termination_apply(struct state *state, const Record__Termination *terminati
 
 	if (termination->number > state->group.values.terminations) {
 		group_change(state)->terminations = termination->number;
-		outcome_terminate(state);
+		outcome_note(state, STATE_TERMINATED);
 	}
 	while ((session = subsession_next(state, termination->session, after))) {
 		after = session->id;
