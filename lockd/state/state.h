@@ -286,15 +286,10 @@ struct state_counts state_get_counts(const struct state *state);
 bool state_get_session(const struct state *state, state_session_id id, struct state_session *ret);
 /* Of one that has ended lately and held a lock; what it held or waited for is not said. */
 bool state_get_past_session(const struct state *state, state_session_id id, struct state_session *ret);
-/* The live session that was opened with this nonce (LIMIT_NONCE_BYTES); 0: none. */
-state_session_id state_find_nonce(const struct state *state, const uint8_t *nonce);
 /* First session with an id > after, in order of id; false: no more. */
 bool state_next_session(const struct state *state, state_session_id after, struct state_session *ret);
 
 bool state_get_lock(const struct state *state, const void *name, size_t n, struct state_lock *ret);
-/* First lock that is held or rests with a name > (after, after_n) in byte order; after NULL: the first of all. false: no
- * more. */
-bool state_next_lock(const struct state *state, const void *after, size_t after_n, struct state_lock *ret);
 
 /* First grant of the lock behind that of (session, sequence); false: no more. */
 bool state_next_grant(const struct state *state, const void *name, size_t n, state_session_id session,
@@ -314,15 +309,6 @@ bool state_next_waiter(const struct state *state, const void *name, size_t n, st
 bool state_next_seat_of(const struct state *state, state_session_id session, uint64_t after, struct state_seat *ret);
 /* First seat of the group with a revision > after, in order of revision: a new leader starts the waits from here. */
 bool state_next_seat(const struct state *state, state_revision after, struct state_seat *ret);
-
-/* The stored result of (session, sequence). */
-struct state_result {
-	int status; /* QUEUED while the seat waits */
-	uint64_t digest;
-	uint64_t token;
-	state_revision revision;
-};
-bool state_get_result(const struct state *state, state_session_id session, uint64_t sequence, struct state_result *ret);
 
 /* ---- Rules ---- */
 

@@ -97,7 +97,7 @@ static state_session_id open_session(struct state *state, int number) {
 	command.body_case = COMMAND__COMMAND__BODY_OPEN;
 	command.open = &open;
 	apply(state, &command);
-	return state_find_nonce(state, nonce);
+	return state_applied(state) << 16; /* the revision of the OPEN */
 }
 
 /* Requests random exclusive, semaphore, cached or multiple locks. Some requests are granted, and some wait. */

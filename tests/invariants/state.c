@@ -35,7 +35,7 @@ static void check_session(const struct state *state, const struct session *sessi
 
 	assert(!session->ending);
 	assert(session_find(state, session->id) == session);
-	assert(session->guest || state_find_nonce(state, session->nonce) == session->id);
+	assert(session->guest || session_find_nonce(state, session->nonce) == session);
 	assert(!session->detached || session->heir);
 	RB_FOREACH (grant, grant_tree, (struct grant_tree *)&session->held) {
 		assert(grant->holder == session);

@@ -401,13 +401,3 @@ bool state_next_seen_lock(const struct state *state, struct state_text principal
 		lock_describe(lock, ret);
 	return lock != NULL;
 }
-
-bool state_next_lock(const struct state *state, const void *after, size_t after_n, struct state_lock *ret) {
-	const struct lock *lock = after ? lock_find_after(state, (struct state_text){after, (uint32_t)after_n})
-					: RB_MIN(lock_names, (struct lock_names *)&state->locks);
-
-	if (!lock)
-		return false;
-	lock_describe(lock, ret);
-	return true;
-}

@@ -93,18 +93,3 @@ bool result_admit(struct state *state, struct session *session, uint64_t sequenc
 		outcome_answer(state, session->id, sequence, status, state->revision);
 	return status == LOCKD_OK;
 }
-
-bool state_get_result(const struct state *state, state_session_id id, uint64_t sequence, struct state_result *ret) {
-	const struct session *session = session_find(state, id);
-	const struct result *result = session ? result_find(session, sequence) : NULL;
-
-	if (!result)
-		return false;
-	*ret = (struct state_result){
-		.status = result->status,
-		.digest = result->digest,
-		.token = result->token,
-		.revision = result->revision,
-	};
-	return true;
-}

@@ -366,12 +366,6 @@ bool state_get_past_session(const struct state *state, state_session_id id, stru
 	return true;
 }
 
-state_session_id state_find_nonce(const struct state *state, const uint8_t *nonce) {
-	const struct session *session = session_find_nonce(state, nonce);
-
-	return session ? session->id : 0;
-}
-
 bool state_next_session(const struct state *state, state_session_id after, struct state_session *ret) {
 	const struct session *session;
 	struct session key;

@@ -322,7 +322,7 @@ static void fill(struct state *state, uint32_t locks, size_t value_bytes) {
 	apply_command(state, &command);
 
 	session.epoch = session.group = 1;
-	session.opened = state_find_nonce(state, nonce);
+	session.opened = state_applied(state) << 16; /* the revision of the OPEN */
 	acquire.value = (ProtobufCBinaryData){value_bytes, value};
 	command.session = &session;
 	command.body_case = COMMAND__COMMAND__BODY_ACQUIRE;

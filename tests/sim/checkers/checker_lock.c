@@ -2,7 +2,7 @@
 #include "tests/sim/checkers/checker_lock.h"
 
 #include "api/frame.h"
-#include "lockd/state/state.h"
+#include "lockd/state/machine.h"
 #include "tests/invariants/invariants.h"
 #include "tests/sim/checkers/checker_replication_factor.h"
 #include "tests/sim/clients/client_lock_options.h"
@@ -165,16 +165,17 @@ static void compare_results(const struct sim *sim, uint32_t node, const struct s
 		     sequence++) {
 			const struct model_result *model = &session->results[sequence];
 			const struct model_answer *last = model->known ? &model->answers[model->n - 1] : NULL;
-			struct state_result result;
-			bool known = state_get_result(state, session->id, sequence, &result);
+			const struct session *stored = session_find(state, session->id);
+			const struct result *result = stored ? result_find(stored, sequence) : NULL;
+			bool known = result != NULL;
 			bool wanted = model_stores(session, sequence);
 			if (known != wanted ||
-			    (known && (result.status != last->status || result.token != last->token)))
+			    (known && (result->status != last->status || result->token != last->token)))
 				verdict_fail(VERDICT_SAFETY, "P8 results-differ",
 					     "node %u, session %" PRIx64 " sequence %" PRIu64
 					     ": a retry would get %s, should get %s",
 					     node, session->id, sequence,
-					     known ? lockd_status_name(result.status) : "a second run",
+					     known ? lockd_status_name(result->status) : "a second run",
 					     last ? lockd_status_name(last->status) : "its first");
 		}
 	}

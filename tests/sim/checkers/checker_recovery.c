@@ -154,14 +154,15 @@ static void expect_rows(const struct recovery *recovery, const struct state *own
 	char name[16];
 	size_t n = model_name_of(lock, name, sizeof(name));
 	struct state_grant grant = {0};
-	struct state_result result;
+	struct state_seat waiter;
 	struct state_lock found;
 
 	if (state_get_lock(before, name, n, &found) && found.rest.rest_ms > 0)
 		expect_cooldown(owner, name, n);
 	while (state_next_grant(before, name, n, grant.session, grant.sequence, &grant)) {
 		/* An incomplete multi-lock request is cancelled if one of its other slots has left the group. */
-		if (!state_get_result(before, grant.session, grant.sequence, &result) || result.status != LOCKD_QUEUED)
+		if (!state_next_seat_of(before, grant.session, grant.sequence - 1, &waiter) ||
+		    waiter.sequence != grant.sequence)
 			expect_grant(recovery, owner, name, n, grant.token);
 	}
 }

@@ -3,6 +3,7 @@
  * them failing; a store keeps their rows as state.db would. Another machine applies the same log without any. From time
  * to time a third is built from the stored rows and the log behind them, and then replaces the first: all must be
  * equal. The reader is asked for its hash after every entry, the writer now and then only. */
+#include "lockd/state/machine.h"
 #include "tests/unit/state/harness/replica.h"
 
 #include <stdlib.h>
@@ -204,7 +205,9 @@ static void note_sessions(struct world *w, const struct state_outcome *outcomes,
 			continue;
 		for (int c = 0; c < SESSIONS; c++) {
 			memset(nonce, c, sizeof(nonce));
-			if (state_find_nonce(w->reader, nonce) == outcomes[i].session)
+			const struct session *session = session_find_nonce(w->reader, nonce);
+
+			if (session && session->id == outcomes[i].session)
 				w->clients[c] = (struct client){.id = outcomes[i].session, .sequence = 1, .floor = 1};
 		}
 	}

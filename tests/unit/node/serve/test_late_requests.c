@@ -225,7 +225,10 @@ static void test_late_requests__inherit_finds_nothing_after_the_close(void **unu
 	assert_int_equal(ask_in_session(session, 2, entrusting), LOCKD_OK);
 	assert_int_equal(ask_in_session(session, 3, detaching), LOCKD_OK);
 	assert_int_equal(ask(CURRENT, inheriting), LOCKD_OK);
-	close_session(state_find_nonce(leader_state(), nonce));
+	struct state_session successor;
+
+	assert_true(state_next_session(leader_state(), 0, &successor));
+	close_session(successor.id);
 
 	assert_int_equal(ask(OLD, inheriting), LOCKD_NOT_FOUND);
 	assert_false(is_held());

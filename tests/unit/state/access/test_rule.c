@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests access rules: permissions and limits. */
+#include "lockd/state/machine.h"
 #include "tests/unit/state/harness/replica.h"
 
 #include <stdio.h>
@@ -178,29 +179,21 @@ static void oracle_set(struct oracle *oracle, const char *prefix, const char *pr
 
 /* Checks that a listing contains exactly the locks that the principal may see, in order. */
 static void compare_list(const struct replica *replica, const struct oracle *oracle, const char *principal) {
-	struct state_lock every = {0}, seen = {0};
-	bool more = state_next_lock(replica->state, NULL, 0, &every);
+	struct state_lock seen = {0};
+	struct lock *lock;
 
-	while (state_next_seen_lock(replica->state, text(principal), true, seen.name.bytes, seen.name.n, &seen)) {
+	RB_FOREACH (lock, lock_names, &replica->state->locks) {
 		char name[8] = "";
 
-		for (; more; more = state_next_lock(replica->state, every.name.bytes, every.name.n, &every)) {
-			memcpy(name, every.name.bytes, every.name.n);
-			name[every.name.n] = '\0';
-			if (oracle_rights(oracle, principal, name) & STATE_MAY_SEE)
-				break;
-		}
-		assert_true(more);
-		assert_int_equal(every.name.n, seen.name.n);
-		assert_memory_equal(every.name.bytes, seen.name.bytes, seen.name.n);
-		more = state_next_lock(replica->state, every.name.bytes, every.name.n, &every);
+		memcpy(name, lock->name, lock->name_n);
+		if (!(oracle_rights(oracle, principal, name) & STATE_MAY_SEE))
+			continue;
+		assert_true(state_next_seen_lock(replica->state, text(principal), true, seen.name.bytes, seen.name.n,
+						 &seen));
+		assert_int_equal(lock->name_n, seen.name.n);
+		assert_memory_equal(lock->name, seen.name.bytes, seen.name.n);
 	}
-	for (; more; more = state_next_lock(replica->state, every.name.bytes, every.name.n, &every)) {
-		char name[8] = "";
-
-		memcpy(name, every.name.bytes, every.name.n);
-		assert_false(oracle_rights(oracle, principal, name) & STATE_MAY_SEE);
-	}
+	assert_false(state_next_seen_lock(replica->state, text(principal), true, seen.name.bytes, seen.name.n, &seen));
 }
 
 static void test_rule__the_longest_prefix_decides(void **test) {

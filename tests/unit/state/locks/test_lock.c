@@ -193,6 +193,10 @@ static void test_lock__release_and_acquire_in_one_entry_keep_order(void **test) 
 	replica_deinit(&t.replica);
 }
 
+static bool next_lock(const struct three *t, const void *after, size_t n, struct state_lock *ret) {
+	return state_next_seen_lock(t->replica.state, (struct state_text){0}, true, after, n, ret);
+}
+
 static void test_lock__lists_names_in_byte_order(void **test) {
 	const char *names[] = {"b", "a/2", "a", "a/10", "a/1"}, *sorted[] = {"a", "a/1", "a/10", "a/2", "b"};
 	struct three t;
@@ -200,17 +204,17 @@ static void test_lock__lists_names_in_byte_order(void **test) {
 
 	(void)test;
 	three_init(&t);
-	assert_false(state_next_lock(t.replica.state, NULL, 0, &lock));
+	assert_false(next_lock(&t, NULL, 0, &lock));
 	for (size_t i = 0; i < 5; i++)
 		assert_int_equal(replica_acquire(&t.replica, t.a, i + 1, names[i], 0), LOCKD_OK);
-	assert_true(state_next_lock(t.replica.state, NULL, 0, &lock));
+	assert_true(next_lock(&t, NULL, 0, &lock));
 	for (size_t i = 0; i < 5; i++) {
 		assert_int_equal(lock.name.n, strlen(sorted[i]));
 		assert_memory_equal(lock.name.bytes, sorted[i], lock.name.n);
-		assert_int_equal(state_next_lock(t.replica.state, lock.name.bytes, lock.name.n, &lock), i < 4);
+		assert_int_equal(next_lock(&t, lock.name.bytes, lock.name.n, &lock), i < 4);
 	}
 	/* Between two names, where none stands. */
-	assert_true(state_next_lock(t.replica.state, "a/11", 4, &lock));
+	assert_true(next_lock(&t, "a/11", 4, &lock));
 	assert_memory_equal(lock.name.bytes, "a/2", 3);
 	replica_deinit(&t.replica);
 }

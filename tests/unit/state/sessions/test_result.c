@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "lockd/state/machine.h"
 #include "tests/unit/state/harness/replica.h"
 
 static void test_result__other_content_is_a_mismatch(void **test) {
@@ -61,7 +62,6 @@ static void test_result__refused_by_the_window_stays_refused(void **test) {
 
 static void test_result__below_the_floor_is_stale(void **test) {
 	struct replica replica;
-	struct state_result result;
 	state_session_id session;
 
 	(void)test;
@@ -72,9 +72,8 @@ static void test_result__below_the_floor_is_stale(void **test) {
 	replica.floor = 2;
 	assert_int_equal(replica_acquire(&replica, session, 3, "c", 0), LOCKD_OK);
 	assert_int_equal(replica_acquire(&replica, session, 1, "a", 0), LOCKD_STALE);
-	assert_false(state_get_result(replica.state, session, 1, &result));
-	assert_true(state_get_result(replica.state, session, 2, &result));
-	assert_int_equal(result.status, LOCKD_OK);
+	assert_null(result_find(session_find(replica.state, session), 1));
+	assert_int_equal(result_find(session_find(replica.state, session), 2)->status, LOCKD_OK);
 	replica_deinit(&replica);
 }
 

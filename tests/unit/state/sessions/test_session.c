@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "lockd/state/machine.h"
 #include "tests/unit/state/harness/replica.h"
 
 #include <string.h>
@@ -52,7 +53,7 @@ static void test_session__opens_once_per_nonce(void **test) {
 	first = replica_open(&replica, 1);
 	assert_int_equal(replica_only(&replica, STATE_OPENED)->session, first);
 	assert_int_equal(first, replica.index << 16);
-	assert_int_equal(state_find_nonce(replica.state, nonce), first);
+	assert_int_equal(session_find_nonce(replica.state, nonce)->id, first);
 	assert_int_equal(replica_open(&replica, 1), first);
 	assert_int_equal(replica_count(&replica, STATE_OPENED), 0);
 	assert_int_equal(replica_only(&replica, STATE_ANSWERED)->revision, first);
@@ -61,7 +62,7 @@ static void test_session__opens_once_per_nonce(void **test) {
 
 	/* The nonce is free again once its session has ended; the id never. */
 	assert_int_equal(replica_close(&replica, first, 1), LOCKD_OK);
-	assert_int_equal(state_find_nonce(replica.state, nonce), 0);
+	assert_null(session_find_nonce(replica.state, nonce));
 	third = replica_open(&replica, 1);
 	assert_true(third > second);
 	replica_deinit(&replica);

@@ -2,6 +2,7 @@
 #include "tests/unit/state/harness/replica.h"
 
 #include "api/slot.h"
+#include "lockd/state/machine.h"
 #include "lockd/state/shard/move.h"
 #include "lockd/state/shard/recovery.h"
 
@@ -92,7 +93,6 @@ static void test_waiting_period__queues_requests_and_survives_a_restart(void **u
 
 static void test_waiting_period__removes_a_free_lock_with_its_last_waiter(void **unused) {
 	struct replica replica;
-	struct state_lock lock;
 	state_session_id a;
 
 	(void)unused;
@@ -106,7 +106,7 @@ static void test_waiting_period__removes_a_free_lock_with_its_last_waiter(void *
 	replica_timer(&replica, a, 2);
 	(void)replica_resolved(&replica, a, 2, LOCKD_WAIT_EXPIRED);
 	replica_expire(&replica, a);
-	assert_false(state_next_lock(replica.state, NULL, 0, &lock));
+	assert_true(RB_EMPTY(&replica.state->locks));
 	replica_deinit(&replica);
 }
 
