@@ -9,6 +9,7 @@
 
 #include <lockd/status.h>
 #include <string.h>
+#include <sys/param.h>
 
 _Static_assert(LIMIT_NAME_BYTES_MAX <= UINT16_MAX, "a lock counts its name in 16 bits");
 
@@ -73,12 +74,12 @@ static struct lock *lock_find_for(const struct state *state, const struct sessio
 	return newest && lock_order(name, newest) == 0 ? newest : lock_find(state, name);
 }
 
-/* The first lock with a greater name. */
-static struct lock *lock_find_after(const struct state *state, struct state_text name) {
+/* The first lock whose name is greater, when only its first `n_max` bytes count. */
+static struct lock *lock_find_greater(const struct state *state, struct state_text name, uint32_t n_max) {
 	struct lock *lock = RB_ROOT(&state->locks), *found = NULL;
 
 	while (lock) {
-		bool greater = lock_order(name, lock) < 0;
+		bool greater = text_compare((struct state_text){lock->name, MIN(lock->name_n, n_max)}, name) > 0;
 		if (greater)
 			found = lock;
 		lock = greater ? RB_LEFT(lock, by_name) : RB_RIGHT(lock, by_name);
@@ -90,21 +91,12 @@ static struct lock *lock_find_after(const struct state *state, struct state_text
 struct lock *lock_find_from(const struct state *state, struct state_text name) {
 	struct lock *lock = lock_find(state, name);
 
-	return lock ? lock : lock_find_after(state, name);
+	return lock ? lock : lock_find_greater(state, name, UINT32_MAX);
 }
 
 /* The first one that comes behind all names that begin with the prefix. */
 struct lock *lock_find_beyond(const struct state *state, struct state_text prefix) {
-	struct lock *lock = RB_ROOT(&state->locks), *found = NULL;
-
-	while (lock) {
-		struct state_text begin = {.bytes = lock->name, .n = lock->name_n < prefix.n ? lock->name_n : prefix.n};
-		bool beyond = text_compare(begin, prefix) > 0;
-		if (beyond)
-			found = lock;
-		lock = beyond ? RB_LEFT(lock, by_name) : RB_RIGHT(lock, by_name);
-	}
-	return found;
+	return lock_find_greater(state, prefix, prefix.n);
 }
 
 /* Without holder, in no tree yet. */
@@ -386,7 +378,7 @@ bool state_get_lock(const struct state *state, const void *name, size_t n, struc
 
 bool state_next_seen_lock(const struct state *state, struct state_text principal, bool cooldowns, const void *after,
 			  size_t after_n, struct state_lock *ret) {
-	struct lock *lock = after ? lock_find_after(state, (struct state_text){after, (uint32_t)after_n})
+	struct lock *lock = after ? lock_find_greater(state, (struct state_text){after, (uint32_t)after_n}, UINT32_MAX)
 				  : RB_MIN(lock_names, (struct lock_names *)&state->locks);
 	struct state_access access;
 
