@@ -182,7 +182,10 @@ void seat_expire(struct state *state, const Command__Timer *timer) {
 		take_fail(state, seat, seat->claim && seat->claim->tries ? LOCKD_HELD : LOCKD_WAIT_EXPIRED);
 }
 
-static void seat_describe(const struct seat *seat, struct state_seat *ret) {
+/* Returns false for NULL. */
+static bool seat_describe(const struct seat *seat, struct state_seat *ret) {
+	if (!seat)
+		return false;
 	*ret = (struct state_seat){
 		.name = lock_name(seat->lock),
 		.value = value_text(seat->value),
@@ -192,6 +195,7 @@ static void seat_describe(const struct seat *seat, struct state_seat *ret) {
 		.wait_ms = seat->wait_ms,
 		.timer = seat->timer.time,
 	};
+	return true;
 }
 
 bool state_next_waiter(const struct state *state, const void *name, size_t n, state_revision after,
@@ -208,37 +212,24 @@ bool state_next_waiter(const struct state *state, const void *name, size_t n, st
 		key.enqueued = seat->preferred && seat->enqueued == after ? 0 : after + 1;
 		seat = RB_NFIND(seat_queue, &lock->queue, &key);
 	}
-	if (!seat)
-		return false;
-	seat_describe(seat, ret);
-	return true;
+	return seat_describe(seat, ret);
 }
 
 bool state_next_seat_of(const struct state *state, state_session_id id, uint64_t after, struct state_seat *ret) {
 	const struct session *session = session_find(state, id);
-	const struct seat *seat;
 	struct seat key;
 
 	if (!session || after == UINT64_MAX)
 		return false;
 	key.sequence = after + 1;
-	seat = RB_NFIND(seat_sequence, (struct seat_sequence *)&session->seats, &key);
-	if (!seat)
-		return false;
-	seat_describe(seat, ret);
-	return true;
+	return seat_describe(RB_NFIND(seat_sequence, (struct seat_sequence *)&session->seats, &key), ret);
 }
 
 bool state_next_seat(const struct state *state, state_revision after, struct state_seat *ret) {
-	const struct seat *seat;
 	struct seat key;
 
 	if (after == UINT64_MAX)
 		return false;
 	key.enqueued = after + 1;
-	seat = RB_NFIND(seat_all, (struct seat_all *)&state->seats, &key);
-	if (!seat)
-		return false;
-	seat_describe(seat, ret);
-	return true;
+	return seat_describe(RB_NFIND(seat_all, (struct seat_all *)&state->seats, &key), ret);
 }

@@ -305,7 +305,10 @@ void session_free_all(struct state *state) {
 	pool_deinit(&state->results_pool, sizeof(struct result));
 }
 
-static void session_describe(const struct session *session, struct state_session *ret) {
+/* Returns false for NULL. */
+static bool session_describe(const struct session *session, struct state_session *ret) {
+	if (!session)
+		return false;
 	*ret = (struct state_session){
 		.id = session->id,
 		.epoch = session->epoch,
@@ -335,15 +338,11 @@ static void session_describe(const struct session *session, struct state_session
 		.unclaimed = session->undelivered && session->n_held > 0,
 		.abandoned = session->abandoned,
 	};
+	return true;
 }
 
 bool state_get_session(const struct state *state, state_session_id id, struct state_session *ret) {
-	const struct session *session = session_find(state, id);
-
-	if (!session)
-		return false;
-	session_describe(session, ret);
-	return true;
+	return session_describe(session_find(state, id), ret);
 }
 
 bool state_get_past_session(const struct state *state, state_session_id id, struct state_session *ret) {
@@ -367,15 +366,10 @@ bool state_get_past_session(const struct state *state, state_session_id id, stru
 }
 
 bool state_next_session(const struct state *state, state_session_id after, struct state_session *ret) {
-	const struct session *session;
 	struct session key;
 
 	if (after == UINT64_MAX)
 		return false;
 	key.id = after + 1;
-	session = RB_NFIND(session_ids, (struct session_ids *)&state->sessions, &key);
-	if (!session)
-		return false;
-	session_describe(session, ret);
-	return true;
+	return session_describe(RB_NFIND(session_ids, (struct session_ids *)&state->sessions, &key), ret);
 }
