@@ -254,11 +254,8 @@ struct rule *rule_insert(struct rules *rules, const struct state_rule *from) {
 	uint8_t *texts = (uint8_t *)(rule + 1);
 
 	rule->rule = *from;
-	if (from->prefix.n > 0)
-		memcpy(texts, from->prefix.bytes, from->prefix.n);
-	memcpy(texts + from->prefix.n, from->principal.bytes, from->principal.n);
-	rule->rule.prefix.bytes = texts;
-	rule->rule.principal.bytes = texts + from->prefix.n;
+	rule->rule.prefix = text_copy(&texts, from->prefix);
+	rule->rule.principal = text_copy(&texts, from->principal);
 	rule->exact = principal_is_exact(from->principal);
 	if (!RB_INSERT(rules, rules, rule))
 		return rule;

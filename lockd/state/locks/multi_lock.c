@@ -52,9 +52,7 @@ struct claim *claim_of_parts(const struct part *parts, size_t n) {
 	text = (uint8_t *)&claim->parts[n];
 	for (size_t i = 0; i < n; i++) {
 		claim->parts[i] = parts[i];
-		claim->parts[i].name.bytes = text;
-		memcpy(text, parts[i].name.bytes, parts[i].name.n);
-		text += parts[i].name.n;
+		claim->parts[i].name = text_copy(&text, parts[i].name);
 	}
 	claim->n = (uint32_t)n;
 	return claim;

@@ -38,9 +38,7 @@ struct parcel *parcel_insert(struct state *state, const struct state_parcel *fro
 
 	chunk = memory_new(sizeof(*chunk) + from->data.n);
 	chunk->parcel = *from;
-	chunk->parcel.data.bytes = (const uint8_t *)(chunk + 1);
-	if (from->data.n > 0)
-		memcpy(chunk + 1, from->data.bytes, from->data.n);
+	chunk->parcel.data = text_copy(&(uint8_t *){(uint8_t *)(chunk + 1)}, from->data);
 	state->parcels[from->number] = chunk;
 	return chunk;
 }
