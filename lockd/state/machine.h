@@ -535,7 +535,6 @@ bool lock_fits(const struct lock *lock, uint32_t permits, uint32_t of);
 bool lock_is_held_alone(const struct lock *lock);
 bool lock_is_kept(const struct lock *lock);
 bool lock_has_room_for(const struct state *state, uint32_t n);
-void crowd_begin(struct lock *lock);
 bool crowd_insert(struct state *state, struct lock *lock, struct share *share);
 void crowd_free(struct lock *lock);
 void crowd_describe(const struct lock *lock, struct state_lock *ret);
@@ -601,7 +600,7 @@ void handover_reserve(struct state *state, struct session *session);
 
 /* principal.c */
 struct principal *principal_have(struct state *state, struct state_text name);
-const struct principal *principal_find(const struct state *state, struct state_text name);
+struct principal *principal_find(const struct state *state, struct state_text name);
 void principal_join(struct principal *principal, struct session *session);
 void principal_part(struct state *state, struct session *session);
 void principal_claim(struct state *state, struct state_text name, const Command__Claim *claim);
@@ -764,6 +763,10 @@ void command_apply(struct state *state, uint64_t term, const Command__Command *c
 
 static inline struct state_text principal_name(const struct principal *principal) {
 	return (struct state_text){.bytes = principal->name, .n = principal->n};
+}
+
+static inline bool group_is_valid(uint32_t group) {
+	return group > 0 && group <= LIMIT_GROUPS_MAX;
 }
 
 /* Most clusters have no rules, and ask no further. */

@@ -10,7 +10,8 @@ static int principal_compare(const struct principal *a, const struct principal *
 
 RB_GENERATE(principals, principal, by_name, principal_compare)
 
-static struct principal *principal_seek(const struct state *state, struct state_text name) {
+/* Returns NULL if the principal has no session. */
+struct principal *principal_find(const struct state *state, struct state_text name) {
 	struct principal *principal = RB_ROOT(&state->principals);
 	int order;
 
@@ -19,13 +20,8 @@ static struct principal *principal_seek(const struct state *state, struct state_
 	return principal;
 }
 
-/* Returns NULL if the principal has no session. */
-const struct principal *principal_find(const struct state *state, struct state_text name) {
-	return principal_seek(state, name);
-}
-
 struct principal *principal_have(struct state *state, struct state_text name) {
-	struct principal *principal = principal_seek(state, name);
+	struct principal *principal = principal_find(state, name);
 
 	if (principal)
 		return principal;

@@ -12,13 +12,9 @@
 
 /* ---- Claims ---- */
 
-static struct claim *claim_new(size_t n_parts, size_t text_bytes) {
-	return memory_new(sizeof(struct claim) + n_parts * sizeof(struct part) + text_bytes);
-}
-
 /* Returns the claim of a try-lock that waits for the recall of a cached lock. */
 struct claim *claim_to_try(void) {
-	struct claim *claim = claim_new(0, 0);
+	struct claim *claim = claim_of_parts(NULL, 0);
 
 	claim->tries = true;
 	return claim;
@@ -48,7 +44,7 @@ struct claim *claim_of_parts(const struct part *parts, size_t n) {
 
 	for (size_t i = 0; i < n; i++)
 		bytes += parts[i].name.n;
-	claim = claim_new(n, bytes);
+	claim = memory_new(sizeof(*claim) + n * sizeof(*parts) + bytes);
 	text = (uint8_t *)&claim->parts[n];
 	for (size_t i = 0; i < n; i++) {
 		claim->parts[i] = parts[i];

@@ -146,7 +146,7 @@ void lock_review(struct state *state) {
 
 /* ---- Adding and removing grants ---- */
 
-void crowd_begin(struct lock *lock) {
+static void crowd_begin(struct lock *lock) {
 	lock->crowd = (struct crowd){.shares = RB_INITIALIZER(&lock->crowd.shares)};
 	lock->crowded = true;
 	lock_rank_update(lock);

@@ -15,10 +15,6 @@ struct state_moves *moves_change(struct state *state) {
 	return &state->moves.moves;
 }
 
-static bool move_is_group(uint32_t group) {
-	return group > 0 && group <= LIMIT_GROUPS_MAX;
-}
-
 bool state_get_open_move(const struct state *state, uint32_t position, struct state_move *ret) {
 	const struct state_moves *moves = &state->moves.moves;
 
@@ -64,7 +60,7 @@ bool moves_restore_earlier(struct state *state, const Record__OpenMove *record) 
 	struct state_moves *moves = &state->moves.moves;
 
 	if (record->number == 0 || record->number >= moves->number || record->slot > STATE_SLOT_OF_RULES ||
-	    !move_is_group(record->from) || !move_is_group(record->to) || record->from == record->to ||
+	    !group_is_valid(record->from) || !group_is_valid(record->to) || record->from == record->to ||
 	    !move_groups_are_free(state, record->from, record->to))
 		return false;
 	moves->earlier[moves->n_earlier++] =
@@ -73,7 +69,7 @@ bool moves_restore_earlier(struct state *state, const Record__OpenMove *record) 
 }
 
 struct state_text state_get_added(const struct state *state, uint32_t group) {
-	const struct added *added = move_is_group(group) ? state->added[group] : NULL;
+	const struct added *added = group_is_valid(group) ? state->added[group] : NULL;
 
 	return added ? (struct state_text){added->founding, added->n} : (struct state_text){0};
 }
@@ -83,7 +79,7 @@ struct state_text state_get_added(const struct state *state, uint32_t group) {
 struct added *added_insert(struct state *state, uint32_t group, struct state_text founding) {
 	struct added *added;
 
-	if (!move_is_group(group) || state->added[group] || founding.n == 0 || founding.n > LIMIT_PARCEL_BYTES)
+	if (!group_is_valid(group) || state->added[group] || founding.n == 0 || founding.n > LIMIT_PARCEL_BYTES)
 		return NULL;
 	added = memory_new(sizeof(*added) + founding.n);
 	added->group = group;
@@ -124,7 +120,7 @@ static bool move_aim(struct state *state, const Command__Move *move) {
 }
 
 static bool move_grow(struct state *state, const Command__Move *move) {
-	for (uint32_t group = move->to; move_is_group(group) && group > move->from; group--) {
+	for (uint32_t group = move->to; group_is_valid(group) && group > move->from; group--) {
 		struct added *added = added_insert(state, group, text_of(move->founding));
 
 		if (added)
@@ -141,7 +137,7 @@ static bool move_begin(struct state *state, const Command__Move *move) {
 	if (moves->to > 0 && state->version < STATE_MACHINE_VERSION_CONCURRENT_MOVES)
 		return false;
 	if (move->number != moves->number + 1 || move_slot_is_reserved(state, move->slot) ||
-	    move->slot > STATE_SLOT_OF_RULES || !move_is_group(move->from) || !move_is_group(move->to))
+	    move->slot > STATE_SLOT_OF_RULES || !group_is_valid(move->from) || !group_is_valid(move->to))
 		return false;
 	if (move->slot < LIMIT_SLOTS && state_get_place(state, move->slot)->aim != move->to)
 		return false;
@@ -176,7 +172,7 @@ static bool move_depart(struct state *state, const Command__Move *move) {
 
 	if (move->number <= state->moves.moves.done || state->grants_suspended)
 		return false;
-	if (move->slot > STATE_SLOT_OF_RULES || !move_is_group(move->to) || move->to == state->config.group ||
+	if (move->slot > STATE_SLOT_OF_RULES || !group_is_valid(move->to) || move->to == state->config.group ||
 	    (owner > 0 && owner != state->config.group) || state_count_move_chunks(state) > 0)
 		return false;
 	moves = moves_change(state);

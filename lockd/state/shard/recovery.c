@@ -4,12 +4,8 @@
 
 #include <lockd/status.h>
 
-static bool recovery_is_group(uint32_t group) {
-	return group > 0 && group <= LIMIT_GROUPS_MAX;
-}
-
 const struct state_recovery *state_get_recovery(const struct state *state, uint32_t group) {
-	return &state->recoveries[recovery_is_group(group) ? group : 0].values;
+	return &state->recoveries[group_is_valid(group) ? group : 0].values;
 }
 
 uint32_t state_waiting_period_ms(const struct state *state) {
@@ -41,7 +37,7 @@ void recovery_store(struct state *state, struct state_recovery values) {
 
 /* Returns false if the record is invalid. */
 static bool recovery_read(const Record__Recovery *record, struct state_recovery *ret) {
-	if (!record || !recovery_is_group(record->group) || record->generation > LIMIT_RECOVERIES_MAX ||
+	if (!record || !group_is_valid(record->group) || record->generation > LIMIT_RECOVERIES_MAX ||
 	    record->phase > STATE_RECOVERY_REBUILDING || record->token >= INT64_MAX ||
 	    record->store.len != (record->node > 0 ? sizeof(ret->store) : 0))
 		return false;
