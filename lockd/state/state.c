@@ -30,13 +30,7 @@ struct state *state_new(const struct state_config *config) {
 	if (!config->machine_version_max)
 		state->config.machine_version_max = STATE_MACHINE_VERSION_MAX;
 	state->version = 1;
-	RB_INIT(&state->principals);
-	RB_INIT(&state->rules);
 	state->anybody = principal_have(state, (struct state_text){0});
-	RB_INIT(&state->sessions);
-	RB_INIT(&state->nonces);
-	RB_INIT(&state->locks);
-	RB_INIT(&state->seats);
 	TAILQ_INIT(&state->timers.pending);
 	TAILQ_INIT(&state->timers.pending_waits);
 	TAILQ_INIT(&state->past_list);

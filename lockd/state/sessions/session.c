@@ -45,9 +45,6 @@ struct session *session_new(const uint8_t *nonce, struct state_text owner, struc
 	session->owner = text_copy(&texts, owner);
 	session->host = text_copy(&texts, host);
 	session->label = text_copy(&texts, label);
-	RB_INIT(&session->results);
-	RB_INIT(&session->seats);
-	RB_INIT(&session->held);
 	return session;
 }
 
