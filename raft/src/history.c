@@ -5,10 +5,6 @@
 
 #include <string.h>
 
-void raft__history_init(struct raft__history *history, struct raft__history_item *items, uint16_t max) {
-	*history = (struct raft__history){.items = items, .max = max};
-}
-
 void raft__history_push(struct raft__history *history, raft_index index,
 			const struct raft_configuration *configuration) {
 	RAFT_ASSERT(history->n < history->max);

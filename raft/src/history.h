@@ -17,8 +17,6 @@ struct raft__history {
 	struct raft__history_item *items;
 };
 
-void raft__history_init(struct raft__history *history, struct raft__history_item *items, uint16_t max);
-
 /* There must be room. */
 void raft__history_push(struct raft__history *history, raft_index index,
 			const struct raft_configuration *configuration);

@@ -44,14 +44,17 @@ static void lay_out(struct raft *raft) {
 	uint8_t *at = (uint8_t *)raft + aligned(sizeof(struct raft));
 
 	raft->history.items = (struct raft__history_item *)at;
+	raft->history.max = history_max(limits);
 	at += history_size(limits);
 	raft->saves.ring = (struct raft__save_slot *)at;
+	raft->saves.max = limits->saves;
 	at += saves_size(limits);
 	for (int i = 0; i < RAFT_MEMBERS_MAX; i++) {
 		raft->progress[i].inflight = (struct raft__inflight *)at;
 		at += inflight_size(limits);
 	}
 	raft->trail.runs = (struct raft__run *)at;
+	raft->trail.max = limits->term_runs;
 }
 
 struct raft *raft_grow(void *memory, const struct raft_limits *limits) {
@@ -64,7 +67,6 @@ struct raft *raft_grow(void *memory, const struct raft_limits *limits) {
 
 	raft->limits = *limits;
 	lay_out(raft);
-	raft->trail.max = limits->term_runs;
 	return raft;
 }
 
@@ -106,9 +108,6 @@ struct raft *raft_init(void *memory, const struct raft_boot *boot) {
 	raft->retry_at = raft->voted_at = RAFT__NEVER;
 	raft__random_init(&raft->random, boot->seed, boot->group, boot->node);
 	lay_out(raft);
-	raft__history_init(&raft->history, raft->history.items, history_max(&raft->limits));
-	raft__saves_init(&raft->saves, raft->saves.ring, raft->limits.saves);
-	raft__trail_init(&raft->trail, raft->trail.runs, raft->limits.term_runs);
 
 	raft__trail_reset(&raft->trail, boot->base, boot->base_term);
 	if (boot->base_configuration)

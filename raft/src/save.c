@@ -3,11 +3,6 @@
 
 #include "invariant.h"
 
-void raft__saves_init(struct raft__saves *saves, struct raft__save_slot *ring, uint16_t max) {
-	RAFT_ASSERT(max > 0);
-	*saves = (struct raft__saves){.ring = ring, .max = max};
-}
-
 bool raft__saves_full(const struct raft__saves *saves) {
 	return saves->last_seq - saves->saved_seq == saves->max;
 }

@@ -28,8 +28,6 @@ struct raft__saves {
 	struct raft__save_slot *ring; /* number seq lives in ring[seq % max] */
 };
 
-void raft__saves_init(struct raft__saves *saves, struct raft__save_slot *ring, uint16_t max);
-
 bool raft__saves_full(const struct raft__saves *saves);
 
 /* Registers the next save; its number is last_seq + 1. `last` is the end of the log if it appends, else 0. */

@@ -6,10 +6,6 @@
 
 #include <string.h>
 
-void raft__trail_init(struct raft__trail *trail, struct raft__run *runs, uint32_t max) {
-	*trail = (struct raft__trail){.runs = runs, .max = max};
-}
-
 void raft__trail_reset(struct raft__trail *trail, raft_index base, raft_term term) {
 	trail->base = trail->last = base;
 	trail->base_term = term;

@@ -22,8 +22,6 @@ struct raft__trail {
 	struct raft__run *runs;
 };
 
-void raft__trail_init(struct raft__trail *trail, struct raft__run *runs, uint32_t max);
-
 /* Forget every entry; the log continues behind (base, term). */
 void raft__trail_reset(struct raft__trail *trail, raft_index base, raft_term term);
 

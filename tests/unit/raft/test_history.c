@@ -15,7 +15,7 @@ static struct raft__history history_of(raft_index a, raft_index b, raft_index c)
 	const raft_index indices[] = {a, b, c};
 	struct raft__history history;
 
-	raft__history_init(&history, items, 4);
+	history = (struct raft__history){.items = items, .max = 4};
 	for (int i = 0; i < 3; i++)
 		raft__history_push(&history, indices[i],
 				   &(struct raft_configuration){.promise_ms = (uint32_t)indices[i]});

@@ -23,7 +23,7 @@ static void test_save__refuses_a_report_of_what_was_never_asked(void **state) {
 	struct raft__saves saves;
 
 	(void)state;
-	raft__saves_init(&saves, ring, RING);
+	saves = (struct raft__saves){.ring = ring, .max = RING};
 	assert_panics(raft__saves_done(&saves, 1));
 }
 
@@ -31,7 +31,7 @@ static void test_save__is_full_at_its_size(void **state) {
 	struct raft__saves saves;
 
 	(void)state;
-	raft__saves_init(&saves, ring, RING);
+	saves = (struct raft__saves){.ring = ring, .max = RING};
 	for (raft_index i = 1; i <= RING; i++) {
 		assert_false(raft__saves_full(&saves));
 		push(&saves, i);
@@ -46,7 +46,7 @@ static void test_save__truncation_clamps_outstanding_saves(void **state) {
 	struct raft__saves saves;
 
 	(void)state;
-	raft__saves_init(&saves, ring, RING);
+	saves = (struct raft__saves){.ring = ring, .max = RING};
 	push(&saves, 5);
 	raft__saves_clamp(&saves, 3);
 	push(&saves, 5);
@@ -60,7 +60,7 @@ static void test_save__hard_state_waits_for_its_own_number_only(void **state) {
 	struct raft__saves saves;
 
 	(void)state;
-	raft__saves_init(&saves, ring, RING);
+	saves = (struct raft__saves){.ring = ring, .max = RING};
 	raft__saves_push(&saves, &(struct raft_save){.seq = 1, .hard = true, .term = 4, .vote = 2}, 0);
 	push(&saves, 1);
 	assert_int_equal(raft__saves_after_hard(&saves), 1);
@@ -86,7 +86,7 @@ static void test_save__durable_is_never_more_than_the_disk_has(void **state) {
 
 	(void)state;
 	raft__random_init(&random, 3, 1, 1);
-	raft__saves_init(&saves, ring, RING);
+	saves = (struct raft__saves){.ring = ring, .max = RING};
 	for (int i = 0; i < 100000; i++) {
 		uint64_t seq = saves.last_seq + 1;
 

@@ -21,7 +21,7 @@ static struct raft__run runs[RUNS];
 static struct raft__trail trail_of(raft_index base, raft_term base_term, const char *terms) {
 	struct raft__trail trail;
 
-	raft__trail_init(&trail, runs, RUNS);
+	trail = (struct raft__trail){.runs = runs, .max = RUNS};
 	raft__trail_reset(&trail, base, base_term);
 	for (; *terms; terms++)
 		raft__trail_append(&trail, (raft_term)(*terms - '0'));
@@ -59,7 +59,7 @@ static void test_trail__finds_any_of_many_runs(void **state) {
 	struct raft__trail trail;
 
 	(void)state;
-	raft__trail_init(&trail, many, MANY);
+	trail = (struct raft__trail){.runs = many, .max = MANY};
 	raft__trail_reset(&trail, 10, 1);
 	for (raft_term term = 2; term < MANY + 2; term++) {
 		raft__trail_append(&trail, term);
