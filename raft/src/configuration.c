@@ -58,10 +58,7 @@ int raft__configuration_find(const struct raft_configuration *configuration, uin
 }
 
 bool raft_configuration_is_joint(const struct raft_configuration *configuration) {
-	for (uint16_t i = 0; i < configuration->n; i++)
-		if (configuration->members[i].roles & RAFT_ROLE_VOTER_OUTGOING)
-			return true;
-	return false;
+	return count(configuration, RAFT_ROLE_VOTER_OUTGOING) > 0;
 }
 
 bool raft__configuration_votes(const struct raft_configuration *configuration, uint32_t node,

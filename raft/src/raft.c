@@ -493,13 +493,7 @@ raft_usec raft_deadline(const struct raft *raft) {
 }
 
 const struct raft_configuration *raft_members(const struct raft *raft, raft_index *ret_index) {
-	const struct raft__history_item *latest = raft__history_latest(&raft->history);
-
-	if (!latest)
-		return NULL;
-	if (ret_index)
-		*ret_index = latest->index;
-	return &latest->configuration;
+	return raft_configuration_at(raft, UINT64_MAX - 1, ret_index);
 }
 
 const struct raft_configuration *raft_configuration_at(const struct raft *raft, raft_index index,
