@@ -14,6 +14,13 @@ static struct lockd__command command_of(Client__Request__BodyCase body_case, voi
 	return (struct lockd__command){.body_case = body_case, .body = body};
 }
 
+/* For a body that points to no other data. */
+static struct lockd__command command_copy(Client__Request__BodyCase body_case, const ProtobufCMessage *body) {
+	void *copy = malloc(body->descriptor->sizeof_message);
+
+	return command_of(body_case, copy ? memcpy(copy, body, body->descriptor->sizeof_message) : NULL);
+}
+
 /* A Take body and the data that it points to. */
 struct take {
 	Command__Take body;
@@ -53,44 +60,32 @@ struct lockd__command lockd__command_take(const struct lockd_with *with, const c
 }
 
 struct lockd__command lockd__command_release_hold(uint64_t target, uint32_t rest_ms) {
-	Command__Give *body = malloc(sizeof *body);
+	Command__Give body = COMMAND__GIVE__INIT;
 
-	if (body) {
-		command__give__init(body);
-		body->target = target;
-		body->rest_ms = rest_ms;
-	}
-	return command_of(CLIENT__REQUEST__BODY_GIVE, body);
+	body.target = target;
+	body.rest_ms = rest_ms;
+	return command_copy(CLIENT__REQUEST__BODY_GIVE, &body.base);
 }
 
 struct lockd__command lockd__command_downgrade(uint64_t target) {
-	Command__Downgrade *body = malloc(sizeof *body);
+	Command__Downgrade body = COMMAND__DOWNGRADE__INIT;
 
-	if (body) {
-		command__downgrade__init(body);
-		body->target = target;
-	}
-	return command_of(CLIENT__REQUEST__BODY_DOWNGRADE, body);
+	body.target = target;
+	return command_copy(CLIENT__REQUEST__BODY_DOWNGRADE, &body.base);
 }
 
 struct lockd__command lockd__command_draw(uint64_t target) {
-	Command__Draw *body = malloc(sizeof *body);
+	Command__Draw body = COMMAND__DRAW__INIT;
 
-	if (body) {
-		command__draw__init(body);
-		body->target = target;
-	}
-	return command_of(CLIENT__REQUEST__BODY_DRAW, body);
+	body.target = target;
+	return command_copy(CLIENT__REQUEST__BODY_DRAW, &body.base);
 }
 
 struct lockd__command lockd__command_use(uint64_t target) {
-	Command__Use *body = malloc(sizeof *body);
+	Command__Use body = COMMAND__USE__INIT;
 
-	if (body) {
-		command__use__init(body);
-		body->target = target;
-	}
-	return command_of(CLIENT__REQUEST__BODY_USE, body);
+	body.target = target;
+	return command_copy(CLIENT__REQUEST__BODY_USE, &body.base);
 }
 
 struct lockd__command lockd__command_set_value(const char *name, uint64_t token, uint64_t target, const char *value) {
@@ -267,20 +262,15 @@ struct lockd__command lockd__command_arrange(Client__Arrange__Kind kind, uint32_
 }
 
 struct lockd__command lockd__command_groups(void) {
-	Client__Groups *body = malloc(sizeof *body);
+	Client__Groups body = CLIENT__GROUPS__INIT;
 
-	if (body)
-		client__groups__init(body);
-	return command_of(CLIENT__REQUEST__BODY_GROUPS, body);
+	return command_copy(CLIENT__REQUEST__BODY_GROUPS, &body.base);
 }
 
 struct lockd__command lockd__command_recover(uint32_t group, bool resume) {
-	Client__Recover *body = malloc(sizeof *body);
+	Client__Recover body = CLIENT__RECOVER__INIT;
 
-	if (body) {
-		client__recover__init(body);
-		body->group = group;
-		body->resume = resume;
-	}
-	return command_of(CLIENT__REQUEST__BODY_RECOVER, body);
+	body.group = group;
+	body.resume = resume;
+	return command_copy(CLIENT__REQUEST__BODY_RECOVER, &body.base);
 }
