@@ -14,21 +14,13 @@
 #include <string.h>
 #include <unistd.h>
 
-static char *user_name(void) {
+static const char *user_name(char *buffer, size_t n) {
 	struct passwd pwd, *found = NULL;
-	char buffer[4096], number[16];
 
-	if (getpwuid_r(geteuid(), &pwd, buffer, sizeof buffer, &found) == 0 && found)
-		return strdup(pwd.pw_name);
-	(void)snprintf(number, sizeof number, "%u", (unsigned)geteuid());
-	return strdup(number);
-}
-
-static char *host_name(void) {
-	char name[LIMIT_HOST_BYTES_MAX] = "";
-
-	(void)gethostname(name, sizeof name - 1); /* without a name the host shows as "" */
-	return strdup(name);
+	if (getpwuid_r(geteuid(), &pwd, buffer, n, &found) == 0 && found)
+		return pwd.pw_name;
+	(void)snprintf(buffer, n, "%u", (unsigned)geteuid());
+	return buffer;
 }
 
 enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_client **ret) {
@@ -48,17 +40,14 @@ static const char *find_token_file(const struct lockd_access *access) {
 
 static enum lockd_status open_at(const struct lockd_access *access, const char *endpoints, const char *file,
 				 struct lockd_client **ret) {
-	enum lockd_status status = LOCKD_NO_MEMORY;
+	char user[4096], host[LIMIT_HOST_BYTES_MAX] = "";
 	struct lockd__gateways *gateways;
 	struct lockd_client *client;
-	char *owner, *host;
+	enum lockd_status status;
 
-	owner = access->owner ? strdup(access->owner) : user_name();
-	host = access->host ? strdup(access->host) : host_name();
-	if (owner && host)
-		status = lockd__client_new(endpoints, owner, host, (uint32_t)getpid(), &client);
-	free(owner);
-	free(host);
+	(void)gethostname(host, sizeof host - 1); /* without a name the host shows as "" */
+	status = lockd__client_new(endpoints, access->owner ? access->owner : user_name(user, sizeof user),
+				   access->host ? access->host : host, (uint32_t)getpid(), &client);
 	if (status != LOCKD_OK)
 		return status;
 
