@@ -80,7 +80,7 @@ void lockd__cache_keep(struct lockd_hold *hold, int64_t now_us) {
 		session->client->session_check_us = now_us + LOCKD__KEPT_US_MAX;
 }
 
-struct lockd_hold *lockd__cache_find(struct lockd_session *session, const char *name) {
+static struct lockd_hold *find(struct lockd_session *session, const char *name) {
 	struct lockd_hold *hold = RB_ROOT(&session->kept_names);
 	int order;
 
@@ -90,7 +90,7 @@ struct lockd_hold *lockd__cache_find(struct lockd_session *session, const char *
 }
 
 void lockd__cache_stop(struct lockd_session *session, const char *name) {
-	struct lockd_hold *hold = lockd__cache_find(session, name);
+	struct lockd_hold *hold = find(session, name);
 
 	if (hold)
 		lockd__hold_release_in_background(hold);
@@ -136,7 +136,7 @@ static bool advance(struct lockd_hold *hold) {
 
 /* Returns the cached lock if it has no tokens left and more have been requested. */
 static struct lockd_hold *find_dry(struct lockd_session *session, const struct lockd_with *with) {
-	struct lockd_hold *hold = with->n_names == 1 ? lockd__cache_find(session, with->names[0]) : NULL;
+	struct lockd_hold *hold = with->n_names == 1 ? find(session, with->names[0]) : NULL;
 
 	return hold && hold->locks[0].token == hold->last && hold->n_token_ranges == 0 && hold->ranges_requested > 0
 		       ? hold
@@ -175,12 +175,12 @@ static void release_cached(struct lockd_session *whole, const struct lockd_with 
 
 	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
 		for (size_t i = 0; i < with->n_names && part->n_kept > 0; i++)
-			if ((hold = lockd__cache_find(part, with->names[i])))
+			if ((hold = find(part, with->names[i])))
 				lockd__hold_release_in_background(hold);
 }
 
 struct lockd_hold *lockd__cache_take(struct lockd_session *session, const struct lockd_with *with) {
-	struct lockd_hold *hold = with->n_names == 1 ? lockd__cache_find(session, with->names[0]) : NULL;
+	struct lockd_hold *hold = with->n_names == 1 ? find(session, with->names[0]) : NULL;
 	const char *value = with->value ? with->value : "";
 
 	if (with->n_names > 1)

@@ -20,7 +20,6 @@ struct lockd_hold *lockd__cache_take(struct lockd_session *session, const struct
 enum lockd_status lockd__cache_await_tokens(struct lockd_session *session, const struct lockd_with *with,
 					    int *timeout_ms);
 
-struct lockd_hold *lockd__cache_find(struct lockd_session *session, const char *name);
 void lockd__cache_insert(struct lockd_hold *hold);
 void lockd__cache_remove(struct lockd_hold *hold);
 

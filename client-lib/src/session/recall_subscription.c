@@ -49,7 +49,7 @@ static void forget_page(struct lockd_session *session) {
 	session->attention.page_id = 0;
 }
 
-static void mark_unsent(struct lockd_session *session) {
+void lockd__recall_resubscribe(struct lockd_session *session) {
 	struct lockd__attending *attending = &session->client->attending;
 
 	if (!session->attention.connection)
@@ -70,13 +70,9 @@ void lockd__recall_subscribe(struct lockd_session *session) {
 	lockd__client_kick(session->client);
 }
 
-void lockd__recall_resubscribe(struct lockd_session *session) {
-	mark_unsent(session);
-}
-
 void lockd__recall_check_grant(struct lockd_session *session, uint64_t revision) {
 	if (session->attention.revision > 0 && revision <= session->attention.revision)
-		mark_unsent(session);
+		lockd__recall_resubscribe(session);
 }
 
 void lockd__recall_retry_now(struct lockd_session *session) {
@@ -87,7 +83,7 @@ void lockd__recall_retry_now(struct lockd_session *session) {
 }
 
 void lockd__attend_end(struct lockd_session *session) {
-	mark_unsent(session);
+	lockd__recall_resubscribe(session);
 	if (session->attention.wanted)
 		TAILQ_REMOVE(&session->client->attending.unsent, session, attention.unsent);
 	session->attention = (struct lockd__attention){0};
@@ -151,7 +147,7 @@ void lockd__attend_put_back(struct lockd_client *client, const struct lockd__gro
 	RB_FOREACH_SAFE (session, lockd__attending_frames, &client->attending.by_frame, next)
 		if ((!group || lockd__session_group(session) == group) &&
 		    (!connection || session->attention.connection == connection))
-			mark_unsent(session);
+			lockd__recall_resubscribe(session);
 }
 
 /* ---- Replies and events ----------------------------------------------------------------------------------------- */
@@ -181,7 +177,7 @@ static void take_page(struct lockd_session *session, const Client__Reply *reply,
 
 static void take_refusal(struct lockd_session *session, struct lockd__connection *connection,
 			 const Client__Reply *reply) {
-	mark_unsent(session);
+	lockd__recall_resubscribe(session);
 	if (reply->status == LOCKD_NOT_LEADER || reply->status == LOCKD_LEADER_CHANGED) {
 		session->attention.retry_us = 0;
 		lockd__leader_refused(lockd__session_group(session), connection, reply);

@@ -18,8 +18,7 @@
 enum { AHEAD = 8 }; /* sessions whose memory is being fetched while those before them are seen to */
 enum { RESUMPTION_CHECKS_PER_TTL = 4 };
 
-int lockd__session_compare(const struct lockd_session *a, const struct lockd_session *b);
-int lockd__session_compare(const struct lockd_session *a, const struct lockd_session *b) {
+static int lockd__session_compare(const struct lockd_session *a, const struct lockd_session *b) {
 	if (a->group != b->group)
 		return a->group < b->group ? -1 : 1;
 	return (a->opened > b->opened) - (a->opened < b->opened);
