@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/singleton/cgroup.h"
 
+#include "common/system/files.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -73,28 +75,20 @@ static void kill_process(void *user, pid_t pid) {
 	(void)kill(pid, SIGKILL);
 }
 
-static int open_file(const char *directory, const char *name, int flags) {
-	char path[PATH_MAX];
-
-	return join(directory, name, path) ? open(path, flags | O_CLOEXEC) : -1;
-}
-
 bool cgroup_is_empty(const char *directory) {
-	/* Unlike cgroup.procs, this file of cgroup v2 counts an exiting process until it has closed its files. */
-	int fd = open_file(directory, "cgroup.events", O_RDONLY);
-	char events[256] = "";
+	char path[PATH_MAX], events[256] = "";
 	bool found = false;
 
-	if (fd >= 0) {
-		(void)!read(fd, events, sizeof events - 1);
-		(void)close(fd);
-	}
+	/* Unlike cgroup.procs, this file of cgroup v2 counts an exiting process until it has closed its files. */
+	if (join(directory, "cgroup.events", path))
+		(void)file_read_small(AT_FDCWD, path, events, sizeof events);
 	return !strstr(events, "populated 1") && cgroup_visit(directory, note_process, &found) && !found;
 }
 
 void cgroup_send_kill(const char *directory) {
+	char path[PATH_MAX];
 	/* Since Linux 5.14, one write kills the whole group, even while its processes fork. */
-	int fd = open_file(directory, "cgroup.kill", O_WRONLY);
+	int fd = join(directory, "cgroup.kill", path) ? open(path, O_WRONLY | O_CLOEXEC) : -1;
 
 	if (fd < 0 || write(fd, "1", 1) != 1)
 		(void)cgroup_visit(directory, kill_process, NULL);

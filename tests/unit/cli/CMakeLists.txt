@@ -34,7 +34,7 @@ unit_test(cli-top test_top.c LIBS top cli lockd-client)
 target_compile_definitions(test-cli-top PRIVATE _GNU_SOURCE)
 
 unit_test(cli-process_sessions test_process_sessions.c ${PROJECT_SOURCE_DIR}/cli/singleton/cgroup.c
-  ${PROJECT_SOURCE_DIR}/cli/singleton/process_sessions.c)
+  ${PROJECT_SOURCE_DIR}/cli/singleton/process_sessions.c ${PROJECT_SOURCE_DIR}/common/system/files.c)
 target_compile_definitions(test-cli-process_sessions PRIVATE _GNU_SOURCE)
 
 unit_test(cli-environment_file test_environment_file.c ${PROJECT_SOURCE_DIR}/cli/setup/environment_file.c)
