@@ -208,8 +208,7 @@ static int64_t check_lease(struct run *run) {
 
 	/* Wake early enough to pass each renewal to the watchdog well before its current deadline. */
 	left_ms = MAX((kill_at_ms - clock_ms()) / 4, 1);
-	if (left_ms < wake_ms)
-		wake_ms = left_ms;
+	wake_ms = MIN(wake_ms, left_ms);
 	if (run->stop && run->stop_at_ms) {
 		left_ms = run->stop_at_ms - clock_ms();
 		if (left_ms <= 0) {

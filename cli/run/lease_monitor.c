@@ -181,8 +181,7 @@ enum ladder_action lease_look(struct lease *lease, int64_t *ret_wake_ms) {
 	if (lease->ladder.kill_after_ms > keeper->ttl_ms / 3)
 		lease->ladder.kill_after_ms = keeper->ttl_ms / 3;
 	action = escalate(lease, lease_keeper_state(keeper), ret_wake_ms);
-	if (renew_ms < *ret_wake_ms)
-		*ret_wake_ms = renew_ms;
+	*ret_wake_ms = MIN(*ret_wake_ms, renew_ms);
 	return action;
 }
 

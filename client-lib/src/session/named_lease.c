@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 static int compare_number(const struct lockd__lease_call *a, const struct lockd__lease_call *b) {
 	return (a->number > b->number) - (a->number < b->number);
@@ -38,8 +39,7 @@ static void schedule(struct lockd__lease_call *call) {
 	call->due_us = call->deadline_us;
 	if (wait_can_end(call) && call->wait_end_us < call->due_us)
 		call->due_us = call->wait_end_us;
-	if (call->poll_us < call->due_us)
-		call->due_us = call->poll_us;
+	call->due_us = MIN(call->due_us, call->poll_us);
 	RB_INSERT(lockd__leases_by_due, &leases->by_due, call);
 	if (call->due_us < leases->tick_us) {
 		leases->tick_us = call->due_us;
@@ -309,8 +309,7 @@ static void handle_granted(struct lockd__lease_call *call, const Client__Reply *
 		.recalled = reply->held[0]->terms && reply->held[0]->terms->recalled,
 	};
 	call->ttl_version = reply->ttl_version;
-	if (end_us > call->client->leases.held_until_us)
-		call->client->leases.held_until_us = end_us;
+	call->client->leases.held_until_us = MAX(call->client->leases.held_until_us, end_us);
 	lockd__request_finish(call->client, request, LOCKD_OK, call->lease.token, call->lease.revision);
 }
 

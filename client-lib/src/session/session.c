@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <xxhash.h>
 
 enum { AHEAD = 8 }; /* sessions whose memory is being fetched while those before them are seen to */
@@ -285,8 +286,7 @@ enum lockd_status lockd__session_status(struct lockd_session *session) {
 static void look_again(struct lockd_session *session) {
 	int64_t check_us = lockd__session_update(session, lockd__clock_us());
 
-	if (check_us < session->client->session_check_us)
-		session->client->session_check_us = check_us;
+	session->client->session_check_us = MIN(session->client->session_check_us, check_us);
 }
 
 static int64_t update_roll(const struct lockd__roll *roll, int64_t now_us) {
@@ -298,12 +298,10 @@ static int64_t update_roll(const struct lockd__roll *roll, int64_t now_us) {
 		if (!roll->places[i].session)
 			continue;
 		check_us = lockd__session_update(roll->places[i].session, now_us);
-		if (check_us < next_us)
-			next_us = check_us;
+		next_us = MIN(next_us, check_us);
 		if (roll->places[i].session && roll->places[i].session->n_kept > 0) {
 			check_us = lockd__holds_tick(roll->places[i].session, now_us);
-			if (check_us < next_us)
-				next_us = check_us;
+			next_us = MIN(next_us, check_us);
 		}
 	}
 	return next_us;
@@ -317,18 +315,15 @@ int64_t lockd__session_tick(struct lockd_client *client, int64_t now_us) {
 		return client->session_check_us;
 	TAILQ_FOREACH (roll, &client->rolls, link) {
 		check_us = update_roll(roll, now_us);
-		if (check_us < next_us)
-			next_us = check_us;
+		next_us = MIN(next_us, check_us);
 	}
 	client->session_check_us = next_us;
 	return next_us;
 }
 
 static void lease_from(struct lockd_session *session, int64_t sent_us, int64_t lease_us) {
-	if (sent_us > session->good_us)
-		session->good_us = sent_us;
-	if (lease_us > session->lease_us)
-		session->lease_us = lease_us;
+	session->good_us = MAX(session->good_us, sent_us);
+	session->lease_us = MAX(session->lease_us, lease_us);
 }
 
 /* false: no session has this id, or another one of ours has it, so the answer makes no sense; or out of memory. */
@@ -716,8 +711,7 @@ static enum lockd_status end_farewell(struct lockd_session *session, struct lock
 	if (!farewell->request)
 		return farewell->status;
 	/* Nobody waits longer than there is something to lose. */
-	if (deadline_us > session->lease_us)
-		deadline_us = session->lease_us;
+	deadline_us = MIN(deadline_us, session->lease_us);
 	status = lockd__waiter_wait(session->client, &farewell->waiter, farewell->request, deadline_us);
 	if (status != LOCKD_OK && status != LOCKD_CLOSED && lockd__clock_us() >= session->lease_us)
 		status = LOCKD_SESSION_EXPIRED;

@@ -34,8 +34,7 @@ void lockd__keepalive_now(struct lockd__group *group) {
 
 void lockd__keepalive_due(struct lockd_client *client, struct lockd__roll *roll, int64_t due_us) {
 	roll->due_us = due_us;
-	if (due_us < client->keepalive_us)
-		client->keepalive_us = due_us;
+	client->keepalive_us = MIN(client->keepalive_us, due_us);
 }
 
 /* Its answer is not waited for any more. */
@@ -80,8 +79,7 @@ static uint32_t name_sessions(struct lockd__keepalive *keepalive, uint64_t *sess
 		sessions[keepalive->n] = place->opened - before;
 		before = place->opened;
 		keepalive->places[keepalive->n++] = (uint16_t)i;
-		if (place->ttl_ms < ttl_ms)
-			ttl_ms = place->ttl_ms;
+		ttl_ms = MIN(ttl_ms, place->ttl_ms);
 		/* A reply that is too late for one session still renews those with a longer TTL. */
 		keepalive->until_us = MAX(keepalive->until_us, keepalive->sent_us + (int64_t)place->ttl_ms * 1000);
 	}
@@ -145,8 +143,7 @@ int64_t lockd__keepalive_tick(struct lockd_client *client, int64_t now_us) {
 			continue;
 		if (roll->due_us <= now_us)
 			call(client, leader, roll, now_us);
-		if (roll->due_us < client->keepalive_us)
-			client->keepalive_us = roll->due_us;
+		client->keepalive_us = MIN(client->keepalive_us, roll->due_us);
 	}
 	return client->keepalive_us;
 }
