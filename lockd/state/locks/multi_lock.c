@@ -315,13 +315,11 @@ static struct share *grant_find_cached(const struct session *session, uint64_t t
 
 void take_draw(struct state *state, struct session *session, uint64_t sequence, uint64_t digest, uint64_t target) {
 	struct share *share = grant_find_cached(session, target);
-	const struct lock *lock;
 
 	if (share) {
-		lock = share->lock;
 		lock_touch(state, share->lock);
 		row_change(state, &share->grant.row);
-		share->grant.token = counter_draw(state, slot_of_name(lock->name, lock->name_n), LIMIT_TOKENS_PER_KEEP);
+		share->grant.token = counter_draw(state, lock_slot(share->lock), LIMIT_TOKENS_PER_KEEP);
 	}
 	multi_lock_answer(state, session, sequence, digest, share ? &share->grant : NULL);
 }

@@ -243,11 +243,9 @@ static bool options_are_default(const struct state_terms *terms) {
 
 /* Overlapping shared grants reuse the token of the first one. */
 static uint64_t shared_next_token(struct state *state, const struct lock *lock, const struct state_terms *terms) {
-	uint32_t slot = slot_of_name(lock->name, lock->name_n);
-
 	if (terms->of == STATE_OF_MANY && lock->crowd.n > 0)
 		return shared_first(lock)->grant.token;
-	return counter_draw(state, slot, terms->keep ? LIMIT_TOKENS_PER_KEEP : 1);
+	return counter_draw(state, lock_slot(lock), terms->keep ? LIMIT_TOKENS_PER_KEEP : 1);
 }
 
 /* The request must fit. The grant takes ownership of `value`. */
