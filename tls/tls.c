@@ -308,10 +308,11 @@ struct tls *tls_accept(struct tls_identity *identity, enum tls_callers callers) 
 }
 
 static bool expect_https_host(SSL *ssl, const char *address) {
-	const int bracket = *address == '[';
+	const char *port = strrchr(address, ':');
+	const int bracket = *address == '[', dot = port[-1] == '.'; /* SNI and certificates have no final dot */
 	char host[TICKET_ADDRESS_BYTES_MAX];
 
-	snprintf(host, sizeof host, "%.*s", (int)(strrchr(address, ':') - address) - 2 * bracket, address + bracket);
+	snprintf(host, sizeof host, "%.*s", (int)(port - address) - 2 * bracket - dot, address + bracket);
 	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 	return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1 ||
 	       (SSL_set1_host(ssl, host) == 1 && SSL_set_tlsext_host_name(ssl, host) == 1);

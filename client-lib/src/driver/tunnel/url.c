@@ -23,8 +23,7 @@ static bool parse_authority(const char *text, size_t n, const char *port, char r
 }
 
 bool lockd__url_parse(const char *text, struct lockd__url *ret) {
-	const char *authority, *path, *end = strchrnul(text, '#');
-	char *port;
+	const char *authority, *path, *port, *end = strchrnul(text, '#');
 
 	if (strncasecmp(text, "https://", strlen("https://")) != 0 || strlen(text) >= sizeof ret->text)
 		return false;
@@ -37,12 +36,10 @@ bool lockd__url_parse(const char *text, struct lockd__url *ret) {
 		end--;
 	if (*authority == '.' || !parse_authority(authority, (size_t)(path - authority), ":443", ret->address))
 		return false;
-	/* Certificates and the routes of proxies have neither a final dot nor the default port. */
+	/* The routes of proxies have neither the default port nor a final dot, which only turns off search domains. */
 	port = strrchr(ret->address, ':');
-	if (port[-1] == '.')
-		port = memmove(port - 1, port, strlen(port) + 1);
-	(void)snprintf(ret->host, sizeof ret->host, "%.*s%s", (int)(port - ret->address), ret->address,
-		       strcmp(port, ":443") == 0 ? "" : port);
+	(void)snprintf(ret->host, sizeof ret->host, "%.*s%s", (int)(port - ret->address) - (port[-1] == '.'),
+		       ret->address, strcmp(port, ":443") == 0 ? "" : port);
 	(void)snprintf(ret->text, sizeof ret->text, "%s", text);
 	(void)snprintf(ret->prefix, sizeof ret->prefix, "%.*s", (int)(end - path), path);
 	return true;
@@ -101,12 +98,13 @@ static bool is_in_domain(const char *name, const char *domain) {
 }
 
 bool lockd__url_is_listed(const struct lockd__url *url, const char *list) {
-	const char *address = url->address;
-	const int bracket = *address == '[';
-	char name[LOCKD__ADDRESS_BYTES_MAX], host[sizeof name], entry[sizeof name];
+	const char *port = strrchr(url->address, ':');
+	const int bracket = *url->address == '[', length = (int)(port - url->address) - (port[-1] == '.');
+	char name[LOCKD__ADDRESS_BYTES_MAX], address[sizeof name], host[sizeof name], entry[sizeof name];
 
-	(void)snprintf(name, sizeof name, "%.*s", (int)(strrchr(address, ':') - address), address);
-	(void)snprintf(host, sizeof host, "%.*s", (int)strlen(name) - 2 * bracket, name + bracket);
+	(void)snprintf(name, sizeof name, "%.*s", length, url->address);
+	(void)snprintf(address, sizeof address, "%.*s%s", length, url->address, port);
+	(void)snprintf(host, sizeof host, "%.*s", length - 2 * bracket, name + bracket);
 	for (const char *at = list; *(at += strspn(at, ", \t")); at += strcspn(at, ", \t")) {
 		const size_t wildcard = strspn(at, "*.");
 

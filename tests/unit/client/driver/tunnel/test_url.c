@@ -37,8 +37,8 @@ static void test_url__has_an_address_a_host_and_a_prefix(void **state) {
 		{"https://a.test", "a.test:443", "a.test", ""},
 		{"HTTPS://a.test:65535/", "a.test:65535", "a.test:65535", ""},
 		{"https://10.0.0.1/x/y:z//", "10.0.0.1:443", "10.0.0.1", "/x/y:z"},
-		{"https://a.test.:443/x/#/y?z", "a.test:443", "a.test", "/x"},
-		{"https://a.test.:1#x", "a.test:1", "a.test:1", ""},
+		{"https://a.test.:443/x/#/y?z", "a.test.:443", "a.test", "/x"},
+		{"https://a.test.:1#x", "a.test.:1", "a.test:1", ""},
 		{"https://[::1]", "[::1]:443", "[::1]", ""},
 		{"https://[::1]:7680/x", "[::1]:7680", "[::1]:7680", "/x"},
 	};
@@ -91,6 +91,7 @@ static void test_url__no_proxy_matches_domains_and_networks(void **state) {
 		{"https://a.corp.test",
 		 {"*", "a.corp.test", "CORP.test.", ".corp.test", "*.corp.test", "corp.test:443", "x,, y\ttest"},
 		 ", . *. orp.test a.corp b.a.corp.test corp.test:80 0.0.0.0/0"},
+		{"https://a.corp.test.", {"corp.test", "corp.test.", "corp.test:443"}, ". orp.test corp.test:80"},
 		{"https://10.1.2.3:7680",
 		 {"10.1.2.3", "10.1.2.3:7680", "10.0.0.0/8", "10.1.2.2/31", "0.0.0.0/0"},
 		 "10.1.2.30 10.1.2.3:443 10.1.2.0/31 10.1.2.3/33 11.0.0.0/8 ::/0"},
