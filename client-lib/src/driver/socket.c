@@ -295,9 +295,11 @@ static bool prepare_tunnel(struct lockd__socket *sock) {
 	(void)lockd__bearer_token_reload(client, token);
 	if (was_missing)
 		client->error[0] = '\0'; /* as in start_tls() */
-	client->credentials_unusable |= !token->newest.text;
+	client->credentials_unusable |= !token->newest.text && !token->lacks_memory;
 	if (!token->newest.text)
-		lockd__connection_fail(sock->connection, token->fault);
+		lockd__connection_fail_as(sock->connection,
+					  token->lacks_memory ? LOCKD__FAILURE_NO_MEMORY : LOCKD__FAILURE_OTHER,
+					  token->fault);
 	else if (!*sock->connector.address)
 		fail(sock, 0, "HTTPS_PROXY", "expected http://[USER:PASSWORD@]HOST:PORT; correct it, or set NO_PROXY");
 	return !sock->connection->dead;

@@ -103,6 +103,7 @@ bool lockd__bearer_token_reload(struct lockd_client *client, struct lockd__beare
 	lockd__driver_lock(client);
 	is_new = text && !fault && (!token->newest.text || strcmp(token->newest.text, text) != 0) &&
 		 replace(token, text);
+	token->lacks_memory = !token->newest.text && !fault;
 	if (!token->newest.text)
 		(void)snprintf(token->fault, sizeof token->fault, "the token file %.200s: %s", token->file,
 			       fault ? fault : "out of memory");

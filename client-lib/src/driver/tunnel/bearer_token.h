@@ -19,6 +19,7 @@ struct lockd__bearer_token {
 	struct lockd__token_version newest, previous;
 	bool is_accepted;                        /* a gateway has accepted `newest` */
 	char fault[LOCKD__PLUGIN_WHY_BYTES_MAX]; /* why there is no token */
+	bool lacks_memory;                       /* is that reason */
 };
 
 /* `token` must be zeroed. If `file` is NULL, the environment applies. Returns false if out of memory. */
