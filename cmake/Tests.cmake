@@ -12,6 +12,7 @@ set(LOCKD_TEST_COSTS
   conformance.virtual_python=120
   conformance.virtual_node=120
   sim.more_seeds=110
+  gateways.tunnel_refusals=105
   sim.mutants=100
   docs.site=100
   docs.recipes=90
