@@ -164,15 +164,6 @@ static bool is_up(const struct lockd_node_list *list, const struct lockd_node_in
 	return node && is_initialised(node) && (!led || node->leader == source->node);
 }
 
-/* After a refused handshake a node has no ID, so its row is found by its address. */
-static bool has_refusal(const struct lockd_node_list *list, const struct lockd_peer_info *member, const char *words) {
-	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
-		if (node->status != LOCKD_OK && strstr(node->reason, words) &&
-		    (node->node == member->node || strcmp(node->endpoint, member->client_address) == 0))
-			return true;
-	return false;
-}
-
 /* Returns a node that keeps the uninitialised nodes from bootstrapping a cluster, or 0. */
 static uint32_t find_join_only(const struct lockd_node_list *list) {
 	for (size_t row = 0; row < list->n; row++) {
@@ -187,7 +178,7 @@ static uint32_t find_join_only(const struct lockd_node_list *list) {
 static void check_quorum(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 struct cluster_summary *summary) {
 	char missing[128] = "", overload[OVERLOAD_BYTES];
-	uint32_t starting = 0, too_old = 0;
+	uint32_t starting = 0;
 	size_t used = 0;
 
 	for (const struct lockd_peer_info *member = source->peers; member < source->peers + source->n_peers; member++) {
@@ -196,8 +187,6 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 		summary->voters++;
 		if (is_starting(list, member->node))
 			starting = member->node;
-		if (has_refusal(list, member, "too old"))
-			too_old = member->node;
 		if (is_up(list, source, member, summary))
 			summary->voters_up++;
 		else if (used < sizeof missing)
@@ -227,11 +216,6 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			    " does not answer this client, but node %" PRIu32
 			    " follows it; check that node and the network to it",
 			    summary->groups[0].silent_leader, source->node);
-	else if (summary->voters_up <= summary->voters / 2 && too_old)
-		add_problem(summary, PROBLEM_NO_LEADER, 0,
-			    "no quorum that this client can use, because node %" PRIu32
-			    " is too old for it; finish the upgrade",
-			    too_old);
 	else if (summary->voters_up <= summary->voters / 2)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
 			    "no quorum: %" PRIu32 " of %" PRIu32 " voters %s up; start or reconnect node%s %s (if "
@@ -357,18 +341,26 @@ static void check_disk_speed(const struct lockd_node_list *list, struct cluster_
 				    quorum.members[i].node, quorum.slow_write_ms[i]);
 }
 
+static struct lockd_protection get_report(const struct lockd_node_list *list, const struct lockd_node_info *node) {
+	struct lockd_protection report = {.size = sizeof report};
+
+	(void)lockd_node_protection(list, (size_t)(node - list->nodes), &report); /* The row exists. */
+	return report;
+}
+
 /* The library and a node refuse each other if their cluster IDs differ. A client that has not found a leader yet can
  * change its cluster, and may then have reports from both. */
-static bool is_in_other_cluster(const struct lockd_node_info *node, const struct lockd_node_info *source) {
+static bool is_in_other_cluster(const struct lockd_node_list *list, const struct lockd_node_info *node,
+				const struct lockd_node_info *source) {
 	if (node->status != LOCKD_OK)
-		return strstr(node->reason, lockd_status_text(LOCKD_WRONG_CLUSTER)) != NULL;
+		return get_report(list, node).other_cluster;
 	return *node->incarnation && *source->incarnation && strcmp(node->incarnation, source->incarnation) != 0;
 }
 
 static void check_clusters(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			   struct cluster_summary *summary) {
 	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++) {
-		if (!is_in_other_cluster(node, source))
+		if (!is_in_other_cluster(list, node, source))
 			continue;
 		summary->several_clusters = true;
 		add_problem(summary, PROBLEM_CLUSTERS, 0,
@@ -388,13 +380,13 @@ static bool is_older_than(const struct lockd_node_info *node, long minor) {
 
 /* An uninitialised node refuses the handshake of a client that already knows the cluster ID. No node proxies for it, so
  * a client of a Unix socket or a load balancer sees only its requests to join. */
-static bool is_reported_empty(const struct lockd_node_info *node, const struct lockd_node_info *source,
-			      const struct lockd_peer_info *member) {
+static bool is_reported_empty(const struct lockd_node_list *list, const struct lockd_node_info *node,
+			      const struct lockd_node_info *source, const struct lockd_peer_info *member) {
 	for (size_t i = 0; i < source->n_candidates; i++)
 		if (source->candidates[i].node == member->node && source->candidates[i].age_ms < JOINING_MS &&
 		    strcmp(source->candidates[i].peer_address, member->peer_address) == 0)
 			return true;
-	return node && strstr(node->reason, "belongs to no cluster");
+	return node && get_report(list, node).uninitialised;
 }
 
 static void check_member(const struct lockd_node_list *list, const struct lockd_node_info *source,
@@ -404,13 +396,13 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 	bool responds = node && node->status == LOCKD_OK, up = is_up(list, source, member, summary);
 	/* A stalled disk also keeps a node from answering a new leader. */
 	bool stalled = exclusion && exclusion->member.condition == LOCKD_CONDITION_DISK_STALLED;
-	bool is_empty = responds ? !is_initialised(node) : is_reported_empty(node, source, member);
+	bool is_empty = responds ? !is_initialised(node) : is_reported_empty(list, node, source, member);
 	bool silent = !up || (exclusion && (exclusion->member.condition == LOCKD_CONDITION_UNREACHABLE ||
 					    exclusion->member.condition == LOCKD_CONDITION_DISCONNECTED));
 	char overload[OVERLOAD_BYTES];
 	uint32_t id = member->node;
 
-	if (responds ? is_older_than(node, RELEASE_ACCEPTED_MIN) : has_refusal(list, member, "too old"))
+	if (responds && is_older_than(node, RELEASE_ACCEPTED_MIN))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32
 			    " runs a release that is too old for this cluster; upgrade lockd on it, and restart it",
@@ -422,14 +414,9 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 		add_problem(summary, PROBLEM_MEMBER, id, "the disk of node %" PRIu32 " is full; free some space", id);
 	else if (stalled)
 		(void)explain_exclusion(summary, id);
-	else if (!up && node && is_in_other_cluster(node, source))
+	else if (!up && node && is_in_other_cluster(list, node, source))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " belongs to another cluster; find out which of the two is in use", id);
-	else if (!up && !responds && has_refusal(list, member, "has replaced its cluster"))
-		add_problem(summary, PROBLEM_MEMBER, id,
-			    "node %" PRIu32 " has stopped serving, because it has met a recovered or restored cluster; "
-			    "see SUPERSEDED CLUSTER in lockd(8), and undo the stop on that node if it was a mistake",
-			    id);
 	else if (!up && !responds && !is_empty && (member->roles & LOCKD_ROLE_REPLACED))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32

@@ -137,7 +137,8 @@ These functions return more about one row. For the first two, set the _size_ mem
   behind. These members begin with _now_, and are 0 if TLS is off or they are not reported. _ignored_settings_ has
   one line for each setting of the node that conflicts with the replicated log. A line that begins with
   "node _ID_ cannot restart" reports invalid settings. _join_only_ is set if the node has no data since a reset or a
-  failed restore, and therefore bootstraps no cluster.
+  failed restore, and therefore bootstraps no cluster. If the row's _status_ is not *OK*, _other_cluster_ is set if the
+  node has another cluster ID, and _uninitialised_ if it belongs to no cluster yet.
 - *lockd_node_group*() returns the node's status in a Raft group other than group 1, which the row itself describes.
   Increase _position_ from 0 until the call returns *NOT_FOUND*.
 - *lockd_node_sessions*() returns the number of sessions and leases by name that a group contributes to

@@ -33,7 +33,7 @@ refuse 'wall-clock time where decisions are made' 'CLOCK_REALTIME\b|\bgettimeofd
 refuse 'nng feature that this version gets wrong' '\bnng_(msg_insert|http_server_hold|aio_set_timeout|clock)\(' $deciding
 # The exceptions get no kind from the library's public interface, or read the log of a child process.
 programs=$(grep -vE '^(tests|examples)/' <<<"$sources" | grep -vxF -e cli/base/report.c -e cli/dev/service.c \
-	-e common/views/cluster_summary.c -e gateways/base/cluster_contact.c)
+	-e gateways/base/cluster_contact.c)
 message='[^,]*\b(reason|error|why|failure|fault|message|details?)\b[^,]*'
 refuse 'a decision that reads a message: use a status, a field or a kind' \
 	"\b(strstr|strcasestr|memmem)\($message,|\bstrn?cmp\($message, [\"A-Z]" $programs

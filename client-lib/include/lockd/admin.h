@@ -109,6 +109,9 @@ struct lockd_protection {
 	const char *ignored_settings; /* NULL or empty: none */
 	int ca_mismatch;              /* in the last 30 s, a client's handshake failed because of an untrusted CA */
 	int join_only; /* the node has no data since a reset or a failed restore, and bootstraps no cluster */
+	/* Why the client cannot use the node, if the row's status is not OK. */
+	int other_cluster; /* the node has another cluster ID */
+	int uninitialised; /* the node belongs to no cluster yet */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

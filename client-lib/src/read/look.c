@@ -679,6 +679,11 @@ static void end_survey(struct lockd_client *client, struct lockd__pool *pool, st
 	qsort(survey->questions, survey->n, sizeof *survey->questions, compare_questions);
 }
 
+static void fill_refusal(enum lockd__failure failure, struct lockd_protection *ret) {
+	ret->other_cluster = failure == LOCKD__FAILURE_OTHER_CLUSTER || failure == LOCKD__FAILURE_FOREIGN;
+	ret->uninitialised = failure == LOCKD__FAILURE_UNINITIALISED;
+}
+
 /* Why a node gave no answer. */
 static const char *reason_of(const struct lockd__path *path, enum lockd_status status) {
 	if (path && path->error[0])
@@ -729,6 +734,8 @@ static enum lockd_status collect(struct survey *survey, struct node_list *list) 
 			status = LOCKD_OK;
 		else
 			info.reason = copy_text(&list->pool, reason_of(question->path, info.status));
+		if (info.status != LOCKD_OK && question->path)
+			fill_refusal(question->path->failure, &beside.protection);
 		if (nodes && list->beside)
 			add_node(nodes, list->beside, &list->list.n, &info, &beside);
 	}

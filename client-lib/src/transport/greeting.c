@@ -76,8 +76,9 @@ static bool refuses(const struct lockd__transport *transport, const Client__Hell
 	return false;
 }
 
-/* A node that is uninitialised or superseded refuses with WRONG_CLUSTER too, but reports no cluster ID. A node that refuses
- * with PROTOCOL reports its protocol versions, unless the connection does not meet its TLS requirement. */
+/* A node that is uninitialised or superseded refuses with WRONG_CLUSTER too, but reports no cluster ID. The
+ * superseded one omits its node ID too. A node that refuses with PROTOCOL reports its protocol versions, unless the
+ * connection does not meet its TLS requirement. */
 static enum lockd__failure classify_refusal(const struct lockd__transport *transport, const Client__HelloReply *reply) {
 	if (reply->status == LOCKD_BUSY)
 		return LOCKD__FAILURE_FULL;
@@ -85,6 +86,8 @@ static enum lockd__failure classify_refusal(const struct lockd__transport *trans
 		return LOCKD__FAILURE_TLS_SETTINGS;
 	if (reply->status == LOCKD_WRONG_CLUSTER && reply->incarnation.len == LIMIT_UUID_BYTES)
 		return reply->leader != 0 ? LOCKD__FAILURE_FOREIGN : LOCKD__FAILURE_OTHER_CLUSTER;
+	if (reply->status == LOCKD_WRONG_CLUSTER && reply->node != 0)
+		return LOCKD__FAILURE_UNINITIALISED;
 	return is_other_cluster(transport, reply) ? LOCKD__FAILURE_OTHER_CLUSTER : LOCKD__FAILURE_OTHER;
 }
 

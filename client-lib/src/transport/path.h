@@ -29,6 +29,7 @@ enum lockd__failure {
 	LOCKD__FAILURE_SLOW,          /* the same, if the attempt has taken LOCKD__REACH_US or longer */
 	LOCKD__FAILURE_OTHER_CLUSTER, /* the node has another cluster ID */
 	LOCKD__FAILURE_FOREIGN,       /* the same, and that cluster has a leader */
+	LOCKD__FAILURE_UNINITIALISED, /* the node belongs to no cluster yet */
 	LOCKD__FAILURE_REJECTED,      /* the node or the gateway has rejected the client's credentials */
 	LOCKD__FAILURE_REVOKED,       /* the same, because a CRL lists the certificate */
 	LOCKD__FAILURE_TLS_SETTINGS, /* the client does not trust the node's CA, or does not meet its TLS requirement */

@@ -69,7 +69,7 @@ undo 1 2
 expect_node_3_is_ignored
 
 echo "It does not stop the member that rejoins, even if that member restarts and reaches only the forgotten node."
-names_the_cause() { "$lockctl" health | grep 'node 3 has stopped serving.*SUPERSEDED CLUSTER'; }
+names_the_cause() { "$lockctl" health | grep 'node 3 .*has stopped serving.*SUPERSEDED CLUSTER'; }
 eventually names_the_cause || fail "health does not name the cause: $("$lockctl" health)"
 mv "$folder/node4" "$folder/successor"
 eventually "$lockctl" cluster remove 4 || fail "node 4 is not removed"

@@ -195,10 +195,10 @@ static void test_verb_cluster__health_names_a_member_of_an_old_release(void **st
 	static const struct {
 		const char *variable, *value, *line;
 	} cases[] = {
-		{"FAKE_REASON", "the node is too old", "\nnode 3 runs a release that is too old for this cluster; upgrade"},
 		{"FAKE_VERSION", "0.4.0", "\nnode 2 runs a release that is too old for this cluster; upgrade"},
 		{"FAKE_VERSION", "0.5.0", "\nwarning: node 2 runs release 0.5.0, but only 0.9.0 and later"},
 		{"FAKE_VERSION", "0.8.1+g0123abc", "\nwarning: node 2 runs release 0.8.1+g0123abc, but"},
+		{"FAKE_REASON", "the client is too old", NULL},
 		{"FAKE_VERSION", "0.9.0+g0123abc", NULL},
 		{"FAKE_VERSION", "0.10.0", NULL},
 		{"FAKE_VERSION", "1.0.0", NULL},
@@ -215,18 +215,6 @@ static void test_verb_cluster__health_names_a_member_of_an_old_release(void **st
 			fail_msg("%s=%s: %s", cases[i].variable, cases[i].value, process.out);
 		process_free(&process);
 	}
-
-	/* The old nodes may still serve, so a forced recovery is no remedy. */
-	setenv("FAKE_REASON", "the node is too old", 1);
-	setenv("FAKE_LEADERLESS", "1", 1);
-	setenv("FAKE_OVERLOADED", "1", 1);
-	process_run(&process, "health");
-	unsetenv("FAKE_REASON");
-	unsetenv("FAKE_LEADERLESS");
-	unsetenv("FAKE_OVERLOADED");
-	assert_non_null(strstr(process.out, "because node 3 is too old for it; finish the upgrade"));
-	assert_null(strstr(process.out, "FORCED RECOVERY"));
-	process_free(&process);
 }
 
 static void test_verb_cluster__warns_of_a_loopback_address_among_remote_ones(void **state) {

@@ -557,6 +557,13 @@ static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(vo
 	assert_int_equal(call.status, LOCKD_OK);
 	assert_int_equal(call.nodes->n, 2);
 	assert_non_null(strstr(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER)));
+	for (size_t row = 0; row < call.nodes->n; row++) {
+		struct lockd_protection report = {.size = sizeof report};
+
+		assert_int_equal(lockd_node_protection(call.nodes, row, &report), LOCKD_OK);
+		assert_int_equal(report.other_cluster, row == 1);
+		assert_false(report.uninitialised);
+	}
 	lockd_node_list_free(call.nodes);
 	lockd_close(call.client);
 	fake_free(ours);

@@ -63,6 +63,8 @@ static void test_failure_kinds__other_cluster_needs_a_cluster_id(void **state) {
 
 	(void)state;
 	assert_int_equal(classify(reply), LOCKD__FAILURE_OTHER);
+	reply.node = 1;
+	assert_int_equal(classify(reply), LOCKD__FAILURE_UNINITIALISED);
 	reply.incarnation = (ProtobufCBinaryData){.len = sizeof other_id, .data = other_id};
 	assert_int_equal(classify(reply), LOCKD__FAILURE_OTHER_CLUSTER);
 	reply.status = LOCKD_OK;
