@@ -180,27 +180,21 @@ static bool is_resting(struct lockd__transport *transport, const struct lockd__p
 	return !path->is_given && yields_to_endpoint(transport, path);
 }
 
-/* A probe is an attempt at the own address of a proxied node. A socket determines the principal, so it stays in use. */
-static int64_t find_probe_us(const struct lockd__path *path, const struct lockd__node *node) {
-	const struct lockd__connection *connection = node->connection;
-
-	if (!connection->toward || connection->path == path || connection->path->kind == LOCKD__PATH_SOCKET ||
-	    lockd__handle_of(connection->client)->closing)
-		return LOCKD__NEVER;
-	return node->probe_us;
-}
-
 static int64_t find_dial_us(struct lockd__transport *transport, const struct lockd__path *path) {
 	const struct lockd__demand *demand = &transport->demand;
 	const struct lockd__node *node = lockd__node_find(transport, path->node);
+	const struct lockd__connection *used = node ? node->connection : NULL;
 	int64_t due_us;
 	bool is_needed;
 
 	if (path->kind == LOCKD__PATH_UNUSED || path->kind == LOCKD__PATH_HIDDEN ||
 	    lockd__path_find_connection(transport, path))
 		return LOCKD__NEVER;
-	if (node && node->connection && (node->process == path->process || !node->process || !path->process))
-		return node->path == path ? find_probe_us(path, node) : LOCKD__NEVER;
+	/* A probe. A socket determines the principal, so a proxy there stays in use. */
+	if (used && used->toward && node->path == path && used->path != path)
+		return used->path->kind == LOCKD__PATH_SOCKET ? LOCKD__NEVER : node->probe_us;
+	if (used && (node->process == path->process || !node->process || !path->process))
+		return LOCKD__NEVER;
 	if (is_resting(transport, path, node))
 		return LOCKD__NEVER;
 

@@ -50,6 +50,7 @@ struct lockd__transport {
 	struct lockd__node nodes[LOCKD__PATHS_MAX];
 };
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the first argument is the name of a variable. */
 #define LOCKD__EACH_PATH(p, transport)                                                                                 \
 	for (struct lockd__path *p = (transport)->paths; p < (transport)->paths + (transport)->n_paths; p++)
 #define LOCKD__EACH_NODE(n, transport)                                                                                 \
@@ -58,6 +59,7 @@ struct lockd__transport {
 #define LOCKD__EACH_CONNECTION(c, transport)                                                                           \
 	for (struct lockd__connection *c = TAILQ_FIRST(&(transport)->connections), *c##_next;                          \
 	     c && (c##_next = TAILQ_NEXT(c, link), true); c = c##_next)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 static inline uint64_t lockd__node_bit(const struct lockd__transport *transport, const struct lockd__node *node) {
 	return node ? UINT64_C(1) << (node - transport->nodes) : 0;
