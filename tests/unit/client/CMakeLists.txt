@@ -26,9 +26,15 @@ unit_test(client-bearer_token test_bearer_token.c harness/single_thread.c
 target_compile_definitions(test-client-bearer_token PRIVATE _GNU_SOURCE
   TOKEN_FILES="${PROJECT_SOURCE_DIR}/tests/conformance/token_files.txt")
 
+# The transport alone.
+file(GLOB transport CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client-lib/src/transport/*.c)
+unit_test(client-schedule test_schedule.c ${transport} LIBS api)
+target_include_directories(test-client-schedule PRIVATE $<TARGET_PROPERTY:lockd-core,INTERFACE_INCLUDE_DIRECTORIES>)
+target_compile_definitions(test-client-schedule PRIVATE _GNU_SOURCE)
+
 # The core alone, with simulated time.
-foreach(noun follower_links leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice race reply_dispatch
-    rejection request_order resumption run_async silence slowdown subsession timeout tunnels)
+foreach(noun dialling follower_links leader_news lease_modes lease_once load_balancer loss_diagnosis proxy_choice race
+    reply_dispatch rejection request_order resumption run_async silence slowdown subsession timeout tunnels)
   unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c harness/single_thread.c LIBS lockd-core api)
   target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
 endforeach()

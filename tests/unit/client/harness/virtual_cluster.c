@@ -108,6 +108,11 @@ static void answer_hello(struct lockd__socket *sock, const struct frame *frame) 
 
 	client__hello__free_unpacked(hello, NULL);
 	virtual_cluster.proxy_requests[sock->backend] += node != sock->backend;
+	if (virtual_cluster.is_full[sock->backend]) {
+		refusal.status = LOCKD_BUSY;
+		send_frame(sock, FRAME_HELLO_REPLY, 0, &refusal.base);
+		return;
+	}
 	if (node == sock->backend ||
 	    (virtual_cluster.states[node] == VIRTUAL_UP && virtual_cluster.states[sock->backend] == VIRTUAL_UP &&
 	     !virtual_cluster.refuses_to_proxy[sock->backend])) {
@@ -165,6 +170,7 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 	bool replies = true;
 
 	if (request->body_case == CLIENT__REQUEST__BODY_STATUS) {
+		virtual_cluster.questions++;
 		status.node = sock->node;
 		status.leader = leader;
 		reply.node = &status;
@@ -247,6 +253,8 @@ static bool is_in_transit(struct lockd__socket *sock) {
 	if (sock->asked_us == 0) {
 		sock->asked_us = now_us;
 		sock->stall_us = draw_stall_us(virtual_cluster.loss_percent[sock->backend]);
+		if (sock->connection->phase == LOCKD__HANDSHAKING)
+			sock->stall_us += (int64_t)virtual_cluster.queue_ms[sock->backend] * 1000;
 	}
 	if (now_us - sock->asked_us < (int64_t)virtual_cluster.round_trip_ms * 1000 + sock->stall_us)
 		return true;
@@ -272,6 +280,7 @@ static void serve(struct lockd__socket *sock) {
 	if (connection->phase == LOCKD__CREATED &&
 	    now_us - sock->used_us >= (int64_t)virtual_cluster.dial_delay_ms * 1000)
 		lockd__connection_advance(connection, LOCKD__CONNECTING);
+	sock->silenced |= now_us < virtual_cluster.outage_end_us;
 	if (connection->phase == LOCKD__CREATED || is_silent(sock) || is_in_transit(sock))
 		return;
 	if (sock->gateway && *sock->gateway == VIRTUAL_STOPPED)
@@ -370,7 +379,8 @@ void virtual_run(struct lockd_client *client, int ms) {
 
 	LIST_FOREACH (sock, &sockets, link)
 		if (!sock->connection->dead && sock->node && !is_silent(sock) && !passes_state(sock, VIRTUAL_STOPPED) &&
-		    virtual_cluster.loss_percent[sock->backend] == 0 && !(sock->gateway && *sock->gateway != VIRTUAL_UP))
+		    virtual_cluster.loss_percent[sock->backend] == 0 && !virtual_cluster.withholds_news &&
+		    !(sock->gateway && *sock->gateway != VIRTUAL_UP))
 			send_hello_reply(sock);
 	for (int64_t end_us = now_us + (int64_t)ms * 1000; now_us < end_us;)
 		step(client);
@@ -452,6 +462,7 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 	for (uint32_t i = 0; i < VIRTUAL_NODES && virtual_cluster.direct; i++)
 		if (strcmp(address, addresses[i]) == 0)
 			sock->backend = i + 1;
+	virtual_cluster.node_dials[sock->backend]++;
 	LIST_INSERT_HEAD(&sockets, sock, link);
 	return true;
 }

@@ -34,6 +34,12 @@ struct virtual_cluster {
 	bool drops_renewals[VIRTUAL_NODES + 1];       /* on the client's connections to this node */
 	unsigned loss_percent[VIRTUAL_NODES + 1];     /* of the round trips with this node; TCP repeats them */
 	bool refuses_to_proxy[VIRTUAL_NODES + 1];     /* although it names the leader */
+	bool is_full[VIRTUAL_NODES + 1];              /* it refuses each HELLO with BUSY */
+	int queue_ms[VIRTUAL_NODES + 1];              /* each TLS handshake waits for this long */
+	unsigned node_dials[VIRTUAL_NODES + 1];       /* attempts that were bound for this node so far */
+	unsigned questions;                           /* status requests so far */
+	int64_t outage_end_us;                        /* every connection of before this time stays silent */
+	bool withholds_news;                          /* the client learns of a leader only by asking */
 	unsigned proxy_requests[VIRTUAL_NODES + 1];   /* that this node has received so far */
 	bool advertises_balancer;                     /* as the client address of every node */
 	int idle_ms;                                  /* the balancer closes a connection after this; 0: never */

@@ -221,6 +221,35 @@ static void test_race__reconnects_soon_after_an_outage(void **unused) {
 	}
 }
 
+static void begin_behind_a_distant_balancer(void) {
+	client = virtual_begin(seed);
+	virtual_cluster.round_trip_ms = 200;
+	virtual_cluster.handshake_round_trips = 1;
+	assert_int_equal(lockd_session_open(client, NULL, TIMEOUT_MS, &session), LOCKD_OK);
+	assert_int_equal(lockd_session_set_margin(session, MARGIN_MS), LOCKD_OK);
+	virtual_run(client, 4000 + (int)virtual_random(2000));
+	virtual_cluster.outage_end_us = lockd__clock_us() + 3000 * 1000;
+}
+
+static void test_race__a_distant_holder_survives_an_outage_of_3_s_behind_a_balancer(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		begin_behind_a_distant_balancer();
+		expect_no_stop(9000);
+		lockd_close(client);
+	}
+}
+
+static void test_race__a_distant_try_lock_survives_an_outage_of_3_s_behind_a_balancer(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		begin_behind_a_distant_balancer();
+		if (lockd_acquire(session, "a", NULL, LOCKD_TRY, 4500, &(struct lockd_grant){}) != LOCKD_OK)
+			fail_msg("seed %u: the try-lock fails", seed);
+		lockd_close(client);
+	}
+}
+
 static unsigned executions;
 
 static bool grant(const Client__Request *request, Client__Reply *reply) {
@@ -358,6 +387,8 @@ int main(void) {
 		cmocka_unit_test(test_race__spends_no_turn_on_an_address_that_a_balancer_hides),
 		cmocka_unit_test(test_race__passes_a_frozen_node_with_the_first_connection),
 		cmocka_unit_test(test_race__reconnects_soon_after_an_outage),
+		cmocka_unit_test(test_race__a_distant_holder_survives_an_outage_of_3_s_behind_a_balancer),
+		cmocka_unit_test(test_race__a_distant_try_lock_survives_an_outage_of_3_s_behind_a_balancer),
 		cmocka_unit_test(test_race__sends_a_request_on_one_path_and_counts_its_lease_from_there),
 		cmocka_unit_test(test_race__lasts_until_a_gateway_has_renewed_its_lease),
 		cmocka_unit_test(test_race__leaves_a_silent_link_despite_requests_that_take_effect_once),
