@@ -209,6 +209,28 @@ static void test_dialling__keeps_its_place_in_a_long_queue_of_handshakes(void **
 	}
 }
 
+/* The first attempt hangs in its handshake. */
+static void test_dialling__lost_syns_do_not_use_up_the_racers(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.advertises_balancer = true;
+		virtual_cluster.picks_of_node_1 = 1;
+		begin(client, 4000, 0);
+		virtual_cluster.picks_of_node_1 = 1;
+		virtual_cluster.ejected[1] = true;
+		virtual_cluster.connects_only[1] = virtual_cluster.unreachable[2] = virtual_cluster.unreachable[3] =
+			true;
+		close_connection(1);
+		start_call();
+		virtual_run(client, 2300);
+		virtual_silence(0);
+		virtual_cluster.unreachable[2] = virtual_cluster.unreachable[3] = false;
+		expect_at_most(wait_ms(has_succeeded), 1000);
+		lockd_close(client);
+	}
+}
+
 static void test_dialling__reaches_a_proxy_over_a_satellite_link(void **unused) {
 	(void)unused;
 	for (seed = 0; seed < SEEDS; seed++) {
@@ -578,6 +600,20 @@ static void test_dialling__uses_the_only_proxy_although_it_owes_an_answer(void *
 	}
 }
 
+static void test_dialling__a_greeting_through_a_balancer_does_not_end_the_race(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.advertises_balancer = true;
+		begin(client, 0, 0);
+		virtual_cluster.greets_only[1] = virtual_cluster.ejected[1] = true;
+		virtual_cluster.picks_of_node_1 = 1;
+		close_connection(1);
+		expect_at_most(time_call_ms(MINUTE_MS), 1200);
+		lockd_close(client);
+	}
+}
+
 /* News stands for the parts of a large reply. */
 static void test_dialling__stays_on_a_slow_link_while_no_lease_is_at_stake(void **unused) {
 	(void)unused;
@@ -747,6 +783,27 @@ static void test_dialling__a_long_timeout_does_not_make_a_call_wait_for_a_crowd(
 	}
 }
 
+static void test_dialling__a_crowd_leaves_time_for_a_balancer_that_picks_a_frozen_node(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.advertises_balancer = true;
+		virtual_cluster.picks_of_node_1 = 1;
+		begin(client, CROWD_MS, 0);
+		open_session(10000);
+		assert_int_equal(lockd_session_set_margin(session, 2000), LOCKD_OK);
+		virtual_cluster.states[1] = VIRTUAL_FROZEN;
+		virtual_cluster.ejected[1] = true;
+		virtual_cluster.picks_of_node_1 = 4;
+		virtual_cluster.leaders[0] = 2;
+		for (int ms = 0; ms < 10000; ms += STEP_MS) {
+			virtual_run(client, STEP_MS);
+			assert_in_range(session->lease_us - lockd__clock_us(), 2000 * 1000, 10000 * 1000);
+		}
+		lockd_close(client);
+	}
+}
+
 /* ---- Gateways --------------------------------------------------------------------------------------------------- */
 
 static void test_dialling__a_new_client_does_not_wait_for_a_gateway_that_hangs(void **unused) {
@@ -799,6 +856,7 @@ int main(void) {
 		cmocka_unit_test(test_dialling__a_holder_notices_a_silent_leader_without_a_call),
 		cmocka_unit_test(test_dialling__repeats_an_attempt_that_is_lost_in_any_phase_but_tls),
 		cmocka_unit_test(test_dialling__keeps_its_place_in_a_long_queue_of_handshakes),
+		cmocka_unit_test(test_dialling__lost_syns_do_not_use_up_the_racers),
 		cmocka_unit_test(test_dialling__reaches_a_proxy_over_a_satellite_link),
 		cmocka_unit_test(test_dialling__is_rare_in_a_long_outage_but_a_call_does_not_wait),
 		cmocka_unit_test(test_dialling__a_waiting_call_or_session_returns_soon_after_a_long_outage),
@@ -826,6 +884,7 @@ int main(void) {
 		cmocka_unit_test(test_dialling__a_new_client_adds_few_handshakes_to_busy_nodes),
 		cmocka_unit_test(test_dialling__prefers_a_proxy_that_answers),
 		cmocka_unit_test(test_dialling__uses_the_only_proxy_although_it_owes_an_answer),
+		cmocka_unit_test(test_dialling__a_greeting_through_a_balancer_does_not_end_the_race),
 		cmocka_unit_test(test_dialling__stays_on_a_slow_link_while_no_lease_is_at_stake),
 		cmocka_unit_test(test_dialling__keeps_a_proxy_while_the_leader_delays_renewals),
 		cmocka_unit_test(test_dialling__a_probe_does_not_end_a_request_that_takes_effect_once),
@@ -837,6 +896,7 @@ int main(void) {
 		cmocka_unit_test(test_dialling__a_crowd_soon_passes_a_frozen_node_that_a_balancer_picks_again),
 		cmocka_unit_test(test_dialling__a_crowd_rarely_dials_a_crashed_leader),
 		cmocka_unit_test(test_dialling__a_long_timeout_does_not_make_a_call_wait_for_a_crowd),
+		cmocka_unit_test(test_dialling__a_crowd_leaves_time_for_a_balancer_that_picks_a_frozen_node),
 		cmocka_unit_test(test_dialling__a_new_client_does_not_wait_for_a_gateway_that_hangs),
 		cmocka_unit_test(test_dialling__a_racer_avoids_the_gateway_at_which_an_attempt_hangs),
 		cmocka_unit_test(test_dialling__a_racer_avoids_a_gateway_that_has_failed),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which paths the transport dials, toward which node, and when. It is linked without the higher layers, so each row gives
- * it a demand. Node 1 leads and is needed, time is virtual, and every random pause has half of its greatest length. */
+/* Which paths the transport dials, toward which node, and when. It is linked without the higher layers, so each row
+ * gives it a demand. Node 1 leads and is needed, time is virtual, and each random pause is half of its range. */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/transport/transport.h"
 
