@@ -288,7 +288,8 @@ static void serve(struct lockd__socket *sock) {
 	else if (sock->gateway && connection->phase < LOCKD__CONNECTED)
 		continue_handshake(sock);
 	else if (idle || passes_state(sock, VIRTUAL_STOPPED))
-		lockd__connection_fail_as(connection, sock->gateway ? LOCKD__FAILURE_BEYOND : LOCKD__FAILURE_OTHER, "closed");
+		lockd__connection_fail_as(connection, sock->gateway ? LOCKD__FAILURE_BEYOND : LOCKD__FAILURE_OTHER,
+					  "closed");
 	else if (virtual_cluster.tls_failures[sock->backend] != LOCKD__FAILURE_OTHER)
 		lockd__connection_fail_as(connection, virtual_cluster.tls_failures[sock->backend], "TLS failed");
 	else if (connection->phase < LOCKD__CONNECTED)
@@ -447,7 +448,8 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 		virtual_cluster.gateway_dials[gateway]++;
 		sock->backend = connection->path->node;
 		if (sock->backend == 0)
-			sock->backend = leader && !virtual_cluster.ejected[leader] ? leader : leader % VIRTUAL_NODES + 1;
+			sock->backend =
+				leader && !virtual_cluster.ejected[leader] ? leader : leader % VIRTUAL_NODES + 1;
 	}
 	if (strcmp(address, VIRTUAL_BALANCER) == 0) {
 		virtual_cluster.dials++;

@@ -26,41 +26,41 @@ enum virtual_state {
 
 struct virtual_cluster {
 	uint32_t n_groups, leaders[VIRTUAL_GROUPS_MAX];
-	enum virtual_state states[VIRTUAL_NODES + 1]; /* by node ID, like `ejected` */
-	bool ejected[VIRTUAL_NODES + 1];              /* the balancer does not pick this node */
-	bool unreachable[VIRTUAL_NODES + 1];          /* packets between the client and this node are dropped */
-	bool greets_only[VIRTUAL_NODES + 1];          /* the same, from the end of each connection's handshake */
-	bool connects_only[VIRTUAL_NODES + 1];        /* the same, once a connection is established */
-	bool drops_renewals[VIRTUAL_NODES + 1];       /* on the client's connections to this node */
-	unsigned loss_percent[VIRTUAL_NODES + 1];     /* of the round trips with this node; TCP repeats them */
-	bool refuses_to_proxy[VIRTUAL_NODES + 1];     /* although it names the leader */
-	bool is_full[VIRTUAL_NODES + 1];              /* it refuses each HELLO with BUSY */
-	int queue_ms[VIRTUAL_NODES + 1];              /* each TLS handshake waits for this long */
-	unsigned node_dials[VIRTUAL_NODES + 1];       /* attempts that were bound for this node so far */
-	unsigned questions;                           /* status requests so far */
-	int64_t outage_end_us;                        /* every connection of before this time stays silent */
-	bool withholds_news;                          /* the client learns of a leader only by asking */
-	unsigned proxy_requests[VIRTUAL_NODES + 1];   /* that this node has received so far */
-	bool advertises_balancer;                     /* as the client address of every node */
-	int idle_ms;                                  /* the balancer closes a connection after this; 0: never */
-	int dial_delay_ms;                            /* a new connection stays in LOCKD__CREATED for this long */
-	int round_trip_ms;                            /* the delay of each step of a connection, and of each reply */
-	uint32_t moved_slot, moved_to;                /* this slot has moved to that group; 0: to none */
-	unsigned refusals;                            /* a leader answers this many further requests with BUSY */
-	unsigned dials;                               /* connections to the balancer so far */
-	unsigned picks_of_node_1;                     /* the balancer picks node 1 for this many further connections */
-	uint32_t last_reader;                         /* the node that answered the latest List request */
-	bool direct;                                  /* the nodes' own addresses are reachable too */
-	uint64_t term;                                /* of every group */
-	enum lockd_status renewal;                    /* the result of each keep-alive */
-	enum lockd_status open_status;                /* the result of each Open request */
-	unsigned redirects;                           /* NOT_LEADER replies so far */
+	enum virtual_state states[VIRTUAL_NODES + 1];  /* by node ID, like `ejected` */
+	bool ejected[VIRTUAL_NODES + 1];               /* the balancer does not pick this node */
+	bool unreachable[VIRTUAL_NODES + 1];           /* packets between the client and this node are dropped */
+	bool greets_only[VIRTUAL_NODES + 1];           /* the same, from the end of each connection's handshake */
+	bool connects_only[VIRTUAL_NODES + 1];         /* the same, once a connection is established */
+	bool drops_renewals[VIRTUAL_NODES + 1];        /* on the client's connections to this node */
+	unsigned loss_percent[VIRTUAL_NODES + 1];      /* of the round trips with this node; TCP repeats them */
+	bool refuses_to_proxy[VIRTUAL_NODES + 1];      /* although it names the leader */
+	bool is_full[VIRTUAL_NODES + 1];               /* it refuses each HELLO with BUSY */
+	int queue_ms[VIRTUAL_NODES + 1];               /* each TLS handshake waits for this long */
+	unsigned node_dials[VIRTUAL_NODES + 1];        /* attempts that were bound for this node so far */
+	unsigned questions;                            /* status requests so far */
+	int64_t outage_end_us;                         /* every connection of before this time stays silent */
+	bool withholds_news;                           /* the client learns of a leader only by asking */
+	unsigned proxy_requests[VIRTUAL_NODES + 1];    /* that this node has received so far */
+	bool advertises_balancer;                      /* as the client address of every node */
+	int idle_ms;                                   /* the balancer closes a connection after this; 0: never */
+	int dial_delay_ms;                             /* a new connection stays in LOCKD__CREATED for this long */
+	int round_trip_ms;                             /* the delay of each step of a connection, and of each reply */
+	uint32_t moved_slot, moved_to;                 /* this slot has moved to that group; 0: to none */
+	unsigned refusals;                             /* a leader answers this many further requests with BUSY */
+	unsigned dials;                                /* connections to the balancer so far */
+	unsigned picks_of_node_1;                      /* the balancer picks node 1 for this many further connections */
+	uint32_t last_reader;                          /* the node that answered the latest List request */
+	bool direct;                                   /* the nodes' own addresses are reachable too */
+	uint64_t term;                                 /* of every group */
+	enum lockd_status renewal;                     /* the result of each keep-alive */
+	enum lockd_status open_status;                 /* the result of each Open request */
+	unsigned redirects;                            /* NOT_LEADER replies so far */
 	enum virtual_state gateways[VIRTUAL_GATEWAYS]; /* ISOLATED: it opens tunnels, but reaches no node */
-	unsigned gateway_dials[VIRTUAL_GATEWAYS];     /* so far */
-	unsigned attempts;                            /* at any address so far */
-	unsigned handshake_round_trips;               /* between TCP's handshake and the HELLO */
-	unsigned handshakes;                          /* first round trips of these so far */
-	uint32_t spread_ms;                           /* that every node reports */
+	unsigned gateway_dials[VIRTUAL_GATEWAYS];      /* so far */
+	unsigned attempts;                             /* at any address so far */
+	unsigned handshake_round_trips;                /* between TCP's handshake and the HELLO */
+	unsigned handshakes;                           /* first round trips of these so far */
+	uint32_t spread_ms;                            /* that every node reports */
 	/* By node ID: how the TLS handshake fails. It succeeds with LOCKD__FAILURE_OTHER. */
 	enum lockd__failure tls_failures[VIRTUAL_NODES + 1];
 	/* If set, fills a leader's reply to a Lease request. It returns false to send no reply. */

@@ -129,7 +129,7 @@ struct lockd_client {
 	struct lockd__transport transport;
 };
 
-static struct lockd_client client;
+static struct lockd_client instance;
 static const struct row *row;
 static bool is_faulty;
 static int64_t now_us, fault_us;
@@ -166,7 +166,7 @@ static void greet(struct lockd__connection *connection, enum lockd_status status
 	reply.term = reply.leader = 1;
 	reply.spread_ms = row->spread_ms;
 	connection->heard_us = now_us;
-	client.transport.settled |= lockd__greeting_take(connection, &reply, client.transport.settled ? 1 : 0);
+	instance.transport.settled |= lockd__greeting_take(connection, &reply, instance.transport.settled ? 1 : 0);
 }
 
 static void answer_status(struct lockd__connection *connection) {
@@ -182,7 +182,7 @@ static enum link find_link(const struct lockd__connection *connection) {
 	if (!is_faulty)
 		return WORKS;
 	if (is_tunnel && connection->phase < LOCKD__CONNECTED)
-		return row->gateways[connection->front - client.transport.paths];
+		return row->gateways[connection->front - instance.transport.paths];
 	return row->nodes[find_entry(connection) - 1];
 }
 
@@ -222,8 +222,8 @@ int64_t lockd__clock_us(void) {
 	return now_us;
 }
 
-int64_t lockd__client_jitter_us(struct lockd_client *unused, int64_t max_us) {
-	(void)unused;
+int64_t lockd__client_jitter_us(struct lockd_client *client, int64_t max_us) {
+	(void)client;
 	return max_us > 0 ? max_us / 2 : 0;
 }
 
@@ -264,8 +264,8 @@ void lockd__on_connection_resumed(struct lockd__connection *connection) {
 	(void)connection;
 }
 
-void lockd__on_node_unreachable(struct lockd_client *unused, const struct lockd__node *node) {
-	(void)unused;
+void lockd__on_node_unreachable(struct lockd_client *client, const struct lockd__node *node) {
+	(void)client;
 	(void)node;
 }
 
@@ -273,16 +273,16 @@ void lockd__on_node_unreachable(struct lockd_client *unused, const struct lockd_
 
 /* Like the driver, it ticks only on request and at the time that the last tick has returned. */
 static void run(struct lockd__demand demand, int duration_ms) {
-	struct lockd__transport *transport = &client.transport;
+	struct lockd__transport *transport = &instance.transport;
 	int64_t tick_us = now_us;
 
 	for (const int64_t end_us = now_us + (int64_t)duration_ms * 1000; now_us < end_us; now_us += STEP_US) {
 		for (size_t i = 0; i < n_connections; i++)
 			if (!connections[i]->dead)
 				serve(connections[i]);
-		if (!client.handle.kicked && now_us < tick_us)
+		if (!instance.handle.kicked && now_us < tick_us)
 			continue;
-		client.handle.kicked = false;
+		instance.handle.kicked = false;
 		demand.needed = lockd__node_bit(transport, lockd__node_find(transport, 1));
 		tick_us = lockd__transport_tick(transport, &demand, now_us);
 	}
@@ -294,13 +294,13 @@ static bool is_listed(const char *ids, const struct lockd__node *node) {
 
 /* The other connections have answered a status request that the silent ones have not. */
 static void begin_fault(void) {
-	LOCKD__EACH_NODE (node, &client.transport) {
+	LOCKD__EACH_NODE (node, &instance.transport) {
 		if (is_listed(row->silent, node))
 			(void)lockd__connection_ask(node->connection, 0);
 		else if (node->connection)
 			node->connection->heard_us = now_us;
 	}
-	LOCKD__EACH_NODE (node, &client.transport) {
+	LOCKD__EACH_NODE (node, &instance.transport) {
 		if (is_listed(row->silent, node))
 			lockd__connection_set_aside(node->connection, LOCKD__FAILURE_OTHER);
 		if (is_listed(row->closed, node))
@@ -313,11 +313,11 @@ static void begin_fault(void) {
 static void find_dials(void) {
 	struct lockd__demand demand = row->demand;
 
-	client = (struct lockd_client){};
+	instance = (struct lockd_client){};
 	now_us = 1000000000;
 	is_faulty = false;
 	dials[0] = '\0';
-	assert_int_equal(lockd__transport_init(&client.transport, &client, row->endpoints), 0);
+	assert_int_equal(lockd__transport_init(&instance.transport, &instance, row->endpoints), 0);
 	if (!row->is_new)
 		run((struct lockd__demand){.has_leader = true, .deadline_us = LOCKD__NEVER}, SETUP_MS);
 	begin_fault();
