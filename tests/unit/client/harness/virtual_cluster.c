@@ -275,6 +275,7 @@ static void serve(struct lockd__socket *sock) {
 	bool idle = virtual_cluster.idle_ms > 0 && now_us - sock->used_us > (int64_t)virtual_cluster.idle_ms * 1000;
 	size_t n = connection->output.n, taken;
 	uint8_t bytes[BYTES_MAX];
+	const bool reaches_node = !sock->gateway || connection->phase == LOCKD__CONNECTED;
 	struct frame frame;
 
 	if (connection->phase == LOCKD__CREATED &&
@@ -285,12 +286,10 @@ static void serve(struct lockd__socket *sock) {
 		return;
 	if (sock->gateway && *sock->gateway == VIRTUAL_STOPPED)
 		lockd__connection_fail(connection, "closed");
-	else if (sock->gateway && connection->phase < LOCKD__CONNECTED)
-		continue_handshake(sock);
-	else if (idle || passes_state(sock, VIRTUAL_STOPPED))
+	else if (reaches_node && (idle || passes_state(sock, VIRTUAL_STOPPED)))
 		lockd__connection_fail_as(connection, sock->gateway ? LOCKD__FAILURE_BEYOND : LOCKD__FAILURE_OTHER,
 					  "closed");
-	else if (virtual_cluster.tls_failures[sock->backend] != LOCKD__FAILURE_OTHER)
+	else if (reaches_node && virtual_cluster.tls_failures[sock->backend] != LOCKD__FAILURE_OTHER)
 		lockd__connection_fail_as(connection, virtual_cluster.tls_failures[sock->backend], "TLS failed");
 	else if (connection->phase < LOCKD__CONNECTED)
 		continue_handshake(sock);
