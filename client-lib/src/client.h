@@ -54,6 +54,7 @@ struct lockd_client {
 	unsigned read_turn;                   /* whom to ask next what any node can answer */
 
 	struct lockd__transport transport;
+	int64_t wanted_us; /* when a call last began without a leader */
 
 	struct lockd__group groups[LIMIT_GROUPS_MAX];
 	size_t n_groups; /* of them, that the cluster has; 1 until a node has said */

@@ -18,7 +18,7 @@ TUNNEL = {"LOCKD_BEARER_TOKEN_FILE": SECRETS / "token", "SSL_CERT_FILE": SECRETS
 def write_secrets():
     for name in SECRETS, "renamed":
         shutil.rmtree(name, ignore_errors=True)
-    shutil.copytree(cluster.files / "users/app", SECRETS)
+    shutil.copytree(cluster.files / "users/app", SECRETS, ignore=shutil.ignore_patterns("token"))
     shutil.copy(root.certificate, SECRETS / "root.crt")
     (SECRETS / "token").write_text(KEY.token(JOB))
     SECRETS.chmod(0o700)

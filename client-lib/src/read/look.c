@@ -569,7 +569,6 @@ struct question {
 	struct lockd__page page;
 	struct lockd__request *request; /* NULL: no node has answered at the path, which is an endpoint */
 	const struct lockd__path *path; /* NULL: the node advertises no address */
-	const char *address;
 	const struct lockd__node *asked;
 	uint32_t node;
 	uint64_t process;
@@ -594,12 +593,14 @@ static bool needs_own_row(struct lockd__transport *transport, const struct lockd
 }
 
 /* A node is asked again if another process has taken its place. */
-static bool is_asked(struct survey *survey, const struct lockd__node *node) {
+static bool is_asked(struct lockd__transport *transport, struct survey *survey, const struct lockd__node *node) {
 	for (struct question *q = survey->questions; q < survey->questions + survey->n; q++) {
 		if (q->asked != node || q->node != node->id)
 			continue;
-		if (!q->page.waiter.done || (q->page.waiter.status == LOCKD_OK && q->process == 0))
+		if (node->connection && (!q->page.waiter.done || (q->page.waiter.status == LOCKD_OK && q->process == 0))) {
 			q->process = node->process;
+			q->path = lockd__node_find_path(transport, node);
+		}
 		if (q->process == node->process || !node->connection)
 			return true;
 	}
@@ -612,12 +613,11 @@ static void ask_new_nodes(struct lockd_client *client, struct lockd__pool *pool,
 		const struct lockd__path *path = lockd__node_find_path(&client->transport, node);
 		struct question *question = &survey->questions[survey->n];
 
-		if (node->id == 0 || (node->has_left && !(path && path->is_given)) || is_asked(survey, node) ||
-		    survey->n == LOCKD__PATHS_MAX)
+		if (node->id == 0 || (node->has_left && !(path && path->is_given)) ||
+		    is_asked(&client->transport, survey, node) || survey->n == LOCKD__PATHS_MAX)
 			continue;
 		*question = (struct question){.request = lockd__request_new(client, NULL, LOCKD__STATUS, NULL, NULL),
 					      .path = path,
-					      .address = copy_text(pool, path ? path->address : ""),
 					      .asked = node,
 					      .node = node->id,
 					      .process = node->process};
@@ -666,14 +666,13 @@ static int compare_questions(const void *a, const void *b) {
 	return (x->node > y->node) - (x->node < y->node);
 }
 
-static void end_survey(struct lockd_client *client, struct lockd__pool *pool, struct survey *survey) {
+static void end_survey(struct lockd_client *client, struct survey *survey) {
 	for (struct question *q = survey->questions; q < survey->questions + survey->n; q++)
 		(void)lockd__waiter_wait(client, &q->page.waiter, q->request, 0);
 	LOCKD__EACH_PATH (path, &client->transport)
 		if (needs_own_row(&client->transport, path))
 			survey->questions[survey->n++] = (struct question){.page.waiter.status = LOCKD_UNREACHABLE,
 									   .path = path,
-									   .address = copy_text(pool, path->address),
 									   .node = path->node,
 									   .process = path->process};
 	qsort(survey->questions, survey->n, sizeof *survey->questions, compare_questions);
@@ -717,7 +716,7 @@ static enum lockd_status collect(struct survey *survey, struct node_list *list) 
 	list->list.nodes = nodes;
 	for (size_t i = 0; i < survey->n; i++) {
 		struct question *question = &survey->questions[i];
-		struct lockd_node_info info = {.endpoint = question->address,
+		struct lockd_node_info info = {.endpoint = copy_text(&list->pool, question->path ? question->path->address : ""),
 					       .reason = "",
 					       .role = "",
 					       .damage = "",
@@ -758,7 +757,7 @@ static enum lockd_status fetch_nodes(struct lockd_client *client, int64_t deadli
 		}
 	}
 	await_nodes(client, &list->pool, survey, deadline_us);
-	end_survey(client, &list->pool, survey);
+	end_survey(client, survey);
 	status = collect(survey, list);
 	free(survey);
 	return client->handle.closing ? LOCKD_CLOSED : status;

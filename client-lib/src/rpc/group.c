@@ -80,8 +80,10 @@ void lockd__groups_learn(struct lockd_client *client, const Client__HelloReply *
 }
 
 void lockd__groups_await(struct lockd_client *client, int64_t deadline_us) {
-	if (!client->transport.incarnated)
+	if (!client->transport.incarnated) {
+		client->wanted_us = lockd__clock_us();
 		lockd__client_kick(client);
+	}
 	while (!client->transport.incarnated && !client->handle.closing && lockd__clock_us() < deadline_us)
 		lockd__driver_wait(client, &client->handle.left, deadline_us);
 }

@@ -223,6 +223,8 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 		lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
 		return;
 	}
+	if (request->home->leader.node == 0)
+		client->wanted_us = lockd__clock_us();
 	if (request->home->leader.node == 0 || !lockd__request_needs_leader(request) || client->withholds_acquires)
 		lockd__client_kick(client);
 	(void)lockd__request_flush(client, lockd__clock_us());

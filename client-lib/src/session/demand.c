@@ -9,6 +9,8 @@
 enum {
 	/* With more sessions or requests than this, the deadline counts as hidden. */
 	SCAN_MAX = 32,
+	/* Covers the shortened back-off of a path. */
+	URGENT_US = 1000 * 1000,
 	/* A call then fails rather than that the holders lose their locks. */
 	LATE_KEEPALIVE_US = 1000 * 1000,
 };
@@ -62,15 +64,16 @@ struct lockd__demand lockd__demand_find(struct lockd_client *client, int64_t now
 	struct lockd__demand demand = {
 		.has_leader = client->groups[0].leader.node != 0 && !client->groups[0].leader.doubted,
 		.has_calls = client->requests > 0,
-		.has_sessions = !RB_EMPTY(&client->sessions),
+		.is_urgent = holds_leases || now_us - client->wanted_us < URGENT_US,
 		.has_lease_at_stake = holds_leases || !TAILQ_EMPTY(&client->keepalives),
 		.deadline_us = LOCKD__NEVER,
 		.has_hidden_deadline =
 			holds_leases || client->requests > SCAN_MAX || !RB_EMPTY(&client->leases.by_number),
 	};
 
-	demand.is_idle = !demand.has_calls && !demand.has_sessions && !holds_leases && client->handle.callers == 0 &&
+	demand.is_idle = !demand.has_calls && RB_EMPTY(&client->sessions) && !holds_leases && client->handle.callers == 0 &&
 			 TAILQ_EMPTY(&client->observations) && TAILQ_EMPTY(&client->watches);
+	demand.is_urgent |= !TAILQ_EMPTY(&client->rolls);
 	if (!demand.has_hidden_deadline)
 		find_deadline(client, &demand, now_us);
 	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++) {

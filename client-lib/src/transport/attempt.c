@@ -247,9 +247,9 @@ static bool is_replaced_by(const struct lockd__connection *other, const struct l
 		return other != winner && other->node == winner->node;
 	if (other->path->kind == LOCKD__PATH_GATEWAY)
 		return other->phase <= LOCKD__CONNECTING;
-	/* Another process may use the ID at an endpoint that has not been tried. */
+	/* Another process may use the ID at a path that has not been tried. */
 	return !other->race && other->path->node == winner->node->id &&
-	       (other->path->is_tried || !other->path->is_given) &&
+	       (other->path->is_tried || winner->toward) &&
 	       !lockd__path_is_shared(other->transport, other->path);
 }
 

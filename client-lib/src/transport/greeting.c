@@ -168,7 +168,6 @@ static bool give_to_node(struct lockd__connection *attempt, const Client__HelloR
 	const struct lockd__connection *used = node ? node->connection : NULL;
 
 	assert(attempt->state == LOCKD__DIALLING && !attempt->node);
-	attempt->front->round_trip_us = lockd__clock_us() - attempt->phase_us;
 	attempt->front->is_tried = true;
 	if (!attempt->toward && attempt->path->kind != LOCKD__PATH_GATEWAY)
 		lockd__path_note_success(attempt->path);
@@ -185,6 +184,7 @@ static bool give_to_node(struct lockd__connection *attempt, const Client__HelloR
 		lockd__attempt_test(attempt);
 		return false;
 	}
+	attempt->front->round_trip_us = lockd__clock_us() - attempt->phase_us;
 	node->is_suspect |= used && !used->toward;
 	if (!lockd__nodes_any_connected(transport))
 		restart_backoffs(transport);

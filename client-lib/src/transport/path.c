@@ -200,7 +200,7 @@ static int64_t find_dial_us(struct lockd__transport *transport, const struct loc
 
 	is_needed = (node && node->n_pinned > 0) || lockd__node_is_in(transport, node, demand->needed) ||
 		    !lockd__nodes_any_serves(transport);
-	due_us = is_needed && (demand->has_calls || demand->has_sessions) ? path->urgent_us : path->dial_us;
+	due_us = is_needed && demand->is_urgent ? path->urgent_us : path->dial_us;
 	if (path->kind == LOCKD__PATH_TUNNEL)
 		due_us = MAX(due_us, lockd__route_choose_gateway(transport, path->node)->urgent_us);
 	due_us = MAX(due_us, lockd__pacing_wait_end_us(transport, path->node, path));

@@ -57,7 +57,7 @@ struct lockd__path {
 	char error[LOCKD__ERROR_BYTES_MAX]; /* its reason; is only shown */
 	bool is_refusing;                   /* it was the node's own answer, so a proxy cannot help */
 	int64_t backoff_us;                 /* the longest pause before the next attempt */
-	int64_t dial_us, urgent_us;         /* the end of that pause, and its end while a call or a session waits */
+	int64_t dial_us, urgent_us;         /* the end of that pause, and its end while the demand is urgent */
 	int64_t delay_us;                   /* a further pause, unless the client needs the node */
 };
 

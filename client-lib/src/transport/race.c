@@ -12,6 +12,11 @@ enum {
 	LATE_US = 1000 * 1000,
 };
 
+/* A load balancer hides the advertised addresses, so an attempt there is nearly always in progress. */
+static bool may_reach_any(const struct lockd__path *path) {
+	return path->is_given || (path->is_reached && path->kind != LOCKD__PATH_LOCAL);
+}
+
 static struct lockd__attempts find_attempts(struct lockd__transport *transport, const struct lockd__node *node,
 					    const struct lockd__race *race) {
 	struct lockd__attempts attempts = {};
@@ -21,7 +26,7 @@ static struct lockd__attempts find_attempts(struct lockd__transport *transport, 
 			attempts.newest = attempt;
 			attempts.n_racers++;
 		} else if (!attempt->race && attempt->state == LOCKD__DIALLING &&
-			   (node ? attempt->path->node == node->id : attempt->path->kind != LOCKD__PATH_LOCAL)) {
+			   (node ? attempt->path->node == node->id : may_reach_any(attempt->path))) {
 			attempts.own = attempt;
 		} else {
 			continue;
@@ -160,6 +165,9 @@ static int64_t tick_node(struct lockd__transport *transport, struct lockd__node 
 
 		if (due_us > now_us)
 			return due_us;
+		/* An idle client leaves the first attempt to the path, which delays it in a crowd. */
+		if (transport->demand.is_idle && !find_attempts(transport, node, &node->race).own)
+			return LOCKD__NEVER;
 		begin(transport, node, now_us);
 	}
 	return run(transport, node, &node->race, now_us);

@@ -26,7 +26,8 @@ struct lockd__demand {
 	bool has_leader;     /* of group 1, and it answers */
 	bool is_searching;   /* the connected nodes have named no usable leader for a while */
 	bool is_idle;        /* the client has nothing to renew, wait for or watch */
-	bool has_calls, has_sessions, has_lease_at_stake;
+	bool is_urgent;      /* a call has just begun, or a session or lease must be renewed */
+	bool has_calls, has_lease_at_stake;
 	int64_t deadline_us;      /* when the first holder must stop or the first call fails; LOCKD__NEVER: none */
 	bool has_hidden_deadline; /* there is another one, such as that of a gateway's caller (ADR 80) */
 };
