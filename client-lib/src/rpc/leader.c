@@ -32,18 +32,6 @@ struct lockd__connection *lockd__leader_connection(const struct lockd__group *gr
 	return node ? node->connection : NULL;
 }
 
-bool lockd__leader_lacks_space(const struct lockd__group *group) {
-	unsigned full = 0, fit = 0;
-
-	LOCKD__EACH_NODE (node, &group->client->transport) {
-		if (!node->connection || node->has_left)
-			continue;
-		full += node->is_disk_full;
-		fit += !node->is_disk_full;
-	}
-	return group->leader.node == 0 && full > 0 && full >= fit;
-}
-
 static int64_t ask_backoff_us(const struct lockd__group *group) {
 	int64_t range_us = group->leader.asks < ASKS_QUICK ? ASK_US_QUICK : ASK_US_MAX;
 

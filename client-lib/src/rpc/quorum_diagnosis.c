@@ -28,6 +28,18 @@ const struct lockd__node *lockd__quorum_find_unreached_leader(const struct lockd
 	return leader && !leader->connection ? leader : NULL;
 }
 
+bool lockd__quorum_lacks_space(const struct lockd__group *group) {
+	unsigned full = 0, fit = 0;
+
+	LOCKD__EACH_NODE (node, &group->client->transport) {
+		if (!node->connection || node->has_left)
+			continue;
+		full += node->is_disk_full;
+		fit += !node->is_disk_full;
+	}
+	return group->leader.node == 0 && full > 0 && full >= fit;
+}
+
 bool lockd__quorum_describe_loss(const struct lockd__group *group, char *text, size_t n) {
 	struct lockd__transport *transport = &group->client->transport;
 	const struct lockd__voters *voters = &group->leader.voters;

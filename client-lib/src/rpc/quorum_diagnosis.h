@@ -33,4 +33,7 @@ const struct lockd__node *lockd__quorum_find_unreached_leader(const struct lockd
  * the cause and returns true. */
 bool lockd__quorum_describe_loss(const struct lockd__group *group, char *text, size_t n);
 
+/* Whether the group has no leader, and at least half of the connected members have a full disk. */
+bool lockd__quorum_lacks_space(const struct lockd__group *group);
+
 #endif

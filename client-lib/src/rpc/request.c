@@ -206,8 +206,10 @@ static void count(struct lockd_client *client, const struct lockd__request *requ
 		client->leaderless += one;
 	if (lockd__request_type(request)->patient)
 		request->home->patient += one;
-	if (request->pinned)
+	if (request->pinned) {
 		request->pinned->n_pinned += one;
+		lockd__client_kick(client);
+	}
 }
 
 void lockd__request_submit(struct lockd_client *client, struct lockd__request *request) {
@@ -910,7 +912,7 @@ void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session 
 
 /* Why it has had no effect. Who asks just one node wants to hear of that one. */
 enum lockd_status lockd__request_why_unsent(const struct lockd__request *request) {
-	return !request->pinned && lockd__leader_lacks_space(request->home) ? LOCKD_DISK_FULL : LOCKD_UNREACHABLE;
+	return !request->pinned && lockd__quorum_lacks_space(request->home) ? LOCKD_DISK_FULL : LOCKD_UNREACHABLE;
 }
 
 enum lockd_status lockd__request_abandon(struct lockd_client *client, struct lockd__request *request) {

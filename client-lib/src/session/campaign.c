@@ -194,7 +194,7 @@ static void fail_attempt(struct lockd_call *call, enum lockd_status status) {
 		find_loss(call, LOCKD_SIGNAL_LOST);
 		call->loss.is_of_waiter = true;
 	}
-	if (status == LOCKD_DEADLINE && lockd__leader_lacks_space(lockd__session_group(attempt->session)))
+	if (status == LOCKD_DEADLINE && lockd__quorum_lacks_space(lockd__session_group(attempt->session)))
 		status = LOCKD_DISK_FULL;
 	if (status == LOCKD_CANCELLED)
 		call->loss.cause = "an operator revoked one of the requested locks or cancelled the request";

@@ -225,7 +225,8 @@ bool lockd__greeting_take(struct lockd__connection *connection, const Client__He
 	transport->spread_us = MAX(transport->spread_us, (int64_t)reply->spread_ms * 1000); /* for new paths */
 	/* A follower's list may be outdated. */
 	if (leader == 0 || leader == reply->node || reply->leader == reply->node)
-		lockd__nodes_learn(transport, reply);
+		for (size_t i = 0; i < reply->n_nodes; i++)
+			lockd__node_learn(transport, reply->nodes[i]);
 	if (is_direct_attempt)
 		note_answerer(connection->path, reply);
 	if (connection->state == LOCKD__DIALLING && !give_to_node(connection, reply))

@@ -39,9 +39,10 @@ void lockd__attempt_expire(struct lockd__connection *connection);
 
 /* Whether a connected node answers, or is needed and not silent yet. */
 bool lockd__nodes_any_serves(struct lockd__transport *transport);
+/* Closes and removes the nodes that have left. */
+void lockd__nodes_forget(struct lockd__transport *transport);
 
 /* Each of these returns when to call it again. */
-int64_t lockd__nodes_tick(struct lockd__transport *transport, int64_t now_us);
 int64_t lockd__paths_tick(struct lockd__transport *transport, int64_t now_us);
 int64_t lockd__races_tick(struct lockd__transport *transport, int64_t now_us);
 

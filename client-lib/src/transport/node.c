@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/transport/internal.h"
 
-/* How often the client checks whether a node that has left is still needed. */
-enum { LEAVE_US = 100 * 1000 };
-
 static int fitness(const struct lockd__node *node) {
 	return !node->connection ? 0 : node->is_founded ? 2 + (node->leaders[0] != 0) : 1;
 }
@@ -77,7 +74,7 @@ bool lockd__nodes_any_serves(struct lockd__transport *transport) {
 
 /* ---- Membership ------------------------------------------------------------------------------------------------- */
 
-static void learn(struct lockd__transport *transport, const Client__Node *member) {
+void lockd__node_learn(struct lockd__transport *transport, const Client__Node *member) {
 	const ProtobufCBinaryData *text = &member->client_address;
 	struct lockd__node *node = lockd__node_find(transport, member->node);
 	const struct lockd__connection *connection;
@@ -100,11 +97,6 @@ static void learn(struct lockd__transport *transport, const Client__Node *member
 	}
 }
 
-void lockd__nodes_learn(struct lockd__transport *transport, const Client__HelloReply *reply) {
-	for (size_t i = 0; i < reply->n_nodes; i++)
-		learn(transport, reply->nodes[i]);
-}
-
 static bool is_listed(const Client__HelloReply *reply, uint32_t id) {
 	for (size_t i = 0; i < reply->n_nodes; i++)
 		if (reply->nodes[i]->node == id)
@@ -121,9 +113,7 @@ void lockd__nodes_mark_left(struct lockd__transport *transport, const Client__He
 }
 
 /* A node that has left stays known while an endpoint leads to it, so that the endpoint is a last resort. */
-int64_t lockd__nodes_tick(struct lockd__transport *transport, int64_t now_us) {
-	int64_t next_us = LOCKD__NEVER;
-
+void lockd__nodes_forget(struct lockd__transport *transport) {
 	LOCKD__EACH_NODE (node, transport) {
 		const bool is_done = node->has_left && node->n_pinned == 0 && transport->demand.has_leader &&
 				     !lockd__node_is_in(transport, node, transport->demand.needed);
@@ -131,8 +121,6 @@ int64_t lockd__nodes_tick(struct lockd__transport *transport, int64_t now_us) {
 
 		if (is_done && node->connection)
 			lockd__connection_fail_as(node->connection, LOCKD__FAILURE_REPLACED, "");
-		if (node->has_left && node->connection)
-			next_us = now_us + LEAVE_US;
 		if (node->id == 0 || node->connection || node->n_pinned > 0)
 			continue;
 		path = lockd__node_find_path(transport, node);
@@ -140,5 +128,4 @@ int64_t lockd__nodes_tick(struct lockd__transport *transport, int64_t now_us) {
 		    lockd__node_find(transport, node->id) != node)
 			*node = (struct lockd__node){};
 	}
-	return next_us;
 }

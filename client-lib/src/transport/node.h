@@ -53,8 +53,8 @@ bool lockd__node_is_reached(struct lockd__transport *transport, uint32_t id);
 /* A request is about to be pinned to the node. It ends when a new attempt has failed. */
 void lockd__node_hurry(struct lockd__transport *transport, struct lockd__node *node);
 
-/* Takes the members and their addresses from a greeting. */
-void lockd__nodes_learn(struct lockd__transport *transport, const Client__HelloReply *reply);
+/* Takes a member and its address from a greeting. */
+void lockd__node_learn(struct lockd__transport *transport, const Client__Node *member);
 
 /* Marks the nodes that the leader's greeting does not list. */
 void lockd__nodes_mark_left(struct lockd__transport *transport, const Client__HelloReply *reply);

@@ -58,9 +58,8 @@ int64_t lockd__transport_tick(struct lockd__transport *transport, const struct l
 	int64_t next_us, due_us;
 
 	transport->demand = *demand;
-	next_us = lockd__nodes_tick(transport, now_us);
-	due_us = lockd__paths_tick(transport, now_us);
-	next_us = MIN(next_us, due_us);
+	lockd__nodes_forget(transport);
+	next_us = lockd__paths_tick(transport, now_us);
 	due_us = lockd__races_tick(transport, now_us);
 	next_us = MIN(next_us, due_us);
 	close_connections(transport, now_us);
