@@ -44,13 +44,6 @@ static void ask_later(struct lockd__group *group) {
 	lockd__client_kick(group->client);
 }
 
-static void stop_asking(struct lockd__leader *leader) {
-	leader->asked = NULL;
-	leader->asks = 0;
-	leader->voters.n = 0;
-	leader->doubted = leader->searching = false;
-}
-
 void lockd__leader_hint(struct lockd__group *group, uint32_t node) {
 	struct lockd_client *client = group->client;
 	const struct lockd__node *named = lockd__node_find(&client->transport, node);
@@ -66,7 +59,9 @@ void lockd__leader_hint(struct lockd__group *group, uint32_t node) {
 	group->leader.expected = 0;
 	client->transport.settled = client->transport.incarnated;
 	group->prompt_max = UINT_MAX;
-	stop_asking(&group->leader);
+	group->leader.asked = NULL;
+	group->leader.asks = group->leader.voters.n = 0;
+	group->leader.doubted = group->leader.searching = false;
 	if (named->connection != group->leader.suspended)
 		lockd__client_requeue(client, group, NULL);
 	group->leader.suspended = NULL;

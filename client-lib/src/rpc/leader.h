@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who leads a group, as far as this handle knows. Requests go to the leader only; everybody else would refuse them.
  *
- * A refusal or a HELLO_REPLY may name the leader. While it is not known the connected nodes are asked in turn, with a
- * back-off that grows with the number of clients (transport/pacing.c): nodes say by themselves who leads when that
- * changes, but one may be cut off from the others. While it
- * is known, but answers are overdue or only observations and changes of members are running (whose silence says
- * nothing), the nodes are asked as well, less often: a leader that hangs keeps its connections open. When answers are
- * overdue the leader is asked for a sign of life, too: a connection that died without a word (a firewall forgot it, a
- * cable was pulled) would be given up by TCP after many minutes only, when the leases are long over. */
+ * A refusal or a HELLO_REPLY may name the leader. The client also asks the connected nodes in turn while it knows none,
+ * because one may be cut off, and while the leader's answers are overdue or its silence says nothing, because a leader
+ * that hangs keeps its connections open. See rules 1, 2 and 6 in CONNECTIONS.md. */
 #ifndef CLIENT_LEADER_H
 #define CLIENT_LEADER_H
 

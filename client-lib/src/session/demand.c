@@ -71,8 +71,9 @@ struct lockd__demand lockd__demand_find(struct lockd_client *client, int64_t now
 			holds_leases || client->requests > SCAN_MAX || !RB_EMPTY(&client->leases.by_number),
 	};
 
-	demand.is_idle = !demand.has_calls && RB_EMPTY(&client->sessions) && !holds_leases && client->handle.callers == 0 &&
-			 TAILQ_EMPTY(&client->observations) && TAILQ_EMPTY(&client->watches);
+	demand.is_idle = !demand.has_calls && RB_EMPTY(&client->sessions) && !holds_leases &&
+			 client->handle.callers == 0 && TAILQ_EMPTY(&client->observations) &&
+			 TAILQ_EMPTY(&client->watches);
 	demand.is_urgent |= !TAILQ_EMPTY(&client->rolls);
 	if (!demand.has_hidden_deadline)
 		find_deadline(client, &demand, now_us);

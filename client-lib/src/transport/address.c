@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/transport/address.h"
+/* The syntax of the endpoints, and of the client address that a node advertises. */
+#include "client-lib/src/transport/internal.h"
 
 #include "api/text.h"
 
@@ -7,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/un.h>
+
+enum { PORT_DEFAULT = 7600 };
 
 #define DIGITS "0123456789"
 #define ALPHANUMERIC DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
@@ -22,7 +25,7 @@ int lockd__address_parse(const char *text, size_t n, char ret_address[LOCKD__ADD
 	const char *bracket = n > 0 && text[0] == '[' ? memchr(text, ']', n) : NULL;
 	const char *colon = bracket ? bracket + 1 : memchr(text, ':', n);
 	const size_t host_bytes = colon ? (size_t)(colon - text) : n, digits = n - host_bytes - 1;
-	uint32_t port = host_bytes == n ? LOCKD__PORT_DEFAULT : 0;
+	uint32_t port = host_bytes == n ? PORT_DEFAULT : 0;
 
 	if (n > 0 && text[0] == '/' && n < sizeof((struct sockaddr_un *)0)->sun_path && text_is_valid(text, n)) {
 		(void)snprintf(ret_address, LOCKD__ADDRESS_BYTES_MAX, "%.*s", (int)n, text);
@@ -40,6 +43,26 @@ int lockd__address_parse(const char *text, size_t n, char ret_address[LOCKD__ADD
 	return 0;
 }
 
-bool lockd__address_is_url(const char *text) {
-	return strncmp(text + strcspn(text, ":,/"), "://", strlen("://")) == 0;
+int lockd__transport_init(struct lockd__transport *transport, struct lockd_client *client, const char *endpoints) {
+	char address[LOCKD__ADDRESS_BYTES_MAX];
+
+	transport->client = client;
+	TAILQ_INIT(&transport->connections);
+	for (const char *text = endpoints;; text++) {
+		size_t n = strcspn(text, ","), before = strspn(text, " \t"), bytes = n;
+		bool is_url;
+
+		while (bytes > before && strchr(" \t", text[bytes - 1]))
+			bytes--;
+		is_url = strncmp(text + strcspn(text, ":,/"), "://", strlen("://")) == 0; /* the driver parses it */
+		if (is_url && bytes - before < sizeof address)
+			(void)snprintf(address, sizeof address, "%.*s", (int)(bytes - before), text + before);
+		else if (lockd__address_parse(text + before, bytes - before, address) < 0)
+			return -EINVAL;
+		if (!lockd__path_add(transport, address, true))
+			return -EINVAL;
+		text += n;
+		if (*text == '\0')
+			return 0;
+	}
 }

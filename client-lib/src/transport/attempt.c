@@ -97,14 +97,13 @@ void lockd__connection_fail(struct lockd__connection *connection, const char *re
 }
 
 static const char *describe_timeout(const struct lockd__connection *connection) {
-	switch (connection->phase) {
-	case LOCKD__RESOLVING: return "the DNS lookup timed out after 5 s";
-	case LOCKD__HANDSHAKING: return "TLS failed: no answer within 20 s";
-	default:
-		if (connection->phase == LOCKD__CONNECTED && connection->front->kind == LOCKD__PATH_GATEWAY)
-			return "the node does not answer the gateway";
-		return lockd__clock_us() < connection->end_us ? "cannot connect: timed out" : "no answer within 5 s";
-	}
+	if (connection->phase == LOCKD__RESOLVING)
+		return "the DNS lookup timed out after 5 s";
+	if (connection->phase == LOCKD__HANDSHAKING)
+		return "TLS failed: no answer within 20 s";
+	if (connection->phase == LOCKD__CONNECTED && connection->front->kind == LOCKD__PATH_GATEWAY)
+		return "the node does not answer the gateway";
+	return lockd__clock_us() < connection->end_us ? "cannot connect: timed out" : "no answer within 5 s";
 }
 
 void lockd__attempt_expire(struct lockd__connection *connection) {
@@ -248,8 +247,7 @@ static bool is_replaced_by(const struct lockd__connection *other, const struct l
 	if (other->path->kind == LOCKD__PATH_GATEWAY)
 		return other->phase <= LOCKD__CONNECTING;
 	/* Another process may use the ID at a path that has not been tried. */
-	return !other->race && other->path->node == winner->node->id &&
-	       (other->path->is_tried || winner->toward) &&
+	return !other->race && other->path->node == winner->node->id && (other->path->is_tried || winner->toward) &&
 	       !lockd__path_is_shared(other->transport, other->path);
 }
 

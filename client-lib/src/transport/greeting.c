@@ -3,9 +3,9 @@
 #include "client-lib/src/transport/internal.h"
 
 #include "api/frame.h"
+#include "client-lib/src/base/text.h"
 
 #include <stdio.h>
-#include <string.h>
 
 /* Leases are counted with this ρ at a node that does not know its cluster yet. */
 enum { DRIFT_PPM_DEFAULT = 100 * 1000 };
@@ -38,42 +38,25 @@ bool lockd__greeting_switches_cluster(struct lockd__connection *connection, cons
 }
 
 /* Returns true, and stores the reason, if the client cannot use the node. */
-static bool refuses(const struct lockd__transport *transport, const Client__HelloReply *reply,
-		    char reason[LOCKD__ERROR_BYTES_MAX]) {
-	size_t n = reply->incarnation.len;
+static bool refuses(const struct lockd__transport *transport, const Client__HelloReply *reply, char *reason, size_t n) {
+	/* The node's text is more exact, and contradicts the status if the node belongs to no cluster. */
+	const ProtobufCBinaryData text = reply->text.len ? reply->text : text_of(lockd_status_text((int)reply->status));
 
-	if (reply->status != LOCKD_OK) {
-		const char *text = lockd_status_text((int)reply->status);
-
-		/* The node's text is more exact, and contradicts the status if the node belongs to no cluster. */
-		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX, "refused: %.*s",
-			       reply->text.len ? (int)reply->text.len : (int)strlen(text),
-			       reply->text.len ? (const char *)reply->text.data : text);
-		return true;
-	}
-	if (reply->protocol < PROTOCOL_VERSION_MIN || reply->protocol > PROTOCOL_VERSION_MAX) {
-		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX,
-			       "%s: the node chose protocol version %u, which this library does not support",
+	if (reply->status != LOCKD_OK)
+		(void)snprintf(reason, n, "refused: %.*s", (int)text.len, (const char *)text.data);
+	else if (reply->protocol < PROTOCOL_VERSION_MIN || reply->protocol > PROTOCOL_VERSION_MAX)
+		(void)snprintf(reason, n, "%s: the node chose protocol version %u, which this library does not support",
 			       lockd_status_text(LOCKD_PROTOCOL), reply->protocol);
-		return true;
-	}
-	/* Such a node cannot list a session's grants, so every hold would seem revoked. Its news is checked too. */
-	if (reply->leader != 0 && reply->term == 0) {
-		(void)snprintf(
-			reason, LOCKD__ERROR_BYTES_MAX,
-			"node %u runs lockd 0.3.0 or earlier, which is too old for this client; upgrade the node",
-			reply->node);
-		return true;
-	}
-	if ((n != 0 && n != LIMIT_UUID_BYTES) || reply->node == 0) {
-		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX, "the node's handshake is malformed");
-		return true;
-	}
-	if (is_other_cluster(transport, reply)) {
-		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX, "%s", lockd_status_text(LOCKD_WRONG_CLUSTER));
-		return true;
-	}
-	return false;
+	else if (reply->leader != 0 && reply->term == 0) /* it lists no grants, so every hold would seem revoked */
+		(void)snprintf(reason, n, "node %u runs lockd 0.3.0 or earlier, which is too old; upgrade the node",
+			       reply->node);
+	else if ((reply->incarnation.len != 0 && reply->incarnation.len != LIMIT_UUID_BYTES) || reply->node == 0)
+		(void)snprintf(reason, n, "the node's handshake is malformed");
+	else if (is_other_cluster(transport, reply))
+		(void)snprintf(reason, n, "%s", lockd_status_text(LOCKD_WRONG_CLUSTER));
+	else
+		return false;
+	return true;
 }
 
 /* A node that is uninitialised or superseded refuses with WRONG_CLUSTER too, but reports no cluster ID. The
@@ -121,7 +104,7 @@ static void note_answerer(struct lockd__path *path, const Client__HelloReply *re
 	path->process = reply->process;
 }
 
-/* A connection that fails or is proxied can belong to an earlier process. Otherwise two processes use one ID. */
+/* A racer may replace the connection to an earlier process. Otherwise two processes use one ID. */
 static struct lockd__node *find_answerer(const struct lockd__connection *attempt, const Client__HelloReply *reply) {
 	struct lockd__node *found = NULL;
 
@@ -130,7 +113,7 @@ static struct lockd__node *find_answerer(const struct lockd__connection *attempt
 			continue;
 		if (node->connection && (node->process == reply->process || !node->process || !reply->process))
 			return node;
-		if (!node->connection || node->connection->state == LOCKD__ON_PROBATION || attempt->toward)
+		if (!node->connection || attempt->race)
 			found = node;
 	}
 	return found ? found : lockd__node_add(attempt->transport, reply->node);
@@ -168,6 +151,9 @@ static bool give_to_node(struct lockd__connection *attempt, const Client__HelloR
 	const struct lockd__connection *used = node ? node->connection : NULL;
 
 	assert(attempt->state == LOCKD__DIALLING && !attempt->node);
+	/* A retransmitted greeting must not relax the test of a suspect link. */
+	if (!used || !node->is_suspect || attempt->front->round_trip_us == 0)
+		attempt->front->round_trip_us = lockd__clock_us() - attempt->phase_us;
 	attempt->front->is_tried = true;
 	if (!attempt->toward && attempt->path->kind != LOCKD__PATH_GATEWAY)
 		lockd__path_note_success(attempt->path);
@@ -184,7 +170,6 @@ static bool give_to_node(struct lockd__connection *attempt, const Client__HelloR
 		lockd__attempt_test(attempt);
 		return false;
 	}
-	attempt->front->round_trip_us = lockd__clock_us() - attempt->phase_us;
 	node->is_suspect |= used && !used->toward;
 	if (!lockd__nodes_any_connected(transport))
 		restart_backoffs(transport);
@@ -213,7 +198,7 @@ bool lockd__greeting_take(struct lockd__connection *connection, const Client__He
 		take_local_greeting(connection, reply);
 	if (connection->state == LOCKD__GREETED)
 		return false;
-	if (refuses(transport, reply, reason) || (expected != 0 && reply->node != expected)) {
+	if (refuses(transport, reply, reason, sizeof reason) || (expected != 0 && reply->node != expected)) {
 		/* An advertised address stays with its member, even if a node of another cluster has taken it. */
 		if (is_direct_attempt && (connection->path->is_given || connection->path->node == reply->node))
 			note_answerer(connection->path, reply);

@@ -97,19 +97,17 @@ void lockd__node_learn(struct lockd__transport *transport, const Client__Node *m
 	}
 }
 
-static bool is_listed(const Client__HelloReply *reply, uint32_t id) {
-	for (size_t i = 0; i < reply->n_nodes; i++)
-		if (reply->nodes[i]->node == id)
-			return true;
-	return false;
-}
-
 void lockd__nodes_mark_left(struct lockd__transport *transport, const Client__HelloReply *reply) {
-	if (!is_listed(reply, reply->node))
+	uint64_t listed = 0;
+
+	LOCKD__EACH_NODE (node, transport)
+		for (size_t i = 0; i < reply->n_nodes; i++)
+			listed |= reply->nodes[i]->node == node->id ? lockd__node_bit(transport, node) : 0;
+	if (!lockd__node_is_in(transport, lockd__node_find(transport, reply->node), listed))
 		return;
 	transport->knows_members = true;
 	LOCKD__EACH_NODE (node, transport)
-		node->has_left = node->id != 0 && !is_listed(reply, node->id);
+		node->has_left = node->id != 0 && !lockd__node_is_in(transport, node, listed);
 }
 
 /* A node that has left stays known while an endpoint leads to it, so that the endpoint is a last resort. */

@@ -60,7 +60,8 @@ int64_t lockd__pacing_draw_delay_us(struct lockd__transport *transport, const st
 
 	if (path->kind != LOCKD__PATH_TUNNEL)
 		return lockd__client_jitter_us(transport->client, spread_us);
-	return TUNNEL_US + spread_us + lockd__client_jitter_us(transport->client, TUNNEL_US + TUNNEL_FACTOR * spread_us);
+	return TUNNEL_US + spread_us +
+	       lockd__client_jitter_us(transport->client, TUNNEL_US + TUNNEL_FACTOR * spread_us);
 }
 
 int64_t lockd__pacing_retry_us(struct lockd__transport *transport, const struct lockd__path *path) {
@@ -106,7 +107,8 @@ int64_t lockd__pacing_wait_end_us(struct lockd__transport *transport, uint32_t n
 	int64_t end_us = 0;
 
 	LOCKD__EACH_CONNECTION (connection, transport) {
-		if (connection->state == LOCKD__SILENT && (connection->node->id == node || connection->front == front)) {
+		if (connection->state == LOCKD__SILENT &&
+		    (connection->node->id == node || connection->front == front)) {
 			const int64_t its_end_us = connection->silent_us + find_wait_us(transport, connection);
 
 			end_us = end_us == 0 ? its_end_us : MIN(end_us, its_end_us);

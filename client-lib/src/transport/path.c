@@ -23,7 +23,7 @@ enum {
 static enum lockd__path_kind classify(struct lockd__transport *transport, const char *address, bool is_given) {
 	bool has_only_sockets = !is_given;
 
-	if (lockd__address_is_url(address))
+	if (*address != '/' && strchr(address, '/'))
 		return LOCKD__PATH_GATEWAY;
 	if (!is_given && transport->paths[0].kind == LOCKD__PATH_GATEWAY)
 		return LOCKD__PATH_TUNNEL;

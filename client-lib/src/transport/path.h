@@ -5,13 +5,14 @@
 #ifndef CLIENT_LIB_TRANSPORT_PATH_H
 #define CLIENT_LIB_TRANSPORT_PATH_H
 
-#include "client-lib/src/transport/address.h"
+#include "api/limits.h"
 
+#include <stddef.h>
 #include <stdint.h>
 
 struct lockd__transport;
 
-enum { LOCKD__ERROR_BYTES_MAX = 384 };
+enum { LOCKD__ADDRESS_BYTES_MAX = LIMIT_HOST_BYTES_MAX + sizeof "[]:65535", LOCKD__ERROR_BYTES_MAX = 384 };
 
 enum lockd__path_kind {
 	LOCKD__PATH_UNUSED,
@@ -60,6 +61,9 @@ struct lockd__path {
 	int64_t dial_us, urgent_us;         /* the end of that pause, and its end while the demand is urgent */
 	int64_t delay_us;                   /* a further pause, unless the client needs the node */
 };
+
+/* Stores "host:port", "[v6]:port", or the path of a Unix socket. Returns 0 or -EINVAL. */
+int lockd__address_parse(const char *text, size_t n, char ret_address[LOCKD__ADDRESS_BYTES_MAX]);
 
 /* Returns the path with this address, and adds it if it is new. Returns NULL if there is no room. */
 struct lockd__path *lockd__path_add(struct lockd__transport *transport, const char *address, bool is_given);

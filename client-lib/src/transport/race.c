@@ -123,8 +123,8 @@ static void review_probation(struct lockd__transport *transport, struct lockd__n
 	const bool is_asked = connection->question_us > 0;
 
 	if (connection->state == LOCKD__IN_USE) {
-		if (is_needed && demand->has_lease_at_stake && is_asked && now_us - connection->question_us >= LATE_US &&
-		    connection->heard_us > connection->question_us)
+		if (is_needed && demand->has_lease_at_stake && is_asked &&
+		    now_us - connection->question_us >= LATE_US && connection->heard_us > connection->question_us)
 			connection->state = LOCKD__ON_PROBATION;
 	} else if (!is_needed ||
 		   (!is_asked && (connection->toward || !lockd__node_is_in(transport, node, demand->overdue)))) {

@@ -8,8 +8,6 @@ enum rank { UNUSABLE, LAST_RESORT, USABLE, FOLLOWER };
 /* A new client does not know the spread yet. */
 enum { FIRST_RACERS_MAX = 2 };
 
-/* ---- Gateways --------------------------------------------------------------------------------------------------- */
-
 static unsigned count_doubts(struct lockd__transport *transport, const struct lockd__path *gateway, uint32_t target) {
 	unsigned n = gateway->n_failures > 0;
 
@@ -39,8 +37,6 @@ struct lockd__path *lockd__route_choose_gateway(struct lockd__transport *transpo
 	}
 	return best;
 }
-
-/* ---- Paths ------------------------------------------------------------------------------------------------------ */
 
 static bool follows(const struct lockd__node *proxy, uint32_t leader) {
 	for (size_t i = 0; i < LIMIT_GROUPS_MAX; i++)
@@ -76,8 +72,7 @@ static enum rank rank_proxy(struct lockd__transport *transport, const struct loc
 					     : path->is_reached && connection && follows(proxy, target))
 		return USABLE;
 	/* A load balancer can pick another node next. */
-	return path->is_reached && (path->n_failures == 0 || lockd__path_is_shared(transport, path)) ? LAST_RESORT
-												     : UNUSABLE;
+	return path->is_reached && lockd__path_is_shared(transport, path) ? LAST_RESORT : UNUSABLE;
 }
 
 static enum rank rank(struct lockd__transport *transport, const struct lockd__path *path,

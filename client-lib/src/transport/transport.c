@@ -1,32 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/transport/internal.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
-
-int lockd__transport_init(struct lockd__transport *transport, struct lockd_client *client, const char *endpoints) {
-	char address[LOCKD__ADDRESS_BYTES_MAX];
-
-	transport->client = client;
-	TAILQ_INIT(&transport->connections);
-	for (const char *text = endpoints;; text++) {
-		size_t n = strcspn(text, ","), before = strspn(text, " \t"), bytes = n;
-
-		while (bytes > before && strchr(" \t", text[bytes - 1]))
-			bytes--;
-		if (lockd__address_is_url(text + before) && bytes - before < sizeof address)
-			(void)snprintf(address, sizeof address, "%.*s", (int)(bytes - before), text + before);
-		else if (lockd__address_parse(text + before, bytes - before, address) < 0)
-			return -EINVAL;
-		if (!lockd__path_add(transport, address, true))
-			return -EINVAL;
-		text += n;
-		if (*text == '\0')
-			return 0;
-	}
-}
-
 /* A new SYN is as cheap as a repeated one, and does not back off, so a racer waits only briefly for TCP. */
 static int64_t find_end_us(const struct lockd__connection *connection) {
 	if (connection->race && connection->phase == LOCKD__CONNECTING)
@@ -42,17 +16,6 @@ static bool is_unwanted(const struct lockd__connection *connection) {
 	return node && node->connection != connection && (node->id == 0 || node->has_left);
 }
 
-static void close_connections(struct lockd__transport *transport, int64_t now_us) {
-	LOCKD__EACH_CONNECTION (connection, transport) {
-		if (connection->broken)
-			lockd__connection_fail_as(connection, LOCKD__FAILURE_NO_MEMORY, "out of memory for a request");
-		else if (is_unwanted(connection))
-			lockd__connection_fail_as(connection, LOCKD__FAILURE_REPLACED, "");
-		else if (find_end_us(connection) <= now_us)
-			lockd__attempt_expire(connection);
-	}
-}
-
 /* Closing a connection requests another tick, which then has the new demand. */
 int64_t lockd__transport_tick(struct lockd__transport *transport, const struct lockd__demand *demand, int64_t now_us) {
 	int64_t next_us, due_us;
@@ -62,7 +25,14 @@ int64_t lockd__transport_tick(struct lockd__transport *transport, const struct l
 	next_us = lockd__paths_tick(transport, now_us);
 	due_us = lockd__races_tick(transport, now_us);
 	next_us = MIN(next_us, due_us);
-	close_connections(transport, now_us);
+	LOCKD__EACH_CONNECTION (connection, transport) {
+		if (connection->broken)
+			lockd__connection_fail_as(connection, LOCKD__FAILURE_NO_MEMORY, "out of memory for a request");
+		else if (is_unwanted(connection))
+			lockd__connection_fail_as(connection, LOCKD__FAILURE_REPLACED, "");
+		else if (find_end_us(connection) <= now_us)
+			lockd__attempt_expire(connection);
+	}
 	LOCKD__EACH_CONNECTION (connection, transport)
 		next_us = MIN(next_us, find_end_us(connection));
 	return next_us;

@@ -2,7 +2,7 @@
 #include "client-lib/src/driver/tunnel/url.h"
 
 #include "api/websocket.h"
-#include "client-lib/src/transport/address.h"
+#include "client-lib/src/transport/path.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

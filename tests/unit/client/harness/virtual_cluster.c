@@ -439,7 +439,7 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 		return false;
 	*sock = (struct lockd__socket){.connection = connection, .used_us = now_us};
 	virtual_cluster.attempts++;
-	if (lockd__address_is_url(address)) {
+	if (connection->front->kind == LOCKD__PATH_GATEWAY) {
 		const int gateway = address[strlen("https://")] - '0';
 		const uint32_t leader = virtual_cluster.leaders[0];
 

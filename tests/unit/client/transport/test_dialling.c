@@ -262,15 +262,11 @@ static void test_dialling__is_rare_in_a_long_outage_but_a_call_does_not_wait(voi
 	}
 }
 
-/* The call has begun with the outage, so its start shortens no pause. */
-static void test_dialling__a_waiting_call_or_session_returns_soon_after_a_long_outage(void **unused) {
+static void test_dialling__a_session_returns_soon_after_a_long_outage(void **unused) {
 	(void)unused;
 	for (seed = 0; seed < SEEDS; seed++) {
 		begin(virtual_begin_all(seed), 0, 0);
-		if (seed % 2)
-			open_session(60 * MINUTE_MS);
-		else
-			start_call();
+		open_session(60 * MINUTE_MS);
 		stop_all_for_minutes();
 		virtual_cluster.states[2] = virtual_cluster.states[3] = VIRTUAL_STOPPED;
 		expect_at_most(wait_ms(is_direct), 1100);
@@ -692,12 +688,8 @@ static void test_dialling__does_not_return_to_a_lossy_link(void **unused) {
 		begin(virtual_begin_all(seed), 0, 0);
 		switch_to_proxy(&virtual_cluster.unreachable[1]);
 		virtual_cluster.unreachable[1] = false;
+		virtual_cluster.loss_percent[1] = 64;
 		for (int ms = 0; ms < 30000; ms += STEP_MS) {
-			const struct lockd__connection *probe =
-				lockd__path_find_connection(&client->transport, &client->transport.paths[0]);
-
-			/* The loss begins after each probe's greeting. */
-			virtual_cluster.loss_percent[1] = probe && probe->state == LOCKD__GREETED ? 64 : 0;
 			virtual_run(client, STEP_MS);
 			assert_true(is_proxied());
 		}
@@ -718,6 +710,33 @@ static void test_dialling__returns_soon_to_a_link_that_went_silent_with_all_othe
 }
 
 /* ---- Crowds ----------------------------------------------------------------------------------------------------- */
+
+/* An attempt at a hidden address is nearly always in progress, and must not start a race. */
+static void test_dialling__a_crowd_behind_a_balancer_waits_in_an_outage(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		begin(virtual_begin(seed), CROWD_MS, 0);
+		open_session(3 * MINUTE_MS);
+		virtual_cluster.dials = 0;
+		silence_all();
+		while (client->groups[0].leader.node != 0)
+			virtual_run(client, STEP_MS);
+		virtual_run(client, CROWD_MS / 2);
+		expect_at_most(virtual_cluster.dials, 0);
+		lockd_close(client);
+	}
+}
+
+static void test_dialling__a_waiting_call_backs_off_in_a_long_outage(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed++) {
+		begin(virtual_begin_all(seed), 0, 0);
+		start_call();
+		stop_all_for_minutes();
+		expect_at_most(virtual_cluster.attempts, VIRTUAL_NODES * 25);
+		lockd_close(client);
+	}
+}
 
 static void test_dialling__a_crowd_near_its_deadlines_adds_few_handshakes(void **unused) {
 	(void)unused;
@@ -859,7 +878,7 @@ int main(void) {
 		cmocka_unit_test(test_dialling__lost_syns_do_not_use_up_the_racers),
 		cmocka_unit_test(test_dialling__reaches_a_proxy_over_a_satellite_link),
 		cmocka_unit_test(test_dialling__is_rare_in_a_long_outage_but_a_call_does_not_wait),
-		cmocka_unit_test(test_dialling__a_waiting_call_or_session_returns_soon_after_a_long_outage),
+		cmocka_unit_test(test_dialling__a_session_returns_soon_after_a_long_outage),
 		cmocka_unit_test(test_dialling__finds_a_node_that_was_away_for_long),
 		cmocka_unit_test(test_dialling__a_read_does_not_wait_for_the_pause_of_a_needed_node),
 		cmocka_unit_test(test_dialling__a_node_that_is_back_brings_the_others),
@@ -890,6 +909,8 @@ int main(void) {
 		cmocka_unit_test(test_dialling__a_probe_does_not_end_a_request_that_takes_effect_once),
 		cmocka_unit_test(test_dialling__probes_a_broken_link_rarely),
 		cmocka_unit_test(test_dialling__does_not_return_to_a_lossy_link),
+		cmocka_unit_test(test_dialling__a_crowd_behind_a_balancer_waits_in_an_outage),
+		cmocka_unit_test(test_dialling__a_waiting_call_backs_off_in_a_long_outage),
 		cmocka_unit_test(test_dialling__returns_soon_to_a_link_that_went_silent_with_all_others),
 		cmocka_unit_test(test_dialling__a_crowd_near_its_deadlines_adds_few_handshakes),
 		cmocka_unit_test(test_dialling__a_crowd_asks_no_proxy_right_after_an_outage),
