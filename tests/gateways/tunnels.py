@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a tunnel of lockd-web allows and refuses, and its limits."""
 import contextlib
+import ctypes
 import json
+import os
 import re
 import socket
 import ssl
@@ -274,6 +276,32 @@ def expect_greeting(web: Gateway, node: int) -> None:
     with open_tunnel(web, node) as connection:
         connection.sendall(frame(HELLO, 0, VERSION_1))
         assert connection.recv(65536).startswith(bytes([0x80 | BINARY]))
+
+
+def copy_socket(pid: int, peer: tuple[str, int]) -> socket.socket | None:
+    """Returns the process's socket that is connected to `peer`, or None if the kernel does not allow that."""
+    pidfd_getfd = 438
+    with open(os.pidfd_open(pid), "rb") as process:
+        for name in os.listdir(f"/proc/{pid}/fd"):
+            fd = ctypes.CDLL(None).syscall(pidfd_getfd, process.fileno(), int(name), 0)
+            with contextlib.suppress(OSError, ValueError):
+                if (found := socket.socket(fileno=fd)).getpeername() == peer:
+                    return found
+    return None
+
+
+def test_reused_connection_holds_no_output_back():
+    """A load balancer upgrades a connection that has served other requests. Held output leaves after 200 ms."""
+    with Gateway(cluster) as web, connect(web) as connection:
+        for path in "/readyz", "/v1/visitor":
+            receive(web.send(f"GET {path} HTTP/1.1", BEARER, on=connection))
+        web.send("GET /v1/tunnel?node=0 HTTP/1.1", *UPGRADE, BEARER, on=connection)
+        assert read_until(connection, b"\r\n\r\n").startswith(b"HTTP/1.1 101")
+        if not (served := copy_socket(web.process.pid, connection.getsockname())):
+            return print("skipped: the gateway's socket cannot be copied")
+        with served:
+            options = [served.getsockopt(socket.IPPROTO_TCP, each) for each in (socket.TCP_CORK, socket.TCP_NODELAY)]
+        assert options == [0, 1], options
 
 
 def test_gateway_that_is_cut_off_refuses():

@@ -271,6 +271,8 @@ struct tunnel *tunnel_new(struct request *request, const char *token, const char
 	tunnel->client.tunnel = tunnel->node.tunnel = tunnel;
 	tunnel->client.fd = MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 	tcp_limit_retransmission_pause(tunnel->client.fd, SILENCE_MS);
+	/* libmicrohttpd leaves this set after an earlier response, which would delay each reply by 200 ms. */
+	(void)setsockopt(tunnel->client.fd, IPPROTO_TCP, TCP_CORK, &(int){0}, sizeof(int));
 	tunnel->node.fd = -1;
 	tunnel->https = tls_transport_detach(request->connection);
 	tunnel->heard_ms = tunnel->pinged_ms = tunnel->verified_ms = clock_ms();
