@@ -589,7 +589,7 @@ void cluster_summarize(const struct lockd_node_list *list, struct cluster_summar
 void cluster_summarize_failure(const char *reason, struct cluster_summary *ret) {
 	*ret = (struct cluster_summary){.tolerance = -1};
 	add_problem(ret, PROBLEM_NO_LEADER, 0,
-		    "no node is reachable; check the nodes, the endpoints and the TLS settings (%s)", reason);
+		    "no node is reachable; check the nodes, the endpoints and the credentials (%s)", reason);
 }
 
 uint64_t cluster_node_locks(const struct lockd_node_list *list, size_t row, const struct cluster_summary *summary) {

@@ -1570,8 +1570,8 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 |  *65*
 :  The backup is corrupt.
 |  *69*
-:  The cluster is unreachable or unavailable (no quorum, overload or a full disk), the nodes reject your
-   certificate, the session expired or was ended during the wait, or the cooldown of *--once-per* was not confirmed in time.
+:  The cluster is unreachable or unavailable (no quorum, overload or a full disk), your certificate or token is
+   rejected, the session expired or was ended during the wait, or the cooldown of *--once-per* was not confirmed in time.
 |  *70*
 :  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, an exceeded
    limit or quota (which the message names), an unusable *--listen* address, a failed cleanup, and a command

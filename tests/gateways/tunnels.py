@@ -134,6 +134,16 @@ def test_python_chooses_http():
             assert result.returncode == 0, result
 
 
+def test_local_user_keeps_its_host():
+    files, token = cluster.files / "users/app", "app-0123456789abcdef"
+    replace("token-users", f"user = app {token} {files}/user.crt {files}/user.key\nsubject = app repo:*\n")
+    with Gateway(cluster, "--users=token-users") as web:
+        client = Client(web.settings, token)
+        job = client.hold("local")
+        assert f" on {socket.gethostname()}," in client("why", "local"), client("why", "local")
+        job.finish()
+
+
 def test_logs_name_the_workload():
     with Gateway(cluster) as web:
         app, operator = Client(web.settings), Client(web.settings, KEY.token(OPERATOR))

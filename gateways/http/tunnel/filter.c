@@ -103,6 +103,8 @@ static const char *deny(struct filter *filter, uint64_t id) {
 static void name_workload(struct filter *filter, Client__Request *request) {
 	const ProtobufCBinaryData host = {strlen(filter->host), (uint8_t *)filter->host};
 
+	if (host.len == 0) /* the client is on the gateway's machine, and is no workload */
+		return;
 	if (request->body_case == CLIENT__REQUEST__BODY_OPEN)
 		request->open->host = host;
 	if (request->body_case == CLIENT__REQUEST__BODY_INHERIT && request->inherit->open)
