@@ -255,6 +255,7 @@ void lockd__attempt_use(struct lockd__connection *connection) {
 	struct lockd__transport *transport = connection->transport;
 	struct lockd__node *node = connection->node;
 	const bool is_new = connection->state != LOCKD__SILENT;
+	const bool is_doubted = node->is_suspect || lockd__pacing_wait_end_us(transport, node->id, NULL) != 0;
 
 	assert(node && !connection->dead && (is_new || !node->connection));
 	connection->state = LOCKD__IN_USE;
@@ -272,7 +273,7 @@ void lockd__attempt_use(struct lockd__connection *connection) {
 		lockd__path_note_success(connection->front);
 
 	/* A link can pass greetings and nothing else, and a shared path can lead to that link again. */
-	if (node->race.is_on && (node->is_suspect || lockd__path_is_shared(transport, connection->front))) {
+	if (node->race.is_on && (is_doubted || lockd__path_is_shared(transport, connection->front))) {
 		connection->state = LOCKD__ON_PROBATION;
 		node->race.last_us = lockd__clock_us();
 		if (is_new && lockd__node_is_in(transport, node, transport->demand.needed))

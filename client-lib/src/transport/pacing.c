@@ -131,10 +131,9 @@ int64_t lockd__pacing_race_us(struct lockd__transport *transport, const struct l
 	const int64_t reach_us = is_outage ? OUTAGE_RACE_US : LOCKD__REACH_US;
 	const int64_t left_us = find_deadline_us(transport, ready_us + 2 * reach_us) - ready_us;
 	const bool is_shared = lockd__path_is_shared(transport, front), is_own = !node || path->node == node->id;
-	const bool is_connected = node && node->connection;
+	const bool is_connected = node && node->connection, waits = attempts->own || (is_connected && node->is_suspect);
 	/* A SYN without an answer is no sign of load, and neither its repetition nor the first detour waits for a crowd. */
-	const bool is_unreachable =
-		!attempts->is_established && (attempts->own || is_connected) && (race->n_started == 0 || is_own);
+	const bool is_unreachable = !attempts->is_established && waits && (race->n_started == 0 || is_own);
 	const int64_t spread_us = is_unreachable ? 0 : transport->spread_us;
 	const int64_t patience_us = (attempts->is_established ? ESTABLISHED_US : reach_us) + spread_us;
 	int64_t least_us = RACE_US_MIN;
@@ -147,7 +146,9 @@ int64_t lockd__pacing_race_us(struct lockd__transport *transport, const struct l
 	    lockd__pacing_wait_end_us(transport, node->id, NULL) != 0)
 		least_us = MAX(least_us, transport->spread_us / RETRY_DIVISOR);
 	/* An attempt that is on time is greeted first: after TCP, TLS, a tunnel's upgrade and the HELLO. */
-	if (attempts->is_established || is_connected)
+	if (attempts->is_established)
 		least_us = MAX(least_us, (front->kind == LOCKD__PATH_GATEWAY ? 4 : 3) * front->round_trip_us);
+	else if (is_connected) /* its reply takes one round trip */
+		least_us = MAX(least_us, 2 * front->round_trip_us);
 	return race->last_us + MAX(MIN(least_us, RACE_US_MAX), MIN(patience_us, left_us / 2));
 }

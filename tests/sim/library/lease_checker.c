@@ -235,7 +235,8 @@ void lease_checker_refused(const struct lease_call *call) {
 	if (lease->flags & LOCKD_LEASE_ONCE)
 		allowed |= STATUS(STALE) | (sim->plan.calm ? 0 : STATUS(NOT_HOLDER));
 	allowed |= checker_rule_statuses(call->program, STATE_MAY_LOCK, 1U << lease->lock, call->begun);
-	if (lease->hold_ms > 0 || sim->plan.orders || sim->plan.switchovers || sim->plan.rules_every)
+	if (lease->hold_ms > 0 || sim->plan.orders || sim->plan.switchovers || sim->plan.rules_every ||
+	    (sim->plan.clients && sim->plan.terms)) /* the protocol clients then recall locks */
 		allowed |= STATUS(RECALLED);
 	call->lease->refused = call->status == LOCKD_HELD || call->status == LOCKD_RESTING;
 	checker_status(call->program, "lease_acquire", call->status, allowed | (revoked ? STATUS(RECALLED) : 0));

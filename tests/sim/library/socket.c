@@ -357,13 +357,14 @@ static sim_usec resolve(struct lockd__socket *socket) {
 	struct process *process = socket->process;
 	struct address_queue *addresses = &socket->addresses;
 	sim_usec now = process->sim->now;
+	const uint32_t name = process->uses_tunnels ? 0 : socket->node; /* a tunnel looks up only its gateway */
 	struct lookup_answer answer;
 
 	if (socket->connection->phase == LOCKD__CREATED) {
 		lockd__connection_advance(socket->connection, LOCKD__RESOLVING);
-		answer = resolver_last_good(&process->resolver, socket->node, now);
+		answer = resolver_last_good(&process->resolver, name, now);
 		address_queue_init(addresses, &answer, socket->connection->first_address, NULL);
-		socket->lookup = resolver_begin(&process->resolver, socket->node, now, process->offline_until);
+		socket->lookup = resolver_begin(&process->resolver, name, now, process->offline_until);
 		socket->wait_end_at = now + (sim_usec)ADDRESS_QUEUE_WAIT_MS * 1000;
 		socket->connect_at = NEVER;
 	}

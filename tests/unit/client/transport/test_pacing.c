@@ -70,7 +70,8 @@ static void test_pacing__a_thousand_forgotten_clients_have_time_for_their_handsh
 	fleet_begin(100, 0, true);
 	fleet_forget();
 	fleet_run(10000);
-	assert_in_range(fleet.least_left_us, 2000 * 1000, INT64_MAX);
+	assert_in_range(fleet.least_left_us, 1900 * 1000, INT64_MAX); /* the margin is 1 s */
+	assert_in_range(fleet.work.handshakes, 300, 340);
 	fleet_end();
 }
 

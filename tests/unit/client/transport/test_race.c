@@ -112,6 +112,20 @@ static void test_race__leaves_a_link_that_passes_only_status_replies_after_a_sil
 	}
 }
 
+/* A firewall has forgotten the idle connections earlier, so the silence looks like an outage. */
+static void test_race__leaves_a_link_that_passes_only_greetings_after_a_silence_of_all(void **unused) {
+	(void)unused;
+	for (seed = 0; seed < SEEDS; seed += 3) {
+		begin(virtual_begin_all(seed));
+		virtual_cluster.handshake_round_trips = 1;
+		virtual_silence(2);
+		virtual_silence(3);
+		virtual_cluster.greets_only[1] = true;
+		expect_no_stop(6000);
+		lockd_close(client);
+	}
+}
+
 static void test_race__does_not_wait_for_a_distant_deadline(void **unused) {
 	(void)unused;
 	for (seed = 0; seed < SEEDS; seed++) {
@@ -381,6 +395,7 @@ int main(void) {
 		cmocka_unit_test(test_race__leaves_a_link_with_heavy_packet_loss),
 		cmocka_unit_test(test_race__leaves_a_link_that_delivers_input_but_no_replies),
 		cmocka_unit_test(test_race__leaves_a_link_that_passes_only_status_replies_after_a_silence),
+		cmocka_unit_test(test_race__leaves_a_link_that_passes_only_greetings_after_a_silence_of_all),
 		cmocka_unit_test(test_race__does_not_wait_for_a_distant_deadline),
 		cmocka_unit_test(test_race__passes_a_failed_node_behind_a_balancer),
 		cmocka_unit_test(test_race__passes_a_frozen_node_in_any_crowd),

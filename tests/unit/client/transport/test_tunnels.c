@@ -85,6 +85,20 @@ static void test_tunnels__a_broken_link_to_the_leader_costs_two(void **unused) {
 	}
 }
 
+/* A distant holder keeps 0.5 s for a busy machine. */
+static void test_tunnels__a_link_that_passes_only_greetings_is_left_early(void **unused) {
+	(void)unused;
+	for (seed = 1; seed < SEEDS; seed += 2) {
+		begin(1);
+		virtual_cluster.greets_only[1] = true;
+		for (int ms = 0; ms < 6000; ms += STEP_MS) {
+			virtual_run(client, STEP_MS);
+			assert_in_range(session->lease_us - lockd__clock_us(), (MARGIN_MS + 500) * 1000, INT64_MAX);
+		}
+		lockd_close(client);
+	}
+}
+
 /* The gateway would connect a request for any node to the leader again. */
 static void test_tunnels__a_follower_is_a_proxy_before_its_own_tunnel_is_open(void **unused) {
 	(void)unused;
@@ -202,6 +216,7 @@ int main(void) {
 		cmocka_unit_test(test_tunnels__a_short_command_opens_one),
 		cmocka_unit_test(test_tunnels__the_failure_of_a_gateway_costs_one_handshake),
 		cmocka_unit_test(test_tunnels__a_broken_link_to_the_leader_costs_two),
+		cmocka_unit_test(test_tunnels__a_link_that_passes_only_greetings_is_left_early),
 		cmocka_unit_test(test_tunnels__a_follower_is_a_proxy_before_its_own_tunnel_is_open),
 		cmocka_unit_test(test_tunnels__an_outage_of_3_s_costs_one_handshake),
 		cmocka_unit_test(test_tunnels__a_crashed_leader_is_rarely_dialled_during_the_election),
