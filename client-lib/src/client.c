@@ -3,7 +3,6 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/decode.h"
 #include "client-lib/src/base/text.h"
-#include "client-lib/src/session/demand.h"
 #include "client-lib/src/session/drain.h"
 
 #include "api/frame.h"

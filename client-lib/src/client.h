@@ -113,6 +113,9 @@ void lockd__client_describe_nodes(struct lockd_client *client, char *text, size_
 /* Whether the client's credentials are unusable or rejected, so that waiting for the cluster cannot help. */
 bool lockd__client_is_shut_out(struct lockd_client *client);
 
+/* Returns what the requests and sessions need from the transport. */
+struct lockd__demand lockd__demand_find(struct lockd_client *client, int64_t now_us);
+
 /* See lockd_is_replaced(). */
 bool lockd__client_is_cluster_replaced(struct lockd_client *client);
 

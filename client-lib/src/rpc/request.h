@@ -44,7 +44,7 @@ struct lockd__waiter {
 	struct lockd__condition *together; /* signalled as well: of a thread that waits for several; NULL: none */
 	struct lockd_call *call;           /* is passed to `wake` as well, unless it is NULL */
 	void (*wake)(struct lockd_call *call);
-	int64_t deadline_us;               /* for session/demand.h; 0: not known */
+	int64_t deadline_us;               /* for session/demand.c; 0: not known */
 	bool done;
 	enum lockd_status status;
 	struct lockd_grant grant;

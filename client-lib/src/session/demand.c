@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/session/demand.h"
-
+/* Computes the transport's input from the requests and sessions. */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 

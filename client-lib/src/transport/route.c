@@ -75,6 +75,15 @@ static enum rank rank_proxy(struct lockd__transport *transport, const struct loc
 	return path->is_reached && lockd__path_is_shared(transport, path) ? LAST_RESORT : UNUSABLE;
 }
 
+/* A gateway does not notice that the node of its choice hangs after the handshake. */
+static bool is_gateway_working(struct lockd__transport *transport) {
+	LOCKD__EACH_CONNECTION (attempt, transport)
+		if (!attempt->node && attempt->phase == LOCKD__CONNECTED &&
+		    lockd__clock_us() - attempt->phase_us >= LOCKD__REACH_US)
+			return true;
+	return lockd__nodes_any_serves(transport);
+}
+
 static enum rank rank(struct lockd__transport *transport, const struct lockd__path *path,
 		      const struct lockd__node *node, const struct lockd__race *race) {
 	if (path->kind == LOCKD__PATH_UNUSED || path->kind == LOCKD__PATH_HIDDEN ||
@@ -83,7 +92,7 @@ static enum rank rank(struct lockd__transport *transport, const struct lockd__pa
 	if (path->kind == LOCKD__PATH_GATEWAY && (node || path != lockd__route_choose_gateway(transport, 0)))
 		return UNUSABLE;
 	if (path->kind == LOCKD__PATH_TUNNEL &&
-	    (!node || !lockd__nodes_any_serves(transport) ||
+	    (!node || !is_gateway_working(transport) ||
 	     lockd__route_choose_gateway(transport, node->id)->failure == LOCKD__FAILURE_FULL))
 		return UNUSABLE;
 	return !node || path->node == node->id ? rank_own(transport, path, race)

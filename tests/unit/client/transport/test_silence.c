@@ -4,7 +4,6 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/session/demand.h"
 
 #include <lockd/lease.h>
 #include <setjmp.h>

@@ -110,7 +110,7 @@ static void test_tunnels__a_follower_is_a_proxy_before_its_own_tunnel_is_open(vo
 		assert_int_equal(lockd_session_set_margin(session, MARGIN_MS), LOCKD_OK);
 		virtual_run(client, (int)virtual_random(2000));
 		assert_true(!connection_to(2) && !connection_to(3));
-		virtual_cluster.greets_only[1] = true;
+		*(seed / 2 % 2 ? &virtual_cluster.connects_only[1] : &virtual_cluster.greets_only[1]) = true;
 		expect_recovery(6);
 	}
 }
