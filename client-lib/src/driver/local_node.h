@@ -11,9 +11,9 @@
 #define LOCKD__LOCAL_ADDRESS "127.0.0.1:7600"
 
 struct lockd__local_node {
-	char file[160];                  /* that has named the endpoints; empty: there is nothing to check */
-	char origin[768];                /* the addition to a connection error */
-	struct lockd__path path;         /* `is_reached`: the node of the open connection has reported a cluster ID */
+	char file[160];          /* that has named the endpoints; empty: there is nothing to check */
+	char origin[768];        /* the addition to a connection error */
+	struct lockd__path path; /* `is_reached`: the node of the open connection has reported a cluster ID */
 	int64_t dial_us, pause_us;
 	int64_t patience_end_us; /* the first acquires wait for the node's answer until then; 0: not dialled yet */
 	bool is_foreign;

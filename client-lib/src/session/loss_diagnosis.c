@@ -39,8 +39,7 @@ static const char *find_outage(const struct lockd_session *part, int64_t due_us)
 	const struct lockd__connection *connection;
 
 	TAILQ_FOREACH (connection, &part->client->transport.connections, link)
-		if (connection->node && connection->node->connection == connection &&
-		    connection->heard_us > due_us &&
+		if (connection->node && connection->node->connection == connection && connection->heard_us > due_us &&
 		    (leader->node == 0 || leader->doubted || connection->phase_us <= part->good_us))
 			return has_missed_leader(part, due_us) ? leader_unreached : no_quorum;
 	return no_connection;
@@ -66,8 +65,8 @@ void lockd__loss_record(struct lockd_session *part, int64_t now_us) {
 	else if (2 * paused_us >= now_us - due_us)
 		loss.paused_ds = (uint32_t)(paused_us / TENTH_US);
 	if (!loss.cause && (loss.paused_ds == 0 || now_us - due_us - paused_us > RENEWAL_US))
-		loss.cause = part->client->transport.no_memory_us > part->good_us ? no_memory
-										  : find_outage(part, due_us);
+		loss.cause =
+			part->client->transport.no_memory_us > part->good_us ? no_memory : find_outage(part, due_us);
 	part->whole->loss = loss;
 }
 

@@ -216,6 +216,7 @@ bool lockd__greeting_take(struct lockd__connection *connection, const Client__He
 		note_answerer(connection->path, reply);
 	if (connection->state == LOCKD__DIALLING && !give_to_node(connection, reply))
 		return false;
+	assert(connection->node);
 	take_report(transport, connection->node, reply);
 	return true;
 }

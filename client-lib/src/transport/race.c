@@ -106,7 +106,7 @@ static int64_t run(struct lockd__transport *transport, struct lockd__node *node,
 	if (attempts.n_racers == RACERS_MAX)
 		due_us = MAX(due_us, race->last_us + (attempts.is_established ? REPLACE_US + transport->spread_us
 									      : LOCKD__REACH_US));
-	if (due_us > now_us)
+	if (!path || due_us > now_us)
 		return due_us;
 	if (attempts.n_racers == RACERS_MAX)
 		lockd__connection_fail_as(attempts.newest, LOCKD__FAILURE_REPLACED, "");

@@ -284,7 +284,8 @@ const char *library_look(struct sim *sim) {
 		const struct process *process = &library->programs[i]->process;
 
 		if (process->client && process->behind_balancer)
-			library->spread_max_us = MAX(library->spread_max_us, (sim_usec)process->client->transport.spread_us);
+			library->spread_max_us =
+				MAX(library->spread_max_us, (sim_usec)process->client->transport.spread_us);
 	}
 	missing = library->phase == PHASE_WORKING ? NULL : look_at_phase(library);
 	if (missing || library->phase == PHASE_CLOSING)

@@ -79,8 +79,8 @@ static void trace_request(const struct lockd__socket *socket, const struct frame
 		protobuf_c_message_descriptor_get_field(&client__request__descriptor, request->body_case);
 
 	TRACE("p%u > n%u %s id=%" PRIu64 " g%u session=%" PRIx64 " seq=%" PRIu64 " floor=%" PRIu64 "%s",
-	      socket->process->id, socket->connection->node ? socket->connection->node->id : 0, body->name,
-	      frame->id, request->session ? request->session->group : request->group,
+	      socket->process->id, socket->connection->node ? socket->connection->node->id : 0, body->name, frame->id,
+	      request->session ? request->session->group : request->group,
 	      request->session ? request->session->opened : 0, request->sequence, request->floor,
 	      request->park ? " park" : "");
 	client__request__free_unpacked(request, NULL);

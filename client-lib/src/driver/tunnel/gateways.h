@@ -22,7 +22,7 @@ struct lockd__gateways {
 	struct lockd__gateway {
 		struct lockd__url url;
 		unsigned refused_token; /* the number of the token that it has refused last; 0: none */
-	} all[]; /* in the order of the paths */
+	} all[];                        /* in the order of the paths */
 };
 
 /* Stores NULL if the client's endpoints are not URLs. `token_file` may be NULL. Returns OK, MISUSE or NO_MEMORY. */
