@@ -162,7 +162,7 @@ static bool is_gateways_turn(struct lockd__transport *transport, const struct lo
 	return gateway == lockd__route_choose_gateway(transport, 0);
 }
 
-/* Whether the path is not dialled at all for now, although its node is not connected. `node` may be NULL. */
+/* Whether the path is left undialled, although its node is not connected. `node` may be NULL. */
 static bool is_resting(struct lockd__transport *transport, const struct lockd__path *path,
 		       const struct lockd__node *node) {
 	const bool is_pinned = node && node->n_pinned > 0;
