@@ -66,6 +66,9 @@ func (l *load) mutexes() (fields, error) {
 		return nil
 	}
 
+	if err := printLine(fields{"ready": true}); err != nil {
+		return nil, err
+	}
 	var startingMax int
 	if _, err := fmt.Scanln(&startingMax); err != nil {
 		return nil, err

@@ -55,6 +55,8 @@ void lockd_holders(const struct options *options) {
 	pthread_t thread;
 	char line[32];
 
+	printf("{\"ready\": true}\n");
+	(void)fflush(stdout);
 	if (!fgets(line, sizeof line, stdin) || sem_init(&may_start, 0, (unsigned)strtoul(line, NULL, 10)) < 0)
 		fleet_fail_because("stdin", "expected the number of clients that may start at a time");
 	for (int i = 0; i < options->sessions; i++) {

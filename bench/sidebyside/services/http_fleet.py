@@ -11,6 +11,7 @@ from sidebyside.services.fleet import FleetCluster, FleetEtcd, FleetLockd
 from sidebyside.services.lockd import Lockd
 from sidebyside.services.other_build import OtherLockd
 from sidebyside.services.service import GATEWAY
+from sidebyside.system.cpu_quota import Quota
 from sidebyside.system.ports import Ports
 from sidebyside.system.process import output, take_peak_resident_bytes
 
@@ -36,6 +37,12 @@ class HttpCluster(FleetCluster):
     def take_gateway_peaks(self) -> list[int]:
         """The peak resident bytes of each gateway since the previous call; 0 if it does not run."""
         return [take_peak_resident_bytes(self.pid(each)) if each in self._running else 0 for each in self.gateways]
+
+    def limit(self, quota: Quota, cores: float) -> None:
+        """Also applies to the processes that start later."""
+        self.launcher = lambda _: quota.launcher()
+        for process in self._running:
+            quota.limit(self.pid(process), cores)
 
     def restore(self) -> None:
         """Starts the processes that do not run, and waits until all serve."""

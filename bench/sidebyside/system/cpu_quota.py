@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Limits a process to a fraction of a core, using a temporary cgroup."""
+"""Limits processes to a fraction of a core, using a temporary cgroup."""
 
 import os
 from pathlib import Path
@@ -22,7 +22,7 @@ def default_parent() -> Path:
 
 
 class Quota:
-    """A context manager for one cgroup. The process must exit before the context does."""
+    """A context manager for one cgroup. Its processes must exit before the context does."""
 
     def __init__(self, parent: Path, name: str) -> None:
         self._folder = parent / f"lockd-bench.{os.getpid()}.{name}"
@@ -38,8 +38,12 @@ class Quota:
     def __exit__(self, *_: object) -> None:
         self._folder.rmdir()
 
+    def launcher(self) -> list[str]:
+        """Returns the prefix of a command that runs in the cgroup from its start."""
+        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self._folder / "cgroup.procs")]
+
     def limit(self, pid: int, share: float) -> None:
-        """Limits all threads of the process together to `share` cores."""
+        """Adds the process to the cgroup, and limits all threads in it together to `share` cores."""
         quota = round(share * PERIOD_US)
         if (self._folder / "cpu.max").exists():
             (self._folder / "cpu.max").write_text(f"{quota} {PERIOD_US}")

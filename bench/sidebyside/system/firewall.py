@@ -7,12 +7,17 @@ All nodes have the same address. Each runs under its own group ID, which marks t
 import ctypes
 import os
 import subprocess
+from pathlib import Path
 from typing import Iterable
 
 from sidebyside.system.process import LIBC, Failure
 
 CLONE_NEWNET = 0x40000000
 FIRST_GROUP_ID = 61000
+
+
+class NoNamespace(Failure):
+    """The process remains in its network namespace."""
 
 
 def _run(command: list[str], text: str = "") -> None:
@@ -26,13 +31,24 @@ def as_node(node: int) -> list[str]:
     return ["setpriv", "--regid", str(FIRST_GROUP_ID + node), "--clear-groups", "--pdeathsig", "KILL"]
 
 
+def enter_network_namespace() -> None:
+    """Moves this process into a new namespace, which has only the loopback interface."""
+    if LIBC.unshare(CLONE_NEWNET) != 0:
+        raise NoNamespace(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}; run as root")
+    _run(["ip", "link", "set", "lo", "up"])
+
+
+def count_dials() -> int:
+    """The TCP connection attempts of all processes in this network namespace."""
+    names, values = (line.split() for line in Path("/proc/net/snmp").read_text().splitlines() if line[:4] == "Tcp:")
+    return int(values[names.index("ActiveOpens")])
+
+
 class Firewall:
     """Moves this process into a new network namespace, so that no rule can affect the host."""
 
     def __init__(self, nodes: Iterable[int]) -> None:
-        if LIBC.unshare(CLONE_NEWNET) != 0:
-            raise Failure(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}; run as root")
-        _run(["ip", "link", "set", "lo", "up"])
+        enter_network_namespace()
         # Packets are dropped on input. A drop on output would be reported to the sender.
         self._change(
             "add table inet bench",

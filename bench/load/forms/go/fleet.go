@@ -6,7 +6,9 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"strings"
@@ -24,10 +26,14 @@ type holder struct {
 	failed atomic.Int64
 }
 
+var firstFailure sync.Once
+
 // fleet is the generator of bench/http-fleet, which describes its input and output.
 func fleet(gateways, prefix string, clients, locks int, ttl time.Duration) {
 	var pending, handshakes atomic.Int64
-	security := &tls.Config{VerifyConnection: func(tls.ConnectionState) error {
+	roots, err := x509.SystemCertPool() // otherwise, all first handshakes wait while one goroutine reads the files
+	check(err)
+	security := &tls.Config{RootCAs: roots, VerifyConnection: func(tls.ConnectionState) error {
 		handshakes.Add(1)
 		return nil
 	}}
@@ -39,9 +45,11 @@ func fleet(gateways, prefix string, clients, locks int, ttl time.Duration) {
 		holders[i].client, holders[i].leases = client, make([]atomic.Pointer[lockd.Lease], locks)
 	}
 
+	fmt.Println(`{"ready": true}`)
 	var startingMax int
-	_, err := fmt.Scanln(&startingMax)
+	_, err = fmt.Scanln(&startingMax)
 	check(err)
+	log.SetOutput(io.Discard) // costs less than an empty OnError, which gets a goroutine for each failed attempt
 	starting := make(chan struct{}, startingMax)
 	pending.Store(int64(clients))
 	for i := range holders {
@@ -73,7 +81,7 @@ func (h *holder) acquire(prefix string, ttl time.Duration) {
 			defer calls.Done()
 			lease, err := h.client.Acquire(context.Background(), fmt.Sprint(prefix, "/", i), &lockd.Options{TTL: ttl})
 			if err != nil {
-				log.Print(err)
+				firstFailure.Do(func() { fmt.Fprintln(os.Stderr, err) })
 				h.failed.Add(1)
 			}
 			h.leases[i].Store(lease)
