@@ -5,6 +5,7 @@ foreach(name defaults tls_files metrics capacity sharing quotas expiry_warnings 
 endforeach()
 integration_test(run full WAITS NAME gateways.recovery ARGS recovery)
 integration_test(run full WAITS NAME gateways.drain ARGS drain)
+integration_test(run full WAITS NAME gateways.handshakes ARGS handshakes)
 integration_test(run full WAITS NAME gateways.lists ARGS lists)
 integration_test(run full WAITS NAME gateways.grant_log ARGS grant_log)
 integration_test(run full WAITS NAME gateways.mounted_secrets ARGS mounted_secrets)

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """https_certificates.py BUILD DIRECTORY: the checks of https_certificates.sh."""
-import contextlib
 import json
 import os
 import pwd
@@ -10,7 +9,6 @@ import signal
 import ssl
 import subprocess
 import sys
-import time
 import warnings
 from pathlib import Path
 
@@ -101,18 +99,6 @@ def test_invalid_files() -> None:
     assert "expected certificate revocation lists" in refusal(*HTTPS, "--https-crl", "root.crt")
     assert "cannot read absent.crl" in refusal(*HTTPS, "--https-crl", "absent.crl")
     assert "expected CA certificates" in refusal(*HTTPS, "--https-ca", "lists.crl")
-
-
-def test_stalled_handshake_uses_no_cpu() -> None:
-    hello = ssl.MemoryBIO()
-    with contextlib.suppress(ssl.SSLWantReadError):
-        client().wrap_bio(ssl.MemoryBIO(), hello).do_handshake()
-    with start(*HTTPS) as web, web.connect() as stalled:
-        stalled.sendall(hello.read())
-        assert stalled.recv(1), "lockd-web does not answer the handshake"
-        before = web.cpu_seconds()
-        time.sleep(3)
-        assert web.cpu_seconds() - before < 0.15, "lockd-web is busy while a client stalls"
 
 
 def test_log_formats() -> None:

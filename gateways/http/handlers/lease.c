@@ -173,10 +173,11 @@ static void finish_acquire(struct request *request) {
 	if (request->abandoned || caller_has_left(request)) {
 		abandon_acquire(request);
 	} else if (call->state == CALL_PENDING) {
-		/* A shutdown has resumed the request. It waits for a try-lock, but not for a long poll. */
+		/* A shutdown or a disconnection has resumed the request. Only a try-lock continues. */
 		if (waits(request))
 			(void)lockd_lease_cancel(request->user->client, call->number);
-		request_suspend(request, UNTIL_WOKEN, finish_acquire);
+		request_suspend(request, request_is_disconnected(request) ? TRY_PATIENCE_MS / 2 : UNTIL_WOKEN,
+				finish_acquire);
 	} else if (call->status == LOCKD_OK) {
 		reply_lease(request, mode_of(request));
 		if (request->status == MHD_HTTP_OK)

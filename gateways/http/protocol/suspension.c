@@ -6,26 +6,32 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/epoll.h>
+#include <sys/param.h>
+#include <sys/timerfd.h>
 
 enum {
-	SCAN_MS_MIN = 10, /* bounds the cost of scanning thousands of deadlines */
-	SCAN_MS_MAX = 60000,
-	WATCH_MS = 250, /* between two checks of the watched connections */
+	SCAN_MS_MIN = 10,  /* bounds the cost of scanning thousands of deadlines */
+	SCAN_MS_MAX = 500, /* bounds the delay of an `interrupt` */
+	EVENTS_MAX = 64,
 };
 
 static struct {
 	pthread_t thread;
-	pthread_mutex_t mutex; /* protects the members below */
-	pthread_cond_t changed;
+	int epoll_fd, timer_fd;
+	pthread_mutex_t mutex; /* protects the members below, and the sockets in `epoll_fd` */
 	TAILQ_HEAD(, suspension) list;
-	int64_t scan_ms;  /* time of the next scan */
-	int64_t watch_ms; /* earliest time of the next check of the watched connections */
+	int64_t scan_ms; /* time of the next scan */
 	bool interrupted, running;
 } suspensions = {.mutex = PTHREAD_MUTEX_INITIALIZER, .list = TAILQ_HEAD_INITIALIZER(suspensions.list)};
 
-static void resume(struct suspension *suspension) {
+static void resume(struct suspension *suspension, bool has_event) {
 	struct MHD_Connection *connection = suspension->connection;
 
+	if (suspension->events)
+		(void)epoll_ctl(suspensions.epoll_fd, EPOLL_CTL_DEL, suspension->fd, NULL);
+	if (has_event)
+		suspension->events = 0;
 	TAILQ_REMOVE(&suspensions.list, suspension, next);
 	suspension->connection = NULL;
 	MHD_resume_connection(connection); /* the event thread can free `suspension` from here on */
@@ -33,6 +39,7 @@ static void resume(struct suspension *suspension) {
 
 void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection) {
 	suspension->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+	suspension->events = EPOLLRDHUP;
 	suspension->watched = true;
 }
 
@@ -49,10 +56,11 @@ int64_t suspension_silent_ms(const struct suspension *suspension) {
 	return getsockopt(suspension->fd, IPPROTO_TCP, TCP_INFO, &info, &n) == 0 ? info.tcpi_last_data_recv : 0;
 }
 
-/* Returns when the timer thread must next look at the suspension. */
-static int64_t due_ms(const struct suspension *suspension) {
-	return suspension->watched && suspensions.watch_ms < suspension->until_ms ? suspensions.watch_ms
-										  : suspension->until_ms;
+static void scan_at(int64_t ms) {
+	const struct itimerspec time = {.it_value = {ms / 1000, ms % 1000 * 1000000}};
+
+	suspensions.scan_ms = ms;
+	(void)timerfd_settime(suspensions.timer_fd, TFD_TIMER_ABSTIME, &time, NULL);
 }
 
 static bool is_interrupted(const struct suspension *suspension) {
@@ -63,34 +71,42 @@ static bool is_interrupted(const struct suspension *suspension) {
 static void resume_due(void) {
 	const int64_t now_ms = clock_ms();
 	int64_t first_ms = now_ms + SCAN_MS_MAX;
-	const bool checks = suspensions.watch_ms <= now_ms;
-	struct suspension *next;
+	struct suspension *each, *following;
 
-	if (checks)
-		suspensions.watch_ms = now_ms + WATCH_MS;
-	for (struct suspension *each = TAILQ_FIRST(&suspensions.list); each; each = next) {
-		next = TAILQ_NEXT(each, next);
-		if (each->until_ms <= now_ms || is_interrupted(each) || (checks && suspension_is_disconnected(each)))
-			resume(each);
-		else if (due_ms(each) < first_ms)
-			first_ms = due_ms(each);
-	}
-	suspensions.scan_ms = first_ms > now_ms + SCAN_MS_MIN ? first_ms : now_ms + SCAN_MS_MIN;
+	TAILQ_FOREACH_SAFE (each, &suspensions.list, next, following)
+		if (each->until_ms <= now_ms || is_interrupted(each))
+			resume(each, false);
+		else
+			first_ms = MIN(first_ms, each->until_ms);
+	scan_at(MAX(first_ms, now_ms + SCAN_MS_MIN));
 }
 
+/* The events are taken under the mutex, because another thread could otherwise end their suspensions meanwhile. */
 static void *run(void *) {
+	struct pollfd sources[] = {{suspensions.epoll_fd, .events = POLLIN}, {suspensions.timer_fd, .events = POLLIN}};
+	struct epoll_event events[EVENTS_MAX];
+
 	(void)pthread_mutex_lock(&suspensions.mutex);
-	while (suspensions.running)
-		if (!clock_wait(&suspensions.changed, &suspensions.mutex, suspensions.scan_ms))
+	while (suspensions.running) {
+		const int n = epoll_wait(suspensions.epoll_fd, events, EVENTS_MAX, 0);
+
+		for (int i = 0; i < n; i++)
+			resume(events[i].data.ptr, true);
+		if (clock_ms() >= suspensions.scan_ms)
 			resume_due();
+		(void)pthread_mutex_unlock(&suspensions.mutex);
+		(void)poll(sources, 2, -1);
+		(void)pthread_mutex_lock(&suspensions.mutex);
+	}
 	(void)pthread_mutex_unlock(&suspensions.mutex);
 	return NULL;
 }
 
 bool suspensions_start(void) {
-	clock_cond_init(&suspensions.changed);
-	suspensions.running = true;
-	if (pthread_create(&suspensions.thread, NULL, run, NULL) != 0)
+	suspensions.epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	suspensions.timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+	suspensions.running = suspensions.epoll_fd >= 0 && suspensions.timer_fd >= 0;
+	if (suspensions.running && pthread_create(&suspensions.thread, NULL, run, NULL) != 0)
 		suspensions.running = false;
 	return suspensions.running;
 }
@@ -108,7 +124,7 @@ void suspensions_stop(void) {
 	(void)pthread_mutex_lock(&suspensions.mutex);
 	assert(TAILQ_EMPTY(&suspensions.list));
 	suspensions.running = false;
-	(void)pthread_cond_signal(&suspensions.changed);
+	scan_at(clock_ms());
 	(void)pthread_mutex_unlock(&suspensions.mutex);
 	(void)pthread_join(suspensions.thread, NULL);
 }
@@ -128,10 +144,12 @@ bool suspension_begin(struct suspension *suspension, struct MHD_Connection *conn
 		suspension->interruptible = interruptible;
 		TAILQ_INSERT_TAIL(&suspensions.list, suspension, next);
 	}
-	if (begins && due_ms(suspension) < suspensions.scan_ms) {
-		suspensions.scan_ms = due_ms(suspension);
-		(void)pthread_cond_signal(&suspensions.changed);
-	}
+	/* If the kernel lacks the memory for this, the suspension ends in one of the other ways. */
+	if (begins && suspension->events)
+		(void)epoll_ctl(suspensions.epoll_fd, EPOLL_CTL_ADD, suspension->fd,
+				&(struct epoll_event){suspension->events, {.ptr = suspension}});
+	if (begins && until_ms < suspensions.scan_ms)
+		scan_at(until_ms);
 	(void)pthread_mutex_unlock(&suspensions.mutex);
 	return begins;
 }
@@ -139,7 +157,7 @@ bool suspension_begin(struct suspension *suspension, struct MHD_Connection *conn
 void suspension_wake(struct suspension *suspension) {
 	(void)pthread_mutex_lock(&suspensions.mutex);
 	if (suspension->connection)
-		resume(suspension);
+		resume(suspension, false);
 	else
 		suspension->woken = true;
 	(void)pthread_mutex_unlock(&suspensions.mutex);

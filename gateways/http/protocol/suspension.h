@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Suspends a connection without occupying a thread, until another thread wakes it or its deadline passes. Handlers use
- * it through request_suspend() and request_wake(). */
+/* Suspends a connection without occupying a thread, until another thread wakes it, its socket has an event, or its
+ * deadline passes. Handlers use it through request_suspend() and request_wake(). */
 #ifndef GATEWAYS_HTTP_PROTOCOL_SUSPENSION_H
 #define GATEWAYS_HTTP_PROTOCOL_SUSPENSION_H
 
@@ -18,11 +18,12 @@ struct suspension {
 	/* Unless NULL, a flag that interrupts just this suspension at the next scan. Constant while suspended. */
 	const atomic_bool *interrupt;
 	bool woken;   /* suspension_wake() was called while the connection was not suspended */
-	bool watched; /* the suspension ends when the client closes `fd`; both are constant while suspended */
+	bool watched; /* by suspension_watch() */
 	int fd;
+	uint32_t events; /* for epoll; the first one on `fd` ends a suspension, and resets them to 0 */
 };
 
-/* Starts the timer thread. Returns false if that fails. */
+/* Starts the thread that resumes connections. Returns false if that fails. */
 bool suspensions_start(void);
 /* Wakes the interruptible suspensions and prevents further ones. */
 void suspensions_interrupt(void);
@@ -33,8 +34,7 @@ void suspensions_stop(void);
  * false, without suspending, if the suspension has been woken or interrupted already. */
 bool suspension_begin(struct suspension *suspension, struct MHD_Connection *connection, int64_t until_ms,
 		      bool interruptible);
-/* Makes later suspensions end soon after the client has closed the connection. libmicrohttpd ignores a suspended
- * connection, so the timer thread checks its socket. */
+/* Ends one later suspension when the client has closed the connection, which libmicrohttpd would not notice. */
 void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection);
 /* Returns whether the connection is watched, and the client has closed it. */
 bool suspension_is_disconnected(const struct suspension *suspension);

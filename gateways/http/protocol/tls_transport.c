@@ -1,59 +1,61 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/protocol/tls_transport.h"
+#include "common/system/clock.h"
+#include "gateways/http/base/limits.h"
 
 #include <errno.h>
-#include <gnutls/gnutls.h>
 #include <poll.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 
-enum {
-	/* Another connection can need a few iterations of the event loop between two I/O operations. */
-	IDLE_ATTEMPTS = 8,
-	/* libmicrohttpd's timeouts are late by this much at most. */
-	SLEEP_MS_MAX = 250,
-};
+/* GnuTLS has no description of a session until its handshake is complete. */
+static bool is_shaking_hands(struct tls_transport *transport) {
+	char *description = transport->connection ? gnutls_session_get_desc(transport->tls) : NULL;
 
-/* Counts the transfers and sleeps of all connections on this event thread. */
-static thread_local uint64_t progress;
+	if (description)
+		transport->connection = NULL;
+	gnutls_free(description);
+	return transport->connection != NULL;
+}
 
-static ssize_t note_result(struct tls_transport *transport, ssize_t result) {
-	if (result >= 0 || errno != EAGAIN || transport->epoll_fd < 0) {
-		progress++;
+/* GnuTLS returns EAGAIN straight to libmicrohttpd, which checks for a suspension before its next step, as it does after
+ * its own callbacks. A handshake that is late, or that would wait during a shutdown, fails. */
+static ssize_t suspend_if_blocked(struct tls_transport *transport, ssize_t result, uint32_t events) {
+	bool waits = true;
+
+	if (result >= 0 || errno != EAGAIN)
 		return result;
+	if (is_shaking_hands(transport) &&
+	    !MHD_get_connection_info(transport->connection, MHD_CONNECTION_INFO_CONNECTION_SUSPENDED)->suspended) {
+		transport->suspension.events = events;
+		waits = clock_ms() < transport->until_ms &&
+			suspension_begin(&transport->suspension, transport->connection, transport->until_ms, true);
 	}
-	transport->attempts = transport->progress == progress ? transport->attempts + 1 : 1;
-	transport->progress = progress;
-	if (transport->attempts >= IDLE_ATTEMPTS) {
-		(void)poll(&(struct pollfd){.fd = transport->epoll_fd, .events = POLLIN}, 1, SLEEP_MS_MAX);
-		progress++; /* the other stalled connections must not sleep before the loop has seen the event */
-		errno = EAGAIN;
-	}
+	errno = waits ? EAGAIN : ETIMEDOUT;
 	return result;
 }
 
 static ssize_t pull(gnutls_transport_ptr_t user, void *data, size_t bytes) {
 	struct tls_transport *transport = user;
-	const ssize_t n = recv(transport->fd, data, bytes, 0);
+	const ssize_t n = recv(transport->suspension.fd, data, bytes, 0);
 
 	/* A client that has given up in the listen queue gets no handshake, which would delay those behind it. */
 	if (n > 0 && !transport->has_received &&
-	    poll(&(struct pollfd){.fd = transport->fd, .events = POLLRDHUP}, 1, 0) > 0)
-		return note_result(transport, 0);
+	    poll(&(struct pollfd){.fd = transport->suspension.fd, .events = POLLRDHUP}, 1, 0) > 0)
+		return 0;
 	transport->has_received |= n > 0;
-	return note_result(transport, n);
+	return suspend_if_blocked(transport, n, EPOLLIN);
 }
 
 static ssize_t push(gnutls_transport_ptr_t user, const giovec_t *parts, int n) {
 	const struct msghdr message = {.msg_iov = (struct iovec *)parts, .msg_iovlen = (size_t)n};
 	struct tls_transport *transport = user;
 
-	return note_result(transport, sendmsg(transport->fd, &message, MSG_NOSIGNAL));
+	return suspend_if_blocked(transport, sendmsg(transport->suspension.fd, &message, MSG_NOSIGNAL), EPOLLOUT);
 }
 
 /* GnuTLS requires this function together with pull(). The socket never blocks, so pull() may always be tried. */
-static int await_input(gnutls_transport_ptr_t user, unsigned timeout_ms) {
-	(void)user;
-	(void)timeout_ms;
+static int await_input(gnutls_transport_ptr_t, unsigned) {
 	return 1;
 }
 
@@ -62,7 +64,7 @@ gnutls_session_t tls_transport_detach(struct MHD_Connection *connection) {
 	gnutls_session_t tls = info ? info->tls_session : NULL;
 
 	if (tls)
-		((struct tls_transport *)gnutls_transport_get_ptr(tls))->epoll_fd = -1;
+		((struct tls_transport *)gnutls_transport_get_ptr(tls))->connection = NULL;
 	return tls;
 }
 
@@ -70,13 +72,14 @@ void tls_transport_attach(struct tls_transport *transport, struct MHD_Connection
 	/* Since libmicrohttpd 1.0, the next query overwrites the result, so each value is copied at once. */
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
 	gnutls_session_t tls = info ? info->tls_session : NULL;
-	struct MHD_Daemon *daemon = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_DAEMON)->daemon;
 
 	if (!tls)
 		return;
 	*transport = (struct tls_transport){
-		.fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
-		.epoll_fd = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+		.tls = tls,
+		.connection = connection,
+		.until_ms = clock_ms() + (int64_t)WEB_IDLE_S * 1000,
+		.suspension.fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
 	};
 	gnutls_transport_set_ptr(tls, transport);
 	gnutls_transport_set_pull_function(tls, pull);

@@ -1,22 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The socket I/O of HTTPS connections, which lets the event thread sleep during TLS handshakes.
+/* The socket I/O of HTTPS connections, which suspends a TLS handshake until its socket is ready.
  *
  * With epoll, libmicrohttpd treats a connection as ready for its whole handshake, and retries it without pause. Its
- * poll() mode does not, but then every request costs time for each open connection. These functions notice when the
- * event loop repeats without any I/O, and wait for the loop's next event in its place. */
+ * poll() mode does not, but then every request costs time for each open connection. */
 #ifndef GATEWAYS_HTTP_PROTOCOL_TLS_TRANSPORT_H
 #define GATEWAYS_HTTP_PROTOCOL_TLS_TRANSPORT_H
 
+#include "gateways/http/protocol/suspension.h"
+
 #include <gnutls/gnutls.h>
-#include <microhttpd.h>
-#include <stdint.h>
 
 struct tls_transport {
-	int fd;
-	int epoll_fd; /* -1: the event thread no longer serves the connection */
+	gnutls_session_t tls;
+	struct MHD_Connection *connection; /* NULL once the handshake is known to be complete */
+	int64_t until_ms;                  /* for the handshake */
+	struct suspension suspension;
 	bool has_received;
-	uint64_t progress; /* the event thread's count at this connection's last failed attempt */
-	unsigned attempts; /* failed attempts at that count */
 };
 
 /* Does nothing for plain HTTP. Call it when the connection starts. `transport` must live until it is closed. */
