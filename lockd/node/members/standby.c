@@ -124,7 +124,8 @@ bool bystander_is_behind(const struct replica *replica) {
 }
 
 uint32_t bystander_find_leader(const struct replica *replica) {
-	if (replica->bystander.is && !standby_is_recent(replica->node, replica->bystander.latest.at))
+	if ((replica->bystander.is && !standby_is_recent(replica->node, replica->bystander.latest.at)) ||
+	    (replica->group != NODE_GROUP_MEMBERS && !replica->leading && !group_sync_is_available(replica)))
 		return 0;
 	return replica->status.leader;
 }
