@@ -126,6 +126,9 @@ void upgrade_advance(struct replica *replica) {
 		return;
 	/* All members support the version of group 1, and the rules must not wait for one that is down. */
 	common = upgrade_lags_rules(replica) ? STATE_MACHINE_VERSION_CLOSED : upgrade_find_common(replica);
+	/* Group 1 is the last to remove an old node, and cannot take slots from a group with a later version. */
+	if (replica->group != NODE_GROUP_MEMBERS)
+		common = MIN(common, state_get_version(replica->node->replicas[0]->state).current);
 	if (common > current && common > replica->upgrade.proposed)
 		upgrade_propose(replica, common);
 }
