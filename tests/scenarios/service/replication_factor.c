@@ -234,12 +234,84 @@ static void q22i_stuck_move(void) {
 	story_act("Group 4 loses its quorum while the controller's node is being removed. A slot moves from 3 to 2.");
 	(void)program_connect(&world->programs[0], world_leader(world));
 	world->sim->network.silenced = 4;
-	(void)program_remove_member(&world->programs[0], world_leader(world));
+	(void)program_change_member(&world->programs[0], world_leader(world), CLIENT__MEMBER_CHANGE__KIND__ABSENT);
 	world_run(world, 3 * SECOND);
 	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(0));
 	slots_settle(world);
 	story_say("Another node becomes the controller, and the move completes.");
 	story_answer("at most those of its own two groups. All moves complete when the quorum returns.");
+	world_free(world);
+}
+
+static void q22i_demotion(void) {
+	struct world *world = narrowed(2216);
+	struct program *c1 = &world->programs[0];
+	const struct model_moves *moves = &world->sim->moves;
+	uint32_t controller = world_leader(world);
+
+	story_act("Group 3 loses its quorum while the controller's node, a standby in it, is being made a learner.");
+	world_expect(controller < 3 || controller > 5, "a standby", "n%u votes in group 3", controller);
+	world->sim->network.silenced = 3;
+	(void)program_connect(c1, controller);
+	(void)program_change_member(c1, controller, CLIENT__MEMBER_CHANGE__KIND__LEARNER);
+	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 3, model_slot_of(0));
+	world_run(world, 6 * SECOND);
+	world_expect(world_leader(world) == controller &&
+			     raft_configuration_is_joint(&world->sim->checker_raft.members),
+		     "a stalled change", "n%u has been demoted", controller);
+
+	story_act("A move from group 2 to group 3 is pending. Another slot is sent to group 2.");
+	world_expect(!model_move_of_group(moves, 2), "a free source", "move %u has begun", moves->number);
+	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(2));
+	world_run(world, 500 * MS);
+	world_expect(moves->places[2].group == 2, "another move", "lock-2 is in group %u", moves->places[2].group);
+
+	story_act("The quorum returns.");
+	world->sim->network.silenced = 0;
+	slots_settle(world);
+	world_expect(moves->places[0].group == 3, "a resumed move", "lock-0 is in group %u", moves->places[0].group);
+	story_answer("yes, from the leader's silence. It begins no move to that group, so the source stays free.");
+	world_free(world);
+}
+
+static uint32_t version_of(struct world *world, uint32_t group) {
+	return state_get_version(node_state(sim_host(world->sim, slots_leader(world, group))->node, group)).current;
+}
+
+static void q22i_old_node(void) {
+	struct world *world = world_new(&(struct world_setup){
+		.nodes = 4, .programs = 2, .groups = 3, .seed = 2217, .ttl_ms = 60000, .old_release = true});
+	struct program *c1 = &world->programs[0];
+	const struct model_place *places = world->sim->moves.places;
+
+	story_act("Three of four nodes are upgraded. Group 3 loses its quorum while the fourth is being removed.");
+	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(0));
+	slots_settle(world);
+	for (uint32_t node = 1; node <= 3; node++) {
+		world_crash(world, node, WORLD_LOST);
+		world_restart(world, node);
+		world_run(world, 3 * SECOND);
+	}
+	world->sim->network.silenced = 3;
+	(void)program_connect(c1, world_leader(world));
+	(void)program_change_member(c1, 4, CLIENT__MEMBER_CHANGE__KIND__ABSENT);
+	world_run(world, 3 * SECOND);
+	world_expect(raft_configuration_is_joint(&world->sim->checker_raft.members), "a stalled change",
+		     "it has ended");
+
+	story_act("n4 has left group 2, but not group 1. A slot is sent from group 2 to group 1.");
+	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 1, model_slot_of(0));
+	world_run(world, 5 * SECOND);
+	world_expect(places[0].group == 1, "a move", "group 1 has version %u, and group 2 version %u",
+		     version_of(world, 1), version_of(world, 2));
+
+	story_act("The quorum returns. The removal ends, and all groups raise their version.");
+	world->sim->network.silenced = 0;
+	world_run(world, 10 * SECOND);
+	for (uint32_t group = 1; group <= 3; group++)
+		world_expect(version_of(world, group) == host_latest_version(world->sim), "an upgrade",
+			     "group %u has version %u", group, version_of(world, group));
+	story_answer("no. No group raises its state machine version before group 1 does.");
 	world_free(world);
 }
 
@@ -288,6 +360,8 @@ static void q22k_stalled_leaders(void) {
 const struct scenario copies_scenarios[] = {
 	{"q22g_census", "How does the controller know the load of a group that lives elsewhere?", q22g_census},
 	{"q22i_absent_target", "What becomes of a slot whose target is not ready?", q22i_absent_target},
+	{"q22i_demotion", "Does a controller that cannot campaign in a group notice its lost quorum?", q22i_demotion},
+	{"q22i_old_node", "Does a stalled removal of the last old node block moves?", q22i_old_node},
 	{"q22i_stuck_move", "Which moves does a stuck move block?", q22i_stuck_move},
 	{"q22k_bystanders", "Can more nodes do more?", q22k_bystanders},
 	{"q22k_stalled_leaders", "What if the disk of every leader stalls?", q22k_stalled_leaders},

@@ -376,13 +376,13 @@ uint64_t program_arrange(struct program *program, Client__Arrange__Kind kind, ui
 	return send_by_hand(program, &request, CLIENT__READ_LEVEL__LINEARIZABLE);
 }
 
-uint64_t program_remove_member(struct program *program, uint32_t node) {
+uint64_t program_change_member(struct program *program, uint32_t node, Client__MemberChange__Kind kind) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__ChangeMembers change = CLIENT__CHANGE_MEMBERS__INIT;
 	Client__MemberChange member = CLIENT__MEMBER_CHANGE__INIT, *members = &member;
 
 	member.node = node;
-	member.kind = CLIENT__MEMBER_CHANGE__KIND__ABSENT;
+	member.kind = kind;
 	change.changes = &members;
 	change.n_changes = 1;
 	request.body_case = CLIENT__REQUEST__BODY_CHANGE_MEMBERS;

@@ -63,7 +63,7 @@ uint64_t program_read(struct program *program, uint32_t lock, Client__ReadLevel 
 uint64_t program_transfer(struct program *program, uint32_t to);
 /* `slot` counts for MOVE only. */
 uint64_t program_arrange(struct program *program, Client__Arrange__Kind kind, uint32_t group, uint32_t slot);
-uint64_t program_remove_member(struct program *program, uint32_t node);
+uint64_t program_change_member(struct program *program, uint32_t node, Client__MemberChange__Kind kind);
 /* Sends any request. The checkers do not judge its reply. */
 uint64_t program_send(struct program *program, const Client__Request *request);
 /* The last acquire or release once more, under its own sequence. */

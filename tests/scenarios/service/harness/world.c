@@ -72,7 +72,10 @@ static void plan_of(const struct world_setup *setup, struct plan *ret) {
 		.health_reports = setup->health_reports,
 		.checkpoint_entries = setup->checkpoint_entries,
 		.trailing_entries = setup->trailing_entries,
+		.versions_behind = setup->old_release,
 	};
+	for (uint32_t i = 0; i < setup->nodes; i++)
+		ret->old_boots[i] = setup->old_release;
 }
 
 struct world *world_new(const struct world_setup *setup) {

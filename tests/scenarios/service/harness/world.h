@@ -33,6 +33,7 @@ struct world_setup {
 	uint32_t promise_ms;                           /* 0: 200 */
 	bool no_lease;                                 /* every proof of leadership takes a round */
 	bool health_reports;                           /* without them, no node is avoided */
+	bool old_release;                              /* each node runs the previous release until it restarts */
 	uint32_t checkpoint_entries, trailing_entries; /* 0: no checkpoint in this story */
 };
 
