@@ -8,6 +8,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from sidebyside.build import ROOT
@@ -17,6 +18,7 @@ BUILD = Path(os.environ["LOCKD_BUILD"]).resolve()
 CLIENTS, LOCKS = 5, 3
 KEPT, LOST = ["0", str(CLIENTS)], [str(CLIENTS * LOCKS), "0"]  # The columns "lost" and "intact".
 START = [["start", *KEPT, "met"], ["idle", *KEPT, "met"]]
+TOOLS = {"java": "javac", "node": "node", "python": "python3"}
 
 Row = dict[str, str]  # by column
 
@@ -55,6 +57,16 @@ class HttpFleetTest(unittest.TestCase):
         rows, _ = run_fleet(f"--tunnels --size {CLIENTS}x1 --events gateway-restart,cluster-pause")
         self.assertEqual(outcomes(rows),
                          [*START, ["gateway-restart", *KEPT, "met"], ["cluster-pause", str(CLIENTS), "0", "MISSED"]])
+
+    def test_other_languages_count_their_losses(self) -> None:
+        languages = [name for name, tool in TOOLS.items() if shutil.which(tool)]
+        if "java" in languages:
+            subprocess.check_call([ROOT / "bench/load/forms/build.sh", BUILD, "java"])
+        with ThreadPoolExecutor() as threads:
+            runs = {name: threads.submit(run_fleet, f"--language {name} --events cluster-pause") for name in languages}
+        for language, run in runs.items():
+            with self.subTest(language):
+                self.assertEqual(outcomes(run.result()[0]), [*START, ["cluster-pause", *LOST, "MISSED"]])
 
     @unittest.skipUnless(os.access(default_parent(), os.W_OK), "needs a writable cgroup")
     def test_all_processes_share_the_limit(self) -> None:

@@ -17,7 +17,7 @@ go)
 	;;
 java)
 	javac --release 17 -encoding UTF-8 -d "${prefix}forms-java" "$sdk"/java/src/main/java/lockd/*.java \
-		"$here/Forms.java"
+		"$here"/*.java
 	;;
 *) echo "usage: build.sh BUILD go|java [SOURCE]" >&2; exit 64 ;;
 esac

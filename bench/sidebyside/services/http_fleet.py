@@ -6,7 +6,7 @@ import time
 import urllib.request
 from pathlib import Path
 
-from sidebyside import generator
+from sidebyside import build, generator
 from sidebyside.services.fleet import FleetCluster, FleetEtcd, FleetLockd
 from sidebyside.services.lockd import Lockd
 from sidebyside.services.other_build import OtherLockd
@@ -14,8 +14,14 @@ from sidebyside.services.service import GATEWAY
 from sidebyside.system.cpu_quota import Quota
 from sidebyside.system.ports import Ports
 from sidebyside.system.process import output, take_peak_resident_bytes
+from sidebyside.workloads.form_programs import SOURCES
+from sidebyside.workloads.python_package import INTERPRETER, find_package
 
 RENEWALS_PER_TTL = 5
+# The most clients and locks of one process. Go and tunnels stay below a limit of 20,000 open files. The clients of the
+# others share one event loop or interpreter lock, and Java and Python have a thread for each acquire.
+PER_PROCESS = {"go": (2000, 10_000), "java": (1000, 5000), "node": (1000, 10_000), "python": (100, 1000)}
+TUNNEL_CLIENTS_PER_PROCESS = 1000
 
 
 class HttpCluster(FleetCluster):
@@ -33,6 +39,10 @@ class HttpCluster(FleetCluster):
 
     def holders_environment(self) -> dict[str, str]:
         return self.load_environment()
+
+    def holders_per_process(self) -> tuple[int, int]:
+        """The most clients, and the most locks."""
+        return PER_PROCESS["go"]
 
     def take_gateway_peaks(self) -> list[int]:
         """The peak resident bytes of each gateway since the previous call; 0 if it does not run."""
@@ -61,6 +71,7 @@ class HttpCluster(FleetCluster):
 class HttpLockd(HttpCluster, FleetLockd):
     gateways: tuple[int, ...] = (4, 5)
     drain_s = 20
+    language = "go"
 
     def __init__(self, folder: Path, ports: Ports) -> None:
         super().__init__(folder, ports)
@@ -88,20 +99,31 @@ class HttpLockd(HttpCluster, FleetLockd):
         if self.tunnels:
             flags = generator.flags(endpoints=urls, prefix=prefix, sessions=clients, ttl_ms=1000 * self.ttl_s)
             return [str(Lockd.build / "bench/load/load-lockd"), "holders", *flags]
-        program = Lockd.build / f"bench/load/{self.label_prefix}load-forms-go"
-        return [str(program), urls, str(locks), str(clients), str(self.ttl_s), prefix]
+        built = f"{Lockd.build}/bench/load/{self.label_prefix}"
+        programs = {
+            "go": [f"{built}load-forms-go"],
+            # A JVM that is killed would leave its performance counters in /tmp.
+            "java": ["java", "-XX:+PerfDisableSharedMem", "-cp", f"{built}forms-java", "Fleet"],
+            "node": ["node", str(SOURCES / "fleet.js")],
+            "python": [INTERPRETER, "-B", str(SOURCES / "forms_fleet.py")],
+        }
+        return [*programs[self.language], urls, str(locks), str(clients), str(self.ttl_s), prefix]
 
     def holders_environment(self) -> dict[str, str]:
         if self.tunnels:
             return {**self.tunnel_environment(), "LD_LIBRARY_PATH": str(self.build / "client-lib")}
-        return super().holders_environment()
+        return {**super().holders_environment(), "PYTHONPATH": str(find_package(self.build)),
+                "LOCKD_BENCH_NODE_PACKAGE": str(build.source_tree(self.build) / "sdk/node")}
+
+    def holders_per_process(self) -> tuple[int, int]:
+        return (TUNNEL_CLIENTS_PER_PROCESS,) * 2 if self.tunnels else PER_PROCESS[self.language]
 
     def load_environment(self) -> dict[str, str]:
         return {**super().load_environment(), "SSL_CERT_FILE": f"{self.folder}/certs/ca.crt"}
 
 
 class OtherHttpLockd(OtherLockd, HttpLockd):
-    """The nodes, the gateways and the Go package of the second build."""
+    """The nodes, the gateways and the package of the second build."""
 
 
 class HttpEtcd(HttpCluster, FleetEtcd):
