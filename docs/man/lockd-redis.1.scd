@@ -314,6 +314,8 @@ command got that far. The log has at most one line in 10 seconds for each kind o
 :  64 in *MGET* and *EXISTS*, otherwise 1
 |  Request
 :  128 KiB and 255 arguments; 4 KiB for an inline command
+|  Unfinished requests above 32 KiB (_buffered_kib_)
+:  256 MiB in all, and a reserve for light users; a connection that needs more gets an error and is closed
 |  Transaction
 :  16 commands and 128 KiB
 |  Script

@@ -385,10 +385,14 @@ A gateway that has had no answer from any node for 1.75 seconds is cut off, and 
 a proxy can try another gateway. It first gives the tunnel's node half a second to answer, so tunnels open as soon as
 the network returns. A gateway that reaches any node accepts the tunnel, and closes it if the requested node is down.
 
-A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds. It must not
-refuse requests when all gateways have failed recently, as nginx does by default. The configurations in
-_/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS. Each client has a tunnel for each node, and
-nginx needs two of its _worker_connections_ for each.
+The gateway serves the tunnels of its users in rotation, and reads up to 16 KiB from each of 8 tunnels in a user's turn.
+It ends a tunnel for a request above 48 KiB, which the library never sends, for a request or token that stays unfinished
+for 15 to 30 seconds, and for a token that arrives before the answer to the previous one.
+
+A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds; the gateway
+pings each tunnel every 15 seconds. A proxy must not refuse requests when all gateways have failed recently, as nginx
+does by default. The configurations in _/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS.
+Each client has a tunnel for each node, and nginx needs two of its _worker_connections_ for each.
 
 # KEYS
 
@@ -641,9 +645,12 @@ Each shared limit has a reserve for light users, so *lockd_gateway_limit_used* c
 :  1024
 |  tunnels
 :  12288, besides the other connections; a client has one for each node, and a further one gets status 429
+|  buffered_kib
+:  256 MiB in all request bodies and tunnel buffers that exceed 32 KiB each; a tunnel that needs more ends
 
-These numbers need a limit of 17408 open files, or 20239 with 256 users at startup; with less, they shrink and a
-warning is logged. The full reserve of connections needs 24576. Tunnels need 24576 more. Idle connections are closed after 45 seconds.
+These numbers need a limit of 17408 open files, or 20753 with 256 users at startup; with less, they shrink and a
+warning is logged. The full reserve of connections needs 24576. Tunnels need 24576 more. Idle connections and
+unfinished TLS handshakes are closed after 45 seconds.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
 

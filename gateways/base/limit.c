@@ -8,7 +8,7 @@
 
 #include <inttypes.h>
 
-enum { WARNING_INTERVAL_MS = 10 * 1000 };
+enum { WARNING_INTERVAL_MS = 10 * 1000, UNCOUNTED_BYTES = 32 << 10 };
 
 struct user limit_no_user = {.name = "(unauthenticated)"};
 atomic_uint limits_n_users;
@@ -70,6 +70,24 @@ void limit_assign(struct limit *limit, struct user **owner, struct user *user) {
 		user_unref(*owner);
 	}
 	*owner = user;
+}
+
+bool limit_buffer(struct limit *limit, struct limit_buffer *buffer, struct user *user, size_t bytes) {
+	const unsigned kib = bytes > UNCOUNTED_BYTES ? (unsigned)(bytes >> 10) : 0;
+
+	if (kib > buffer->kib && !limit_admits(limit, user, limit->used, kib - buffer->kib)) {
+		limit_note_reached(limit, user, NULL);
+		return false;
+	}
+	if (kib > 0)
+		user_ref(user)->used[limit - gateway_limits] += kib;
+	if (buffer->kib > 0) {
+		buffer->user->used[limit - gateway_limits] -= buffer->kib;
+		user_unref(buffer->user);
+	}
+	limit->used += kib - buffer->kib;
+	*buffer = (struct limit_buffer){user, kib};
+	return true;
 }
 
 static const char *name_of(const struct user *user) {

@@ -20,6 +20,14 @@ struct limit {
 	_Atomic int64_t next_warning_ms;
 };
 
+enum { LIMIT_BUFFERS_KIB = 256 << 10 };
+
+/* The memory that is counted for one connection. It starts zeroed. */
+struct limit_buffer {
+	struct user *user; /* counted reference, unless `kib` is 0 */
+	unsigned kib;
+};
+
 /* Each gateway defines this table. It ends with a row without a name. */
 extern struct limit gateway_limits[];
 /* Owns the units that belong to no user, such as a connection before its login. It has no client handle. */
@@ -41,6 +49,9 @@ void limit_release(struct limit *limit, struct user *user);
 /* Moves a unit and a reference from *owner to `user`, and stores that in *owner. Both may be NULL. It does not change
  * limit->used. */
 void limit_assign(struct limit *limit, struct user **owner, struct user *user);
+/* Counts `bytes` instead of the previous amount, or calls limit_note_reached() and returns false. Up to 32 KiB count as
+ * nothing, so ordinary requests never fail. */
+bool limit_buffer(struct limit *limit, struct limit_buffer *buffer, struct user *user, size_t bytes);
 /* Logs at most one warning in 10 seconds for each limit. `user` is affected. `lock` is the name concerned, or NULL. */
 void limit_note_reached(struct limit *limit, const struct user *user, const char *lock);
 

@@ -14,7 +14,7 @@
 #include <sys/param.h>
 #include <sys/resource.h>
 
-enum { OWN_FILES_MIN = 1024, FILES_PER_USER = 6 + LIMIT_NODES_MAX }; /* mainly the connections to the nodes */
+enum { OWN_FILES_MIN = 1024, FILES_PER_USER = 8 + LIMIT_NODES_MAX }; /* mainly the connections to the nodes */
 
 const char gateway_version[] = LOCKD_VERSION;
 

@@ -14,7 +14,7 @@
 struct options;
 struct users;
 
-enum { USER_LIMITS_MAX = 13, WORKLOAD_BYTES_MAX = 208 /* fits beside an address into the host of a holder */ };
+enum { USER_LIMITS_MAX = 14, WORKLOAD_BYTES_MAX = 208 /* fits beside an address into the host of a holder */ };
 
 struct user {
 	const char *name; /* NULL: the anonymous user */
@@ -27,6 +27,7 @@ struct user {
 	atomic_bool removed;     /* from the user file, or replaced; whatever has a reference should give it up */
 	atomic_uint used[USER_LIMITS_MAX]; /* of each row of gateway_limits[] */
 	LIST_ENTRY(user) in_limits;
+	int tunnel_fds[2];  /* lockd-web: an epoll instance for each thread of the tunnels, if positive */
 	uint64_t slow_turn; /* lockd-redis: the number of the user's last turn in the slow queue */
 };
 

@@ -3,6 +3,7 @@
 #include "gateways/base/request_metrics.h"
 #include "gateways/http/base/asset.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/base/usage.h"
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/handlers/lease.h"
 #include "gateways/http/protocol/connections.h"
@@ -119,14 +120,19 @@ static bool announces_large_body(const struct request *request) {
 	return length && strtoull(length, NULL, 10) > WEB_BODY_BYTES_MAX;
 }
 
-/* The body of a rejected request is discarded. libmicrohttpd cannot respond in the middle of a body. */
+/* The body of a GET or a rejected request is discarded. libmicrohttpd cannot respond in the middle of a body. */
 static void take_piece(struct request *request, const char *piece, size_t n) {
 	char *body;
 
-	if (request->response)
+	if (request->response || !request->route || request->route->purpose == ROUTE_READ)
 		return;
 	if (n > WEB_BODY_BYTES_MAX - request->n_body) {
 		refuse_body(request);
+		return;
+	}
+	if (!limit_buffer(&gateway_limits[USAGE_BUFFERS], &request->buffered, request->user, request->n_body + n)) {
+		request_fail_with(request, LOCKD_BUSY, NULL,
+				  "lockd-web is overloaded: too many large bodies; retry later");
 		return;
 	}
 	body = realloc(request->body, request->n_body + n);

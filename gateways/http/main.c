@@ -19,13 +19,17 @@
 #include "gateways/http/tunnel/tunnels.h"
 
 #include <curl/curl.h>
+#include <unistd.h>
 
 static bool attach_viewer(void *, struct user *user) {
 	user->data = lock_viewer_new(user->client, user->has_two_principals ? LOCK_VIEWER_PRIVATE : LOCK_VIEWER_SHARED);
 	return user->data != NULL;
 }
 
-static void free_viewer(struct user *user) {
+static void detach_user(struct user *user) {
+	for (int i = 0; i < 2; i++)
+		if (user->tunnel_fds[i] > 0)
+			(void)close(user->tunnel_fds[i]);
 	lock_viewer_free(user->data);
 }
 
@@ -106,7 +110,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 }
 
 static int run(const struct options *options, const sigset_t *signals) {
-	const struct user_hooks hooks = {attach_viewer, free_viewer, invalidate_caches, NULL};
+	const struct user_hooks hooks = {attach_viewer, detach_user, invalidate_caches, NULL};
 	struct web web = {.options = options};
 	int r;
 

@@ -33,6 +33,7 @@ struct connection {
 	struct watcher watcher;
 	char host[INET6_ADDRSTRLEN];
 	struct buffer input, output;
+	struct limit_buffer buffered;
 	size_t consumed;     /* of `input` */
 	int64_t deadline_ms; /* of the handshake or of closing; 0: none */
 	bool ready;
@@ -71,6 +72,7 @@ static void fail(struct connection *connection) {
 static void connection_free(struct connection *connection) {
 	TAILQ_REMOVE(&connections.all, connection, in_all);
 	gateway_limits[USAGE_CONNECTIONS].used--;
+	(void)limit_buffer(&gateway_limits[USAGE_BUFFERS], &connection->buffered, NULL, 0);
 	set_user(connection, NULL);
 	pipeline_deinit(&connection->pipeline);
 	prediction_deinit(&connection->origin.prediction);
@@ -148,6 +150,11 @@ static bool start_request(struct connection *connection) {
 
 	input = (struct slice){input.bytes + connection->consumed, input.n - connection->consumed};
 	result = request_parse(input, &request);
+	if (!limit_buffer(&gateway_limits[USAGE_BUFFERS], &connection->buffered, connection->origin.client.user,
+			  result == REQUEST_COMPLETE ? 0 : input.n)) {
+		request.error = "too many large requests are unfinished; retry later";
+		result = REQUEST_INVALID;
+	}
 	if (result == REQUEST_INVALID && pipeline->n == 0)
 		close_with_error(connection, request.error);
 	if (result == REQUEST_INCOMPLETE && pipeline->n == 0 && connection->input_ended)

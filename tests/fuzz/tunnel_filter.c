@@ -92,7 +92,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 		free(part);
 		check_frames(&filter.to_node);
 		REQUIRE(filter.to_node.n + filter.to_client.n <= GROWTH_MAX * pending + SLACK_BYTES);
-		REQUIRE(filter.from_client.n <= MIN(pending, LIMIT_FRAME_BYTES_MAX + 4));
+		REQUIRE(filter.from_client.n <= MIN(pending, FILTER_REQUEST_BYTES_MAX + 4));
 		REQUIRE(filter.token.n <= LIMIT_BEARER_TOKEN_BYTES_MAX);
 		REQUIRE(filter.to_node.n == 0 ||
 			buffer_append(&filter.from_node, filter.to_node.bytes, filter.to_node.n));

@@ -23,6 +23,6 @@ add_executable(confined-lock confined_lock.c)
 target_link_libraries(confined-lock PRIVATE lockd-shared)
 integration_test(run full NAME gateways.tunnels ARGS tunnels)
 foreach(name tunnel_paths tunnel_tokens tunnel_restarts tunnel_refusals tunnel_curl replaced_cluster key_discovery
-  key_rotation confined_clients)
+  key_rotation confined_clients bounded_work)
   integration_test(run full WAITS NAME gateways.${name} ARGS ${name})
 endforeach()

@@ -8,6 +8,7 @@ import itertools
 import os
 import pickle
 import re
+import struct
 import subprocess
 from pathlib import Path
 
@@ -23,7 +24,22 @@ JOB, OPERATOR = "repo:acme/app", "ops:ann"
 PATTERNS = "subject = app repo:*", "subject = operator ops:*"
 PATIENT = f"--timeout={PATIENCE}s"
 KEY = SigningKey(FOLDER)
+UPGRADE = ("Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13",
+           "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==", "Sec-WebSocket-Protocol: lockd.v1")
+TEXT, BINARY, CLOSE, PING, PONG = 1, 2, 8, 9, 10
+HELLO, REQUEST = 1, 3
+VERSION_1 = b"\x08\x01\x10\x01\x30\x01"  # the body of a Hello, with `follows`
 _numbers = itertools.count()
+
+
+def message(opcode: int, payload: bytes) -> bytes:
+    """The mask is zero, and the payload is below 64 KiB."""
+    n = len(payload)
+    return bytes([0x80 | opcode, 0x80 | min(n, 126)]) + (n.to_bytes(2, "big") if n >= 126 else b"") + bytes(4) + payload
+
+
+def frame(kind: int, number: int, body: bytes) -> bytes:
+    return message(BINARY, struct.pack("<IBQ", 9 + len(body), kind, number) + body)
 
 
 def start_cluster(size=1, *options):

@@ -7,7 +7,6 @@ import os
 import re
 import socket
 import ssl
-import struct
 import subprocess
 import sys
 import time
@@ -17,14 +16,11 @@ from fixture import BUILD, FOLDER, PORTS, REDIS, SELECTED, WEB, await_metric, sc
 from harness import LONG_TTL_MS, Instance, read_until, receive
 from identities import Authority, replace
 from processes import PATIENCE, Cluster, eventually, expect_fast, frozen, killed, run_tests
-from tunnel_fixture import (HERE, JOB, KEY, OPERATOR, PATTERNS, Client, Gateway, expect_errors, expect_watching,
-                            nginx, start_cluster, write_users)
+from tunnel_fixture import (BINARY, HELLO, HERE, JOB, KEY, OPERATOR, PATTERNS, PING, REQUEST, UPGRADE, VERSION_1,
+                            Client, Gateway, expect_errors, expect_watching, frame, message, nginx, start_cluster,
+                            write_users)
 
-UPGRADE = ("Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13",
-           "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==", "Sec-WebSocket-Protocol: lockd.v1")
 BEARER = f"Authorization: Bearer {KEY.token(JOB)}"
-BINARY, PING, HELLO, REQUEST = 2, 9, 1, 3
-VERSION_1 = b"\x08\x01\x10\x01\x30\x01"  # the body of a Hello, with `follows`
 SANITIZED = re.search(r"^LOCKD_SANITIZE:STRING=.", (BUILD / "CMakeCache.txt").read_text(), re.M)
 
 
@@ -50,15 +46,6 @@ def open_tunnel(web, node=0):
     connection = upgrade(web, BEARER, node=node)
     assert b"Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n" in read_until(connection, b"\r\n\r\n")
     return connection
-
-
-def message(opcode, payload):
-    """The mask is zero, and the payload has at most 125 bytes."""
-    return bytes([0x80 | opcode, 0x80 | len(payload), 0, 0, 0, 0]) + payload
-
-
-def frame(kind, number, body):
-    return message(BINARY, struct.pack("<IBQ", 9 + len(body), kind, number) + body)
 
 
 def test_commands():

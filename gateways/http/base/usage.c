@@ -30,6 +30,8 @@ struct limit gateway_limits[USAGE_COUNT + 1] = {
 			    .max = WEB_SESSIONS_MAX},
 	[USAGE_HOLDS] = {.name = "holds_per_session", .effect = REJECTING "release locks, or use more sessions"},
 	[USAGE_TUNNELS] = {.name = "tunnels", .effect = "rejecting tunnels with status 429; add an instance"},
+	[USAGE_BUFFERS] = {"buffered_kib", "rejecting large bodies and ending tunnels; check the largest user",
+			   .max = LIMIT_BUFFERS_KIB},
 };
 
 static void divide_requests(unsigned connections) {

@@ -4,6 +4,7 @@
 #include "common/text/plain.h"
 #include "gateways/base/refusal_log.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/base/usage.h"
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/protocol/client_address.h"
 
@@ -47,6 +48,7 @@ void request_unref(struct request *request) {
 	while (request && --request->refs == 0) {
 		struct request *batch = request->batch;
 
+		(void)limit_buffer(&gateway_limits[USAGE_BUFFERS], &request->buffered, NULL, 0);
 		if (!batch)
 			user_unref(request->user);
 		json_decref(request->arguments);

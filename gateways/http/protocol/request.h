@@ -3,6 +3,7 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_REQUEST_H
 #define GATEWAYS_HTTP_PROTOCOL_REQUEST_H
 
+#include "gateways/base/limit.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/protocol/route_schema.h"
 #include "gateways/http/protocol/suspension.h"
@@ -26,6 +27,7 @@ struct request {
 	bool head;         /* the method is HEAD */
 	char *body;
 	size_t n_body;
+	struct limit_buffer buffered; /* the body, or the buffers of a tunnel */
 
 	unsigned status;
 	bool caller_left; /* the status reports only that the caller has given up, so the metrics count it as 499 */

@@ -149,8 +149,9 @@ static const char *take_frames(struct filter *filter, struct arena *arena, const
 
 	if (!buffer_append(in, piece->bytes, piece->n))
 		return no_memory;
-	for (; !(r = frame_parse(FRAME_CLIENT, in->bytes + at, in->n - at, LIMIT_FRAME_BYTES_MAX, &frame, &n));
+	for (; !(r = frame_parse(FRAME_CLIENT, in->bytes + at, in->n - at, FILTER_REQUEST_BYTES_MAX, &frame, &n));
 	     at += n) {
+		filter->is_overdue = false;
 		if (frame.type == FRAME_HELLO)
 			fault = buffer_append(&filter->to_node, in->bytes + at, n) ? NULL : no_memory;
 		else
@@ -163,7 +164,7 @@ static const char *take_frames(struct filter *filter, struct arena *arena, const
 	return r == FRAME_INCOMPLETE ? NULL : frame_error_text(r);
 }
 
-static const char *take_token(struct filter *filter, const struct websocket_piece *piece) {
+static const char *take_token(struct filter *filter, const struct websocket_piece *piece, int *n_tokens) {
 	struct buffer *token = &filter->token;
 	const char *verdict;
 
@@ -173,6 +174,10 @@ static const char *take_token(struct filter *filter, const struct websocket_piec
 		return no_memory;
 	if (!piece->is_last)
 		return NULL;
+	/* A client awaits each verdict, so one read never needs more than one verification. */
+	if (++*n_tokens > 1)
+		return "a token was sent before the answer to the previous one";
+	filter->is_overdue &= filter->from_client.n > 0;
 	verdict = filter->hooks->take_token(filter, (const char *)token->bytes);
 	verdict = verdict ? verdict : WEBSOCKET_TOKEN_ACCEPTED;
 	buffer_consume(token, token->n, FILTER_BYTES_KEPT);
@@ -182,14 +187,14 @@ static const char *take_token(struct filter *filter, const struct websocket_piec
 const char *filter_take_client(struct filter *filter, struct arena *arena, uint8_t *bytes, size_t n) {
 	struct websocket_piece piece;
 	const char *fault = NULL;
-	int r = 0;
+	int r = 0, n_tokens = 0;
 
 	assert(filter->reader.is_server);
 	while (!fault && (r = websocket_read(&filter->reader, &bytes, &n, &piece)) > 0) {
 		if (piece.opcode == WEBSOCKET_BINARY)
 			fault = take_frames(filter, arena, &piece);
 		else if (piece.opcode == WEBSOCKET_TEXT)
-			fault = take_token(filter, &piece);
+			fault = take_token(filter, &piece, &n_tokens);
 		else if (piece.opcode == WEBSOCKET_PING)
 			fault = filter_send(filter, WEBSOCKET_PONG, piece.bytes, piece.n) ? NULL : no_memory;
 		else if (piece.opcode == WEBSOCKET_CLOSE)

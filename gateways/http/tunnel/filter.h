@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Translates between a tunnel's WebSocket and the plain stream of its node, and decides which requests pass. It
- * performs no I/O. A frame has at most LIMIT_FRAME_BYTES_MAX, and the caller bounds the output by reading no more. */
+ * performs no I/O. The caller bounds the work and the output by reading no more. */
 #ifndef GATEWAYS_HTTP_TUNNEL_FILTER_H
 #define GATEWAYS_HTTP_TUNNEL_FILTER_H
 
@@ -10,7 +10,10 @@
 #include "api/limits.h"
 #include "api/websocket.h"
 
-enum { FILTER_BYTES_KEPT = 4096 }; /* of each empty buffer */
+enum {
+	FILTER_BYTES_KEPT = 4096,            /* of each empty buffer */
+	FILTER_REQUEST_BYTES_MAX = 48 << 10, /* the library's longest is a full keep-alive, with 40 KiB */
+};
 
 struct filter;
 
@@ -27,6 +30,7 @@ struct filter {
 	char host[LIMIT_HOST_BYTES_MAX]; /* replaces the one that the client claims */
 	struct websocket_reader reader;
 	struct buffer token, from_client; /* an incomplete message and frame */
+	bool is_overdue;                  /* the caller sets it while one is incomplete, and its completion resets it */
 	struct buffer from_node;          /* the caller appends to it */
 	struct buffer to_client, to_node; /* the caller consumes them */
 };

@@ -5,6 +5,7 @@
 #include "gateways/base/refusal_log.h"
 #include "gateways/base/request_metrics.h"
 #include "gateways/base/user_connection.h"
+#include "gateways/http/base/usage.h"
 #include "gateways/http/protocol/audit_log.h"
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/tls_transport.h"
@@ -19,12 +20,11 @@
 
 enum {
 	RECORD_BYTES = 16 << 10, /* the most in a TLS record, so a read leaves nothing in the session */
-	READS_MAX = 4,           /* for one event */
 	/* The tunnel stops reading what would add to this much unsent output. */
 	BACKLOG_BYTES = 64 << 10,
 	VERIFY_MS = 500,
-	PING_MS = 20000, /* less than the idle timeouts of common proxies */
-	SILENCE_MS = 2 * PING_MS + 5000,
+	PING_MS = 15000, /* well below the 20 s for which a proxy must keep an idle connection */
+	SILENCE_MS = 45000,
 	/* After the renewal of the user's certificate, a verification ends a tunnel with the probability 1/N. */
 	RENEWAL_SPREAD = 64,
 };
@@ -189,6 +189,8 @@ static bool try_upgrade(struct tunnel *tunnel) {
 }
 
 static void flush(struct tunnel *tunnel) {
+	const struct filter *filter = &tunnel->filter;
+
 	if (tunnel->is_connected)
 		write_node(tunnel);
 	if (try_upgrade(tunnel)) {
@@ -199,25 +201,25 @@ static void flush(struct tunnel *tunnel) {
 	if (tunnel->is_connected)
 		watch(&tunnel->node, EPOLL_CTL_MOD,
 		      (has_room_for_replies(tunnel) ? EPOLLIN : 0) | (tunnel->encrypted.n > 0 ? EPOLLOUT : 0));
+	if (!limit_buffer(&gateway_limits[USAGE_BUFFERS], &tunnel->request->buffered, tunnel->request->user,
+			  filter->from_client.max + filter->from_node.max + filter->to_client.max))
+		end(tunnel, "lockd-web is overloaded: too many large requests and replies are unfinished");
 }
 
 static void read_client(struct tunnel *tunnel, struct arena *arena) {
 	uint8_t bytes[RECORD_BYTES];
-	ssize_t n = RECORD_BYTES;
+	const ssize_t n = tunnel->https ? gnutls_record_recv(tunnel->https, bytes, sizeof bytes)
+					: recv(tunnel->client.fd, bytes, sizeof bytes, 0);
 
-	for (int i = 0; i < READS_MAX && n == RECORD_BYTES && !tunnel->end; i++) {
-		n = tunnel->https ? gnutls_record_recv(tunnel->https, bytes, sizeof bytes)
-				  : recv(tunnel->client.fd, bytes, sizeof bytes, 0);
-		if (n > 0)
-			end(tunnel, filter_take_client(&tunnel->filter, arena, bytes, (size_t)n));
-		else if (n == 0 || (tunnel->https ? n != GNUTLS_E_AGAIN : errno != EAGAIN))
-			end(tunnel, "the client has left");
-	}
+	if (n > 0)
+		end(tunnel, filter_take_client(&tunnel->filter, arena, bytes, (size_t)n));
+	else if (n == 0 || (tunnel->https ? n != GNUTLS_E_AGAIN : errno != EAGAIN))
+		end(tunnel, "the client has left");
 	tunnel->heard_ms = clock_ms();
 }
 
 static void read_node(struct tunnel *tunnel) {
-	uint8_t bytes[READS_MAX * RECORD_BYTES];
+	uint8_t bytes[BACKLOG_BYTES];
 	const ssize_t n = recv(tunnel->node.fd, bytes, sizeof bytes, 0);
 	const int r = n > 0 ? tls_receive(tunnel->tls, bytes, (size_t)n, &tunnel->filter.from_node) : 0;
 
@@ -338,6 +340,9 @@ void tunnel_tick(struct tunnel *tunnel, int64_t now_ms) {
 		/* After a pause of the gateway, the client has had no ping to answer. */
 		if (tunnel->pinged_ms - tunnel->heard_ms > SILENCE_MS - PING_MS)
 			end(tunnel, "the client does not answer");
+		else if (tunnel->filter.is_overdue)
+			end(tunnel, "a request has been unfinished for 15 seconds");
+		tunnel->filter.is_overdue = tunnel->filter.from_client.n > 0 || tunnel->filter.token.n > 0;
 		tunnel->pinged_ms = now_ms;
 		(void)filter_send(&tunnel->filter, WEBSOCKET_PING, "", 0);
 		flush(tunnel);

@@ -13,12 +13,15 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-enum { EVENTS_MAX = 64, TICK_MS = 100 };
+enum { USERS_PER_TURN = 64, EVENTS_PER_USER = 8, TICK_MS = 100 };
 
 TAILQ_HEAD(tunnel_list, tunnel);
 
 /* A thread with its tunnels. The first one makes the handshakes with the nodes, and then passes each tunnel to the second
- * one. A crowd of new tunnels thus delays no renewal. */
+ * one. A crowd of new tunnels thus delays no renewal.
+ *
+ * `epoll_fd` contains one epoll instance for each user, which contains the user's sockets. Epoll reports more events than
+ * fit into one call in rotation, so the users get equal turns, and so do the sockets of each. */
 struct tunnels {
 	struct tunnels *next; /* NULL for the second thread */
 	pthread_t thread;
@@ -51,6 +54,20 @@ static void check_leaving(struct tunnels *tunnels, struct tunnel *tunnel) {
 	TAILQ_INSERT_TAIL(&tunnels->leaving, tunnel, link);
 }
 
+/* The user closes the instance. Returns -1 if it cannot be created. */
+static int epoll_of(const struct tunnels *tunnels, struct user *user) {
+	int *fd = &user->tunnel_fds[tunnels->next != NULL];
+
+	if (*fd > 0)
+		return *fd;
+	*fd = epoll_create1(EPOLL_CLOEXEC);
+	if (epoll_ctl(tunnels->epoll_fd, EPOLL_CTL_ADD, *fd, &(struct epoll_event){EPOLLIN, {.fd = *fd}}) < 0) {
+		(void)close(*fd);
+		*fd = -1;
+	}
+	return *fd;
+}
+
 static void take_arrived(struct tunnels *tunnels) {
 	struct tunnel_list arrived = TAILQ_HEAD_INITIALIZER(arrived);
 	struct tunnel *tunnel;
@@ -62,7 +79,7 @@ static void take_arrived(struct tunnels *tunnels) {
 	while ((tunnel = TAILQ_FIRST(&arrived))) {
 		TAILQ_REMOVE(&arrived, tunnel, link);
 		TAILQ_INSERT_TAIL(&tunnels->open, tunnel, link);
-		tunnel_attach(tunnel, tunnels->epoll_fd);
+		tunnel_attach(tunnel, epoll_of(tunnels, tunnel->request->user));
 		check_leaving(tunnels, tunnel);
 	}
 }
@@ -81,27 +98,36 @@ static void release_leaving(struct tunnels *tunnels) {
 	}
 }
 
+static void serve_user(struct tunnels *tunnels, int epoll_fd, struct arena *arena) {
+	struct epoll_event events[EVENTS_PER_USER];
+	const int n = epoll_wait(epoll_fd, events, EVENTS_PER_USER, 0);
+
+	for (int i = 0; i < n; i++) {
+		struct tunnel_socket *socket = events[i].data.ptr;
+
+		if (!is_leaving(tunnels, socket->tunnel)) {
+			tunnel_serve(socket, events[i].events, arena);
+			check_leaving(tunnels, socket->tunnel);
+		}
+	}
+}
+
 static void *run(void *user) {
 	struct tunnels *tunnels = user;
-	struct epoll_event events[EVENTS_MAX];
+	struct epoll_event events[USERS_PER_TURN];
 	struct tunnel *tunnel, *next;
 	struct arena arena;
 
 	arena_init(&arena);
 	for (int64_t tick_ms = 0, now_ms = 0; !tunnels->stopping;) {
-		const int n = epoll_wait(tunnels->epoll_fd, events, EVENTS_MAX,
+		const int n = epoll_wait(tunnels->epoll_fd, events, USERS_PER_TURN,
 					 TAILQ_EMPTY(&tunnels->open) ? -1 : (int)MAX(0, tick_ms - now_ms));
 
-		for (int i = 0; i < n; i++) {
-			struct tunnel_socket *socket = events[i].data.ptr;
-
-			if (!socket) {
+		for (int i = 0; i < n; i++)
+			if (events[i].data.fd)
+				serve_user(tunnels, events[i].data.fd, &arena);
+			else
 				take_arrived(tunnels);
-			} else if (!is_leaving(tunnels, socket->tunnel)) {
-				tunnel_serve(socket, events[i].events, &arena);
-				check_leaving(tunnels, socket->tunnel);
-			}
-		}
 		now_ms = clock_ms();
 		/* While the first thread has a backlog, a late handshake says nothing about the node. */
 		if (now_ms >= tick_ms && (n == 0 || !tunnels->next)) {

@@ -10,4 +10,5 @@ struct limit gateway_limits[USAGE_COUNT + 1] = {
 				.effect = "evicting scripts; pass changing values to scripts as arguments"},
 	[USAGE_SLOW_SCRIPTS] = {.name = "slow_scripts",
 				.effect = "commands with slow scripts get TRYAGAIN; shorten the scripts"},
+	[USAGE_BUFFERS] = {"buffered_kib", "closing connections; check the largest user", .max = LIMIT_BUFFERS_KIB},
 };

@@ -57,7 +57,7 @@ static int tear_down(void **state) {
 }
 
 static const char *send_message(enum websocket_opcode opcode, const void *payload, size_t n) {
-	static uint8_t bytes[2 * LIMIT_BEARER_TOKEN_BYTES_MAX];
+	static uint8_t bytes[2 * FILTER_REQUEST_BYTES_MAX];
 
 	filter.to_client.n = filter.to_node.n = 0;
 	return filter_take_client(&filter, &arena, bytes, websocket_write(opcode, payload, n, "mask", bytes));
@@ -170,11 +170,32 @@ static void test_filter__ends_the_tunnel_for_malformed_input(void **state) {
 	assert_string_equal(send_frame(FRAME_PEER_MESSAGE, "", 0), "a frame is no request");
 	assert_int_equal(filter.to_node.n, 0);
 	filter.from_client.n = 0;
-	assert_null(send_message(WEBSOCKET_BINARY, "\x00\x00\x10\x00", 4)); /* the longest frame */
+	assert_null(send_message(WEBSOCKET_BINARY, "\x00\xc0\x00\x00", 4)); /* the longest frame */
 	filter.from_client.n = 0;
-	assert_string_equal(send_message(WEBSOCKET_BINARY, "\x01\x00\x10\x00", 4), frame_error_text(FRAME_TOO_LONG));
+	assert_string_equal(send_message(WEBSOCKET_BINARY, "\x01\xc0\x00\x00", 4), frame_error_text(FRAME_TOO_LONG));
 	assert_non_null(send_message(WEBSOCKET_CLOSE, "", 0));
 	assert_string_equal(send_message(WEBSOCKET_CONTINUATION, "", 0), "a WebSocket frame is malformed");
+}
+
+/* Any other request has at most a value, the names of one acquire, and short texts. */
+static void test_filter__passes_the_longest_request_of_the_library(void **) {
+	static uint64_t sessions[LIMIT_SESSIONS_PER_KEEP_ALIVE];
+	static uint8_t frame[FRAME_HEADER_BYTES + 11 * LIMIT_SESSIONS_PER_KEEP_ALIVE];
+	Client__KeepAlive keep_alive = CLIENT__KEEP_ALIVE__INIT;
+	Client__Request request = CLIENT__REQUEST__INIT;
+	size_t n;
+
+	memset(sessions, 0xff, sizeof sessions);
+	keep_alive.epoch = keep_alive.group = request.group = request.stay = UINT32_MAX;
+	keep_alive.sessions = sessions;
+	keep_alive.n_sessions = LIMIT_SESSIONS_PER_KEEP_ALIVE;
+	request.body_case = CLIENT__REQUEST__BODY_KEEP_ALIVE;
+	request.keep_alive = &keep_alive;
+	n = client__request__pack(&request, frame + FRAME_HEADER_BYTES);
+	assert_in_range(n, 2 * (LIMIT_NAMES_BYTES_MAX + LIMIT_VALUE_BYTES_MAX), FILTER_REQUEST_BYTES_MAX - 4096);
+	frame_seal(FRAME_CLIENT, FRAME_REQUEST, ID, n, frame);
+	assert_null(send_message(WEBSOCKET_BINARY, frame, FRAME_HEADER_BYTES + n));
+	assert_int_equal(filter.to_node.n, FRAME_HEADER_BYTES + n);
 }
 
 static void test_filter__answers_tokens_and_pings_itself(void **state) {
@@ -216,6 +237,8 @@ int main(void) {
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_filter__replaces_the_claimed_host, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_filter__ends_the_tunnel_for_malformed_input, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_filter__passes_the_longest_request_of_the_library, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(test_filter__answers_tokens_and_pings_itself, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_filter__passes_whole_replies_and_reports_denials, set_up,
 						tear_down),
